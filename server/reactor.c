@@ -319,4 +319,5 @@ void reactor_run(struct reactor *reactor, struct supervisor *supervisor) {
         await(reactor, at_once ? 0 : wait_ms(reactor, now_ms));
         now_ms = reactor_clock_ms();
     }
+    node_store_commit_index(reactor->node); /* The disk thread finishes all writes before it ends. */
 }

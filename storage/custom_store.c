@@ -1,6 +1,7 @@
 /* The store in a log store of the program's own (storage/log_store.h). */
 #include "storage/directory.h"
 #include "storage/failure.h"
+#include "storage/floor.h"
 #include "storage/identity.h"
 #include "storage/log_store.h"
 #include "storage/record.h"
@@ -17,6 +18,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
 enum { FACTS_VERSION = 1 };
 
@@ -312,8 +314,34 @@ static uint64_t custom_store_size_bytes(const struct storage *storage) {
     return directory_size_bytes(((const struct custom_store *)storage)->directory);
 }
 
+/* The facts have no commit index, so the file `floor` carries it from a clean stop to the next start. A failure is
+ * harmless: the leader sends the index again. */
+static void save_commit_index(const struct custom_store *store) {
+    const struct storage_state *state = &store->storage.state;
+    const struct floor floor = {.newest = {store->number, state->last}, .commit_index = state->commit_index};
+    int descriptor = floor_create(store->directory->descriptor, &floor);
+    if (descriptor >= 0) {
+        close(descriptor);
+    }
+}
+
+/* Trusts the file only if the log is exactly as it was then: an older raftd leaves the file behind. */
+static void load_commit_index(struct custom_store *store) {
+    struct storage_state *state = &store->storage.state;
+    struct floor floor;
+    if (floor_read(store->directory->descriptor, &floor) && floor.newest.number == store->number &&
+        floor.newest.last.index == state->last.index && floor.newest.last.term == state->last.term &&
+        floor.commit_index <= state->last.index) {
+        state->commit_index = floor.commit_index;
+    }
+    (void)unlinkat(store->directory->descriptor, FLOOR_NAME, 0);
+}
+
 static void custom_store_close(struct storage *storage) {
     struct custom_store *store = self(storage);
+    if (storage->state.commit_index > 0 && !store->failed) {
+        save_commit_index(store);
+    }
     if (store->log != NULL) {
         store->table->close(store->log);
     }
@@ -439,6 +467,7 @@ enum storage_error storage_open_custom(const struct log_store *log, void *contex
         custom_store_close(&store->storage);
         return error;
     }
+    load_commit_index(store);
     *out_storage = &store->storage;
     return STORAGE_OK;
 }

@@ -65,7 +65,7 @@ struct storage_state {
     struct raft_entry_id last;        /* The base when the log is empty. */
     struct storage_snapshot snapshot; /* The one that counts. Its id.index is not below the base's, nor above last's. */
     raft_index commit_index; /* Up to here the log was known to be committed. Not below the snapshot's id.index. After a
-                                loss of power it may be an older one; a log store of the caller's does not keep it. */
+                                loss of power it may be an older one; a custom log store keeps it only when closed. */
 };
 
 /* One synced batch. Performed in this order: replacement or truncation and compaction, entries, snapshot, hard state,

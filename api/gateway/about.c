@@ -28,8 +28,7 @@ void gateway_refuse(struct gateway_call *call, const void *message) {
 
 /* -- Status -- */
 
-void gateway_status(struct gateway_call *call, const void *message) {
-    (void)message;
+static void send_status(struct gateway_call *call) {
     const struct api *api = call->api;
     struct node_status *status = memory_alloc(sizeof *status);
     node_status(api->node, status);
@@ -47,4 +46,20 @@ void gateway_status(struct gateway_call *call, const void *message) {
     };
     free(status);
     gateway_answer(call, gateway_revision(api), &response);
+}
+
+/* Responds even if the wait failed: operators need the status of a node that is cut off. */
+static void on_caught_up(void *context, const struct node_query_answer *result) {
+    (void)result;
+    send_status(context);
+}
+
+void gateway_status(struct gateway_call *call, const void *message) {
+    (void)message;
+    if (node_is_behind(call->api->node)) {
+        const struct node_query query = {.consistency = NODE_STALE, .wait = call->adoption.wait};
+        call->adoption.ticket = node_query(call->api->node, &query, on_caught_up, call);
+    } else {
+        send_status(call);
+    }
 }

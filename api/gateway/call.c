@@ -28,11 +28,20 @@ void gateway_call_end(struct gateway_call *call) {
     free(call);
 }
 
+void gateway_withdraw(struct gateway_call *call) {
+    if (call->adoption.ticket != 0 && !node_withdraw(call->api->node, call->adoption.ticket)) {
+        call->may_take_effect = true;
+    }
+}
+
 void gateway_call_undo(struct gateway_call *call) {
     if (call->undo != NULL) {
         call->undo(call);
-    } else if (call->adoption.ticket != 0) {
-        node_withdraw(call->api->node, call->adoption.ticket);
+    } else {
+        gateway_withdraw(call);
+    }
+    if (call->rpc != NULL) { /* The transport may still send a status. */
+        call->rpc->may_take_effect = call->may_take_effect;
     }
     gateway_call_end(call);
 }
@@ -72,8 +81,10 @@ uint64_t gateway_result_revision(struct json_span result) {
 }
 
 struct etcd_header gateway_header(const struct api *api, uint64_t revision) {
+    struct gateway *gateway = api->other_api;
     struct node_brief brief;
     node_brief(api->node, &brief);
+    gateway->served_revision = revision > gateway->served_revision ? revision : gateway->served_revision;
     return (struct etcd_header){.cluster_id = cluster_number(&brief),
                                 .member_id = brief.id,
                                 .revision = (int64_t)revision,
@@ -81,9 +92,11 @@ struct etcd_header gateway_header(const struct api *api, uint64_t revision) {
 }
 
 uint64_t gateway_revision(const struct api *api) {
+    const struct gateway *gateway = api->other_api;
     struct node_brief brief;
     node_brief(api->node, &brief);
-    return etcd_revision_in(node_machine_state(api->node), brief.cluster_id);
+    uint64_t revision = etcd_revision_in(node_machine_state(api->node), brief.cluster_id);
+    return node_is_behind(api->node) && gateway->served_revision > revision ? gateway->served_revision : revision;
 }
 
 void gateway_answer(struct gateway_call *call, uint64_t revision, void *message) {
@@ -92,12 +105,19 @@ void gateway_answer(struct gateway_call *call, uint64_t revision, void *message)
     call->way->answer(call, call->method->response, message);
 }
 
+void gateway_fail_error(struct gateway_call *call, const struct gateway_error *error) {
+    struct gateway_error sent = call->may_take_effect ? gateway_leave_outcome_open(*error) : *error;
+    call->way->fail(call, &sent);
+}
+
 void gateway_fail(struct gateway_call *call, unsigned code, const char *text) {
-    call->way->fail(call, &(struct gateway_error){.code = code, .text = text});
+    gateway_fail_error(call, &(struct gateway_error){.code = code, .text = text});
 }
 
 void gateway_fail_problem(struct gateway_call *call, const struct problem *problem) {
-    if (call->request != NULL && call->out == NULL && gateway_leaves_to_others(call->api, problem)) {
+    call->may_take_effect = call->may_take_effect || problem->outcome_unknown;
+    if (call->request != NULL && call->out == NULL && !call->may_take_effect &&
+        gateway_leaves_to_others(call->api, problem)) {
         request_close(call->request);
         gateway_call_end(call);
         return;
@@ -106,7 +126,7 @@ void gateway_fail_problem(struct gateway_call *call, const struct problem *probl
     if (problem->code == PROBLEM_NO_LEADER) {
         error.text = call->way->leaderless;
     }
-    call->way->fail(call, &error);
+    gateway_fail_error(call, &error);
 }
 
 void gateway_fail_invalid(struct gateway_call *call, const char *text) {

@@ -80,6 +80,7 @@ static bool is_done(struct gateway_call *call, const struct message_outcome *out
         gateway_fail(call, GRPC_UNKNOWN, error.text);
         return false;
     }
+    call->may_take_effect = true; /* A later step may fail, but the lease or the key stays. */
     return true;
 }
 
@@ -228,8 +229,10 @@ static void stood(void *context, const struct message_outcome *outcomes, size_t 
     struct gateway_candidate *candidate = context;
     struct gateway_call *call = candidate->call;
     if (is_done(call, &outcomes[count - 1])) {
-        const struct node_query query = {
-            .consistency = NODE_STALE, .min_index = outcomes[count - 1].id.index, .wait = call->adoption.wait};
+        const struct node_query query = {.consistency = NODE_STALE,
+                                         .catch_up = NODE_CATCH_UP_NONE,
+                                         .min_index = outcomes[count - 1].id.index,
+                                         .wait = call->adoption.wait};
         call->adoption.ticket = node_query(call->api->node, &query, known_here, candidate);
     }
 }
@@ -267,7 +270,7 @@ static void withdraw(struct gateway_call *call) {
         const struct etcd_request request = {.call = ETCD_CALL_DELETE, .delete_range = {.key = candidate->key}};
         propose(call, &request, forgotten, NULL);
     } else {
-        node_withdraw(call->api->node, call->adoption.ticket);
+        gateway_withdraw(call);
     }
 }
 
@@ -405,7 +408,7 @@ void gateway_elections_turn(struct gateway *gateway, const struct gateway_error 
     while (end != NULL && gateway->candidates != NULL) {
         struct gateway_call *call = gateway->candidates->call;
         leave(gateway->candidates);
-        call->way->fail(call, end);
+        gateway_fail_error(call, end);
     }
     if (gateway->candidates == NULL) {
         return;

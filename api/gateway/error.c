@@ -3,8 +3,7 @@
 
 #include <string.h>
 
-const struct gateway_error gateway_no_room = {.code = GRPC_UNKNOWN,
-                                              .text = "etcdserver: it is done, but there is no room for the answer"};
+const struct gateway_error gateway_no_room = {.code = GRPC_UNKNOWN, .text = GRPC_RESPONSE_DROPPED};
 
 bool gateway_read_error(struct json_span result, char text[PROBLEM_DETAIL_SIZE], struct gateway_error *out_error) {
     static const char begin[] = "{\"error\":";
@@ -18,6 +17,11 @@ bool gateway_read_error(struct json_span result, char text[PROBLEM_DETAIL_SIZE],
     text[json_string_decode(sentence, text)] = '\0';
     *out_error = (struct gateway_error){.code = (unsigned)code, .text = text};
     return true;
+}
+
+struct gateway_error gateway_leave_outcome_open(struct gateway_error error) {
+    struct grpc_status status = grpc_leave_outcome_open((struct grpc_status){(enum grpc_code)error.code, error.text});
+    return (struct gateway_error){status.code, status.text, error.name};
 }
 
 struct gateway_error gateway_error_of(const struct problem *problem, const struct access_who *who, bool has_token) {
@@ -37,11 +41,10 @@ struct gateway_error gateway_error_of(const struct problem *problem, const struc
         error = (struct gateway_error){GRPC_UNAVAILABLE, "etcdserver: no leader", NULL};
         break;
     case PROBLEM_LEADERSHIP_LOST:
-        error = (struct gateway_error){GRPC_UNAVAILABLE,
-                                       "etcdserver: request timed out, possibly due to previous leader failure", NULL};
+        error = (struct gateway_error){GRPC_UNAVAILABLE, GRPC_LEADER_FAILED, NULL};
         break;
     case PROBLEM_TIMEOUT:
-        error = (struct gateway_error){GRPC_UNAVAILABLE, "etcdserver: request timed out", NULL};
+        error = (struct gateway_error){GRPC_UNAVAILABLE, GRPC_TIMED_OUT, NULL};
         break;
     case PROBLEM_SHUTTING_DOWN:
         error = (struct gateway_error){GRPC_UNAVAILABLE, "etcdserver: server stopped", NULL};
@@ -59,5 +62,5 @@ struct gateway_error gateway_error_of(const struct problem *problem, const struc
         break;
     }
     error.name = problem_name(problem->code);
-    return error;
+    return problem->outcome_unknown ? gateway_leave_outcome_open(error) : error;
 }

@@ -9,7 +9,7 @@
 #define RAFTD_API_GATEWAY_INSIDE_H
 
 #include "api/gateway/gateway.h"
-#include "api/grpc/call.h"
+#include "api/grpc/outcome.h"
 #include "api/http/answer.h"
 #include "server/machine/etcd/interest.h"
 #include "server/machine/etcd/range.h"
@@ -83,6 +83,7 @@ struct gateway_call {
     void (*release)(void *state);             /* Of it, when the call ends; NULL: nothing to do. */
     void (*go_on)(struct gateway_call *call); /* A stream has room again. */
     void (*undo)(struct gateway_call *call);  /* The client is gone; NULL: what has not left this node is withdrawn. */
+    bool may_take_effect;                     /* A command of the call has taken effect, or still may. */
     bool handling;                            /* The handler runs. */
     bool ended;                               /* It was answered meanwhile. */
 };
@@ -97,6 +98,8 @@ struct gateway {
     struct etcd_interests elections; /* and waits here. */
     uint64_t next_progress_ms;       /* Watches that are quiet are looked at again then. */
     uint64_t leaderless_ms;          /* Since when no leader is known; 0: one is. */
+    uint64_t served_revision;        /* The highest revision in a response. */
+    bool progress_deferred;          /* Some stream's progress request waits for the state to catch up. */
 };
 
 /* -- gateway.c -- */
@@ -121,6 +124,10 @@ void gateway_call_undo(struct gateway_call *call);
 /* Of the ways: the call is answered, and nothing of it is left. */
 void gateway_call_end(struct gateway_call *call);
 
+/* Ends the call with the error, unless that would promise "no effect" of a call that may take effect. */
+void gateway_fail_error(struct gateway_call *call, const struct gateway_error *error);
+/* Withdraws the call's pending request, and records whether it may still take effect. */
+void gateway_withdraw(struct gateway_call *call);
 void gateway_fail(struct gateway_call *call, unsigned code, const char *text);
 void gateway_fail_problem(struct gateway_call *call, const struct problem *problem);
 /* The message says what cannot be done, whatever the state is. */
@@ -137,8 +144,9 @@ bool gateway_leaves_to_others(const struct api *api, const struct problem *probl
 
 /* What the header of a machine's result says. */
 uint64_t gateway_result_revision(struct json_span result);
+/* Returns the header of a response, and records its revision as served. */
 struct etcd_header gateway_header(const struct api *api, uint64_t revision);
-/* The revision of the state here. */
+/* Returns the revision of the state here, or of a newer write that this node has responded to. */
 uint64_t gateway_revision(const struct api *api);
 /* False: a token is shown, and this node knows none. etcd refuses that, and its clients begin anew without. */
 bool gateway_token_is_expected(const struct api *api, bool has_token);
@@ -148,6 +156,8 @@ bool gateway_token_is_expected(const struct api *api, bool has_token);
 extern const struct gateway_error gateway_no_room;
 /* The machine's {"error":TEXT,"code":N}. False: it is no error. `text` is for the decoded sentence. */
 bool gateway_read_error(struct json_span result, char text[PROBLEM_DETAIL_SIZE], struct gateway_error *out_error);
+/* Returns the error for a request that has taken effect, or still may (api/grpc/outcome.h). */
+struct gateway_error gateway_leave_outcome_open(struct gateway_error error);
 /* The same of a problem. `who` asked; `has_token`: showed one. */
 struct gateway_error gateway_error_of(const struct problem *problem, const struct access_who *who, bool has_token);
 

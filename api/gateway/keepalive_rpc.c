@@ -38,7 +38,9 @@ static void forget_all(struct grpc_call *rpc) {
     struct renewals *renewals = rpc->state;
     for (struct renewal *next, *renewal = renewals->first; renewal != NULL; renewal = next) {
         next = renewal->next;
-        node_withdraw(rpc->api->node, renewal->adoption.ticket);
+        if (!node_withdraw(rpc->api->node, renewal->adoption.ticket)) {
+            rpc->may_take_effect = true;
+        }
         free(renewal);
     }
     free(renewals);

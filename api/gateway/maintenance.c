@@ -120,8 +120,8 @@ static const struct fault *open(struct gateway_call *call, struct hashing *hashi
 
 static void hash_on(void *context, const struct node_query_answer *answer);
 
-static void come_back(struct gateway_call *call, enum node_consistency consistency) {
-    const struct node_query query = {.consistency = consistency, .wait = call->adoption.wait};
+static void come_back(struct gateway_call *call, enum node_catch_up catch_up) {
+    const struct node_query query = {.consistency = NODE_STALE, .catch_up = catch_up, .wait = call->adoption.wait};
     call->adoption.ticket = node_query(call->api->node, &query, hash_on, call);
 }
 
@@ -147,7 +147,7 @@ static void hash_on(void *context, const struct node_query_answer *answer) {
         }
         hashing->hash = mix_pair(hashing->hash, pair);
     }
-    come_back(call, NODE_STALE);
+    come_back(call, NODE_CATCH_UP_NONE);
 }
 
 void gateway_hash(struct gateway_call *call, const void *message) {
@@ -161,5 +161,5 @@ void gateway_hash_kv(struct gateway_call *call, const void *message) {
     hashing->revision = request->revision;
     call->state = hashing;
     call->release = release;
-    come_back(call, NODE_STALE);
+    come_back(call, NODE_CATCH_UP_REQUIRED);
 }

@@ -46,8 +46,10 @@ static void go_on(void *context, const struct problem *problem, raft_index min_i
         gateway_fail_problem(call, problem);
         return;
     }
-    const struct node_query query = {
-        .consistency = consistency_of(call->state), .min_index = min_index, .wait = call->adoption.wait};
+    const struct node_query query = {.consistency = consistency_of(call->state),
+                                     .catch_up = NODE_CATCH_UP_REQUIRED,
+                                     .min_index = min_index,
+                                     .wait = call->adoption.wait};
     call->adoption.ticket = node_query(call->api->node, &query, found, call);
 }
 

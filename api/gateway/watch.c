@@ -97,6 +97,10 @@ static bool is_up_to_date(const struct gateway_stream *stream, uint64_t revision
 /* Under a number that no watch has: it is true of all. */
 static void tell_progress(struct gateway_stream *stream) {
     uint64_t revision = (uint64_t)stream->gateway->interests.revision;
+    if (stream->progress > 0 && revision < stream->progress_revision) {
+        stream->gateway->progress_deferred = true;
+        return;
+    }
     if (stream->progress == 0 || !is_up_to_date(stream, revision)) {
         return;
     }
@@ -175,7 +179,10 @@ static void told(void *context, const struct node_query_answer *answer) {
 
 static void ask(struct gateway_watch *watch, raft_index min_index) {
     watch->asking = true;
-    const struct node_query query = {.consistency = NODE_STALE, .min_index = min_index, .wait = watch->adoption.wait};
+    const struct node_query query = {.consistency = NODE_STALE,
+                                     .catch_up = watch->begun ? NODE_CATCH_UP_NONE : NODE_CATCH_UP_REQUIRED,
+                                     .min_index = min_index,
+                                     .wait = watch->adoption.wait};
     watch->adoption.ticket = node_query(api_of(watch)->node, &query, told, watch);
 }
 
@@ -296,6 +303,7 @@ void gateway_stream_cancel(struct gateway_stream *stream, int64_t id) {
 
 void gateway_stream_want_progress(struct gateway_stream *stream) {
     stream->progress = stream->watches != NULL ? stream->progress + 1 : 0;
+    stream->progress_revision = gateway_revision(stream->gateway->api);
     tell_progress(stream);
 }
 
@@ -341,6 +349,15 @@ static void tell_quiet_ones(struct gateway *gateway) {
     }
 }
 
+static void send_deferred_progress(struct gateway *gateway) {
+    if (gateway->progress_deferred) {
+        gateway->progress_deferred = false;
+        for (struct gateway_stream *stream = gateway->streams; stream != NULL; stream = stream->next) {
+            tell_progress(stream);
+        }
+    }
+}
+
 static void end_all(struct gateway *gateway, const struct gateway_error *error) {
     struct gateway_stream *following;
     for (struct gateway_stream *stream = gateway->streams; stream != NULL; stream = following) {
@@ -364,5 +381,6 @@ void gateway_watches_turn(struct gateway *gateway, const struct gateway_error *e
         watch->from = (uint64_t)interest->from;
         ask_on(watch);
     }
+    send_deferred_progress(gateway);
     tell_quiet_ones(gateway);
 }

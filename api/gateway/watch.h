@@ -37,8 +37,9 @@ struct gateway_stream {
     struct gateway_watch *watches; /* Owned. */
     size_t count;                  /* Of them. */
     int64_t next_id;
-    bool named;        /* Its client has chosen a number itself. */
-    unsigned progress; /* So many messages about it are wanted as soon as all watches are up to date. */
+    bool named;                 /* Its client has chosen a number itself. */
+    unsigned progress;          /* So many messages about it are wanted as soon as all watches are up to date. */
+    uint64_t progress_revision; /* Responses to progress requests wait for this revision. */
 };
 
 /* May end in way->end at once. */

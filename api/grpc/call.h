@@ -64,9 +64,11 @@ struct grpc_call {
     struct api *api;
     const struct grpc_method *method;
     struct access_who who;
-    bool inside;         /* As request_is_inside; of calls that ask for the cluster's status. */
-    bool has_token;      /* It carries a token. */
-    bool has_leader;     /* Metadata "hasleader: true": the wire ends it when this node has known no leader for a while. */
+    bool inside;     /* As request_is_inside; of calls that ask for the cluster's status. */
+    bool has_token;  /* It carries a token. */
+    bool has_leader; /* Metadata "hasleader: true": the wire ends it when this node has known no leader for a while. */
+    /* Set by the method, at the latest in `cancel`: a command of the call has taken effect, or still may (outcome.h). */
+    bool may_take_effect;
     uint64_t begun_us;   /* Of the monotonic clock. */
     uint64_t timeout_ms; /* Of "grpc-timeout"; 0: none. */
     const char *problem; /* How the audit log calls what ends it; NULL: nothing. */

@@ -1,6 +1,7 @@
 /* A call as it comes in: who may, which method, its messages, its deadlines. */
 #include "api/grpc/inside.h"
 
+#include "api/grpc/outcome.h"
 #include "api/http/access.h"
 
 #include "api/http/connections.h"
@@ -73,8 +74,14 @@ void grpc_stream_destroy(struct grpc_stream *stream) {
 
 static void end(struct grpc_stream *stream, enum grpc_code code, const char *text) {
     if (stream->overflowed) {
-        code = GRPC_UNAVAILABLE;
-        text = "etcdserver: too many large responses wait to be read";
+        bool changes = stream->call.method->class == ROUTE_CLASS_PROPOSE;
+        code = changes ? GRPC_UNKNOWN : GRPC_UNAVAILABLE;
+        text = changes ? GRPC_RESPONSE_DROPPED : "etcdserver: too many large responses wait to be read";
+    }
+    if (stream->call.may_take_effect) {
+        struct grpc_status status = grpc_leave_outcome_open((struct grpc_status){code, text});
+        code = status.code;
+        text = status.text;
     }
     grpc_stream_note(stream, code, stream->call.problem);
     stream->open = false;
@@ -152,6 +159,8 @@ static bool is_call(struct grpc_stream *stream) {
     struct grpc *grpc = stream->connection->grpc;
     if (grpc->stopping) {
         grpc_stream_fail(stream, GRPC_UNAVAILABLE, "etcdserver: server stopped");
+    } else if (stream->connection->expelled) { /* GOAWAY reports this stream as not processed. */
+        grpc_stream_fail(stream, GRPC_UNAVAILABLE, "grpc: the connection is closing");
     } else if (grpc->stream_count > GRPC_STREAMS_MAX) {
         grpc_stream_fail(stream, GRPC_RESOURCE_EXHAUSTED, "etcdserver: too many requests");
     } else if (head->bad_timeout) {

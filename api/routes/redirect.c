@@ -88,7 +88,8 @@ static void ask(struct request *request, raft_node_id leader, const char *url) {
 }
 
 void redirect_or_problem(struct request *request, const struct problem *problem) {
-    if (problem->code != PROBLEM_NOT_LEADER || request->parameters.wait.forward) {
+    /* A redirect makes the client send the request again, so it promises that this one has no effect. */
+    if (problem->code != PROBLEM_NOT_LEADER || problem->outcome_unknown || request->parameters.wait.forward) {
         answer_problem(request, problem);
         return;
     }

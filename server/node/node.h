@@ -195,6 +195,15 @@ enum node_consistency {
     NODE_STALE
 };
 
+/* How a stale read waits until this node has applied the writes that it has responded to (server/node/served.h). */
+enum node_catch_up {
+    NODE_CATCH_UP_BEST_EFFORT, /* If they do not arrive within a second, it reads the older state. */
+    NODE_CATCH_UP_REQUIRED,    /* It times out instead. */
+    NODE_CATCH_UP_NONE         /* It does not wait, because it continues an earlier read. */
+};
+/* Returns true if this node has not yet applied a write that it has responded to. */
+bool node_is_behind(const struct node *node);
+
 struct node_query_answer {
     struct problem problem; /* PROBLEM_NONE: done. */
     raft_index index;       /* Applied when the query was answered. */
@@ -212,6 +221,7 @@ struct node_query {
      * {"session","seq":0}. session_expired: there is no such session. */
     uint64_t session;
     enum node_consistency consistency;
+    enum node_catch_up catch_up;
     raft_index min_index; /* Nothing older is told. */
     struct node_wait wait;
 };
@@ -350,8 +360,9 @@ raft_index node_watch_query_index(const struct node *node, uint64_t ticket);
 /* The client is gone: its callback will not be called. What it proposed goes on. Unknown tickets are ignored. */
 void node_cancel(struct node *node, uint64_t ticket);
 /* The same, but for what has not left this node's queue, where it waits for a leader: that is never proposed. For clients
- * who do not name what they repeat, and would overwrite what came meanwhile. */
-void node_withdraw(struct node *node, uint64_t ticket);
+ * that do not name what they repeat, and would overwrite what came meanwhile. Returns false if the request has taken
+ * effect, or still may. */
+bool node_withdraw(struct node *node, uint64_t ticket);
 
 /* -- Looking -- */
 
@@ -478,5 +489,7 @@ void node_shut_down(struct node *node);
  * committed what it needed this node for; or none of that will be. Until then other nodes must be able to reach this one.
  */
 bool node_may_end(const struct node *node);
+/* Writes the commit index, so that the next start restores the state that was served. Call it after the last turn. */
+void node_store_commit_index(struct node *node);
 
 #endif

@@ -9,6 +9,7 @@
 #include "server/node/entry_cache.h"
 #include "server/node/node.h"
 #include "server/node/own_membership.h"
+#include "server/node/served.h"
 #include "server/sessions/cluster_clock.h"
 
 /* After SIGTERM, what is in flight may finish for this long. */
@@ -38,6 +39,7 @@ struct node {
     struct cluster_clock clock;
     struct cluster_level cluster_level;
     struct own_membership own_membership;
+    struct served served;
 
     bool ready_known;       /* What was committed when this node started is known: */
     raft_index ready_index; /* it is ready when this much is applied. */

@@ -254,6 +254,14 @@ void raft_hint_gone(struct raft *raft, raft_node_id id) {
     }
 }
 
+void raft_hint_committed(struct raft *raft, struct raft_entry_id id) {
+    /* §3.5: a log with this entry has the leader's entries before it. §3.6: no later leader lacks them. */
+    if (raft->role == RAFT_FOLLOWER && id.index > raft->commit_index && id.index <= log_last_index(&raft->log) &&
+        log_term_at(&raft->log, id.index) == id.term) {
+        commit_follower(raft, id.index, id.index);
+    }
+}
+
 void raft_persisted(struct raft *raft, raft_write write) {
     output_persisted(&raft->output, write);
     election_persisted(raft, write);

@@ -380,6 +380,10 @@ bool raft_hears_majority(const struct raft *raft, const struct raft_configuratio
  * are asked for first (§9.6): a leader that lives and is heard by a majority loses nothing by it. */
 void raft_hint_gone(struct raft *raft, raft_node_id id);
 
+/* Reports that the leader of `id.term` committed entry `id` in that term. A follower that has the entry commits it without
+ * waiting for the next AppendEntries. Otherwise the call has no effect. */
+void raft_hint_committed(struct raft *raft, struct raft_entry_id id);
+
 /* -- The disk and the state -- */
 
 /* This server must not lead now: its disk stalls, or its state differs from the majority's. A leader that is not the only

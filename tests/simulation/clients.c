@@ -86,12 +86,18 @@ static void read_something(struct simulation *simulation, struct actor *actor, s
     operation->stale = consistency == NODE_STALE;
     raft_index min_index = own ? actor->seen : 0;
     operation->floor = operation->stale || operation->floor < min_index ? min_index : operation->floor;
+    bool monotonic = pick(simulation, 2) == 0;
+    if (monotonic && simulation->served_life[at] == simulation->cluster->members[at].life &&
+        simulation->served[at] > operation->floor) {
+        operation->floor = simulation->served[at];
+    }
     char text[64] = "{\"op\":\"read\"}";
     if (!is_register(simulation)) {
         snprintf(text, sizeof text, "{\"op\":\"get\",\"key\":\"k%" PRIu32 "\"}", operation->linear.key);
     }
     actor->operations = 1;
     actor->attempt = QUERY(simulation->cluster, at, .text = text, .consistency = consistency, .min_index = min_index,
+                           .catch_up = monotonic ? NODE_CATCH_UP_REQUIRED : NODE_CATCH_UP_BEST_EFFORT,
                            .timeout_ms = some_timeout(simulation), .stay = pick(simulation, 8) == 0);
     TELL(simulation, "client %zu asks node %zu, %s, not before %" PRIu64 ": %s", (size_t)(actor - simulation->actors) + 1,
          at + 1, (const char *[]){"linearizable", "lease", "stale"}[consistency], min_index, text);
@@ -186,6 +192,15 @@ static void note_result(struct operation *operation) {
     }
 }
 
+static void record_served(struct simulation *simulation, const struct client *client, raft_index index) {
+    size_t at = client->member->at;
+    if (client->life == client->member->life &&
+        (simulation->served_life[at] != client->life || index > simulation->served[at])) {
+        simulation->served[at] = index;
+        simulation->served_life[at] = client->life;
+    }
+}
+
 /* True: it is over. */
 static bool hear_line(struct simulation *simulation, struct actor *actor, struct operation *operation,
                       const struct client *client, size_t line_number) {
@@ -208,6 +223,7 @@ static bool hear_line(struct simulation *simulation, struct actor *actor, struct
     operation->linear.returned = client->answered_at;
     operation->result = memory_text(line->text, strlen(line->text));
     note_result(operation);
+    record_served(simulation, client, line->id.index);
     actor->seen = line->id.index > actor->seen ? line->id.index : actor->seen;
     simulation->floor = !operation->stale && line->id.index > simulation->floor ? line->id.index : simulation->floor;
     return true;

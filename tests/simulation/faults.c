@@ -256,6 +256,19 @@ void faults_kill(struct simulation *simulation, size_t at) {
     simulation->down_until_ms[at] = cluster->now_ms + draw(simulation, FAULT_CRASH, most_ms);
 }
 
+/* The end of reactor_run: the node stores its commit index, and the disk finishes all writes. */
+static void stop_cleanly(struct simulation *simulation, size_t at) {
+    struct member *member = &simulation->cluster->members[at];
+    raft_index applied = member->node->applier.applied.index;
+    node_store_commit_index(member->node);
+    while (member->write_count > 0) {
+        disk_perform_write(member);
+    }
+    ck_assert_msg(member->storage->state.commit_index >= applied, "node %zu stops cleanly, and forgets index %" PRIu64,
+                  at + 1, applied);
+    faults_kill(simulation, at);
+}
+
 /* As by SIGTERM: it hands over, finishes what it can, and is gone after a while. */
 static void stop_one(struct simulation *simulation, size_t at, bool begins) {
     struct node *node = simulation->cluster->members[at].node;
@@ -265,7 +278,7 @@ static void stop_one(struct simulation *simulation, size_t at, bool begins) {
         node_shut_down(node);
         *stops_ms = simulation->cluster->now_ms + NODE_SHUT_DOWN_GRACE_MS;
     } else if (*stops_ms != 0 && (node_may_end(node) || simulation->cluster->now_ms >= *stops_ms)) {
-        faults_kill(simulation, at);
+        stop_cleanly(simulation, at);
     }
 }
 

@@ -213,7 +213,20 @@ START_TEST(a_learner_forgets_the_leader_sooner_and_does_not_campaign) {
 }
 END_TEST
 
+START_TEST(a_follower_commits_a_hinted_entry_only_if_its_log_has_it) {
+    struct harness *h = follower(1);
+    raft_index before = raft_commit_index(h->raft);
+    raft_hint_committed(h->raft, ID(2, 1));
+    raft_hint_committed(h->raft, ID(1, 2));
+    ck_assert_uint_eq(raft_commit_index(h->raft), before);
+    raft_hint_committed(h->raft, ID(1, 1));
+    ck_assert_uint_eq(raft_commit_index(h->raft), before + 1);
+    harness_stop(h);
+}
+END_TEST
+
 static void add_tests(TCase *tcase) {
+    tcase_add_test(tcase, a_follower_commits_a_hinted_entry_only_if_its_log_has_it);
     tcase_add_test(tcase, it_waits_as_long_as_was_promised_and_a_little_that_differs);
     tcase_add_test(tcase, after_the_promise_it_waits_only_the_little);
     tcase_add_test(tcase, it_is_never_later_for_it);

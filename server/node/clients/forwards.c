@@ -255,6 +255,7 @@ void forwards_ended(struct node *node, uint64_t number, enum transport_end end, 
         if (answer->propose.count > 0) {
             traces_told(node, number, forward->to, &answer->propose.outcomes[0]);
         }
+        served_record_committed(&node->served, answer);
         hand_out(node, forward, answer->propose.outcomes, answer->propose.count);
     } else if (is_surely_not_taken(&answer->problem)) {
         requeue(node, forward);
@@ -267,6 +268,17 @@ void forwards_ended(struct node *node, uint64_t number, enum transport_end end, 
         fail_all(node, forward, &answer->problem);
     }
     free(forward);
+}
+
+bool forwards_has_clients(const struct forwards *forwards) {
+    for (const struct forward *forward = forwards->list; forward != NULL; forward = forward->next) {
+        for (const struct proposal *proposal = forward->proposals.head; proposal != NULL; proposal = proposal->next) {
+            if (proposal->done != NULL) {
+                return true;
+            }
+        }
+    }
+    return false;
 }
 
 bool forwards_cancel(struct node *node, uint64_t ticket, bool withdraw) {

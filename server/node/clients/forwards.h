@@ -43,6 +43,8 @@ struct forwards {
 
 void forwards_init(struct node *node);
 void forwards_clear(struct forwards *forwards);
+/* Returns true if a client waits for the leader's response to a forwarded command. */
+bool forwards_has_clients(const struct forwards *forwards);
 
 /* Sends the queued proposals to the leader, if another node is known to lead and may be asked. Tells the clients whose time
  * is over while it has their commands. Between proposals_turn and proposals_end_overdue. */

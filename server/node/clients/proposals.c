@@ -152,6 +152,7 @@ void proposals_deliver(struct node *node) {
     struct proposal *proposal;
     while ((proposal = proposal_list_pop(&node->proposals->finished)) != NULL) {
         if (proposal->done != NULL) {
+            served_record(&node->served, proposal->outcomes, proposal->count);
             proposal->done(proposal->context, proposal->outcomes, proposal->count);
             traces_answered(node, proposal->ticket);
             failovers_answered(node);
@@ -185,15 +186,17 @@ static bool is_withdrawn(const struct node *node, const struct proposal *proposa
     return proposal->withdrawn;
 }
 
-bool proposals_withdraw(struct node *node, uint64_t ticket) {
+bool proposals_withdraw(struct node *node, uint64_t ticket, bool *out_dropped) {
     struct proposal *proposal = find(node, ticket);
     if (proposal == NULL) {
         return false;
     }
     proposal->done = NULL;
     proposal->withdrawn = true;
+    *out_dropped = proposal->resolved == 0 && proposal->in_log == 0;
     struct proposal_list queued = proposal_list_take_if(&node->proposals->queued, is_withdrawn, node);
-    while ((proposal = proposal_list_pop(&queued)) != NULL) {
+    struct proposal_list held = proposal_list_take_if(&node->proposals->held, is_withdrawn, node);
+    while ((proposal = proposal_list_pop(&queued)) != NULL || (proposal = proposal_list_pop(&held)) != NULL) {
         drop(node, proposal);
     }
     return true;

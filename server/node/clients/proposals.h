@@ -91,8 +91,9 @@ void proposals_count_out(struct node *node, const struct proposal *proposal);
 void proposals_learn(struct node *node, const struct proposal *proposal);
 
 bool proposals_cancel(struct node *node, uint64_t ticket);
-/* The same, and what waits here for a leader is not proposed any more. */
-bool proposals_withdraw(struct node *node, uint64_t ticket);
+/* The same, and what waits here for a leader is not proposed any more. Sets `*out_dropped` if none of its commands
+ * has entered a log. */
+bool proposals_withdraw(struct node *node, uint64_t ticket, bool *out_dropped);
 
 /* Appends what is queued if this node leads, else refuses what must not be forwarded. */
 void proposals_turn(struct node *node);

@@ -18,6 +18,18 @@ void reads_clear(struct reads *reads) {
     *reads = (struct reads){0};
 }
 
+/* Makes a stale read wait for the writes that this node has responded to. Other reads get a read index that covers them. */
+static void wait_for_served(const struct node *node, const struct node_query *query, struct reads_query *read) {
+    raft_index served = node->served.index;
+    if (query->catch_up == NODE_CATCH_UP_REQUIRED) {
+        read->index = served > read->index ? served : read->index;
+    } else if (query->catch_up == NODE_CATCH_UP_BEST_EFFORT) {
+        uint32_t half_ms = query->wait.timeout_ms / 2;
+        read->served = served;
+        read->give_up_ms = node->now_ms + (half_ms < READS_MARK_MS ? half_ms : READS_MARK_MS);
+    }
+}
+
 static struct reads_query *add(struct node *node, const struct node_query *query, node_query_done done, void *context) {
     struct reads *reads = node->reads;
     reads->list = memory_grow(reads->list, &reads->capacity, reads->count + 1, sizeof *reads->list);
@@ -35,6 +47,9 @@ static struct reads_query *add(struct node *node, const struct node_query *query
         .done = done,
         .context = context,
     };
+    if (query->consistency == NODE_STALE) {
+        wait_for_served(node, query, added);
+    }
     node->work = true;
     return added;
 }
@@ -293,7 +308,8 @@ static void overdue_problem(const struct node *node, const struct reads_query *q
     } else if (node->core != NULL && query->state == READS_WAITING) {
         problem_set(out_problem, PROBLEM_TIMEOUT, false,
                     "node %" PRIu64 " has applied index %" PRIu64 " and did not reach %" PRIu64 " in time",
-                    node->options.id, node->applier.applied.index, query->index);
+                    node->options.id, node->applier.applied.index,
+                    query->index > query->served ? query->index : query->served);
     } else if (node_leader(node) == 0) {
         own_membership_no_leader_problem(node, out_problem);
     } else {
@@ -330,11 +346,30 @@ static bool is_over(const struct node *node, const struct reads_query *query, st
     return true;
 }
 
+/* Returns true if a best-effort read stops waiting for a write that does not arrive. A write that is known to be committed
+ * here needs no other node, so the read keeps waiting for it. */
+static bool give_up_on_served(struct node *node, const struct reads_query *query) {
+    if (query->served <= raft_commit_index(node->core)) {
+        return false;
+    }
+    if (query->served <= node->served.unreachable || node->shutting_down) {
+        return true;
+    }
+    if (!node_is_due(node, query->give_up_ms)) {
+        return false;
+    }
+    if (query->deadline_ms - query->give_up_ms >= READS_MARK_MS) { /* A short timeout decides nothing for other reads. */
+        node->served.unreachable = query->served;
+    }
+    return true;
+}
+
 /* Outside a cluster nothing is served, not even what is stale: an empty machine would pass for lost data. Nor from a state
  * that differs from the majority's. */
-static bool is_ready(const struct node *node, const struct reads_query *query) {
+static bool is_ready(struct node *node, const struct reads_query *query) {
     return node->core != NULL && !state_differs_differs(node) && query->state == READS_WAITING &&
-           query->index <= node->applier.applied.index;
+           query->index <= node->applier.applied.index &&
+           (query->served <= node->applier.applied.index || give_up_on_served(node, query));
 }
 
 static void deliver_one(struct node *node, const struct reads_query *query, const struct problem *problem) {

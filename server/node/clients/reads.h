@@ -28,7 +28,9 @@ struct reads_query {
     bool forward;
     bool mark; /* There is no query, and nobody to call. */
     uint64_t question;
-    raft_index index; /* The larger of read index and min_index. */
+    raft_index index;    /* The larger of read index and min_index. */
+    raft_index served;   /* A best-effort stale read waits for this index, too; 0: for none. */
+    uint64_t give_up_ms; /* When it stops waiting for `served`, unless that is known to be committed. */
     uint64_t deadline_ms;
     uint64_t session;    /* Not 0: the question is about this session (§6.3), and there is no body. */
     struct buffer *body; /* One reference. */

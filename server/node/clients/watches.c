@@ -18,8 +18,11 @@ uint64_t node_watch(struct node *node, raft_index from, const struct node_watche
     struct watches *watches = node->watches;
     watches->list = memory_grow(watches->list, &watches->capacity, watches->count + 1, sizeof *watches->list);
     struct watches_watch *watch = &watches->list[watches->count++];
-    *watch = (struct watches_watch){
-        .ticket = node_new_number(node), .next = from, .begun_ms = node->now_ms, .watcher = *watcher};
+    *watch = (struct watches_watch){.ticket = node_new_number(node),
+                                    .next = from,
+                                    .served = node->served.index,
+                                    .begun_ms = node->now_ms,
+                                    .watcher = *watcher};
     watch->mark = from == 0 ? reads_catch_up(node, READS_MARK_MS) : 0;
     node->work = true;
     return watch->ticket;
@@ -161,7 +164,8 @@ static void move_on(struct node *node, size_t at, raft_index first) {
         watch->state = WATCHES_OPEN;
         raft_index applied = node->applier.applied.index;
         raft_index reached = node->state_differs->reached; /* What is applied once more is not new. */
-        watch->next = watch->next != 0 ? watch->next : (applied > reached ? applied : reached) + 1;
+        raft_index newest = applied > reached ? applied : reached;
+        watch->next = watch->next != 0 ? watch->next : (newest > watch->served ? newest : watch->served) + 1;
         struct node_watcher watcher = watch->watcher;
         watcher.opened(watcher.context, watch->next);
     }

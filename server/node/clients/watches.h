@@ -25,9 +25,10 @@ enum watches_state {
 struct watches_watch {
     uint64_t ticket;
     enum watches_state state;
-    raft_index next; /* The index it is at: all before have been handed out. 0: new, and from the next one on. */
-    uint64_t mark;   /* New and from the next one on: what is committed now is old (reads_catch_up). */
-    uint64_t token;  /* The disk is reading for it; 0: it is not. */
+    raft_index next;   /* The index it is at: all before have been handed out. 0: new, and from the next one on. */
+    uint64_t mark;     /* New and from the next one on: what is committed now is old (reads_catch_up). */
+    uint64_t token;    /* The disk is reading for it; 0: it is not. */
+    raft_index served; /* A watch from "now" begins after this index, even if it is not applied yet. */
     uint64_t begun_ms;
     struct node_watcher watcher;
 };

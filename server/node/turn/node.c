@@ -40,6 +40,8 @@ struct node *node_create(const struct node_options *options, const struct node_i
         node_parts_destroy(node);
         return NULL;
     }
+    node->served.index = raft_commit_index(core); /* A long log is not fully applied yet. */
+    node->served.stored_commit_index = state.commit_index;
     forwards_init(node);
     member_requests_init(node);
     proposals_init(node);
@@ -161,6 +163,7 @@ static void perform_actions(struct node *node) {
     if (actions->write != 0 || snapshots_has_name(node)) {
         write_batch(node, actions);
     }
+    node->served.commit_index = actions->commit_index;
     disk_space_handed_over(node->disk_space);
     for (size_t i = 0; i < actions->read_count; i++) {
         reads_confirmed(node, &actions->reads[i]);
@@ -268,6 +271,7 @@ void node_turn(struct node *node, uint64_t now_ms) {
     snapshot_requests_turn(node);
     snapshots_turn(node, snapshot_sends_keep_after(node));
     if (node->core != NULL) {
+        raft_hint_committed(node->core, node->served.committed);
         perform_actions(node);
         learn_ready_index(node);
         snapshot_sends_turn(node);
@@ -360,10 +364,17 @@ void node_cancel(struct node *node, uint64_t ticket) {
     }
 }
 
-void node_withdraw(struct node *node, uint64_t ticket) {
-    if (!proposals_withdraw(node, ticket) && !forwards_cancel(node, ticket, true)) {
-        node_cancel(node, ticket);
+bool node_withdraw(struct node *node, uint64_t ticket) {
+    bool dropped;
+    if (proposals_withdraw(node, ticket, &dropped)) {
+        return dropped;
     }
+    if (forwards_cancel(node, ticket, true) || leader_transfer_cancel(node->leader_transfer, ticket) ||
+        member_requests_cancel(node->member_requests, ticket)) {
+        return false;
+    }
+    node_cancel(node, ticket);
+    return true;
 }
 
 /* What is queued here is refused at once (it entered no log); what is under way gets a short time to end. */
@@ -388,6 +399,10 @@ bool node_may_end(const struct node *node) {
     }
     if (node_is_leader(node)) {
         return raft_transferring(node->core) == 0;
+    }
+    /* The next life must find every write that this one responds to in its log. */
+    if (forwards_has_clients(node->forwards) || raft_commit_index(node->core) < node->served.index) {
+        return false;
     }
     /* The next leader tells what became of them. */
     return node->proposals->appended.head == NULL && leader_shutdown_is_free(node);

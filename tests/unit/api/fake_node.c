@@ -291,6 +291,7 @@ static struct fake_call *add_query(struct node *node, enum fake_call_kind kind, 
     call->sizes[0] = text.size;
     call->session = query->session;
     call->consistency = query->consistency;
+    call->catch_up = query->catch_up;
     call->min_index = query->min_index;
     return call;
 }
@@ -389,11 +390,16 @@ const void *node_machine_state(const struct node *node) {
     return node->machine_state;
 }
 
-void node_withdraw(struct node *node, uint64_t ticket) {
+bool node_is_behind(const struct node *node) {
+    return node->behind;
+}
+
+bool node_withdraw(struct node *node, uint64_t ticket) {
     node_cancel(node, ticket);
     for (size_t i = 0; i < node->call_count; i++) {
         node->calls[i].withdrawn = node->calls[i].withdrawn || node->calls[i].ticket == ticket;
     }
+    return !node->forwarded;
 }
 
 void node_trace(struct node *node, uint64_t ticket) {

@@ -37,6 +37,7 @@ struct fake_call {
     uint32_t timeout_ms;
     bool forward;
     enum node_consistency consistency;
+    enum node_catch_up catch_up;
     raft_index min_index;
     raft_node_id to;
     raft_index from;
@@ -67,6 +68,8 @@ struct node {
     struct failover failover;  /* At events_ms. */
     raft_node_id leader;
     bool ready;
+    bool behind;                      /* The result of node_is_behind. */
+    bool forwarded;                   /* Pending commands have left the node, so node_withdraw cannot drop them. */
     bool full;                        /* No command finds room. */
     uint64_t room;                    /* For so many bytes; 0: for any. */
     bool hold;                        /* Answers nobody until told otherwise. */

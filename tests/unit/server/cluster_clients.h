@@ -153,6 +153,7 @@ static inline void client_queried(void *context, const struct node_query_answer 
 struct query {
     const char *text; /* NULL: get "a". */
     enum node_consistency consistency;
+    enum node_catch_up catch_up;
     raft_index min_index;
     uint32_t timeout_ms; /* 0: the default. */
     bool stay;           /* forward=false */
@@ -166,6 +167,7 @@ static inline struct client *cluster_query_with(struct cluster *cluster, size_t 
         .body = body,
         .query = {body->data, body->size},
         .consistency = query.consistency,
+        .catch_up = query.catch_up,
         .min_index = query.min_index,
         .wait = {query.timeout_ms == 0 ? NODE_TIMEOUT_DEFAULT_MS : query.timeout_ms, !query.stay},
     };

@@ -1,4 +1,5 @@
 /* The store in a log store of the program's own: here one in memory, which outlives the store and fails when told to. */
+#include "storage/floor.h"
 #include "storage/log_store.h"
 
 #include "tests/check_main.h"
@@ -375,7 +376,34 @@ START_TEST(a_table_that_is_not_whole_is_refused) {
 }
 END_TEST
 
+START_TEST(the_commit_index_survives_a_clean_stop_unless_the_log_has_changed) {
+    struct setting now;
+    struct storage_state state;
+    begin(&now);
+    fill(&now);
+    ck_assert_int_eq(storage_write(now.storage, &(struct storage_write){.commit_index = 9}, &now.message), STORAGE_OK);
+    for (int i = 0; i < 2; i++) {
+        ck_assert_int_eq(reopen(&now), STORAGE_OK);
+        storage_state(now.storage, &state);
+        ck_assert_uint_eq(state.commit_index, 9);
+    }
+    storage_close(now.storage);
+    now.storage = NULL;
+    int directory = open(now.fixture.data, O_RDONLY | O_DIRECTORY);
+    struct floor floor;
+    ck_assert(floor_read(directory, &floor));
+    floor.newest.number--; /* As if an older raftd had written since. */
+    close(floor_create(directory, &floor));
+    close(directory);
+    ck_assert_int_eq(reopen(&now), STORAGE_OK);
+    storage_state(now.storage, &state);
+    ck_assert_uint_lt(state.commit_index, 9);
+    end(&now);
+}
+END_TEST
+
 static void add_tests(TCase *tcase) {
+    tcase_add_test(tcase, the_commit_index_survives_a_clean_stop_unless_the_log_has_changed);
     tcase_add_test(tcase, what_was_written_is_there_at_the_next_start);
     tcase_add_test(tcase, a_truncated_and_a_replaced_log_go_on);
     tcase_add_test(tcase, reads_are_bounded_and_what_is_gone_is_none);

@@ -269,7 +269,33 @@ START_TEST(one_connection_too_many_closes_one_without_a_call) {
 }
 END_TEST
 
+START_TEST(a_call_after_the_last_stream_of_goaway_is_not_processed) {
+    struct caller *caller = caller_open(begin());
+    check_call(caller, "/test.Echo/One", "hello", "0", "hello");
+    size_t messages = calls_seen.messages;
+    /* In one write, so that the server reads the call before it sends GOAWAY. */
+    struct json_writer frames = {0};
+    for (int i = 0; i <= GRPC_PINGS_MAX; i++) {
+        json_write_bytes(&frames,
+                         "\0\0\10\6\0\0\0\0\0"
+                         "12345678",
+                         17);
+    }
+    static const char call[] = "\0\0\45\1\4\0\0\0\3" /* HEADERS of stream 3 */
+                               "\203\206\4\16/test.Echo/One\17\20\20application/grpc"
+                               "\0\0\6\0\1\0\0\0\3" /* DATA */
+                               "\0\0\0\0\1x";
+    json_write_bytes(&frames, call, sizeof call - 1);
+    ck_assert(caller_send(caller, frames.data, frames.size));
+    json_writer_discard(&frames);
+    caller_until(caller, leaves);
+    ck_assert_uint_eq(calls_seen.messages, messages);
+    end(caller);
+}
+END_TEST
+
 static void add_tests(TCase *tcase) {
+    tcase_add_test(tcase, a_call_after_the_last_stream_of_goaway_is_not_processed);
     tcase_add_test(tcase, a_call_has_the_time_that_its_client_gives_it);
     tcase_add_test(tcase, a_silent_client_stays_for_hours_while_it_is_there);
     tcase_add_test(tcase, a_message_has_to_come_to_its_end);

@@ -203,7 +203,19 @@ START_TEST(a_leader_is_asked_for_so_many_at_once_and_the_others_get_no_location)
 }
 END_TEST
 
+START_TEST(a_change_that_may_take_effect_is_not_redirected) {
+    struct pair pair = begin();
+    pair.follower->node->problem.outcome_unknown = true;
+    struct reply reply = post(pair.follower, "/v1/members/3/promote?forward=false", "");
+    ck_assert_uint_eq(reply.status, 503);
+    ck_assert_ptr_nonnull(strstr(reply.body, "\"outcome\":\"unknown\""));
+    reply_free(&reply);
+    end(&pair);
+}
+END_TEST
+
 static void add_tests(TCase *tcase) {
+    tcase_add_test(tcase, a_change_that_may_take_effect_is_not_redirected);
     tcase_add_test(tcase, a_follower_that_is_not_to_forward_sends_the_client_to_the_leader);
     tcase_add_loop_test(tcase, nobody_is_sent_to_another_node_or_cluster_at_the_leaders_url, 0, 2);
     tcase_add_test(tcase, a_body_of_lines_is_sent_on_as_a_whole);

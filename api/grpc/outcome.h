@@ -1,0 +1,20 @@
+/* Decides which status may end a call whose command has taken effect, or still may. Clients take most errors as proof that
+ * nothing happened, and send the request again. gRPC and the JSON gateway both pass such a status through here. */
+#ifndef RAFTD_API_GRPC_OUTCOME_H
+#define RAFTD_API_GRPC_OUTCOME_H
+
+#include "api/grpc/call.h"
+
+#define GRPC_TIMED_OUT        "etcdserver: request timed out"
+#define GRPC_LEADER_FAILED    GRPC_TIMED_OUT ", possibly due to previous leader failure"
+#define GRPC_RESPONSE_DROPPED "etcdserver: it is done, but there is no room for the answer"
+
+struct grpc_status {
+    enum grpc_code code;
+    const char *text; /* Borrowed; may be NULL. */
+};
+
+/* Returns `status` if it leaves the outcome open, and otherwise a status that does. */
+struct grpc_status grpc_leave_outcome_open(struct grpc_status status);
+
+#endif

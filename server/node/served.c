@@ -1,0 +1,32 @@
+#include "server/node/served.h"
+
+#include "server/node/node_state.h"
+
+void served_record(struct served *served, const struct message_outcome *outcomes, size_t count) {
+    for (size_t i = 0; i < count; i++) {
+        if (outcomes[i].problem.code == PROBLEM_NONE && outcomes[i].id.index > served->index) {
+            served->index = outcomes[i].id.index;
+        }
+    }
+}
+
+void served_record_committed(struct served *served, const struct message_answer *response) {
+    for (size_t i = 0; i < response->propose.count; i++) {
+        const struct message_outcome *outcome = &response->propose.outcomes[i];
+        if (outcome->problem.code == PROBLEM_NONE && outcome->id.term == response->term &&
+            outcome->id.index > served->committed.index) {
+            served->committed = outcome->id;
+        }
+    }
+}
+
+bool node_is_behind(const struct node *node) {
+    return node->applier.applied.index < node->served.index;
+}
+
+void node_store_commit_index(struct node *node) {
+    if (node->served.commit_index > node->served.stored_commit_index) {
+        node_write(node, &(struct storage_write){.commit_index = node->served.commit_index});
+        node->core_write_offset++; /* The write is not the core's. */
+    }
+}
