@@ -69,6 +69,7 @@ enum { PAIRS_AT_ONCE = 5000 /* Between two turns of the loop. */ };
 
 struct hashing {
     struct etcd_listing *listing;
+    struct node_state_hold *hold;
     struct etcd_listing_head head;
     int64_t revision;  /* Asked for; 0: the newest. */
     int64_t compacted; /* When it was opened; 0: nobody wants to know. */
@@ -78,6 +79,7 @@ struct hashing {
 static void release(void *state) {
     struct hashing *hashing = state;
     etcd_listing_close(hashing->listing);
+    node_release_state(hashing->hold);
     free(hashing);
 }
 
@@ -113,6 +115,7 @@ static const struct fault *open(struct gateway_call *call, struct hashing *hashi
     static const struct json_span all = {.data = "", .size = 1};
     const struct etcd_range range = {.key = all, .range_end = all, .revision = hashing->revision};
     const struct store *store = node_machine_state(call->api->node);
+    hashing->hold = node_hold_state(call->api->node);
     hashing->hash = 0xCBF29CE484222325U;
     hashing->compacted = call->method->handle == gateway_hash_kv ? store->compacted : 0;
     return etcd_listing_open(store, &range, &hashing->listing, &hashing->head);

@@ -65,6 +65,7 @@ static void fail(struct gateway_call *call, const struct gateway_error *error) {
 
 struct pieces {
     struct etcd_listing *listing;
+    struct node_state_hold *hold;
     bool keys_only;
     struct etcd_range_response last; /* What follows the pairs. */
     bool ended;
@@ -128,6 +129,7 @@ static size_t read_pieces(void *context, char *bytes, size_t capacity) {
 static void close_pieces(void *context) {
     struct pieces *pieces = context;
     etcd_listing_close(pieces->listing);
+    node_release_state(pieces->hold);
     free(pieces->writer.data);
     free(pieces);
 }
@@ -146,6 +148,7 @@ static void send_pieces(struct gateway_call *call, struct etcd_listing *listing,
     struct pieces *pieces = memory_alloc(sizeof *pieces);
     *pieces =
         (struct pieces){.listing = listing, .keys_only = keys_only, .last = {.more = whole->more, .count = whole->count}};
+    pieces->hold = node_hold_state(call->api->node);
     const struct etcd_range_response first = {.header = whole->header};
     protobuf_write(&etcd_range_response_shape, &first, &pieces->writer);
     struct protobuf_writer last = {.counts = true};

@@ -187,6 +187,10 @@ bool node_check(const struct node *node, struct json_span command, struct proble
 
 /* The machine's, until the next turn. */
 const void *node_machine_state(const struct node *node);
+/* Keeps that state from being destroyed if a snapshot replaces it. A caller that keeps references into the state beyond
+ * this turn takes a hold, and releases it after dropping them, before node_destroy. Releasing NULL is a no-op. */
+struct node_state_hold *node_hold_state(struct node *node);
+void node_release_state(struct node_state_hold *hold);
 
 enum node_consistency {
     NODE_LINEARIZABLE,

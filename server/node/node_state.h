@@ -36,6 +36,7 @@ struct node {
     struct members_history members_history;
     struct entry_cache cache;
     struct applier applier;
+    struct node_state_hold *state_hold; /* The hold on applier.state; NULL if it has no holder. */
     struct cluster_clock clock;
     struct cluster_level cluster_level;
     struct own_membership own_membership;

@@ -2,7 +2,8 @@
  * meanwhile, and copies none of them. For answers that are too large to be made at once.
  *
  * A listing is opened where the state is read (a query's callback), and belongs to that thread. It may be gone through more
- * than once: first for the size of the answer, then for its bytes. */
+ * than once: first for the size of the answer, then for its bytes. It shares reference counts with the state, so a caller
+ * that keeps it beyond the turn must hold the state (node_hold_state). */
 #ifndef RAFTD_MACHINE_ETCD_LISTING_H
 #define RAFTD_MACHINE_ETCD_LISTING_H
 

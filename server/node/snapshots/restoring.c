@@ -160,6 +160,10 @@ static void swap(struct node *node, struct restored *restored) {
 void restoring_adopt(struct node *node, struct restored *restored) {
     assert(node->snapshots->taking == NULL); /* It reads a frozen view of what is freed here (snapshots_hold). */
     swap(node, restored);
+    if (node->state_hold != NULL) { /* Its last holder discards the old state. */
+        node->state_hold = NULL;
+        restored->state = NULL;
+    }
     restoring_discard_elsewhere(node, restored);
     restored->state = NULL;
     restored->sessions = NULL;

@@ -30,7 +30,8 @@ void restoring_discard(struct restored *restored);
 void restoring_discard_elsewhere(struct node *node, const struct restored *restored);
 
 /* What the file told is this node's state from now on: machine, table, members and applied index. What it had before is
- * freed on the long lane. The consensus module, the log, the cache and those who wait are the caller's. */
+ * freed on the long lane, once it has no holder (node_hold_state). The consensus module, the log, the cache and those who
+ * wait are the caller's. */
 void restoring_adopt(struct node *node, struct restored *restored);
 
 /* At the start: state and log as the store has them, the snapshot first. The consensus module, or NULL when what is there

@@ -55,6 +55,7 @@ static void forget(struct node *node) {
 }
 
 void fake_node_destroy(struct node *node) {
+    assert(node->state_holds == 0);
     forget(node);
     free(node);
 }
@@ -392,6 +393,20 @@ const void *node_machine_state(const struct node *node) {
 
 bool node_is_behind(const struct node *node) {
     return node->behind;
+}
+
+struct node_state_hold *node_hold_state(struct node *node) {
+    node->state_holds++;
+    node->state_holds_taken++;
+    return (void *)node;
+}
+
+void node_release_state(struct node_state_hold *hold) {
+    struct node *node = (void *)hold;
+    if (node != NULL) {
+        assert(node->state_holds > 0);
+        node->state_holds--;
+    }
 }
 
 bool node_withdraw(struct node *node, uint64_t ticket) {

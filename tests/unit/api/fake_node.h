@@ -78,6 +78,8 @@ struct node {
     const char *result;               /* JSON; of proposals and queries. */
     const struct machine *machine;    /* Answers these instead; NULL: none. */
     void *machine_state;              /* Its own; borrowed. */
+    size_t state_holds;               /* Holds that are not released yet. */
+    size_t state_holds_taken;         /* All holds so far. */
     bool duplicate;                   /* Of proposals: it is a first attempt's, ... (Of changes: it was so already.) */
     bool omitted;                     /* ... and was not kept. */
     const struct raft_entry *entries; /* Of the log. */

@@ -123,6 +123,7 @@ START_TEST(a_large_value_is_taken_and_a_larger_one_refused_in_etcds_words) {
     ck_assert_str_eq(range->status, "0");
     ck_assert_uint_gt(range->size, MOST - 8);
     ck_assert_uint_lt(range->size, MOST + 100);
+    ck_assert_uint_eq(harness->node->state_holds_taken, 1); /* The response outlives the turn. */
     free(value);
     caller_close(caller);
     gateway_end(harness);

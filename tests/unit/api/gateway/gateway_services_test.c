@@ -106,6 +106,7 @@ START_TEST(a_hash_is_that_of_the_keys_at_a_revision) {
     char *second = ask_hash(harness, "/v3/maintenance/hashkv", "{}");
     char *old = ask_hash(harness, "/v3/maintenance/hashkv", "{\"revision\":2}");
     char *all = ask_hash(harness, "/v3/maintenance/hash", "{}");
+    ck_assert_uint_eq(harness->node->state_holds_taken, 4);
     ck_assert_str_ne(first, second);
     ck_assert_str_eq(first, old);
     ck_assert_ptr_nonnull(strstr(first, "\"compact_revision\":\"-1\""));
