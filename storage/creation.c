@@ -59,8 +59,17 @@ static enum storage_error write_floor(const struct directory *directory, const s
     return STORAGE_OK;
 }
 
-enum storage_error creation_make(const struct directory *directory, raft_node_id node_id,
-                                 struct storage_message *out_message) {
+/* Step 5, also for a store whose creation was interrupted just before it. */
+static enum storage_error creation_finish(const struct directory *directory, struct storage_message *out_message) {
+    if (unlinkat(directory->descriptor, DIRECTORY_CREATING, 0) != 0) {
+        return errno == ENOENT ? STORAGE_OK : failed(directory, "the file creating", out_message);
+    }
+    return fsync(directory->descriptor) == 0 ? STORAGE_OK : failed(directory, "the directory", out_message);
+}
+
+/* In a directory that is DIRECTORY_EMPTY or DIRECTORY_HALF_MADE. */
+static enum storage_error creation_make(const struct directory *directory, raft_node_id node_id,
+                                        struct storage_message *out_message) {
     if (!mark(directory)) {
         return failure_tell(out_message, STORAGE_FAILED, "cannot make a store in %.200s: %s", directory->path,
                             failure_of_sync(errno));
@@ -88,9 +97,28 @@ enum storage_error creation_make(const struct directory *directory, raft_node_id
     return error == STORAGE_OK ? creation_finish(directory, out_message) : error;
 }
 
-enum storage_error creation_finish(const struct directory *directory, struct storage_message *out_message) {
-    if (unlinkat(directory->descriptor, DIRECTORY_CREATING, 0) != 0) {
-        return errno == ENOENT ? STORAGE_OK : failed(directory, "the file creating", out_message);
+enum storage_error creation_ensure(const struct directory *directory, raft_node_id node_id,
+                                   struct storage_message *out_message) {
+    enum directory_contents contents = DIRECTORY_FOREIGN;
+    char name[256] = "";
+    if (!directory_look(directory, &contents, name)) {
+        return failure_tell(out_message, STORAGE_UNUSABLE, "cannot read the data directory %.200s: %s", directory->path,
+                            strerror(errno));
     }
-    return fsync(directory->descriptor) == 0 ? STORAGE_OK : failed(directory, "the directory", out_message);
+    switch (contents) {
+    case DIRECTORY_EMPTY:
+    case DIRECTORY_HALF_MADE:
+        return creation_make(directory, node_id, out_message);
+    case DIRECTORY_STORE:
+        return creation_finish(directory, out_message);
+    case DIRECTORY_BEHEADED:
+        return failure_tell(out_message, STORAGE_DAMAGED, "the data directory %.200s lacks the file identity" FAILURE_CURE,
+                            directory->path);
+    case DIRECTORY_FOREIGN:
+        break;
+    }
+    return failure_tell(out_message, STORAGE_UNUSABLE,
+                        "the data directory %.200s is not empty and is not a raftd data directory (it holds %.100s): use "
+                        "another, or empty it",
+                        directory->path, name);
 }

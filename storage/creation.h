@@ -11,11 +11,8 @@
 
 #include "storage/directory.h"
 
-/* In a directory that is DIRECTORY_EMPTY or DIRECTORY_HALF_MADE. */
-enum storage_error creation_make(const struct directory *directory, raft_node_id node_id,
-                                 struct storage_message *out_message);
-
-/* Step 5 for a store whose making was interrupted just before it. */
-enum storage_error creation_finish(const struct directory *directory, struct storage_message *out_message);
+/* Creates a store if the directory has none. Returns an error if the directory holds anything else. */
+enum storage_error creation_ensure(const struct directory *directory, raft_node_id node_id,
+                                   struct storage_message *out_message);
 
 #endif

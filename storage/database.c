@@ -1,7 +1,6 @@
 #include "storage/database.h"
 
 #include "storage/failure.h"
-#include "storage/space.h"
 
 #include "server/base/memory.h"
 
@@ -95,7 +94,6 @@ enum storage_error database_open(const char *path, bool is_new, raft_node_id nod
     database->buffer_bytes = write_buffer_bytes(node_id);
     database->reserve = (struct zeros_ahead){.directory = -1, .log = -1};
     pthread_mutex_init(&database->writing, NULL);
-    pthread_cond_init(&database->compacted, NULL);
     char *text = NULL;
     database->handle = leveldb_open(database->options, path, &text);
     if (text != NULL) {
@@ -124,7 +122,6 @@ void database_close(struct database *database) {
     leveldb_readoptions_destroy(database->verified);
     leveldb_options_destroy(database->options);
     leveldb_cache_destroy(database->cache);
-    pthread_cond_destroy(&database->compacted);
     pthread_mutex_destroy(&database->writing);
     free(database->failure);
     free(database);
@@ -139,18 +136,30 @@ static void cut_reserve(struct database *database) {
     }
 }
 
-void database_compact(struct database *database, int directory, const struct record_key *begin,
-                      const struct record_key *end) {
+void database_flush(struct database *database) {
     pthread_mutex_lock(&database->writing);
     cut_reserve(database); /* It begins with another log. */
-    database->compacting = true;
-    database->data_directory = directory;
+    bool may_flush = database->failure == NULL;
+    database->flushing = may_flush;
     pthread_mutex_unlock(&database->writing);
-    leveldb_compact_range(database->handle, begin->bytes, begin->size, end->bytes, end->size);
+    if (!may_flush) {
+        return;
+    }
+    /* The range must overlap no table (storage/README.md). The empty key sorts before all records. */
+    leveldb_compact_range(database->handle, "", 0, "", 0);
     pthread_mutex_lock(&database->writing);
-    database->compacting = false;
-    pthread_cond_signal(&database->compacted);
+    database->flushing = false;
     pthread_mutex_unlock(&database->writing);
+}
+
+bool database_has_failed(struct database *database, struct storage_message *out_message) {
+    pthread_mutex_lock(&database->writing);
+    bool failed = database->failure != NULL;
+    if (failed && out_message != NULL) {
+        snprintf(out_message->text, sizeof out_message->text, "%s", database->failure);
+    }
+    pthread_mutex_unlock(&database->writing);
+    return failed;
 }
 
 /* In memory; not less than what the log holds, since each record takes more there. */
@@ -168,7 +177,7 @@ static bool is_buffer_full(const struct database *database) {
 
 void database_reserve(struct database *database) {
     pthread_mutex_lock(&database->writing);
-    if (!database->compacting && database->failure == NULL) {
+    if (!database->flushing && database->failure == NULL) {
         uint64_t used = used_bytes(database);
         if (used <= database->buffer_bytes) {
             zeros_ahead_extend(&database->reserve, used);
@@ -180,10 +189,6 @@ void database_reserve(struct database *database) {
 char *database_write(struct database *database, leveldb_writebatch_t *batch) {
     char *text = NULL;
     pthread_mutex_lock(&database->writing);
-    while (database->compacting && is_buffer_full(database) &&
-           !space_has_kept(database->data_directory, space_measure_directory)) {
-        pthread_cond_wait(&database->compacted, &database->writing);
-    }
     if (database->reserve.log >= 0 && is_buffer_full(database)) {
         cut_reserve(database);
     }

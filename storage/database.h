@@ -17,9 +17,7 @@ struct database {
     leveldb_writeoptions_t *synced;
     size_t buffer_bytes; /* LevelDB writes a table when it holds more in memory. */
     pthread_mutex_t writing;
-    bool compacting;            /* By database_compact; this and the next are under `writing`. */
-    int data_directory;         /* As given to it. */
-    pthread_cond_t compacted;   /* It has ended. */
+    bool flushing;              /* database_flush is running; under `writing`. */
     struct zeros_ahead reserve; /* In the log, under `writing`. */
     char *failure;              /* What the first write that failed said, under `writing`; owned, NULL: none has. */
 };
@@ -40,11 +38,12 @@ char *database_write(struct database *database, leveldb_writebatch_t *batch);
 /* Before a write, when the file system has plenty of room: it, and those that follow, are cheaper then (zeros_ahead.h). */
 void database_reserve(struct database *database);
 
-/* Has LevelDB rewrite what lies between two keys, without what was deleted. Beside writes: but LevelDB 1.23 crashes when it
- * has no room for the table of a full buffer meanwhile. So a write that needs another buffer waits for the end while little
- * is free on the file system of `directory` (-1: not asked). */
-void database_compact(struct database *database, int directory, const struct record_key *begin,
-                      const struct record_key *end);
+/* Makes LevelDB write its buffer to a table and delete obsolete files, and waits for that. Runs concurrently with writes,
+ * on one thread at a time. Does nothing after a failed write. If the flush fails, the next write returns the error. */
+void database_flush(struct database *database);
+
+/* Returns true if a write has failed, and its error in `out_message` unless that is NULL. */
+bool database_has_failed(struct database *database, struct storage_message *out_message);
 
 /* Removes LevelDB's files at `path`, and only those; nothing there is fine. */
 enum storage_error database_remove(const char *path, struct storage_message *out_message);

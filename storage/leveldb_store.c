@@ -286,8 +286,19 @@ static void look_for_files(struct leveldb_store *store) {
     }
 }
 
+/* Reopens LevelDB if storage_compact has found the disk full. A full node may have no write that would do so. */
+static void resume_compaction(struct leveldb_store *store) {
+    struct storage_message message;
+    size_t tried = 0;
+    if (!store->failed && database_has_failed(store->database, &message) && lacks_room(STORAGE_FAILED, &message) &&
+        space_has_slack(store->directory->descriptor, space_measure_directory)) {
+        store->failed = open_anew(store, &tried, &store->failure) != STORAGE_OK;
+    }
+}
+
 static void leveldb_store_room(struct storage *storage, struct storage_room *out_room) {
     struct leveldb_store *store = self(storage);
+    resume_compaction(store);
     space_look(&store->space, out_room);
     look_for_files(store);
     out_room->files_deleted = store->files_deleted;
@@ -320,33 +331,6 @@ static const struct store_operations operations = {.close = leveldb_store_close,
                                                    .compact = leveldb_store_compact,
                                                    .directory = leveldb_store_directory,
                                                    .size_bytes = leveldb_store_size_bytes};
-
-/* Makes a store when there is none; afterwards the directory holds one, or it is not ours. */
-static enum storage_error make_if_absent(const struct directory *directory, raft_node_id node_id,
-                                         struct storage_message *out_message) {
-    enum directory_contents contents = DIRECTORY_FOREIGN;
-    char name[256] = "";
-    if (!directory_look(directory, &contents, name)) {
-        return failure_tell(out_message, STORAGE_UNUSABLE, "cannot read the data directory %.200s: %s", directory->path,
-                            strerror(errno));
-    }
-    switch (contents) {
-    case DIRECTORY_EMPTY:
-    case DIRECTORY_HALF_MADE:
-        return creation_make(directory, node_id, out_message);
-    case DIRECTORY_STORE:
-        return creation_finish(directory, out_message);
-    case DIRECTORY_BEHEADED:
-        return failure_tell(out_message, STORAGE_DAMAGED, "the data directory %.200s lacks the file identity" FAILURE_CURE,
-                            directory->path);
-    case DIRECTORY_FOREIGN:
-        break;
-    }
-    return failure_tell(out_message, STORAGE_UNUSABLE,
-                        "the data directory %.200s is not empty and is not a raftd data directory (it holds %.100s): use "
-                        "another, or empty it",
-                        directory->path, name);
-}
 
 static enum storage_error check_identity(const struct directory *directory, raft_node_id node_id,
                                          struct storage_identity *out_identity, struct storage_message *out_message) {
@@ -468,7 +452,7 @@ enum storage_error storage_open(const char *path, raft_node_id node_id, void (*l
     store->names.descriptor = -1;
     struct storage_identity identity;
     struct mended mended = {.count = 0};
-    error = make_if_absent(directory, node_id, out_message);
+    error = creation_ensure(directory, node_id, out_message);
     if (error == STORAGE_OK) {
         error = check_identity(directory, node_id, &identity, out_message);
     }

@@ -1,5 +1,6 @@
 #include "storage/removal.h"
 
+#include "storage/reclaim.h"
 #include "storage/record.h"
 #include "storage/space.h"
 
@@ -48,10 +49,5 @@ bool removal_run(struct database *database, int directory, raft_index base) {
     if (!has_slack || !space_has_slack(directory, space_measure_directory)) {
         return false;
     }
-    if (ok && base > 0) {
-        struct record_key begin = record_entry_key(0);
-        struct record_key end = record_entry_key(base);
-        database_compact(database, directory, &begin, &end);
-    }
-    return true;
+    return ok && (base == 0 || reclaim_space(database, directory, base));
 }

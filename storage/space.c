@@ -221,9 +221,3 @@ bool space_has_slack(int directory, space_measure measure) {
     uint64_t total_bytes = 0;
     return !measure(directory, &free_bytes, &total_bytes) || free_bytes >= limits_of(total_bytes).slack;
 }
-
-bool space_has_kept(int directory, space_measure measure) {
-    uint64_t free_bytes = 0;
-    uint64_t total_bytes = 0;
-    return !measure(directory, &free_bytes, &total_bytes) || free_bytes >= limits_of(total_bytes).kept;
-}

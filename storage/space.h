@@ -50,8 +50,6 @@ void space_look(struct space *space, struct storage_room *out_room);
 /* May a file that is not the log (a snapshot) grow by so many bytes? Not into what LevelDB needs to rewrite the tables it
  * has, nor into the slack; but the ballast is let go for it, because a snapshot is what gives the log's space back. */
 bool space_take_for_file(int directory, space_measure measure, uint64_t bytes);
-/* Is there as much as is kept for LevelDB, which makes new tables of old ones and of what it holds in memory? */
-bool space_has_kept(int directory, space_measure measure);
 /* Is there room to write that entries are removed, before they are? */
 bool space_has_slack(int directory, space_measure measure);
 

@@ -140,9 +140,9 @@ enum storage_error storage_read(struct storage *storage, raft_index first, raft_
                                 struct raft_entry **out_entries, size_t *out_count, struct buffer **out_buffer,
                                 struct storage_message *out_message);
 
-/* Gives the space of what was removed from the log back to the system: LevelDB rewrites what is left of those ranges. Takes
- * as long as it takes; on the background thread, beside writes. False: not all was done, because the disk has no room even
- * to write that something is removed; to be tried again. */
+/* Frees the space of the entries that were removed from the log. Runs on the background thread, concurrently with writes.
+ * Returns false if the caller should try again later: the disk is too full even for deletions, a write has failed, or
+ * LevelDB is still busy. */
 bool storage_compact(struct storage *storage);
 
 /* The directory in which snapshot files lie (storage/snapshot_file.h); NULL: the twin in memory, which has none. */

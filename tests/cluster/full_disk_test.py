@@ -302,6 +302,24 @@ class FullDiskTest(ClusterTest):
         cluster.wait_equal()
         self.check_alive(cluster)
 
+    def test_an_idle_node_frees_its_log_after_the_disk_was_full_during_a_compaction(self):
+        cluster = self.small_disks(1, ["--snapshot-entries", "1000000000"])
+        node = cluster.nodes[0]
+
+        def log_bytes():
+            return sum(entry.stat().st_size for entry in os.scandir(os.path.join(node.disk, "data", "log.db")))
+
+        for number in range(3):
+            for _ in range(40):
+                wait_for(lambda: self.put(node, "x", os.urandom(100000).hex()).status == 200, "a command is accepted")
+            self.assertEqual(node.ask("POST", "/v1/snapshot").status, 200)
+            self.fill_and_wait(node)
+            self.check_alive(cluster)
+            self.clear(node)
+            wait_for(lambda: log_bytes() < 6 * MIB, "the space of the log is freed")
+            self.wait_writable(node, f"again{number}")
+        self.assertEqual(node.stop(), 0)
+
     def test_deaths_and_transfers_while_the_disks_fill(self):
         cluster = self.small_disks(arguments=["--snapshot-entries", "1000000000"])
         stop = threading.Event()

@@ -1,6 +1,6 @@
 /* A write of the removal that fails leaves a part of its record in LevelDB's log: nothing may be put behind it and counted.
  */
-#include "storage/database.h"
+#include "storage/removal.h"
 
 #include "tests/check_main.h"
 #include "tests/crash/inject.h"
@@ -97,9 +97,7 @@ struct compaction {
 
 static void *run_compaction(void *context) {
     struct compaction *compaction = context;
-    const struct record_key begin = record_entry_key(0);
-    const struct record_key end = record_entry_key(UINT64_MAX);
-    database_compact(compaction->database, compaction->directory, &begin, &end);
+    removal_run(compaction->database, compaction->directory, 19000);
     atomic_store(&compaction->done, true);
     return NULL;
 }
@@ -123,7 +121,7 @@ static void fill_disk_after(size_t writes) {
     leveldb_writebatch_put(batch, "w", 1, bytes, sizeof bytes);
     leveldb_compact_range(compaction.database->handle, NULL, 0, NULL, 0); /* It has nothing to do by itself then. */
     leveldb_free(database_write(compaction.database, batch));
-    inject_space(1 << 30, 1 << 20);
+    inject_space(1 << 30, 1 << 29);
     pthread_t thread;
     ck_assert_int_eq(pthread_create(&thread, NULL, run_compaction, &compaction), 0);
     for (size_t i = 0; !atomic_load(&compaction.done); i++) {
@@ -149,8 +147,34 @@ START_TEST(a_disk_that_fills_up_during_a_compaction_ends_no_process) {
 }
 END_TEST
 
+/* A node that is full rejects commands, so no write comes that would reopen LevelDB. */
+START_TEST(compaction_resumes_without_a_write_after_a_full_disk) {
+    bool hit = true;
+    for (uint64_t at = 1; hit; at++) {
+        struct fixture fixture = fixture_create();
+        struct storage *storage = fixture_open(&fixture);
+        fixture_append(storage, 1, 500, 1000);
+        fixture_compact(storage, 490, (struct raft_entry_id){495, 1});
+        uint64_t before = storage_size_bytes(storage);
+        inject_begin(
+            &(struct inject){.below = fixture.base, .calls = INJECT_OPEN, .at = at, .error = ENOSPC, .stays = true});
+        storage_compact(storage);
+        hit = inject_end().hit;
+        for (size_t tries = 1; !storage_compact(storage); tries++) {
+            ck_assert_uint_lt(tries, 10);
+            struct storage_room room;
+            storage_room(storage, &room);
+        }
+        ck_assert_uint_lt(storage_size_bytes(storage), before - 400000);
+        storage_close(storage);
+        fixture_destroy(&fixture);
+    }
+}
+END_TEST
+
 static void add_tests(TCase *tcase) {
     tcase_add_loop_test(tcase, nothing_is_promised_behind_a_record_that_failed, 0, 2);
+    tcase_add_test(tcase, compaction_resumes_without_a_write_after_a_full_disk);
     tcase_add_test(tcase, a_disk_that_fills_up_during_a_compaction_ends_no_process);
     tcase_add_test(tcase, a_log_begun_after_a_write_without_room_is_no_damage);
 }

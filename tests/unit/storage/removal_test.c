@@ -96,14 +96,32 @@ static uint64_t bytes_of(const struct scene *scene) {
     return size;
 }
 
+/* Retries as the node does: on a busy machine LevelDB may need longer than one call waits. */
+static void remove_up_to(const struct scene *scene, raft_index base) {
+    for (size_t tries = 1; !removal_run(scene->database, -1, base); tries++) {
+        ck_assert_uint_lt(tries, 10);
+    }
+}
+
+/* The entries and their deletions reach the disk in one table, which overlaps no other. */
+START_TEST(space_of_entries_in_the_write_buffer_is_freed) {
+    struct scene scene = scene_create();
+    for (raft_index last = 2000; last <= 6000; last += 2000) {
+        put_range(&scene, last - 1999, last);
+        remove_up_to(&scene, last);
+        ck_assert_uint_lt(bytes_of(&scene), 200000);
+    }
+    scene_destroy(&scene);
+}
+END_TEST
+
 START_TEST(the_space_is_given_back) {
     struct scene scene = scene_create();
     for (raft_index first = 1; first <= 20000; first += 1000) {
         put_range(&scene, first, first + 999);
     }
     ck_assert_uint_gt(bytes_of(&scene), 15000000);
-    removal_run(scene.database, -1, 19900);
-    removal_run(scene.database, -1, 19900); /* A merge that was under way may keep a table once. */
+    remove_up_to(&scene, 19900);
     expect_left(&scene, 19901, 100);
     ck_assert_uint_lt(bytes_of(&scene), 2000000);
     scene_destroy(&scene);
@@ -113,6 +131,7 @@ END_TEST
 static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, entries_up_to_the_base_go_and_nothing_else);
     tcase_add_test(tcase, a_base_far_above_what_is_left_costs_no_deletion_of_what_never_was);
+    tcase_add_test(tcase, space_of_entries_in_the_write_buffer_is_freed);
     tcase_add_test(tcase, the_space_is_given_back);
 }
 

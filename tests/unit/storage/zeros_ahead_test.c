@@ -131,14 +131,12 @@ END_TEST
 START_TEST(a_compaction_begins_another_log_too) {
     struct scene scene;
     struct log_file_verdict verdict;
-    const struct record_key begin = record_entry_key(0);
-    const struct record_key end = record_entry_key(9);
     open_scene(&scene);
     keep_newest(&scene);
     write_record(&scene, 100);
     database_reserve(scene.database);
     ck_assert_uint_ge(look(&scene, "kept", &verdict), ZEROS_AHEAD_BYTES);
-    database_compact(scene.database, -1, &begin, &end);
+    database_flush(scene.database);
     ck_assert_uint_lt(look(&scene, "kept", &verdict), 200);
     ck_assert_int_eq(verdict.state, LOG_FILE_WHOLE);
     ck_assert_uint_eq(verdict.records, 1);
