@@ -92,12 +92,12 @@ const etcd = {
         const [found] = JSON.parse(result).kvs ?? [];
         if (!found) return undefined;
         const text = decode(found.value);
-        return { shown: text ?? found.value, isBinary: text === null, version: found.mod_revision, lease: found.lease };
+        return { shown: text ?? found.value, isBinary: text === null, base64: found.value, version: found.mod_revision, lease: found.lease };
     },
 
     // A key keeps its lease.
-    save(id, text, seen) {
-        return when(id, seen, { request_put: { key: id, value: encode(text), ...(seen && { ignore_lease: true }) } });
+    save(id, text, seen, lifeMs, value = encode(text)) {
+        return when(id, seen, { request_put: { key: id, value, ...(seen && { ignore_lease: true }) } });
     },
     remove: (id, seen) => when(id, seen, { request_delete_range: { key: id } }),
 };

@@ -79,6 +79,8 @@ export class KeyEditor {
         // A text field has line ends of its own.
         this.isFixed = Boolean(seen?.isBinary) || text.value !== this.shown;
         this.shown = text.value;
+        // While the field has this text, it stands for the stored bytes.
+        this.stored = { text: text.value, base64: seen?.base64 };
         life.value = seen?.endsMs ? Math.max(1, Math.ceil((seen.endsMs - performance.now()) / 1000)) : "";
         setPlain(this.facts, seen ? `${this.describe(seen)}${this.isFixed ? ` · ${fixedWords}` : ""}` : "");
     }
@@ -109,7 +111,8 @@ export class KeyEditor {
         const { key, text, life } = this.fields;
         const id = this.id ?? this.dialect.toId(key.value);
         if (this.isSure) return this.dialect.remove(id, this.seen);
-        return this.dialect.save(id, this.dialect.isJson ? squeeze(text.value) || "VALUE" : text.value, this.seen, life.value * 1000);
+        const base64 = text.value === this.stored?.text ? this.stored.base64 : undefined;
+        return this.dialect.save(id, this.dialect.isJson ? squeeze(text.value) || "VALUE" : text.value, this.seen, life.value * 1000, base64);
     }
 
     async onAnswer(answer) {
@@ -123,10 +126,10 @@ export class KeyEditor {
         const found = await this.read(this.id);
         if (!found) return;
         if (!isDone) show(found.seen?.shown ?? found.lostWords);
-        const typed = text.value;
+        const [typed, stored] = [text.value, this.stored];
         this.see(found.seen);
         // What somebody wrote stays, also to bring back what was deleted.
-        if (!isDone || isRemoved || typed !== written) text.value = typed;
+        if (!isDone || isRemoved || typed !== written) [text.value, this.stored] = [typed, stored];
         setPlain(this.title, textWords(key.value));
         if (!found.seen && isDone && !isRemoved) setPlain(this.facts, found.lostWords);
         this.check(this.isSure && !isRemoved);

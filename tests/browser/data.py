@@ -3,6 +3,7 @@
 import base64
 import json
 import pathlib
+import shlex
 import subprocess
 import tempfile
 import time
@@ -548,6 +549,25 @@ class EtcdData(DataCase):
         self.assertIn("cannot be edited", self.browser.text("#data .editor .hint"))
         self.assertFalse(self.browser.run("return document.querySelector('#data .editor .primary').checkVisibility()"))
         self.assert_quiet_console()
+
+    def test_the_copied_command_and_an_undone_delete_keep_the_bytes(self):
+        for key, value in ((b"a\xff'", b"\x00\xff"), (b"b\n\"", b"one\r\n'two'\r")):
+            with self.subTest(value):
+                self.put(key, value)
+                self.open_data(place="#/data")
+                wait_for(self.cells, PATIENCE, "the key")
+                self.choose_key(0)
+                line = self.browser.text("#data .editor .curl code")
+                put = json.loads(shlex.split(line)[-1])["txn"]["success"][0]["request_put"]
+                self.assertEqual((key, value), (base64.b64decode(put["key"]), base64.b64decode(put["value"])))
+                self.press_button("Delete")
+                self.press_button("Confirm delete")
+                self.wait_for_names([])
+                self.press_button("Save as new")
+                wait_for(self.cells, PATIENCE, "the key")
+                self.assertEqual(value, self.get(key)[0])
+                self.propose({"deleterange": {"key": put["key"]}})
+                self.browser.call("POST", "/url", {"url": "about:blank"})
 
     def test_a_text_is_edited_keeps_its_lease_and_is_deleted(self):
         lease = self.propose({"grant": {"TTL": 600}})["ID"]
