@@ -34,7 +34,8 @@ export async function saveFile(response, tell) {
     const file = new Blob([...pieces, ...loose], { type: "application/octet-stream" });
     const name = /filename="([^"]+)"/.exec(response.headers.get("Content-Disposition") ?? "")?.[1] ?? "raftd.snapshot";
     offerFile(file, name);
-    return JSON.stringify({ file: name, size_bytes: file.size });
+    const isStale = response.headers.get("Raft-Consistency") === "stale";
+    return JSON.stringify({ file: name, size_bytes: file.size, ...(isStale && { warning: "No leader confirmed this state: later writes may be missing." }) });
 }
 
 export function offerFile(file, name) {

@@ -176,7 +176,7 @@ const struct raftclient_answer *call_run(struct raftclient *client, const struct
         if (verdict.next == VERDICT_FINAL || !any_left(client, call)) {
             return give_up(client, attempts.doubtful, client->exchange.end == EXCHANGE_ANSWERED);
         }
-        if (verdict.next == VERDICT_LATER && !rest(client, &attempts)) {
+        if (call->once || (verdict.next == VERDICT_LATER && !rest(client, &attempts))) {
             break;
         }
     }

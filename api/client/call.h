@@ -17,6 +17,7 @@ struct call {
     uint32_t attempt_ms;      /* 0: the client's. */
     uint32_t silence_ms;      /* See exchange.h. */
     struct nodes_entry *only; /* Ask no other; NULL: any. */
+    bool once;                /* A failed attempt is not repeated. */
     raftclient_sink sink;
     void *sink_context;
     uint64_t deadline_ms;

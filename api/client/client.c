@@ -169,7 +169,8 @@ static struct nodes_entry *find_node(struct raftclient *client, const char *url,
     return place;
 }
 
-const struct raftclient_answer *raftclient_call(struct raftclient *client, const struct raftclient_request *request) {
+static const struct raftclient_answer *run_request(struct raftclient *client, const struct raftclient_request *request,
+                                                   bool once) {
     struct raftclient_request asked = {.size = sizeof asked};
     memcpy(&asked, request, request->size < sizeof asked ? request->size : sizeof asked);
     struct nodes_entry place;
@@ -191,8 +192,17 @@ const struct raftclient_answer *raftclient_call(struct raftclient *client, const
                               .attempt_ms = asked.attempt_ms,
                               .silence_ms = asked.sink != NULL ? RAFTCLIENT_SILENCE_MS : 0,
                               .only = only,
+                              .once = once,
                               .sink = asked.sink,
                               .sink_context = asked.sink_context,
                               .deadline_ms = call_deadline(client)};
     return call_run(client, &call);
+}
+
+const struct raftclient_answer *raftclient_call(struct raftclient *client, const struct raftclient_request *request) {
+    return run_request(client, request, false);
+}
+
+const struct raftclient_answer *client_call_once(struct raftclient *client, const struct raftclient_request *request) {
+    return run_request(client, request, true);
 }

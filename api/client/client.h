@@ -27,4 +27,7 @@ struct raftclient {
     char node_url[RAFTCLIENT_URL_MAX + 1];
 };
 
+/* Like raftclient_call, but returns after the first attempt. */
+const struct raftclient_answer *client_call_once(struct raftclient *client, const struct raftclient_request *request);
+
 #endif

@@ -1,5 +1,6 @@
 /* A backup has its name when all of it is on the disk: it is written under a temporary one beside it, synced, renamed, and
  * the folder synced. */
+#include "api/client/backup_source.h"
 #include "api/ctl/ctl.h"
 #include "api/ctl/interrupt.h"
 #include "api/ctl/progress.h"
@@ -22,6 +23,7 @@ struct save {
     uint64_t written, total;
     int error; /* An errno; 0: none. */
     struct progress progress;
+    struct backup_source source;
 };
 
 static bool put(struct save *save, const char *bytes, size_t size) {
@@ -63,10 +65,9 @@ static int download(struct ctl *ctl, raftclient_sink sink_to, struct save *save)
                                                .attempt_ms = OPTIONS_TIMEOUT_MAX_MS, /* To take one may take long. */
                                                .sink = sink_to,
                                                .sink_context = save};
-    if (ctl->options->timeout_ms == 0) {
-        raftclient_set_timeout(ctl->client, SAVE_TIMEOUT_MS);
-    }
-    const struct raftclient_answer *answer = raftclient_call(ctl->client, &request);
+    uint32_t timeout_ms = ctl->options->timeout_ms != 0 ? ctl->options->timeout_ms : SAVE_TIMEOUT_MS;
+    const struct raftclient_answer *answer =
+        backup_source_download(ctl->client, ctl->options->endpoints, &request, timeout_ms, &save->source);
     progress_end(&save->progress);
     return ctl_judge(answer);
 }
@@ -114,6 +115,15 @@ static int tell(const struct ctl *ctl, const char *path, uint64_t bytes) {
     return said > 0 ? CTL_DONE : CTL_FAILED;
 }
 
+static void warn_if_stale(const struct backup_source *source) {
+    if (source->is_stale) {
+        fprintf(stderr,
+                "raftctl: warning: no leader confirmed that the backup is current. It has the state of node %" PRIu64
+                " at index %" PRIu64 ", the newest available; later writes may be missing\n",
+                source->node, source->index);
+    }
+}
+
 /* What is written stays written: a second attempt would begin in the middle of the first. */
 static bool pass_on(void *context, const char *bytes, size_t size, uint64_t total) {
     struct save *save = context;
@@ -136,6 +146,9 @@ static int save_to_output(struct ctl *ctl) {
         fprintf(stderr, "raftctl: the backup is incomplete (%s): delete what was written of it, and try again\n",
                 save.error != 0 ? strerror(save.error) : "the download was cut short");
         return CTL_FAILED;
+    }
+    if (code == CTL_DONE) {
+        warn_if_stale(&save.source);
     }
     return code;
 }
@@ -169,7 +182,11 @@ static int save_to(struct ctl *ctl, const char *path) {
         unlink(save.temporary);
     }
     interrupt_release();
-    return code == CTL_DONE ? tell(ctl, path, save.written) : code;
+    if (code != CTL_DONE) {
+        return code;
+    }
+    warn_if_stale(&save.source);
+    return tell(ctl, path, save.written);
 }
 
 int snapshot_run(struct ctl *ctl) {

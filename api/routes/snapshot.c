@@ -152,6 +152,7 @@ static void opened(void *context, const struct node_snapshot_answer *answer) {
         .size = (size_t)answer->snapshot.length,
         .source = &source,
         .index = answer->snapshot.id.index,
+        .consistency = answer->is_stale ? "stale" : "linearizable",
         .disposition = disposition,
     };
     answer_send(request, &whole);

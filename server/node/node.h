@@ -274,6 +274,7 @@ struct node_snapshot_answer {
     struct problem problem; /* PROBLEM_NONE: done. */
     struct storage_snapshot snapshot;
     struct snapshot_file *file; /* The callback's to close, if it was asked for; else NULL. */
+    bool is_stale;              /* No leader confirmed in time that the file covers all committed commands. */
 };
 typedef void (*node_snapshot_done)(void *context, const struct node_snapshot_answer *answer);
 

@@ -23,9 +23,12 @@ uint64_t node_snapshot(struct node *node, bool open, uint32_t timeout_ms, node_s
     timeout_ms = patient ? (uint32_t)NODE_TIMEOUT_DEFAULT_MS : timeout_ms;
     requests->list = memory_grow(requests->list, &requests->capacity, requests->count + 1, sizeof *requests->list);
     struct snapshot_request *request = &requests->list[requests->count++];
+    /* Without a leader the other half is for what there is. */
+    uint32_t mark_ms = timeout_ms / 2 < READS_MARK_MS ? timeout_ms / 2 : READS_MARK_MS;
     *request = (struct snapshot_request){
         .ticket = node_new_number(node),
-        .mark = reads_catch_up(node, timeout_ms / 2), /* Without a leader the other half is for what there is. */
+        .mark = reads_catch_up(node, mark_ms),
+        .mark_deadline_ms = node->now_ms + mark_ms,
         .open = open,
         .patient = patient,
         .deadline_ms = node->now_ms + timeout_ms,
@@ -91,6 +94,12 @@ static void opened(void *context, bool ran) {
         request->ended = true;
         request->answer.snapshot = opening->snapshot;
         request->answer.file = opening->file;
+        if (request->answer.is_stale) {
+            diagnostics_write(node->io.diagnostics, DIAGNOSTICS_WARNING, "backup",
+                              "no leader confirmed that the backup at index %" PRIu64
+                              " is current; later writes may be missing",
+                              opening->snapshot.id.index);
+        }
     }
     node->work = true;
     free(opening);
@@ -151,6 +160,7 @@ static void step(struct node *node, struct snapshot_request *request) {
     }
     if (request->index == 0) {
         request->index = node->applier.applied.index;
+        request->answer.is_stale = node->now_ms >= request->mark_deadline_ms;
         request->deadline_ms = request->patient ? node->now_ms + SNAPSHOT_REQUESTS_FILE_MS : request->deadline_ms;
         node_wake(node, request->deadline_ms);
     }

@@ -14,10 +14,11 @@ enum { SNAPSHOT_REQUESTS_FILE_MS = 600000 };
 
 struct snapshot_request {
     uint64_t ticket;
-    uint64_t mark;    /* What was committed when it was made is to be covered (reads_catch_up). */
-    raft_index index; /* To be covered; 0: not judged yet. */
-    bool open;        /* The file is wanted, not only its name. */
-    bool patient;     /* No time-out was named. */
+    uint64_t mark;             /* What was committed when it was made is to be covered (reads_catch_up). */
+    uint64_t mark_deadline_ms; /* The mark is given up at this time. */
+    raft_index index;          /* To be covered; 0: not judged yet. */
+    bool open;                 /* The file is wanted, not only its name. */
+    bool patient;              /* No time-out was named. */
     bool opening;
     bool again; /* It could not be opened, and another one is taken. */
     bool ended; /* `answer` is to be delivered. */

@@ -153,7 +153,7 @@ static void end(struct node *node, struct fake_call *call) {
         answer.members.list[1] = (struct members_member){.id = 4, .next = MEMBERS_NEXT_VOTER, .url = "http://d:1"};
         call->change_done(call->context, &answer);
     } else if (call->kind == FAKE_SNAPSHOT) {
-        struct node_snapshot_answer answer = {node->problem, node->status.snapshot, NULL};
+        struct node_snapshot_answer answer = {node->problem, node->status.snapshot, NULL, false};
         if (call->open && node->problem.code == PROBLEM_NONE) {
             struct storage_message message;
             enum storage_error error = snapshot_file_open(node->snapshots, &node->status.snapshot, &answer.file, &message);

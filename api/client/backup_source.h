@@ -1,0 +1,22 @@
+/* Chooses the node that a backup is downloaded from. Any node serves a backup, also one that is cut off from the cluster
+ * and has an old state. So each node must first pass a linearizable read, which nodes of all versions support.
+ * For raftctl; the shared library does not export it. */
+#ifndef RAFTCLIENT_BACKUP_SOURCE_H
+#define RAFTCLIENT_BACKUP_SOURCE_H
+
+#include "api/client/raftclient.h"
+
+struct backup_source {
+    uint64_t node;
+    uint64_t index; /* The last index in the backup. */
+    bool is_stale;  /* Commands that were committed before the download may be missing. */
+};
+
+/* Sends `request` to a node that is up to date: one of the client's `urls`, or a member that another node lists. If there
+ * is none, sends it to the node with the newest state. Returns the last response; `out_source` is set if that one is a
+ * success. */
+const struct raftclient_answer *backup_source_download(struct raftclient *client, const char *urls,
+                                                       const struct raftclient_request *request, uint32_t timeout_ms,
+                                                       struct backup_source *out_source);
+
+#endif
