@@ -9,7 +9,7 @@ ROOMS := api server machine storage ctl client replies json raft base
 room_dir_api := api api/http api/routes api/cluster api/doctor api/metrics api/grpc api/gateway
 room_dir_server := server server/common server/members server/sessions server/disk server/access server/peers server/options \
     server/node server/node/clients server/node/membership server/node/snapshots server/node/turn server/operations
-room_dir_machine := server/machine server/machine/etcd
+room_dir_machine := server/machine server/machine/etcd server/machine/spelling
 room_dir_storage := storage
 room_dir_ctl := api/ctl api/ctl/process
 room_dir_client := api/client

@@ -26,9 +26,27 @@ static struct hashmap *begin(void *state, uint64_t index) {
     return map;
 }
 
+static uint32_t command_level(const char *command, size_t size) {
+    return hashmap_level(hashmap_kinds, (struct json_span){command, size});
+}
+
 static enum machine_verdict apply(void *state, uint64_t index, const char *command, size_t size,
                                   struct machine_output result) {
-    return hashmap_apply(begin(state, index), command, size, result);
+    struct hashmap *map = begin(state, index);
+    struct hashmap_command parsed;
+    if (hashmap_read(command, size, &parsed, result) == MACHINE_REFUSED) {
+        return MACHINE_REFUSED;
+    }
+    bool is_txn = hashmap_is_txn(parsed.kind);
+    uint32_t needed = is_txn ? command_level(command, size) : parsed.kind->level;
+    if (needed > (map->now.raised ? HASHMAP_LEVEL : 0)) {
+        return operation_refuse(result, "set, touch and txn need a cluster of level 1");
+    }
+    if (is_txn) {
+        return hashmap_run_txn(map, &parsed, result);
+    }
+    hashmap_run(map, &parsed, result);
+    return MACHINE_DONE;
 }
 
 static enum machine_verdict query(const void *state, const char *text, size_t size, struct machine_output result) {
@@ -105,7 +123,7 @@ const struct machine *machine_hashmap(void) {
         .advance = advance,
         .due = due,
         .expire = expire,
-        .level = hashmap_level,
+        .level = command_level,
         .raise = raise_level,
     };
     return &hashmap;

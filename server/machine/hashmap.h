@@ -81,8 +81,23 @@ void hashmap_undo_discard(struct hashmap_undo *undo);
 
 /* -- hashmap_command.c: a command taken apart -- */
 
-/* From HASHMAP_SET on they need the level. */
-enum hashmap_kind { HASHMAP_PUT, HASHMAP_CAS, HASHMAP_DELETE, HASHMAP_SET, HASHMAP_TOUCH, HASHMAP_TXN };
+struct hashmap_command;
+
+/* A row of the table of commands. */
+struct hashmap_kind {
+    struct form form;
+    uint32_t level;    /* The feature level that introduced the command. Nodes of a lower level cannot apply it. */
+    uint32_t required; /* The members among "value" and "ttl_ms" that must be present. */
+    /* Executes the command. NULL for txn, which executes other commands: hashmap_run_txn. */
+    void (*run)(struct hashmap *map, const struct hashmap_command *command, struct machine_output result);
+};
+
+/* The table of commands, in hashmap_apply.c. It ends with a row without a name. */
+extern const struct hashmap_kind hashmap_kinds[];
+
+static inline bool hashmap_is_txn(const struct hashmap_kind *kind) {
+    return kind->run == NULL;
+}
 
 /* What a key must be like; what is left out may be anything. */
 struct hashmap_condition {
@@ -93,7 +108,7 @@ struct hashmap_condition {
 };
 
 struct hashmap_command {
-    enum hashmap_kind kind;
+    const struct hashmap_kind *kind;
     struct json_span value;             /* Of put, cas and set. */
     struct json_span expected;          /* Of cas; `data` NULL when the key is to be absent. */
     uint64_t ttl_ms;                    /* Of set and touch; 0: none. */
@@ -112,11 +127,12 @@ void hashmap_read_condition(struct json_span element, struct hashmap_condition *
                             struct operation_text *out_key);
 
 enum machine_verdict hashmap_check(const char *command, size_t size, struct machine_output why);
-uint32_t hashmap_level(const char *command, size_t size);
+/* Returns the feature level that a command needs according to the table `kinds`. A txn needs the highest of its own level
+ * and those of its commands. */
+uint32_t hashmap_level(const struct hashmap_kind *kinds, struct json_span command);
 
 /* -- hashmap_apply.c: commands of one key; hashmap_txn.c: several at once -- */
 
-enum machine_verdict hashmap_apply(struct hashmap *map, const char *command, size_t size, struct machine_output result);
 /* Of all kinds but txn. */
 void hashmap_run(struct hashmap *map, const struct hashmap_command *command, struct machine_output result);
 /* `current` is the key's pair, or NULL. */

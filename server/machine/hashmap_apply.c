@@ -98,27 +98,73 @@ static void touch(struct hashmap *map, const struct hashmap_command *command, st
     operation_say(result, "{\"found\":true}");
 }
 
-void hashmap_run(struct hashmap *map, const struct hashmap_command *command, struct machine_output result) {
-    static void (*const runs[])(struct hashmap *, const struct hashmap_command *, struct machine_output) = {
-        [HASHMAP_PUT] = put_value, [HASHMAP_CAS] = compare_and_swap, [HASHMAP_DELETE] = remove_key,
-        [HASHMAP_SET] = set_value, [HASHMAP_TOUCH] = touch,
-    };
-    runs[command->kind](map, command, result);
-}
+#define KEYED (FORM_MEMBER(OP) | FORM_MEMBER(KEY))
 
-enum machine_verdict hashmap_apply(struct hashmap *map, const char *command, size_t size, struct machine_output result) {
-    struct hashmap_command taken;
-    if (hashmap_read(command, size, &taken, result) == MACHINE_REFUSED) {
-        return MACHINE_REFUSED;
-    }
-    if (taken.kind >= HASHMAP_SET && !map->now.raised) {
-        return operation_refuse(result, "set, touch and txn need a cluster of level 1");
-    }
-    if (taken.kind == HASHMAP_TXN) {
-        return hashmap_run_txn(map, &taken, result);
-    }
-    hashmap_run(map, &taken, result);
-    return MACHINE_DONE;
+static const char use_set_if[] = "Use set: {\"op\":\"set\",\"key\":\"k\",\"value\":2,\"if\":{\"equals\":1}}; "
+                                 "\"if\" takes \"equals\", \"absent\" and \"modified\"";
+static const char use_set_ttl[] = "Use set, with milliseconds: {\"op\":\"set\",\"key\":\"k\",\"value\":1,\"ttl_ms\":60000}";
+
+/* A released row never changes its level or its members: nodes of that release would apply the command differently. A new
+ * command gets the next feature level. */
+const struct hashmap_kind hashmap_kinds[] = {
+    {.form = {.name = "put",
+              .members = KEYED | FORM_MEMBER(VALUE),
+              .place = SPELLING_IN_WRITE,
+              .usage = "It writes one key: {\"op\":\"put\",\"key\":\"k\",\"value\":1}",
+              .condition = use_set_if,
+              .ttl = use_set_ttl},
+     .level = 0,
+     .required = FORM_MEMBER(VALUE),
+     .run = put_value},
+    {.form = {.name = "cas",
+              .members = KEYED | FORM_MEMBER(VALUE) | FORM_MEMBER(EXPECTED),
+              .place = SPELLING_IN_WRITE,
+              .usage = "It writes one key: {\"op\":\"cas\",\"key\":\"k\",\"expected\":1,\"value\":2}",
+              .condition = "Use {\"op\":\"cas\",\"key\":\"k\",\"expected\":1,\"value\":2}, or "
+                           "{\"op\":\"set\",\"key\":\"k\",\"value\":2,\"if\":{\"modified\":7}}",
+              .ttl = "Use set: {\"op\":\"set\",\"key\":\"k\",\"value\":2,\"ttl_ms\":60000,\"if\":{\"equals\":1}}"},
+     .level = 0,
+     .required = FORM_MEMBER(VALUE),
+     .run = compare_and_swap},
+    {.form = {.name = "delete",
+              .members = KEYED,
+              .place = SPELLING_IN_LOOKUP,
+              .usage =
+                  "Use {\"op\":\"delete\",\"key\":\"k\"}, or with a condition "
+                  "{\"op\":\"txn\",\"if\":[{\"key\":\"k\",\"equals\":1}],\"then\":[{\"op\":\"delete\",\"key\":\"k\"}]}",
+              .ttl = "To delete a key later, use {\"op\":\"touch\",\"key\":\"k\",\"ttl_ms\":60000}",
+              .range = "It deletes one key. Find the keys with the query {\"op\":\"list\",\"prefix\":\"p\"}, then use "
+                       "{\"op\":\"txn\",\"then\":[{\"op\":\"delete\",\"key\":\"p1\"},...]}"},
+     .level = 0,
+     .run = remove_key},
+    {.form = {.name = "set",
+              .members = KEYED | FORM_MEMBER(VALUE) | FORM_MEMBER(TTL) | FORM_MEMBER(IF),
+              .place = SPELLING_IN_WRITE,
+              .usage = "Use {\"op\":\"set\",\"key\":\"k\",\"value\":1,\"ttl_ms\":60000,\"if\":{\"absent\":true}}; "
+                       "\"if\" takes \"equals\", \"absent\" and \"modified\""},
+     .level = 1,
+     .required = FORM_MEMBER(VALUE),
+     .run = set_value},
+    {.form = {.name = "touch",
+              .members = KEYED | FORM_MEMBER(TTL),
+              .place = SPELLING_IN_WRITE,
+              .usage = "It renews one key: {\"op\":\"touch\",\"key\":\"k\",\"ttl_ms\":60000}",
+              .condition = "Use txn: {\"op\":\"txn\",\"if\":[{\"key\":\"k\",\"equals\":1}],"
+                           "\"then\":[{\"op\":\"touch\",\"key\":\"k\",\"ttl_ms\":60000}]}"},
+     .level = 1,
+     .required = FORM_MEMBER(TTL),
+     .run = touch},
+    {.form = {.name = "txn",
+              .members = FORM_MEMBER(OP) | FORM_MEMBER(IF) | FORM_MEMBER(THEN) | FORM_MEMBER(ELSE),
+              .place = SPELLING_IN_WRITE,
+              .usage = "Use {\"op\":\"txn\",\"if\":[{\"key\":\"k\",\"equals\":1}],"
+                       "\"then\":[{\"op\":\"set\",\"key\":\"k\",\"value\":2,\"ttl_ms\":60000}],\"else\":[]}"},
+     .level = 1},
+    {.form = {.name = NULL}},
+};
+
+void hashmap_run(struct hashmap *map, const struct hashmap_command *command, struct machine_output result) {
+    command->kind->run(map, command, result);
 }
 
 void hashmap_expire(struct hashmap *map, struct machine_output result) {

@@ -3,22 +3,14 @@
 
 #include <stdio.h>
 
-static const struct {
-    const char *name;
-    enum hashmap_kind kind;
-} kinds[] = {
-    {"put", HASHMAP_PUT}, {"cas", HASHMAP_CAS},     {"delete", HASHMAP_DELETE},
-    {"set", HASHMAP_SET}, {"touch", HASHMAP_TOUCH}, {"txn", HASHMAP_TXN},
-};
-
-static bool read_kind(const struct operation *operation, enum hashmap_kind *out_kind) {
-    for (size_t i = 0; i < sizeof kinds / sizeof kinds[0]; i++) {
-        if (operation_is(operation, kinds[i].name)) {
-            *out_kind = kinds[i].kind;
-            return true;
+/* Returns the row for the value of "op", or NULL. `op.data` is NULL if the member is missing. */
+static const struct hashmap_kind *find_kind(const struct hashmap_kind *kinds, struct json_span op) {
+    for (const struct hashmap_kind *kind = kinds; op.data != NULL && kind->form.name != NULL; kind++) {
+        if (json_string_is(op, kind->form.name)) {
+            return kind;
         }
     }
-    return false;
+    return NULL;
 }
 
 /* -- Members -- */
@@ -157,46 +149,50 @@ static enum machine_verdict read_txn(const struct operation *operation, struct h
 
 static enum machine_verdict read_members(const struct operation *operation, struct hashmap_command *out_command,
                                          struct machine_output why) {
-    enum hashmap_kind kind = out_command->kind;
+    const struct hashmap_kind *kind = out_command->kind;
     if (!operation_text(operation, OPERATION_KEY, &out_command->key, why)) {
         return MACHINE_REFUSED;
     }
-    bool has_value = kind != HASHMAP_DELETE && kind != HASHMAP_TOUCH;
-    if (has_value && !operation_has(operation, OPERATION_VALUE)) {
-        return operation_refuse(why, kind == HASHMAP_SET ? "\"value\" is missing: set needs one (it may be null)"
-                                                         : "\"value\" is missing: put and cas need one (it may be null)");
+    if ((kind->required & FORM_MEMBER(VALUE)) != 0 && !operation_has(operation, OPERATION_VALUE)) {
+        return operation_refuse(why, operation_is(operation, "set")
+                                         ? "\"value\" is missing: set needs one (it may be null)"
+                                         : "\"value\" is missing: put and cas need one (it may be null)");
     }
     out_command->value = operation->members[OPERATION_VALUE];
     out_command->expected = operation->members[OPERATION_EXPECTED];
     out_command->ttl_ms = 0;
-    if (kind == HASHMAP_TOUCH) {
-        return read_ttl(operation, true, &out_command->ttl_ms, why);
+    if ((kind->form.members & FORM_MEMBER(TTL)) != 0 &&
+        read_ttl(operation, (kind->required & FORM_MEMBER(TTL)) != 0, &out_command->ttl_ms, why) == MACHINE_REFUSED) {
+        return MACHINE_REFUSED;
     }
-    if (kind != HASHMAP_SET) {
-        return MACHINE_DONE; /* Other members say nothing to put, cas and delete. */
-    }
-    return read_ttl(operation, false, &out_command->ttl_ms, why) == MACHINE_DONE
-               ? read_if(operation, &out_command->condition, why)
-               : MACHINE_REFUSED;
+    return (kind->form.members & FORM_MEMBER(IF)) != 0 ? read_if(operation, &out_command->condition, why) : MACHINE_DONE;
 }
 
-static enum machine_verdict read_command(const char *text, size_t size, struct operation *out_operation,
-                                         struct hashmap_command *out_command, struct machine_output why) {
+static enum machine_verdict read_kind(const char *text, size_t size, struct operation *out_operation,
+                                      struct hashmap_command *out_command, struct machine_output why) {
     if (!operation_read(text, size, out_operation)) {
         return operation_refuse(why, "a command must be an object like {\"op\":\"put\",\"key\":\"k\",\"value\":1}");
     }
-    if (!read_kind(out_operation, &out_command->kind)) {
+    out_command->kind = find_kind(hashmap_kinds, out_operation->members[OPERATION_OP]);
+    if (out_command->kind == NULL) {
         return operation_refuse(why,
                                 "\"op\" of a command must be \"put\", \"cas\", \"delete\", \"set\", \"touch\" or \"txn\"");
     }
-    return out_command->kind == HASHMAP_TXN ? read_txn(out_operation, out_command, why)
-                                            : read_members(out_operation, out_command, why);
+    return MACHINE_DONE;
+}
+
+static enum machine_verdict read_arguments(const struct operation *operation, struct hashmap_command *out_command,
+                                           struct machine_output why) {
+    return hashmap_is_txn(out_command->kind) ? read_txn(operation, out_command, why)
+                                             : read_members(operation, out_command, why);
 }
 
 enum machine_verdict hashmap_read(const char *text, size_t size, struct hashmap_command *out_command,
                                   struct machine_output why) {
     struct operation operation;
-    return read_command(text, size, &operation, out_command, why);
+    return read_kind(text, size, &operation, out_command, why) == MACHINE_DONE
+               ? read_arguments(&operation, out_command, why)
+               : MACHINE_REFUSED;
 }
 
 void hashmap_read_condition(struct json_span element, struct hashmap_condition *out_condition,
@@ -208,75 +204,109 @@ void hashmap_read_condition(struct json_span element, struct hashmap_condition *
     read_condition(&operation, out_condition, nowhere);
 }
 
-/* -- Before the log -- */
+/* -- Before the log: members that would be ignored. What is malformed passes here, and read_arguments rejects it. -- */
 
-/* A null asks for nothing. */
-static bool asks_for(const struct operation *operation, enum operation_member member) {
-    return operation_has(operation, member) && json_type(operation->members[member]) != JSON_NULL;
-}
+#define CONDITION_MEMBERS (FORM_MEMBER(EQUALS) | FORM_MEMBER(ABSENT) | FORM_MEMBER(MODIFIED))
 
-/* Unknown members say nothing, but a member that another command obeys was meant: a lock with "ttl" for "ttl_ms" would
- * never end, and a delete with "if" would delete somebody else's. NULL: the command does all that it asks for. */
-static const char *ignored_wish(const struct operation *operation, enum hashmap_kind kind) {
-    bool has_if = asks_for(operation, OPERATION_IF);
-    switch (kind) {
-    case HASHMAP_PUT:
-    case HASHMAP_CAS:
-        return has_if || asks_for(operation, OPERATION_TTL)
-                   ? "put and cas have neither \"if\" nor \"ttl_ms\". set has both: {\"op\":\"set\",\"key\":\"k\","
-                     "\"value\":2,\"ttl_ms\":60000,\"if\":{\"equals\":1}}"
-                   : NULL;
-    case HASHMAP_DELETE:
-        return has_if ? "delete has no \"if\". txn has one: {\"op\":\"txn\",\"if\":[{\"key\":\"k\",\"equals\":1}],"
-                        "\"then\":[{\"op\":\"delete\",\"key\":\"k\"}]}"
-                      : NULL;
-    case HASHMAP_TOUCH:
-        return has_if ? "touch has no \"if\". txn has one: {\"op\":\"txn\",\"if\":[{\"key\":\"k\",\"equals\":1}],"
-                        "\"then\":[{\"op\":\"touch\",\"key\":\"k\",\"ttl_ms\":60000}]}"
-                      : NULL;
-    case HASHMAP_SET:
-        return operation_has(operation, OPERATION_TTL_BARE)
-                   ? "a set has no \"ttl\": \"ttl_ms\" is its time to live, in milliseconds"
-                   : NULL;
-    case HASHMAP_TXN:
-        break;
+static enum machine_verdict check_set_condition(const struct operation *set, struct machine_output why) {
+    static const struct form form = {
+        .name = "\"if\" of a set",
+        .members = CONDITION_MEMBERS,
+        .place = SPELLING_IN_CONDITION,
+        .usage =
+            "It takes \"equals\", \"absent\" and \"modified\", for the key of the set: "
+            "{\"op\":\"set\",\"key\":\"k\",\"value\":2,\"ttl_ms\":60000,\"if\":{\"equals\":1}}. For other keys, use txn"};
+    struct json_span text = set->members[OPERATION_IF];
+    struct operation condition;
+    if (text.data == NULL || !operation_read(text.data, text.size, &condition)) {
+        return MACHINE_DONE;
     }
-    return NULL;
+    struct form allowed = form;
+    if (operation_has(&condition, OPERATION_KEY) && operation_has(set, OPERATION_KEY) &&
+        json_equal(condition.members[OPERATION_KEY], set->members[OPERATION_KEY])) {
+        allowed.members |= FORM_MEMBER(KEY); /* The condition holds for the key that it names. */
+    }
+    return form_check(&allowed, &condition, why);
 }
 
-static enum machine_verdict refuse_ignored(const struct operation *operation, enum hashmap_kind kind,
-                                           struct machine_output why) {
-    const char *sentence = ignored_wish(operation, kind);
-    return sentence == NULL ? MACHINE_DONE : operation_refuse(why, sentence);
+static enum machine_verdict check_txn_condition(struct json_span element, struct machine_output why) {
+    static const struct form form = {
+        .name = "a condition",
+        .members = FORM_MEMBER(KEY) | CONDITION_MEMBERS,
+        .place = SPELLING_IN_CONDITION,
+        .usage = "It takes one \"key\", and \"equals\", \"absent\" or \"modified\": {\"key\":\"k\",\"equals\":1}"};
+    struct operation condition;
+    return operation_read(element.data, element.size, &condition) ? form_check(&form, &condition, why) : MACHINE_DONE;
 }
 
-/* A command in a transaction that has been read. */
-static enum machine_verdict look_for_ignored(struct json_span element, struct machine_output why) {
-    struct operation operation;
-    enum hashmap_kind kind = HASHMAP_PUT;
-    operation_read(element.data, element.size, &operation);
-    read_kind(&operation, &kind);
-    return refuse_ignored(&operation, kind, why);
-}
-
-/* Refuses more than hashmap_read: what stands in a log must mean the same to all versions. */
-enum machine_verdict hashmap_check(const char *command, size_t size, struct machine_output why) {
-    struct operation operation;
-    struct hashmap_command taken;
-    if (read_command(command, size, &operation, &taken, why) == MACHINE_REFUSED) {
+/* Checks a command that is not a txn. */
+static enum machine_verdict check_single(const struct hashmap_kind *kind, const struct operation *operation,
+                                         struct machine_output why) {
+    if (form_check(&kind->form, operation, why) == MACHINE_REFUSED) {
         return MACHINE_REFUSED;
     }
-    if (taken.kind != HASHMAP_TXN) {
-        return refuse_ignored(&operation, taken.kind, why);
-    }
-    return look_at_elements(taken.then, "then", look_for_ignored, why) == MACHINE_REFUSED
-               ? MACHINE_REFUSED
-               : look_at_elements(taken.otherwise, "else", look_for_ignored, why);
+    return (kind->form.members & FORM_MEMBER(IF)) != 0 ? check_set_condition(operation, why) : MACHINE_DONE;
 }
 
-uint32_t hashmap_level(const char *command, size_t size) {
+static enum machine_verdict check_txn_command(struct json_span element, struct machine_output why) {
     struct operation operation;
-    enum hashmap_kind kind;
-    bool is_new = operation_read(command, size, &operation) && read_kind(&operation, &kind) && kind >= HASHMAP_SET;
-    return is_new ? HASHMAP_LEVEL : 0;
+    if (!operation_read(element.data, element.size, &operation)) {
+        return MACHINE_DONE;
+    }
+    const struct hashmap_kind *kind = find_kind(hashmap_kinds, operation.members[OPERATION_OP]);
+    return kind == NULL || hashmap_is_txn(kind) ? MACHINE_DONE : check_single(kind, &operation, why);
+}
+
+static enum machine_verdict check_txn(const struct hashmap_kind *kind, const struct operation *txn,
+                                      struct machine_output why) {
+    if (form_check(&kind->form, txn, why) == MACHINE_REFUSED ||
+        look_at_elements(txn->members[OPERATION_IF], "if", check_txn_condition, why) == MACHINE_REFUSED ||
+        look_at_elements(txn->members[OPERATION_THEN], "then", check_txn_command, why) == MACHINE_REFUSED) {
+        return MACHINE_REFUSED;
+    }
+    return look_at_elements(txn->members[OPERATION_ELSE], "else", check_txn_command, why);
+}
+
+/* Rejects more than hashmap_read: a command in a log must mean the same to all versions. A misspelled member is reported
+ * before a missing one, because it is usually the cause. */
+enum machine_verdict hashmap_check(const char *command, size_t size, struct machine_output why) {
+    struct operation operation;
+    struct hashmap_command parsed;
+    if (read_kind(command, size, &operation, &parsed, why) == MACHINE_REFUSED) {
+        return MACHINE_REFUSED;
+    }
+    enum machine_verdict verdict =
+        hashmap_is_txn(parsed.kind) ? check_txn(parsed.kind, &operation, why) : check_single(parsed.kind, &operation, why);
+    return verdict == MACHINE_DONE ? read_arguments(&operation, &parsed, why) : MACHINE_REFUSED;
+}
+
+/* -- Feature levels -- */
+
+static const struct hashmap_kind *find_kind_of(const struct hashmap_kind *kinds, struct json_span command) {
+    struct json_span op;
+    return json_member(command, "op", &op) ? find_kind(kinds, op) : NULL;
+}
+
+/* Returns the highest of `level` and the levels of the commands in one branch of a txn. */
+static uint32_t raise_to_branch(const struct hashmap_kind *kinds, struct json_span txn, const char *name, uint32_t level) {
+    struct json_span branch;
+    if (!json_member(txn, name, &branch) || json_type(branch) != JSON_ARRAY) {
+        return level;
+    }
+    struct json_cursor cursor = json_open(branch);
+    for (struct json_span element; json_next_element(&cursor, &element);) {
+        const struct hashmap_kind *kind = find_kind_of(kinds, element);
+        level = kind != NULL && kind->level > level ? kind->level : level;
+    }
+    return level;
+}
+
+uint32_t hashmap_level(const struct hashmap_kind *kinds, struct json_span command) {
+    const struct hashmap_kind *kind = find_kind_of(kinds, command);
+    if (kind == NULL) {
+        return 0;
+    }
+    return hashmap_is_txn(kind)
+               ? raise_to_branch(kinds, command, "else", raise_to_branch(kinds, command, "then", kind->level))
+               : kind->level;
 }

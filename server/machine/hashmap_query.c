@@ -69,9 +69,11 @@ static enum machine_verdict get(const struct hashmap_view *view, const struct op
     return MACHINE_DONE;
 }
 
-static enum machine_verdict count(const struct cow_tree *tree, struct machine_output result) {
+static enum machine_verdict count(const struct hashmap_view *view, const struct operation *query,
+                                  struct machine_output result) {
+    (void)query;
     char text[sizeof "{\"count\":18446744073709551615}"];
-    snprintf(text, sizeof text, "{\"count\":%" PRIu64 "}", cow_tree_count(tree));
+    snprintf(text, sizeof text, "{\"count\":%" PRIu64 "}", cow_tree_count(&view->tree));
     operation_say(result, text);
     return MACHINE_DONE;
 }
@@ -212,20 +214,45 @@ static enum machine_verdict list(const struct hashmap_view *view, const struct o
     return MACHINE_DONE;
 }
 
+static const struct {
+    struct form form;
+    enum machine_verdict (*run)(const struct hashmap_view *view, const struct operation *query,
+                                struct machine_output result);
+} queries[] = {
+    {{.name = "get",
+      .members = FORM_MEMBER(OP) | FORM_MEMBER(KEY) | FORM_MEMBER(META),
+      .place = SPELLING_IN_LOOKUP,
+      .usage = "It reads the current value of one key: {\"op\":\"get\",\"key\":\"k\",\"meta\":true}",
+      .ttl = "To read when a key expires, use {\"op\":\"get\",\"key\":\"k\",\"meta\":true}. To renew it, propose "
+             "{\"op\":\"touch\",\"key\":\"k\",\"ttl_ms\":60000}",
+      .range = "It reads one key. For several, use {\"op\":\"list\",\"prefix\":\"p\",\"after\":\"p1\",\"limit\":100}"},
+     get},
+    {{.name = "list",
+      .members = FORM_MEMBER(OP) | FORM_MEMBER(PREFIX) | FORM_MEMBER(AFTER) | FORM_MEMBER(LIMIT) | FORM_MEMBER(META) |
+                 FORM_MEMBER(FOLDERS) | FORM_MEMBER(CONTAINS) | FORM_MEMBER(LONGEST),
+      .place = SPELLING_IN_LIST,
+      .usage = "Use {\"op\":\"list\",\"prefix\":\"p\",\"after\":\"p1\",\"limit\":100}, which also takes \"folders\", "
+               "\"contains\", \"longest\" and \"meta\". For one key, use {\"op\":\"get\",\"key\":\"k\"}"},
+     list},
+    {{.name = "count",
+      .members = FORM_MEMBER(OP),
+      .place = SPELLING_IN_LIST,
+      .usage = "{\"op\":\"count\"} counts all keys. For a prefix, read \"count\" in the result of "
+               "{\"op\":\"list\",\"prefix\":\"p\",\"folders\":\"\",\"limit\":1}"},
+     count},
+};
+
 enum machine_verdict hashmap_query(const struct hashmap_view *view, const char *text, size_t size,
                                    struct machine_output result) {
     struct operation query;
     if (!operation_read(text, size, &query)) {
         return operation_refuse(result, "a query must be an object like {\"op\":\"get\",\"key\":\"k\"}");
     }
-    if (operation_is(&query, "get")) {
-        return get(view, &query, result);
-    }
-    if (operation_is(&query, "list")) {
-        return list(view, &query, result);
-    }
-    if (operation_is(&query, "count")) {
-        return count(&view->tree, result);
+    for (size_t i = 0; i < sizeof queries / sizeof queries[0]; i++) {
+        if (operation_is(&query, queries[i].form.name)) {
+            return form_check(&queries[i].form, &query, result) == MACHINE_DONE ? queries[i].run(view, &query, result)
+                                                                                : MACHINE_REFUSED;
+        }
     }
     return operation_refuse(result, "\"op\" of a query must be \"get\", \"list\" or \"count\"");
 }

@@ -23,24 +23,30 @@ static const char *const member_names[OPERATION_MEMBERS] = {
     [OPERATION_FOLDERS] = "folders",
     [OPERATION_CONTAINS] = "contains",
     [OPERATION_LONGEST] = "longest",
-    [OPERATION_TTL_BARE] = "ttl",
 };
+
+enum operation_member operation_find_member(struct json_span name) {
+    enum operation_member member = OPERATION_OP;
+    while (member < OPERATION_MEMBERS && !json_string_is(name, member_names[member])) {
+        member++;
+    }
+    return member;
+}
 
 bool operation_read(const char *text, size_t size, struct operation *out_operation) {
     struct json_span object = {.data = text, .size = size};
     if (json_type(object) != JSON_OBJECT) {
         return false;
     }
-    *out_operation = (struct operation){0};
+    *out_operation = (struct operation){.object = object};
     struct json_cursor cursor = json_open(object);
     struct json_span name;
     struct json_span value;
     while (json_next_member(&cursor, &name, &value)) {
-        for (size_t i = 0; i < OPERATION_MEMBERS; i++) {
-            if (json_string_is(name, member_names[i])) {
-                out_operation->members[i] = value;
-                break;
-            }
+        enum operation_member member = operation_find_member(name);
+        out_operation->present |= UINT32_C(1) << member;
+        if (member < OPERATION_MEMBERS) {
+            out_operation->members[member] = value;
         }
     }
     return true;
@@ -107,4 +113,50 @@ void operation_say_value(struct machine_output output, struct json_span value) {
 enum machine_verdict operation_refuse(struct machine_output why, const char *sentence) {
     operation_say(why, sentence);
     return MACHINE_REFUSED;
+}
+
+/* -- Members that would be ignored -- */
+
+_Static_assert(OPERATION_MEMBERS < 32, "a set of members has 32 bits, one of them for unknown members");
+
+static const char *choose_hint(const struct form *form, enum spelling_meaning meaning) {
+    const char *hint = meaning == SPELLING_CONDITION ? form->condition
+                       : meaning == SPELLING_TTL     ? form->ttl
+                       : meaning == SPELLING_RANGE   ? form->range
+                                                     : NULL;
+    return hint != NULL ? hint : form->usage;
+}
+
+static enum machine_verdict check_member(const struct form *form, struct json_span literal, struct json_span value,
+                                         struct machine_output why) {
+    char bytes[OPERATION_ESCAPE_SIZE * SPELLING_NAME_MAX + 2];
+    enum operation_member member = operation_find_member(literal);
+    /* Serializers write null for an unset field. Only a comparison gives null a meaning. */
+    bool is_unset = json_type(value) == JSON_NULL && member != OPERATION_EXPECTED && member != OPERATION_EQUALS;
+    if ((form->members & UINT32_C(1) << member) != 0 || is_unset || literal.size > sizeof bytes) {
+        return MACHINE_DONE;
+    }
+    const struct json_span name = {bytes, json_string_decode(literal, bytes)};
+    enum spelling_meaning meaning = spelling_classify(name, json_type(value), form->place);
+    if (meaning == SPELLING_NOTE) {
+        return MACHINE_DONE;
+    }
+    operation_say(why, form->name);
+    operation_say(why, " has no ");
+    operation_say_value(why, literal);
+    operation_say(why, ". ");
+    return operation_refuse(why, choose_hint(form, meaning));
+}
+
+enum machine_verdict form_check(const struct form *form, const struct operation *operation, struct machine_output why) {
+    if ((operation->present & ~form->members) == 0) {
+        return MACHINE_DONE;
+    }
+    struct json_cursor cursor = json_open(operation->object);
+    for (struct json_span name, value; json_next_member(&cursor, &name, &value);) {
+        if (check_member(form, name, value, why) == MACHINE_REFUSED) {
+            return MACHINE_REFUSED;
+        }
+    }
+    return MACHINE_DONE;
 }

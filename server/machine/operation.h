@@ -1,11 +1,12 @@
 /* Commands and queries of the shipped machines taken apart: one JSON object whose member "op" says what to do. Members that
- * a machine does not know are ignored, of duplicate members the last counts. */
+ * a machine does not know are ignored here (but see form_check), of duplicate members the last counts. */
 #ifndef RAFTD_MACHINE_OPERATION_H
 #define RAFTD_MACHINE_OPERATION_H
 
 #include "server/json/json.h"
 #include "server/machine/machine.h"
 #include "server/machine/pair.h"
+#include "server/machine/spelling/spelling.h"
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -29,13 +30,14 @@ enum operation_member {
     OPERATION_FOLDERS,
     OPERATION_CONTAINS,
     OPERATION_LONGEST,
-    OPERATION_TTL_BARE, /* "ttl", for which no command has a use: "ttl_ms" was meant. */
-    OPERATION_MEMBERS   /* How many there are. */
+    OPERATION_MEMBERS /* How many there are. */
 };
 
 /* The members as spans of the text; `data` NULL where the member is left out. */
 struct operation {
     struct json_span members[OPERATION_MEMBERS];
+    uint32_t present;        /* Has bit N if member N occurs, and bit OPERATION_MEMBERS if any other member does. */
+    struct json_span object; /* The whole text. */
 };
 
 /* A string member decoded, in a place of its own: longest key, however it is escaped. */
@@ -50,6 +52,9 @@ struct operation_text {
 
 /* Takes apart `text`, which a scan has accepted. False: no object. */
 bool operation_read(const char *text, size_t size, struct operation *out_operation);
+
+/* Returns the member with the name in this string literal, or OPERATION_MEMBERS. */
+enum operation_member operation_find_member(struct json_span name);
 
 bool operation_has(const struct operation *operation, enum operation_member member);
 /* True when "op" is the string `name`. */
@@ -68,5 +73,23 @@ void operation_say(struct machine_output output, const char *text);
 void operation_say_value(struct machine_output output, struct json_span value);
 /* Says why and answers MACHINE_REFUSED. */
 enum machine_verdict operation_refuse(struct machine_output why, const char *sentence);
+
+#define FORM_MEMBER(name) (UINT32_C(1) << OPERATION_##name)
+
+/* The members of one command, query or condition. An error quotes one of the hints, and must fit in 255 bytes. */
+struct form {
+    const char *name;
+    uint32_t members; /* A set of FORM_MEMBER. */
+    enum spelling_place place;
+    const char *usage;     /* Shows the right form. */
+    const char *condition; /* Replaces `usage` if the member is a condition; may be NULL. */
+    const char *ttl;       /* Replaces `usage` if the member is a TTL; may be NULL. */
+    const char *range;     /* Replaces `usage` if the member is a range; may be NULL. */
+};
+
+/* Rejects a member that is not in the form although the client relies on it: a lock with "ttl" would never expire, and a
+ * delete with "expected" would delete any value. Accepts the client's own notes. Returns MACHINE_REFUSED with the error in
+ * `why`. For `check` and `query` only: `apply` must ignore such members, because logs of earlier versions contain them. */
+enum machine_verdict form_check(const struct form *form, const struct operation *operation, struct machine_output why);
 
 #endif

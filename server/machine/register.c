@@ -18,10 +18,24 @@ struct state {
 enum command_kind { COMMAND_WRITE, COMMAND_CAS };
 
 struct command {
+    struct operation operation;
     enum command_kind kind;
     struct json_span value;
     struct json_span expected; /* Of cas; `data` NULL when the value is to be absent. */
 };
+
+static const char command_usage[] = "A register is one value without key or TTL. Use {\"op\":\"write\",\"value\":1}, or "
+                                    "with a condition {\"op\":\"cas\",\"expected\":1,\"value\":2}";
+static const struct form write_form = {
+    .name = "write", .members = FORM_MEMBER(OP) | FORM_MEMBER(VALUE), .place = SPELLING_IN_WRITE, .usage = command_usage};
+static const struct form cas_form = {.name = "cas",
+                                     .members = FORM_MEMBER(OP) | FORM_MEMBER(VALUE) | FORM_MEMBER(EXPECTED),
+                                     .place = SPELLING_IN_WRITE,
+                                     .usage = command_usage};
+static const struct form read_form = {.name = "read",
+                                      .members = FORM_MEMBER(OP),
+                                      .place = SPELLING_IN_LOOKUP,
+                                      .usage = "A register is one value without key or TTL. Use {\"op\":\"read\"}"};
 
 static void *create(void) {
     return memory_zalloc(sizeof(struct state));
@@ -47,6 +61,7 @@ static enum machine_verdict read_command(const char *text, size_t size, struct c
     if (!operation_has(&operation, OPERATION_VALUE)) {
         return operation_refuse(why, "\"value\" is missing: write and cas need one (it may be null)");
     }
+    out_command->operation = operation;
     out_command->kind = operation_is(&operation, "cas") ? COMMAND_CAS : COMMAND_WRITE;
     out_command->value = operation.members[OPERATION_VALUE];
     out_command->expected = operation.members[OPERATION_EXPECTED];
@@ -54,8 +69,11 @@ static enum machine_verdict read_command(const char *text, size_t size, struct c
 }
 
 static enum machine_verdict check(const char *command, size_t size, struct machine_output why) {
-    struct command ignored;
-    return read_command(command, size, &ignored, why);
+    struct command parsed;
+    if (read_command(command, size, &parsed, why) == MACHINE_REFUSED) {
+        return MACHINE_REFUSED;
+    }
+    return form_check(parsed.kind == COMMAND_CAS ? &cas_form : &write_form, &parsed.operation, why);
 }
 
 static struct json_span value_of(const struct state *state) {
@@ -121,6 +139,9 @@ static enum machine_verdict query(const void *opaque, const char *text, size_t s
     }
     if (!operation_is(&operation, "read")) {
         return operation_refuse(result, "\"op\" of a query must be \"read\"");
+    }
+    if (form_check(&read_form, &operation, result) == MACHINE_REFUSED) {
+        return MACHINE_REFUSED;
     }
     operation_say(result, "{\"value\":");
     operation_say_value(result, state->value == NULL ? (struct json_span){"null", 4} : value_of(state));

@@ -49,7 +49,8 @@ static void look(struct replay *replay, struct moment *moment) {
 static uint64_t number_of(const struct raft_entry *entry) {
     struct json_span value;
     uint64_t number = 0;
-    ck_assert(json_member((struct json_span){entry->data, entry->size}, "value", &value));
+    const struct json_span command = {entry->data, entry->size};
+    ck_assert(json_member(command, "value", &value) || json_member(command, "number", &value)); /* A delete has no value. */
     ck_assert(json_number_uint64(value, UINT64_MAX, &number));
     return number;
 }

@@ -63,8 +63,8 @@ static size_t add_command(struct simulation *simulation, const struct actor *act
                      : operation->linear.kind == LINEAR_SWAP ? "cas"
                      : is_register(simulation)               ? "write"
                                                              : "put";
-    return (size_t)snprintf(text, size, "{\"op\":\"%s\"%s%s,\"value\":%" PRIu64 "}\n", op, key,
-                            operation->linear.kind == LINEAR_SWAP ? was : "", value);
+    return (size_t)snprintf(text, size, "{\"op\":\"%s\"%s%s,\"%s\":%" PRIu64 "}\n", op, key,
+                            operation->linear.kind == LINEAR_SWAP ? was : "", kind == 5 ? "number" : "value", value);
 }
 
 static void tell_asked(struct simulation *simulation, const struct actor *actor, const char *what) {

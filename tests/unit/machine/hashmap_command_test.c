@@ -166,7 +166,7 @@ END_TEST
 /* A command of `op` with a key of `size` letters. */
 static char *long_key(const char *op, int size) {
     char *text = memory_alloc((size_t)size + 100);
-    sprintf(text, "{\"op\":\"%s\",\"value\":1,\"key\":\"%0*d\"}", op, size, 7);
+    sprintf(text, "{\"op\":\"%s\",\"value\":null,\"key\":\"%0*d\"}", op, size, 7);
     return text;
 }
 
@@ -224,9 +224,9 @@ END_TEST
 
 START_TEST(members_that_a_command_does_not_know_are_ignored) {
     struct driver map = driver_create(machine_hashmap());
-    ck_assert_str_eq(
-        driver_apply(&map, "{\"op\":\"put\",\"key\":\"k\",\"value\":1,\"ttl\":\"5\",\"then\":1,\"expected\":7}"), "{}");
-    ck_assert_str_eq(driver_apply(&map, "{\"op\":\"delete\",\"key\":\"k\",\"value\":2,\"limit\":\"x\"}"),
+    ck_assert_str_eq(driver_apply(&map, "{\"op\":\"put\",\"key\":\"k\",\"value\":1,\"comment\":\"5\",\"by\":1,\"id\":7}"),
+                     "{}");
+    ck_assert_str_eq(driver_apply(&map, "{\"op\":\"delete\",\"key\":\"k\",\"value\":null,\"note\":\"x\"}"),
                      "{\"deleted\":true,\"previous\":1}");
     driver_destroy(&map);
 }
@@ -246,8 +246,8 @@ static const struct {
 } ignored_wishes[] = {
     {SET("k", "\"value\":1,\"ttl\":10"), "\"ttl_ms\""},
     {SET("k", "\"value\":1,\"ttl\":10,\"ttl_ms\":10"), "\"ttl_ms\""},
-    {"{\"op\":\"txn\",\"then\":[" PUT("a", "1") "," SET("k", "\"value\":1,\"ttl\":10") "]}", "number 2 of \"then\": a set"},
-    {"{\"op\":\"txn\",\"else\":[" SET("k", "\"value\":1,\"ttl\":10") "],\"then\":[]}", "number 1 of \"else\": a set"},
+    {"{\"op\":\"txn\",\"then\":[" PUT("a", "1") "," SET("k", "\"value\":1,\"ttl\":10") "]}", "number 2 of \"then\": set"},
+    {"{\"op\":\"txn\",\"else\":[" SET("k", "\"value\":1,\"ttl\":10") "],\"then\":[]}", "number 1 of \"else\": set"},
     {PUT("k", "1,\"if\":{\"absent\":true}"), "{\"op\":\"set\","},
     {PUT("k", "1,\"ttl_ms\":10"), "{\"op\":\"set\","},
     {CAS(",\"if\":{\"absent\":true}"), "{\"op\":\"set\","},
@@ -257,11 +257,14 @@ static const struct {
     {"{\"op\":\"txn\",\"then\":[" DELETE(",\"if\":{\"equals\":1}") "]}", "number 1 of \"then\": delete has no"},
     {"{\"op\":\"txn\",\"if\":[{\"key\":\"k\",\"equals\":1}],\"then\":[" DELETE("") "]}", NULL},
     {SET("k", "\"value\":{\"ttl\":10}"), NULL},
-    {PUT("k", "1,\"ttl\":10"), NULL},
-    {PUT("k", "1,\"expected\":2"), NULL},
+    {PUT("k", "1,\"ttl\":10"), "\"ttl_ms\""},
+    {PUT("k", "1,\"expected\":null"), "\"equals\""},
+    {SET("k", "\"value\":1,\"if\":{\"key\":\"k\",\"absent\":true}"), NULL},
+    {PUT("k", "1,\"when\":{\"absent\":true}"), "\"if\""},
+    {PUT("k", "1,\"when\":\"today\",\"from\":\"me\""), NULL},
     {PUT("k", "{\"if\":{\"absent\":true},\"ttl_ms\":10}"), NULL},
     {PUT("k", "1,\"if\":null,\"ttl_ms\":null"), NULL},
-    {DELETE(",\"ttl_ms\":10"), NULL},
+    {DELETE(",\"ttl_ms\":10"), "\"touch\""},
 };
 
 START_TEST(what_a_command_would_ignore_is_refused_before_the_log_and_applied_from_it) {

@@ -62,11 +62,11 @@ START_TEST(only_an_object_is_an_operation) {
 END_TEST
 
 START_TEST(op_is_compared_by_its_characters) {
-    ck_assert(operation_is(&(struct operation){{{"\"put\"", 5}}}, "put"));
-    ck_assert(operation_is(&(struct operation){{{"\"p\\u0075t\"", 10}}}, "put"));
-    ck_assert(!operation_is(&(struct operation){{{"\"puts\"", 6}}}, "put"));
-    ck_assert(!operation_is(&(struct operation){{{"\"Put\"", 5}}}, "put"));
-    ck_assert(!operation_is(&(struct operation){{{"1", 1}}}, "put"));
+    ck_assert(operation_is(&(struct operation){.members = {{"\"put\"", 5}}}, "put"));
+    ck_assert(operation_is(&(struct operation){.members = {{"\"p\\u0075t\"", 10}}}, "put"));
+    ck_assert(!operation_is(&(struct operation){.members = {{"\"puts\"", 6}}}, "put"));
+    ck_assert(!operation_is(&(struct operation){.members = {{"\"Put\"", 5}}}, "put"));
+    ck_assert(!operation_is(&(struct operation){.members = {{"1", 1}}}, "put"));
     ck_assert(!operation_is(&(struct operation){0}, "put"));
 }
 END_TEST
