@@ -167,8 +167,27 @@ static void take_sample(struct api *api) {
     samples_add(&api->samples, &sample);
 }
 
+/* Runs before any input is read, so no message on an open stream is handled with the roles of an older token file. */
+static void recheck_access(struct api *api) {
+    const struct tokens *tokens = api->options.tokens;
+    if (tokens == NULL) {
+        return;
+    }
+    bool certificates_due = tokens_has_certificates(tokens) && api->now_ms >= api->next_recheck_ms;
+    if (tokens_generation(tokens) == api->tokens_generation && !certificates_due) {
+        return;
+    }
+    api->tokens_generation = tokens_generation(tokens);
+    api->next_recheck_ms = api->now_ms + API_RECHECK_MS;
+    http_recheck_access(api->http);
+    if (api->grpc != NULL) {
+        grpc_recheck_access(api->grpc);
+    }
+}
+
 void api_run(struct api *api, uint64_t now_ms, unsigned ready) {
     api->now_ms = now_ms;
+    recheck_access(api);
     take_sample(api);
     if (api->other_api != NULL) {
         api->options.other_api->turn(api->other_api);

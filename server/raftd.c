@@ -114,6 +114,7 @@ static enum raftd_end open_tokens(struct raftd *node) {
     if (options->tokens_optional) {
         tokens_make_optional(node->watched.tokens);
     }
+    tokens_log_warnings(node->watched.tokens, &node->diagnostics);
     if (tokens_has_certificates(node->watched.tokens) && options->tls_ca == NULL) {
         diagnostics_write(&node->diagnostics, DIAGNOSTICS_WARNING, "tokens",
                           "%s names certificates, but they are ignored without --tls-ca", options->token_file);

@@ -51,11 +51,9 @@ static void write_update(struct follower *follower) {
     http_resume(follower->request);
 }
 
-static void write_end(struct follower *follower) {
-    struct problem problem;
-    problem_set(&problem, PROBLEM_SHUTTING_DOWN, false, "this node is shutting down");
+static void write_end(struct follower *follower, const struct problem *problem) {
     write_text(follower, "event: end\ndata: ");
-    answer_problem_body(follower->request, &problem, problem_status(problem.code), NULL, 0, &follower->out);
+    answer_problem_body(follower->request, problem, problem_status(problem->code), NULL, 0, &follower->out);
     write_text(follower, "\n\n");
     follower->ended = true;
     http_resume(follower->request);
@@ -94,7 +92,9 @@ static void due(struct request *request) {
     members_live_turn(api);
     bool taken = is_taken(follower);
     if (!follower->ended && api->stopping) {
-        write_end(follower);
+        struct problem problem;
+        problem_set(&problem, PROBLEM_SHUTTING_DOWN, false, "this node is shutting down");
+        write_end(follower, &problem);
     } else if (taken && !follower->ended && (follower->begun || members_live_is_whole(api))) {
         write_update(follower);
     } else if (!taken && api->now_ms - follower->moved_ms >= CLUSTER_WATCH_STALLED_MS) {
@@ -111,6 +111,13 @@ static void undo(struct request *request) {
     http_release_stream(request->api->http);
     json_writer_discard(&follower->out);
     free(follower);
+}
+
+static void on_revoked(struct request *request, const struct problem *problem) {
+    struct follower *follower = request->state;
+    if (!follower->ended) {
+        write_end(follower, problem);
+    }
 }
 
 void cluster_watch_handle(struct request *request) {
@@ -134,6 +141,7 @@ void cluster_watch_handle(struct request *request) {
         return;
     }
     request_stream(request, undo, due);
+    request->revoke = on_revoked;
     members_live_turn(api);
     write_text(follower, ": all members as seen from this node\n\n");
     http_resume(request);

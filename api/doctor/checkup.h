@@ -7,6 +7,7 @@
 #ifndef RAFTD_API_CHECKUP_H
 #define RAFTD_API_CHECKUP_H
 
+#include "server/access/token_warnings.h"
 #include "server/node/events.h"
 #include "server/members/members.h"
 
@@ -86,6 +87,8 @@ struct checkup_node {
     bool tls_optional;              /* The same of connections */
     uint64_t without_tls;           /* without TLS. */
     struct checkup_clock clocks[2];
+    /* The lines of its token file with each kind of warning; empty: none. */
+    char token_warnings[TOKEN_WARNING_KINDS][TOKEN_WARNING_TEXT_SIZE];
 };
 
 enum checkup_reach {

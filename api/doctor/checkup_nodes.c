@@ -172,6 +172,17 @@ static void look_at_tokens(const struct checkup_node *node, struct checkup_findi
     }
 }
 
+static void check_token_file(const struct checkup_node *node, struct checkup_findings *findings) {
+    for (enum token_warning_kind kind = 0; kind < TOKEN_WARNING_KINDS; kind++) {
+        if (node->token_warnings[kind][0] != '\0') {
+            struct checkup_finding *found = checkup_add(findings, CHECKUP_WARNING, token_warning_code(kind), node->id);
+            checkup_say(found->problem, "the token file of node %" PRIu64 " has %s", node->id, token_warning_problem(kind));
+            checkup_say(found->evidence, "%s of its --token-file", node->token_warnings[kind]);
+            checkup_say(found->command, "%s", token_warning_remedy(kind));
+        }
+    }
+}
+
 static void look_at_tls(const struct checkup_node *node, struct checkup_findings *findings) {
     if (node->tls_optional) {
         struct checkup_finding *found = checkup_add(findings, CHECKUP_WARNING, "tls_optional", node->id);
@@ -258,6 +269,7 @@ void checkup_nodes(const struct checkup *checkup, struct checkup_findings *findi
         look_at_state(checkup, node, findings);
         look_at_certificate(checkup, node, findings);
         look_at_tokens(node, findings);
+        check_token_file(node, findings);
         look_at_tls(node, findings);
         if (has_forgotten(checkup, node)) {
             tell_forgotten(checkup, node, findings);

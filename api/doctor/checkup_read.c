@@ -67,6 +67,14 @@ static void read_waiting(const cJSON *status, struct checkup_node *node) {
     }
 }
 
+static void read_token_warnings(const cJSON *status, struct checkup_node *node) {
+    for (enum token_warning_kind kind = 0; kind < TOKEN_WARNING_KINDS; kind++) {
+        node->token_warnings[kind][0] = '\0';
+        read_text(replied_object(status, "token_warnings"), token_warning_code(kind), node->token_warnings[kind],
+                  sizeof node->token_warnings[kind]);
+    }
+}
+
 static void read_clock(const cJSON *status, struct checkup_clock *clock) {
     const cJSON *told = replied_object(status, "clock");
     clock->known = replied_number(told, "elapsed_us", &clock->elapsed_us);
@@ -118,6 +126,7 @@ bool checkup_take_status(struct checkup *checkup, size_t place, size_t time, con
     replied_number(status, "last_index", &node->last_index);
     read_disk(status, node);
     read_waiting(status, node);
+    read_token_warnings(status, node);
     node->diverged_since = 0;
     replied_number(replied_object(status, "diverged"), "since_index", &node->diverged_since);
     node->divergence_alarm = replied_true(status, "divergence_alarm");

@@ -39,6 +39,7 @@ struct gateway_method {
     struct gateway_error refusal; /* Of gateway_refuse. */
     bool free;                    /* Who shows a token though nobody is asked for one is answered all the same. */
     bool streams;                 /* In JSON its answers are messages of a stream, {"result":...}, and so are its errors. */
+    bool waits;                   /* Its one response may come after any time. */
 };
 
 /* How a call came, and how it ends: each of these does that. */

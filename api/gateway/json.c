@@ -1,6 +1,8 @@
 /* Calls as JSON over HTTP, in the form of etcd's gateway. */
 #include "api/gateway/json_stream.h"
 
+#include "api/http/revocation.h"
+
 #include "server/base/memory.h"
 
 #include <inttypes.h>
@@ -173,6 +175,7 @@ static bool handle(struct request *request, const struct buffer *sent, struct ga
         }
     } else if (good && !gateway_call_begin(call, message)) {
         request_wait(request, undo, call);
+        request->revoke = call->method->waits ? revocation_abort : NULL;
         call->sent = (struct json_span){0};
     }
     etcd_arena_free(&arena);

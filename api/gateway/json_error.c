@@ -82,6 +82,10 @@ void gateway_json_problem(struct request *request, const struct problem *problem
         answer_text(request, 405, "Method Not Allowed\n");
     } else {
         struct gateway_error error = gateway_error_of(problem, &request->who, request->head.authorization.count > 0);
+        char text[GRPC_UNAUTHORIZED_TEXT_SIZE];
+        if (problem->code == PROBLEM_UNAUTHORIZED && error.code == GRPC_INVALID_ARGUMENT) {
+            error.text = grpc_format_no_token(request->api, &request->who, problem, text);
+        }
         gateway_json_fail(request, &error);
     }
 }

@@ -26,6 +26,7 @@ static size_t pending(const struct gateway_json_stream *stream) {
 
 static void forget(struct gateway_json_stream *stream) {
     http_release_stream(stream->request->api->http);
+    stream->request->revoke = NULL;
     json_writer_discard(&stream->out);
     free(stream);
 }
@@ -79,6 +80,15 @@ static ssize_t read_on(struct request *request, char *buffer, size_t capacity) {
     return (ssize_t)size;
 }
 
+static void on_revoked(struct request *request, const struct problem *problem) {
+    struct gateway_json_stream *stream = request->state;
+    if (!stream->ended) {
+        struct gateway_error error = gateway_error_of(problem, &request->who, request->who.token_id != 0);
+        stream->owner.gone(stream->owner.context);
+        gateway_json_stream_end(stream, &error);
+    }
+}
+
 struct gateway_json_stream *gateway_json_stream_open(struct request *request, const struct gateway_json_owner *owner) {
     if (!http_reserve_stream(request->api->http)) {
         gateway_json_fail(request, &(struct gateway_error){.code = GRPC_UNAVAILABLE,
@@ -89,6 +99,7 @@ struct gateway_json_stream *gateway_json_stream_open(struct request *request, co
     stream->request = request;
     stream->owner = *owner;
     request_wait(request, undo, stream);
+    request->revoke = on_revoked;
     return stream;
 }
 

@@ -153,11 +153,13 @@ static const struct gateway_method methods[] = {
     {NO_ROLE("revoke", "RoleRevokePermission")},
 
     {ELECTS("/lock/lock", "v3lockpb.Lock/Lock", TOKENS_WRITE, gateway_lock, etcd_lock_request_shape,
-            etcd_lock_response_shape)},
+            etcd_lock_response_shape),
+     .waits = true},
     {ELECTS("/lock/unlock", "v3lockpb.Lock/Unlock", TOKENS_WRITE, gateway_unlock, etcd_unlock_request_shape,
             etcd_header_response)},
     {ELECTS("/election/campaign", "v3electionpb.Election/Campaign", TOKENS_WRITE, gateway_campaign, etcd_lock_request_shape,
-            etcd_campaign_response_shape)},
+            etcd_campaign_response_shape),
+     .waits = true},
     {ELECTS("/election/proclaim", "v3electionpb.Election/Proclaim", TOKENS_WRITE, gateway_proclaim,
             etcd_proclaim_request_shape, etcd_header_response)},
     {ELECTS("/election/resign", "v3electionpb.Election/Resign", TOKENS_WRITE, gateway_resign, etcd_proclaim_request_shape,
@@ -178,7 +180,7 @@ static const struct grpc_method health[] = {
     {.path = "/grpc.health.v1.Health/Check", .class = ROUTE_CLASS_MONITOR, .message = gateway_health_check},
     {.path = "/grpc.health.v1.Health/Watch",
      .class = ROUTE_CLASS_MONITOR,
-     .streams = true,
+     .endless = true,
      .message = gateway_health_watch},
 };
 

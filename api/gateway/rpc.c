@@ -249,6 +249,7 @@ void gateway_rpc_message(struct grpc_call *rpc, const char *bytes, size_t size) 
     } else {
         struct gateway_call *call = create(rpc);
         rpc->state = call;
+        rpc->long_lived = method->streams || method->waits;
         (void)gateway_call_begin(call, message);
     }
     etcd_arena_free(&arena);

@@ -106,7 +106,7 @@ static void tell_progress(struct gateway_stream *stream) {
     }
     struct etcd_header header = gateway_header(stream->gateway->api, revision);
     struct etcd_watch_response response = {.header = &header, .watch_id = NO_WATCH};
-    for (; stream->progress > 0; stream->progress--) {
+    for (; stream->progress > 0 && stream->way->has_room(stream); stream->progress--) {
         stream->way->send(stream, &response, false);
     }
 }
@@ -311,6 +311,7 @@ void gateway_stream_go_on(struct gateway_stream *stream) {
     for (struct gateway_watch *watch = stream->watches; watch != NULL; watch = watch->next) {
         ask_on(watch);
     }
+    tell_progress(stream);
 }
 
 void gateway_stream_clear(struct gateway_stream *stream) {

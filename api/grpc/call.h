@@ -49,6 +49,7 @@ struct grpc_method {
     enum route_class class;
     bool streams; /* The client may send many messages. Otherwise there is exactly one, and `message` is called when it is
                      whole. */
+    bool endless; /* The responses to its one message never end. */
     void (*begin)(struct grpc_call *call);
     /* A whole message, borrowed for the call. */
     void (*message)(struct grpc_call *call, const char *bytes, size_t size);
@@ -74,6 +75,8 @@ struct grpc_call {
     const char *problem; /* How the audit log calls what ends it; NULL: nothing. */
     void *state;         /* The method's own. */
     uint64_t ticket;     /* Likewise. */
+
+    bool long_lived; /* Set by the method: no timeout ends the call, so the loss of its credentials must. */
 };
 
 /* Sends a message; takes `bytes`, which come from malloc, over. Where too many large ones wait to be read it is dropped,
@@ -85,6 +88,12 @@ void grpc_send_source(struct grpc_call *call, size_t size, const struct grpc_sou
 size_t grpc_unsent(const struct grpc_call *call);
 /* Ends the call when all was sent. `text` is copied; NULL: none. */
 void grpc_end(struct grpc_call *call, enum grpc_code code, const char *text);
+
+enum { GRPC_UNAUTHORIZED_TEXT_SIZE = PROBLEM_DETAIL_SIZE + 64 };
+/* Formats etcd's error for a call without a token, and returns `out_text`. Clients match that text, so it grows only if the
+ * token file lists certificates and the client's was not accepted: then `problem` explains why. */
+const char *grpc_format_no_token(const struct api *api, const struct access_who *who, const struct problem *problem,
+                                 char out_text[GRPC_UNAUTHORIZED_TEXT_SIZE]);
 
 /* The method of that path; NULL: there is none. Another API that speaks gRPC names it (api/http/other_api.h). */
 typedef const struct grpc_method *(*grpc_find_method)(const char *path, size_t size);

@@ -146,13 +146,19 @@ static bool is_over(const struct grpc_connection *connection) {
     return connection->expelled || nghttp2_session_want_read(connection->session) == 0;
 }
 
+/* Returns true if an anonymous client causes many frames, such as acknowledgements or errors, and does not read them. */
+static bool is_flooding(const struct grpc_connection *connection) {
+    return !connection->authenticated && connection->rest != NULL &&
+           nghttp2_session_get_outbound_queue_size(connection->session) > GRPC_ANONYMOUS_FRAMES_MAX;
+}
+
 void grpc_connection_turn(struct grpc_connection *connection) {
     struct grpc_channel *channel = &connection->channel;
     bool there = !channel->shaking || grpc_channel_shake(channel);
     if (there && channel->shaking) {
         return;
     }
-    if (!there || !write_out(connection) || !read_in(connection)) {
+    if (!there || !write_out(connection) || is_flooding(connection) || !read_in(connection)) {
         grpc_connection_destroy(connection);
         return;
     }

@@ -20,6 +20,7 @@ struct grpc *grpc_create(struct api *api, grpc_find_method find) {
     struct grpc *grpc = memory_zalloc(sizeof *grpc);
     grpc->api = api;
     grpc->find = find;
+    grpc->anonymous_bytes.max = GRPC_ANONYMOUS_BYTES_MAX;
     grpc->next_sweep_ms = UINT64_MAX;
     grpc->events = epoll_create1(EPOLL_CLOEXEC);
     grpc->callbacks = grpc_session_callbacks();
@@ -51,11 +52,12 @@ void grpc_destroy(struct grpc *grpc) {
     free(grpc);
 }
 
-/* Quiet for the longest: one that has not said hello, or has no call. NULL: there is none. */
+/* Returns the connection that has been silent longest and has only anonymous calls, if any. NULL: there is none. */
 static struct grpc_connection *quietest(const struct grpc *grpc, bool greeted) {
     struct grpc_connection *found = NULL;
     for (struct grpc_connection *at = grpc->connections; at != NULL; at = at->next) {
-        if (at->greeted == greeted && at->stream_count == 0 && (found == NULL || at->heard_ms < found->heard_ms)) {
+        if (at->greeted == greeted && at->stream_count == at->anonymous.streams &&
+            (found == NULL || at->heard_ms < found->heard_ms)) {
             found = at;
         }
     }
@@ -140,7 +142,7 @@ static bool wants_leader(const struct grpc_call *call) {
 }
 
 static bool is_stream(const struct grpc_call *call) {
-    return call->method->streams;
+    return call->method->streams || call->method->endless;
 }
 
 static void sweep(struct grpc *grpc) {
@@ -190,6 +192,17 @@ static void turn_busy(const struct grpc *grpc, uint64_t end_us) {
     }
 }
 
+static void enforce_anonymous_budget(const struct grpc *grpc) {
+    struct grpc_connection *connection;
+    while ((connection = grpc_anonymous_excess_connection(grpc)) != NULL) {
+        grpc_connection_destroy(connection);
+    }
+    struct grpc_stream *stream;
+    while ((stream = grpc_anonymous_excess_call(grpc)) != NULL) {
+        grpc_stream_fail(stream, GRPC_UNAVAILABLE, GRPC_TOO_MANY_ANONYMOUS);
+    }
+}
+
 void grpc_run(struct grpc *grpc, bool ready) {
     look_for_leader(grpc);
     if (ready) {
@@ -201,6 +214,15 @@ void grpc_run(struct grpc *grpc, bool ready) {
     do {
         turn_busy(grpc, begin_us + TURNS_US);
     } while (now_us(CLOCK_BOOTTIME) < begin_us + MORE_US && collect(grpc));
+    enforce_anonymous_budget(grpc);
+}
+
+void grpc_recheck_access(struct grpc *grpc) {
+    for (struct grpc_connection *connection = grpc->connections; connection != NULL; connection = connection->next) {
+        for (struct grpc_stream *stream = connection->streams; stream != NULL; stream = stream->next) {
+            grpc_stream_recheck_access(stream);
+        }
+    }
 }
 
 void grpc_stop(struct grpc *grpc) {

@@ -13,7 +13,7 @@
 #include "api/http/door.h"
 
 enum {
-    GRPC_STREAMS_MAX = 10000,  /* Open calls of all clients. */
+    GRPC_STREAMS_MAX = 10000,  /* Open calls of all clients, except anonymous ones. */
     GRPC_HELLO_MS = 10000,     /* For the client's first frame, and for a header to end that has begun. */
     GRPC_MESSAGE_MS = 60000,   /* For a message to come whole, */
     GRPC_STALLED_MS = 60000,   /* and for a client to take something of what waits for it. */
@@ -21,6 +21,17 @@ enum {
     GRPC_ANSWER_MS = 20000,    /* and given up when it says nothing for so long. */
     GRPC_LEADERLESS_MS = 3000, /* After which calls end that want a node with a leader. */
     GRPC_PINGS_MAX = 1000      /* In GRPC_SILENCE_MS, while neither side says anything else. */
+};
+
+/* The budget of anonymous calls: those without valid credentials, whether their method needs none or they are rejected.
+ * They take nothing of the limits above. */
+enum {
+    GRPC_ANONYMOUS_CONNECTION_MAX = 256, /* Open calls on a connection. */
+    GRPC_ANONYMOUS_OPEN_MAX = 2048,      /* Open calls of all connections. */
+    GRPC_ANONYMOUS_STREAMS_MAX = 8192,   /* The same, with ended calls whose response is not sent yet. */
+    GRPC_ANONYMOUS_MESSAGE_MAX = 1024,   /* Bytes of a request. */
+    GRPC_ANONYMOUS_BYTES_MAX = 16 << 20, /* Incomplete requests, and large unsent responses. */
+    GRPC_ANONYMOUS_FRAMES_MAX = 1024     /* Queued frames for a client that does not read, and has never authenticated. */
 };
 
 struct grpc;
@@ -37,6 +48,10 @@ int grpc_descriptor(const struct grpc *grpc);
 uint64_t grpc_timeout_ms(const struct grpc *grpc, uint64_t now_ms);
 /* `ready`: the descriptor may be. What methods have sent goes out either way. */
 void grpc_run(struct grpc *grpc, bool ready);
+
+/* Checks the credentials of all open calls again. Ends those that are no longer allowed, except for a unary call that is
+ * being handled and has a timeout. */
+void grpc_recheck_access(struct grpc *grpc);
 
 /* Shutdown: clients are told to go elsewhere, streams end, single requests are still answered. */
 void grpc_stop(struct grpc *grpc);

@@ -48,7 +48,7 @@ static bool reserve(struct grpc_incoming *incoming, struct allowance *allowance,
     return true;
 }
 
-enum grpc_incoming_found grpc_incoming_next(struct grpc_incoming *incoming, struct allowance *allowance,
+enum grpc_incoming_found grpc_incoming_next(struct grpc_incoming *incoming, struct allowance *allowance, size_t limit,
                                             const char **inout_bytes, size_t *inout_size, const char **out_message,
                                             size_t *out_size) {
     if (incoming->bytes != NULL && grpc_incoming_is_empty(incoming)) {
@@ -61,7 +61,7 @@ enum grpc_incoming_found grpc_incoming_next(struct grpc_incoming *incoming, stru
     if (incoming->prefix[0] != 0) {
         return GRPC_INCOMING_COMPRESSED;
     }
-    if (length > GRPC_MESSAGE_MAX) {
+    if (length > limit) {
         return GRPC_INCOMING_TOO_LARGE;
     }
     size_t missing = length - incoming->size;

@@ -29,7 +29,7 @@ enum grpc_incoming_found {
 };
 
 /* The next message in `*inout_bytes`, which moves behind what was read. The message is borrowed until the next call. */
-enum grpc_incoming_found grpc_incoming_next(struct grpc_incoming *incoming, struct allowance *allowance,
+enum grpc_incoming_found grpc_incoming_next(struct grpc_incoming *incoming, struct allowance *allowance, size_t limit,
                                             const char **inout_bytes, size_t *inout_size, const char **out_message,
                                             size_t *out_size);
 /* The message that is coming is longer than any may be: so long. */

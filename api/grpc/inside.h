@@ -42,6 +42,8 @@ struct grpc_stream {
     bool ended;       /* `code` and `text` follow what is still to go out. */
     bool noted;       /* What became of it has been counted. */
     bool overflowed;  /* There was no room for a message: it fails. */
+    bool anonymous;   /* It counts in the budget of anonymous calls. */
+    bool admitted;    /* It counts as an open one there. */
     enum grpc_code code;
     char *text; /* Owned; NULL: none. */
     struct grpc_incoming incoming;
@@ -54,6 +56,12 @@ struct grpc_stream {
     uint64_t moved_ms;    /* When something of it went out, or it began to wait for that. */
     uint64_t message_ms;  /* By when the message that is coming must be whole; UINT64_MAX: none is. */
     uint64_t deadline_ms; /* UINT64_MAX: none. */
+};
+
+/* The use of the budget of anonymous calls. */
+struct grpc_anonymous_use {
+    size_t streams;
+    size_t open;
 };
 
 struct grpc_connection {
@@ -69,10 +77,12 @@ struct grpc_connection {
     size_t stream_count;
     struct grpc_head head; /* Of the header that is coming. */
     struct certified certified;
-    bool greeted;  /* Its first frame has come. */
-    bool expelled; /* It has asked too much of us. */
-    bool closing;  /* All is said; it waits for the client to close. */
-    char *rest;    /* Owned; what the system did not take; NULL: nothing. */
+    struct grpc_anonymous_use anonymous;
+    bool authenticated; /* It has had a call that was not anonymous. */
+    bool greeted;       /* Its first frame has come. */
+    bool expelled;      /* It has asked too much of us. */
+    bool closing;       /* All is said; it waits for the client to close. */
+    char *rest;         /* Owned; what the system did not take; NULL: nothing. */
     size_t rest_size;
     size_t rest_sent;
     uint64_t begun_ms;
@@ -95,6 +105,8 @@ struct grpc {
     struct grpc_connection *busy; /* In the order in which they came to be. */
     struct grpc_connection *last_busy;
     size_t stream_count;
+    struct grpc_anonymous_use anonymous;
+    struct allowance anonymous_bytes;
     uint64_t next_sweep_ms;
     uint64_t leaderless_ms; /* Since when no leader is known here; 0: one is. */
     bool stopping;
@@ -102,6 +114,8 @@ struct grpc {
     char output[GRPC_OUTPUT_BYTES + GRPC_FRAME_BYTES]; /* Of the connection that is being written to. */
     size_t output_size;
 };
+
+#define GRPC_TOO_MANY_ANONYMOUS "etcdserver: too many requests without a token"
 
 #define GRPC_NO_LEADER "etcdserver: no leader"
 /* No leader has been known here for GRPC_LEADERLESS_MS. */
@@ -147,14 +161,46 @@ void grpc_stream_data(struct grpc_stream *stream, const char *bytes, size_t size
 void grpc_stream_half_close(struct grpc_stream *stream);
 /* Takes the call from its method, and ends it. */
 void grpc_stream_fail(struct grpc_stream *stream, enum grpc_code code, const char *text);
+/* Ends the call if its credentials no longer allow it. */
+void grpc_stream_recheck_access(struct grpc_stream *stream);
 /* The deadlines of its call. Answers the next one. */
 uint64_t grpc_stream_sweep(struct grpc_stream *stream, uint64_t now_ms);
+
+/* -- credentials.c -- */
+
+/* Finds the client's role from the header. Returns false with the problem if the call may not begin. `method` may be NULL.
+ */
+bool grpc_stream_authenticate(struct grpc_stream *stream, const struct grpc_method *method, struct problem *out_problem);
+/* Checks the credentials of an open call again. Returns false with the problem if the call must end. */
+bool grpc_stream_reauthenticate(struct grpc_stream *stream, struct problem *out_problem);
+/* Audits the problem, and returns the status for it. The text may be written to `buffer`. */
+enum grpc_code grpc_stream_note_denied(struct grpc_stream *stream, const struct problem *problem,
+                                       char buffer[GRPC_UNAUTHORIZED_TEXT_SIZE], const char **out_text);
+
+/* -- anonymous.c: the budget of anonymous calls -- */
+
+/* Counts a new stream. Every stream is anonymous until its header is checked. */
+void grpc_anonymous_add(struct grpc_stream *stream);
+/* Counts an anonymous call as open. Returns false if its connection has too many. */
+bool grpc_anonymous_admit(struct grpc_stream *stream);
+/* Stops counting a call as open. */
+void grpc_anonymous_close(struct grpc_stream *stream);
+/* Stops counting a stream. */
+void grpc_anonymous_remove(struct grpc_stream *stream);
+/* Returns the call that must end because too many are open: the oldest of the connection that has most. NULL: none must. */
+struct grpc_stream *grpc_anonymous_excess_call(const struct grpc *grpc);
+/* Returns the connection that must be closed because too many responses are unread. NULL: none must. */
+struct grpc_connection *grpc_anonymous_excess_connection(const struct grpc *grpc);
+/* Returns the budget for the bytes of this stream: `shared`, unless it is anonymous. */
+struct allowance *grpc_stream_budget(const struct grpc_stream *stream, struct allowance *shared);
 
 /* -- noting.c -- */
 
 /* Its answer begins, or it ends without one; the first time counts. `problem`: why its client is refused; NULL: it is not.
  */
 void grpc_stream_note(struct grpc_stream *stream, enum grpc_code code, const char *problem);
+/* Audits a call that ends because of its credentials, even if it has sent responses. */
+void grpc_stream_note_rejected(struct grpc_stream *stream, enum grpc_code code, const char *problem);
 /* Its client is gone before that. */
 void grpc_stream_note_gone(struct grpc_stream *stream);
 

@@ -70,6 +70,14 @@ void grpc_stream_note(struct grpc_stream *stream, enum grpc_code code, const cha
     audit(stream, status, problem);
 }
 
+void grpc_stream_note_rejected(struct grpc_stream *stream, enum grpc_code code, const char *problem) {
+    if (stream->noted) {
+        audit(stream, grpc_http_status(code), problem);
+    } else {
+        grpc_stream_note(stream, code, problem);
+    }
+}
+
 void grpc_stream_note_gone(struct grpc_stream *stream) {
     if (!stream->noted) {
         stream->noted = true;

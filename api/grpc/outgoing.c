@@ -6,11 +6,13 @@
 #include "server/base/memory.h"
 
 #include <assert.h>
+#include <malloc.h>
 #include <stdlib.h>
 #include <string.h>
 
 enum {
     PREFIX_BYTES = 5,
+    MALLOC_OVERHEAD = 16,
     SMALL_BYTES = 4096 /* There may be thousands of calls on a connection. */
 };
 
@@ -91,9 +93,14 @@ void grpc_stream_finish(struct grpc_stream *stream) {
 
 /* -- Messages -- */
 
+/* Returns the memory that a queued message takes. For a small message, that is many times its size. */
+static size_t message_footprint(char *bytes) {
+    return sizeof(struct grpc_outgoing) + 2 * MALLOC_OVERHEAD + malloc_usable_size(bytes);
+}
+
 /* What is large counts in what all answers together may hold: clients may ask for much, and read nothing. */
 static bool has_room(struct grpc_stream *stream, size_t size) {
-    struct allowance *allowance = &stream->call.api->answers;
+    struct allowance *allowance = grpc_stream_budget(stream, &stream->call.api->answers);
     size_t owned = stream->owned + size;
     if (!stream->overflowed && (owned <= SMALL_BYTES || allowance_grow(allowance, &stream->held, owned))) {
         stream->owned = owned;
@@ -123,7 +130,7 @@ static void append(struct grpc_stream *stream, const struct grpc_outgoing *given
 }
 
 void grpc_send(struct grpc_call *call, char *bytes, size_t size) {
-    if (!has_room(stream_of(call), size)) {
+    if (!has_room(stream_of(call), message_footprint(bytes))) {
         free(bytes);
         return;
     }
@@ -131,7 +138,7 @@ void grpc_send(struct grpc_call *call, char *bytes, size_t size) {
 }
 
 void grpc_send_source(struct grpc_call *call, size_t size, const struct grpc_source *source) {
-    if (!has_room(stream_of(call), 0)) {
+    if (!has_room(stream_of(call), message_footprint(NULL))) {
         if (source->close != NULL) {
             source->close(source->context);
         }
@@ -147,11 +154,11 @@ size_t grpc_unsent(const struct grpc_call *call) {
 static void drop_first(struct grpc_stream *stream) {
     struct grpc_outgoing *message = stream->first;
     stream->unsent -= whole_size(message) - message->sent;
-    stream->owned -= message->bytes != NULL ? message->size : 0;
+    stream->owned -= message_footprint(message->bytes);
     stream->first = message->next;
     if (stream->first == NULL) {
         stream->last = NULL;
-        allowance_release(&stream->call.api->answers, &stream->held);
+        allowance_release(grpc_stream_budget(stream, &stream->call.api->answers), &stream->held);
     }
     if (message->source.close != NULL) {
         message->source.close(message->source.context);
@@ -229,6 +236,8 @@ void grpc_stream_refuse(struct grpc_stream *stream) {
     const nghttp2_data_provider provider = {.read_callback = read_sentence};
     stream->ended = true;
     stream->answered = true;
+    stream->deadline_ms = stream->call.api->now_ms + GRPC_STALLED_MS;
+    grpc_sweep_by(stream->connection->grpc, stream->deadline_ms);
     grpc_stream_note(stream, GRPC_INVALID_ARGUMENT, NULL);
     nghttp2_submit_response(stream->connection->session, stream->id, fields, 2, &provider);
     grpc_connection_wake(stream->connection);

@@ -30,6 +30,7 @@ struct grpc_stream *grpc_stream_create(struct grpc_connection *connection, int32
     connection->streams = stream;
     connection->stream_count++;
     connection->grpc->stream_count++;
+    grpc_anonymous_add(stream);
     return stream;
 }
 
@@ -37,6 +38,7 @@ struct grpc_stream *grpc_stream_create(struct grpc_connection *connection, int32
 static void take_back(struct grpc_stream *stream) {
     if (stream->open) {
         stream->open = false;
+        grpc_anonymous_close(stream);
         if (stream->call.method->cancel != NULL) {
             stream->call.method->cancel(&stream->call);
         }
@@ -61,7 +63,8 @@ void grpc_stream_destroy(struct grpc_stream *stream) {
         leave_drained(stream);
     }
     grpc_stream_drop(stream);
-    grpc_incoming_clear(&stream->incoming, &connection->grpc->api->bodies);
+    grpc_incoming_clear(&stream->incoming, grpc_stream_budget(stream, &connection->grpc->api->bodies));
+    grpc_anonymous_remove(stream);
     *(stream->previous != NULL ? &stream->previous->next : &connection->streams) = stream->next;
     if (stream->next != NULL) {
         stream->next->previous = stream->previous;
@@ -85,6 +88,7 @@ static void end(struct grpc_stream *stream, enum grpc_code code, const char *tex
     }
     grpc_stream_note(stream, code, stream->call.problem);
     stream->open = false;
+    grpc_anonymous_close(stream);
     stream->ended = true;
     stream->code = code;
     stream->text = text != NULL ? memory_text(text, strlen(text)) : NULL;
@@ -106,52 +110,40 @@ void grpc_end(struct grpc_call *call, enum grpc_code code, const char *text) {
 
 /* -- The header -- */
 
-/* NULL: no certificate would count. */
-static const struct certified *look_at_certificate(struct grpc_connection *connection) {
-    const struct api_options *options = &connection->grpc->api->options;
-    if (options->tokens == NULL || !tokens_has_certificates(options->tokens) || connection->channel.session == NULL) {
-        return NULL;
-    }
-    certified_look(&connection->certified, options->tls, connection->channel.session, connection->grpc->api->now_ms);
-    return &connection->certified;
+static void deny_call(struct grpc_stream *stream, const struct problem *problem) {
+    char buffer[GRPC_UNAUTHORIZED_TEXT_SIZE];
+    const char *text;
+    enum grpc_code code = grpc_stream_note_denied(stream, problem, buffer, &text);
+    grpc_stream_fail(stream, code, text);
 }
 
-/* The words of etcd: its clients look for them. */
-static bool is_allowed(struct grpc_stream *stream) {
-    const struct route route = {.role = stream->call.method->role, .plain_token = true};
-    const struct head head = {.authorization = stream->connection->head.authorization};
+void grpc_stream_recheck_access(struct grpc_stream *stream) {
     struct problem problem;
-    if (access_check(stream->call.api->options.tokens, look_at_certificate(stream->connection), &route, &head,
-                     &stream->call.who, &problem)) {
-        if (stream->call.who.missing) {
-            auditing_missing_at(stream->call.api, stream->connection->channel.descriptor, "POST",
-                                stream->call.method->path);
-        }
-        return true;
+    if (stream->open && !grpc_stream_reauthenticate(stream, &problem)) {
+        deny_call(stream, &problem);
     }
-    grpc_stream_note(stream, problem.code == PROBLEM_FORBIDDEN ? GRPC_PERMISSION_DENIED : GRPC_UNAUTHENTICATED,
-                     problem_name(problem.code));
-    if (problem.code == PROBLEM_FORBIDDEN) {
-        grpc_stream_fail(stream, GRPC_PERMISSION_DENIED, "etcdserver: permission denied");
-    } else if (head.authorization.count == 0) {
-        grpc_stream_fail(stream, GRPC_INVALID_ARGUMENT, "etcdserver: user name is empty");
-    } else {
-        grpc_stream_fail(stream, GRPC_UNAUTHENTICATED, "etcdserver: invalid auth token");
-    }
-    return false;
 }
 
-static const struct grpc_method *find_method(struct grpc_stream *stream) {
+static void reject_unknown_method(struct grpc_stream *stream) {
     const struct grpc_head *head = &stream->connection->head;
     size_t size = head->path_size < GRPC_PATH_MAX ? head->path_size : GRPC_PATH_MAX;
-    const struct grpc_method *method =
-        head->path_size <= GRPC_PATH_MAX ? stream->connection->grpc->find(head->path, head->path_size) : NULL;
-    if (method == NULL) {
-        char text[TEXT_SIZE];
-        snprintf(text, sizeof text, "unknown method %.*s", (int)size, head->path);
-        grpc_stream_fail(stream, GRPC_UNIMPLEMENTED, text);
+    char text[TEXT_SIZE];
+    snprintf(text, sizeof text, "unknown method %.*s", (int)size, head->path);
+    grpc_stream_fail(stream, GRPC_UNIMPLEMENTED, text);
+}
+
+/* Returns false if the call has ended: it is unknown, not allowed, or beyond a limit. */
+static bool admit_call(struct grpc_stream *stream, bool allowed, const struct problem *problem) {
+    if (stream->call.method == NULL) {
+        reject_unknown_method(stream);
+    } else if (!allowed) {
+        deny_call(stream, problem);
+    } else if (stream->anonymous && !grpc_anonymous_admit(stream)) {
+        grpc_stream_fail(stream, GRPC_RESOURCE_EXHAUSTED, GRPC_TOO_MANY_ANONYMOUS);
+    } else {
+        return true;
     }
-    return method;
+    return false;
 }
 
 static bool is_call(struct grpc_stream *stream) {
@@ -161,7 +153,7 @@ static bool is_call(struct grpc_stream *stream) {
         grpc_stream_fail(stream, GRPC_UNAVAILABLE, "etcdserver: server stopped");
     } else if (stream->connection->expelled) { /* GOAWAY reports this stream as not processed. */
         grpc_stream_fail(stream, GRPC_UNAVAILABLE, "grpc: the connection is closing");
-    } else if (grpc->stream_count > GRPC_STREAMS_MAX) {
+    } else if (!stream->anonymous && grpc->stream_count - grpc->anonymous.streams > GRPC_STREAMS_MAX) {
         grpc_stream_fail(stream, GRPC_RESOURCE_EXHAUSTED, "etcdserver: too many requests");
     } else if (head->bad_timeout) {
         grpc_stream_fail(stream, GRPC_INTERNAL, "malformed grpc-timeout");
@@ -189,14 +181,19 @@ void grpc_stream_begin(struct grpc_stream *stream) {
         return;
     }
     call->begun_us = propose_latency_now_us();
-    call->method = is_call(stream) ? find_method(stream) : NULL;
-    const struct grpc_method *method = call->method;
-    if (method == NULL || !is_allowed(stream)) {
+    const struct grpc_method *method =
+        head->path_size <= GRPC_PATH_MAX ? stream->connection->grpc->find(head->path, head->path_size) : NULL;
+    struct problem problem;
+    bool allowed = grpc_stream_authenticate(stream, method, &problem);
+    if (!is_call(stream)) {
+        return;
+    }
+    call->method = method;
+    if (!admit_call(stream, allowed, &problem)) {
         return;
     }
     call->inside = method->class == ROUTE_CLASS_STATUS && /* Others are told no URL. */
                    guard_host_is_for_members(&call->api->guard, head->authority, head->authority_size);
-    call->has_token = head->authorization.count > 0;
     call->has_leader = head->has_leader;
     call->timeout_ms = head->timeout_ms;
     if (call->timeout_ms > 0) {
@@ -214,6 +211,10 @@ void grpc_stream_begin(struct grpc_stream *stream) {
 
 /* -- Messages -- */
 
+static size_t message_limit(const struct grpc_stream *stream) {
+    return stream->anonymous ? GRPC_ANONYMOUS_MESSAGE_MAX : GRPC_MESSAGE_MAX;
+}
+
 static void refuse_message(struct grpc_stream *stream, enum grpc_incoming_found found) {
     char text[TEXT_SIZE];
     switch (found) {
@@ -221,8 +222,8 @@ static void refuse_message(struct grpc_stream *stream, enum grpc_incoming_found 
         grpc_stream_fail(stream, GRPC_UNIMPLEMENTED, "grpc: messages must not be compressed");
         break;
     case GRPC_INCOMING_TOO_LARGE:
-        snprintf(text, sizeof text, "grpc: received message larger than max (%zu vs. %d)",
-                 grpc_incoming_length(&stream->incoming), GRPC_MESSAGE_MAX);
+        snprintf(text, sizeof text, "grpc: received message larger than max (%zu vs. %zu)",
+                 grpc_incoming_length(&stream->incoming), message_limit(stream));
         grpc_stream_fail(stream, GRPC_RESOURCE_EXHAUSTED, text);
         break;
     case GRPC_INCOMING_NO_ROOM:
@@ -235,12 +236,12 @@ static void refuse_message(struct grpc_stream *stream, enum grpc_incoming_found 
 }
 
 void grpc_stream_data(struct grpc_stream *stream, const char *bytes, size_t size) {
-    struct allowance *allowance = &stream->call.api->bodies;
+    struct allowance *allowance = grpc_stream_budget(stream, &stream->call.api->bodies);
     enum grpc_incoming_found found = GRPC_INCOMING_MESSAGE;
     while (stream->open && found == GRPC_INCOMING_MESSAGE) {
         const char *message;
         size_t length;
-        found = grpc_incoming_next(&stream->incoming, allowance, &bytes, &size, &message, &length);
+        found = grpc_incoming_next(&stream->incoming, allowance, message_limit(stream), &bytes, &size, &message, &length);
         if (found != GRPC_INCOMING_MESSAGE) {
             refuse_message(stream, found);
         } else if (!stream->call.method->streams && stream->heard) {

@@ -6,6 +6,7 @@
 #include "api/http/inside.h"
 
 #include <inttypes.h>
+#include <net/if.h>
 #include <netdb.h>
 #include <stdio.h>
 #include <string.h>
@@ -47,29 +48,62 @@ bool access_check_role(const struct tokens *tokens, const struct access_who *who
     return tokens == NULL || has_role(who->role, "token", needed, out_problem);
 }
 
+const char *access_certificate_reason(const struct certified *certified) {
+    return certified->verified ? "the presented certificate is not listed in the token file" : certified->why;
+}
+
+/* Appends the names of the certificate, as many as fit. */
+static void append_names(const struct certified *certified, struct problem *problem) {
+    static const char label[] = "; its names: ";
+    enum { NAMES_MIN = 16 };
+    size_t size = strlen(problem->detail);
+    if (certified->presented && size + sizeof label + NAMES_MIN <= sizeof problem->detail) {
+        memcpy(problem->detail + size, label, sizeof label);
+        size += strlen(label);
+        certified_format_names(certified, problem->detail + size, sizeof problem->detail - size);
+    }
+}
+
 /* Nodes show a token in any case. */
 static bool check_certificate(const struct tokens *tokens, const struct certified *certified, enum tokens_role needed,
                               struct access_who *out_who, struct problem *out_problem) {
-    bool counts = certified != NULL && needed != TOKENS_PEER && tokens_has_certificates(tokens);
+    bool usable = certified != NULL && needed != TOKENS_PEER;
+    bool counts = usable && tokens_has_certificates(tokens);
+    bool presented = usable && certified->presented;
     const char *role = tokens_role_name(needed);
+    *out_who = (struct access_who){.role = TOKENS_NOBODY};
     out_who->role = counts ? certified_role(certified, tokens, out_who->name) : TOKENS_NOBODY;
     if (out_who->role != TOKENS_NOBODY) {
         return has_role(out_who->role, "certificate", needed, out_problem);
     }
     if (tokens_are_optional(tokens)) {
-        *out_who = (struct access_who){.role = needed == TOKENS_PEER ? TOKENS_PEER : TOKENS_ADMIN, .missing = true};
+        *out_who = (struct access_who){.role = needed == TOKENS_PEER ? TOKENS_PEER : TOKENS_ADMIN,
+                                       .missing = true,
+                                       .certificate_rejected = counts && presented};
         return true;
     }
-    if (counts) {
-        problem_set(out_problem, PROBLEM_UNAUTHORIZED, false,
-                    "this needs a token with the role %s (Authorization: Bearer TOKEN), or a certificate: %s", role,
-                    certified->certificate != NULL ? "the presented certificate is not listed in the token file"
-                                                   : certified->why);
+    out_who->certificate_rejected = presented;
+    if (counts || presented) {
+        problem_set(out_problem, PROBLEM_UNAUTHORIZED, false, "this needs a token with the role %s%s, or a certificate: %s",
+                    role, presented ? "" : " (Authorization: Bearer TOKEN)", access_certificate_reason(certified));
+        append_names(certified, out_problem);
     } else {
         problem_set(out_problem, PROBLEM_UNAUTHORIZED, false,
                     "this needs a token with the role %s: Authorization: Bearer TOKEN", role);
     }
     return false;
+}
+
+static bool check_token(const struct tokens *tokens, enum tokens_role needed, const char *if_unknown,
+                        struct access_who *who, struct problem *out_problem) {
+    char name[TOKENS_NAME_MAX + 1];
+    who->role = tokens_role_by_id(tokens, who->token_id, name);
+    if (who->role == TOKENS_NOBODY) { /* A removed token keeps its name, for the audit log. */
+        problem_set(out_problem, PROBLEM_UNAUTHORIZED, false, "%s", if_unknown);
+        return false;
+    }
+    memcpy(who->name, name, strlen(name) + 1);
+    return has_role(who->role, "token", needed, out_problem);
 }
 
 bool access_check(const struct tokens *tokens, const struct certified *certified, const struct route *route,
@@ -88,12 +122,17 @@ bool access_check(const struct tokens *tokens, const struct certified *certified
                     "the header Authorization must be given once, as: Bearer TOKEN");
         return false;
     }
-    out_who->role = tokens_role(tokens, text, size, out_who->name);
-    if (out_who->role == TOKENS_NOBODY) {
-        problem_set(out_problem, PROBLEM_UNAUTHORIZED, false, "the token is unknown");
-        return false;
+    out_who->token_id = tokens_find(tokens, text, size);
+    return check_token(tokens, route->role, "the token is unknown", out_who, out_problem);
+}
+
+bool access_recheck(const struct tokens *tokens, const struct certified *certified, enum tokens_role needed,
+                    struct access_who *who, struct problem *out_problem) {
+    if (tokens == NULL || needed == TOKENS_NOBODY) {
+        return true;
     }
-    return has_role(out_who->role, "token", route->role, out_problem);
+    return who->token_id != 0 ? check_token(tokens, needed, "the token was removed from the token file", who, out_problem)
+                              : check_certificate(tokens, certified, needed, who, out_problem);
 }
 
 bool access_check_node(struct request *request, uint64_t id, struct problem *out_problem) {
@@ -103,18 +142,24 @@ bool access_check_node(struct request *request, uint64_t id, struct problem *out
         return true;
     }
     const char *why;
-    uint64_t certified = certified_node(http_certified(request), &why);
-    if (certified == 0) {
+    const struct certified *certified = http_certified(request);
+    uint64_t node = certified_node(certified, &why);
+    if (node != 0 && (id == 0 || id == node)) {
+        return true;
+    }
+    if (node == 0) {
         problem_set(out_problem, PROBLEM_FORBIDDEN, false, "only other nodes may ask this, with their certificate: %s",
                     why);
-        return false;
-    }
-    if (id != 0 && id != certified) {
+    } else {
         problem_set(out_problem, PROBLEM_FORBIDDEN, false,
-                    "the certificate belongs to node %" PRIu64 ", not to node %" PRIu64, certified, id);
-        return false;
+                    "the certificate belongs to node %" PRIu64 ", not to node %" PRIu64, node, id);
     }
-    return true;
+    if (certified->presented) {
+        access_log_certificate(request->api, request->connection->descriptor, certified,
+                               node == 0 ? why : out_problem->detail);
+    }
+    append_names(certified, out_problem);
+    return false;
 }
 
 /* etcd's gateway answers 400 to who has no token, or a wrong password. */
@@ -133,6 +178,18 @@ static void read_address(int descriptor, char *out_text, size_t size) {
     if (getpeername(descriptor, (struct sockaddr *)&address, &length) != 0 ||
         getnameinfo((const struct sockaddr *)&address, length, out_text, (socklen_t)size, NULL, 0, NI_NUMERICHOST) != 0) {
         snprintf(out_text, size, "unknown");
+    }
+}
+
+void access_log_certificate(struct api *api, int descriptor, const struct certified *certified, const char *why) {
+    char address[INET6_ADDRSTRLEN + IF_NAMESIZE];
+    char names[512];
+    char line[900];
+    read_address(descriptor, address, sizeof address);
+    certified_format_names(certified, names, sizeof names);
+    snprintf(line, sizeof line, "a certificate from %s is not accepted: %s; its names: %s", address, why, names);
+    if (log_limit_allow(&api->certificate_log, line, api->now_ms)) {
+        diagnostics_write(api->options.diagnostics, DIAGNOSTICS_WARNING, "tls", "%s", line);
     }
 }
 
@@ -169,6 +226,12 @@ void auditing_missing(const struct request *request) {
 void auditing_answer(const struct request *request, const struct answer *answer) {
     if (request->api->options.audit != NULL && is_wanted(request, answer)) {
         write_line(request, answer->status, answer->code);
+    }
+}
+
+void auditing_revoked(const struct request *request, const struct problem *problem) {
+    if (request->api->options.audit != NULL) {
+        write_line(request, problem_status(problem->code), problem_name(problem->code));
     }
 }
 

@@ -18,6 +18,8 @@ struct access_who {
     enum tokens_role role;           /* TOKENS_NOBODY: nobody's, or nobody is asked. */
     char name[TOKENS_TOKEN_MAX + 1]; /* The token's, or the one by which the certificate is known. Empty: it has none. */
     bool missing;                    /* There is neither, and tokens are optional: the role was given for nothing. */
+    bool certificate_rejected;       /* The client has a certificate and no token, and the certificate has no role. */
+    uint64_t token_id;               /* See tokens_find; 0: the client has no valid token. */
 };
 
 static inline const char *access_role_name(const struct access_who *who) {
@@ -29,6 +31,16 @@ static inline const char *access_role_name(const struct access_who *who) {
  * either way. */
 bool access_check(const struct tokens *tokens, const struct certified *certified, const struct route *route,
                   const struct head *head, struct access_who *out_who, struct problem *out_problem);
+
+/* Checks a request that access_check has accepted against the present token file, and updates its role. Returns false as
+ * access_check does. */
+bool access_recheck(const struct tokens *tokens, const struct certified *certified, enum tokens_role needed,
+                    struct access_who *who, struct problem *out_problem);
+
+/* Logs why the certificate on this socket was not accepted, and its names. The rate is limited. */
+void access_log_certificate(struct api *api, int descriptor, const struct certified *certified, const char *why);
+/* Returns why a certificate has no role. */
+const char *access_certificate_reason(const struct certified *certified);
 
 /* For what needs a larger role than its route, which the body tells. False: `out_problem` is `forbidden`. */
 bool access_check_role(const struct tokens *tokens, const struct access_who *who, enum tokens_role needed,
@@ -46,6 +58,9 @@ void auditing_answer(const struct request *request, const struct answer *answer)
 
 /* Whoever waited has hung up: what was asked may go on all the same. */
 void auditing_gone(const struct request *request);
+
+/* A response that had begun was ended, because its credentials are no longer valid. */
+void auditing_revoked(const struct request *request, const struct problem *problem);
 
 /* A line about whoever is at the other end of that socket: `line` has all but the address. */
 void auditing_write(const struct api *api, int descriptor, struct audit_request *line);

@@ -227,6 +227,9 @@ void answer_send(struct request *request, const struct answer *answer) {
     }
     request->stage = REQUEST_ANSWERED;
     request->cancel = NULL;
+    if (answer->source == NULL && request->connection->stream == NULL) { /* The response is complete. */
+        request->revoke = NULL;
+    }
     struct MHD_Response *response =
         is_alike(request, answer) ? respond_alike(request, answer, &fields) : respond(request, answer, &fields);
     http_queue(request, answer->status, response, answer->size, waiting);

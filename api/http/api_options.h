@@ -18,19 +18,20 @@ struct api_options {
     uint16_t listen_port;
     const char *advertise_url;
     const char *client_url;
-    const char *const *allow_hosts;   /* --allow-host, NULL-terminated; may be NULL. */
-    const char *const *allow_origins; /* --allow-origin, NULL-terminated; may be NULL. */
-    struct tokens *tokens;            /* --token-file; NULL: nobody is asked who they are. */
-    struct audit *audit;              /* --audit-log; NULL: none. */
-    const struct backups *backups;    /* Borrowed; NULL: none are made here. For /metrics. */
-    struct tls *tls;                  /* --tls-cert; NULL: http. */
-    size_t command_bytes_max;         /* 1 MiB. */
-    size_t query_bytes_max;           /* 64 KiB. */
-    size_t ndjson_bytes_max;          /* 64 MiB. */
-    size_t unread_bytes_max;          /* Less than API_BODIES_MAX and API_ANSWERS_MAX where memory is short; 0: these. */
-    size_t peer_bytes_max;            /* Bodies on /raft/: an AppendEntries or a forwarded batch with its framing. */
-    unsigned connections_max;         /* Client connections; beyond it the longest idle one is closed. */
-    uint32_t idle_timeout_ms;         /* 75 s: longer than load balancers keep a connection, mostly 60 s. */
+    const char *const *allow_hosts;        /* --allow-host, NULL-terminated; may be NULL. */
+    const char *const *allow_origins;      /* --allow-origin, NULL-terminated; may be NULL. */
+    struct tokens *tokens;                 /* --token-file; NULL: nobody is asked who they are. */
+    struct audit *audit;                   /* --audit-log; NULL: none. */
+    const struct backups *backups;         /* Borrowed; NULL: none are made here. For /metrics. */
+    struct tls *tls;                       /* --tls-cert; NULL: http. */
+    const struct diagnostics *diagnostics; /* NULL: nothing is logged. */
+    size_t command_bytes_max;              /* 1 MiB. */
+    size_t query_bytes_max;                /* 64 KiB. */
+    size_t ndjson_bytes_max;               /* 64 MiB. */
+    size_t unread_bytes_max;  /* Less than API_BODIES_MAX and API_ANSWERS_MAX where memory is short; 0: these. */
+    size_t peer_bytes_max;    /* Bodies on /raft/: an AppendEntries or a forwarded batch with its framing. */
+    unsigned connections_max; /* Client connections; beyond it the longest idle one is closed. */
+    uint32_t idle_timeout_ms; /* 75 s: longer than load balancers keep a connection, mostly 60 s. */
     const char *machine_name;
     const struct other_api *other_api; /* Routes that the machine brings (api/http/other_api.h); NULL: none. */
     uint32_t election_timeout_ms;

@@ -100,7 +100,10 @@ void connections_shut(struct connection *connection) {
 static bool is_served(const struct connection *connection) {
     const struct request *request = &connection->request;
     bool vain = request->stage == REQUEST_BODY && request->body.drop;
-    return connection->busy && request->stage != REQUEST_TARGET && !vain;
+    /* Nor while a client that needs no token is slow to send its body, or to read the response. */
+    bool anonymous = (request->stage == REQUEST_BODY || request->stage == REQUEST_ANSWERED) &&
+                     (request->refused || request->route == NULL || request->route->role == TOKENS_NOBODY);
+    return connection->busy && request->stage != REQUEST_TARGET && !vain && !anonymous;
 }
 
 void connections_suspend(struct connection *connection) {

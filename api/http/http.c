@@ -1,6 +1,7 @@
 #include "api/http/http.h"
 
 #include "api/http/connections.h"
+#include "api/http/revocation.h"
 
 #include "server/base/last_words.h"
 #include "server/base/memory.h"
@@ -422,6 +423,15 @@ void http_close_idle(struct http *http) {
 
 bool http_is_idle(const struct http *http) {
     return http->connections.busy == 0 && http->connections.draining == 0;
+}
+
+void http_recheck_access(struct http *http) {
+    for (size_t i = 0; i < http->connections.slot_count; i++) {
+        struct connection *connection = http->connections.slots[i];
+        if (connection != NULL && !connection->closing) {
+            revocation_check(&connection->request);
+        }
+    }
 }
 
 size_t http_connection_count(const struct http *http) {

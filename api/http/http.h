@@ -28,6 +28,9 @@ size_t http_connections_most(const struct http *http);
 void http_close_idle(struct http *http);
 bool http_is_idle(const struct http *http);
 
+/* Calls revocation_check for every open request. */
+void http_recheck_access(struct http *http);
+
 /* How many connections there are, for /metrics. */
 size_t http_connection_count(const struct http *http);
 

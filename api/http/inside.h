@@ -9,6 +9,7 @@
 #include "api/http/guard.h"
 #include "api/http/route.h"
 #include "api/metrics/samples.h"
+#include "server/access/log_limit.h"
 
 struct door;
 struct grpc;
@@ -18,6 +19,8 @@ struct http;
 enum {
     API_NDJSON_LINES_MAX = 100000,       /* Commands in one NDJSON body: answers are larger than lines can be small. */
     API_DROPPED_BODY_MAX = 64 * 1024,    /* A refused request's body up to this is read, so that its connection lives on. */
+    API_ANONYMOUS_BODY_MAX = 4096,       /* A body for a route that needs no token. */
+    API_RECHECK_MS = 10000,              /* Interval at which open requests are checked for an expired certificate. */
     API_BODIES_MAX = 256 * 1024 * 1024,  /* All bodies being read at once; small ones and peers' are not held back. */
     API_ANSWERS_MAX = 256 * 1024 * 1024, /* All answers not yet read, but for small ones and peers'. */
     API_SMALL_BODY = 64 * 1024,          /* What counts as small. */
@@ -62,6 +65,10 @@ struct api {
     bool stopping;            /* No more connections are taken. */
     uint64_t started_wall_ms; /* By the wall clock, which may have been set since. */
     unsigned downloads;       /* Of snapshots: each holds a file open. */
+
+    uint64_t tokens_generation; /* Of the token file against which all open requests were last checked. */
+    uint64_t next_recheck_ms;
+    struct log_limit certificate_log;
 };
 
 #endif

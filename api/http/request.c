@@ -2,6 +2,7 @@
 
 #include "api/http/access.h"
 #include "api/http/answer.h"
+#include "api/http/connections.h"
 #include "api/http/http.h"
 #include "api/http/parameters.h"
 #include "api/http/other_api.h"
@@ -111,11 +112,15 @@ static void judge_access(struct request *request) {
         return;
     }
     const struct tokens *tokens = request->api->options.tokens;
-    bool certified = tokens != NULL && tokens_has_certificates(tokens);
-    if (!access_check(tokens, certified ? http_certified(request) : NULL, route, &request->head, &request->who,
-                      &request->problem) ||
+    bool by_certificate = tokens != NULL && route->role != TOKENS_NOBODY && request->head.authorization.count == 0;
+    const struct certified *certified = by_certificate ? http_certified(request) : NULL;
+    if (!access_check(tokens, certified, route, &request->head, &request->who, &request->problem) ||
         (route->role == TOKENS_PEER && !access_check_node(request, 0, &request->problem))) {
         request->refused = true;
+    }
+    if (request->who.certificate_rejected) {
+        access_log_certificate(request->api, request->connection->descriptor, certified,
+                               access_certificate_reason(certified));
     }
     if (request->who.missing) {
         auditing_missing(request);
@@ -155,7 +160,7 @@ static size_t body_limit(const struct request *request) {
     case ROUTE_COMMAND:
         return head_is_ndjson(&request->head) ? options->ndjson_bytes_max : options->command_bytes_max;
     case ROUTE_MESSAGE:
-        return options->command_bytes_max;
+        return request->route->role == TOKENS_NOBODY ? API_ANONYMOUS_BODY_MAX : options->command_bytes_max;
     case ROUTE_QUERY:
     case ROUTE_WISH:
         return options->query_bytes_max;
@@ -389,6 +394,7 @@ void request_end(struct request *request) {
     request->gone = false;
     request->listed_origin = false;
     request->ticket = 0;
+    request->revoke = NULL;
 }
 
 void request_hung_up(struct request *request) {

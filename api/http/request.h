@@ -68,6 +68,9 @@ struct request {
     /* While waiting or streaming: */
     void (*cancel)(struct request *request);
     void (*due)(struct request *request);
+    /* Ends the request when its credentials are no longer valid (revocation.h). NULL: the request is short, and completes.
+     */
+    void (*revoke)(struct request *request, const struct problem *problem);
     void *state; /* The handler's own; freed by its callback or its cancel. */
     uint64_t ticket;
 };

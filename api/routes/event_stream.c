@@ -131,6 +131,7 @@ static void due(struct request *request) {
 static void forget(struct event_stream *stream) {
     http_release_stream(stream->request->api->http);
     stream->request->state = NULL;
+    stream->request->revoke = NULL;
     json_writer_discard(&stream->out);
     free(stream);
 }
@@ -141,6 +142,14 @@ static void undo(struct request *request) {
         node_cancel(request->api->node, request->ticket);
     }
     forget(stream);
+}
+
+static void on_revoked(struct request *request, const struct problem *problem) {
+    struct event_stream *stream = request->state;
+    if (!stream->ended) {
+        node_cancel(request->api->node, request->ticket);
+        event_stream_end(stream, problem, NULL, 0);
+    }
 }
 
 const char *event_stream_last_id(const struct request *request, size_t *out_size) {
@@ -163,6 +172,7 @@ struct event_stream *event_stream_begin(struct request *request, void (*resume)(
     stream->resume = resume;
     stream->unsent = UNSENT_UNKNOWN;
     request_wait(request, undo, stream);
+    request->revoke = on_revoked;
     return stream;
 }
 

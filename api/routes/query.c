@@ -2,6 +2,7 @@
 
 #include "api/http/answer.h"
 #include "api/http/http.h"
+#include "api/http/revocation.h"
 #include "api/routes/redirect.h"
 
 #include "server/base/memory.h"
@@ -205,6 +206,7 @@ struct query_wait {
 static void forget(struct query_wait *wait) {
     http_release_stream(wait->request->api->http);
     wait->request->state = NULL;
+    wait->request->revoke = NULL;
     free(wait);
 }
 
@@ -290,6 +292,7 @@ static void begin_wait(struct request *request, struct buffer *body, struct json
     wait->request = request;
     request_wait(request, undo_wait, wait);
     request_wait_due(request, due);
+    request->revoke = revocation_abort;
     http_set_due(request, request->parameters.poll_ms);
     const struct node_query wanted = query_of(request, body, query);
     const struct node_query_watcher watcher = {.context = wait, .result = result, .ended = ended};

@@ -2,6 +2,7 @@
 
 #include "api/http/answer.h"
 #include "api/http/http.h"
+#include "api/http/revocation.h"
 
 #include "server/base/memory.h"
 
@@ -160,6 +161,7 @@ static void opened(void *context, const struct node_snapshot_answer *answer) {
 
 void snapshot_handle_get(struct request *request) {
     if (!refuse_more(request)) {
+        request->revoke = revocation_abort;
         ask(request, true, opened);
     }
 }

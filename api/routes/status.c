@@ -205,6 +205,20 @@ static void write_times(const struct api *api, struct json_writer *writer) {
     }
 }
 
+static void write_token_warnings(const struct tokens *tokens, struct json_writer *writer) {
+    json_write_name(writer, "token_warnings");
+    json_write_object_begin(writer);
+    for (enum token_warning_kind kind = 0; tokens != NULL && kind < TOKEN_WARNING_KINDS; kind++) {
+        const struct token_warning *warning = tokens_warning(tokens, kind);
+        if (warning->count > 0) {
+            char lines[TOKEN_WARNING_TEXT_SIZE];
+            token_warning_format_lines(warning, lines);
+            json_write_member_text(writer, token_warning_code(kind), lines);
+        }
+    }
+    json_write_object_end(writer);
+}
+
 void status_write(const struct api *api, const struct node_status *status, struct json_writer *writer) {
     bool member = status->cluster_id[0] != '\0';
     json_write_object_begin(writer);
@@ -243,6 +257,7 @@ void status_write(const struct api *api, const struct node_status *status, struc
     }
     json_write_object_end(writer);
     write_times(api, writer);
+    write_token_warnings(api->options.tokens, writer);
     write_waiting(status, writer);
     json_write_object_end(writer);
 }

@@ -9,8 +9,13 @@
 
 /* One for each connection; all zeros: nobody has looked yet. */
 struct certified {
-    gnutls_x509_crt_t certificate; /* Owned; NULL: none that counts, */
-    const char *why;               /* for this reason, a literal. */
+    bool presented;  /* The client has sent a readable certificate. */
+    bool verified;   /* An authority in --tls-ca has issued it for clients, and it is valid. */
+    const char *why; /* The reason if it is not verified, a literal. */
+    uint64_t node;   /* The node that a verified certificate names; 0: none. */
+    char *names;     /* Owned; the common name and the SANs, each followed by a NUL. */
+    size_t names_size;
+    char *escaped_name; /* Owned; the common name as RFC 4514 escapes it. NULL: it needs no escapes. */
     uint64_t checked_ms;
 };
 
@@ -26,5 +31,7 @@ uint64_t certified_node(const struct certified *certified, const char **out_why)
  * TOKENS_PEER. */
 enum tokens_role certified_role(const struct certified *certified, const struct tokens *tokens,
                                 char out_name[TOKENS_TOKEN_MAX + 1]);
+/* Formats the names for an error or the log: in quotes, as printable ASCII, and cut with "..." to fit. */
+void certified_format_names(const struct certified *certified, char *out_text, size_t capacity);
 
 #endif

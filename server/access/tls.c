@@ -399,34 +399,55 @@ int tls_retrieve(gnutls_session_t session, const struct gnutls_cert_retr_st *inf
     return 0;
 }
 
-static bool is_good(const struct tls *tls, gnutls_x509_crt_t *list, unsigned count, const char **out_why) {
+/* Returns NULL if the chain is valid for a client, and otherwise the reason. */
+static const char *verify_client_chain(const struct tls *tls, gnutls_x509_crt_t *list, unsigned count) {
+    static const struct {
+        unsigned status;
+        const char *why;
+    } reasons[] = {
+        {GNUTLS_CERT_SIGNER_NOT_FOUND, "the certificate is not signed by an authority in --tls-ca"},
+        {GNUTLS_CERT_EXPIRED, "the certificate, or its authority's, has expired"},
+        {GNUTLS_CERT_NOT_ACTIVATED, "the certificate, or its authority's, is not valid yet"},
+        {GNUTLS_CERT_PURPOSE_MISMATCH, "the certificate is not for clients: extendedKeyUsage lacks clientAuth"},
+        {GNUTLS_CERT_INSECURE_ALGORITHM, "the certificate is signed with an insecure algorithm, such as SHA-1"},
+        {GNUTLS_CERT_SIGNER_NOT_CA | GNUTLS_CERT_SIGNER_CONSTRAINTS_FAILURE, "the certificate's issuer may not issue it"},
+        {GNUTLS_CERT_UNKNOWN_CRIT_EXTENSIONS, "the certificate has an unknown critical extension"},
+    };
     unsigned status = 0;
     gnutls_typed_vdata_st purpose = {.type = GNUTLS_DT_KEY_PURPOSE_OID, .data = (unsigned char *)GNUTLS_KP_TLS_WWW_CLIENT};
     int error = gnutls_x509_trust_list_verify_crt2(tls->identity->trusted, list, count, &purpose, 1, 0, &status, NULL);
-    *out_why = (status & GNUTLS_CERT_EXPIRED) != 0 ? "the certificate, or its authority's, has expired"
-                                                   : "the certificate is not signed by an authority in --tls-ca";
-    return error >= 0 && status == 0;
+    for (size_t i = 0; i < sizeof reasons / sizeof reasons[0]; i++) {
+        if ((status & reasons[i].status) != 0) {
+            return reasons[i].why;
+        }
+    }
+    return error >= 0 && status == 0 ? NULL : reasons[0].why;
 }
 
 gnutls_x509_crt_t tls_client(const struct tls *tls, gnutls_session_t session, const char **out_why) {
     unsigned count = 0;
     const gnutls_datum_t *bytes = gnutls_certificate_get_peers(session, &count);
-    *out_why = "no certificate was presented";
-    if (tls->identity->trusted == NULL || bytes == NULL || count == 0 || count > TLS_CHAIN_MAX) {
+    if (tls->identity->trusted == NULL) {
+        *out_why = "this node requests no certificate, because it has no --tls-ca";
+        return NULL;
+    }
+    if (bytes == NULL || count == 0) {
+        *out_why = "no certificate was presented";
         return NULL;
     }
     gnutls_x509_crt_t list[TLS_CHAIN_MAX] = {NULL};
     unsigned read = 0;
-    *out_why = "the certificate cannot be read";
-    for (; read < count && gnutls_x509_crt_init(&list[read]) >= 0; read++) {
+    for (; read < count && read < TLS_CHAIN_MAX && gnutls_x509_crt_init(&list[read]) >= 0; read++) {
         if (gnutls_x509_crt_import(list[read], &bytes[read], GNUTLS_X509_FMT_DER) < 0) {
             gnutls_x509_crt_deinit(list[read]);
             break;
         }
     }
-    bool good = read == count && is_good(tls, list, count, out_why);
-    for (unsigned i = good ? 1 : 0; i < read; i++) {
+    *out_why = read == count           ? verify_client_chain(tls, list, count)
+               : read == TLS_CHAIN_MAX ? "the certificate's chain is too long"
+                                       : "the certificate cannot be read";
+    for (unsigned i = 1; i < read; i++) {
         gnutls_x509_crt_deinit(list[i]);
     }
-    return good ? list[0] : NULL;
+    return read > 0 ? list[0] : NULL;
 }

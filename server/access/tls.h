@@ -86,8 +86,8 @@ void tls_remind(struct tls *tls, uint64_t now_ms, const struct diagnostics *diag
 /* When the certificate expires, or the first of those that vouch for it, in seconds since 1970. */
 int64_t tls_expires_s(const struct tls *tls);
 
-/* The certificate of who is at the other end of `session`, to be freed. NULL with a few words, a literal, in `out_why` when
- * it is not from the authority, or not valid today. */
+/* Returns the client's certificate, which the caller frees, or NULL if there is no readable one. Sets `out_why` to NULL if
+ * the certificate is verified, and otherwise to the reason, a literal. */
 gnutls_x509_crt_t tls_client(const struct tls *tls, gnutls_session_t session, const char **out_why);
 
 /* Which node a certificate names; 0: none. */

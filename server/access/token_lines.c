@@ -5,6 +5,7 @@
 
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 
 /* A secret that is no longer needed shall not lie about in freed memory. */
 static void wipe(void *bytes, size_t size) {
@@ -69,6 +70,10 @@ static struct word trimmed(struct word word) {
 
 static bool equals(struct word word, const char *text) {
     return strlen(text) == word.size && memcmp(text, word.text, word.size) == 0;
+}
+
+static bool equals_ignoring_case(struct word word, const char *text) {
+    return strlen(text) == word.size && strncasecmp(text, word.text, word.size) == 0;
 }
 
 static bool is_printable(struct word word, char least) {
@@ -159,6 +164,7 @@ static struct token *add_new(struct token_list *list, const char *what, struct w
     }
     struct token *token = add(list);
     token->role = role;
+    token->line = number;
     token->size = text.size;
     memcpy(token->text, text.text, text.size);
     return token;
@@ -180,6 +186,25 @@ static bool read_certificate(struct token_list *list, struct word line, const ch
     return add_new(list, "certificate", text, role, path, number, out_message) != NULL;
 }
 
+/* Rejects a token that is a word of the grammar: after a slip such as `write certificate shop`, it is easy to guess. */
+static bool check_not_keyword(struct word token, const char *path, unsigned number, struct tokens_message *out_message) {
+    if (equals_ignoring_case(token, "certificate")) {
+        return fail(out_message, "%s, line %u: \"certificate\" cannot be a token; it comes first: certificate ROLE NAME",
+                    path, number);
+    }
+    if (equals(token, "#")) {
+        return fail(out_message, "%s, line %u: a comment needs a line of its own; the form is: ROLE TOKEN [NAME]", path,
+                    number);
+    }
+    for (enum tokens_role role = TOKENS_READ; role <= TOKENS_PEER; role++) {
+        if (equals_ignoring_case(token, tokens_role_name(role))) {
+            return fail(out_message, "%s, line %u: a role cannot be a token, and a line has one role: ROLE TOKEN [NAME]",
+                        path, number);
+        }
+    }
+    return true;
+}
+
 /* ROLE TOKEN [NAME]. Words of the line are not repeated in messages: any of them may be a secret in the wrong place. */
 static bool read_secret(struct token_list *list, struct word line, const char *path, unsigned number,
                         struct tokens_message *out_message) {
@@ -192,6 +217,9 @@ static bool read_secret(struct token_list *list, struct word line, const char *p
     if (text.size == 0 || text.size > TOKENS_TOKEN_MAX || !is_printable(text, '!')) {
         return fail(out_message, "%s, line %u: the role must be followed by a token of 1 to %d visible ASCII characters",
                     path, number, TOKENS_TOKEN_MAX);
+    }
+    if (!check_not_keyword(text, path, number, out_message)) {
+        return false;
     }
     if (name.size > TOKENS_NAME_MAX || !is_printable(name, ' ')) {
         return fail(out_message, "%s, line %u: the token's name may have up to %d ASCII characters", path, number,

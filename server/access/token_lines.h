@@ -6,6 +6,8 @@
 
 struct token {
     enum tokens_role role;
+    uint64_t id;   /* Of a secret; see tokens_find. */
+    unsigned line; /* In the file, from 1. */
     size_t size;
     char text[TOKENS_TOKEN_MAX + 1]; /* The secret, or the certificate's name. Zeros to the end. */
     char name[TOKENS_NAME_MAX + 1];

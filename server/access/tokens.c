@@ -13,6 +13,9 @@ struct tokens {
     char *path;               /* Owned. */
     struct file_watch *watch; /* Owned. */
     struct token_lines lines; /* Owned. */
+    struct token_warning warnings[TOKEN_WARNING_KINDS];
+    uint64_t generation;
+    uint64_t last_id;
     bool optional;
     uint64_t missing;      /* Requests without a token, */
     uint64_t told_missing; /* as many were reported, */
@@ -28,6 +31,20 @@ static bool read_tokens(struct token_lines *lines, const struct file_watch_files
     return token_lines_read(lines, files->files[0].bytes, files->files[0].size, path, out_message);
 }
 
+/* Replaces the present lines, and takes ownership of the new ones. */
+static void install_lines(struct tokens *tokens, struct token_lines *lines) {
+    for (size_t i = 0; i < lines->secrets.count; i++) {
+        struct token *token = &lines->secrets.tokens[i];
+        uint64_t id = tokens_find(tokens, token->text, token->size);
+        token->id = id != 0 ? id : ++tokens->last_id;
+    }
+    token_lines_clear(&tokens->lines);
+    tokens->lines = *lines;
+    for (enum token_warning_kind kind = 0; kind < TOKEN_WARNING_KINDS; kind++) {
+        tokens->warnings[kind] = token_warning_find(lines, kind);
+    }
+}
+
 /* -- Life -- */
 
 struct tokens *tokens_open(const char *path, struct tokens_message *out_message) {
@@ -36,7 +53,9 @@ struct tokens *tokens_open(const char *path, struct tokens_message *out_message)
     tokens->path = memory_text(path, strlen(path));
     tokens->watch = file_watch_open(&path, 1);
     file_watch_take(tokens->watch, &files);
-    bool good = read_tokens(&tokens->lines, &files, path, out_message);
+    struct token_lines lines = {0};
+    bool good = read_tokens(&lines, &files, path, out_message);
+    install_lines(tokens, &lines);
     file_watch_clear(&files);
     if (!good) {
         tokens_close(tokens);
@@ -74,9 +93,31 @@ enum refreshed tokens_refresh(struct tokens *tokens, const struct diagnostics *d
     }
     diagnostics_write(diagnostics, DIAGNOSTICS_INFO, "tokens", "read again from %s: %zu", tokens->path,
                       lines.secrets.count + lines.certificates.count);
-    token_lines_clear(&tokens->lines);
-    tokens->lines = lines;
+    install_lines(tokens, &lines);
+    tokens->generation++;
+    tokens_log_warnings(tokens, diagnostics);
     return REFRESHED;
+}
+
+uint64_t tokens_generation(const struct tokens *tokens) {
+    return tokens->generation;
+}
+
+/* -- Warnings -- */
+
+const struct token_warning *tokens_warning(const struct tokens *tokens, enum token_warning_kind kind) {
+    return &tokens->warnings[kind];
+}
+
+void tokens_log_warnings(const struct tokens *tokens, const struct diagnostics *diagnostics) {
+    for (enum token_warning_kind kind = 0; kind < TOKEN_WARNING_KINDS; kind++) {
+        if (tokens->warnings[kind].count > 0) {
+            char lines[TOKEN_WARNING_TEXT_SIZE];
+            token_warning_format_lines(&tokens->warnings[kind], lines);
+            diagnostics_write(diagnostics, DIAGNOSTICS_WARNING, "tokens", "%s, %s: %s; %s", tokens->path, lines,
+                              token_warning_problem(kind), token_warning_remedy(kind));
+        }
+    }
 }
 
 /* -- Optional tokens -- */
@@ -129,21 +170,34 @@ static bool equals(const struct token *token, const char padded[TOKENS_TOKEN_MAX
     return difference == 0;
 }
 
-enum tokens_role tokens_role(const struct tokens *tokens, const char *text, size_t size,
-                             char out_name[TOKENS_NAME_MAX + 1]) {
+uint64_t tokens_find(const struct tokens *tokens, const char *text, size_t size) {
     char padded[TOKENS_TOKEN_MAX] = {0};
-    const struct token *found = NULL;
+    uint64_t id = 0;
     if (size <= TOKENS_TOKEN_MAX) {
         memcpy(padded, text, size);
     }
     for (size_t i = 0; i < tokens->lines.secrets.count; i++) {
         const struct token *token = &tokens->lines.secrets.tokens[i];
-        found = equals(token, padded, size) ? token : found;
+        id = equals(token, padded, size) ? token->id : id;
+    }
+    return id;
+}
+
+enum tokens_role tokens_role_by_id(const struct tokens *tokens, uint64_t id, char out_name[TOKENS_NAME_MAX + 1]) {
+    const struct token *found = NULL;
+    for (size_t i = 0; i < tokens->lines.secrets.count; i++) {
+        const struct token *token = &tokens->lines.secrets.tokens[i];
+        found = token->id == id ? token : found;
     }
     if (out_name != NULL) {
         snprintf(out_name, TOKENS_NAME_MAX + 1, "%s", found != NULL ? found->name : "");
     }
     return found != NULL ? found->role : TOKENS_NOBODY;
+}
+
+enum tokens_role tokens_role(const struct tokens *tokens, const char *text, size_t size,
+                             char out_name[TOKENS_NAME_MAX + 1]) {
+    return tokens_role_by_id(tokens, tokens_find(tokens, text, size), out_name);
 }
 
 bool tokens_has_certificates(const struct tokens *tokens) {

@@ -21,6 +21,7 @@
 #ifndef RAFTD_TOKENS_H
 #define RAFTD_TOKENS_H
 
+#include "server/access/token_warnings.h"
 #include "server/common/diagnostics.h"
 #include "server/common/file_watch.h"
 #include "server/common/refreshed.h"
@@ -58,6 +59,20 @@ struct file_watch *tokens_watch(struct tokens *tokens);
  * file.
  */
 enum refreshed tokens_refresh(struct tokens *tokens, const struct diagnostics *diagnostics);
+
+/* Returns how often the file was reloaded. */
+uint64_t tokens_generation(const struct tokens *tokens);
+
+/* Returns the lines that have this kind of warning. Borrowed until the next refresh. */
+const struct token_warning *tokens_warning(const struct tokens *tokens, enum token_warning_kind kind);
+/* Logs all warnings. tokens_refresh does so after each reload. */
+void tokens_log_warnings(const struct tokens *tokens, const struct diagnostics *diagnostics);
+
+/* Returns the ID of a token in constant time, or 0 if the file does not have it. A token keeps its ID for as long as it
+ * stays in the file, and no ID is reused. So an open request can be checked again without a copy of the secret. */
+uint64_t tokens_find(const struct tokens *tokens, const char *text, size_t size);
+/* Returns the present role of the token with this ID, as tokens_role does. */
+enum tokens_role tokens_role_by_id(const struct tokens *tokens, uint64_t id, char out_name[TOKENS_NAME_MAX + 1]);
 
 /* The role of `text`, TOKENS_NOBODY for one that is not in the file. Takes as long for a wrong one as for a right one. A
  * name, or "" when it has none, is put into `out_name` (may be NULL). */

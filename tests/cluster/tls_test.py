@@ -214,7 +214,11 @@ class TlsTest(ClusterTest):
         self.assertEqual(client.ask("POST", "/v1/propose", command, {"Authorization": "Bearer guessed"}).status, 401, "a wrong token is wrong")
         self.assertEqual(client.ask("POST", "/v1/propose", command, {"Authorization": "Bearer r-1"}).status, 403, "the token counts")
         answer = self.ask_as(node, "other", "POST", "/v1/propose", command)
-        self.assertEqual((answer.status, answer.json()["detail"][-50:]), (401, "the presented certificate is not listed in the token file"[-50:]))
+        reason = 'the presented certificate is not listed in the token file; its names: "other"'
+        self.assertEqual(answer.status, 401)
+        self.assertIn(reason, answer.json()["detail"])
+        self.assertEqual(self.ask_as(node, "other", "GET", "/v1/status").status, 401)
+        self.assertEqual(node.log().count(f"a certificate from 127.0.0.1 is not accepted: {reason}"), 1)
         self.assertEqual(node.propose({"op": "count"}).status, 401, "nor is one without a certificate anybody")
         with open(files["tokens"], "w", encoding="utf-8") as file:
             file.write("read r-1\n")

@@ -68,8 +68,8 @@ static void check_messages(const char *bytes, size_t size, size_t piece) {
         size_t left_size = piece < size - at ? piece : size - at;
         const char *message;
         size_t length;
-        while ((found = grpc_incoming_next(&incoming, &allowance, &left, &left_size, &message, &length)) ==
-               GRPC_INCOMING_MESSAGE) {
+        while ((found = grpc_incoming_next(&incoming, &allowance, GRPC_MESSAGE_MAX, &left, &left_size, &message,
+                                           &length)) == GRPC_INCOMING_MESSAGE) {
             require(read_plainly(bytes, size, &plain, &wanted, &wanted_size), "a message that is not there");
             require(length == wanted_size && memcmp(message, wanted, length) == 0, "another message");
         }

@@ -84,17 +84,18 @@ static void refuse(struct grpc_call *call, const char *bytes, size_t size) {
 }
 
 static const struct grpc_method methods[] = {
-    {.path = "/test.Echo/One", .begin = begin, .message = echo_once, .cancel = cancel},
+    {.path = "/test.Echo/One", .role = TOKENS_READ, .begin = begin, .message = echo_once, .cancel = cancel},
     {.path = "/test.Echo/Stream",
+     .role = TOKENS_READ,
      .streams = true,
      .begin = begin,
      .message = echo,
      .half_closed = end,
      .drained = drained,
      .cancel = cancel},
-    {.path = "/test.Echo/Silent", .begin = begin, .message = say_nothing, .cancel = cancel},
-    {.path = "/test.Echo/Big", .begin = begin, .message = send_big, .cancel = cancel},
-    {.path = "/test.Echo/Whole", .begin = begin, .message = send_whole, .cancel = cancel},
+    {.path = "/test.Echo/Silent", .role = TOKENS_READ, .begin = begin, .message = say_nothing, .cancel = cancel},
+    {.path = "/test.Echo/Big", .role = TOKENS_READ, .begin = begin, .message = send_big, .cancel = cancel},
+    {.path = "/test.Echo/Whole", .role = TOKENS_READ, .begin = begin, .message = send_whole, .cancel = cancel},
     {.path = "/test.Echo/Fail", .message = refuse},
     {.path = "/test.Echo/Admin", .begin = begin, .message = echo_once, .role = TOKENS_ADMIN, .class = ROUTE_CLASS_ADMIN},
     {.path = "/etcdserverpb.KV/Put", .begin = begin, .message = echo_once},

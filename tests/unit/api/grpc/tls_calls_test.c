@@ -132,7 +132,12 @@ END_TEST
 static const struct {
     const char *certificate;
     const char *status;
-} shown[] = {{"client", "0"}, {"stranger", "3"}, {NULL, "3"}};
+    const char *text;
+} shown[] = {
+    {"client", "0", ""},
+    {"stranger", "3",
+     "etcdserver: user name is empty: this needs a token with the role admin, or a certificate: the presented certificate is not listed in the token file; its names: \"stranger\""},
+    {NULL, "3", "etcdserver: user name is empty"}};
 
 START_TEST(a_certificate_stands_for_a_token) {
     struct secured secured;
@@ -149,8 +154,48 @@ START_TEST(a_certificate_stands_for_a_token) {
         struct call_reply *reply = caller_begin(caller, "/test.Echo/Admin", "hello", 5, true, NULL, NULL);
         caller_await(caller, reply);
         ck_assert_str_eq(reply->status, shown[_i].status);
+        ck_assert_str_eq(reply->text, shown[_i].text);
     }
     ck_assert_str_eq(calls_seen.last.who.name, _i == 0 ? "kube-apiserver" : "");
+    caller_close(caller);
+    end(&secured);
+}
+END_TEST
+
+static const struct {
+    const char *command;
+    const char *text;
+} revocations[] = {
+    {"echo certificate read other >tokens", "is not listed in the token file"},
+    {"cp node1.key other.key; openssl req -x509 -new -key other.key -subj /CN=other -out ca.pem", "is not signed by"}};
+
+START_TEST(stream_ends_when_its_certificate_is_no_longer_accepted) {
+    struct secured secured;
+    begin_with(&secured, "certificate read shop\n");
+    issue_to("/CN=shop", "shop", "extendedKeyUsage=clientAuth", "-days 2");
+    char certificate[128];
+    char key[128];
+    snprintf(certificate, sizeof certificate, "%s/shop.pem", folder);
+    snprintf(key, sizeof key, "%s/shop.key", folder);
+    struct caller *caller = caller_open_tls(secured.harness, http2, SIZE_MAX / 2, certificate, key);
+    struct call_reply *reply = caller_begin(caller, "/test.Echo/Stream", "hello", 5, false, NULL, NULL);
+    caller_await_bytes(caller, reply, 10);
+    run("%s", revocations[_i].command);
+    if (_i == 0) {
+        ck_assert_int_eq(tokens_refresh(secured.tokens, NULL), REFRESHED);
+    } else {
+        run("%s", "cp other.key ca.key");
+        issue("node1", "subjectAltName=URI:raftd://node/1", "-days 2");
+        ck_assert_int_eq(tls_refresh(secured.tls, secured.harness->now_ms, 0, NULL), REFRESHED);
+        for (int i = 0; i < TLS_CHECKED_MS / API_RECHECK_MS; i++) {
+            secured.harness->now_ms += API_RECHECK_MS;
+            caller_turn(caller);
+            caller_turn(caller);
+        }
+    }
+    caller_await(caller, reply);
+    ck_assert_str_eq(reply->status, "3");
+    ck_assert_msg(strstr(reply->text, revocations[_i].text) != NULL, "%s", reply->text);
     caller_close(caller);
     end(&secured);
 }
@@ -186,6 +231,7 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, large_messages_go_both_ways);
     tcase_add_loop_test(tcase, who_offers_http_1_or_nothing_gets_http_1, 0, 3);
     tcase_add_loop_test(tcase, a_certificate_stands_for_a_token, 0, sizeof shown / sizeof shown[0]);
+    tcase_add_loop_test(tcase, stream_ends_when_its_certificate_is_no_longer_accepted, 0, 2);
     tcase_add_test(tcase, where_tls_is_optional_both_are_served);
     tcase_add_test(tcase, without_tls_nobody_is_served);
     tcase_add_test(tcase, who_does_not_finish_the_first_message_is_closed_in_time_and_keeps_nobody_busy);

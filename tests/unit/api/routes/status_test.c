@@ -38,7 +38,7 @@ START_TEST(a_follower_tells_all_there_is_to_tell) {
         "\"files_deleted\":true},"
         "\"state_hash\":null,\"diverged\":null,\"divergence_alarm\":false,"
         "\"log_terms\":[],\"proposals\":{\"waiting\":0,\"latency_ms\":null},\"events\":0,\"level\":{\"reached\":0,\"known\":0},"
-        "\"certificate_expires\":null,\"without_token\":null,\"without_tls\":null,\"waiting_for\":[]}");
+        "\"certificate_expires\":null,\"without_token\":null,\"without_tls\":null,\"token_warnings\":{},\"waiting_for\":[]}");
     harness_end(harness);
 }
 END_TEST

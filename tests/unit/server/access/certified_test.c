@@ -131,6 +131,7 @@ START_TEST(other_certificates_name_nobody) {
     tls = open_files();
     issue("server", "subjectAltName=URI:raftd://node/2\\nextendedKeyUsage=serverAuth", "-days 2");
     ck_assert_uint_eq(seen_by(tls, "server", &why), 0);
+    ck_assert_ptr_nonnull(strstr(why, "lacks clientAuth"));
     /* Of another authority, and one that is its own */
     run("sh -c '%s'", "mkdir other; cp node2.key ca2.key; openssl req -x509 -new -key ca2.key -subj /CN=y -addext "
                       "subjectAltName=URI:raftd://node/2 -out ca2.pem");
@@ -171,6 +172,9 @@ static const struct {
     {"/CN=x", "subjectAltName=email:ops@example.org", TOKENS_ADMIN, "ops@example.org"},
     {"/CN=x", "subjectAltName=IP:10.0.0.7", TOKENS_READ, "10.0.0.7"},
     {"/CN=x", "subjectAltName=IP:2001:db8::7", TOKENS_READ, "2001:db8::7"},
+    {"/CN=Doe, John", "", TOKENS_READ, "Doe, John"},
+    {"/CN=#a\\+b <\"c\">;\\\\0", "", TOKENS_READ, "#a+b <\"c\">;\\0"},
+    {"/CN=Roe, Jane", "", TOKENS_READ, "Roe\\, Jane"}, /* As version 0.2.0 needed it. */
     {"/O=secret", "", TOKENS_NOBODY, ""}, /* Neither other parts of a subject, nor tokens, nor parts of a name. */
     {"/CN=secret", "", TOKENS_NOBODY, ""},
     {"/CN=kube-apiserver", "", TOKENS_NOBODY, ""},
@@ -180,10 +184,12 @@ static const struct {
 
 START_TEST(a_line_names_a_certificate_by_its_common_name_or_a_san) {
     struct tls *tls = open_files();
-    struct tokens *tokens = make_tokens("admin secret\ncertificate write kube-apiserver-etcd-client\n"
-                                        "certificate\tadmin  J\xC3\xBCrgen M \r\ncertificate read app.example.org\n"
-                                        "certificate admin ops@example.org\ncertificate read 10.0.0.7\n"
-                                        "certificate read 2001:db8::7\ncertificate read " LONG_URI "\n");
+    struct tokens *tokens =
+        make_tokens("admin secret\ncertificate write kube-apiserver-etcd-client\n"
+                    "certificate\tadmin  J\xC3\xBCrgen M \r\ncertificate read app.example.org\n"
+                    "certificate admin ops@example.org\ncertificate read 10.0.0.7\n"
+                    "certificate read Doe, John\ncertificate read #a+b <\"c\">;\\0\ncertificate read Roe\\, Jane\n"
+                    "certificate read 2001:db8::7\ncertificate read " LONG_URI "\n");
     char name[TOKENS_TOKEN_MAX + 1];
     issue_to(clients[_i].subject, "client", clients[_i].extensions, "-days 2");
     struct certified certified = look(tls, "client");
@@ -218,11 +224,31 @@ START_TEST(only_a_certificate_that_is_good_today_counts) {
 }
 END_TEST
 
+START_TEST(names_are_escaped_and_cut_to_fit) {
+    struct tls *tls = open_files();
+    issue_to("/CN=a\"\x1B\xC3\xBC", "client", "subjectAltName=DNS:b.org,IP:10.0.0.7\\nextendedKeyUsage=serverAuth",
+             "-days 2");
+    struct certified certified = look(tls, "client");
+    char text[64];
+    ck_assert(certified.presented && !certified.verified);
+    certified_format_names(&certified, text, sizeof text);
+    ck_assert_str_eq(text, "\"a\\x22\\x1B\\xC3\\xBC\", \"b.org\", \"10.0.0.7\"");
+    for (size_t capacity = 9; capacity < 40; capacity++) {
+        certified_format_names(&certified, text, capacity);
+        ck_assert_uint_lt(strlen(text), capacity);
+        ck_assert_str_eq(text + strlen(text) - 3, "...");
+    }
+    certified_clear(&certified);
+    tls_close(tls);
+}
+END_TEST
+
 static void add_tests(TCase *tcase) {
     tcase_add_checked_fixture(tcase, make_files, remove_files);
     tcase_set_timeout(tcase, 30);
     tcase_add_test(tcase, a_certificate_of_the_authority_names_its_node);
     tcase_add_test(tcase, other_certificates_name_nobody);
+    tcase_add_test(tcase, names_are_escaped_and_cut_to_fit);
     tcase_add_loop_test(tcase, a_line_names_a_certificate_by_its_common_name_or_a_san, 0,
                         (int)(sizeof clients / sizeof clients[0]));
     tcase_add_test(tcase, only_a_certificate_that_is_good_today_counts);

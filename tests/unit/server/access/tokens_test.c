@@ -236,6 +236,55 @@ START_TEST(a_changed_file_is_read_again_and_a_wrong_one_changes_nothing) {
 }
 END_TEST
 
+START_TEST(keyword_is_rejected_as_token) {
+    refused("read r-1\nwrite certificate s3cret\n",
+            "line 2: \"certificate\" cannot be a token; it comes first: certificate ROLE NAME");
+    refused("write Certificate s3cret\n", "line 1: \"certificate\" cannot be a token");
+    refused("read write s3cret\n", "line 1: a role cannot be a token, and a line has one role: ROLE TOKEN [NAME]");
+    refused("write read s3cret\n", "a role cannot be a token");
+    refused("admin ADMIN\n", "a role cannot be a token");
+    refused("admin peer s3cret\n", "a role cannot be a token");
+    refused("write # s3cret\n", "line 1: a comment needs a line of its own");
+    tokens_close(open_with("write certificates admin\nread #x read\nadmin reader\ncertificate read certificate\n"));
+}
+END_TEST
+
+static void check_warning(const char *text, enum token_warning_kind kind, const char *expected) {
+    struct tokens *tokens = open_with(text);
+    char lines[TOKEN_WARNING_TEXT_SIZE] = "";
+    if (tokens_warning(tokens, kind)->count > 0) {
+        token_warning_format_lines(tokens_warning(tokens, kind), lines);
+    }
+    ck_assert_msg(strcmp(lines, expected) == 0, "%s: '%s'", text, lines);
+    tokens_close(tokens);
+}
+
+START_TEST(short_token_gets_warning) {
+    check_warning("read 0123456789abcdef\n\npeer 0123456789abcde\ncertificate read x\n", TOKEN_WARNING_SHORT, "line 3");
+    check_warning("read a\nread b\nread c\nread d\nread e\nread f\nread g\nread h\nread i\nread j\nread k\nread l\n",
+                  TOKEN_WARNING_SHORT, "lines 1, 2, 3, 4, 5, 6, 7, 8, 9, 10 and 2 more");
+}
+END_TEST
+
+START_TEST(name_like_restriction_gets_warning) {
+    static const char *const restrictions[] = {
+        "write t prefix=x/", "write t shop prefix=x", "write t shop/",          "read t /app",
+        "write t app*",      "write t read:x",        "write t shop read-only", "certificate write shop prefix=x/"};
+    static const char *const names[] = {"write t",
+                                        "write t team/shop",
+                                        "read t read-only",
+                                        "write t system:kube robot",
+                                        "certificate read spiffe://example.org/",
+                                        "certificate read *.example.org"};
+    for (size_t i = 0; i < sizeof restrictions / sizeof restrictions[0]; i++) {
+        check_warning(restrictions[i], TOKEN_WARNING_RESTRICTION, "line 1");
+    }
+    for (size_t i = 0; i < sizeof names / sizeof names[0]; i++) {
+        check_warning(names[i], TOKEN_WARNING_RESTRICTION, "");
+    }
+}
+END_TEST
+
 static void add_tests(TCase *tcase) {
     tcase_add_checked_fixture(tcase, make_path, remove_path);
     tcase_add_test(tcase, lines_give_tokens_roles_and_names);
@@ -243,6 +292,9 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, a_role_may_do_what_those_before_it_may_and_peer_stands_alone);
     tcase_add_test(tcase, what_is_wrong_is_told_with_its_line_and_without_secrets);
     tcase_add_test(tcase, lines_may_name_certificates);
+    tcase_add_test(tcase, keyword_is_rejected_as_token);
+    tcase_add_test(tcase, short_token_gets_warning);
+    tcase_add_test(tcase, name_like_restriction_gets_warning);
     tcase_add_test(tcase, limits_hold_at_their_edges);
     tcase_add_test(tcase, a_file_that_cannot_be_read_is_told);
     tcase_add_test(tcase, a_changed_file_is_read_again_and_a_wrong_one_changes_nothing);

@@ -1,0 +1,91 @@
+/* Checks the token or certificate of a call: when it begins, and again when the token file has changed. */
+#include "api/grpc/inside.h"
+
+#include "api/http/access.h"
+
+#include <stdio.h>
+
+/* Returns NULL if the call has a token, or if no certificate could count. */
+static const struct certified *find_certificate(struct grpc_stream *stream) {
+    struct grpc_connection *connection = stream->connection;
+    const struct api *api = stream->call.api;
+    if (api->options.tokens == NULL || stream->call.has_token || connection->channel.session == NULL) {
+        return NULL;
+    }
+    certified_look(&connection->certified, api->options.tls, connection->channel.session, api->now_ms);
+    return &connection->certified;
+}
+
+static bool needs_role(const struct grpc_method *method) {
+    return method != NULL && method->role != TOKENS_NOBODY;
+}
+
+/* A method that needs no role still checks for the lowest one: it decides whether the call is anonymous. */
+static enum tokens_role role_to_check(const struct grpc_method *method) {
+    return needs_role(method) ? method->role : TOKENS_READ;
+}
+
+static void log_certificate(const struct grpc_stream *stream) {
+    const struct grpc_connection *connection = stream->connection;
+    if (stream->call.who.certificate_rejected) {
+        access_log_certificate(stream->call.api, connection->channel.descriptor, &connection->certified,
+                               access_certificate_reason(&connection->certified));
+    }
+}
+
+bool grpc_stream_authenticate(struct grpc_stream *stream, const struct grpc_method *method, struct problem *out_problem) {
+    struct grpc_call *call = &stream->call;
+    struct grpc_connection *connection = stream->connection;
+    const struct route route = {.role = role_to_check(method), .plain_token = true};
+    const struct head head = {.authorization = connection->head.authorization};
+    call->has_token = head.authorization.count > 0;
+    bool allowed =
+        access_check(call->api->options.tokens, find_certificate(stream), &route, &head, &call->who, out_problem);
+    if (allowed && (needs_role(method) || (call->who.role != TOKENS_NOBODY && !call->who.missing))) {
+        grpc_anonymous_remove(stream);
+        connection->authenticated = true;
+    }
+    if (!needs_role(method)) {
+        return true;
+    }
+    log_certificate(stream);
+    if (call->who.missing) {
+        auditing_missing_at(call->api, connection->channel.descriptor, "POST", method->path);
+    }
+    return allowed;
+}
+
+bool grpc_stream_reauthenticate(struct grpc_stream *stream, struct problem *out_problem) {
+    struct grpc_call *call = &stream->call;
+    const struct grpc_method *method = call->method;
+    bool completes = stream->heard && !method->streams && !method->endless && !call->long_lived;
+    if (stream->anonymous || completes ||
+        access_recheck(call->api->options.tokens, find_certificate(stream), role_to_check(method), &call->who,
+                       out_problem)) {
+        return true;
+    }
+    log_certificate(stream);
+    return false;
+}
+
+const char *grpc_format_no_token(const struct api *api, const struct access_who *who, const struct problem *problem,
+                                 char out_text[GRPC_UNAUTHORIZED_TEXT_SIZE]) {
+    bool explains = who->certificate_rejected && tokens_has_certificates(api->options.tokens);
+    snprintf(out_text, GRPC_UNAUTHORIZED_TEXT_SIZE, "etcdserver: user name is empty%s%s", explains ? ": " : "",
+             explains ? problem->detail : "");
+    return out_text;
+}
+
+/* The texts are etcd's: its clients match them. */
+enum grpc_code grpc_stream_note_denied(struct grpc_stream *stream, const struct problem *problem,
+                                       char buffer[GRPC_UNAUTHORIZED_TEXT_SIZE], const char **out_text) {
+    const struct grpc_call *call = &stream->call;
+    enum grpc_code code = problem->code == PROBLEM_FORBIDDEN ? GRPC_PERMISSION_DENIED : GRPC_UNAUTHENTICATED;
+    grpc_stream_note_rejected(stream, code, problem_name(problem->code));
+    if (code == GRPC_UNAUTHENTICATED && !call->has_token) {
+        *out_text = grpc_format_no_token(call->api, &call->who, problem, buffer);
+        return GRPC_INVALID_ARGUMENT;
+    }
+    *out_text = code == GRPC_PERMISSION_DENIED ? "etcdserver: permission denied" : "etcdserver: invalid auth token";
+    return code;
+}

@@ -1,0 +1,43 @@
+#include "api/http/revocation.h"
+
+#include "api/http/answer.h"
+#include "api/http/connections.h"
+#include "api/http/http.h"
+
+void revocation_check(struct request *request) {
+    bool arriving = request->stage == REQUEST_BODY && !request->refused && request->route != NULL;
+    if (request->gone || (!arriving && request->revoke == NULL)) {
+        return;
+    }
+    struct problem problem;
+    const struct certified *certified = request->who.token_id == 0 ? http_certified(request) : NULL;
+    if (access_recheck(request->api->options.tokens, certified, request->route->role, &request->who, &problem)) {
+        return;
+    }
+    if (request->who.certificate_rejected) {
+        access_log_certificate(request->api, request->connection->descriptor, certified,
+                               access_certificate_reason(certified));
+    }
+    if (arriving) {
+        request->refused = true;
+        request->problem = problem;
+        return;
+    }
+    if (request->stage != REQUEST_WAITING) { /* Otherwise the response is audited. */
+        auditing_revoked(request, &problem);
+    }
+    void (*revoke)(struct request *, const struct problem *) = request->revoke;
+    request->revoke = NULL;
+    problem.outcome_unknown =
+        request->route->changing && request->route->role != TOKENS_READ; /* A lock's key may be put. */
+    revoke(request, &problem);
+}
+
+void revocation_abort(struct request *request, const struct problem *problem) {
+    if (request->stage != REQUEST_WAITING) {
+        http_cut(request);
+        return;
+    }
+    request->cancel(request);
+    answer_problem(request, problem);
+}
