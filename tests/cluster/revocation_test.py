@@ -57,7 +57,8 @@ class RevocationTest(ClusterTest):
 
         def audited():
             with open(self.audit, encoding="ascii") as file:
-                return any((line.get("request"), line.get("status"), line.get("who")) == ("GET /v1/watch", 401, "old") for line in map(json.loads, file))
+                lines = [json.loads(line) for line in file]
+            return ("GET /v1/watch", 401, "old") in [(line.get("request"), line.get("status"), line.get("who")) for line in lines]
         wait_for(audited, "the audit log has the end of the watch")
 
     def test_request_with_a_late_body_is_rejected(self):
