@@ -3,7 +3,7 @@
 #include <assert.h>
 #include <stddef.h>
 
-struct cow_tree cow_tree_share(struct cow_tree *tree) {
+struct cow_tree cow_tree_share(const struct cow_tree *tree) {
     return (struct cow_tree){.root = cow_node_retain(tree->root)};
 }
 

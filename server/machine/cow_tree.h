@@ -28,8 +28,8 @@ static inline uint64_t cow_tree_count(const struct cow_tree *tree) {
 /* Those whose keys are below `key`. */
 uint64_t cow_tree_count_below(const struct cow_tree *tree, const char *key, size_t key_size);
 
-/* A second tree with the same contents. */
-struct cow_tree cow_tree_share(struct cow_tree *tree);
+/* Returns a second tree with the same contents. Only a reference count changes, which is not part of the contents. */
+struct cow_tree cow_tree_share(const struct cow_tree *tree);
 /* Empties the tree. */
 void cow_tree_clear(struct cow_tree *tree);
 

@@ -96,8 +96,9 @@ struct machine_input {
 
 /* What the levels of a cluster add for machines (`level`, `raise`). Published numbers never change. */
 enum {
-    MACHINE_LEVEL_TIME = 1,  /* Time; `hashmap`: set, touch, txn, and the index of a key's last change. */
-    MACHINE_LEVEL_LIMITS = 2 /* `etcd`: a longer history, and more keys on a lease. */
+    MACHINE_LEVEL_TIME = 1,   /* Time; `hashmap`: set, touch, txn, and the index of a key's last change. */
+    MACHINE_LEVEL_LIMITS = 2, /* `etcd`: a longer history, and more keys on a lease. */
+    MACHINE_LEVEL_EVENTS = 3  /* `etcd`: a compaction keeps all events of the compacted revision. */
 };
 
 struct machine {

@@ -25,6 +25,9 @@ const char *cluster_level_adds(const struct node *node) {
     if (reached < MACHINE_LEVEL_LIMITS && known >= MACHINE_LEVEL_LIMITS && machine == machine_etcd()) {
         return "a longer history for watches and more keys on a lease";
     }
+    if (reached < MACHINE_LEVEL_EVENTS && known >= MACHINE_LEVEL_EVENTS && machine == machine_etcd()) {
+        return "watches that start at the compacted revision";
+    }
     return NULL;
 }
 

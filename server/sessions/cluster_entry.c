@@ -13,6 +13,7 @@ static const struct row rows[] = {
     {{CLUSTER_ENTRY_TIME, 0}, "{\"time\":true}"},
     {{CLUSTER_ENTRY_LEVEL, 1}, "{\"level\":1}"},
     {{CLUSTER_ENTRY_LEVEL, 2}, "{\"level\":2}"},
+    {{CLUSTER_ENTRY_LEVEL, 3}, "{\"level\":3}"},
 };
 
 enum { ROW_COUNT = sizeof rows / sizeof *rows };

@@ -21,7 +21,7 @@ enum {
     CLUSTER_LEVEL_TIME = MACHINE_LEVEL_TIME, /* The first level that an entry raises to. */
     CLUSTER_LEVEL_RECORDS = 1,               /* Entries share records on the disk. */
     CLUSTER_LEVEL_FOUNDING = 2, /* Who knows it founds a cluster with a level (server/node/membership/founding_log.h). */
-    CLUSTER_LEVEL_NEWEST = MACHINE_LEVEL_LIMITS
+    CLUSTER_LEVEL_NEWEST = MACHINE_LEVEL_EVENTS
 };
 
 enum cluster_entry_kind {

@@ -2,11 +2,6 @@
 
 #include <string.h>
 
-/* Sharing counts references, which are no part of the state. */
-static struct cow_tree share(const struct cow_tree *keys) {
-    return cow_tree_share((struct cow_tree *)(uintptr_t)keys);
-}
-
 static void drop(struct marks *marks, size_t count) {
     for (size_t i = 0; i < count; i++) {
         cow_tree_clear(&marks->list[i].keys);
@@ -29,14 +24,14 @@ static bool is_due(struct marks *marks, size_t changes) {
 void marks_changed(struct marks *marks, size_t changes, int64_t revision, const struct cow_tree *keys) {
     if (is_due(marks, changes)) {
         drop(marks, marks->count == MARKS_MAX);
-        marks->list[marks->count++] = (struct mark){.revision = revision, .keys = share(keys)};
+        marks->list[marks->count++] = (struct mark){.revision = revision, .keys = cow_tree_share(keys)};
     }
 }
 
 void marks_undone(struct marks *marks, size_t changes, int64_t revision, const struct cow_tree *keys) {
     if (is_due(marks, changes) && marks->count < MARKS_MAX) {
         memmove(marks->list + 1, marks->list, marks->count++ * sizeof marks->list[0]);
-        marks->list[0] = (struct mark){.revision = revision, .keys = share(keys)};
+        marks->list[0] = (struct mark){.revision = revision, .keys = cow_tree_share(keys)};
     }
 }
 
@@ -66,7 +61,7 @@ struct cow_tree marks_view(const struct marks *marks, const struct cow_tree *new
             nearest = &marks->list[i].keys;
         }
     }
-    struct cow_tree view = share(nearest);
+    struct cow_tree view = cow_tree_share(nearest);
     while (at != goal) {
         bool undoes = at > goal;
         const struct etcd_change *change = history_at(history, undoes ? --at : at++);
