@@ -167,7 +167,7 @@ static bool run_restore(const struct machine *machine, const char *data, size_t 
 static void run_lines(const struct machine *machine, bool raised, const char *data, size_t size) {
     struct subject subject = {.machine = machine, .state = machine->create(), .raised = raised || machine->raise == NULL};
     if (raised) {
-        machine->raise(subject.state, MACHINE_LEVEL_LIMITS, ++subject.index);
+        machine->raise(subject.state, MACHINE_LEVEL_EVENTS, ++subject.index);
     }
     subject_freeze(&subject);
     const char *end = data + size;

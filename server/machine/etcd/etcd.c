@@ -13,6 +13,7 @@
 #include "server/machine/operation.h"
 #include "server/machine/registry.h"
 
+#include <assert.h>
 #include <string.h>
 
 enum { EXPIRED_KEYS_MAX = 10000 /* In one entry, beside those of its last lease. */ };
@@ -170,8 +171,8 @@ static const struct fault *compact(struct store *store, int64_t revision, struct
     return NULL;
 }
 
-static const struct fault *run(struct store *store, uint64_t index, struct etcd_request *request,
-                               struct json_writer *writer) {
+static const struct fault *run_command(struct store *store, uint64_t index, struct etcd_request *request,
+                                       struct json_writer *writer) {
     switch (request->call) {
     case ETCD_CALL_PUT:
         return etcd_put_run(store, &request->put, writer);
@@ -196,15 +197,9 @@ static const struct fault *run(struct store *store, uint64_t index, struct etcd_
         write_revision(store, writer);
         return NULL;
     case ETCD_CALL_RANGE:
-        return etcd_range_write(store, &request->range, writer);
     case ETCD_CALL_LEASES:
-        list_leases(store, writer);
-        return NULL;
     case ETCD_CALL_WATCH:
-        return etcd_events_write(store, &request->watch, writer);
     case ETCD_CALL_BROWSE:
-        etcd_browse_write(store, &request->browse, writer);
-        return NULL;
     case ETCD_CALLS:
         break;
     }
@@ -228,7 +223,9 @@ static enum machine_verdict apply(void *state, uint64_t index, const char *comma
     struct etcd_request request;
     struct etcd_why why;
     enum machine_verdict verdict = MACHINE_DONE;
-    if (!etcd_request_read(command, size, &request, &arena, &why)) {
+    bool read = store->level >= MACHINE_LEVEL_EVENTS ? etcd_request_read(command, size, &request, &arena, &why)
+                                                     : etcd_request_read_lenient(command, size, &request, &arena, &why);
+    if (!read) {
         verdict = operation_refuse(result, why.text);
     } else if (request.call >= ETCD_CALL_RANGE) {
         verdict = operation_refuse(result, "this only reads: it is a query");
@@ -236,7 +233,7 @@ static enum machine_verdict apply(void *state, uint64_t index, const char *comma
         int64_t revision = store->revision;
         int64_t compacted = store->compacted;
         struct json_writer writer = {0};
-        answer(run(store, index, &request, &writer), &writer, result);
+        answer(run_command(store, index, &request, &writer), &writer, result);
         if (revision != store->revision || compacted != store->compacted) {
             store->changed_at = index;
         }
@@ -245,25 +242,33 @@ static enum machine_verdict apply(void *state, uint64_t index, const char *comma
     return verdict;
 }
 
-static bool txn_reads(const struct etcd_txn *txn);
-
-static bool all_read(const struct etcd_list *list) {
-    const struct etcd_operation *operations = list->items;
-    for (size_t i = 0; i < list->count; i++) {
-        if (operations[i].range == NULL && (operations[i].txn == NULL || !txn_reads(operations[i].txn))) {
-            return false;
-        }
-    }
-    return true;
-}
-
-static bool txn_reads(const struct etcd_txn *txn) {
-    return all_read(&txn->success) && all_read(&txn->failure);
-}
+/* -- Queries -- */
 
 static bool only_reads(const struct etcd_request *request) {
     return request->call >= ETCD_CALL_RANGE || request->call == ETCD_CALL_TIMETOLIVE ||
-           (request->call == ETCD_CALL_TXN && txn_reads(&request->txn));
+           (request->call == ETCD_CALL_TXN && etcd_txn_is_read_only(&request->txn));
+}
+
+/* Runs a request for which only_reads is true. */
+static const struct fault *run_query(const struct store *store, struct etcd_request *request, struct json_writer *writer) {
+    switch (request->call) {
+    case ETCD_CALL_RANGE:
+        return etcd_range_write(store, &request->range, writer);
+    case ETCD_CALL_TXN:
+        return etcd_txn_query(store, &request->txn, writer);
+    case ETCD_CALL_WATCH:
+        return etcd_events_write(store, &request->watch, writer);
+    case ETCD_CALL_TIMETOLIVE:
+        tell_time(store, &request->lease, writer);
+        return NULL;
+    case ETCD_CALL_LEASES:
+        list_leases(store, writer);
+        return NULL;
+    default:
+        assert(request->call == ETCD_CALL_BROWSE);
+        etcd_browse_write(store, &request->browse, writer);
+        return NULL;
+    }
 }
 
 static enum machine_verdict query(const void *state, const char *text, size_t size, struct machine_output result) {
@@ -276,9 +281,8 @@ static enum machine_verdict query(const void *state, const char *text, size_t si
     } else if (!only_reads(&request)) {
         verdict = operation_refuse(result, "this is a command, not a query");
     } else {
-        /* What is called here takes a state that it does not change. */
         struct json_writer writer = {0};
-        answer(run((struct store *)(uintptr_t)state, 0, &request, &writer), &writer, result);
+        answer(run_query(state, &request, &writer), &writer, result);
     }
     etcd_arena_free(&arena);
     return verdict;
@@ -354,9 +358,8 @@ static void expire(void *state, uint64_t index, struct machine_output result) {
 /* -- Levels -- */
 
 static void raise_level(void *state, uint32_t level, uint64_t index) {
-    struct store *store = state;
     (void)index;
-    store->raised = store->raised || level >= STORE_LEVEL;
+    store_raise(state, level);
 }
 
 /* -- For the API -- */

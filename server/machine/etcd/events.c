@@ -84,8 +84,8 @@ static struct etcd_news tell_revision(const struct store *store, const struct as
 struct etcd_changes etcd_events_read(const struct store *store, const struct etcd_watch *watch, struct etcd_arena *arena) {
     struct etcd_changes changes = {.revision = store->revision};
     int64_t from = watch->from > 0 ? watch->from : store->revision + 1; /* 0: what comes next. */
-    if (from < store->compacted) {
-        changes.compact_revision = store->compacted;
+    if (from < store_first_watchable(store)) {
+        changes.compact_revision = store_first_watchable(store);
         return changes;
     }
     struct asked asked = asked_by(watch->create_request);

@@ -137,7 +137,7 @@ void history_forget(struct history *history, size_t count) {
     }
 }
 
-void history_keep_puts(struct history *history, int64_t revision) {
+size_t history_keep_puts(struct history *history, int64_t revision) {
     size_t gone = history_find(history, revision + 1);
     for (size_t i = gone; i > 0; i--) {
         struct etcd_change change = *history_at(history, i - 1);
@@ -150,6 +150,7 @@ void history_keep_puts(struct history *history, int64_t revision) {
     }
     history->first += gone;
     history->count -= gone;
+    return gone;
 }
 
 size_t history_find(const struct history *history, int64_t revision) {

@@ -56,8 +56,9 @@ void history_add(struct history *history, struct etcd_change change_take);
 struct etcd_change history_take(struct history *history);
 /* Forgets the oldest ones. There must be so many. */
 void history_forget(struct history *history, size_t count);
-/* Of what was done in that revision, the oldest one kept, only the puts stay, and not what they replaced. */
-void history_keep_puts(struct history *history, int64_t revision);
+/* Of what was done in that revision, the oldest one kept, only the puts stay, and not what they replaced. Returns
+ * the number of deletions dropped. */
+size_t history_keep_puts(struct history *history, int64_t revision);
 
 /* `at` counts from the oldest. */
 static inline const struct etcd_change *history_at(const struct history *history, size_t at) {

@@ -187,7 +187,7 @@ static void tell_all(struct etcd_interests *all, struct etcd_interest *top, int6
 void etcd_interests_update(struct etcd_interests *all, const void *state) {
     const struct store *store = state;
     const struct history *history = &store->history;
-    if (all->root != NULL && store->compacted > all->revision + 1) {
+    if (all->root != NULL && store_first_watchable(store) > all->revision + 1) {
         struct etcd_interest *root = all->root;
         all->root = NULL;
         tell_all(all, root, store->revision);

@@ -229,7 +229,7 @@ static bool read_list(const struct etcd_message *shape, struct json_span value, 
     char *items = etcd_arena_take(arena, count * shape->size);
     *out_list = (struct etcd_list){.items = items, .count = count};
     for (struct json_cursor cursor = json_open(value); json_next_element(&cursor, &item); items += shape->size) {
-        if (!etcd_message_read(shape, item, items, arena, out_why)) {
+        if (!etcd_message_read_lenient(shape, item, items, arena, out_why)) {
             return false;
         }
     }
@@ -285,7 +285,7 @@ static bool read_field(const struct etcd_field *field, struct json_span value, c
     case ETCD_MESSAGE: {
         void *message = etcd_arena_take(arena, field->shape->size);
         *(void **)(void *)place = message;
-        return etcd_message_read(field->shape, value, message, arena, out_why);
+        return etcd_message_read_lenient(field->shape, value, message, arena, out_why);
     }
     case ETCD_LIST:
         return read_list(field->shape, value, (struct etcd_list *)(void *)place, arena, out_why);
@@ -312,8 +312,8 @@ static const struct etcd_field *find_field(const struct etcd_message *message, s
     return NULL;
 }
 
-bool etcd_message_read(const struct etcd_message *message, struct json_span value, void *out, struct etcd_arena *arena,
-                       struct etcd_why *out_why) {
+bool etcd_message_read_lenient(const struct etcd_message *message, struct json_span value, void *out,
+                               struct etcd_arena *arena, struct etcd_why *out_why) {
     struct json_span values[ETCD_FIELDS_MAX] = {0};
     bool by_camel[ETCD_FIELDS_MAX] = {false};
     assert(message->count <= ETCD_FIELDS_MAX);
@@ -344,4 +344,56 @@ bool etcd_message_read(const struct etcd_message *message, struct json_span valu
         }
     }
     return true;
+}
+
+/* -- Oneofs -- */
+
+static bool is_set(const struct etcd_field *field, const void *place) {
+    if (field->kind == ETCD_MESSAGE) {
+        return *(const void *const *)place != NULL;
+    }
+    return field->kind == ETCD_BYTES ? ((const struct json_span *)place)->size > 0 : *(const int64_t *)place != 0;
+}
+
+static bool check_oneofs(const struct etcd_message *message, const char *from, struct etcd_why *out_why);
+
+/* Checks the messages that a field contains, if any. */
+static bool check_nested_oneofs(const struct etcd_field *field, const void *place, struct etcd_why *out_why) {
+    if (field->kind == ETCD_MESSAGE) {
+        return !is_set(field, place) || check_oneofs(field->shape, *(const void *const *)place, out_why);
+    }
+    if (field->kind == ETCD_LIST) {
+        const struct etcd_list *list = place;
+        for (size_t i = 0; i < list->count; i++) {
+            if (!check_oneofs(field->shape, (const char *)list->items + i * field->shape->size, out_why)) {
+                return false;
+            }
+        }
+    }
+    return true;
+}
+
+/* Returns false if a oneof of the message, or of a message within it, has several members. */
+static bool check_oneofs(const struct etcd_message *message, const char *from, struct etcd_why *out_why) {
+    const struct etcd_field *chosen = NULL;
+    for (size_t i = 0; i < message->count; i++) {
+        const struct etcd_field *field = &message->fields[i];
+        if (field->oneof && is_set(field, from + field->offset)) {
+            if (chosen != NULL) {
+                snprintf(out_why->text, sizeof out_why->text,
+                         "\"%s\" and \"%s\" are members of a oneof: set only one of them", chosen->name, field->name);
+                return false;
+            }
+            chosen = field;
+        }
+        if (!check_nested_oneofs(field, from + field->offset, out_why)) {
+            return false;
+        }
+    }
+    return true;
+}
+
+bool etcd_message_read(const struct etcd_message *message, struct json_span value, void *out, struct etcd_arena *arena,
+                       struct etcd_why *out_why) {
+    return etcd_message_read_lenient(message, value, out, arena, out_why) && check_oneofs(message, out, out_why);
 }

@@ -6,6 +6,9 @@
  * counts as left out, and of duplicate members the last counts. What is wrong is told in the words of Go's encoding/json,
  * which clients of etcd know.
  *
+ * A oneof has at most one member. In protobuf the last one counts. JSON with several is rejected, except that members that
+ * are zero or empty do not count: some clients write every field of a comparison.
+ *
  * Memory: everything that was read lives in the arena, or is borrowed from what was read. */
 #ifndef RAFTD_MACHINE_ETCD_MESSAGE_H
 #define RAFTD_MACHINE_ETCD_MESSAGE_H
@@ -49,6 +52,7 @@ struct etcd_field {
     unsigned number;                  /* 0: protobuf does not have it. */
     const struct etcd_enum *names;    /* Of an enum. */
     const struct etcd_message *shape; /* Of a message or a list. */
+    bool oneof; /* Member of the message's only oneof. Its kind is ETCD_MESSAGE, ETCD_INT64 or ETCD_BYTES. */
 };
 
 enum { ETCD_FIELDS_MAX = 16 };
@@ -74,6 +78,10 @@ struct etcd_why {
 /* Reads a scanned JSON value into `out`, a struct of that table. False: it is none, `out_why` says why. */
 bool etcd_message_read(const struct etcd_message *message, struct json_span value, void *out, struct etcd_arena *arena,
                        struct etcd_why *out_why);
+/* Like etcd_message_read, but keeps all members of a oneof. Only for log entries that an older version may have accepted.
+ */
+bool etcd_message_read_lenient(const struct etcd_message *message, struct json_span value, void *out,
+                               struct etcd_arena *arena, struct etcd_why *out_why);
 
 /* Writes the object as etcd's gateway does: what is zero, false or empty is left out, but for messages that are there. */
 void etcd_message_write(const struct etcd_message *message, const void *from, struct json_writer *writer);

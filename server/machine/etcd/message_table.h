@@ -16,6 +16,14 @@
 /* A message, or a list of them. */
 #define ETCD_PART(id, type, member, what, text, of)                                                                        \
     { .name = text, .kind = what, .offset = offsetof(struct type, member), .number = id, .shape = &(of) }
+/* Members of a oneof: a scalar, and a message. */
+#define ETCD_ONEOF_FIELD(id, type, member, what)                                                                           \
+    { .name = #member, .kind = what, .offset = offsetof(struct type, member), .number = id, .oneof = true }
+#define ETCD_ONEOF_PART(id, type, member, text, of)                                                                        \
+    {                                                                                                                      \
+        .name = text, .kind = ETCD_MESSAGE, .offset = offsetof(struct type, member), .number = id, .shape = &(of),         \
+        .oneof = true                                                                                                      \
+    }
 
 #define ETCD_MESSAGE_OF(type, table)                                                                                       \
     { .size = sizeof(struct type), .fields = table, .count = ETCD_COUNT(table) }

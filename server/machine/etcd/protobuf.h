@@ -1,8 +1,8 @@
 /* Messages in protobuf's encoding, by the tables of message.h.
  *
- * Reading: fields that a message does not have are skipped, a scalar that comes twice counts the last time, packed lists
- * are taken as well as others. Bytes are borrowed from the text. Writing: fields in the order of the table, and what is
- * zero, false or empty is left out, but for messages that are there. */
+ * Reading: fields that a message does not have are skipped, a scalar that comes twice counts the last time, and so
+ * does the last member of a oneof. Packed lists are taken as well as others. Bytes are borrowed from the text. Writing:
+ * fields in the order of the table, and what is zero, false or empty is left out, but for messages that are there. */
 #ifndef RAFTD_MACHINE_ETCD_PROTOBUF_H
 #define RAFTD_MACHINE_ETCD_PROTOBUF_H
 

@@ -242,6 +242,18 @@ static bool read_value(struct reader *reader, const struct etcd_field *field, vo
     return true;
 }
 
+static void clear_oneof(const struct etcd_message *message, char *out) {
+    for (size_t i = 0; i < message->count; i++) {
+        const struct etcd_field *field = &message->fields[i];
+        if (field->oneof) {
+            size_t size = field->kind == ETCD_MESSAGE ? sizeof(void *)
+                          : field->kind == ETCD_BYTES ? sizeof(struct json_span)
+                                                      : sizeof(int64_t);
+            memset(out + field->offset, 0, size);
+        }
+    }
+}
+
 static bool read_message(struct reader *reader, const struct etcd_message *message, void *out) {
     memset(out, 0, message->size);
     if (reader->depth > PROTOBUF_DEPTH_MAX) {
@@ -267,6 +279,9 @@ static bool read_message(struct reader *reader, const struct etcd_message *messa
                      field->name);
             good = false;
         } else {
+            if (field->oneof) {
+                clear_oneof(message, out);
+            }
             good = read_value(reader, field, (char *)out + field->offset);
         }
         if (!good) {

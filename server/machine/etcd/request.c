@@ -57,20 +57,20 @@ static const struct etcd_field compare_fields[] = {
     ETCD_ENUM_FIELD(2, etcd_compare, target, compare_target),
     ETCD_FIELD(3, etcd_compare, key, ETCD_BYTES),
     ETCD_FIELD(64, etcd_compare, range_end, ETCD_BYTES),
-    ETCD_FIELD(4, etcd_compare, version, ETCD_INT64),
-    ETCD_FIELD(5, etcd_compare, create_revision, ETCD_INT64),
-    ETCD_FIELD(6, etcd_compare, mod_revision, ETCD_INT64),
-    ETCD_FIELD(7, etcd_compare, value, ETCD_BYTES),
-    ETCD_FIELD(8, etcd_compare, lease, ETCD_INT64),
+    ETCD_ONEOF_FIELD(4, etcd_compare, version, ETCD_INT64),
+    ETCD_ONEOF_FIELD(5, etcd_compare, create_revision, ETCD_INT64),
+    ETCD_ONEOF_FIELD(6, etcd_compare, mod_revision, ETCD_INT64),
+    ETCD_ONEOF_FIELD(7, etcd_compare, value, ETCD_BYTES),
+    ETCD_ONEOF_FIELD(8, etcd_compare, lease, ETCD_INT64),
 };
 static const struct etcd_message compare_message = ETCD_MESSAGE_OF(etcd_compare, compare_fields);
 
 static const struct etcd_message txn_message;
 static const struct etcd_field operation_fields[] = {
-    ETCD_PART(1, etcd_operation, range, ETCD_MESSAGE, "request_range", range_message),
-    ETCD_PART(2, etcd_operation, put, ETCD_MESSAGE, "request_put", put_message),
-    ETCD_PART(3, etcd_operation, delete_range, ETCD_MESSAGE, "request_delete_range", delete_message),
-    ETCD_PART(4, etcd_operation, txn, ETCD_MESSAGE, "request_txn", txn_message),
+    ETCD_ONEOF_PART(1, etcd_operation, range, "request_range", range_message),
+    ETCD_ONEOF_PART(2, etcd_operation, put, "request_put", put_message),
+    ETCD_ONEOF_PART(3, etcd_operation, delete_range, "request_delete_range", delete_message),
+    ETCD_ONEOF_PART(4, etcd_operation, txn, "request_txn", txn_message),
 };
 static const struct etcd_message operation_message = ETCD_MESSAGE_OF(etcd_operation, operation_fields);
 
@@ -118,9 +118,9 @@ static const struct etcd_field cancel_fields[] = {ETCD_FIELD(1, etcd_watch_cance
 static const struct etcd_message cancel_message = ETCD_MESSAGE_OF(etcd_watch_cancel, cancel_fields);
 static const struct etcd_message empty_message = {.size = 1};
 static const struct etcd_field watch_message_fields[] = {
-    ETCD_PART(1, etcd_watch_message, create_request, ETCD_MESSAGE, "create_request", create_message),
-    ETCD_PART(2, etcd_watch_message, cancel_request, ETCD_MESSAGE, "cancel_request", cancel_message),
-    ETCD_PART(3, etcd_watch_message, progress_request, ETCD_MESSAGE, "progress_request", empty_message),
+    ETCD_ONEOF_PART(1, etcd_watch_message, create_request, "create_request", create_message),
+    ETCD_ONEOF_PART(2, etcd_watch_message, cancel_request, "cancel_request", cancel_message),
+    ETCD_ONEOF_PART(3, etcd_watch_message, progress_request, "progress_request", empty_message),
 };
 const struct etcd_message etcd_watch_message_shape = ETCD_MESSAGE_OF(etcd_watch_message, watch_message_fields);
 
@@ -206,8 +206,24 @@ const char *etcd_request_fault(const struct etcd_request *request) {
     return NULL;
 }
 
-bool etcd_request_read(const char *text, size_t size, struct etcd_request *out_request, struct etcd_arena *arena,
-                       struct etcd_why *out_why) {
+/* Returns false if one of the remaining members names a call, which would be ignored. */
+static bool check_single_call(struct json_cursor *cursor, enum etcd_call first, struct etcd_why *out_why) {
+    struct json_span name;
+    struct json_span body;
+    enum etcd_call second;
+    while (json_next_member(cursor, &name, &body)) {
+        if (find_call(name, &second)) {
+            snprintf(out_why->text, sizeof out_why->text,
+                     "\"%s\" and \"%s\" are two requests: send one at a time, or a \"txn\"", calls[first].name,
+                     calls[second].name);
+            return false;
+        }
+    }
+    return true;
+}
+
+static bool read_request(const char *text, size_t size, bool lenient, struct etcd_request *out_request,
+                         struct etcd_arena *arena, struct etcd_why *out_why) {
     struct json_span object = {.data = text, .size = size};
     struct json_span name;
     struct json_span body;
@@ -220,8 +236,12 @@ bool etcd_request_read(const char *text, size_t size, struct etcd_request *out_r
                  "this must be an object like {\"put\":{\"key\":\"YQ==\",\"value\":\"MQ==\"}}, named as in /v3/kv/put");
         return false;
     }
-    /* All members of the union begin where it does. */
-    if (!etcd_message_read(calls[out_request->call].message, body, &out_request->range, arena, out_why)) {
+    const struct etcd_message *message = calls[out_request->call].message;
+    void *out = &out_request->range; /* All members of the union begin where it does. */
+    bool read = lenient ? etcd_message_read_lenient(message, body, out, arena, out_why)
+                        : check_single_call(&cursor, out_request->call, out_why) &&
+                              etcd_message_read(message, body, out, arena, out_why);
+    if (!read) {
         return false;
     }
     const char *fault = etcd_request_fault(out_request);
@@ -229,6 +249,16 @@ bool etcd_request_read(const char *text, size_t size, struct etcd_request *out_r
         snprintf(out_why->text, sizeof out_why->text, "%s", fault);
     }
     return fault == NULL;
+}
+
+bool etcd_request_read(const char *text, size_t size, struct etcd_request *out_request, struct etcd_arena *arena,
+                       struct etcd_why *out_why) {
+    return read_request(text, size, false, out_request, arena, out_why);
+}
+
+bool etcd_request_read_lenient(const char *text, size_t size, struct etcd_request *out_request, struct etcd_arena *arena,
+                               struct etcd_why *out_why) {
+    return read_request(text, size, true, out_request, arena, out_why);
 }
 
 const char *etcd_call_name(enum etcd_call call) {

@@ -67,7 +67,7 @@ struct etcd_compare {
     int64_t lease;
 };
 
-/* One of them; the others are NULL. */
+/* One member is set; the others are NULL. Only etcd_request_read_lenient can set several. */
 struct etcd_operation {
     struct etcd_range *range;
     struct etcd_put *put;
@@ -165,6 +165,10 @@ extern const struct etcd_message etcd_watch_message_shape;
 /* Reads and judges a command or query by itself, without any state. False: `out_why` says why in etcd's words. */
 bool etcd_request_read(const char *text, size_t size, struct etcd_request *out_request, struct etcd_arena *arena,
                        struct etcd_why *out_why);
+/* Like etcd_request_read, but accepts several calls or several members of a oneof, as versions before 0.3.0 did. Only for
+ * entries of the log below MACHINE_LEVEL_EVENTS, which must replay to the same state. */
+bool etcd_request_read_lenient(const char *text, size_t size, struct etcd_request *out_request, struct etcd_arena *arena,
+                               struct etcd_why *out_why);
 
 /* The same in steps, for a request that comes in another encoding: its table, which fills the struct from `range` on, where
  * all members of the union begin; what is wrong with it by itself (NULL: nothing); and the command or query. */

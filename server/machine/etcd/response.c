@@ -68,10 +68,10 @@ struct operation_response { /* One of them. */
     struct txn_response *txn;
 };
 static const struct etcd_field operation_fields[] = {
-    ETCD_PART(1, operation_response, range, ETCD_MESSAGE, "response_range", etcd_range_response_shape),
-    ETCD_PART(2, operation_response, put, ETCD_MESSAGE, "response_put", etcd_put_response),
-    ETCD_PART(3, operation_response, delete_range, ETCD_MESSAGE, "response_delete_range", etcd_delete_response),
-    ETCD_PART(4, operation_response, txn, ETCD_MESSAGE, "response_txn", etcd_txn_response),
+    ETCD_ONEOF_PART(1, operation_response, range, "response_range", etcd_range_response_shape),
+    ETCD_ONEOF_PART(2, operation_response, put, "response_put", etcd_put_response),
+    ETCD_ONEOF_PART(3, operation_response, delete_range, "response_delete_range", etcd_delete_response),
+    ETCD_ONEOF_PART(4, operation_response, txn, "response_txn", etcd_txn_response),
 };
 static const struct etcd_message operation_shape = SHAPE(operation_response, operation_fields);
 static const struct etcd_field txn_fields[] = {

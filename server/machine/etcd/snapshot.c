@@ -10,7 +10,14 @@
 #include <string.h>
 
 static const char format_name[] = "raftdetc";
-enum { VERSION_BEFORE = 1, VERSION_RAISED = 2, KEY_SIZE_WIDTH = 2, WIDTH = 8, KIND_CREATED = 0, KIND_REPLACED = 1 };
+enum {
+    VERSION_OLDEST = 1,
+    VERSION_NEWEST = MACHINE_LEVEL_EVENTS,
+    KEY_SIZE_WIDTH = 2,
+    WIDTH = 8,
+    KIND_CREATED = 0,
+    KIND_REPLACED = 1
+};
 
 struct etcd_frozen {
     struct cow_tree keys;
@@ -18,7 +25,8 @@ struct etcd_frozen {
     struct cow_tree leases;
     int64_t revision;
     int64_t compacted;
-    bool raised;
+    bool compacted_lossy;
+    uint32_t level;
     size_t cluster_size;
     char cluster[STORE_CLUSTER_SIZE_MAX];
 };
@@ -30,7 +38,8 @@ struct etcd_frozen *etcd_snapshot_freeze(struct store *store) {
     frozen->leases = cow_tree_share(&store->leases.all);
     frozen->revision = store->revision;
     frozen->compacted = store->compacted;
-    frozen->raised = store->raised;
+    frozen->compacted_lossy = store->compacted_lossy;
+    frozen->level = store->level;
     frozen->cluster_size = store->cluster_size;
     memcpy(frozen->cluster, store->cluster, sizeof frozen->cluster);
     return frozen;
@@ -114,15 +123,18 @@ static void write_steps(struct snapshot_writer *writer, const struct history *hi
 
 bool etcd_snapshot_write(const struct etcd_frozen *frozen, struct machine_output snapshot) {
     struct snapshot_writer *writer = snapshot_writer_create(snapshot);
-    snapshot_write_head(writer, format_name, frozen->raised ? VERSION_RAISED : VERSION_BEFORE);
+    snapshot_write_head(writer, format_name, frozen->level >= STORE_LEVEL ? frozen->level : VERSION_OLDEST);
     write_number(writer, frozen->revision);
     write_number(writer, frozen->compacted);
     snapshot_write_number(writer, frozen->cluster_size, 1);
     snapshot_write_bytes(writer, frozen->cluster, frozen->cluster_size);
+    if (frozen->level >= MACHINE_LEVEL_EVENTS) {
+        snapshot_write_number(writer, frozen->compacted_lossy, 1);
+    }
     write_keys(writer, &frozen->keys);
     write_changes(writer, &frozen->history);
     write_leases(writer, &frozen->leases);
-    if (frozen->raised) {
+    if (frozen->level >= STORE_LEVEL) {
         write_steps(writer, &frozen->history);
     }
     return snapshot_writer_finish(writer);
@@ -241,7 +253,13 @@ static const char *undo_changes(struct reading *reading, uint64_t count, struct 
         change.pair = change.previous != NULL ? cow_tree_put(keys, pair_retain(change.previous))
                                               : cow_tree_remove(keys, key.data, key.size);
         if (change.pair == NULL && change.previous == NULL) {
-            return "the history records the creation of a key that is missing";
+            if (revision >= store_first_watchable(reading->store)) {
+                return "the history records the creation of a key that is missing";
+            }
+            /* One transaction put and deleted the key, and a compaction dropped the deletion. No client can read the put,
+             * but it counts towards the limits of the history, which must be reached at the same time on all nodes. */
+            change.pair =
+                kv_pair(&(struct kv){.create_revision = revision, .mod_revision = revision, .version = 1, .key = key});
         }
         history_add(newest_first, change);
     }
@@ -315,11 +333,11 @@ static const char *read_head(struct reading *reading) {
     struct store *store = reading->store;
     uint64_t cluster_size;
     uint32_t version;
-    const char *fault = snapshot_read_version(reading->reader, format_name, VERSION_RAISED, &version);
+    const char *fault = snapshot_read_version(reading->reader, format_name, VERSION_NEWEST, &version);
     if (fault != NULL) {
         return fault;
     }
-    store->raised = version == VERSION_RAISED;
+    store_raise(store, version);
     if (!read_number(reading, &store->revision) || !read_number(reading, &store->compacted) ||
         !snapshot_read_number(reading->reader, 1, &cluster_size)) {
         return too_short;
@@ -332,13 +350,24 @@ static const char *read_head(struct reading *reading) {
     return snapshot_read_bytes(reading->reader, store->cluster, store->cluster_size) ? NULL : too_short;
 }
 
+static const char *read_lossy_flag(struct reading *reading) {
+    struct store *store = reading->store;
+    uint64_t lossy = store->compacted > 0; /* Older formats do not record it. */
+    if (store->level >= MACHINE_LEVEL_EVENTS && !snapshot_read_number(reading->reader, 1, &lossy)) {
+        return too_short;
+    }
+    store->compacted_lossy = lossy == 1;
+    return lossy > (uint64_t)(store->compacted > 0) ? "its revisions are inconsistent" : NULL;
+}
+
 bool etcd_snapshot_read(struct store *store, struct machine_input snapshot, struct machine_output why) {
     struct reading reading = {.store = store, .reader = snapshot_reader_create(snapshot)};
     const char *fault = read_head(&reading);
+    fault = fault != NULL ? fault : read_lossy_flag(&reading);
     fault = fault != NULL ? fault : read_keys(&reading);
     fault = fault != NULL ? fault : read_changes(&reading);
     fault = fault != NULL ? fault : read_leases(&reading);
-    fault = fault != NULL || !store->raised ? fault : read_steps(&reading);
+    fault = fault != NULL || store->level < STORE_LEVEL ? fault : read_steps(&reading);
     if (fault == NULL && !snapshot_reader_is_at_end(reading.reader)) {
         fault = "the snapshot has trailing bytes";
     }

@@ -4,17 +4,18 @@
  * Numbers are unsigned and big-endian.
  *
  *     "raftdetc"  version:4  revision:8  compacted:8  cluster_size:1  cluster
+ *     lossy:1                     from version 3 on; 1: events of revision `compacted` may be missing
  *     keys:8      key*
  *     changes:8   change*         of descending revisions
  *     leases:8    lease*
- *     steps:1     step*           in version 2
+ *     steps:1     step*           from version 2 on
  *
  *     key         key_size:2  value_size:8  create:8  mod:8  version:8  lease:8  key  value
  *     change      revision:8  kind:1      0: the key was created, key_size:2 and key follow; 1: it had another value, `key`
  *     lease       id:8  ttl_s:8  ends_ms:8
  *     step        time_ms:8  revision:8
  *
- * The version is 2 when the cluster has reached STORE_LEVEL, and 1 before, which older programs read. */
+ * The version is the feature level of the cluster, and at least 1, so older programs read what their level wrote. */
 #ifndef RAFTD_MACHINE_ETCD_SNAPSHOT_H
 #define RAFTD_MACHINE_ETCD_SNAPSHOT_H
 

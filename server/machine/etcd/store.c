@@ -15,7 +15,18 @@ static const struct store_limits limits[] = {
 };
 
 const struct store_limits *store_limits(const struct store *store) {
-    return &limits[store->raised];
+    return &limits[store->level >= STORE_LEVEL];
+}
+
+void store_raise(struct store *store, uint32_t level) {
+    if (level < STORE_LEVEL || level <= store->level) {
+        return;
+    }
+    if (store->level < MACHINE_LEVEL_EVENTS && level >= MACHINE_LEVEL_EVENTS) {
+        /* The flag becomes replicated state, so every node assumes what one that started from a snapshot must assume. */
+        store->compacted_lossy = store->compacted > 0;
+    }
+    store->level = level;
 }
 
 struct store *store_create(void) {
@@ -103,6 +114,7 @@ static void drop_oldest_revision(struct store *store) {
         history_forget(&store->history, 1);
     }
     store->compacted = revision + 1;
+    store->compacted_lossy = false;
     marks_forget(&store->marks, store->compacted);
 }
 
@@ -127,7 +139,7 @@ static void trim(struct store *store) {
 void store_end(struct store *store) {
     if (has_changed(store)) {
         store->revision++;
-        if (store->raised) {
+        if (store->level >= STORE_LEVEL) {
             history_note_time(&store->history, store->now_ms, store->revision);
         }
         marks_changed(&store->marks, store->history.count - store->begun, store->revision, &store->keys);
@@ -154,7 +166,7 @@ void store_revoke(struct store *store, int64_t lease) {
 void store_compact(struct store *store, int64_t revision) {
     assert(revision > store->compacted && revision <= store->revision);
     history_forget(&store->history, history_find(&store->history, revision));
-    history_keep_puts(&store->history, revision); /* Those etcd still tells to watches. */
+    store->compacted_lossy = store->level < MACHINE_LEVEL_EVENTS && history_keep_puts(&store->history, revision) > 0;
     store->begun = store->history.count;
     store->compacted = revision;
     marks_forget(&store->marks, revision);
@@ -169,6 +181,7 @@ void store_adopt(struct store *store, struct json_span cluster) {
         store->begun = 0;
         store->revision += STORE_REVISION_JUMP;
         store->compacted = store->revision;
+        store->compacted_lossy = false;
     }
     memcpy(store->cluster, cluster.data, cluster.size);
     store->cluster_size = cluster.size;

@@ -30,9 +30,12 @@ struct store_limits {
 
 struct store {
     struct cow_tree keys;
-    bool raised;       /* The cluster has reached STORE_LEVEL. */
+    uint32_t level;    /* Feature level of the cluster. All levels below STORE_LEVEL are alike, and are kept as 0. */
     int64_t revision;  /* 1: nothing was ever written. */
     int64_t compacted; /* Older revisions cannot be read; -1: none was forgotten. */
+    /* The history may lack events of revision `compacted`: see store_compact. Below MACHINE_LEVEL_EVENTS snapshots do not
+     * record this, so it can differ between nodes, and only queries may depend on it. */
+    bool compacted_lossy;
     struct history history;
     struct marks marks;
     size_t begun; /* How many changes there were before this transaction. */
@@ -46,6 +49,8 @@ struct store {
 struct store *store_create(void);
 void store_destroy(struct store *store); /* NULL is a no-op. */
 const struct store_limits *store_limits(const struct store *store);
+/* Records that the cluster has reached this feature level. */
+void store_raise(struct store *store, uint32_t level);
 
 /* -- Changes -- */
 
@@ -63,7 +68,8 @@ void store_undo(struct store *store);
 /* Deletes the keys of a lease, all in one revision, and the lease. */
 void store_revoke(struct store *store, int64_t lease);
 
-/* Forgets what only revisions before `revision` had. It is above `compacted` and not above the store's. */
+/* Forgets what only revisions before `revision` had. It is above `compacted` and not above the store's.
+ * Below MACHINE_LEVEL_EVENTS the deletions in `revision` itself are dropped too, as on nodes of older versions. */
 void store_compact(struct store *store, int64_t revision);
 /* The state is that of this cluster from here on. Where it was another one's, that one may have gone further than what was
  * kept of it: revisions go on far above, and no old one can be read or watched. */
@@ -73,6 +79,11 @@ void store_adopt(struct store *store, struct json_span cluster);
 
 static inline const struct pair *store_get(const struct store *store, struct json_span key) {
     return cow_tree_get(&store->keys, key.data, key.size);
+}
+
+/* Returns the oldest revision of which all events are kept. A watch must not start before it. */
+static inline int64_t store_first_watchable(const struct store *store) {
+    return store->compacted + store->compacted_lossy;
 }
 
 /* The keys of that range as they were at `revision`, which is not before `compacted`: see marks_view. */

@@ -8,6 +8,7 @@
 #include "server/machine/etcd/listing.h"
 #include "server/machine/etcd/range.h"
 
+#include <assert.h>
 #include <stdlib.h>
 
 /* -- Comparisons -- */
@@ -102,7 +103,7 @@ static const struct fault *judge_lease(const struct store *store, const struct e
     }
     const struct pair *before = store_get(store, put->key);
     bool has_it = before != NULL && kv_of(before).lease == put->lease;
-    return lease.keys >= store_limits(store)->lease_keys && !has_it ? &fault_lease_full[store->raised] : NULL;
+    return lease.keys >= store_limits(store)->lease_keys && !has_it ? &fault_lease_full[store->level >= STORE_LEVEL] : NULL;
 }
 
 static const struct fault *judge_kept(const struct store *store, const struct etcd_put *put) {
@@ -184,22 +185,28 @@ static const struct fault *delete_keys(struct store *store, const struct etcd_de
     return fault != NULL ? fault : writer->size > REPLY_BYTES_MAX ? &fault_too_large : NULL;
 }
 
-static const struct fault *run_txn(struct store *store, const struct etcd_txn *txn, struct json_writer *writer);
+/* The store as the operations of a transaction may use it. */
+struct access {
+    const struct store *readable;
+    struct store *writable; /* The same store; NULL in a query. */
+};
 
-static const struct fault *run_operation(struct store *store, const struct etcd_operation *operation,
+static const struct fault *run_txn(struct access store, const struct etcd_txn *txn, struct json_writer *writer);
+
+static const struct fault *run_operation(struct access store, const struct etcd_operation *operation,
                                          struct json_writer *writer) {
     const struct fault *fault = NULL;
     json_write_object_begin(writer);
     if (operation->range != NULL) {
         json_write_name(writer, "response_range");
-        fault = etcd_range_write(store, operation->range, writer);
+        fault = etcd_range_write(store.readable, operation->range, writer);
     } else if (operation->put != NULL) {
         json_write_name(writer, "response_put");
-        put_key(store, operation->put, writer);
+        put_key(store.writable, operation->put, writer);
         fault = writer->size > REPLY_BYTES_MAX ? &fault_too_large : NULL;
     } else if (operation->delete_range != NULL) {
         json_write_name(writer, "response_delete_range");
-        fault = delete_keys(store, operation->delete_range, writer);
+        fault = delete_keys(store.writable, operation->delete_range, writer);
     } else {
         json_write_name(writer, "response_txn");
         json_write_object_begin(writer);
@@ -213,7 +220,7 @@ static const struct fault *run_operation(struct store *store, const struct etcd_
 }
 
 /* Writes what follows the header, to the end of the object. */
-static const struct fault *run_txn(struct store *store, const struct etcd_txn *txn, struct json_writer *writer) {
+static const struct fault *run_txn(struct access store, const struct etcd_txn *txn, struct json_writer *writer) {
     size_t count;
     const struct etcd_operation *operations = taken(txn, &count);
     reply_true(writer, "succeeded", txn->succeeded);
@@ -256,19 +263,18 @@ const struct fault *etcd_delete_run(struct store *store, const struct etcd_delet
     return end(store, delete_keys(store, taken_out, writer));
 }
 
-const struct fault *etcd_txn_run(struct store *store, struct etcd_txn *txn, struct json_writer *writer) {
-    decide(store, txn);
-    const struct fault *fault = judge(store, txn, judge_put);
-    fault = fault != NULL ? fault : judge(store, txn, judge_range);
+static const struct fault *execute_txn(struct access store, struct etcd_txn *txn, struct json_writer *writer) {
+    decide(store.readable, txn);
+    const struct fault *fault = judge(store.readable, txn, judge_put);
+    fault = fault != NULL ? fault : judge(store.readable, txn, judge_range);
     if (fault != NULL) {
         return fault;
     }
     /* The header has the revision after all that is done: what follows it is written first. */
     struct json_writer rest = {0};
-    store_begin(store);
     json_write_object_begin(&rest);
     fault = run_txn(store, txn, &rest);
-    int64_t revision = store_revision(store);
+    int64_t revision = store_revision(store.readable);
     if (fault == NULL) {
         json_write_object_begin(writer);
         reply_header(writer, revision);
@@ -279,5 +285,33 @@ const struct fault *etcd_txn_run(struct store *store, struct etcd_txn *txn, stru
         json_write_object_end(writer);
     }
     json_writer_discard(&rest);
-    return end(store, fault);
+    return fault;
+}
+
+const struct fault *etcd_txn_run(struct store *store, struct etcd_txn *txn, struct json_writer *writer) {
+    store_begin(store);
+    return end(store, execute_txn((struct access){.readable = store, .writable = store}, txn, writer));
+}
+
+/* -- Queries -- */
+
+static bool are_read_only(const struct etcd_list *list) {
+    const struct etcd_operation *operations = list->items;
+    for (size_t i = 0; i < list->count; i++) {
+        const struct etcd_operation *operation = &operations[i];
+        if (operation->put != NULL || operation->delete_range != NULL ||
+            (operation->txn != NULL && !etcd_txn_is_read_only(operation->txn))) {
+            return false;
+        }
+    }
+    return true;
+}
+
+bool etcd_txn_is_read_only(const struct etcd_txn *txn) {
+    return are_read_only(&txn->success) && are_read_only(&txn->failure);
+}
+
+const struct fault *etcd_txn_query(const struct store *store, struct etcd_txn *txn, struct json_writer *writer) {
+    assert(etcd_txn_is_read_only(txn));
+    return execute_txn((struct access){.readable = store}, txn, writer);
 }

@@ -11,4 +11,9 @@ const struct fault *etcd_put_run(struct store *store, const struct etcd_put *put
 const struct fault *etcd_delete_run(struct store *store, const struct etcd_delete *taken, struct json_writer *writer);
 const struct fault *etcd_txn_run(struct store *store, struct etcd_txn *txn, struct json_writer *writer);
 
+/* Returns true if no branch of the transaction, nested ones included, has a put or a delete. */
+bool etcd_txn_is_read_only(const struct etcd_txn *txn);
+/* Like etcd_txn_run, for a read-only transaction. */
+const struct fault *etcd_txn_query(const struct store *store, struct etcd_txn *txn, struct json_writer *writer);
+
 #endif

@@ -54,7 +54,7 @@ static void step(struct driver *etcd, uint64_t *state, int number) {
 
 /* All that a transaction can see is in a snapshot: who begins with one gives the same answers from there on. */
 START_TEST(who_begins_with_a_snapshot_goes_on_as_the_others_do) {
-    struct driver one = etcd_driver_at(1 + (uint32_t)_i % 2);
+    struct driver one = etcd_driver_at(1 + (uint32_t)_i % 3);
     uint64_t state = (uint64_t)_i + 1;
     for (int i = 0; i < COMMANDS; i++) {
         step(&one, &state, i);
@@ -124,7 +124,8 @@ END_TEST
 START_TEST(a_snapshot_tells_the_level) {
     struct driver etcd = etcd_driver_at((uint32_t)_i);
     struct bytes snapshot = driver_snapshot(&etcd);
-    ck_assert_mem_eq(snapshot.data, _i < 2 ? "raftdetc\0\0\0\1" : "raftdetc\0\0\0\2", 12);
+    ck_assert_mem_eq(snapshot.data, "raftdetc\0\0\0", 11);
+    ck_assert_int_eq(snapshot.data[11], _i);
     struct driver other = etcd_driver();
     ck_assert(driver_restore(&other, snapshot.data, snapshot.size, 1000));
     ck_assert_ptr_eq(store_limits(other.state), store_limits(etcd.state));
@@ -178,7 +179,7 @@ END_TEST
 static void add_tests(TCase *tcase) {
     tcase_add_loop_test(tcase, who_begins_with_a_snapshot_goes_on_as_the_others_do, 0, 6);
     tcase_add_loop_test(tcase, frozen_views_stay_as_they_were, 0, 2);
-    tcase_add_loop_test(tcase, a_snapshot_tells_the_level, 1, 3);
+    tcase_add_loop_test(tcase, a_snapshot_tells_the_level, 1, 4);
     tcase_add_test(tcase, damaged_snapshots_are_refused_or_are_others);
     tcase_add_test(tcase, a_frozen_view_stays_as_it_was);
 }
