@@ -65,6 +65,13 @@ static void look_at_answer(enum machine_verdict verdict, const struct bytes *ans
     }
 }
 
+/* check reports an ignored or ambiguous member before other errors. apply tolerates both in old log entries. */
+static bool is_reported_by_check_only(const struct bytes *why) {
+    return why->size > 0 &&
+           (strstr(why->data, " has no \"") != NULL || strstr(why->data, "\" are members of a oneof") != NULL ||
+            strstr(why->data, "\" are two requests") != NULL);
+}
+
 /* What check accepts apply does, but for commands that the cluster is too old for, which never get there, and for what a
  * transaction would have to read, which no input here is long enough for. Apply does more: a log may hold what earlier
  * versions accepted. */
@@ -85,8 +92,7 @@ static void run_command(struct subject *subject, struct json_span text) {
     ck_assert_msg(checked == MACHINE_REFUSED || applied == MACHINE_DONE, "apply does not accept what check accepts");
     look_at_answer(applied, &result);
     if (applied == MACHINE_REFUSED) {
-        /* check reports an ignored member before other errors. */
-        ck_assert_msg(bytes_equal(&why, &result) || (why.size > 0 && strstr(why.data, " has no \"") != NULL),
+        ck_assert_msg(bytes_equal(&why, &result) || is_reported_by_check_only(&why),
                       "check and apply refuse for different reasons");
         require_equal(before, snapshot(subject), "a refused command has changed the state");
     } else {
