@@ -1,6 +1,7 @@
 /* gRPC calls whose token is removed, and the budget of calls without a token. */
 #include "api/gateway/inside.h"
 #include "api/grpc/inside.h"
+#include "server/machine/etcd/etcd.h"
 #include "tests/check_main.h"
 #include "tests/unit/api/gateway/rpc.h"
 
@@ -163,6 +164,21 @@ START_TEST(late_message_is_checked_against_the_new_file) {
     harness_until(harness, has_no_streams, NULL);
     ck_assert_uint_eq(harness->node->call_count, 0);
     close(client);
+}
+END_TEST
+
+/* One operation has both a put and an empty transaction. The last of them is checked, and only that one runs. */
+START_TEST(read_token_cannot_hide_a_put_in_a_oneof) {
+    static const char put_last[] = "\x12\x07\x22\x00\x12\x03\x0a\x01k";
+    static const char put_first[] = "\x12\x07\x12\x03\x0a\x01k\x22\x00";
+    reload_tokens("read goes\n");
+    struct caller *caller = caller_open(harness);
+    struct call_reply *reply = caller_begin(caller, "/etcdserverpb.KV/Txn", _i == 0 ? put_last : put_first,
+                                            sizeof put_last - 1, true, "token", "goes");
+    caller_await(caller, reply);
+    ck_assert_str_eq(reply->status, _i == 0 ? "7" : "0");
+    ck_assert_uint_eq(etcd_revision(harness->node->machine_state), 1);
+    caller_close(caller);
 }
 END_TEST
 
@@ -345,6 +361,7 @@ static void add_tests(TCase *tcase) {
     tcase_add_loop_test(tcase, revoked_stream_ends_before_its_next_message, 0, sizeof revocations / sizeof revocations[0]);
     tcase_add_loop_test(tcase, late_message_is_checked_against_the_new_file, 0, 2);
     tcase_add_loop_test(tcase, revoked_call_stops_waiting_for_a_lock_or_an_election, 0, 2);
+    tcase_add_loop_test(tcase, read_token_cannot_hide_a_put_in_a_oneof, 0, 2);
     tcase_add_test(tcase, health_watch_takes_one_request);
     tcase_add_test(tcase, anonymous_request_is_small);
     tcase_add_test(tcase, connection_has_few_anonymous_calls);

@@ -302,6 +302,7 @@ static const struct {
     {"r-token", "/v3/kv/txn", "{\"failure\":[{\"request_delete_range\":{\"key\":\"YQ==\"}}]}", 403, false},
     {"r-token", "/v3/kv/txn", "{\"failure\":[{\"request_txn\":{\"success\":[{\"request_put\":{\"key\":\"YQ==\"}}]}}]}", 403,
      false},
+    {"r-token", "/v3/kv/txn", "{\"success\":[{\"request_put\":{\"key\":\"YQ==\"},\"request_txn\":{}}]}", 400, false},
     {"r-token", "/v3/lease/grant", "{\"TTL\":9}", 403, false},
     {"r-token", "/v3/lease/keepalive", "{\"ID\":1}", 403, false},
     {"w-token", "/v3/kv/txn", "{\"success\":[{\"request_put\":{\"key\":\"YQ==\"}}]}", 200, true},
