@@ -6,7 +6,7 @@
 #include <stdbool.h>
 #include <stdlib.h>
 
-static struct hashmap_life *life_of(const struct pair *pair) {
+static const struct hashmap_life *life_of(const struct pair *pair) {
     assert(pair->head_size == sizeof(struct hashmap_life));
     return pair_head(pair);
 }
@@ -20,7 +20,8 @@ static bool is_before(const struct hashmap_due *left, const struct hashmap_due *
 
 static void place(struct hashmap_dues *dues, size_t at, struct hashmap_due due) {
     dues->heap[at] = due;
-    life_of(due.pair)->place = at;
+    struct hashmap_life *life = pair_mutable_head(due.pair);
+    life->place = at;
 }
 
 /* Puts `due` at the free place `at`, or above it. */

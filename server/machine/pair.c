@@ -30,8 +30,12 @@ struct pair *pair_create_headed(const char *key, size_t key_size, struct json_sp
     return pair;
 }
 
-void *pair_head(const struct pair *pair) {
-    return (char *)(uintptr_t)pair - pair->head_size;
+const void *pair_head(const struct pair *pair) {
+    return (const char *)pair - pair->head_size;
+}
+
+void *pair_mutable_head(struct pair *pair) {
+    return (char *)pair - pair->head_size;
 }
 
 struct pair *pair_retain(struct pair *pair) {
@@ -46,7 +50,7 @@ void pair_release(struct pair *pair) {
     }
     assert(pair->references > 0);
     if (--pair->references == 0) {
-        free(pair_head(pair));
+        free(pair_mutable_head(pair));
     }
 }
 

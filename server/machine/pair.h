@@ -28,7 +28,8 @@ struct pair *pair_create(const char *key, size_t key_size, struct json_span valu
 struct pair *pair_create_headed(const char *key, size_t key_size, struct json_span value, const void *head,
                                 size_t head_size);
 /* That room. What another thread may read of it must not change. */
-void *pair_head(const struct pair *pair);
+const void *pair_head(const struct pair *pair);
+void *pair_mutable_head(struct pair *pair);
 /* One more reference. */
 struct pair *pair_retain(struct pair *pair);
 /* One less; the last one frees. NULL is a no-op. */

@@ -20,7 +20,7 @@
 struct state {
     struct image *image;
     struct connection writer;
-    struct connection reader;
+    struct connection *reader; /* Read-only. A query changes its counters, which are not part of the state. */
 };
 
 static void stop(const char *why) {
@@ -28,17 +28,29 @@ static void stop(const char *why) {
     abort();
 }
 
-/* Connections are opened when they are needed first: restore fills the image before. */
+static void create_image(struct state *state) {
+    state->image = image_create();
+    if (state->image == NULL) {
+        stop("SQLite takes no VFS");
+    }
+}
+
 static bool open_both(struct state *state) {
-    return state->writer.db != NULL ||
-           (connection_open(&state->writer, state->image, false) && connection_open(&state->reader, state->image, true));
+    return connection_open(&state->writer, state->image, false) && connection_open(state->reader, state->image, true);
+}
+
+static void close_database(struct state *state) {
+    connection_close(state->reader);
+    connection_close(&state->writer);
+    image_destroy(state->image);
 }
 
 static void *create(void) {
     struct state *state = get_memory(sizeof *state);
-    state->image = image_create();
-    if (state->image == NULL) {
-        stop("SQLite takes no VFS");
+    state->reader = get_memory(sizeof *state->reader);
+    create_image(state);
+    if (!open_both(state)) {
+        stop("the database cannot be opened");
     }
     return state;
 }
@@ -46,19 +58,10 @@ static void *create(void) {
 static void destroy(void *opaque) {
     struct state *state = opaque;
     if (state != NULL) {
-        connection_close(&state->reader);
-        connection_close(&state->writer);
-        image_destroy(state->image);
+        close_database(state);
+        free(state->reader);
         free(state);
     }
-}
-
-static struct state *opened(const void *opaque) {
-    struct state *state = (struct state *)(uintptr_t)opaque;
-    if (!open_both(state)) {
-        stop("the database cannot be opened");
-    }
-    return state;
 }
 
 /* -- Commands -- */
@@ -137,7 +140,8 @@ static bool run_one(void *context, struct value statement, struct text *why) {
 
 static enum machine_verdict apply(void *opaque, uint64_t index, const char *command, size_t size,
                                   struct machine_output output) {
-    struct connection *writer = &opened(opaque)->writer;
+    struct state *state = opaque;
+    struct connection *writer = &state->writer;
     struct value object = {command, size}, batch;
     struct text result = {NULL, 0, 0}, why = {NULL, 0, 0};
     struct running running = {writer, &result, value_member(object, "batch", &batch), 0};
@@ -160,7 +164,8 @@ static enum machine_verdict apply(void *opaque, uint64_t index, const char *comm
 }
 
 static enum machine_verdict query(const void *opaque, const char *text, size_t size, struct machine_output output) {
-    struct connection *reader = &opened(opaque)->reader;
+    const struct state *state = opaque;
+    struct connection *reader = state->reader;
     struct text result = {NULL, 0, 0}, why = {NULL, 0, 0};
     connection_begin(reader);
     bool done = statement_run(reader, (struct value){text, size}, &result, &why);
@@ -170,7 +175,8 @@ static enum machine_verdict query(const void *opaque, const char *text, size_t s
 /* -- Snapshots -- */
 
 static void *freeze(void *opaque) {
-    return image_freeze(opened(opaque)->image);
+    struct state *state = opaque;
+    return image_freeze(state->image);
 }
 
 static bool write(const void *frozen, struct machine_output snapshot) {
@@ -186,17 +192,19 @@ static bool restore(void *opaque, struct machine_input snapshot, struct machine_
     struct state *state = opaque;
     char bytes[16 * 1024];
     size_t size;
+    close_database(state); /* The connections have cached the empty database. */
+    create_image(state);
     while ((size = snapshot.read(snapshot.context, bytes, sizeof bytes)) > 0) {
         image_append(state->image, bytes, size);
     }
     sqlite3_stmt *statement = NULL;
     bool whole = open_both(state);
     if (whole) {
-        state->reader.free = true;
-        whole = went_well(sqlite3_prepare_v2(state->reader.db, "PRAGMA quick_check(1)", -1, &statement, NULL)) &&
+        state->reader->free = true;
+        whole = went_well(sqlite3_prepare_v2(state->reader->db, "PRAGMA quick_check(1)", -1, &statement, NULL)) &&
                 went_well(sqlite3_step(statement)) && strcmp((const char *)sqlite3_column_text(statement, 0), "ok") == 0;
         sqlite3_finalize(statement);
-        state->reader.free = false;
+        state->reader->free = false;
     }
     if (!whole) {
         const char *sentence = "these bytes are no database of SQLite";
