@@ -84,6 +84,7 @@ static bool may_have_changed(const void *state, const char *text, size_t size, u
 static void advance(void *state, uint64_t time_ms) {
     struct hashmap *map = state;
     map->now.time_ms = time_ms > map->now.time_ms ? time_ms : map->now.time_ms;
+    map->changes++;
 }
 
 static uint64_t due(const void *state) {
@@ -101,8 +102,14 @@ static void raise_level(void *state, uint32_t level, uint64_t index) {
     if (level >= HASHMAP_LEVEL && !map->now.raised) {
         map->now.raised = true;
         map->now.raised_at = index;
+        map->changes++;
         hashmap_news_forget(&map->news, index);
     }
+}
+
+uint64_t hashmap_revision(const void *state) {
+    const struct hashmap *map = state;
+    return map->changes;
 }
 
 const struct machine *machine_hashmap(void) {

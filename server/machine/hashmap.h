@@ -49,6 +49,7 @@ struct hashmap {
     struct hashmap_undo *undo; /* While a transaction runs. */
     uint64_t index;            /* Of the entry that is being applied. */
     uint64_t read_bytes;       /* Of values, by all commands: what a transaction may read is limited. */
+    uint64_t changes;          /* Counts changes of `now`, for machine_query. Not part of a snapshot. */
 };
 
 /* -- hashmap_keys.c: what is known of a key, and its changes -- */

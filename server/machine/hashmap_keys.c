@@ -50,6 +50,7 @@ static void write_down(struct hashmap *map, struct pair *before, struct pair *af
     if (before == NULL || after == NULL) {
         map->news.count_changed = map->index;
     }
+    map->changes++;
     struct hashmap_undo *undo = map->undo;
     if (undo != NULL) {
         undo->steps = memory_grow(undo->steps, &undo->capacity, undo->count + 1, sizeof *undo->steps);

@@ -13,6 +13,7 @@ enum { FORMAT_VERSION = 1, VALUE_SIZE_WIDTH = 8 };
 /* The value is a counted buffer that is replaced and never changed: a frozen view is one more reference to it. */
 struct state {
     struct buffer *value; /* NULL before the first write. */
+    uint64_t changes;     /* Counts writes, for machine_query. Not part of a snapshot. */
 };
 
 enum command_kind { COMMAND_WRITE, COMMAND_CAS };
@@ -83,6 +84,7 @@ static struct json_span value_of(const struct state *state) {
 static void store(struct state *state, struct json_span value) {
     buffer_release(state->value);
     state->value = buffer_copy(value.data, value.size);
+    state->changes++;
 }
 
 static void write_value(struct state *state, const struct command *command, struct machine_output result) {
@@ -151,7 +153,7 @@ static enum machine_verdict query(const void *opaque, const char *text, size_t s
 
 static void *freeze(void *opaque) {
     const struct state *state = opaque;
-    struct state *view = memory_alloc(sizeof *view);
+    struct state *view = memory_zalloc(sizeof *view);
     view->value = buffer_retain(state->value);
     return view;
 }
@@ -207,6 +209,11 @@ static bool restore(void *state, struct machine_input snapshot, struct machine_o
         operation_say(why, fault);
     }
     return fault == NULL;
+}
+
+uint64_t register_revision(const void *opaque) {
+    const struct state *state = opaque;
+    return state->changes;
 }
 
 const struct machine *machine_register(void) {

@@ -1,5 +1,9 @@
 #include "server/machine/registry.h"
 
+#include "server/base/last_words.h"
+
+#include <inttypes.h>
+#include <stdlib.h>
 #include <string.h>
 
 const struct machine *machine_by_name(const char *name) {
@@ -10,6 +14,31 @@ const struct machine *machine_by_name(const char *name) {
         }
     }
     return NULL;
+}
+
+/* Returns 0 for a state machine that is not built in. `create` determines the type of the state. */
+static uint64_t revision_of(const struct machine *machine, const void *state) {
+    if (machine->create == machine_hashmap()->create) {
+        return hashmap_revision(state);
+    }
+    if (machine->create == machine_register()->create) {
+        return register_revision(state);
+    }
+    return machine->create == machine_etcd()->create ? etcd_revision(state) : 0;
+}
+
+enum machine_verdict machine_query(const struct machine *machine, const void *state, struct json_span query,
+                                   struct machine_output result) {
+    uint64_t before = revision_of(machine, state);
+    enum machine_verdict verdict = machine->query(state, query.data, query.size, result);
+    uint64_t after = revision_of(machine, state);
+    if (after != before) {
+        last_words("raftd: a query changed the state machine %s from revision %" PRIu64 " to %" PRIu64
+                   " without a log entry. This is a bug in raftd. The node stops, and a restart discards the change\n",
+                   machine->name, before, after);
+        abort();
+    }
+    return verdict;
 }
 
 uint32_t machine_founding_level(const struct machine *machine) {

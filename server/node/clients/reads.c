@@ -1,6 +1,7 @@
 #include "server/node/clients/reads.h"
 
 #include "server/base/memory.h"
+#include "server/machine/registry.h"
 #include "server/node/node_state.h"
 #include "server/node/requests_in_flight.h"
 #include "server/node/state_differs.h"
@@ -283,7 +284,7 @@ static void query_session(struct node *node, const struct reads_query *query) {
 bool reads_ask_machine(const struct node *node, struct json_span query, struct json_writer *out_result,
                        struct problem *out_problem) {
     enum machine_verdict verdict =
-        node->options.machine->query(node->applier.state, query.data, query.size, applier_output(out_result));
+        machine_query(node->options.machine, node->applier.state, query, applier_output(out_result));
     if (verdict == MACHINE_REFUSED) {
         problem_set(out_problem, PROBLEM_INVALID_COMMAND, false, "%.*s", (int)out_result->size,
                     out_result->size == 0 ? "" : out_result->data);
