@@ -2,6 +2,7 @@
 #include "api/ctl/ctl.h"
 
 #include "server/base/shell_word.h"
+#include "server/machine/registry.h"
 #include "storage/bytes.h"
 #include "storage/crc32c.h"
 #include "storage/snapshot_envelope.h"
@@ -20,6 +21,7 @@ enum { PIECE_BYTES = 64 << 10 };
 struct backup {
     struct snapshot_head head;
     uint64_t bytes;
+    bool state_loaded;
 };
 
 /* Where it ends: etcdctl puts something behind it. */
@@ -92,6 +94,52 @@ static const char *examine(FILE *file, struct backup *backup) {
     return NULL;
 }
 
+static size_t read_state(void *file, void *bytes, size_t capacity) {
+    return snapshot_file_read(file, SNAPSHOT_STATE, bytes, capacity);
+}
+
+static bool append_reason(void *reason, const void *bytes, size_t size) {
+    json_write_bytes(reason, bytes, size);
+    return true;
+}
+
+/* Loads the state into memory as a restore does, and discards it. Returns NULL, or the error. */
+static const char *load_state(struct snapshot_file *file, const struct machine *machine) {
+    static char error[512];
+    struct json_writer reason = {0};
+    char extra;
+    void *state = machine->create();
+    bool loaded =
+        machine->restore(state, (struct machine_input){read_state, file}, (struct machine_output){append_reason, &reason});
+    if (loaded && read_state(file, &extra, 1) != 0) {
+        static const char trailing[] = "the state has trailing bytes";
+        json_write_bytes(&reason, trailing, sizeof trailing - 1);
+        loaded = false;
+    }
+    snprintf(error, sizeof error, "has a correct checksum, but this version of the state machine %s cannot load it: %.*s",
+             machine->name, (int)reason.size, reason.size == 0 ? "" : reason.data);
+    json_writer_discard(&reason);
+    machine->destroy(state);
+    return loaded ? NULL : error;
+}
+
+/* Opens the file as a restore does, and loads the state of a built-in state machine. Returns NULL, or the error. */
+static const char *check_contents(const char *path, struct backup *backup) {
+    static char error[sizeof(struct storage_message) + 32];
+    struct snapshot_file *file;
+    struct storage_snapshot snapshot;
+    struct storage_message message;
+    if (snapshot_file_open_path(path, &file, &snapshot, &message) != STORAGE_OK) {
+        snprintf(error, sizeof error, "cannot be restored: %s", message.text);
+        return error;
+    }
+    const struct machine *machine = machine_by_name(backup->head.machine);
+    const char *failure = machine != NULL ? load_state(file, machine) : NULL;
+    backup->state_loaded = machine != NULL && failure == NULL;
+    snapshot_file_close(file);
+    return failure;
+}
+
 static int tell(const struct ctl *ctl, const struct backup *backup, const char *path) {
     static const char all[] = "--listen 0.0.0.0:8001 --token-file TOKENS"
                               " --cluster 1=http://node1:8001,2=http://node2:8001,3=http://node3:8001";
@@ -101,14 +149,18 @@ static int tell(const struct ctl *ctl, const struct backup *backup, const char *
     shell_word(path, file, sizeof file);
     if (ctl->options->json) {
         said = printf("{\"index\":%" PRIu64 ",\"term\":%" PRIu64
-                      ",\"machine\":\"%s\",\"cluster_id\":\"%s\",\"size_bytes\":%" PRIu64 "}\n",
-                      head->id.index, head->id.term, head->machine, head->cluster_id, backup->bytes) > 0;
+                      ",\"machine\":\"%s\",\"cluster_id\":\"%s\",\"size_bytes\":%" PRIu64 ",\"state_loaded\":%s}\n",
+                      head->id.index, head->id.term, head->machine, head->cluster_id, backup->bytes,
+                      backup->state_loaded ? "true" : "false") > 0;
         return said ? CTL_DONE : CTL_FAILED;
     }
-    said = printf("%s is complete: %" PRIu64 " bytes, everything up to index %" PRIu64
-                  " of the state machine %s, from cluster %s.\n"
-                  "\n",
-                  path, backup->bytes, head->id.index, head->machine, head->cluster_id) > 0;
+    said =
+        printf("%s is complete: %" PRIu64 " bytes, everything up to index %" PRIu64
+               " of the state machine %s, from cluster %s.\n"
+               "%s\n",
+               path, backup->bytes, head->id.index, head->machine, head->cluster_id,
+               backup->state_loaded ? ""
+                                    : "The state itself was not loaded, because this state machine is not built in.\n") > 0;
     said = said && printf("It creates a new cluster with a new id; the old one, if it still runs, is not affected. "
                           "Start nodes with empty\n"
                           "data directories and the same list, and one of them (or all) with the file:\n"
@@ -137,6 +189,9 @@ int snapshot_verify(struct ctl *ctl, const char *path) {
                                                                         : examine(file, &backup);
     if (file != NULL) {
         fclose(file);
+    }
+    if (wrong == NULL) {
+        wrong = check_contents(path, &backup);
     }
     if (wrong != NULL) {
         fprintf(stderr, "raftctl: %s %s\n", path, wrong);

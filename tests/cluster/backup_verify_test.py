@@ -1,0 +1,81 @@
+"""raftctl snapshot verify loads the state of a built-in state machine."""
+
+import hashlib
+import json
+import os
+import struct
+import unittest
+
+from ctl_test import FAILED, ctl, url
+from harness import ClusterTest
+from machine_test import COUNTER
+
+HEAD_SIZE = 153
+
+
+def crc32c(data):
+    crc = 0xFFFFFFFF
+    for byte in data:
+        crc ^= byte
+        for _ in range(8):
+            crc = crc >> 1 ^ (0x82F63B78 if crc & 1 else 0)
+    return crc ^ 0xFFFFFFFF
+
+
+def with_state(backup, change):
+    """Returns the backup with change(state) as its state, and a correct checksum."""
+    at = HEAD_SIZE
+    for _ in ("configuration", "sessions", "state"):
+        start, section = at, b""
+        while size := struct.unpack_from(">I", backup, at)[0]:
+            section += backup[at + 4:at + 4 + size]
+            at += 4 + size
+        at += 4
+    state = change(section)
+    body = backup[:start] + struct.pack(">I", len(state)) + state + bytes(4)
+    return body + struct.pack(">I", crc32c(body))
+
+
+def as_etcdctl_saves(backup):
+    padded = backup + bytes(-(len(backup) + 16) % 512) + b"raftdend" + struct.pack(">Q", len(backup))
+    return padded + hashlib.sha256(padded).digest()
+
+
+class BackupVerifyTest(ClusterTest):
+    def save(self, machine, command):
+        cluster = self.cluster(count=1, extra=["--machine", machine]).start()
+        self.path = os.path.join(cluster.directory, "backup")
+        ctl("propose", json.dumps(command), endpoints=url(cluster.nodes[0]))
+        ctl("snapshot", "save", self.path, endpoints=url(cluster.nodes[0]))
+        with open(self.path, "rb") as file:
+            return file.read()
+
+    def verify(self, content, *arguments, **options):
+        with open(self.path, "wb") as file:
+            file.write(content)
+        return ctl("snapshot", "verify", self.path, *arguments, **options)
+
+    def test_an_unreadable_state_with_a_correct_checksum_is_rejected(self):
+        commands = {"hashmap": {"op": "put", "key": "k", "value": 1}, "register": {"op": "write", "value": 1}, "etcd": {"put": {"key": "YQ=="}}}
+        for machine, command in commands.items():
+            backup = self.save(machine, command)
+            self.assertEqual(backup, with_state(backup, bytes))
+            for wrap in (bytes, as_etcdctl_saves):
+                with self.subTest(machine=machine, format=wrap.__name__):
+                    self.assertNotIn("not loaded", self.verify(wrap(backup))[0])
+                    self.assertIs(True, json.loads(self.verify(wrap(backup), "--output", "json")[0])["state_loaded"])
+                    for change in (lambda state: state[:-1], lambda state: state + b"x", lambda state: b"x" + state[1:]):
+                        output, error = self.verify(wrap(with_state(backup, change)), code=FAILED)
+                        self.assertEqual("", output)
+                        self.assertRegex(error, rf"has a correct checksum, but .* {machine} cannot load it: \w+")
+
+    def test_the_state_of_another_state_machine_is_not_loaded(self):
+        backup = self.save(COUNTER, 5)
+        self.assertIn("The state itself was not loaded", self.verify(backup)[0])
+        self.assertIs(False, json.loads(self.verify(backup, "--output", "json")[0])["state_loaded"])
+        no_frames = backup[:HEAD_SIZE] + b"\xff" * 100
+        self.assertIn("cannot be restored", self.verify(no_frames + struct.pack(">I", crc32c(no_frames)), code=FAILED)[1])
+
+
+if __name__ == "__main__":
+    unittest.main()
