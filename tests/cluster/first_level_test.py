@@ -40,6 +40,12 @@ class FirstLevelTest(ClusterTest):
             wait_for(lambda: level(node)[0] == expected, f"node {node.number} has level {expected}")  # pylint: disable=cell-var-from-loop
         self.assert_level(cluster, expected)
 
+    def founding_level(self):
+        """Returns the level at which the earlier version creates a cluster."""
+        node = self.begin([PREVIOUS]).start().nodes[0]
+        self.assertEqual(node.propose({"op": "put", "key": "a", "value": 1}).status, 200)
+        return level(node)[0]
+
     def change(self, cluster, program):
         """All at once."""
         for node in cluster.nodes:
@@ -75,8 +81,9 @@ class FirstLevelTest(ClusterTest):
     @needs_previous
     def test_what_an_earlier_version_founded_stays_as_it_is_though_nobody_has_written(self):
         cluster = self.begin([PREVIOUS] * 3).start()
+        founded = self.founding_level()
         self.change(cluster, RAFTD)
-        self.assert_level(cluster, 0)
+        self.assert_level(cluster, founded)
         self.change(cluster, PREVIOUS)
         self.write(cluster)
         self.change(cluster, RAFTD)
@@ -107,7 +114,7 @@ class FirstLevelTest(ClusterTest):
     @needs_previous
     def test_restored_it_is_raised_when_every_node_of_the_list_has_said_that_it_can_be(self):
         probe = self.begin([PREVIOUS]).start()
-        for reached in range(level(probe.nodes[0])[1] + 1):
+        for reached in range(self.founding_level(), level(probe.nodes[0])[1] + 1):
             path = self.backup(reached)
             for last in (RAFTD, PREVIOUS):
                 with self.subTest(reached=reached, last=last == RAFTD):
@@ -137,7 +144,7 @@ class FirstLevelTest(ClusterTest):
         survivor.start()
         wait_for(survivor.ready, "it serves alone")
         self.assertEqual(survivor.propose({"op": "put", "key": "b", "value": 1}).status, 200)
-        self.assertEqual(level(survivor)[0], 0)
+        self.assertEqual(level(survivor)[0], self.founding_level())
 
 
 if __name__ == "__main__":

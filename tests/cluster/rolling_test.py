@@ -271,10 +271,12 @@ class RollingTest(ClusterTest):
             # The first command that needs it raises the level as far as it needs, and from here on there is none.
             answer = second.propose({"op": "set", "key": "leased", "value": 1, "ttl_ms": 600000})
             self.assertEqual(answer.json()["result"], {"done": True}, answer)
+            raised = 1
         else:
             ctl("upgrade", endpoints=url(second))
+            raised = known_level(second)
         for node in cluster.nodes:
-            wait_for(lambda: node.status()["level"]["reached"] == known + 1, "the level is reached")  # pylint: disable=cell-var-from-loop
+            wait_for(lambda: node.status()["level"]["reached"] == raised, "the level is reached")  # pylint: disable=cell-var-from-loop
         self.assertNotIn("raftctl upgrade", ctl("status", endpoints=url(second))[0])
         self.assertEqual(third.stop(), 0)
         third.program = PREVIOUS

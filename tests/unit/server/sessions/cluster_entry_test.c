@@ -11,7 +11,8 @@ START_TEST(each_entry_has_its_text_and_is_read_from_it) {
         const char *text;
     } rows[] = {{{CLUSTER_ENTRY_TIME, 0}, "{\"time\":true}"},
                 {{CLUSTER_ENTRY_LEVEL, 1}, "{\"level\":1}"},
-                {{CLUSTER_ENTRY_LEVEL, 2}, "{\"level\":2}"}};
+                {{CLUSTER_ENTRY_LEVEL, 2}, "{\"level\":2}"},
+                {{CLUSTER_ENTRY_LEVEL, 3}, "{\"level\":3}"}};
     for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
         struct json_span text = cluster_entry_text(&rows[i].entry);
         struct cluster_entry read;
@@ -25,7 +26,7 @@ START_TEST(each_entry_has_its_text_and_is_read_from_it) {
 END_TEST
 
 START_TEST(what_is_not_one_of_them_is_a_newer_programs) {
-    static const char *const texts[] = {"{\"level\":3}", "{\"level\": 1}", "{\"time\":false}", "null", ""};
+    static const char *const texts[] = {"{\"level\":4}", "{\"level\": 1}", "{\"time\":false}", "null", ""};
     for (size_t i = 0; i < sizeof texts / sizeof *texts; i++) {
         struct cluster_entry read;
         ck_assert_msg(!cluster_entry_read((struct json_span){texts[i], strlen(texts[i])}, &read), "%s", texts[i]);

@@ -29,7 +29,7 @@ START_TEST(a_new_cluster_has_the_newest_before_its_first_leader_logs_anything) {
     struct cluster *cluster = cluster_create((size_t)_i, (uint64_t)_i);
     size_t leader = cluster_form(cluster);
     struct client *log = client_await(cluster_read_log(cluster, leader, 0, 10));
-    ck_assert_str_eq(log->lines[1].text, "{\"level\":2}");
+    ck_assert_str_eq(log->lines[1].text, "{\"level\":3}");
     ck_assert_int_eq(log->lines[2].type, RAFT_NOOP);
     assert_reaches(cluster, CLUSTER_LEVEL_NEWEST);
     ck_assert_ptr_null(cluster_status(cluster, leader).upgrade_adds);
@@ -71,7 +71,7 @@ END_TEST
 
 START_TEST(a_founding_member_that_is_silent_and_a_leader_that_dies_only_delay_it) {
     struct cluster *cluster = cluster_create(3, 30);
-    cluster->members[2].options.levels_unknown = 1;
+    cluster->members[2].options.levels_unknown = CLUSTER_LEVEL_NEWEST - 1;
     cluster_start_all(cluster);
     ck_assert(cluster_run_until(cluster, all_formed, SOON_MS));
     cluster_kill(cluster, 2);
@@ -149,10 +149,10 @@ END_TEST
 static void add_tests(TCase *tcase) {
     tcase_add_loop_test(tcase, a_new_cluster_has_the_newest_before_its_first_leader_logs_anything, 1, 4);
     tcase_add_test(tcase, a_founding_member_that_dies_before_all_hold_it_finds_it_again);
-    tcase_add_loop_test(tcase, an_older_founding_member_can_follow, 0, 6);
+    tcase_add_loop_test(tcase, an_older_founding_member_can_follow, 0, 3 * CLUSTER_LEVEL_NEWEST);
     tcase_add_test(tcase, a_founding_member_that_is_silent_and_a_leader_that_dies_only_delay_it);
     tcase_add_test(tcase, a_cluster_of_older_programs_is_not_new_though_nobody_has_written);
-    tcase_add_loop_test(tcase, a_restored_cluster_has_what_all_of_its_list_know, 0, 3);
+    tcase_add_loop_test(tcase, a_restored_cluster_has_what_all_of_its_list_know, 0, CLUSTER_LEVEL_NEWEST + 1);
     tcase_add_test(tcase, a_recovered_cluster_keeps_its_level);
 }
 

@@ -5,7 +5,7 @@
 
 #define HOLD       "{\"op\":\"hold\",\"lease\":1,\"ttl_ms\":60000}"
 #define HOLD_LATER "{\"op\":\"hold\",\"lease\":2,\"ttl_ms\":60000}"
-#define RAISE      "{\"level\":2}"
+#define RAISE      "{\"level\":3}"
 
 static struct cluster *leases_cluster(size_t count, uint64_t seed) {
     struct cluster *cluster = cluster_create(count, seed);
@@ -82,7 +82,7 @@ END_TEST
 /* A cluster of two versions that both know level 1. */
 START_TEST(what_needs_a_higher_level_is_not_in_the_way_of_others) {
     struct cluster *cluster = leases_cluster(3, 10);
-    cluster->members[1].options.levels_unknown = 1;
+    cluster->members[1].options.levels_unknown = CLUSTER_LEVEL_NEWEST - 1;
     size_t leader = cluster_form_old(cluster);
     size_t at = (leader + (size_t)_i) % 3;
     struct client *later = cluster_propose(cluster, at, HOLD_LATER);
