@@ -7,7 +7,8 @@
  *
  * A cluster that was founded on another one's state (restored or recovered) must not go on with that one's revisions, which
  * clients have seen and which may mean something else here. So the state says whose it is, and the first request that finds
- * another cluster's name there waits until the state was adopted (server/machine/etcd/store.h). */
+ * another cluster's name there waits until the state was adopted (server/machine/etcd/store.h). That happens
+ * only if an earlier version created the cluster: this one adopts the state at once (server/operations/new_revisions.h). */
 #ifndef RAFTD_API_GATEWAY_H
 #define RAFTD_API_GATEWAY_H
 

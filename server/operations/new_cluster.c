@@ -1,5 +1,8 @@
 #include "server/operations/new_cluster.h"
 
+#include "server/machine/registry.h"
+#include "server/operations/new_revisions.h"
+
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
@@ -41,8 +44,8 @@ static void copy_section(struct snapshot_file *from, enum snapshot_section secti
 }
 
 enum storage_error new_cluster_snapshot(struct snapshot_file *file, const char *cluster_id, const struct members *members,
-                                        struct snapshot_directory *directory, struct storage_snapshot *out_snapshot,
-                                        struct storage_message *out_message) {
+                                        const struct machine *machine, struct snapshot_directory *directory,
+                                        struct storage_snapshot *out_snapshot, struct storage_message *out_message) {
     struct snapshot_head head = *snapshot_file_head(file);
     memcpy(head.cluster_id, cluster_id, sizeof head.cluster_id);
     if (members != NULL) {
@@ -63,6 +66,11 @@ enum storage_error new_cluster_snapshot(struct snapshot_file *file, const char *
         copy_section(file, SNAPSHOT_CONFIGURATION, writer);
     }
     copy_section(file, SNAPSHOT_SESSIONS, writer);
-    copy_section(file, SNAPSHOT_STATE, writer);
+    if (machine != machine_etcd()) {
+        copy_section(file, SNAPSHOT_STATE, writer);
+    } else if (!new_revisions_write(file, cluster_id, writer, out_message)) {
+        snapshot_file_abandon(writer);
+        return STORAGE_DAMAGED;
+    }
     return snapshot_file_finish(writer, out_snapshot, out_message);
 }

@@ -3,6 +3,7 @@
 #ifndef RAFTD_NEW_CLUSTER_H
 #define RAFTD_NEW_CLUSTER_H
 
+#include "server/machine/machine.h"
 #include "server/members/members.h"
 #include "storage/snapshot_file.h"
 
@@ -10,9 +11,10 @@
 bool new_cluster_id(char out_cluster_id[STORAGE_CLUSTER_ID_SIZE + 1], struct storage_message *out_message);
 
 /* The file made anew in `directory` with that cluster id; with `members` as its configuration, of its own index, or NULL:
- * with the configuration that it has. It counts from the storage_write that names it. */
+ * with the configuration that it has. It counts from the storage_write that names it. If `machine` is `etcd`, the
+ * revisions move ahead (server/operations/new_revisions.h); pass NULL if log entries follow the snapshot. */
 enum storage_error new_cluster_snapshot(struct snapshot_file *file, const char *cluster_id, const struct members *members,
-                                        struct snapshot_directory *directory, struct storage_snapshot *out_snapshot,
-                                        struct storage_message *out_message);
+                                        const struct machine *machine, struct snapshot_directory *directory,
+                                        struct storage_snapshot *out_snapshot, struct storage_message *out_message);
 
 #endif

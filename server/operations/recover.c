@@ -149,7 +149,7 @@ static bool move_snapshot(struct snapshot_directory *directory, const struct sto
         return false;
     }
     write->snapshot_changed =
-        new_cluster_snapshot(file, cluster_id, NULL, directory, &write->snapshot, out_message) == STORAGE_OK;
+        new_cluster_snapshot(file, cluster_id, NULL, NULL, directory, &write->snapshot, out_message) == STORAGE_OK;
     snapshot_file_close(file);
     return write->snapshot_changed;
 }

@@ -71,8 +71,8 @@ static bool move_ahead(const struct node_options *options, const struct node_io 
         return false;
     }
     struct storage_write write = {.snapshot_changed = true};
-    bool done = new_cluster_snapshot(file, state.identity.cluster_id, &members, io->snapshots, &write.snapshot,
-                                     out_message) == STORAGE_OK;
+    bool done = new_cluster_snapshot(file, state.identity.cluster_id, &members, options->machine, io->snapshots,
+                                     &write.snapshot, out_message) == STORAGE_OK;
     snapshot_file_close(file);
     write.replaced_by = write.snapshot.id;
     done = done && storage_write(storage, &write, out_message) == STORAGE_OK;

@@ -67,7 +67,8 @@ static bool copy_backup(const struct restore_request *request, const struct stor
     if (snapshot_file_open_path(request->file, &backup, &read, out_message) != STORAGE_OK) {
         return false;
     }
-    bool made = new_cluster_snapshot(backup, cluster_id, &members, directory, out_snapshot, out_message) == STORAGE_OK;
+    bool made = new_cluster_snapshot(backup, cluster_id, &members, request->machine, directory, out_snapshot,
+                                     out_message) == STORAGE_OK;
     snapshot_file_close(backup);
     return made;
 }

@@ -254,7 +254,7 @@ START_TEST(two_clusters_from_one_backup_do_not_begin_at_the_same_index) {
     for (size_t i = 0; i < 2; i++, shown_s += 60) {
         struct snapshot_file *file;
         ck_assert_int_eq(snapshot_file_open(directory, &backup, &file, &message), STORAGE_OK);
-        ck_assert_int_eq(new_cluster_snapshot(file, CLUSTER_ID, &members, directory, &made[i], &message), STORAGE_OK);
+        ck_assert_int_eq(new_cluster_snapshot(file, CLUSTER_ID, &members, NULL, directory, &made[i], &message), STORAGE_OK);
         snapshot_file_close(file);
     }
     ck_assert_uint_ge(made[0].id.index, 1000000009);
