@@ -1,6 +1,7 @@
 #include "server/machine/etcd/history.h"
 
 #include "server/base/memory.h"
+#include "server/machine/cow_tree.h"
 
 #include <assert.h>
 #include <stdlib.h>
@@ -137,17 +138,36 @@ void history_forget(struct history *history, size_t count) {
     }
 }
 
+/* No key is put so often. The number is part of the snapshot format. */
+#define PLACEHOLDER_VERSION INT64_MAX
+
+struct pair *history_create_placeholder(struct json_span key, int64_t revision) {
+    return kv_pair(
+        &(struct kv){.create_revision = revision, .mod_revision = revision, .version = PLACEHOLDER_VERSION, .key = key});
+}
+
+bool history_is_placeholder(const struct pair *pair) {
+    return kv_of(pair).version == PLACEHOLDER_VERSION;
+}
+
 size_t history_keep_puts(struct history *history, int64_t revision) {
+    struct cow_tree deleted = {0}; /* The pairs that this revision both put and deleted. */
     size_t gone = history_find(history, revision + 1);
     for (size_t i = gone; i > 0; i--) {
         struct etcd_change change = *history_at(history, i - 1);
         put_at(history, i - 1, (struct etcd_change){0});
-        pair_release(change.previous);
-        change.previous = NULL;
-        if (change.pair != NULL) {
-            put_at(history, --gone, change);
+        if (change.pair == NULL && kv_of(change.previous).mod_revision == revision) {
+            pair_release(cow_tree_put(&deleted, pair_retain(change.previous)));
         }
+        if (change.pair != NULL) {
+            struct json_span key = kv_key(change.pair);
+            bool was_deleted = cow_tree_get(&deleted, key.data, key.size) == change.pair;
+            struct pair *kept = was_deleted ? history_create_placeholder(key, revision) : pair_retain(change.pair);
+            put_at(history, --gone, (struct etcd_change){.revision = revision, .pair = kept});
+        }
+        release(&change);
     }
+    cow_tree_clear(&deleted);
     history->first += gone;
     history->count -= gone;
     return gone;

@@ -57,8 +57,12 @@ struct etcd_change history_take(struct history *history);
 /* Forgets the oldest ones. There must be so many. */
 void history_forget(struct history *history, size_t count);
 /* Of what was done in that revision, the oldest one kept, only the puts stay, and not what they replaced. Returns
- * the number of deletions dropped. */
+ * the number of deletions dropped. A put whose key was deleted in the same revision becomes a placeholder. */
 size_t history_keep_puts(struct history *history, int64_t revision);
+/* Returns a pair that stands for such a put. No client can read it, but it counts towards the limits of the history, which
+ * all nodes must reach at the same entry. */
+struct pair *history_create_placeholder(struct json_span key, int64_t revision);
+bool history_is_placeholder(const struct pair *pair);
 
 /* `at` counts from the oldest. */
 static inline const struct etcd_change *history_at(const struct history *history, size_t at) {

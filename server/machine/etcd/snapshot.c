@@ -91,12 +91,14 @@ static void write_changes(struct snapshot_writer *writer, const struct history *
     snapshot_write_number(writer, history->count, WIDTH);
     for (size_t i = history->count; i > 0 && snapshot_writer_is_good(writer); i--) {
         const struct etcd_change *change = history_at(history, i - 1);
+        bool is_placeholder = change->pair != NULL && history_is_placeholder(change->pair);
+        const struct pair *undo = is_placeholder ? change->pair : change->previous;
         write_number(writer, change->revision);
-        snapshot_write_number(writer, change->previous == NULL ? KIND_CREATED : KIND_REPLACED, 1);
-        if (change->previous == NULL) {
+        snapshot_write_number(writer, undo == NULL ? KIND_CREATED : KIND_REPLACED, 1);
+        if (undo == NULL) {
             write_key(writer, kv_key(change->pair));
         } else {
-            write_pair(writer, change->previous);
+            write_pair(writer, undo);
         }
     }
 }
@@ -227,6 +229,24 @@ static const char *read_undo(struct reading *reading, struct json_span *out_key,
     return fault;
 }
 
+/* Undoes a change in `keys`, and sets its `pair`. Returns false if the key that it created is missing. */
+static bool undo_change(struct cow_tree *keys, struct json_span key, bool lossy, struct etcd_change *change) {
+    if (change->previous == NULL) {
+        change->pair = cow_tree_remove(keys, key.data, key.size);
+        if (change->pair == NULL && lossy) { /* Versions before 0.3.0 wrote a placeholder as a creation. */
+            change->pair = history_create_placeholder(key, change->revision);
+        }
+        return change->pair != NULL;
+    }
+    if (lossy && history_is_placeholder(change->previous)) {
+        change->pair = change->previous;
+        change->previous = NULL;
+    } else {
+        change->pair = cow_tree_put(keys, pair_retain(change->previous));
+    }
+    return true;
+}
+
 /* Undoes one change after the other in `keys`, a copy: what is there before that is what the change made. */
 static const char *undo_changes(struct reading *reading, uint64_t count, struct cow_tree *keys,
                                 struct history *newest_first) {
@@ -250,16 +270,8 @@ static const char *undo_changes(struct reading *reading, uint64_t count, struct 
         if (fault != NULL) {
             return fault;
         }
-        change.pair = change.previous != NULL ? cow_tree_put(keys, pair_retain(change.previous))
-                                              : cow_tree_remove(keys, key.data, key.size);
-        if (change.pair == NULL && change.previous == NULL) {
-            if (revision >= store_first_watchable(reading->store)) {
-                return "the history records the creation of a key that is missing";
-            }
-            /* One transaction put and deleted the key, and a compaction dropped the deletion. No client can read the put,
-             * but it counts towards the limits of the history, which must be reached at the same time on all nodes. */
-            change.pair =
-                kv_pair(&(struct kv){.create_revision = revision, .mod_revision = revision, .version = 1, .key = key});
+        if (!undo_change(keys, key, revision < store_first_watchable(reading->store), &change)) {
+            return "the history records the creation of a key that is missing";
         }
         history_add(newest_first, change);
     }

@@ -15,6 +15,9 @@
  *     lease       id:8  ttl_s:8  ends_ms:8
  *     step        time_ms:8  revision:8
  *
+ * A placeholder (history.h) is written as the deletion of its pair, which older programs can read. They themselves wrote it
+ * as the creation of a key that is missing, which is accepted too.
+ *
  * The version is the feature level of the cluster, and at least 1, so older programs read what their level wrote. */
 #ifndef RAFTD_MACHINE_ETCD_SNAPSHOT_H
 #define RAFTD_MACHINE_ETCD_SNAPSHOT_H

@@ -136,6 +136,20 @@ START_TEST(snapshot_of_0_2_0_with_a_dropped_delete_opens) {
                                                                                   "eQ==") ",\"range_end\":\"AA==\"}}]"));
     driver_apply(&replayed, COMPACT("3"));
     assert_same_snapshot(&restored, &replayed);
+
+    /* 0.2.0 cannot read that creation. It can read the deletion of a pair, which takes its place. */
+    static const char deletion[] = "\0\0\0\0\0\0\0\3"
+                                   "\1"
+                                   "\0\1"
+                                   "\0\0\0\0\0\0\0\0"
+                                   "\0\0\0\0\0\0\0\3"
+                                   "\0\0\0\0\0\0\0\3"
+                                   "\x7f\xff\xff\xff\xff\xff\xff\xff"
+                                   "\0\0\0\0\0\0\0\0"
+                                   "z";
+    struct bytes rewritten = driver_snapshot(&replayed);
+    ck_assert_ptr_nonnull(memmem(rewritten.data, rewritten.size, deletion, sizeof deletion - 1));
+    bytes_free(&rewritten);
     driver_destroy(&replayed);
     driver_destroy(&restored);
 }
