@@ -1,9 +1,30 @@
 #include "api/ctl/ctl.h"
 
+#include "server/json/json.h"
+#include "storage/snapshot_file.h"
+
+#include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
 
+/* An older leader reports success for the newest feature level that it supports itself. */
+static void warn_of_old_leader(const struct raftclient_answer *response) {
+    struct json_span body;
+    struct json_span member;
+    size_t offset;
+    uint64_t level;
+    if (json_scan(response->body, response->body_size, &body, &offset) && json_type(body) == JSON_OBJECT &&
+        json_member(body, "level", &member) && json_type(member) == JSON_NUMBER &&
+        json_number_uint64(member, SNAPSHOT_LEVEL_MAX - 1, &level)) {
+        fprintf(stderr,
+                "raftctl: warning: the leader runs an older raftd, so the cluster has feature level %" PRIu64
+                " of %d: install this version on every node, and run upgrade again\n",
+                level, SNAPSHOT_LEVEL_MAX);
+    }
+}
+
 static int show(const struct ctl *ctl, const struct raftclient_answer *answer) {
+    warn_of_old_leader(answer);
     if (ctl->options->json) {
         return ctl_line(answer->body, answer->body_size) ? CTL_DONE : CTL_FAILED;
     }

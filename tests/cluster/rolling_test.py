@@ -210,6 +210,8 @@ class RollingTest(ClusterTest):
             self.lead(leader)
             if known == 0 or leader is not old:  # It is asked itself, and goes as far as it knows.
                 self.assertIn("runs an older raftd", ctl("upgrade", endpoints=url(leader), code=FAILED)[1])
+            else:
+                self.assertIn(f"the cluster has feature level {known} of", ctl("upgrade", endpoints=url(leader))[1])
             for node in cluster.nodes:
                 answer = node.propose({"op": "set", "key": "leased", "value": 1, "ttl_ms": 60000})
                 if known > 0:
