@@ -107,6 +107,7 @@ static const struct raftclient_answer *run_search(struct search *search) {
             return answer;
         }
     }
+    search->left_ms += PROBE_MS; /* Each of these nodes first waits for a leader in vain. */
     for (struct candidate *newest; (newest = find_newest(search)) != NULL; newest->index = 0) {
         answer = send_request(search, *search->request, newest->url);
         if (is_final(search, answer)) {

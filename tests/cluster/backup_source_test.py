@@ -11,10 +11,10 @@ from tokens_test import bearer, put_tokens
 
 
 class BackupSourceTest(ClusterTest):
-    def save(self, target, *nodes):
+    def save(self, target, node, *options):
         """Returns the index of the backup, and standard error."""
         path = os.path.join(self.directory, "backup")
-        ran = subprocess.run([RAFTCTL, "snapshot", "save", path if target == "file" else "-", "--endpoints", ",".join(map(url, nodes))],
+        ran = subprocess.run([RAFTCTL, "snapshot", "save", path if target == "file" else "-", "--endpoints", url(node), *options],
                              env={"RAFTCTL_TOKEN": "admin-token-00001"}, capture_output=True, timeout=120, check=False)
         self.assertEqual(0, ran.returncode, ran.stderr)
         if target != "file":
@@ -51,6 +51,7 @@ class BackupSourceTest(ClusterTest):
             index, error = self.save(target, behind)
             self.assertGreaterEqual(index, written)
             self.assertRegex(error, f"warning: no leader .* node {newer.number} at index {index},")
+        self.assertIn("warning: no leader", self.save("file", newer, "--timeout", "1s")[1])
 
 
 if __name__ == "__main__":
