@@ -48,7 +48,7 @@ static bool looks_like_key_range(const char *word, size_t size) {
 
 static bool looks_read_only(const char *word, size_t size) {
     return is_word(word, size, "readonly") || is_word(word, size, "read-only") || is_word(word, size, "read_only") ||
-           is_word(word, size, "ro");
+           is_word(word, size, "ro") || is_word(word, size, "read");
 }
 
 static bool looks_like_restriction(const char *name, enum tokens_role role) {

@@ -5,6 +5,7 @@
 enum {
     ANYWHERE = SPELLING_IN_WRITE | SPELLING_IN_LOOKUP | SPELLING_IN_LIST | SPELLING_IN_CONDITION,
     ANY_TYPE = (1 << (JSON_OBJECT + 1)) - 1,
+    NUMBER = 1 << JSON_NUMBER,
     BOOLEAN = 1 << JSON_TRUE | 1 << JSON_FALSE,
     CONTAINER = 1 << JSON_ARRAY | 1 << JSON_OBJECT,
 };
@@ -29,7 +30,7 @@ static const struct vocabulary {
      "compare cmp success failure version revision rev modrevision modrev createrevision createrev modifiedindex "
      "prevvalue previndex prevexist ignorevalue "},
     {SPELLING_CONDITION, SPELLING_IN_CONDITION, ANY_TYPE, 6, "target result not ne greater less create mod "},
-    {SPELLING_TTL, ANYWHERE, ANY_TYPE, 6, "lease leaseid ignorelease "},
+    {SPELLING_TTL, ANYWHERE, ANY_TYPE, 6, "lease leaseid ignorelease refresh "},
     {SPELLING_RANGE, ANYWHERE, ANY_TYPE, 6,
      "range rangeend fromkey withprefix recursive keysonly countonly sortorder sorttarget sortby minmodrevision "
      "maxmodrevision mincreaterevision maxcreaterevision startkey endkey startafter "},
@@ -40,13 +41,14 @@ static const struct vocabulary {
     /* Redis */
     {SPELLING_CONDITION, ANYWHERE, ANY_TYPE, 6, "nx xx gt lt ifeq ifne ifdeq ifdne setnx exists watch "},
     {SPELLING_TTL, ANYWHERE, ANY_TYPE, 6, "ex px exat pxat setex psetex expire expires expiry expiration pexpire persist "},
+    {SPELLING_TTL, ANYWHERE, NUMBER, 13, "seconds milliseconds "},
     {SPELLING_RANGE, ANYWHERE, ANY_TYPE, 6, "match pattern cursor "},
     {SPELLING_RANGE, SPELLING_IN_LOOKUP | SPELLING_IN_LIST, ANY_TYPE, 7, "start stop end min max count offset "},
     /* Common synonyms */
     {SPELLING_CONDITION, ANYWHERE, ANY_TYPE, 6, "condition cond precondition onlyif ifmatch ifnonematch "},
     {SPELLING_CONDITION, ANYWHERE, CONTAINER, 7, "when where unless otherwise "},
     {SPELLING_TTL, ANYWHERE, ANY_TYPE, 6, "timetolive lifetime maxage "},
-    {SPELLING_RANGE, SPELLING_IN_LIST, ANY_TYPE, 7, "from to before reverse order sort filter delimiter "},
+    {SPELLING_RANGE, SPELLING_IN_LIST, ANY_TYPE, 7, "from to before reverse order sort filter delimiter begin startswith "},
 };
 
 /* Ordinary words that are one typo away from a word above. */

@@ -267,9 +267,15 @@ START_TEST(short_token_gets_warning) {
 END_TEST
 
 START_TEST(name_like_restriction_gets_warning) {
-    static const char *const restrictions[] = {
-        "write t prefix=x/", "write t shop prefix=x", "write t shop/",          "read t /app",
-        "write t app*",      "write t read:x",        "write t shop read-only", "certificate write shop prefix=x/"};
+    static const char *const restrictions[] = {"write t prefix=x/",
+                                               "write t shop prefix=x",
+                                               "write t shop/",
+                                               "read t /app",
+                                               "write t app*",
+                                               "write t read:x",
+                                               "write t shop read-only",
+                                               "write t read",
+                                               "certificate write shop prefix=x/"};
     static const char *const names[] = {"write t",
                                         "write t team/shop",
                                         "read t read-only",
