@@ -139,7 +139,11 @@ void watchers_step(struct simulation *simulation) {
 
 /* What this one heard last is what there is. */
 static bool is_up_to_date(const struct simulation *simulation, const struct watcher *watcher) {
-    const struct node *leading = simulation->cluster->members[cluster_leader(simulation->cluster)].node;
+    size_t leader = cluster_leader(simulation->cluster);
+    if (leader == CLUSTER_MAX) { /* An operator's pending request can still cause an election. */
+        return false;
+    }
+    const struct node *leading = simulation->cluster->members[leader].node;
     struct json_writer writer = {0};
     char query[64];
     watchers_write_query(simulation, watcher->key, query);
