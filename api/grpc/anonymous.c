@@ -2,6 +2,8 @@
  * the newest call: probes and logins are anonymous too, and must get through. */
 #include "api/grpc/inside.h"
 
+#include <assert.h>
+
 void grpc_anonymous_add(struct grpc_stream *stream) {
     stream->anonymous = true;
     stream->connection->anonymous.streams++;
@@ -41,6 +43,7 @@ struct grpc_stream *grpc_anonymous_excess_call(const struct grpc *grpc) {
     }
     /* The list begins with the newest connection. Of equal ones, the oldest is chosen. */
     const struct grpc_connection *largest = grpc->connections;
+    assert(largest != NULL);
     for (const struct grpc_connection *at = largest; at != NULL; at = at->next) {
         largest = at->anonymous.open >= largest->anonymous.open ? at : largest;
     }

@@ -5,8 +5,8 @@
 #include "api/http/http.h"
 
 void revocation_check(struct request *request) {
-    bool arriving = request->stage == REQUEST_BODY && !request->refused && request->route != NULL;
-    if (request->gone || (!arriving && request->revoke == NULL)) {
+    bool arriving = request->stage == REQUEST_BODY && !request->refused;
+    if (request->gone || request->route == NULL || (!arriving && request->revoke == NULL)) {
         return;
     }
     struct problem problem;
