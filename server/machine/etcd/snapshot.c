@@ -91,14 +91,13 @@ static void write_changes(struct snapshot_writer *writer, const struct history *
     snapshot_write_number(writer, history->count, WIDTH);
     for (size_t i = history->count; i > 0 && snapshot_writer_is_good(writer); i--) {
         const struct etcd_change *change = history_at(history, i - 1);
-        bool is_placeholder = change->pair != NULL && history_is_placeholder(change->pair);
-        const struct pair *undo = is_placeholder ? change->pair : change->previous;
+        bool created = change->previous == NULL && !history_is_placeholder(change->pair);
         write_number(writer, change->revision);
-        snapshot_write_number(writer, undo == NULL ? KIND_CREATED : KIND_REPLACED, 1);
-        if (undo == NULL) {
+        snapshot_write_number(writer, created ? KIND_CREATED : KIND_REPLACED, 1);
+        if (created) {
             write_key(writer, kv_key(change->pair));
         } else {
-            write_pair(writer, undo);
+            write_pair(writer, change->previous != NULL ? change->previous : change->pair);
         }
     }
 }
