@@ -6,7 +6,7 @@ RUN apt-get update && apt-get install -y --no-install-recommends gcc libc6-dev m
 WORKDIR /src
 # No more than the programs are made of, so that a changed page of the manual compiles nothing.
 COPY Makefile VERSION ./
-COPY .ci/setup .ci/
+COPY .ci/setup .ci/includes .ci/
 COPY admin-ui admin-ui
 COPY storage storage
 COPY server server

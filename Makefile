@@ -1,47 +1,36 @@
 # raftd: `make` builds the two programs, build/raftd and build/raftctl. `make help` lists what else there is to make.
 .DEFAULT_GOAL := all
 VERSION := $(file <VERSION)
-include server/package/compile.mk
+include server/make/compile.mk
 
-# -- Rooms. Each is an archive; a room may use those to its right (.ci/includes says the same of #include and CI checks it).
-ROOMS := api server machine storage ctl client replies json raft base
-# A room of several folders is one archive; who may include whom among them stands in .ci/includes as well.
-room_dir_api := api api/http api/routes api/cluster api/doctor api/metrics api/grpc api/gateway
-room_dir_server := server server/common server/members server/sessions server/disk server/access server/peers server/options \
-    server/node server/node/clients server/node/membership server/node/snapshots server/node/turn server/operations
-room_dir_machine := server/machine server/machine/etcd server/machine/spelling
-room_dir_storage := storage
-room_dir_ctl := api/ctl api/ctl/process
-room_dir_client := api/client
-room_dir_replies := server/replies
-room_dir_json := server/json
-room_dir_raft := server/raft
-room_dir_base := server/base
+# -- Archives. .ci/includes assigns each source folder to one; uses_NAME lists, in link order, the archives that NAME needs.
+ARCHIVES := $(sort $(shell awk '/^[a-z]/ { print $$1 }' .ci/includes))
 uses_api := api server machine storage replies json raft base
 uses_server := server machine storage replies json raft base
 uses_machine := machine json base
 uses_storage := storage json raft base
-uses_ctl := ctl client machine storage replies json base
+uses_raftctl := raftctl client machine storage replies json base
 uses_client := client json base
 uses_replies := replies
 uses_json := json base
 uses_raft := raft base
 uses_base := base
 
-# The process around the rooms, which is no part of any archive.
+# The process around the modules, which is no part of any archive.
 TOP_SOURCES := server/main.c server/raftd.c server/reactor.c server/reactor_parts.c
-CTL_SOURCES := api/ctl/main.c
+CTL_SOURCES := api/raftctl/main.c
 LIB := $(BUILD)/lib
 
-define room
-$(1)_sources := $$(filter-out $$(TOP_SOURCES) $$(CTL_SOURCES),$$(wildcard $$(room_dir_$(1):=/*.c)))
+define archive
+$(1)_folders := $$(shell awk -F '[ :]+' '$$$$1 == "$(1)" { print $$$$2 }' .ci/includes)
+$(1)_sources := $$(filter-out $$(TOP_SOURCES) $$(CTL_SOURCES),$$(wildcard $$($(1)_folders:=/*.c)))
 $(1)_objects := $$(patsubst %.c,$$(BUILD)/%.o,$$($(1)_sources)) $$(if $$(filter api,$(1)),$$(BUILD)/api/assets.o)
 $$(LIB)/lib$(1).a: $$($(1)_objects)
 	@mkdir -p $$(@D)
 	@rm -f $$@
 	$$(call say,archive)$$(AR) rcs $$@ $$^
 endef
-$(foreach r,$(ROOMS),$(eval $(call room,$(r))))
+$(foreach a,$(ARCHIVES),$(eval $(call archive,$(a))))
 
 $(BUILD)/%.o: %.c $(BUILD)/flags | $(SETUP)-build
 	@mkdir -p $(@D)
@@ -59,7 +48,7 @@ $(BUILD)/api/assets.o: $(BUILD)/api/assets.c
 $(BUILD)/raftd: $(TOP_SOURCES:%.c=$(BUILD)/%.o) $(uses_api:%=$(LIB)/lib%.a)
 	$(call say,link)$(CC) $(ALL_LDFLAGS) -o $@ $^ $(LIBS)
 
-$(BUILD)/raftctl: $(CTL_SOURCES:%.c=$(BUILD)/%.o) $(uses_ctl:%=$(LIB)/lib%.a)
+$(BUILD)/raftctl: $(CTL_SOURCES:%.c=$(BUILD)/%.o) $(uses_raftctl:%=$(LIB)/lib%.a)
 	$(call say,link)$(CC) $(ALL_LDFLAGS) -o $@ $^ -lcurl -lcjson
 
 -include $(shell find $(BUILD) -name '*.d' 2>/dev/null)
@@ -69,11 +58,11 @@ all: $(BUILD)/raftd $(BUILD)/raftctl ## build raftd and raftctl (the default)
 
 .PHONY: cluster
 cluster: all ## start three nodes on ports 8001-8003 (PORT=9001: 9001-9003); Ctrl-C stops them
-	@tests/cluster/three-nodes $(BUILD)/raftd $(if $(filter command,$(origin PORT)),'$(PORT)')
+	@server/make/three-nodes $(BUILD)/raftd $(if $(filter command,$(origin PORT)),'$(PORT)')
 
 # -- What else there is to make ---------------------------------------------------------------------------------------------
-include server/machine/machines.mk
-include server/package/install.mk
+include server/make/machines.mk
+include server/make/install.mk
 # An image is built without the tests.
 -include tests/tests.mk
 

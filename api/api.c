@@ -3,11 +3,11 @@
 
 #include "api/grpc/grpc.h"
 #include "api/http/http.h"
-#include "api/http/inside.h"
+#include "api/http/internal.h"
 #include "api/http/listen.h"
-#include "api/http/other_api.h"
+#include "api/http/extension_api.h"
 #include "api/routes/peer.h"
-#include "api/cluster/members_status.h"
+#include "api/routes/cluster/members_status.h"
 
 #include "server/base/memory.h"
 #include "server/base/now.h"

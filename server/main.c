@@ -1,17 +1,17 @@
 /* raftd: what belongs to the process, and then raftd_run. Exit codes: 0 ended as asked, 1 the data directory
  * or the address cannot be used, 2 a wrong option, 3 the program that is the state machine failed. */
 #include "server/base/end_by_signal.h"
-#include "server/base/last_words.h"
+#include "server/base/fatal_message.h"
 #include "server/base/standard_streams.h"
-#include "server/operations/doctor.h"
-#include "server/operations/health.h"
+#include "server/subcommands/doctor.h"
+#include "server/subcommands/health.h"
 #include "server/common/heap.h"
-#include "server/operations/inspect.h"
+#include "server/subcommands/inspect.h"
 #include "server/options/memory_limit.h"
 #include "server/options/options.h"
 #include "server/raftd_run.h"
 #include "server/reactor.h"
-#include "server/operations/recover.h"
+#include "server/subcommands/recover.h"
 #include "storage/storage.h"
 
 #include <curl/curl.h>

@@ -1,8 +1,8 @@
 #include "server/reactor.h"
 
 #include "server/common/heap.h"
-#include "server/operations/marks.h"
-#include "server/machine/machine_exec.h"
+#include "server/bootstrap/marks.h"
+#include "server/machine/plugin/machine_exec.h"
 #include "server/reactor_parts.h"
 
 #include <assert.h>

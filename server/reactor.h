@@ -24,7 +24,7 @@ struct reactor_watched {
     struct tokens *tokens; /* Without, nobody is asked who they are. */
     struct tls *tls;       /* Without, it is http. */
     struct audit *audit;
-    bool program; /* The state machine is one (server/machine/machine_exec.h). */
+    bool program; /* The state machine is one (server/machine/plugin/machine_exec.h). */
 };
 
 /* Builds the node around an open store and listens. With `signals` SIGTERM and SIGINT end it, and SIGHUP has it read

@@ -1,13 +1,13 @@
 #include "server/reactor_parts.h"
 
-#include "api/gateway/gateway.h"
-#include "server/base/last_words.h"
+#include "api/etcd/gateway.h"
+#include "server/base/fatal_message.h"
 #include "server/base/memory.h"
 #include "server/base/now.h"
 #include "server/machine/registry.h"
-#include "server/operations/marks.h"
+#include "server/bootstrap/marks.h"
 #include "storage/failure.h"
-#include "server/operations/renumber.h"
+#include "server/bootstrap/renumber.h"
 
 #include <errno.h>
 #include <fcntl.h>

@@ -5,10 +5,10 @@
 #include "server/reactor.h"
 
 #include "api/api.h"
-#include "server/operations/backups.h"
+#include "server/backup/backups.h"
 #include "server/disk/disk.h"
 #include "server/disk/disk_use.h"
-#include "server/operations/lookup.h"
+#include "server/bootstrap/lookup.h"
 #include "server/node/node.h"
 #include "server/peers/peers.h"
 
@@ -40,7 +40,7 @@ struct reactor {
     atomic_bool stopped;   /* By reactor_stop. */
     struct file_watch *files[REACTOR_FILES]; /* Who looks at certificates and tokens; borrowed, NULL: there are none. */
     atomic_bool files_read;                  /* Certificates or tokens are there to be taken. */
-    enum node_founding founding;             /* What the data directory keeps in mind (server/operations/marks.h). */
+    enum node_founding founding;             /* What the data directory keeps in mind (server/bootstrap/marks.h). */
     unsigned asked;                          /* Something has come in for the api: on which of its descriptors (api_run). */
     bool shutting_down;
     bool ending; /* Leadership is handed over, nobody new is let in. */

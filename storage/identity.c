@@ -1,6 +1,6 @@
 #include "storage/identity.h"
 
-#include "server/base/last_words.h"
+#include "server/base/fatal_message.h"
 
 #include "storage/crc32c.h"
 #include "storage/failure.h"

@@ -86,7 +86,7 @@ struct storage_write {
     char cluster_id[STORAGE_CLUSTER_ID_SIZE + 1];
     bool formed;
     bool snapshot_changed; /* This one counts from now on (it lies in the directory, whole and synced:
-                              storage/snapshot_file.h). */
+                              storage/snapshot/snapshot_file.h). */
     struct storage_snapshot snapshot;
     raft_index commit_index; /* Known to be committed; not above the last entry. 0, or less than before: nothing new. */
 };
@@ -145,7 +145,8 @@ enum storage_error storage_read(struct storage *storage, raft_index first, raft_
  * LevelDB is still busy. */
 bool storage_compact(struct storage *storage);
 
-/* The directory in which snapshot files lie (storage/snapshot_file.h); NULL: the twin in memory, which has none. */
+/* The directory in which snapshot files lie (storage/snapshot/snapshot_file.h); NULL: the twin in memory, which has none.
+ */
 const char *storage_directory(const struct storage *storage);
 
 /* What the disk has room for (storage/space.h); UINT64_MAX: as the system does not tell. */

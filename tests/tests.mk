@@ -1,12 +1,12 @@
 # The tests, by kind. `make test` runs them side by side (tests/run-all).
 
-# Unit tests lie as their sources do, below tests/unit/ROOM.
-unit_sources = $(wildcard tests/unit/$(1)/$(2) tests/unit/$(1)/*/$(2) tests/unit/$(1)/*/*/$(2))
+# tests/unit mirrors the source folders. SQLite is a library that tests load, so no archive has its folder.
+unit_sources = $(wildcard $(patsubst %,tests/unit/%/$(2),$($(1)_folders) $(if $(filter machine,$(1)),server/machine/sqlite)))
 
-define room_tests
+define archive_tests
 $(1)_tests := $$(patsubst %.c,$$(BUILD)/%,$$(call unit_sources,$(1),*_test.c))
 $(1)_helpers := $$(patsubst %.c,$$(BUILD)/%.o,$$(filter-out %_test.c,$$(call unit_sources,$(1),*.c)))
-$$($(1)_tests): $$(BUILD)/tests/unit/$(1)/%: $$(BUILD)/tests/unit/$(1)/%.o $$($(1)_helpers) $$(uses_$(1):%=$$(LIB)/lib%.a)
+$$($(1)_tests): %: %.o $$($(1)_helpers) $$(uses_$(1):%=$$(LIB)/lib%.a)
 	$$(call say,link)$$(CC) $$(ALL_LDFLAGS) -o $$@ $$^ $$(LIBS) $$(CHECK_LIBS)
 $$($(1)_tests:=.o) $$($(1)_helpers): | $$(SETUP)-test
 .PHONY: unit-$(1)
@@ -14,21 +14,21 @@ unit-$(1): $$($(1)_tests)
 	@tests/run-units $$^
 endef
 CHECK_LIBS := -lcheck -lsubunit -lcjson -lrt -lm
-$(foreach r,$(ROOMS),$(eval $(call room_tests,$(r))))
+$(foreach r,$(ARCHIVES),$(eval $(call archive_tests,$(r))))
 
 # Their harness gives other members more time where tests have more.
 $(api_tests): ALL_LDFLAGS += -Wl,--wrap=peers_get
 
 # State machines that only tests load.
-$(eval $(call machine_library,tests/machines,tests/machines))
-TEST_MACHINES := $(patsubst %.c,$(BUILD)/%.so,$(wildcard tests/machines/*.c)) $(EXAMPLE_MACHINES)
-$(BUILD)/tests/unit/machine/machine_library_test $(BUILD)/tests/unit/machine/sqlite_machine_test $(BUILD)/tests/unit/machine/sqlite_machine_thread_test \
-    $(BUILD)/tests/unit/machine/sqlite_machine_work_test: | $(TEST_MACHINES)
+$(eval $(call machine_library,tests/support/machines,tests/support/machines))
+TEST_MACHINES := $(patsubst %.c,$(BUILD)/%.so,$(wildcard tests/support/machines/*.c)) $(EXAMPLE_MACHINES)
+$(BUILD)/tests/unit/server/machine/plugin/machine_library_test $(BUILD)/tests/unit/server/machine/sqlite/sqlite_machine_test $(BUILD)/tests/unit/server/machine/sqlite/sqlite_machine_thread_test \
+    $(BUILD)/tests/unit/server/machine/sqlite/sqlite_machine_work_test: | $(TEST_MACHINES)
 
-# The rules of the dissertation, and whole clusters in memory; built on the helpers of the room's own tests.
-thesis_tests := $(patsubst %.c,$(BUILD)/%,$(wildcard tests/thesis/*_test.c))
-thesis_helpers := $(patsubst %.c,$(BUILD)/%.o,$(filter-out %_test.c,$(wildcard tests/thesis/*.c))) $(raft_helpers)
-$(thesis_tests): $(BUILD)/tests/thesis/%: $(BUILD)/tests/thesis/%.o $(thesis_helpers) $(uses_raft:%=$(LIB)/lib%.a)
+# The rules of the dissertation, and whole clusters in memory; built on the helpers of the unit tests of server/raft.
+thesis_tests := $(patsubst %.c,$(BUILD)/%,$(wildcard tests/raft/thesis/*_test.c))
+thesis_helpers := $(patsubst %.c,$(BUILD)/%.o,$(filter-out %_test.c,$(wildcard tests/raft/thesis/*.c))) $(raft_helpers)
+$(thesis_tests): $(BUILD)/tests/raft/thesis/%: $(BUILD)/tests/raft/thesis/%.o $(thesis_helpers) $(uses_raft:%=$(LIB)/lib%.a)
 	$(call say,link)$(CC) $(ALL_LDFLAGS) -o $@ $^ $(CHECK_LIBS)
 $(thesis_tests:=.o) $(thesis_helpers): | $(SETUP)-test
 .PHONY: unit-thesis
@@ -36,14 +36,14 @@ unit-thesis: $(thesis_tests)
 	@tests/run-units $^
 
 # Stories: scripts of what happens to cores in memory, on the same cluster. REWRITE=1 writes down what they tell now.
-stories := $(wildcard tests/scenarios/*.txt)
-story_objects := $(patsubst %.c,$(BUILD)/%.o,$(wildcard tests/scenarios/runner/*.c tests/thesis/cluster*.c))
+stories := $(wildcard tests/raft/scenarios/*.txt)
+story_objects := $(patsubst %.c,$(BUILD)/%.o,$(wildcard tests/raft/scenarios/runner/*.c tests/raft/thesis/cluster*.c))
 $(BUILD)/scenarios: $(story_objects) $(uses_raft:%=$(LIB)/lib%.a)
 	$(call say,link)$(CC) $(ALL_LDFLAGS) -o $@ $^
 .PHONY: scenarios
-scenarios: $(BUILD)/scenarios ## run the stories of tests/scenarios; REWRITE=1 updates them
+scenarios: $(BUILD)/scenarios ## run the stories of tests/raft/scenarios; REWRITE=1 updates them
 	@$< $(if $(REWRITE),--rewrite) $(stories)
-	@tests/scenarios/runner/check-table
+	@tests/raft/scenarios/runner/check-table
 
 # System calls that are written down, and made to fail: linked into what tests crashes, and into unit tests named ..._inject_test.
 crash_tests := $(patsubst %.c,$(BUILD)/%,$(wildcard tests/crash/*_test.c))
@@ -52,7 +52,7 @@ crash_helpers := $(patsubst %,$(BUILD)/tests/crash/%.o,power replay small_buffer
 $(crash_tests): $(BUILD)/tests/crash/%: $(BUILD)/tests/crash/%.o $(crash_calls) $(crash_helpers) $(uses_storage:%=$(LIB)/lib%.a)
 	$(call say,link)$(CC) $(ALL_LDFLAGS) -o $@ $^ $(LIBS) $(CHECK_LIBS)
 $(crash_tests:=.o) $(crash_calls) $(crash_helpers): | $(SETUP)-test
-$(filter %_inject_test,$(foreach r,$(ROOMS),$($(r)_tests))): $(crash_calls)
+$(filter %_inject_test,$(foreach r,$(ARCHIVES),$($(r)_tests))): $(crash_calls)
 # The same for a raftd that is started with it, and the tool that tells what is left.
 $(BUILD)/tests/crash/calls.so: $(patsubst %,tests/crash/%.c,calls inject journal looks preload small_buffers watch) $(BUILD)/flags | $(SETUP)-test
 	@mkdir -p $(@D)
@@ -69,25 +69,25 @@ crash: all $(crash_tests) $(BUILD)/tests/crash/calls.so $(BUILD)/tests/crash/lea
 unit-crash: $(if $(SANITIZE),$(filter-out %/store_power_test,$(crash_tests)),$(crash_tests))
 	@tests/run-units $^
 
-# The linearizability checker (tests/linear/linear.h), for whoever records a history.
-linear_sources := $(filter-out tests/linear/main.c %_test.c,$(wildcard tests/linear/*.c))
+# The linearizability checker (tests/support/linear/linear.h), for whoever records a history.
+linear_sources := $(filter-out tests/support/linear/main.c %_test.c,$(wildcard tests/support/linear/*.c))
 $(LIB)/liblinear.a: $(linear_sources:%.c=$(BUILD)/%.o)
 	@mkdir -p $(@D)
 	@rm -f $@
 	$(call say,archive)$(AR) rcs $@ $^
-linear_tests := $(patsubst %.c,$(BUILD)/%,$(wildcard tests/linear/*_test.c))
-$(linear_tests): $(BUILD)/tests/linear/%: $(BUILD)/tests/linear/%.o $(LIB)/liblinear.a $(LIB)/libbase.a
+linear_tests := $(patsubst %.c,$(BUILD)/%,$(wildcard tests/support/linear/*_test.c))
+$(linear_tests): $(BUILD)/tests/support/linear/%: $(BUILD)/tests/support/linear/%.o $(LIB)/liblinear.a $(LIB)/libbase.a
 	$(call say,link)$(CC) $(ALL_LDFLAGS) -o $@ $^ $(CHECK_LIBS)
 $(linear_tests:=.o): | $(SETUP)-test
-$(BUILD)/linear: $(BUILD)/tests/linear/main.o $(LIB)/liblinear.a $(LIB)/libbase.a
+$(BUILD)/linear: $(BUILD)/tests/support/linear/main.o $(LIB)/liblinear.a $(LIB)/libbase.a
 	$(call say,link)$(CC) $(ALL_LDFLAGS) -o $@ $^ -lcjson -lm
-$(BUILD)/tests/linear/timeline.o: tests/linear/timeline.html
-$(BUILD)/tests/linear/history_file.o: | $(SETUP)-test
+$(BUILD)/tests/support/linear/timeline.o: tests/support/linear/timeline.html
+$(BUILD)/tests/support/linear/history_file.o: | $(SETUP)-test
 .PHONY: linear unit-linear
 linear: $(BUILD)/linear ## build the linearizability checker: build/linear FILE
 unit-linear: $(linear_tests) $(BUILD)/linear
 	@tests/run-units $(linear_tests)
-	@output=$$(LINEAR=$(BUILD)/linear python3 -B tests/linear/program_test.py 2>&1) || { echo "$$output"; exit 1; }; echo "linear/program_test: OK"
+	@output=$$(LINEAR=$(BUILD)/linear python3 -B tests/support/linear/program_test.py 2>&1) || { echo "$$output"; exit 1; }; echo "linear/program_test: OK"
 
 # The simulator: whole clusters in one process. Its harness is the unit tests', with a stand-in for Check.
 simulation_objects := $(patsubst %.c,$(BUILD)/%.o,$(wildcard tests/simulation/*.c))
@@ -96,15 +96,15 @@ $(BUILD)/simulate: $(simulation_objects) $(LIB)/liblinear.a $(uses_server:%=$(LI
 	$(call say,link)$(CC) $(ALL_LDFLAGS) -o $@ $^ $(LIBS)
 
 # A program that proposes through raftclient from many threads, for tests.
-$(BUILD)/tests/client/hammer: $(BUILD)/tests/client/hammer.o $(uses_client:%=$(LIB)/lib%.a)
+$(BUILD)/tests/support/client/hammer: $(BUILD)/tests/support/client/hammer.o $(uses_client:%=$(LIB)/lib%.a)
 	$(call say,link)$(CC) $(ALL_LDFLAGS) -o $@ $^ -lcurl
 
 # These run threads beside each other: ThreadSanitizer watches them.
-THREAD_TESTS := $(foreach test,$(foreach r,$(ROOMS),$(call unit_sources,$(r),*_test.c)),$(if $(or $(findstring thread,$(notdir $(test))), \
+THREAD_TESTS := $(foreach test,$(foreach r,$(ARCHIVES),$(call unit_sources,$(r),*_test.c)),$(if $(or $(findstring thread,$(notdir $(test))), \
     $(filter backups_test.c disk_test.c disk_jobs_test.c doctor_test.c health_test.c peers_test.c peers_exchange_test.c,$(notdir $(filter tests/unit/server/%,$(test))))),$(test)))
 
 .PHONY: units thread-units corpora preloads cluster-tests objects unlinked
-units: $(ROOMS:%=unit-%) unit-thesis unit-crash unit-linear ## run all unit tests; SANITIZE= builds them with sanitizers
+units: $(ARCHIVES:%=unit-%) unit-thesis unit-crash unit-linear ## run all unit tests; SANITIZE= builds them with sanitizers
 
 thread-units: $(THREAD_TESTS:%.c=$(BUILD)/%) ## run the unit tests that have threads (for SANITIZE=thread)
 	@TSAN_OPTIONS="suppressions='$(CURDIR)/tests/tsan.supp'" tests/run-units $^
@@ -115,7 +115,7 @@ $(BUILD)/tests/cluster/%.so: tests/cluster/%.c $(BUILD)/flags | $(SETUP)-test
 	@mkdir -p $(@D)
 	$(call say,link)$(CC) $(ALL_CFLAGS) $(TEST_CFLAGS) -fPIC -fvisibility=default -shared -o $@ $< -ldl
 
-preloads: $(PRELOADS) $(BUILD)/tests/crash/calls.so $(BUILD)/tests/client/hammer $(TEST_MACHINES)
+preloads: $(PRELOADS) $(BUILD)/tests/crash/calls.so $(BUILD)/tests/support/client/hammer $(TEST_MACHINES)
 cluster-tests: all preloads linear ## run the tests that start real processes: CLUSTER_TESTS='tls failover' runs some
 	@tests/run-cluster-tests $(BUILD)/raftd $(BUILD)/tests/cluster $(CLUSTER_TESTS)
 
@@ -131,14 +131,14 @@ sanitized-tests: ## run the unit tests with sanitizers
 
 .PHONY: other-debian arm64 musl
 musl: ## compile raftd with the headers of musl, for its warnings
-	@tests/releases/musl
+	@tests/packaging/platforms/musl
 other-debian: ## build and test under the other release of Debian, in a folder made for it: needs root
-	@tests/releases/other-debian
+	@tests/packaging/platforms/other-debian
 arm64: ## build for arm64, and run the unit tests and a cluster in an emulator: needs root
-	@.ci/debian trixie-arm64 tests/releases/arm64
+	@.ci/debian trixie-arm64 tests/packaging/platforms/arm64
 
-soak: $(BUILD)/tests/thesis/random_cluster_test $(patsubst %,$(BUILD)/tests/unit/server/node/%_test,turn/node_random turn/node_member_random membership/discovery) ## random clusters of consensus cores, many seeds: SEEDS=10000
-	RAFT_SEEDS=$(or $(SEEDS),10000) $(BUILD)/tests/thesis/random_cluster_test
+soak: $(BUILD)/tests/raft/thesis/random_cluster_test $(patsubst %,$(BUILD)/tests/unit/server/node/%_test,turn/node_random turn/node_member_random membership/discovery) ## random clusters of consensus cores, many seeds: SEEDS=10000
+	RAFT_SEEDS=$(or $(SEEDS),10000) $(BUILD)/tests/raft/thesis/random_cluster_test
 	CLUSTER_SEEDS=$(or $(SEEDS),1000) $(BUILD)/tests/unit/server/node/turn/node_random_test
 	CLUSTER_SEEDS=$(or $(SEEDS),1000) $(BUILD)/tests/unit/server/node/turn/node_member_random_test
 	CK_FORK=no CLUSTER_SEEDS=$(or $(SEEDS),1000) $(BUILD)/tests/unit/server/node/membership/discovery_test
@@ -154,34 +154,34 @@ simulate: simulate-program ## simulate whole clusters with faults, new ones each
 # Built from patched copies of the tree in build/mutants.
 .PHONY: mutants
 mutants: | $(SETUP)-test ## check that the simulator finds planted bugs: NAMES= MUTANT_SEEDS=2000
-	@tests/mutants/run $(NAMES)
+	@tests/simulation/mutants/run $(NAMES)
 
 test-all: test sanitized-tests soak ## run the long tests, too: simulation, fuzzing, containers, the web page in a browser
 	@$(MAKE) --no-print-directory simulate SEEDS=20000 QUIET=--quiet
 	@$(MAKE) --no-print-directory mutants
 	@$(MAKE) --no-print-directory crash
-	@for test in tests/long/*_test.py; do echo "$$test"; RAFTD=$(abspath $(BUILD)/raftd) python3 $$test || exit 1; done
+	@for test in tests/cluster/long/*_test.py; do echo "$$test"; RAFTD=$(abspath $(BUILD)/raftd) python3 $$test || exit 1; done
 	@$(MAKE) --no-print-directory sanitized-faults
 	@$(MAKE) --no-print-directory coverage
 	@$(MAKE) --no-print-directory fuzz
-	@tests/docker/run.sh
-	@tests/upgrade/run
-	@tests/kubernetes/run
+	@tests/packaging/docker/run.sh
+	@tests/cluster/upgrade/run
+	@tests/packaging/kubernetes/run
 	@.ci/browser $(BUILD)/raftd
 
 .PHONY: kubernetes-test
 kubernetes-test: all ## run unmodified kube-apiservers on raftd, and raftd on Kubernetes; without micromamba, the first time builds them, which takes ten minutes or more
-	@KUBERNETES=$$(tests/kubernetes/build) && export KUBERNETES RAFTD=$(abspath $(BUILD)/raftd) && \
-		python3 -B tests/kubernetes/apiserver_test.py && tests/kubernetes/pods
+	@KUBERNETES=$$(tests/packaging/kubernetes/build) && export KUBERNETES RAFTD=$(abspath $(BUILD)/raftd) && \
+		python3 -B tests/packaging/kubernetes/apiserver_test.py && tests/packaging/kubernetes/pods
 
 # Five whole nodes under faults, watched by ThreadSanitizer and then by AddressSanitizer, which looks for leaks when they end.
 .PHONY: sanitized-faults
 sanitized-faults: preloads linear ## run five nodes under faults with sanitizers: SANITIZED_SECONDS=60
 	@$(MAKE) --no-print-directory BUILD=build/thread SANITIZE=thread all
 	@$(MAKE) --no-print-directory BUILD=build/address-undefined SANITIZE=address,undefined all
-	@tests/long/sanitized-faults build/thread/raftd build/address-undefined/raftd $(BUILD)/linear $(BUILD)/tests/cluster
+	@tests/cluster/long/sanitized-faults build/thread/raftd build/address-undefined/raftd $(BUILD)/linear $(BUILD)/tests/cluster
 
-# What the tests run, by file and room: unit tests, the dissertation's rules, the corpora and real processes, built by gcc without
+# What the tests run, by file and module: unit tests, the dissertation's rules, the corpora and real processes, built by gcc without
 # optimization.
 COVERAGE := build/coverage
 .PHONY: coverage
@@ -197,8 +197,8 @@ coverage: ## show what the tests run of each file: build/coverage/index.html
 include tests/fuzz/fuzz.mk tests/bench/bench.mk
 
 # All that there is in C, for its warnings: tests are not linked.
-test_objects := $(foreach r,$(ROOMS),$($(r)_tests:=.o) $($(r)_helpers)) $(thesis_tests:=.o) $(thesis_helpers) $(story_objects) \
-    $(crash_tests:=.o) $(crash_calls) $(crash_helpers) $(linear_tests:=.o) $(BUILD)/tests/linear/main.o $(simulation_objects) $(load_objects) \
-    $(patsubst %.c,$(BUILD)/%.o,$(wildcard tests/fuzz/*.c)) $(BUILD)/tests/client/hammer.o $(BUILD)/tests/crash/leave.o
-unlinked: $(ROOMS:%=$(LIB)/lib%.a) $(patsubst %.c,$(BUILD)/%.o,$(TOP_SOURCES) $(CTL_SOURCES))
+test_objects := $(foreach r,$(ARCHIVES),$($(r)_tests:=.o) $($(r)_helpers)) $(thesis_tests:=.o) $(thesis_helpers) $(story_objects) \
+    $(crash_tests:=.o) $(crash_calls) $(crash_helpers) $(linear_tests:=.o) $(BUILD)/tests/support/linear/main.o $(simulation_objects) $(load_objects) \
+    $(patsubst %.c,$(BUILD)/%.o,$(wildcard tests/fuzz/*.c)) $(BUILD)/tests/support/client/hammer.o $(BUILD)/tests/crash/leave.o
+unlinked: $(ARCHIVES:%=$(LIB)/lib%.a) $(patsubst %.c,$(BUILD)/%.o,$(TOP_SOURCES) $(CTL_SOURCES))
 objects: all libraries $(LIB)/liblinear.a $(test_objects) $(PRELOADS) $(TEST_MACHINES) ## compile everything, tests included, and run nothing

@@ -1,6 +1,6 @@
 /* Counts the calls without valid credentials. When their budget is used up, the connection that holds most of it pays, not
  * the newest call: probes and logins are anonymous too, and must get through. */
-#include "api/grpc/inside.h"
+#include "api/grpc/internal.h"
 
 #include <assert.h>
 

@@ -9,7 +9,7 @@
 #define RAFTD_API_GRPC_CALL_H
 
 #include "api/http/access.h"
-#include "api/http/inside.h"
+#include "api/http/internal.h"
 
 /* Codes of gRPC. */
 enum grpc_code {
@@ -95,7 +95,7 @@ enum { GRPC_UNAUTHORIZED_TEXT_SIZE = PROBLEM_DETAIL_SIZE + 64 };
 const char *grpc_format_no_token(const struct api *api, const struct access_who *who, const struct problem *problem,
                                  char out_text[GRPC_UNAUTHORIZED_TEXT_SIZE]);
 
-/* The method of that path; NULL: there is none. Another API that speaks gRPC names it (api/http/other_api.h). */
+/* The method of that path; NULL: there is none. Another API that speaks gRPC names it (api/http/extension_api.h). */
 typedef const struct grpc_method *(*grpc_find_method)(const char *path, size_t size);
 
 #endif

@@ -1,9 +1,9 @@
 /* One connection: its socket, and when it is over. */
-#include "api/grpc/inside.h"
+#include "api/grpc/internal.h"
 
 #include "api/http/connections.h"
 
-#include "server/base/last_words.h"
+#include "server/base/fatal_message.h"
 #include "server/base/memory.h"
 
 #include <stdlib.h>

@@ -1,5 +1,5 @@
 /* Checks the token or certificate of a call: when it begins, and again when the token file has changed. */
-#include "api/grpc/inside.h"
+#include "api/grpc/internal.h"
 
 #include "api/http/access.h"
 

@@ -1,4 +1,4 @@
-#include "api/grpc/inside.h"
+#include "api/grpc/internal.h"
 
 #include "server/base/memory.h"
 #include "server/base/now.h"

@@ -1,5 +1,5 @@
-/* gRPC over HTTP/2, for the state machine whose other_api names methods (api/http/other_api.h). libnghttp2 reads and writes
- * the frames; what is added here is the calls, their deadlines, and what keeps one client from taking all there is.
+/* gRPC over HTTP/2, for the state machine whose other_api names methods (api/http/extension_api.h). libnghttp2 reads and
+ * writes the frames; what is added here is the calls, their deadlines, and what keeps one client from taking all there is.
  *
  * A connection that has said hello stays for as long as its client is there: clients hold dozens that are silent for hours.
  * Who is gone is found by a PING of ours. There are as many as --max-connections; one more closes the one that has been
@@ -10,7 +10,7 @@
 #define RAFTD_API_GRPC_H
 
 #include "api/grpc/call.h"
-#include "api/http/door.h"
+#include "api/http/acceptor.h"
 
 enum {
     GRPC_STREAMS_MAX = 10000,  /* Open calls of all clients, except anonymous ones. */

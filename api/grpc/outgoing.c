@@ -1,7 +1,7 @@
 /* What goes out on a stream: messages, whole or read while they are sent, and the status behind them. */
-#include "api/grpc/inside.h"
+#include "api/grpc/internal.h"
 
-#include "api/grpc/text.h"
+#include "api/grpc/status_text.h"
 
 #include "server/base/memory.h"
 

@@ -1,5 +1,5 @@
 /* What libnghttp2 calls while it reads and writes frames. Nothing here may free the connection. */
-#include "api/grpc/inside.h"
+#include "api/grpc/internal.h"
 
 #include <string.h>
 

@@ -1,5 +1,5 @@
 /* A call as it comes in: who may, which method, its messages, its deadlines. */
-#include "api/grpc/inside.h"
+#include "api/grpc/internal.h"
 
 #include "api/grpc/outcome.h"
 #include "api/http/access.h"

@@ -3,7 +3,7 @@
 #include "api/http/answer.h"
 #include "api/http/connections.h"
 #include "api/http/http.h"
-#include "api/http/inside.h"
+#include "api/http/internal.h"
 
 #include <inttypes.h>
 #include <net/if.h>

@@ -7,7 +7,7 @@
 #include "api/http/route.h"
 #include "server/access/audit.h"
 #include "server/common/problem.h"
-#include "server/access/certified.h"
+#include "server/access/certificate_identity.h"
 
 struct answer;
 struct api;

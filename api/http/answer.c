@@ -3,10 +3,10 @@
 #include "api/http/access.h"
 #include "api/http/connections.h"
 #include "api/http/http.h"
-#include "api/http/kept_answer.h"
-#include "api/http/other_api.h"
+#include "api/http/response_cache.h"
+#include "api/http/extension_api.h"
 
-#include "server/base/last_words.h"
+#include "server/base/fatal_message.h"
 #include "server/base/memory.h"
 #include "server/peers/message.h"
 

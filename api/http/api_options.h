@@ -3,7 +3,7 @@
 #define RAFTD_API_OPTIONS_H
 
 #include "server/access/audit.h"
-#include "server/operations/backups.h"
+#include "server/backup/backups.h"
 #include "server/node/node.h"
 #include "server/peers/peers.h"
 #include "server/access/tls.h"
@@ -33,7 +33,7 @@ struct api_options {
     unsigned connections_max; /* Client connections; beyond it the longest idle one is closed. */
     uint32_t idle_timeout_ms; /* 75 s: longer than load balancers keep a connection, mostly 60 s. */
     const char *machine_name;
-    const struct other_api *other_api; /* Routes that the machine brings (api/http/other_api.h); NULL: none. */
+    const struct other_api *other_api; /* Routes that the machine brings (api/http/extension_api.h); NULL: none. */
     uint32_t election_timeout_ms;
     uint64_t started_ms;
 };

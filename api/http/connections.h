@@ -7,10 +7,10 @@
 #ifndef RAFTD_API_CONNECTIONS_H
 #define RAFTD_API_CONNECTIONS_H
 
-#include "api/http/kept_answer.h"
+#include "api/http/response_cache.h"
 #include "api/http/lingering.h"
 #include "api/http/request.h"
-#include "server/access/certified.h"
+#include "server/access/certificate_identity.h"
 
 #include <sys/types.h>
 

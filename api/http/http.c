@@ -3,7 +3,7 @@
 #include "api/http/connections.h"
 #include "api/http/revocation.h"
 
-#include "server/base/last_words.h"
+#include "server/base/fatal_message.h"
 #include "server/base/memory.h"
 #include "server/base/now.h"
 

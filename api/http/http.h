@@ -3,7 +3,7 @@
 #ifndef RAFTD_API_HTTP_H
 #define RAFTD_API_HTTP_H
 
-#include "api/http/door.h"
+#include "api/http/acceptor.h"
 #include "api/http/request.h"
 
 #include <microhttpd.h>

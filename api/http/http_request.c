@@ -3,7 +3,7 @@
 
 #include "api/http/connections.h"
 
-#include "server/base/last_words.h"
+#include "server/base/fatal_message.h"
 
 #include <linux/sockios.h>
 #include <stdlib.h>

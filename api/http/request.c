@@ -5,10 +5,10 @@
 #include "api/http/connections.h"
 #include "api/http/http.h"
 #include "api/http/parameters.h"
-#include "api/http/other_api.h"
+#include "api/http/extension_api.h"
 
 #include "server/base/memory.h"
-#include "server/base/saved_text.h"
+#include "server/base/text_encoding.h"
 
 #include <assert.h>
 #include <stdlib.h>

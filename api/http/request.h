@@ -11,7 +11,7 @@
 
 #include "api/http/access.h"
 #include "api/http/head.h"
-#include "api/http/inside.h"
+#include "api/http/internal.h"
 #include "api/http/parameters.h"
 #include "api/http/route.h"
 #include "api/http/target.h"

@@ -2,7 +2,7 @@
 #ifndef RAFTD_API_EVENTS_H
 #define RAFTD_API_EVENTS_H
 
-#include "api/http/inside.h"
+#include "api/http/internal.h"
 
 #include "server/json/json.h"
 

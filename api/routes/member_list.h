@@ -2,7 +2,7 @@
 #ifndef RAFTD_API_MEMBER_LIST_H
 #define RAFTD_API_MEMBER_LIST_H
 
-#include "api/http/inside.h"
+#include "api/http/internal.h"
 
 struct request;
 

@@ -3,7 +3,7 @@
 #define RAFTD_API_METRICS_TRAFFIC_H
 
 #include "api/metrics/exposition.h"
-#include "api/http/inside.h"
+#include "api/http/internal.h"
 
 void metrics_traffic_write(struct exposition *text, const struct api *api, const struct node_status *status);
 

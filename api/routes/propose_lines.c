@@ -6,7 +6,7 @@
 #include "api/routes/redirect.h"
 
 #include "server/base/memory.h"
-#include "server/base/saved_text.h"
+#include "server/base/text_encoding.h"
 
 #include <assert.h>
 #include <stdlib.h>

@@ -2,7 +2,7 @@
 
 #include "api/http/answer.h"
 #include "api/http/http.h"
-#include "api/routes/ask_nodes.h"
+#include "api/routes/node_requests.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -2,7 +2,7 @@
 #ifndef RAFTD_API_STATUS_H
 #define RAFTD_API_STATUS_H
 
-#include "api/http/inside.h"
+#include "api/http/internal.h"
 
 struct request;
 

@@ -1,6 +1,6 @@
 #include "server/access/tls_copies.h"
 
-#include "server/base/last_words.h"
+#include "server/base/fatal_message.h"
 
 #include <stdio.h>
 #include <stdlib.h>

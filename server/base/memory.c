@@ -1,6 +1,6 @@
 #include "server/base/memory.h"
 
-#include "server/base/last_words.h"
+#include "server/base/fatal_message.h"
 
 #include <stdint.h>
 #include <stdlib.h>

@@ -4,7 +4,7 @@
 #include "server/base/fail.h"
 #include "server/base/memory.h"
 #include "server/base/now.h"
-#include "server/base/saved_text.h"
+#include "server/base/text_encoding.h"
 #include "server/common/detached.h"
 
 #include <assert.h>

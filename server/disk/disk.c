@@ -1,7 +1,7 @@
 #include "server/disk/disk.h"
 
 #include "server/base/condition.h"
-#include "server/base/last_words.h"
+#include "server/base/fatal_message.h"
 #include "server/base/memory.h"
 #include "server/base/now.h"
 #include "server/base/plain_locale.h"

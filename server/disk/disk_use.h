@@ -4,7 +4,7 @@
 #define RAFTD_DISK_USE_H
 
 #include "server/disk/disk.h"
-#include "storage/snapshot_file.h"
+#include "storage/snapshot/snapshot_file.h"
 
 enum { DISK_USE_MS = 1000 };
 

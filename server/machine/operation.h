@@ -5,8 +5,8 @@
 
 #include "server/json/json.h"
 #include "server/machine/machine.h"
-#include "server/machine/pair.h"
-#include "server/machine/spelling/spelling.h"
+#include "server/machine/btree/pair.h"
+#include "server/machine/spelling.h"
 
 #include <stdbool.h>
 #include <stddef.h>

@@ -1,6 +1,6 @@
 #include "server/machine/registry.h"
 
-#include "server/base/last_words.h"
+#include "server/base/fatal_message.h"
 
 #include <inttypes.h>
 #include <stdlib.h>

@@ -6,7 +6,7 @@
 #include "server/machine/machine.h"
 #include "server/raft/raft.h"
 #include "server/sessions/sessions.h"
-#include "storage/snapshot_file.h"
+#include "storage/snapshot/snapshot_file.h"
 #include "server/peers/state_hash.h"
 
 struct message_outcome;

@@ -34,7 +34,7 @@
 #include "server/sessions/origin.h"
 #include "server/sessions/sessions_hash.h"
 #include "server/peers/transport.h"
-#include "storage/snapshot_file.h"
+#include "storage/snapshot/snapshot_file.h"
 
 struct node;
 
@@ -47,7 +47,7 @@ enum {
     NODE_BATCH_ENTRIES_MAX = 4096
 };
 
-/* A cluster founded on another's state, whose --cluster list is not in yet (server/node/membership/taking_in.h). */
+/* A cluster founded on another's state, whose --cluster list is not in yet (server/node/membership/admission.h). */
 enum node_founding {
     NODE_FOUNDING_NONE,
     NODE_FOUNDING_RESTORED, /* From a backup: no command before all are in. */

@@ -152,7 +152,7 @@ static void url_of_address(const struct options_address *address, bool tls, char
     }
 }
 
-/* Nodes that find each other: who and where this one is may be found out later (server/operations/discover_self.h). */
+/* Nodes that find each other: who and where this one is may be found out later (server/bootstrap/discover_self.h). */
 static bool settle_discover(const struct given *given, struct options *options, struct options_message *out_message) {
     struct options_address address;
     if (given_for(given, "expect")->text == NULL) {

@@ -25,7 +25,7 @@ struct options_address {
 struct options {
     uint64_t id; /* 0: not given, with --discover; the data directory or chance decides. */
     struct options_address listen;
-    char advertise_url[MEMBERS_URL_SIZE]; /* Empty: not given, with --discover (server/operations/discover_self.h). So is
+    char advertise_url[MEMBERS_URL_SIZE]; /* Empty: not given, with --discover (server/bootstrap/discover_self.h). So is
                                              client_url then. */
     char client_url[MEMBERS_URL_SIZE];
     char *data_dir;                  /* Owned. */

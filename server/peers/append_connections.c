@@ -2,7 +2,7 @@
 
 #include "server/base/memory.h"
 #include "server/base/now.h"
-#include "server/peers/answer_head.h"
+#include "server/peers/response_head.h"
 
 #include <assert.h>
 #include <errno.h>

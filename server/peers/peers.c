@@ -1,6 +1,6 @@
 #include "server/peers/peers.h"
 
-#include "server/base/last_words.h"
+#include "server/base/fatal_message.h"
 #include "server/base/memory.h"
 #include "server/peers/append_connections.h"
 #include "server/peers/peers_exchange.h"

@@ -1,6 +1,6 @@
 #include "server/peers/peers_exchange.h"
 
-#include "server/base/last_words.h"
+#include "server/base/fatal_message.h"
 #include "server/base/expired.h"
 #include "server/base/memory.h"
 

@@ -2,7 +2,7 @@
 #ifndef RAFTD_FINDINGS_H
 #define RAFTD_FINDINGS_H
 
-#include "server/replies/replied.h"
+#include "server/replies/response_json.h"
 
 /* Tells each finding with its evidence and what to do (`out` NULL: nobody). False: that is not what /v1/doctor answers, and
  * nothing was told. */

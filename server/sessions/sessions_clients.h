@@ -13,7 +13,7 @@
 #define RAFTD_SESSIONS_CLIENTS_H
 
 #include "server/json/json.h"
-#include "server/machine/cow_tree.h"
+#include "server/machine/btree/cow_tree.h"
 #include "server/raft/raft.h"
 
 #include <stdbool.h>

@@ -12,8 +12,8 @@
 #define RAFTD_SESSIONS_KEYS_H
 
 #include "server/json/json.h"
-#include "server/machine/cow_cursor.h"
-#include "server/machine/cow_tree.h"
+#include "server/machine/btree/cow_cursor.h"
+#include "server/machine/btree/cow_tree.h"
 #include "server/raft/raft.h"
 #include "server/sessions/sessions_hash.h"
 

@@ -1,6 +1,6 @@
 #include "server/sessions/sessions_record.h"
 
-#include "server/machine/cow_cursor.h"
+#include "server/machine/btree/cow_cursor.h"
 
 #include <assert.h>
 #include <endian.h>

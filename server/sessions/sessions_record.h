@@ -4,7 +4,7 @@
 #define RAFTD_SESSIONS_RECORD_H
 
 #include "server/json/json.h"
-#include "server/machine/cow_tree.h"
+#include "server/machine/btree/cow_tree.h"
 #include "server/sessions/sessions.h"
 
 #include <stdbool.h>

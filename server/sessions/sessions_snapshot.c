@@ -19,7 +19,7 @@
 #include "server/sessions/sessions_snapshot.h"
 
 #include "server/base/memory.h"
-#include "server/machine/cow_cursor.h"
+#include "server/machine/btree/cow_cursor.h"
 #include "server/machine/snapshot_stream.h"
 #include "server/sessions/sessions_record.h"
 #include "server/sessions/sessions_table.h"

@@ -1,4 +1,4 @@
-"""The drawing of a history (tests/linear/timeline.html): it runs without an error, and draws."""
+"""The drawing of a history (tests/support/linear/timeline.html): it runs without an error, and draws."""
 
 import json
 import pathlib

@@ -8,7 +8,7 @@ import unittest
 
 from harness import LIBRARIES, ClusterTest, wait_for
 
-HAMMER = os.path.join(os.path.dirname(LIBRARIES), "client", "hammer")
+HAMMER = os.path.join(os.path.dirname(LIBRARIES), "support", "client", "hammer")
 COUNTER = os.path.join(os.path.dirname(os.path.dirname(LIBRARIES)), "machines", "counter.so")
 
 

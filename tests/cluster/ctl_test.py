@@ -452,7 +452,7 @@ class CtlTest(ClusterTest):
         self.assertTrue(shown.endswith(b"\r\x1b[K"), shown[-40:])
 
     def test_the_manual_page_has_every_option_and_command_of_the_help(self):
-        package = os.path.join(ROOT, "server", "package")
+        package = os.path.join(ROOT, "server", "package", "man")
         page = subprocess.run([os.path.join(package, "man.sh"), os.path.join(package, "raftctl.1.in"), RAFTCTL, "1", "2026-01-01"], check=True,
                               capture_output=True, text=True).stdout.replace("\\", "")
         commands = re.findall(r"^  raftctl ([a-z]+)", ctl("--help")[0], re.MULTILINE)

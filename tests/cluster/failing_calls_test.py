@@ -1,6 +1,6 @@
 """A whole raftd whose system calls on its data directory fail, one after the other in runs of their own: it says so and ends with 1, or carries
 on right; started again without that, all that it had answered is there, and nothing that was never sent. FAIL_STRIDE=1 tries each call
-(tests/long/failing_calls_test.py), more only each so many."""
+(tests/cluster/long/failing_calls_test.py), more only each so many."""
 
 import concurrent.futures
 import errno

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Five nodes, each in a network namespace of its own, to which everything is done that may happen to nodes, while clients write and read.
 Nothing acknowledged may be lost, no node may end, all states must be equal at the end, and the history of the keys that all clients
-share must be linearizable (tests/linear). Needs root; leaves nothing behind. A failure is kept in a folder that is named."""
+share must be linearizable (tests/support/linear). Needs root; leaves nothing behind. A failure is kept in a folder that is named."""
 
 import argparse
 import contextlib
@@ -327,7 +327,7 @@ def check_history(world):
     if done.returncode == 0:
         print(said)
     else:
-        world.fail(f"tests/linear ended with {done.returncode}: {said}")
+        world.fail(f"tests/support/linear ended with {done.returncode}: {said}")
 
 
 def table(world, spans):

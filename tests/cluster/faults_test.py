@@ -1,4 +1,4 @@
-"""A few seconds of everything at once on five real nodes (tests/cluster/faults.py); the long run is tests/long/faults_test.py."""
+"""A few seconds of everything at once on five real nodes (tests/cluster/faults.py); the long run is tests/cluster/long/faults_test.py."""
 
 import os
 import subprocess

@@ -9,7 +9,7 @@ from recover_test import recover
 from restore_test import download, restoring
 
 PREVIOUS = os.environ.get("RAFTD_PREVIOUS")
-needs_previous = unittest.skipUnless(PREVIOUS, "RAFTD_PREVIOUS names no earlier raftd (tests/upgrade/run builds one)")
+needs_previous = unittest.skipUnless(PREVIOUS, "RAFTD_PREVIOUS names no earlier raftd (tests/cluster/upgrade/run builds one)")
 
 
 def level(node):

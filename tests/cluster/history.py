@@ -1,4 +1,4 @@
-"""What clients asked and were answered, and what was done to the nodes meanwhile, by one clock: the input of tests/linear."""
+"""What clients asked and were answered, and what was done to the nodes meanwhile, by one clock: the input of tests/support/linear."""
 
 import bisect
 import json

@@ -9,7 +9,7 @@ from harness import LIBRARIES, RAFTD, ClusterTest, wait_for
 
 BUILD = os.path.join(LIBRARIES, "..", "..")
 COUNTER = os.path.normpath(os.path.join(BUILD, "machines", "counter.so"))
-FAULTY = os.path.normpath(os.path.join(BUILD, "tests", "machines", "faulty.so"))
+FAULTY = os.path.normpath(os.path.join(BUILD, "tests", "support", "machines", "faulty.so"))
 
 
 class MachineTest(ClusterTest):

@@ -13,7 +13,7 @@ from harness import LIBRARIES, ROOT, ClusterTest, Node, free_ports, wait_for
 
 BUILD = os.path.normpath(os.path.join(LIBRARIES, "..", ".."))
 EXAMPLES = os.path.join(ROOT, "server", "machine", "examples")
-FAULTY = "exec:" + os.path.join(ROOT, "tests", "machines", "faulty_program.py")
+FAULTY = "exec:" + os.path.join(ROOT, "tests", "support", "machines", "faulty_program.py")
 
 
 class Hashmap:

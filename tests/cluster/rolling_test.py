@@ -152,7 +152,7 @@ class RollingTest(ClusterTest):
             caller.join()
         self.assertTrue(cut.empty(), cut.empty() or cut.get())
 
-    @unittest.skipUnless(PREVIOUS, "RAFTD_PREVIOUS names no earlier raftd (tests/upgrade/run builds one)")
+    @unittest.skipUnless(PREVIOUS, "RAFTD_PREVIOUS names no earlier raftd (tests/cluster/upgrade/run builds one)")
     def test_an_upgrade_is_the_same_and_so_is_going_back(self):
         cluster = self.cluster(heartbeat="50ms", election="1s", extra=["--snapshot-entries", "200"])
         for node in cluster.nodes:
@@ -226,7 +226,7 @@ class RollingTest(ClusterTest):
                     self.assertEqual(node.status()["level"]["reached"], known)
                     self.assertRegex(ctl("status", endpoints=url(node))[0], rf"(?m){re.escape(url(old))} +older raftd$")
 
-    @unittest.skipUnless(PREVIOUS, "RAFTD_PREVIOUS names no earlier raftd (tests/upgrade/run builds one)")
+    @unittest.skipUnless(PREVIOUS, "RAFTD_PREVIOUS names no earlier raftd (tests/cluster/upgrade/run builds one)")
     def test_going_back_after_all_were_killed_loses_nothing(self):
         cluster = self.cluster(heartbeat="50ms", election="1s")
         for node in cluster.nodes:
@@ -250,7 +250,7 @@ class RollingTest(ClusterTest):
                 self.assertEqual(leader.propose({"op": "put", "key": f"key-{written}", "value": written}).status, 200)
             written += 1
 
-    @unittest.skipUnless(PREVIOUS, "RAFTD_PREVIOUS names no earlier raftd (tests/upgrade/run builds one)")
+    @unittest.skipUnless(PREVIOUS, "RAFTD_PREVIOUS names no earlier raftd (tests/cluster/upgrade/run builds one)")
     def test_what_is_new_waits_until_every_member_knows_it(self):
         cluster = self.cluster(heartbeat="50ms", election="1s", extra=["--snapshot-entries", "200"])
         for node in cluster.nodes:

@@ -9,7 +9,7 @@ import unittest
 
 from harness import ROOT, free_ports
 
-SCRIPT = os.path.join(ROOT, "tests", "cluster", "three-nodes")
+SCRIPT = os.path.join(ROOT, "server", "make", "three-nodes")
 
 
 def three_free_ports():

@@ -1,7 +1,7 @@
 /* The injection itself: what is told to fail fails, and nothing else. */
 #include "tests/crash/inject.h"
 
-#include "tests/check_main.h"
+#include "tests/support/check_main.h"
 #include "tests/unit/storage/fixture.h"
 
 #include <errno.h>

@@ -3,8 +3,8 @@
 #include "tests/crash/inject.h"
 #include "tests/crash/workload.h"
 
-#include "tests/check_main.h"
-#include "tests/number_from.h"
+#include "tests/support/check_main.h"
+#include "tests/support/number_from.h"
 
 #include <errno.h>
 

@@ -4,8 +4,8 @@
 #include "tests/crash/power.h"
 #include "tests/crash/workload.h"
 
-#include "tests/check_main.h"
-#include "tests/number_from.h"
+#include "tests/support/check_main.h"
+#include "tests/support/number_from.h"
 
 #include <inttypes.h>
 

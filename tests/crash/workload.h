@@ -4,7 +4,7 @@
 #ifndef RAFTD_TESTS_CRASH_WORKLOAD_H
 #define RAFTD_TESTS_CRASH_WORKLOAD_H
 
-#include "storage/snapshot_file.h"
+#include "storage/snapshot/snapshot_file.h"
 
 #include "tests/unit/storage/fixture.h"
 

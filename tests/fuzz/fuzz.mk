@@ -4,7 +4,7 @@ fuzz_uses_message := $(uses_server)
 fuzz_uses_sessions := $(uses_server)
 fuzz_uses_http := $(uses_api)
 fuzz_uses_snapshot := $(uses_storage)
-# What a target needs beside the rooms.
+# What a target needs beside the archives.
 fuzz_helpers_routes := $(BUILD)/tests/unit/api/fake_node.o $(BUILD)/tests/fuzz/tokens_held.o
 fuzz_helpers_http := $(BUILD)/tests/fuzz/tokens_held.o
 fuzz_uses_routes := $(uses_api)

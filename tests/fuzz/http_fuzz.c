@@ -11,7 +11,7 @@
 #include "api/http/target.h"
 
 #include "server/base/memory.h"
-#include "server/peers/answer_head.h"
+#include "server/peers/response_head.h"
 #include "tests/fuzz/tokens_held.h"
 
 #include <stdio.h>

@@ -3,7 +3,7 @@
  * restored instead. */
 #include "tests/fuzz/check_here.h"
 
-#include "tests/unit/machine/driver.h"
+#include "tests/unit/server/machine/driver.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

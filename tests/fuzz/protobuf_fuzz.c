@@ -2,7 +2,7 @@
  * taken is the same after it was written and read again, as protobuf and as JSON. */
 #include "tests/fuzz/check_here.h"
 
-#include "server/machine/etcd/protobuf.h"
+#include "server/machine/etcd/codec/protobuf.h"
 #include "server/machine/etcd/response.h"
 #include "server/machine/etcd/service_request.h"
 

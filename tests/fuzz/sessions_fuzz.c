@@ -4,7 +4,7 @@
 #include "tests/fuzz/check_here.h"
 
 #include "server/sessions/sessions.h"
-#include "tests/unit/machine/driver.h"
+#include "tests/unit/server/machine/driver.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -15,7 +15,7 @@
 #include "server/base/memory.h"
 #include "storage/bytes.h"
 #include "storage/crc32c.h"
-#include "storage/snapshot_directory.h"
+#include "storage/snapshot/snapshot_directory.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -19,8 +19,8 @@
 #include "storage/crc32c.h"
 #include "storage/floor.h"
 #include "storage/identity.h"
-#include "storage/log_file.h"
-#include "storage/manifest.h"
+#include "storage/leveldb/log_file.h"
+#include "storage/leveldb/manifest.h"
 #include "storage/record.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);

@@ -1,12 +1,12 @@
-/* Any bytes to what reads the beginnings of things: of a connection (api/http/greeting.h), of messages, of the fields of a
- * call. However they are cut, the same is found.
+/* Any bytes to what reads the beginnings of things: of a connection (api/http/protocol_detection.h), of messages, of the
+ * fields of a call. However they are cut, the same is found.
  *
  *     byte 0   so many bytes come at once; 0: all
  *     others   as they are to each reader */
-#include "api/grpc/head.h"
+#include "api/grpc/headers.h"
 #include "api/grpc/incoming.h"
-#include "api/grpc/text.h"
-#include "api/http/greeting.h"
+#include "api/grpc/status_text.h"
+#include "api/http/protocol_detection.h"
 
 #include "server/base/memory.h"
 

@@ -1,7 +1,7 @@
 #include "disk.h"
 
 #include "server/base/memory.h"
-#include "storage/batch.h"
+#include "storage/leveldb/batch.h"
 #include "storage/record.h"
 #include "storage/store.h"
 #include "storage/store_reading.h"

@@ -1,6 +1,6 @@
-/* A store whose bytes are those of raftd's: each write is made a batch by storage/batch.c, what the batch holds is kept as
- * it is, and everything that is read comes from decoding it (storage/record.h). LevelDB alone is left out: of a batch all
- * is there or nothing. */
+/* A store whose bytes are those of raftd's: each write is made a batch by storage/leveldb/batch.c, what the batch holds is
+ * kept as it is, and everything that is read comes from decoding it (storage/record.h). LevelDB alone is left out: of a
+ * batch all is there or nothing. */
 #ifndef TESTS_SIMULATION_DISK_H
 #define TESTS_SIMULATION_DISK_H
 

@@ -7,7 +7,7 @@
  * (clients.c), operators change the cluster (operators.c), and a little time passes, in which everything happens that is
  * due. After each turn of each node, and for each write and answer, the invariants are looked at (cluster_truth.h). After
  * the last step all faults end: the cluster must get to work, come to rest and be of one mind (ending.c). Then what clients
- * were told must fit the one committed history (answers.c) and be linearizable (tests/linear).
+ * were told must fit the one committed history (answers.c) and be linearizable (tests/support/linear).
  *
  * Random numbers. Each kind of decision draws from a stream of its own: a fault that is switched off changes no other
  * draw, and fewer steps are the beginning of more. Same seed and options: the same trace, byte for byte.
@@ -17,7 +17,7 @@
 #define TESTS_SIMULATION_SIMULATION_H
 
 #include "tests/unit/server/cluster_members.h"
-#include "tests/linear/linear.h"
+#include "tests/support/linear/linear.h"
 #include "tests/unit/server/cluster_truth.h"
 
 /* Exit codes. A crash is a signal, a failed assertion of the product's or a sanitizer's word; safety, a broken invariant or

@@ -1,11 +1,11 @@
-/* The machine `etcd`: keys with revisions, transactions and leases, for the JSON gateway of etcd's v3 API (api/gateway).
+/* The machine `etcd`: keys with revisions, transactions and leases, for the JSON gateway of etcd's v3 API (api/etcd).
  *
  * Commands and queries are etcd's own requests under the name of what is asked; request.h lists them. Results are etcd's
  * answers, but for what differs between nodes: cluster, member and term are left out of the header. What etcd refuses
  * because of the state is a result as well, {"error":TEXT,"code":N} with the code of gRPC. */
 #include "server/machine/etcd/etcd.h"
 
-#include "server/machine/etcd/base64.h"
+#include "server/machine/etcd/codec/base64.h"
 #include "server/machine/etcd/events.h"
 #include "server/machine/etcd/range.h"
 #include "server/machine/etcd/snapshot.h"

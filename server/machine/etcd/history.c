@@ -1,7 +1,7 @@
 #include "server/machine/etcd/history.h"
 
 #include "server/base/memory.h"
-#include "server/machine/cow_tree.h"
+#include "server/machine/btree/cow_tree.h"
 
 #include <assert.h>
 #include <stdlib.h>

@@ -1,8 +1,8 @@
 /* What was changed lately, in order: each change with the pair before it, so that it can be told to watches and undone for
  * who reads an old revision. Its length is a matter of the state, the same on every node (store.h trims it).
  *
- * Changes stand in blocks, which are shared and copied as nodes of the tree are (server/machine/cow_node.h): a million of
- * them are set aside for a snapshot in an instant. */
+ * Changes stand in blocks, which are shared and copied as nodes of the tree are (server/machine/btree/cow_node.h): a
+ * million of them are set aside for a snapshot in an instant. */
 #ifndef RAFTD_MACHINE_ETCD_HISTORY_H
 #define RAFTD_MACHINE_ETCD_HISTORY_H
 

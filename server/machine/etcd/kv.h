@@ -1,9 +1,9 @@
-/* A key with its value and what etcd knows of it, as one counted pair (server/machine/pair.h): the pair's value is four
- * numbers and the bytes of the value. */
+/* A key with its value and what etcd knows of it, as one counted pair (server/machine/btree/pair.h): the pair's value is
+ * four numbers and the bytes of the value. */
 #ifndef RAFTD_MACHINE_ETCD_KV_H
 #define RAFTD_MACHINE_ETCD_KV_H
 
-#include "server/machine/pair.h"
+#include "server/machine/btree/pair.h"
 
 struct kv {
     int64_t create_revision;

@@ -1,6 +1,6 @@
 #include "server/machine/etcd/lease.h"
 
-#include "server/machine/cow_cursor.h"
+#include "server/machine/btree/cow_cursor.h"
 
 #include <assert.h>
 #include <endian.h>

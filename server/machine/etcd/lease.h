@@ -6,7 +6,7 @@
 #ifndef RAFTD_MACHINE_ETCD_LEASE_H
 #define RAFTD_MACHINE_ETCD_LEASE_H
 
-#include "server/machine/cow_tree.h"
+#include "server/machine/btree/cow_tree.h"
 
 enum {
     LEASE_TTL_MIN_S = 2 /* As etcd with its default election time-out. */

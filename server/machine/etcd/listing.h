@@ -7,7 +7,7 @@
 #ifndef RAFTD_MACHINE_ETCD_LISTING_H
 #define RAFTD_MACHINE_ETCD_LISTING_H
 
-#include "server/machine/cow_cursor.h"
+#include "server/machine/btree/cow_cursor.h"
 #include "server/machine/etcd/reply.h"
 #include "server/machine/etcd/request.h"
 #include "server/machine/etcd/store.h"

@@ -1,6 +1,6 @@
 #include "server/machine/etcd/range.h"
 
-#include "server/machine/key_walk.h"
+#include "server/machine/btree/key_walk.h"
 
 static const struct fault *write_pairs(struct etcd_listing *listing, bool keys_only, struct json_writer *writer) {
     const struct pair *pair = etcd_listing_next(listing);

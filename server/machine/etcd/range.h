@@ -12,7 +12,7 @@ const struct fault *etcd_range_write(const struct store *store, const struct etc
                                      struct json_writer *writer);
 
 enum { ETCD_BROWSE_MAX = 1000 /* Keys and folders on a page. */ };
-/* A page of keys and folders, which etcd does not have: server/machine/key_walk.h. */
+/* A page of keys and folders, which etcd does not have: server/machine/btree/key_walk.h. */
 void etcd_browse_write(const struct store *store, const struct etcd_browse *request, struct json_writer *writer);
 
 #endif

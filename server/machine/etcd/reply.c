@@ -1,6 +1,6 @@
 #include "server/machine/etcd/reply.h"
 
-#include "server/machine/etcd/base64.h"
+#include "server/machine/etcd/codec/base64.h"
 #include "server/machine/etcd/lease.h"
 #include "server/machine/etcd/store.h"
 

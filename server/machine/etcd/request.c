@@ -1,6 +1,6 @@
 #include "server/machine/etcd/request.h"
 
-#include "server/machine/etcd/message_table.h"
+#include "server/machine/etcd/codec/message_table.h"
 #include "server/machine/etcd/range.h"
 #include "server/machine/etcd/store.h"
 #include "server/machine/etcd/txn_check.h"

@@ -6,7 +6,7 @@
 #ifndef RAFTD_MACHINE_ETCD_REQUEST_H
 #define RAFTD_MACHINE_ETCD_REQUEST_H
 
-#include "server/machine/etcd/message.h"
+#include "server/machine/etcd/codec/message.h"
 
 enum etcd_sort_order { ETCD_UNSORTED, ETCD_ASCEND, ETCD_DESCEND };
 enum etcd_sort_target { ETCD_BY_KEY, ETCD_BY_VERSION, ETCD_BY_CREATE, ETCD_BY_MOD, ETCD_BY_VALUE, ETCD_SORT_TARGETS };
@@ -27,7 +27,7 @@ struct etcd_range {
     int64_t max_create_revision;
 };
 
-/* No request of etcd: keys as a person goes through them (server/machine/key_walk.h). */
+/* No request of etcd: keys as a person goes through them (server/machine/btree/key_walk.h). */
 struct etcd_browse {
     struct json_span prefix;
     struct json_span after;

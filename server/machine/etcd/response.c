@@ -1,6 +1,6 @@
 #include "server/machine/etcd/response.h"
 
-#include "server/machine/etcd/message_table.h"
+#include "server/machine/etcd/codec/message_table.h"
 #include "server/machine/etcd/service_request.h"
 
 #define SHAPE(type, table) ETCD_MESSAGE_OF(type, table)

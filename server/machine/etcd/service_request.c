@@ -1,6 +1,6 @@
 #include "server/machine/etcd/service_request.h"
 
-#include "server/machine/etcd/message_table.h"
+#include "server/machine/etcd/codec/message_table.h"
 
 const struct etcd_message etcd_empty_request = {.size = 1};
 

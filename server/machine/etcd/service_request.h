@@ -2,7 +2,7 @@
 #ifndef RAFTD_MACHINE_ETCD_SERVICE_REQUEST_H
 #define RAFTD_MACHINE_ETCD_SERVICE_REQUEST_H
 
-#include "server/machine/etcd/message.h"
+#include "server/machine/etcd/codec/message.h"
 
 /* One whose members do not matter. */
 extern const struct etcd_message etcd_empty_request;

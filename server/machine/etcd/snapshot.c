@@ -1,7 +1,7 @@
 #include "server/machine/etcd/snapshot.h"
 
 #include "server/base/memory.h"
-#include "server/machine/cow_cursor.h"
+#include "server/machine/btree/cow_cursor.h"
 #include "server/machine/etcd/txn_check.h"
 #include "server/machine/operation.h"
 #include "server/machine/snapshot_stream.h"

@@ -11,7 +11,7 @@
 #include "server/machine/etcd/history.h"
 #include "server/machine/etcd/key_range.h"
 #include "server/machine/etcd/lease.h"
-#include "server/machine/etcd/marks.h"
+#include "server/machine/etcd/checkpoints.h"
 #include "server/machine/machine.h"
 
 enum {

@@ -4,7 +4,7 @@
 #include "server/machine/etcd/txn.h"
 
 #include "server/base/memory.h"
-#include "server/machine/cow_cursor.h"
+#include "server/machine/btree/cow_cursor.h"
 #include "server/machine/etcd/listing.h"
 #include "server/machine/etcd/range.h"
 

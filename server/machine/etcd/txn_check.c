@@ -2,7 +2,7 @@
 
 #include "server/base/memory.h"
 #include "server/machine/etcd/key_range.h"
-#include "server/machine/pair.h"
+#include "server/machine/btree/pair.h"
 
 #include <stdlib.h>
 

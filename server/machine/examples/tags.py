@@ -6,7 +6,7 @@ propose {"untag": "red", "thing": "apple"}  the same
 query   {"tag": "red"}                      the things that have it, in order
 query   {"thing": "apple"}                  its tags, in order
 
-server/machine/machine_exec.h says what raftd asks; what is printed to standard error goes to the node's log. The same commands must do the
+server/machine/plugin/machine_exec.h says what raftd asks; what is printed to standard error goes to the node's log. The same commands must do the
 same on every node: so nothing here looks at a clock, and what has no order of its own (a set) is sorted before it is told."""
 
 import json

@@ -1,7 +1,7 @@
 #include "server/node/clients/cluster_time.h"
 
 #include "server/node/disk_space.h"
-#include "server/node/membership/taking_in.h"
+#include "server/node/membership/admission.h"
 #include "server/node/node_state.h"
 
 static bool has_time(const struct node *node) {

@@ -2,7 +2,7 @@
 
 #include "server/node/clients/level_raise.h"
 #include "server/node/clients/member_levels.h"
-#include "server/node/membership/taking_in.h"
+#include "server/node/membership/admission.h"
 #include "server/node/node_state.h"
 
 static bool is_wanted(const struct node *node) {

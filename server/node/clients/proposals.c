@@ -3,7 +3,7 @@
 #include "server/base/memory.h"
 #include "server/node/clients/cluster_time.h"
 #include "server/node/disk_space.h"
-#include "server/node/membership/taking_in.h"
+#include "server/node/membership/admission.h"
 #include "server/node/node_state.h"
 #include "server/node/traces.h"
 

@@ -1,5 +1,5 @@
 /* How nodes that were told one name and how many they are to be (`--discover raftd:8001 --expect 3`) find each other. The
- * host looks the name up (server/operations/lookup.h) and says what it found; what is there is asked who it is
+ * host looks the name up (server/bootstrap/lookup.h) and says what it found; what is there is asked who it is
  * (/raft/v1/probe).
  *
  *     BLANK, no cluster seen    the list of --cluster is made here: this node and the blank ones that answer, of those the

@@ -1,6 +1,6 @@
 #include "server/node/membership/formation.h"
 
-#include "server/node/membership/taking_in.h"
+#include "server/node/membership/admission.h"
 #include "server/node/membership/founding_log.h"
 #include "server/node/node_state.h"
 #include "server/node/peer_table.h"

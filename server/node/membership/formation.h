@@ -58,7 +58,7 @@ void formation_adopt(struct node *node, const struct message_probe_answer *answe
 void formation_written(struct node *node);
 /* Where somebody is who belongs to a formed cluster that this disk is none of; NULL: nobody said so. */
 const char *formation_disowner_url(const struct formation *formation);
-/* Where a restored node is that waits for this blank one to join (server/operations/restore.h); NULL: nobody said so. */
+/* Where a restored node is that waits for this blank one to join (server/bootstrap/restore.h); NULL: nobody said so. */
 const char *formation_restored_url(const struct formation *formation);
 /* A peer's probe, in any state. `joins`: this node asks to be taken in. */
 void formation_receive_probe(struct node *node, const struct message_request *request, bool joins, uint64_t ticket);

@@ -1,6 +1,6 @@
 /* How a blank node gets into a cluster that runs: by --join, by --replace in the place of the one that lost its disk
  * (docs/members.md) or that was removed, or because one of its --cluster list is restored from a backup
- * (server/operations/restore.h).
+ * (server/bootstrap/restore.h).
  *
  *     asks who is there (probe) --- a member ---> asks it to change the members ---> the leader calls: formation_claimed
  *

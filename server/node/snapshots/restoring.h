@@ -7,7 +7,7 @@
 #include "server/machine/machine.h"
 #include "server/members/members.h"
 #include "server/sessions/sessions.h"
-#include "storage/snapshot_file.h"
+#include "storage/snapshot/snapshot_file.h"
 
 struct node;
 

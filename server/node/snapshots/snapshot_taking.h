@@ -4,7 +4,7 @@
 #ifndef RAFTD_SNAPSHOT_TAKING_H
 #define RAFTD_SNAPSHOT_TAKING_H
 
-#include "storage/snapshot_file.h"
+#include "storage/snapshot/snapshot_file.h"
 
 #include <stdatomic.h>
 

@@ -17,7 +17,7 @@
 #include "server/node/events.h"
 #include "server/node/membership/discovery.h"
 #include "server/node/membership/formation.h"
-#include "server/node/membership/taking_in.h"
+#include "server/node/membership/admission.h"
 #include "server/node/membership/joining.h"
 #include "server/node/membership/leader_shutdown.h"
 #include "server/node/membership/leader_transfer.h"

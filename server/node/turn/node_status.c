@@ -6,7 +6,7 @@
 #include "server/node/disk_watch.h"
 #include "server/node/membership/discovery.h"
 #include "server/node/membership/formation.h"
-#include "server/node/membership/taking_in.h"
+#include "server/node/membership/admission.h"
 #include "server/node/membership/joining.h"
 #include "server/node/node_state.h"
 #include "server/node/requests_in_flight.h"

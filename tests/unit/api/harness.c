@@ -4,7 +4,7 @@
 
 #include "server/base/memory.h"
 
-#include "tests/check_main.h"
+#include "tests/support/check_main.h"
 
 #include <arpa/inet.h>
 #include <check.h>

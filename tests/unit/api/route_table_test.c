@@ -4,7 +4,7 @@
 #include "api/http/route.h"
 #include "api/http/parameters.h"
 #include "server/common/problem.h"
-#include "tests/check_main.h"
+#include "tests/support/check_main.h"
 
 #include <cjson/cJSON.h>
 #include <ctype.h>

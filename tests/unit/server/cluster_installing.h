@@ -2,7 +2,7 @@
 #ifndef RAFTD_TESTS_SERVER_CLUSTER_INSTALLING_H
 #define RAFTD_TESTS_SERVER_CLUSTER_INSTALLING_H
 
-#include "storage/snapshot_directory.h"
+#include "storage/snapshot/snapshot_directory.h"
 
 #include <errno.h>
 

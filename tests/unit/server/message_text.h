@@ -10,7 +10,7 @@
 #include "server/base/memory.h"
 #include "server/json/json.h"
 #include "server/peers/message.h"
-#include "tests/unit/json/text.h"
+#include "tests/unit/server/json/text.h"
 
 #define CLUSTER "c0ffee00c0ffee00c0ffee00c0ffee00"
 #define ONE     "00000000000000000000000000000001"

@@ -4,7 +4,7 @@
 #define RAFTD_TESTS_SERVER_PEERS_SIDE_H
 
 #include "server/peers/peers.h"
-#include "tests/check_main.h"
+#include "tests/support/check_main.h"
 #include "tests/unit/server/fake_peer.h"
 #include "tests/unit/server/message_text.h"
 

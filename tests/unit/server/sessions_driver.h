@@ -6,7 +6,7 @@
 #include "server/sessions/sessions.h"
 #include "server/sessions/sessions_table.h"
 
-#include "tests/unit/machine/driver.h"
+#include "tests/unit/server/machine/driver.h"
 
 #include <check.h>
 #include <string.h>

@@ -1,6 +1,6 @@
 #include "server/supervisor.h"
 
-#include "tests/check_main.h"
+#include "tests/support/check_main.h"
 
 #include <errno.h>
 #include <stdbool.h>

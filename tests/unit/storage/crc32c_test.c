@@ -1,6 +1,6 @@
 #include "storage/crc32c.h"
 
-#include "tests/check_main.h"
+#include "tests/support/check_main.h"
 
 #include <string.h>
 

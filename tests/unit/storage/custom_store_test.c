@@ -2,7 +2,7 @@
 #include "storage/floor.h"
 #include "storage/log_store.h"
 
-#include "tests/check_main.h"
+#include "tests/support/check_main.h"
 #include "tests/unit/storage/fixture.h"
 
 #include <pthread.h>

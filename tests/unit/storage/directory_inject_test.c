@@ -1,5 +1,5 @@
 /* The names of directories and what is in them: each system call that syncs or lists them fails in turn. */
-#include "tests/check_main.h"
+#include "tests/support/check_main.h"
 #include "tests/crash/inject.h"
 #include "tests/unit/storage/fixture.h"
 

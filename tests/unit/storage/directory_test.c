@@ -2,7 +2,7 @@
 
 #include "storage/floor.h"
 #include "storage/identity.h"
-#include "tests/check_main.h"
+#include "tests/support/check_main.h"
 #include "tests/unit/storage/fixture.h"
 
 static struct directory *open_ok(const struct fixture *fixture) {

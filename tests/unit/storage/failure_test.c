@@ -1,6 +1,6 @@
 #include "storage/failure.h"
 
-#include "tests/check_main.h"
+#include "tests/support/check_main.h"
 
 #include "server/base/plain_locale.h"
 

@@ -1,6 +1,6 @@
 #include "storage/file.h"
 
-#include "tests/check_main.h"
+#include "tests/support/check_main.h"
 #include "tests/unit/storage/fixture.h"
 
 struct scene {

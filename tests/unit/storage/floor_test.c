@@ -1,6 +1,6 @@
 #include "storage/floor.h"
 
-#include "tests/check_main.h"
+#include "tests/support/check_main.h"
 #include "tests/unit/storage/fixture.h"
 
 static struct floor example(void) {

@@ -1,6 +1,6 @@
 #include "storage/identity.h"
 
-#include "tests/check_main.h"
+#include "tests/support/check_main.h"
 #include "tests/unit/storage/fixture.h"
 
 static struct storage_identity example(void) {

@@ -2,7 +2,7 @@
  */
 #include "storage/store.h"
 
-#include "tests/check_main.h"
+#include "tests/support/check_main.h"
 #include "tests/unit/storage/fixture.h"
 
 START_TEST(it_has_the_identity_it_was_given) {

@@ -3,7 +3,7 @@
 
 #include "storage/bytes.h"
 #include "storage/crc32c.h"
-#include "tests/check_main.h"
+#include "tests/support/check_main.h"
 
 #include <string.h>
 

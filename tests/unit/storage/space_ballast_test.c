@@ -1,6 +1,6 @@
 #include "storage/space.h"
 
-#include "tests/check_main.h"
+#include "tests/support/check_main.h"
 #include "tests/unit/storage/fixture.h"
 
 enum { SIZE = 1 << 20 };

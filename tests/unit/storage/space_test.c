@@ -1,6 +1,6 @@
 #include "storage/space.h"
 
-#include "tests/check_main.h"
+#include "tests/support/check_main.h"
 #include "tests/unit/storage/fixture.h"
 
 /* A file system as the test likes it; each test is a process of its own. The ballast is a real file, and takes its share

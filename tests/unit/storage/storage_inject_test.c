@@ -2,9 +2,9 @@
  * that the directory opens and holds what was promised. */
 #include "storage/space.h"
 
-#include "tests/check_main.h"
+#include "tests/support/check_main.h"
 #include "tests/crash/inject.h"
-#include "tests/unit/storage/snapshot_fixture.h"
+#include "tests/unit/storage/snapshot/snapshot_fixture.h"
 
 #include <errno.h>
 #include <pthread.h>

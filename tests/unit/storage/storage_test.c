@@ -1,7 +1,7 @@
 /* The promises of storage.h, of both implementations: each test runs once on disk and once in memory. */
 #include "storage/storage.h"
 
-#include "tests/check_main.h"
+#include "tests/support/check_main.h"
 #include "tests/unit/storage/fixture.h"
 
 static const char incarnation[] = "00112233445566778899aabbccddeeff";

@@ -1,7 +1,7 @@
 #include "storage/store.h"
 #include "storage/store_reading.h"
 
-#include "tests/check_main.h"
+#include "tests/support/check_main.h"
 
 #include <signal.h>
 #include <stdlib.h>

@@ -3,7 +3,7 @@
 #define RAFTD_TESTS_GRPC_CALLS_H
 
 #include "api/grpc/grpc.h"
-#include "api/http/other_api.h"
+#include "api/http/extension_api.h"
 #include "tests/unit/api/harness.h"
 
 #include <gnutls/gnutls.h>

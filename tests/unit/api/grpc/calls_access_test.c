@@ -1,6 +1,6 @@
 /* Who may call, what is written down of it, and when a node sends its clients elsewhere. */
-#include "tests/check_main.h"
-#include "tests/unit/api/gateway/gateway.h"
+#include "tests/support/check_main.h"
+#include "tests/unit/api/etcd/gateway.h"
 #include "tests/unit/api/grpc/calls.h"
 
 #include <stdio.h>

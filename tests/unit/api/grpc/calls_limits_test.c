@@ -1,6 +1,6 @@
 /* What a client may take of a node, and for how long. */
 #include "api/grpc/incoming.h"
-#include "tests/check_main.h"
+#include "tests/support/check_main.h"
 #include "tests/unit/api/grpc/calls.h"
 
 #include "server/base/memory.h"

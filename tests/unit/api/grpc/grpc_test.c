@@ -1,6 +1,6 @@
 /* Calls on loopback sockets, by a client of libnghttp2's. */
 #include "api/grpc/incoming.h"
-#include "tests/check_main.h"
+#include "tests/support/check_main.h"
 #include "tests/unit/api/grpc/calls.h"
 
 #include "server/base/memory.h"

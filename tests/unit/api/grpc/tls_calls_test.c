@@ -1,6 +1,6 @@
 /* Calls inside TLS: who gets HTTP/2 there, and from how many pieces. */
 #include "api/grpc/incoming.h"
-#include "tests/check_main.h"
+#include "tests/support/check_main.h"
 #include "tests/unit/api/grpc/calls.h"
 #include "tests/unit/server/access/certificates.h"
 

@@ -3,7 +3,7 @@
 
 #include "api/route_table.h"
 
-#include "tests/check_main.h"
+#include "tests/support/check_main.h"
 #include "tests/unit/api/harness.h"
 
 #include <stdlib.h>

@@ -1,6 +1,6 @@
 #include "api/http/allowance.h"
 
-#include "tests/check_main.h"
+#include "tests/support/check_main.h"
 
 START_TEST(what_is_held_grows_up_to_the_last_byte_and_no_further) {
     struct allowance allowance = {.max = 100};

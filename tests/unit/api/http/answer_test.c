@@ -1,7 +1,7 @@
 #include "api/http/answer.h"
 
 #include "server/base/memory.h"
-#include "tests/check_main.h"
+#include "tests/support/check_main.h"
 #include "tests/unit/api/harness.h"
 
 #include <string.h>

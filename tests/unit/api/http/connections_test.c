@@ -1,8 +1,8 @@
 /* Deadlines, hang-ups and the limit, on a clock that the test moves. */
 #include "api/http/connections.h"
 
-#include "tests/check_main.h"
-#include "tests/fake_tls.h"
+#include "tests/support/check_main.h"
+#include "tests/support/fake_tls.h"
 #include "tests/unit/api/harness.h"
 
 #include <stdlib.h>

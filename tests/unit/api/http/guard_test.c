@@ -1,6 +1,6 @@
 #include "api/http/guard.h"
 
-#include "tests/check_main.h"
+#include "tests/support/check_main.h"
 #include "tests/unit/api/fake_node.h"
 
 #include <string.h>

@@ -2,7 +2,7 @@
 #include "api/http/http.h"
 
 #include "api/http/connections.h"
-#include "tests/check_main.h"
+#include "tests/support/check_main.h"
 #include "tests/unit/api/harness.h"
 
 #include <string.h>

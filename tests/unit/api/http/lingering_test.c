@@ -1,6 +1,6 @@
 #include "api/http/lingering.h"
 
-#include "tests/check_main.h"
+#include "tests/support/check_main.h"
 
 #include <sys/resource.h>
 #include <sys/socket.h>

@@ -1,6 +1,6 @@
 #include "api/http/listen.h"
 
-#include "tests/check_main.h"
+#include "tests/support/check_main.h"
 
 #include <arpa/inet.h>
 #include <errno.h>

@@ -1,7 +1,7 @@
 /* What makes a retry known, and all that is refused there. */
 #include "api/http/parameters.h"
 
-#include "tests/check_main.h"
+#include "tests/support/check_main.h"
 #include "tests/unit/api/harness.h"
 
 #include <stdio.h>

@@ -1,6 +1,6 @@
 #include "api/http/parameters.h"
 
-#include "tests/check_main.h"
+#include "tests/support/check_main.h"
 
 #include <stdio.h>
 #include <string.h>

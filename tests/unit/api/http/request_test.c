@@ -3,7 +3,7 @@
 
 #include "api/http/http.h"
 #include "api/http/lingering.h"
-#include "tests/check_main.h"
+#include "tests/support/check_main.h"
 #include "tests/unit/api/harness.h"
 
 #include <stdio.h>

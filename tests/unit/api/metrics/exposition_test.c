@@ -1,6 +1,6 @@
 #include "api/metrics/exposition.h"
 
-#include "tests/check_main.h"
+#include "tests/support/check_main.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -2,7 +2,7 @@
 
 #include "api/route_table.h"
 
-#include "tests/check_main.h"
+#include "tests/support/check_main.h"
 
 #include <string.h>
 

@@ -1,6 +1,6 @@
 #include "api/metrics/process.h"
 
-#include "tests/check_main.h"
+#include "tests/support/check_main.h"
 
 #include <fcntl.h>
 #include <stdlib.h>

@@ -1,8 +1,8 @@
 /* What is remembered of the last minutes, on a clock that the test moves. */
 #include "api/metrics/samples.h"
 
-#include "api/http/inside.h"
-#include "tests/check_main.h"
+#include "api/http/internal.h"
+#include "tests/support/check_main.h"
 #include "tests/unit/api/harness.h"
 
 #include <stdlib.h>

@@ -1,6 +1,6 @@
 #include "api/routes/member_list.h"
 
-#include "tests/check_main.h"
+#include "tests/support/check_main.h"
 #include "tests/unit/api/harness.h"
 
 START_TEST(the_configuration_lists_voters_and_learners) {

@@ -1,9 +1,9 @@
 #include "api/routes/propose_lines.h"
 #include "api/http/connections.h"
 
-#include "api/http/inside.h"
+#include "api/http/internal.h"
 #include "server/base/memory.h"
-#include "tests/check_main.h"
+#include "tests/support/check_main.h"
 #include "tests/unit/api/harness.h"
 
 #include <stdlib.h>

@@ -1,6 +1,6 @@
 #include "api/routes/query.h"
 
-#include "tests/check_main.h"
+#include "tests/support/check_main.h"
 #include "tests/unit/api/stream_reader.h"
 
 #define TARGET "/v1/query?q=1&wait=10s"

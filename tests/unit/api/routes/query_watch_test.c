@@ -2,7 +2,7 @@
 
 #include "api/routes/event_stream.h"
 
-#include "tests/check_main.h"
+#include "tests/support/check_main.h"
 #include "tests/unit/api/stream_reader.h"
 
 #define TARGET  "/v1/query/watch?q=1"

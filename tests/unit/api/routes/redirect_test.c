@@ -1,8 +1,8 @@
 #include "api/routes/redirect.h"
 #include "api/http/connections.h"
-#include "api/http/inside.h"
+#include "api/http/internal.h"
 
-#include "tests/check_main.h"
+#include "tests/support/check_main.h"
 #include "tests/unit/api/harness.h"
 
 #include <stdio.h>

@@ -1,8 +1,8 @@
 #include "api/routes/snapshot.h"
 
 #include "server/base/memory.h"
-#include "storage/snapshot_file.h"
-#include "tests/check_main.h"
+#include "storage/snapshot/snapshot_file.h"
+#include "tests/support/check_main.h"
 #include "tests/unit/api/harness.h"
 
 #include <stdio.h>

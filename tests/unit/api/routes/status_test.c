@@ -1,7 +1,7 @@
 #include "api/routes/status.h"
 
 #include "api/metrics/http_metrics.h"
-#include "tests/check_main.h"
+#include "tests/support/check_main.h"
 #include "tests/unit/api/harness.h"
 
 #include <string.h>

@@ -1,6 +1,6 @@
 #include "api/routes/transfer.h"
 
-#include "tests/check_main.h"
+#include "tests/support/check_main.h"
 #include "tests/unit/api/harness.h"
 
 #include <string.h>

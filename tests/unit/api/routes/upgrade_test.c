@@ -1,6 +1,6 @@
 #include "api/routes/upgrade.h"
 
-#include "tests/check_main.h"
+#include "tests/support/check_main.h"
 #include "tests/unit/api/harness.h"
 
 START_TEST(the_answer_tells_the_level_and_that_there_is_no_way_back) {

@@ -3,7 +3,7 @@
 
 #include "api/routes/event_stream.h"
 
-#include "tests/check_main.h"
+#include "tests/support/check_main.h"
 #include "tests/unit/api/stream_reader.h"
 
 #define OPENING "\r\n\r\nid: 4\n\n: every committed command from here on\n\n"

@@ -1,7 +1,7 @@
 #include "server/access/audit.h"
 
 #include "server/json/json.h"
-#include "tests/check_main.h"
+#include "tests/support/check_main.h"
 
 #include <fcntl.h>
 #include <signal.h>

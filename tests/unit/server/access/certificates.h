@@ -3,7 +3,7 @@
 #define RAFTD_TESTS_CERTIFICATES_H
 
 #include "server/access/tls.h"
-#include "tests/check_main.h"
+#include "tests/support/check_main.h"
 
 #include <stdio.h>
 #include <stdlib.h>

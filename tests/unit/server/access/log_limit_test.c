@@ -1,5 +1,5 @@
 #include "server/access/log_limit.h"
-#include "tests/check_main.h"
+#include "tests/support/check_main.h"
 
 START_TEST(window_allows_few_distinct_lines) {
     struct log_limit limit = {0};

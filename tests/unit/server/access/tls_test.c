@@ -1,6 +1,6 @@
 /* The files of TLS: what is taken, what is refused, and that they are read again. */
 #include "server/access/tls.h"
-#include "tests/check_main.h"
+#include "tests/support/check_main.h"
 #include "tests/unit/server/access/certificates.h"
 
 #include <stdio.h>

@@ -1,6 +1,6 @@
 /* The token file: what is read from it, what is refused, and that it is read again when it changes. */
 #include "server/access/tokens.h"
-#include "tests/check_main.h"
+#include "tests/support/check_main.h"
 
 #include <stdio.h>
 #include <stdlib.h>

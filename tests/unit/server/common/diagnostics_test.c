@@ -1,7 +1,7 @@
 #include "server/common/diagnostics.h"
 
 #include "server/json/json.h"
-#include "tests/check_main.h"
+#include "tests/support/check_main.h"
 
 #include <stdio.h>
 #include <string.h>

@@ -1,6 +1,6 @@
 #include "server/common/file_watch.h"
 
-#include "tests/check_main.h"
+#include "tests/support/check_main.h"
 
 #include <semaphore.h>
 #include <stdio.h>

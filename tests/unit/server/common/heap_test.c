@@ -1,6 +1,6 @@
 #include "server/common/heap.h"
 
-#include "tests/check_main.h"
+#include "tests/support/check_main.h"
 
 #include <malloc.h>
 #include <stdbool.h>

@@ -1,7 +1,7 @@
 #include "server/common/diagnostics.h"
 #include "server/common/line_writer.h"
 
-#include "tests/check_main.h"
+#include "tests/support/check_main.h"
 
 #include <fcntl.h>
 #include <inttypes.h>

@@ -1,6 +1,6 @@
 /* The table of codes, and details that fit. */
 #include "server/common/problem.h"
-#include "tests/check_main.h"
+#include "tests/support/check_main.h"
 
 #include <string.h>
 

@@ -1,6 +1,6 @@
 #include "server/disk/disk_batch.h"
 
-#include "tests/check_main.h"
+#include "tests/support/check_main.h"
 
 #include <string.h>
 #include <time.h>

@@ -1,6 +1,6 @@
 #include "server/disk/disk_jobs.h"
 
-#include "tests/check_main.h"
+#include "tests/support/check_main.h"
 
 #include <pthread.h>
 

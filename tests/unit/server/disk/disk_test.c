@@ -2,7 +2,7 @@
 #include "server/disk/disk_batch.h"
 
 #include "server/base/memory.h"
-#include "tests/check_main.h"
+#include "tests/support/check_main.h"
 
 #include <locale.h>
 #include <pthread.h>

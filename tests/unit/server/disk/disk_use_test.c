@@ -1,6 +1,6 @@
 #include "server/disk/disk_use.h"
 
-#include "tests/check_main.h"
+#include "tests/support/check_main.h"
 
 /* -- A data directory that grows, and a disk thread that does its one job when the test wants it. -- */
 

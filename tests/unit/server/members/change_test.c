@@ -1,6 +1,6 @@
 /* Changes of the members: their JSON form, and what they mean for the members that there are. */
 #include "server/members/change.h"
-#include "tests/check_main.h"
+#include "tests/support/check_main.h"
 #include "tests/unit/server/message_text.h"
 
 static struct members_member node(raft_node_id id, bool voter) {

@@ -1,6 +1,6 @@
 /* Lists of members: their order, their JSON form, URLs, and the list of the command line. */
 #include "server/members/members.h"
-#include "tests/check_main.h"
+#include "tests/support/check_main.h"
 #include "tests/unit/server/message_text.h"
 
 static struct members_member member(raft_node_id id) {

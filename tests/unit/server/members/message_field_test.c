@@ -1,6 +1,6 @@
 /* Fields of an object by a table. What each message makes of it is tested with the messages. */
 #include "server/members/message_field.h"
-#include "tests/check_main.h"
+#include "tests/support/check_main.h"
 #include "tests/unit/server/message_text.h"
 
 static const struct message_place top = {NULL, 0};

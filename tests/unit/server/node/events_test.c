@@ -1,5 +1,5 @@
 #include "tests/unit/server/cluster.h"
-#include "tests/check_main.h"
+#include "tests/support/check_main.h"
 
 #include "server/node/events.h"
 

@@ -1,6 +1,6 @@
 #include "server/node/failovers.h"
 
-#include "tests/check_main.h"
+#include "tests/support/check_main.h"
 #include "tests/unit/server/cluster.h"
 
 static struct failover read_last(struct cluster *cluster, size_t at) {

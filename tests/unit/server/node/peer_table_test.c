@@ -1,7 +1,7 @@
 /* The one way to ask other nodes who they are. */
 #include "server/node/peer_table.h"
 #include "tests/unit/server/cluster_forming.h"
-#include "tests/check_main.h"
+#include "tests/support/check_main.h"
 
 enum { EVERY_MS = 200 };
 

@@ -1,6 +1,6 @@
 #include "tests/unit/server/cluster.h"
 #include "tests/unit/server/cluster_diverging.h"
-#include "tests/check_main.h"
+#include "tests/support/check_main.h"
 
 START_TEST(the_same_index_has_the_same_hash_whatever_was_restarted_or_installed) {
     struct cluster *cluster = cluster_create(3, 1);

@@ -1,6 +1,6 @@
 #include "tests/unit/server/cluster.h"
 #include "tests/unit/server/cluster_installing.h"
-#include "tests/check_main.h"
+#include "tests/support/check_main.h"
 
 #include "server/node/traces.h"
 

@@ -1,6 +1,6 @@
 #include "server/options/memory_limit.h"
 
-#include "tests/check_main.h"
+#include "tests/support/check_main.h"
 
 #include <check.h>
 #include <stdio.h>

@@ -1,6 +1,6 @@
 #include "server/options/options.h"
 
-#include "tests/check_main.h"
+#include "tests/support/check_main.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -1,6 +1,6 @@
 /* One side of a pair of sockets is a connection, the other one the node that answers. */
 #include "server/peers/append_connections.h"
-#include "tests/check_main.h"
+#include "tests/support/check_main.h"
 
 #include <poll.h>
 #include <stdio.h>

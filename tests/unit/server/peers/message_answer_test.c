@@ -1,6 +1,6 @@
 /* Answers: what is written is read again, half answers are none, and problems come from anybody. */
 #include "server/peers/message.h"
-#include "tests/check_main.h"
+#include "tests/support/check_main.h"
 #include "tests/unit/server/message_text.h"
 
 #define HEAD    "\"from\":2,\"incarnation\":\"" TWO "\",\"term\":7,\"round\":9"

@@ -1,6 +1,6 @@
 /* Entries in requests: their order, their types, their payloads, and many of them. */
 #include "server/peers/message_parts.h"
-#include "tests/check_main.h"
+#include "tests/support/check_main.h"
 #include "tests/unit/server/message_text.h"
 
 static bool read_entries(const char *text, struct raft_entry_id prev, raft_term term, struct raft_entry **out_entries,

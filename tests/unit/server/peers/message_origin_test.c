@@ -1,5 +1,5 @@
 /* Forwarded proposals that are not plain: what is written is read, and what makes no sense is refused. */
-#include "tests/check_main.h"
+#include "tests/support/check_main.h"
 #include "tests/unit/server/message_text.h"
 
 static char *propose_text(const struct message_propose *propose) {

@@ -1,6 +1,6 @@
 /* Problem objects and lines, as clients and peers see them. */
 #include "server/peers/message_parts.h"
-#include "tests/check_main.h"
+#include "tests/support/check_main.h"
 #include "tests/unit/server/message_text.h"
 
 static char *problem_text(const struct problem *problem, bool changing) {

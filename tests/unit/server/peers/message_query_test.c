@@ -1,7 +1,7 @@
 /* Pieces of snapshot files: what is written is read again, and what is not as it must be is refused by name. */
 #include "server/base/buffer.h"
 #include "server/peers/message.h"
-#include "tests/check_main.h"
+#include "tests/support/check_main.h"
 #include "tests/unit/server/message_text.h"
 
 #define QUERY                                                                                                              \

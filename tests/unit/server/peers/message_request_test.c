@@ -1,6 +1,6 @@
 /* Requests: what is written is read again, and what is not as it must be is refused by name. */
 #include "server/peers/message.h"
-#include "tests/check_main.h"
+#include "tests/support/check_main.h"
 #include "tests/unit/server/message_text.h"
 
 #define HEAD                                                                                                               \

@@ -1,7 +1,7 @@
 /* What all messages share. */
 #include "server/peers/message_parts.h"
 #include "server/base/memory.h"
-#include "tests/check_main.h"
+#include "tests/support/check_main.h"
 #include "tests/unit/server/message_text.h"
 
 #include <stdlib.h>

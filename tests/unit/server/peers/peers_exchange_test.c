@@ -1,6 +1,6 @@
 /* One message at a time, to servers that answer, break, lie, sleep or are not there: how it ends. */
 #include "server/peers/peers.h"
-#include "tests/check_main.h"
+#include "tests/support/check_main.h"
 #include "tests/unit/server/peers_side.h"
 
 #define SILENT "closed without an answer: does that node have --tls-cert?"

@@ -1,6 +1,6 @@
 /* Many messages and gets beside each other, on connections that are used again. */
 #include "server/peers/peers.h"
-#include "tests/check_main.h"
+#include "tests/support/check_main.h"
 #include "tests/unit/server/peers_side.h"
 
 START_TEST(one_connection_serves_one_request_after_the_other) {

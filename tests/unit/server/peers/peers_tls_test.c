@@ -1,6 +1,6 @@
 /* Why a peer cannot be asked over TLS, in words that say what to mend. */
-#include "tests/check_main.h"
-#include "tests/fake_tls.h"
+#include "tests/support/check_main.h"
+#include "tests/support/fake_tls.h"
 #include "tests/unit/server/peers_side.h"
 
 static struct fake_tls server;

@@ -1,6 +1,6 @@
 #include "server/peers/state_votes.h"
 
-#include "tests/check_main.h"
+#include "tests/support/check_main.h"
 
 enum { RIGHT = 100, WRONG = 200, OTHER = 300 };
 

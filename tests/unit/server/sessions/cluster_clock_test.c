@@ -1,6 +1,6 @@
 /* The clock in the log: it goes on from what was seen, with what passes on the leader, and never back. */
 #include "server/sessions/cluster_clock.h"
-#include "tests/check_main.h"
+#include "tests/support/check_main.h"
 
 START_TEST(it_runs_with_the_leaders_own_clock) {
     struct cluster_clock clock = {0};

@@ -1,7 +1,7 @@
 /* Keys as characters and as JSON strings; which origins make sense is asked by message_entry_test and message_origin_test.
  */
 #include "server/sessions/origin.h"
-#include "tests/check_main.h"
+#include "tests/support/check_main.h"
 
 #include <string.h>
 

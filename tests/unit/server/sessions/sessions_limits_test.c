@@ -1,7 +1,7 @@
 /* The limits of the table at their edges: real ones where that is quick, else small ones. */
 #include "server/sessions/sessions.h"
 
-#include "tests/check_main.h"
+#include "tests/support/check_main.h"
 #include "tests/unit/server/sessions_driver.h"
 
 #include <stdio.h>

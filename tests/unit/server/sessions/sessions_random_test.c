@@ -3,7 +3,7 @@
  * must say the same, always. */
 #include "server/sessions/sessions.h"
 
-#include "tests/check_main.h"
+#include "tests/support/check_main.h"
 #include "tests/unit/server/sessions_driver.h"
 
 static const struct sessions_limits limits = {.sessions = 6, .keys = 8, .result_bytes = 40, .result_size = 12};

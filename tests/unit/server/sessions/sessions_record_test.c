@@ -1,6 +1,6 @@
 #include "server/sessions/sessions_record.h"
 
-#include "tests/check_main.h"
+#include "tests/support/check_main.h"
 
 #include <string.h>
 

@@ -1,6 +1,6 @@
 #include "server/sessions/sessions.h"
 
-#include "tests/check_main.h"
+#include "tests/support/check_main.h"
 #include "tests/unit/server/sessions_driver.h"
 
 #include <stdio.h>

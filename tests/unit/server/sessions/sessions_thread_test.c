@@ -1,7 +1,7 @@
 /* Frozen tables written on a thread of their own: what ThreadSanitizer is to watch. */
 #include "server/sessions/sessions.h"
 
-#include "tests/check_main.h"
+#include "tests/support/check_main.h"
 #include "tests/unit/server/sessions_driver.h"
 
 #include <pthread.h>

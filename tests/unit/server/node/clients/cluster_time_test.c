@@ -1,7 +1,7 @@
 /* Time for state machines: nothing ends early, or while its holder could not renew it, or twice; and what is due ends. */
 #include "tests/unit/server/cluster.h"
 #include "tests/unit/server/leases.h"
-#include "tests/check_main.h"
+#include "tests/support/check_main.h"
 
 #include <unistd.h>
 

@@ -2,7 +2,7 @@
 
 #include "tests/unit/server/cluster_forming.h"
 #include "tests/unit/server/cluster_members.h"
-#include "tests/check_main.h"
+#include "tests/support/check_main.h"
 
 enum { SOON_MS = 5000, LONG_MS = 60000 };
 

@@ -1,7 +1,7 @@
 /* The level of a cluster: who is asked, what waits, and what the log, snapshots and new members say of it. */
 #include "tests/unit/server/cluster_members.h"
 #include "tests/unit/server/leases.h"
-#include "tests/check_main.h"
+#include "tests/support/check_main.h"
 
 #define HOLD       "{\"op\":\"hold\",\"lease\":1,\"ttl_ms\":60000}"
 #define HOLD_LATER "{\"op\":\"hold\",\"lease\":2,\"ttl_ms\":60000}"

@@ -1,5 +1,5 @@
 #include "tests/unit/server/cluster_members.h"
-#include "tests/check_main.h"
+#include "tests/support/check_main.h"
 
 /* A node alone with `count` commands of its log after the configuration and the no-op; "a" is i after index i. Its cache
  * holds about `cached` of them. */

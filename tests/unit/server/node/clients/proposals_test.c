@@ -1,5 +1,5 @@
 #include "tests/unit/server/cluster.h"
-#include "tests/check_main.h"
+#include "tests/support/check_main.h"
 
 static size_t commands_in_log(struct cluster *cluster, size_t at) {
     struct client *log = cluster_read_log(cluster, at, 0, NODE_LOG_LIMIT_MAX);

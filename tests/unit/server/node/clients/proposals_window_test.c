@@ -1,7 +1,7 @@
 #include "server/node/turn/node_parts.h"
 
 #include "server/base/memory.h"
-#include "tests/check_main.h"
+#include "tests/support/check_main.h"
 
 #include <stdlib.h>
 

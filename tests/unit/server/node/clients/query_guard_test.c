@@ -2,7 +2,7 @@
 #include "server/node/clients/reads.h"
 
 #include "tests/unit/server/cluster.h"
-#include "tests/check_main.h"
+#include "tests/support/check_main.h"
 
 #include <signal.h>
 

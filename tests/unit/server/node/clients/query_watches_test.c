@@ -1,7 +1,7 @@
 #include "tests/unit/server/cluster.h"
 #include "tests/unit/server/cluster_diverging.h"
 #include "tests/unit/server/cluster_members.h"
-#include "tests/check_main.h"
+#include "tests/support/check_main.h"
 
 /* The map, counting how often it is asked. */
 static struct machine counting;

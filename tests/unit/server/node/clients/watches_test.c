@@ -1,5 +1,5 @@
 #include "tests/unit/server/cluster.h"
-#include "tests/check_main.h"
+#include "tests/support/check_main.h"
 
 /* A watcher that keeps what it is told, and has room for `room` commands more. */
 struct seen {

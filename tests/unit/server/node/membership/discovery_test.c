@@ -1,7 +1,7 @@
 /* Nodes that find each other under one name. The name stands for what the test says, on each node. */
 #include "tests/unit/server/cluster_forming.h"
-#include "tests/check_main.h"
-#include "tests/number_from.h"
+#include "tests/support/check_main.h"
+#include "tests/support/number_from.h"
 
 enum { EXPECT = 3 };
 

@@ -1,6 +1,6 @@
 /* Formation, when nodes die and disks are lost on the way. */
 #include "tests/unit/server/cluster_forming.h"
-#include "tests/check_main.h"
+#include "tests/support/check_main.h"
 
 /* -- Deaths -- */
 

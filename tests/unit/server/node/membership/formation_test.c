@@ -1,5 +1,5 @@
 #include "tests/unit/server/cluster_forming.h"
-#include "tests/check_main.h"
+#include "tests/support/check_main.h"
 
 START_TEST(nodes_started_in_any_order_form_one_cluster) {
     static const size_t orders[][3] = {{0, 1, 2}, {0, 2, 1}, {1, 0, 2}, {1, 2, 0}, {2, 0, 1}, {2, 1, 0}};

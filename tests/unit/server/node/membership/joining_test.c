@@ -1,5 +1,5 @@
 #include "tests/unit/server/cluster_members.h"
-#include "tests/check_main.h"
+#include "tests/support/check_main.h"
 
 static const char *why_waits(struct cluster *cluster, size_t at) {
     static struct node_status status;

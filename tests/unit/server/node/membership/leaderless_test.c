@@ -1,7 +1,7 @@
 #include "tests/unit/server/cluster_members.h"
 
 #include "tests/unit/server/cluster_installing.h"
-#include "tests/check_main.h"
+#include "tests/support/check_main.h"
 
 /* A follower that is cut off while the others remove it, with whatever it proposes. */
 static size_t remove_unseen(struct cluster *cluster) {

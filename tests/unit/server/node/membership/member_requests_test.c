@@ -1,5 +1,5 @@
 #include "tests/unit/server/cluster_members.h"
-#include "tests/check_main.h"
+#include "tests/support/check_main.h"
 
 START_TEST(a_node_that_joins_is_taken_in_by_its_own_request) {
     struct cluster *cluster = members_cluster(4, 3, 1);

@@ -2,7 +2,7 @@
  * written as id and disk, `+` behind one that does not vote yet. */
 #include "server/node/membership/rules.h"
 #include "server/sessions/cluster_entry.h"
-#include "tests/check_main.h"
+#include "tests/support/check_main.h"
 
 #include <stdio.h>
 #include <string.h>

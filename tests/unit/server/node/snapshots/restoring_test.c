@@ -1,9 +1,9 @@
 #include "server/node/snapshots/restoring.h"
 
-#include "server/operations/new_cluster.h"
+#include "server/bootstrap/new_cluster.h"
 
 #include "tests/unit/server/cluster.h"
-#include "tests/check_main.h"
+#include "tests/support/check_main.h"
 
 #define CLUSTER_ID "00112233445566778899aabbccddeeff"
 #define MEMBERS    "{\"voters\":[{\"id\":1,\"url\":\"http://node1:8001\",\"incarnation\":\"" CLUSTER_ID "\"}]}"

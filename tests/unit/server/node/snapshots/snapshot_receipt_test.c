@@ -1,6 +1,6 @@
 #include "tests/unit/server/cluster.h"
 #include "tests/unit/server/cluster_installing.h"
-#include "tests/check_main.h"
+#include "tests/support/check_main.h"
 
 /* A piece as the leader of now would send it to the sleeper, of any file. */
 static struct message_request piece_of(struct installing now, const struct storage_snapshot *snapshot, uint64_t offset,

@@ -1,7 +1,7 @@
 #include "tests/unit/server/cluster.h"
 #include "tests/unit/server/cluster_installing.h"
 #include "tests/unit/server/cluster_members.h"
-#include "tests/check_main.h"
+#include "tests/support/check_main.h"
 
 static int percent(struct installing now) {
     struct node_status status;

@@ -1,7 +1,7 @@
 /* Failures of the disk while a snapshot is written: with real files. */
 #include "tests/unit/server/cluster.h"
 #include "server/node/snapshots/restoring.h"
-#include "tests/check_main.h"
+#include "tests/support/check_main.h"
 
 #include <sys/stat.h>
 #include <unistd.h>

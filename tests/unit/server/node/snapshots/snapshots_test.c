@@ -1,5 +1,5 @@
 #include "tests/unit/server/cluster.h"
-#include "tests/check_main.h"
+#include "tests/support/check_main.h"
 
 /* A cluster in which a snapshot is due after `entries` entries. */
 static size_t form(struct cluster **out_cluster, size_t count, uint64_t seed, uint64_t entries) {

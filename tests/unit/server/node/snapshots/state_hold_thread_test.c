@@ -3,7 +3,7 @@
 #include "server/machine/etcd/listing.h"
 #include "server/node/snapshots/restoring.h"
 
-#include "tests/check_main.h"
+#include "tests/support/check_main.h"
 #include "tests/unit/server/cluster.h"
 
 #include <pthread.h>

@@ -1,6 +1,6 @@
 #include "tests/unit/server/cluster.h"
 #include "tests/unit/server/cluster_diverging.h"
-#include "tests/check_main.h"
+#include "tests/support/check_main.h"
 
 static void await_well(struct cluster *cluster) {
     ck_assert_msg(cluster_run_until(cluster, diverging_all_well, 60000), "not mended");

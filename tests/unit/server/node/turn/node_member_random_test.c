@@ -5,8 +5,8 @@
  *
  * CLUSTER_SEEDS=n in the environment runs n seeds, CLUSTER_SEED=n begins with another one. */
 #include "tests/unit/server/cluster_history.h"
-#include "tests/check_main.h"
-#include "tests/number_from.h"
+#include "tests/support/check_main.h"
+#include "tests/support/number_from.h"
 
 enum { SEEDS = 4, SLICES = 300, ACTORS = 4, CALM_MS = 120000 };
 

@@ -2,8 +2,8 @@
  * applied exactly once. All write to one key, so the answers form one chain: what an answer says was there before must be
  * what exactly one other proposal wrote. CLUSTER_SEED=n in the environment runs other seeds. */
 #include "tests/unit/server/cluster.h"
-#include "tests/check_main.h"
-#include "tests/number_from.h"
+#include "tests/support/check_main.h"
+#include "tests/support/number_from.h"
 
 enum { SEEDS = 20, SLICES = 300, CLIENTS = 4, PROPOSALS_MAX = 4000 };
 

@@ -1,6 +1,6 @@
 /* Proposals that are applied once (§6.3), on whole nodes: retries through every node, across leaders, restarts and time. */
 #include "tests/unit/server/cluster.h"
-#include "tests/check_main.h"
+#include "tests/support/check_main.h"
 
 /* A cluster of three, with its leader and one of the others. */
 struct setting {

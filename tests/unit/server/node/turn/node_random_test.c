@@ -3,8 +3,8 @@
  * tiny pieces; what the log has forgotten then is found in what was written to the disks. CLUSTER_SEED=n in the environment
  * runs other seeds. */
 #include "tests/unit/server/cluster.h"
-#include "tests/check_main.h"
-#include "tests/number_from.h"
+#include "tests/support/check_main.h"
+#include "tests/support/number_from.h"
 
 enum { SEEDS = 30, SLICES = 400, KEYS = 3, TERMS_MAX = 2000 };
 

@@ -1,5 +1,5 @@
 #include "tests/unit/server/cluster.h"
-#include "tests/check_main.h"
+#include "tests/support/check_main.h"
 
 static size_t form(struct cluster **out_cluster, size_t count, uint64_t seed) {
     *out_cluster = cluster_create(count, seed);

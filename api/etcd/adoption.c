@@ -1,0 +1,64 @@
+/* Whose state it is: see gateway.h. */
+#include "api/etcd/internal.h"
+
+#include "server/base/memory.h"
+#include "server/machine/etcd/etcd.h"
+
+#include <assert.h>
+
+static void adopted(void *context, const struct message_outcome *outcomes, size_t count) {
+    struct gateway_adoption *adoption = context;
+    assert(count == 1);
+    adoption->done(adoption->context, &outcomes[0].problem, outcomes[0].id.index);
+}
+
+static void adopt(struct gateway_adoption *adoption, const char *cluster_id) {
+    struct json_writer writer = {0};
+    etcd_write_adoption(cluster_id, &writer);
+    size_t size;
+    char *text = json_writer_take(&writer, &size);
+    struct buffer *body = buffer_take(text, size);
+    const struct json_span command = {.data = text, .size = size};
+    const struct node_proposal proposal = {.body = body, .commands = &command, .count = 1};
+    adoption->ticket = node_propose(adoption->api->node, &proposal, adoption->wait, adopted, adoption);
+    buffer_release(body);
+}
+
+static void looked(void *context, const struct node_query_answer *answer) {
+    struct gateway_adoption *adoption = context;
+    struct node *node = adoption->api->node;
+    struct node_brief brief;
+    node_brief(node, &brief);
+    const void *state = node_machine_state(node);
+    if (answer->problem.code != PROBLEM_NONE || etcd_is_new(state) || etcd_belongs(state, brief.cluster_id)) {
+        adoption->done(adoption->context, &answer->problem, answer->index);
+    } else {
+        adopt(adoption, brief.cluster_id);
+    }
+}
+
+/* A node that has just started may know less than the cluster: it looks again when it has all that is committed. */
+static void look_again(struct gateway_adoption *adoption) {
+    static const char text[] = "{\"range\":{\"key\":\"AA==\",\"count_only\":true}}";
+    struct buffer *body = buffer_take(memory_text(text, sizeof text - 1), sizeof text - 1);
+    const struct node_query query = {.body = body, .query = {body->data, body->size}, .wait = adoption->wait};
+    adoption->ticket = node_query(adoption->api->node, &query, looked, adoption);
+    buffer_release(body);
+}
+
+void gateway_adopt(struct gateway_adoption *adoption, bool reads) {
+    struct node *node = adoption->api->node;
+    struct node_brief brief;
+    struct problem problem = {.code = PROBLEM_NONE};
+    node_brief(node, &brief);
+    if (brief.cluster_id[0] == '\0') {
+        problem_set(&problem, PROBLEM_NOT_READY, false, "this node belongs to no cluster yet");
+        adoption->done(adoption->context, &problem, 0);
+    } else if (etcd_belongs(node_machine_state(node), brief.cluster_id)) {
+        adoption->done(adoption->context, &problem, 0);
+    } else if (reads && etcd_is_new(node_machine_state(node))) {
+        look_again(adoption);
+    } else {
+        adopt(adoption, brief.cluster_id);
+    }
+}

@@ -1,0 +1,140 @@
+#include "api/etcd/internal.h"
+
+#include "server/machine/etcd/etcd.h"
+
+#include <stdlib.h>
+
+/* -- From beginning to end -- */
+
+bool gateway_call_begin(struct gateway_call *call, const void *message) {
+    call->handling = true;
+    call->method->handle(call, message);
+    call->handling = false;
+    if (call->ended) {
+        gateway_call_end(call);
+        return true;
+    }
+    return false;
+}
+
+void gateway_call_end(struct gateway_call *call) {
+    call->ended = true;
+    if (call->handling) { /* Whoever began it ends it. */
+        return;
+    }
+    if (call->release != NULL) {
+        call->release(call->state);
+    }
+    free(call);
+}
+
+void gateway_withdraw(struct gateway_call *call) {
+    if (call->adoption.ticket != 0 && !node_withdraw(call->api->node, call->adoption.ticket)) {
+        call->may_take_effect = true;
+    }
+}
+
+void gateway_call_undo(struct gateway_call *call) {
+    if (call->undo != NULL) {
+        call->undo(call);
+    } else {
+        gateway_withdraw(call);
+    }
+    if (call->rpc != NULL) { /* The transport may still send a status. */
+        call->rpc->may_take_effect = call->may_take_effect;
+    }
+    gateway_call_end(call);
+}
+
+/* -- Answers -- */
+
+bool gateway_is_lost(const struct api *api) {
+    const struct gateway *gateway = api->other_api;
+    struct node_brief brief;
+    node_brief(api->node, &brief);
+    return brief.removed || (gateway->leaderless_ms != 0 && api->now_ms - gateway->leaderless_ms >=
+                                                                GATEWAY_LOST_ELECTIONS * api->options.election_timeout_ms);
+}
+
+bool gateway_leaves_to_others(const struct api *api, const struct problem *problem) {
+    bool unavailable = problem_status(problem->code) == 503 || problem->code == PROBLEM_TIMEOUT;
+    return unavailable && !problem->outcome_unknown && gateway_is_lost(api);
+}
+
+/* The first half of the cluster's name, which is drawn at random, as a number. */
+static uint64_t cluster_number(const struct node_brief *brief) {
+    uint64_t number = 0;
+    for (const char *at = brief->cluster_id; *at != '\0' && at < brief->cluster_id + STORAGE_CLUSTER_ID_SIZE / 2; at++) {
+        number = number << 4 | (uint64_t)(*at <= '9' ? *at - '0' : *at - 'a' + 10);
+    }
+    return number;
+}
+
+uint64_t gateway_result_revision(struct json_span result) {
+    struct json_span header;
+    struct json_span text;
+    uint64_t revision = 0;
+    if (json_member(result, "header", &header) && json_member(header, "revision", &text)) {
+        (void)json_number_uint64((struct json_span){text.data + 1, text.size - 2}, INT64_MAX, &revision);
+    }
+    return revision;
+}
+
+struct etcd_header gateway_header(const struct api *api, uint64_t revision) {
+    struct gateway *gateway = api->other_api;
+    struct node_brief brief;
+    node_brief(api->node, &brief);
+    gateway->served_revision = revision > gateway->served_revision ? revision : gateway->served_revision;
+    return (struct etcd_header){.cluster_id = cluster_number(&brief),
+                                .member_id = brief.id,
+                                .revision = (int64_t)revision,
+                                .raft_term = brief.term};
+}
+
+uint64_t gateway_revision(const struct api *api) {
+    const struct gateway *gateway = api->other_api;
+    struct node_brief brief;
+    node_brief(api->node, &brief);
+    uint64_t revision = etcd_revision_in(node_machine_state(api->node), brief.cluster_id);
+    return node_is_behind(api->node) && gateway->served_revision > revision ? gateway->served_revision : revision;
+}
+
+void gateway_answer(struct gateway_call *call, uint64_t revision, void *message) {
+    struct etcd_header header = gateway_header(call->api, revision);
+    *(struct etcd_header **)message = &header; /* Every answer begins with it. */
+    call->way->answer(call, call->method->response, message);
+}
+
+void gateway_fail_error(struct gateway_call *call, const struct gateway_error *error) {
+    struct gateway_error sent = call->may_take_effect ? gateway_leave_outcome_open(*error) : *error;
+    call->way->fail(call, &sent);
+}
+
+void gateway_fail(struct gateway_call *call, unsigned code, const char *text) {
+    gateway_fail_error(call, &(struct gateway_error){.code = code, .text = text});
+}
+
+void gateway_fail_problem(struct gateway_call *call, const struct problem *problem) {
+    call->may_take_effect = call->may_take_effect || problem->outcome_unknown;
+    if (call->request != NULL && call->out == NULL && !call->may_take_effect &&
+        gateway_leaves_to_others(call->api, problem)) {
+        request_close(call->request);
+        gateway_call_end(call);
+        return;
+    }
+    struct gateway_error error = gateway_error_of(problem, &call->who, true);
+    if (problem->code == PROBLEM_NO_LEADER) {
+        error.text = call->way->leaderless;
+    }
+    gateway_fail_error(call, &error);
+}
+
+void gateway_fail_invalid(struct gateway_call *call, const char *text) {
+    call->api->http_metrics.commands[HTTP_METRICS_INVALID] += call->method->route.changing ? 1 : 0;
+    call->way->fail(call, &(struct gateway_error){
+                              .code = GRPC_INVALID_ARGUMENT, .text = text, .name = problem_name(PROBLEM_INVALID_COMMAND)});
+}
+
+bool gateway_token_is_expected(const struct api *api, bool has_token) {
+    return api->options.tokens != NULL || !has_token;
+}

@@ -1,0 +1,146 @@
+/* Lease/LeaseKeepAlive: a stream of messages, each of which renews a lease and is answered by itself. */
+#include "api/etcd/internal.h"
+
+#include "server/base/memory.h"
+#include "server/machine/etcd/codec/protobuf.h"
+
+#include <assert.h>
+#include <stdlib.h>
+
+enum { WAITING_MAX = 100000 /* Renewals of one stream that have no answer yet. */ };
+
+struct renewal {
+    struct renewal *next; /* On its stream. */
+    struct renewal *previous;
+    struct grpc_call *rpc;
+    struct gateway_adoption adoption;
+    struct etcd_lease_request lease;
+    uint64_t begun_us;
+};
+
+struct renewals {
+    struct renewal *first; /* Owned. */
+    size_t count;
+    bool half_closed; /* The client says no more: the last answer ends the call. */
+};
+
+static void forget(struct renewal *renewal) {
+    struct renewals *renewals = renewal->rpc->state;
+    *(renewal->previous != NULL ? &renewal->previous->next : &renewals->first) = renewal->next;
+    if (renewal->next != NULL) {
+        renewal->next->previous = renewal->previous;
+    }
+    renewals->count--;
+    free(renewal);
+}
+
+static void forget_all(struct grpc_call *rpc) {
+    struct renewals *renewals = rpc->state;
+    for (struct renewal *next, *renewal = renewals->first; renewal != NULL; renewal = next) {
+        next = renewal->next;
+        if (!node_withdraw(rpc->api->node, renewal->adoption.ticket)) {
+            rpc->may_take_effect = true;
+        }
+        free(renewal);
+    }
+    free(renewals);
+}
+
+static void fail(struct grpc_call *rpc, const struct gateway_error *error) {
+    forget_all(rpc);
+    grpc_end(rpc, (enum grpc_code)error->code, error->text);
+}
+
+static void fail_problem(struct renewal *renewal, const struct problem *problem) {
+    struct grpc_call *rpc = renewal->rpc;
+    struct gateway_error error = gateway_error_of(problem, &rpc->who, true);
+    forget(renewal); /* It has no ticket any more. */
+    fail(rpc, &error);
+}
+
+static void end_if_all_is_said(struct grpc_call *rpc) {
+    const struct renewals *renewals = rpc->state;
+    if (renewals->half_closed && renewals->count == 0) {
+        forget_all(rpc);
+        grpc_end(rpc, GRPC_OK, NULL);
+    }
+}
+
+static void renewed(void *context, const struct message_outcome *outcomes, size_t count) {
+    struct renewal *renewal = context;
+    struct grpc_call *rpc = renewal->rpc;
+    assert(count == 1);
+    gateway_count(rpc->api, renewal->begun_us, outcomes, count);
+    if (outcomes[0].problem.code != PROBLEM_NONE) {
+        fail_problem(renewal, &outcomes[0].problem);
+        return;
+    }
+    if (!outcomes[0].omitted) {
+        gateway_rpc_send_result(rpc, ETCD_CALL_KEEPALIVE, outcomes[0].result);
+    }
+    forget(renewal);
+    end_if_all_is_said(rpc);
+}
+
+static void propose(void *context, const struct problem *problem, raft_index min_index) {
+    (void)min_index; /* What the state waits for stands in the log before this. */
+    struct renewal *renewal = context;
+    if (problem->code != PROBLEM_NONE) {
+        fail_problem(renewal, problem);
+        return;
+    }
+    struct json_writer writer = {0};
+    etcd_request_write(&(struct etcd_request){.call = ETCD_CALL_KEEPALIVE, .lease = renewal->lease}, &writer);
+    size_t size;
+    char *text = json_writer_take(&writer, &size);
+    struct buffer *body = buffer_take(text, size);
+    const struct json_span command = {text, size};
+    const struct node_proposal proposal = {.body = body, .commands = &command, .count = 1};
+    renewal->adoption.ticket = node_propose(renewal->rpc->api->node, &proposal, renewal->adoption.wait, renewed, renewal);
+    buffer_release(body);
+}
+
+/* -- The call -- */
+
+void gateway_keepalive_begin(struct grpc_call *rpc) {
+    rpc->state = memory_zalloc(sizeof(struct renewals));
+}
+
+static void renew(struct grpc_call *rpc, const struct etcd_lease_request *lease) {
+    struct renewals *renewals = rpc->state;
+    struct renewal *renewal = memory_alloc(sizeof *renewal);
+    *renewal = (struct renewal){.next = renewals->first, .rpc = rpc, .lease = *lease, .begun_us = propose_latency_now_us()};
+    renewal->adoption = (struct gateway_adoption){
+        .api = rpc->api, .wait = {gateway_rpc_timeout_ms(rpc), true}, .context = renewal, .done = propose};
+    if (renewal->next != NULL) {
+        renewal->next->previous = renewal;
+    }
+    renewals->first = renewal;
+    renewals->count++;
+    gateway_adopt(&renewal->adoption, false);
+}
+
+void gateway_keepalive_message(struct grpc_call *rpc, const char *bytes, size_t size) {
+    const struct renewals *renewals = rpc->state;
+    struct etcd_arena arena = {0};
+    struct etcd_why why;
+    struct etcd_lease_request lease;
+    if (!protobuf_read(etcd_request_shape(ETCD_CALL_KEEPALIVE), (struct json_span){bytes, size}, &lease, &arena, &why)) {
+        fail(rpc, &(struct gateway_error){.code = GRPC_INTERNAL, .text = why.text});
+    } else if (renewals->count == WAITING_MAX) {
+        fail(rpc, &(struct gateway_error){.code = GRPC_RESOURCE_EXHAUSTED, .text = "etcdserver: too many requests"});
+    } else {
+        renew(rpc, &lease);
+    }
+    etcd_arena_free(&arena);
+}
+
+void gateway_keepalive_half_closed(struct grpc_call *rpc) {
+    struct renewals *renewals = rpc->state;
+    renewals->half_closed = true;
+    end_if_all_is_said(rpc);
+}
+
+void gateway_keepalive_cancel(struct grpc_call *rpc) {
+    forget_all(rpc);
+}

@@ -1,0 +1,168 @@
+/* What operators ask: alarms, defragmenting, who leads, and hashes. */
+#include "api/etcd/internal.h"
+
+#include "server/base/memory.h"
+#include "server/machine/etcd/service_request.h"
+
+#include <stdlib.h>
+
+/* -- Alarms: they come and go with what they tell of -- */
+
+void gateway_alarm(struct gateway_call *call, const void *message) {
+    const struct etcd_alarm_request *request = message;
+    if (request->action == ETCD_ALARM_ACTIVATE) {
+        gateway_fail(call, GRPC_UNIMPLEMENTED, "etcdserver: raftd sets its alarms itself, and ends them");
+        return;
+    }
+    struct node_status *status = memory_alloc(sizeof *status);
+    node_status(call->api->node, status);
+    struct etcd_alarm full = {.member_id = status->id, .alarm = ETCD_ALARM_NOSPACE};
+    struct etcd_alarm_response response = {.alarms = {.items = &full, .count = status->disk.full ? 1 : 0}};
+    free(status);
+    call->way->answer(call, call->method->response, &response); /* Without a header, as etcd does. */
+}
+
+/* -- Defragmenting: what the log no longer needs is given back to the disk after a snapshot -- */
+
+static void taken(void *context, const struct node_snapshot_answer *answer) {
+    struct gateway_call *call = context;
+    if (answer->problem.code != PROBLEM_NONE) {
+        gateway_fail_problem(call, &answer->problem);
+    } else {
+        call->way->answer(call, &etcd_header_response, &(struct etcd_response){.header = NULL}); /* As etcd does. */
+    }
+}
+
+void gateway_defragment(struct gateway_call *call, const void *message) {
+    (void)message;
+    call->adoption.ticket = node_snapshot(call->api->node, false, 0, taken, call);
+}
+
+/* -- The leader -- */
+
+static void moved(void *context, const struct node_transfer_answer *answer) {
+    struct gateway_call *call = context;
+    if (answer->problem.code != PROBLEM_NONE) {
+        gateway_fail_problem(call, &answer->problem);
+    } else {
+        gateway_answer(call, gateway_revision(call->api), &(struct etcd_response){.header = NULL});
+    }
+}
+
+void gateway_move_leader(struct gateway_call *call, const void *message) {
+    const struct etcd_move_leader_request *request = message;
+    struct node_status *status = memory_alloc(sizeof *status);
+    node_status(call->api->node, status);
+    const struct members_member *target = members_find(&status->members, request->target_id);
+    bool good = target != NULL && target->voter;
+    free(status);
+    if (good) {
+        call->adoption.ticket = node_transfer(call->api->node, request->target_id, call->adoption.wait, moved, call);
+    } else {
+        gateway_fail(call, GRPC_FAILED_PRECONDITION, "etcdserver: bad leader transferee");
+    }
+}
+
+/* -- Hashes of the keys at a revision: the same on every node -- */
+
+enum { PAIRS_AT_ONCE = 5000 /* Between two turns of the loop. */ };
+
+struct hashing {
+    struct etcd_listing *listing;
+    struct node_state_hold *hold;
+    struct etcd_listing_head head;
+    int64_t revision;  /* Asked for; 0: the newest. */
+    int64_t compacted; /* When it was opened; 0: nobody wants to know. */
+    uint64_t hash;
+};
+
+static void release(void *state) {
+    struct hashing *hashing = state;
+    etcd_listing_close(hashing->listing);
+    node_release_state(hashing->hold);
+    free(hashing);
+}
+
+/* FNV-1a. */
+static uint64_t mix(uint64_t hash, const void *bytes, size_t size) {
+    const unsigned char *at = bytes;
+    for (size_t i = 0; i < size; i++) {
+        hash = (hash ^ at[i]) * 0x100000001B3U;
+    }
+    return hash;
+}
+
+static uint64_t mix_number(uint64_t hash, uint64_t number) {
+    for (size_t i = 0; i < sizeof number; i++) {
+        hash = (hash ^ (number >> 8 * i & 0xFF)) * 0x100000001B3U;
+    }
+    return hash;
+}
+
+static uint64_t mix_pair(uint64_t hash, const struct pair *pair) {
+    struct kv kv = kv_of(pair);
+    hash = mix_number(hash, (uint64_t)kv.create_revision);
+    hash = mix_number(hash, (uint64_t)kv.mod_revision);
+    hash = mix_number(hash, (uint64_t)kv.version);
+    hash = mix_number(hash, (uint64_t)kv.lease);
+    hash = mix_number(hash, kv.key.size);
+    hash = mix_number(hash, kv.value.size);
+    hash = mix(hash, kv.key.data, kv.key.size);
+    return mix(hash, kv.value.data, kv.value.size);
+}
+
+static const struct fault *open(struct gateway_call *call, struct hashing *hashing) {
+    static const struct json_span all = {.data = "", .size = 1};
+    const struct etcd_range range = {.key = all, .range_end = all, .revision = hashing->revision};
+    const struct store *store = node_machine_state(call->api->node);
+    hashing->hold = node_hold_state(call->api->node);
+    hashing->hash = 0xCBF29CE484222325U;
+    hashing->compacted = call->method->handle == gateway_hash_kv ? store->compacted : 0;
+    return etcd_listing_open(store, &range, &hashing->listing, &hashing->head);
+}
+
+static void hash_on(void *context, const struct node_query_answer *answer);
+
+static void come_back(struct gateway_call *call, enum node_catch_up catch_up) {
+    const struct node_query query = {.consistency = NODE_STALE, .catch_up = catch_up, .wait = call->adoption.wait};
+    call->adoption.ticket = node_query(call->api->node, &query, hash_on, call);
+}
+
+static void hash_on(void *context, const struct node_query_answer *answer) {
+    struct gateway_call *call = context;
+    struct hashing *hashing = call->state;
+    const struct fault *fault = NULL;
+    if (answer->problem.code != PROBLEM_NONE) {
+        gateway_fail_problem(call, &answer->problem);
+        return;
+    }
+    if (hashing->listing == NULL && (fault = open(call, hashing)) != NULL) {
+        gateway_fail(call, fault->code, fault->text);
+        return;
+    }
+    for (int i = 0; i < PAIRS_AT_ONCE; i++) {
+        const struct pair *pair = etcd_listing_next(hashing->listing);
+        if (pair == NULL) {
+            struct etcd_hash_response response = {.hash = (uint32_t)(hashing->hash ^ hashing->hash >> 32),
+                                                  .compact_revision = hashing->compacted};
+            gateway_answer(call, (uint64_t)hashing->head.revision, &response);
+            return;
+        }
+        hashing->hash = mix_pair(hashing->hash, pair);
+    }
+    come_back(call, NODE_CATCH_UP_NONE);
+}
+
+void gateway_hash(struct gateway_call *call, const void *message) {
+    (void)message;
+    gateway_hash_kv(call, &(struct etcd_hash_request){.revision = 0});
+}
+
+void gateway_hash_kv(struct gateway_call *call, const void *message) {
+    const struct etcd_hash_request *request = message;
+    struct hashing *hashing = memory_zalloc(sizeof *hashing);
+    hashing->revision = request->revision;
+    call->state = hashing;
+    call->release = release;
+    come_back(call, NODE_CATCH_UP_REQUIRED);
+}

@@ -1,0 +1,65 @@
+/* What is told without asking the machine: versions, health, status. */
+#include "api/etcd/internal.h"
+
+#include "server/base/memory.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+static void answer_fixed(struct request *request, unsigned status, const char *text) {
+    answer_send(request,
+                &(struct answer){.status = status, .content_type = ANSWER_JSON, .fixed_body = text, .size = strlen(text)});
+}
+
+void gateway_version(struct request *request) {
+    answer_fixed(request, 200, "{\"etcdserver\":\"" GATEWAY_VERSION "\",\"etcdcluster\":\"" GATEWAY_VERSION "\"}");
+}
+
+void gateway_health(struct request *request) {
+    char why[PROBLEM_DETAIL_SIZE];
+    bool ready = node_ready(request->api->node, why, sizeof why);
+    answer_fixed(request, ready ? 200 : 503, ready ? "{\"health\":\"true\"}" : "{\"health\":\"false\"}");
+}
+
+void gateway_refuse(struct gateway_call *call, const void *message) {
+    (void)message;
+    call->way->fail(call, &call->method->refusal);
+}
+
+/* -- Status -- */
+
+static void send_status(struct gateway_call *call) {
+    const struct api *api = call->api;
+    struct node_status *status = memory_alloc(sizeof *status);
+    node_status(api->node, status);
+    int64_t bytes = (int64_t)api->host.storage_bytes(api->host.context);
+    struct json_span error = json_span_of("etcdserver: no leader");
+    struct etcd_status_response response = {
+        .version = json_span_of(GATEWAY_VERSION),
+        .db_size = bytes,
+        .leader = status->raft.leader,
+        .raft_index = status->raft.last.index,
+        .raft_term = status->raft.hard_state.term,
+        .raft_applied_index = status->applied_index,
+        .errors = {.items = &error, .count = status->raft.leader == 0 ? 1 : 0},
+        .db_size_in_use = bytes,
+    };
+    free(status);
+    gateway_answer(call, gateway_revision(api), &response);
+}
+
+/* Responds even if the wait failed: operators need the status of a node that is cut off. */
+static void on_caught_up(void *context, const struct node_query_answer *result) {
+    (void)result;
+    send_status(context);
+}
+
+void gateway_status(struct gateway_call *call, const void *message) {
+    (void)message;
+    if (node_is_behind(call->api->node)) {
+        const struct node_query query = {.consistency = NODE_STALE, .wait = call->adoption.wait};
+        call->adoption.ticket = node_query(call->api->node, &query, on_caught_up, call);
+    } else {
+        send_status(call);
+    }
+}

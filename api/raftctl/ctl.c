@@ -1,0 +1,177 @@
+#include "api/raftctl/ctl.h"
+#include "api/raftctl/interrupt.h"
+
+#include "server/base/text_encoding.h"
+#include "server/json/json.h"
+
+#include <errno.h>
+#include <stdarg.h>
+#include <string.h>
+
+int ctl_wrong(const char *format, ...) {
+    va_list arguments;
+    va_start(arguments, format);
+    fprintf(stderr, "raftctl: ");
+    vfprintf(stderr, format, arguments);
+    fprintf(stderr, "\n");
+    va_end(arguments);
+    return CTL_WRONG_OPTION;
+}
+
+/* The first line of the file, without blanks around it. */
+static bool read_token(struct ctl *ctl, const char *path) {
+    FILE *file = fopen(path, "r");
+    size_t got = file != NULL ? fread(ctl->token, 1, sizeof ctl->token - 1, file) : 0;
+    bool failed = file == NULL || ferror(file);
+    if (failed) {
+        ctl_wrong("--token-file: %s cannot be read: %s", path, strerror(errno));
+    } else if (got == 0) {
+        ctl_wrong("--token-file: %s is empty", path);
+    }
+    if (file != NULL) {
+        fclose(file);
+    }
+    if (failed || got == 0) {
+        return false;
+    }
+    const char *foreign = saved_text_foreign(ctl->token, got);
+    if (foreign != NULL) {
+        ctl_wrong("--token-file: %s is %s text; save it as UTF-8", path, foreign);
+        return false;
+    }
+    size_t begin = saved_text_mark(ctl->token, got);
+    begin += strspn(ctl->token + begin, " \t");
+    size_t size = strcspn(ctl->token + begin, " \t\r\n");
+    memmove(ctl->token, ctl->token + begin, size);
+    ctl->token[size] = '\0';
+    return true;
+}
+
+struct raftclient *ctl_client(const struct ctl *ctl) {
+    const struct options *options = ctl->options;
+    char error[512];
+    const struct raftclient_options client_options = {
+        .size = sizeof client_options,
+        .timeout_ms = options->timeout_ms,
+        .token = options->token_file != NULL ? ctl->token : options->token,
+        .tls_ca = options->tls_ca,
+        .tls_cert = options->tls_cert,
+        .tls_key = options->tls_key,
+    };
+    const char *urls = ctl->nodes[0] != '\0' ? ctl->nodes : options->endpoints;
+    struct raftclient *client = raftclient_create(urls, &client_options, error, sizeof error);
+    if (client == NULL) {
+        ctl_wrong("%s", error);
+    }
+    return client;
+}
+
+void ctl_keep_nodes(struct ctl *ctl) {
+    const char *url;
+    uint64_t id;
+    size_t size = 0;
+    for (size_t i = 0; raftclient_node(ctl->client, i, &url, &id); i++) {
+        size += (size_t)snprintf(ctl->nodes + size, sizeof ctl->nodes - size, "%s%s", i == 0 ? "" : ",", url);
+    }
+}
+
+bool ctl_open(struct ctl *ctl, const struct options *options) {
+    *ctl = (struct ctl){.options = options};
+    if (options->token_file != NULL && !read_token(ctl, options->token_file)) {
+        return false;
+    }
+    ctl->client = ctl_client(ctl);
+    return ctl->client != NULL;
+}
+
+void ctl_close(struct ctl *ctl) {
+    raftclient_destroy(ctl->client);
+    explicit_bzero(ctl->token, sizeof ctl->token);
+}
+
+/* As libcurl and the client call it. */
+static const char *cure_of_distrust(const char *detail) {
+    if (strstr(detail, "has expired") != NULL) {
+        return "; replace the files of that node's --tls-cert and --tls-key (or --tls-ca): it reloads them automatically";
+    }
+    if (strstr(detail, "does not match") != NULL) {
+        return "; use the host name of its certificate in --endpoints";
+    }
+    return "; name its certificate authority with --tls-ca or RAFTCTL_TLS_CA";
+}
+
+/* What the caller of raftctl can do about it; "": the answer says it all. */
+static const char *cure(const struct raftclient_answer *answer) {
+    if (strcmp(answer->code, "unauthorized") == 0) {
+        return "; set one that the nodes know with RAFTCTL_TOKEN or --token-file, a file that holds "
+               "only the token";
+    }
+    if (strcmp(answer->code, "unreachable") == 0) {
+        return strstr(answer->detail, "certificate") != NULL
+                   ? cure_of_distrust(answer->detail)
+                   : "; name running nodes with --endpoints or RAFTCTL_ENDPOINTS, with the right scheme "
+                     "(http or https)";
+    }
+    return "";
+}
+
+/* In the words of who typed the command, and knows nothing of clients and headers; NULL: the answer has the right ones. */
+static const char *reword(const struct raftclient_answer *answer) {
+    if (strcmp(answer->code, "stopped") == 0) {
+        return answer->outcome == RAFTCLIENT_UNKNOWN ? "interrupted" : "interrupted: it will never take effect";
+    }
+    if (strcmp(answer->code, "wrong_cluster") == 0) {
+        return "the cluster was restored from a backup or recovered in the meantime; run the command again";
+    }
+    return NULL;
+}
+
+int ctl_judge(const struct raftclient_answer *answer) {
+    static const int exits[] = {[RAFTCLIENT_DONE] = CTL_DONE,
+                                [RAFTCLIENT_REJECTED] = CTL_FAILED,
+                                [RAFTCLIENT_UNAVAILABLE] = CTL_UNAVAILABLE,
+                                [RAFTCLIENT_UNKNOWN] = CTL_UNKNOWN};
+    const char *own = answer->outcome != RAFTCLIENT_DONE ? reword(answer) : NULL;
+    if (own != NULL) {
+        fprintf(stderr, "raftctl: %s%s\n", answer->outcome == RAFTCLIENT_UNKNOWN ? "the outcome is unknown: " : "", own);
+    } else if (answer->outcome != RAFTCLIENT_DONE) {
+        bool says_who = strcmp(answer->code, "unauthorized") != 0; /* One node may have other tokens than the rest. */
+        fprintf(stderr, "raftctl: %s%s: %s%s%s%s\n",
+                answer->outcome == RAFTCLIENT_UNKNOWN ? "the outcome is unknown: " : "", answer->code,
+                says_who ? "" : answer->node_url, says_who ? "" : ": ", answer->detail, cure(answer));
+    }
+    return exits[answer->outcome];
+}
+
+int ctl_bad_json(const char *what, size_t offset, const char *hint) {
+    fprintf(stderr, "raftctl: bad_json: the %s stops being JSON at byte %zu%s\n", what, offset, hint);
+    return CTL_FAILED;
+}
+
+const char *ctl_hint(const char *typed, size_t offset) {
+    const char *reason = json_reason(typed, strlen(typed), offset);
+    return reason[0] != '\0' ? reason : CTL_QUOTES;
+}
+
+bool ctl_line(const char *bytes, size_t size) {
+    for (size_t at = 0; at < size; at++) {
+        bool ends = bytes[at] == '\n' || bytes[at] == '\r'; /* Between tokens only: in a string JSON has neither. */
+        putc_unlocked(ends ? ' ' : bytes[at], stdout);
+    }
+    return putc_unlocked('\n', stdout) != EOF && fflush(stdout) == 0 && !ferror(stdout);
+}
+
+int ctl_get(const struct ctl *ctl, const char *path, const struct raftclient_answer **out_answer) {
+    const struct raftclient_request request = {.size = sizeof request, .method = "GET", .path = path};
+    *out_answer = raftclient_call(ctl->client, &request);
+    return ctl_judge(*out_answer);
+}
+
+int ctl_change(struct ctl *ctl, const struct raftclient_request *request, const struct raftclient_answer **out_answer) {
+    interrupt_hold(ctl->client);
+    *out_answer = raftclient_call(ctl->client, request);
+    int code = ctl_judge(*out_answer);
+    interrupt_release();
+    ctl->changed = code == CTL_DONE;
+    return code;
+}

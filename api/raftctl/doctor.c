@@ -1,0 +1,42 @@
+#include "api/raftctl/ctl.h"
+
+#include "server/replies/findings.h"
+
+#include <inttypes.h>
+
+/* Each dead node costs the one that is asked some seconds. */
+enum { ASK_MS = 10000 };
+
+int doctor_run(struct ctl *ctl) {
+    struct raftclient_request request = {
+        .size = sizeof request, .method = "GET", .path = "/v1/doctor", .attempt_ms = ASK_MS};
+    const char *url, *second;
+    uint64_t id;
+    bool healthy = false;
+    if (ctl->options->argument_count != 0) {
+        return ctl_wrong("doctor takes no argument");
+    }
+    /* Who names one node wants to know what the cluster looks like from there, not from the leader. */
+    if (raftclient_node(ctl->client, 0, &url, &id) && !raftclient_node(ctl->client, 1, &second, &id)) {
+        request.node_url = url;
+    }
+    const struct raftclient_answer *answer = raftclient_call(ctl->client, &request);
+    int code = ctl_judge(answer);
+    if (code != CTL_DONE) {
+        return code;
+    }
+    if (!ctl->options->json) {
+        printf("as seen from node %" PRIu64 ", %s:\n", answer->node, answer->node_url);
+    }
+    cJSON *value = replied_read(answer->body, answer->body_size);
+    bool shown = findings_show(value, ctl->options->json ? NULL : stdout, &healthy);
+    cJSON_Delete(value);
+    if (!shown) {
+        fprintf(stderr, "raftctl: the answer of %s is not a diagnosis\n", answer->node_url);
+        return CTL_FAILED;
+    }
+    if (ctl->options->json && !ctl_line(answer->body, answer->body_size)) {
+        return CTL_FAILED;
+    }
+    return healthy ? CTL_DONE : CTL_FAILED;
+}

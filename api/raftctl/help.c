@@ -1,0 +1,116 @@
+#include "api/raftctl/help.h"
+
+struct part {
+    const char *usage;   /* Lines of what can be called. */
+    const char *options; /* Its own; may be "". */
+    const char *more;    /* For its own --help only. */
+};
+
+static const struct part parts[OPTIONS_COMMANDS] = {
+    [OPTIONS_PROPOSE] =
+        {"  raftctl propose COMMAND            propose a command (JSON) and print its result\n"
+         "  raftctl propose -                  propose the commands on standard input, one a line, in order\n"
+         "  raftctl propose --file FILE        propose those in a file\n",
+         "  --file FILE              for propose: a file of commands, one a line (NDJSON)\n"
+         "  --key KEY                for propose: an idempotency key; a retry with it within an hour applies nothing twice\n",
+         "A single command is sent with an idempotency key, a random one unless --key names it. If the outcome is unknown, the\n"
+         "message says with which --key to retry. Many commands go through a session, in order. At the first that fails, raftctl\n"
+         "stops and names the line. With --key KEY, line 7 has the key KEY-7 instead: you can repeat the whole file, and what was\n"
+         "applied is not applied again.\n"},
+    [OPTIONS_QUERY] =
+        {"  raftctl query QUERY                query the state machine (JSON) and print the answer\n"
+         "  raftctl query -                    send the queries on standard input, one a line\n"
+         "  raftctl query --watch QUERY        print the answer, and each new one as it changes\n",
+         "  --consistency LEVEL      for query and bench: linearizable (the default), lease or stale\n"
+         "  --min-index N            for query: wait until the node has applied this log index\n"
+         "  --watch                  for query: print each new answer, also while nodes fail\n",
+         "With --watch, intermediate results may be skipped, but never the last one. It ends if no node answers within\n"
+         "--timeout.\n"},
+    [OPTIONS_STATUS] = {"  raftctl status                     show all nodes: roles, terms, indexes\n", "", ""},
+    [OPTIONS_FAILOVER] = {"  raftctl failover                   show the last failover, step by step\n", "",
+                          "Each node uses its own clock, so times of two nodes can differ by some milliseconds.\n"},
+    [OPTIONS_WATCH] =
+        {"  raftctl watch                      print every command as it is committed, also while nodes fail\n",
+         "  --from INDEX             for watch: begin with this log index, or \"now\" (the default)\n"
+         "  --count N                for watch: end after this many commands\n",
+         "It ends if no node answers within --timeout, or with exit code 1 if no node's log goes back that far.\n"},
+    [OPTIONS_MEMBERS] = {"  raftctl members [list]             show the members\n"
+                         "  raftctl members add ID URL         add a node that runs with --join, as a voter\n"
+                         "  raftctl members promote ID         make a learner a voter\n"
+                         "  raftctl members remove ID          remove a node, also the leader\n",
+                         "  --learner                for members add: it receives the log, but does not vote\n",
+                         "Each returns when the change is committed. --timeout is 60s by default.\n"},
+    [OPTIONS_TRANSFER] =
+        {"  raftctl transfer [ID]              transfer leadership to node ID, or to the most up-to-date voter\n", "", ""},
+    [OPTIONS_UPGRADE] =
+        {"  raftctl upgrade                    finish an upgrade: enable the features of this version\n", "",
+         "First install this version on every node, learners too. Afterwards no node can go back to an older one.\n"},
+    [OPTIONS_SNAPSHOT] = {"  raftctl snapshot save FILE         download a consistent backup; - is standard output\n"
+                          "  raftctl snapshot verify FILE       check a backup, and print the commands that restore it\n"
+                          "  raftctl snapshot restore FILE      another name for snapshot verify\n",
+                          "",
+                          "FILE is created, or replaced, only once the whole backup is on disk. It holds the whole state,\n"
+                          "so only its owner may read it.\n"},
+    [OPTIONS_DOCTOR] =
+        {"  raftctl doctor                     what is wrong with the cluster, and what to do\n", "",
+         "One node of --endpoints answers. It may see the cluster differently from the others: ask each in turn. Exit code 0:\n"
+         "nothing found, but perhaps hints. 1: a problem or a warning.\n"},
+    [OPTIONS_BENCH] =
+        {"  raftctl bench                      measure requests a second, and how long each takes\n",
+         "  --connections N          for bench: how many clients at the same time (16)\n"
+         "  --seconds N              for bench: how long to measure (5)\n"
+         "  --reads PERCENT          for bench: the percentage of requests that are queries (0)\n"
+         "  --value-bytes N          for bench: the size of the values written (64)\n"
+         "  --command JSON           for bench: propose this command, for state machines other than hashmap\n"
+         "  --query JSON             for bench: send this query\n",
+         "Without --command each client writes a key of its own, \"raftctl-bench-...\", and deletes it at the end.\n"},
+    [OPTIONS_LOCK] =
+        {"  raftctl lock NAME -- COMMAND       run a command while holding an exclusive, cluster-wide lock\n",
+         "  --ttl DURATION           for lock: if this host dies, the lock expires after this long (10s)\n",
+         "The lock is the key NAME of the state machine hashmap. raftctl renews it while the command runs, and releases it\n"
+         "afterwards. If the cluster cannot be reached for four fifths of --ttl, the lock is lost: the command gets SIGTERM, and\n"
+         "SIGKILL when --ttl expires. RAFTCTL_LOCK_TOKEN holds a fencing token, higher for each later holder. Whatever the\n"
+         "command writes to should reject a token that is lower than one it has seen.\n"
+         "--timeout limits how long to wait for the lock; 0s tries once. The exit code is the command's; 3 if the lock was lost;\n"
+         "4 if it was not acquired and the command was not run; 127 or 126 if there is no such command or it cannot be run. If a\n"
+         "signal ended the command, the same signal ends raftctl.\n"},
+};
+
+static const char common[] =
+    "  --endpoints URL,URL      one node or more; raftctl learns the others from them (http://127.0.0.1:8001)\n"
+    "  --token-file FILE        a file that holds only the token; or set the variable RAFTCTL_TOKEN\n"
+    "  --tls-ca FILE            the certificate authority to trust, instead of the system's\n"
+    "  --tls-cert FILE          the client certificate; requires --tls-key\n"
+    "  --tls-key FILE           the private key of the client certificate\n"
+    "  --timeout DURATION       how long to try, retries included (30s; 60s for changes of members, transfer and snapshot save)\n"
+    "  --output FORMAT          table (the default) or json\n"
+    "  --help                   show this help, or that of a command\n"
+    "  --version                show the version\n";
+
+static const char codes[] =
+    "Exit codes: 0 done; 1 rejected or failed (doctor: something is wrong); 2 usage error; 3 the outcome is unknown: it may\n"
+    "have taken effect; 4 no node could do it in time: it will never take effect.\n";
+
+void help_print(FILE *file, enum options_command command) {
+    if (command != OPTIONS_COMMANDS) {
+        const struct part *part = &parts[command];
+        fprintf(file, "%s", part->usage);
+        fprintf(file, "%s%s%s%s\n%s", part->options[0] != '\0' ? "\n" : "", part->options,
+                part->more[0] != '\0' ? "\n" : "", part->more, "Options of all commands:\n");
+        fprintf(file, "%s\n%s", common, codes);
+        return;
+    }
+    fprintf(file, "raftctl [OPTION...] COMMAND: a client for a cluster of raftd nodes.\n\n");
+    for (size_t i = 0; i < OPTIONS_COMMANDS; i++) {
+        fprintf(file, "%s", parts[i].usage);
+    }
+    fprintf(file, "\nOptions:\n%s", common);
+    for (size_t i = 0; i < OPTIONS_COMMANDS; i++) {
+        fprintf(file, "%s", parts[i].options);
+    }
+    fprintf(
+        file,
+        "\nThe options of all commands are also variables: RAFTCTL_ENDPOINTS, RAFTCTL_TLS_CA and so on. There is no option for the\n"
+        "token itself, because other users of the machine can read command lines.\n%s",
+        codes);
+}

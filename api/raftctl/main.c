@@ -1,0 +1,71 @@
+/* raftctl: reads the command line and runs the command. */
+#include "api/raftctl/ctl.h"
+#include "api/raftctl/help.h"
+#include "api/raftctl/closed_output.h"
+
+#include "server/base/end_by_signal.h"
+#include "server/base/standard_streams.h"
+
+#include <signal.h>
+#include <sys/prctl.h>
+
+static int (*const commands[OPTIONS_COMMANDS])(struct ctl *) = {
+    [OPTIONS_PROPOSE] = propose_run, [OPTIONS_QUERY] = query_run,       [OPTIONS_STATUS] = status_run,
+    [OPTIONS_WATCH] = watch_run,     [OPTIONS_MEMBERS] = members_run,   [OPTIONS_TRANSFER] = transfer_run,
+    [OPTIONS_UPGRADE] = upgrade_run, [OPTIONS_SNAPSHOT] = snapshot_run, [OPTIONS_DOCTOR] = doctor_run,
+    [OPTIONS_BENCH] = bench_run,     [OPTIONS_LOCK] = lock_run,         [OPTIONS_FAILOVER] = failover_run,
+};
+
+/* The output could not be written. */
+static int lose(int code, bool changed) {
+    if (changed) {
+        fprintf(stderr, "raftctl: it was done, but its result could not be written\n");
+        return CTL_UNKNOWN;
+    }
+    if (unread_is() && code != CTL_UNKNOWN) {
+        end_by_signal(SIGPIPE);
+    }
+    fprintf(stderr, "raftctl: the output could not be written\n");
+    return code != CTL_DONE ? code : CTL_FAILED;
+}
+
+static int finish(int code, bool changed) {
+    return fflush(stdout) == 0 && !ferror(stdout) ? code : lose(code, changed);
+}
+
+static int run(const struct options *options) {
+    struct ctl ctl;
+    if (options->token != NULL || options->token_file != NULL) {
+        prctl(PR_SET_DUMPABLE, 0); /* No core dump has the token in it. */
+    }
+    if (!ctl_open(&ctl, options)) {
+        return CTL_WRONG_OPTION;
+    }
+    int code = commands[options->command](&ctl);
+    ctl_close(&ctl);
+    return finish(code, ctl.changed);
+}
+
+int main(int argc, char **argv) {
+    extern char **environ;
+    struct options options;
+    char message[512];
+    (void)argc;
+    standard_streams_fill();
+    end_by_signal_as_first_process();
+    signal(SIGPIPE, SIG_IGN);
+    signal(SIGCHLD, SIG_DFL); /* Who was started to ignore it would never hear that a command has ended. */
+    switch (options_read((const char *const *)argv + 1, (const char *const *)environ, &options, message, sizeof message)) {
+    case OPTIONS_HELP:
+        help_print(stdout, options.command);
+        return finish(CTL_DONE, false);
+    case OPTIONS_VERSION:
+        printf("raftctl %s\n", RAFTD_VERSION);
+        return finish(CTL_DONE, false);
+    case OPTIONS_WRONG:
+        return ctl_wrong("%s", message);
+    case OPTIONS_RUN:
+        break;
+    }
+    return run(&options);
+}

@@ -1,0 +1,136 @@
+#include "api/raftctl/ctl.h"
+#include "api/raftctl/interrupt.h"
+#include "api/raftctl/lines.h"
+#include "api/raftctl/progress.h"
+
+#include "api/client/clock.h"
+
+#include "server/base/shell_word.h"
+#include "server/json/json.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <string.h>
+#include <unistd.h>
+
+enum { KEY_BYTES = 16, KEY_SIZE = 2 * KEY_BYTES + 1, LINE_KEY_SIZE = RAFTCLIENT_KEY_MAX + 32 };
+
+static bool show(const struct ctl *ctl, const struct raftclient_answer *answer) {
+    if (ctl->options->json) {
+        return ctl_line(answer->body, answer->body_size);
+    }
+    return answer->result != NULL ? ctl_line(answer->result, answer->result_size)
+                                  : ctl_line("(the result was too large to be remembered)", 43);
+}
+
+/* Whoever was not told may propose it again, and must not take it for refused. */
+static int show_done(const struct ctl *ctl, const struct raftclient_answer *answer) {
+    if (show(ctl, answer)) {
+        return CTL_DONE;
+    }
+    fprintf(stderr, "raftctl: it was done, but its result could not be written\n");
+    return CTL_UNKNOWN;
+}
+
+/* One command under a key: whoever does not know what became of it can ask again. */
+static int propose_one(struct ctl *ctl, const char *command) {
+    char random_key[KEY_SIZE];
+    const char *key = ctl->options->key;
+    struct json_span value;
+    size_t offset;
+    if (!json_scan(command, strlen(command), &value, &offset)) {
+        return ctl_bad_json("command", offset, ctl_hint(command, offset));
+    }
+    if (key == NULL) {
+        unsigned char bytes[KEY_BYTES];
+        clock_random(bytes, sizeof bytes);
+        for (size_t i = 0; i < sizeof bytes; i++) {
+            snprintf(random_key + 2 * i, 3, "%02x", bytes[i]);
+        }
+        key = random_key;
+    }
+    interrupt_hold(ctl->client);
+    const struct raftclient_answer *answer = raftclient_propose_keyed(ctl->client, key, command, strlen(command));
+    int code = ctl_judge(answer);
+    code = code == CTL_DONE ? show_done(ctl, answer) : code;
+    if (code == CTL_UNKNOWN) {
+        char word[SHELL_WORD_SIZE(RAFTCLIENT_KEY_MAX)];
+        shell_word_quoted(key, word, sizeof word);
+        fprintf(stderr, "raftctl: to retry it safely, propose it again with --key %s\n", word);
+    }
+    interrupt_release();
+    return code;
+}
+
+/* In the session, or under the key that was given with the line's number behind it. */
+static const struct raftclient_answer *propose_line(struct ctl *ctl, uint64_t number, const char *line, size_t size) {
+    char key[LINE_KEY_SIZE];
+    if (ctl->options->key == NULL) {
+        return raftclient_propose(ctl->client, line, size);
+    }
+    snprintf(key, sizeof key, "%.*s-%" PRIu64, RAFTCLIENT_KEY_MAX, ctl->options->key, number);
+    return raftclient_propose_keyed(ctl->client, key, line, size);
+}
+
+static void tell_where(const struct lines *lines, uint64_t done) {
+    fprintf(stderr, "raftctl: that was line %" PRIu64 " of %s; commands applied before it: %" PRIu64 ", after it: none\n",
+            lines->number, lines->name, done);
+}
+
+/* One of many: an exit code. What is told of it has a line of its own. */
+static int do_line(struct ctl *ctl, const struct lines *lines, const char *line, size_t size, struct progress *progress) {
+    struct json_span command;
+    size_t offset;
+    if (!json_scan(line, size, &command, &offset)) {
+        progress_end(progress);
+        return ctl_bad_json("command", offset,
+                            offset == size ? ", where it ends; each line must be a complete command"
+                                           : json_reason(line, size, offset));
+    }
+    const struct raftclient_answer *answer = propose_line(ctl, lines->number, line, size);
+    if (answer->outcome != RAFTCLIENT_DONE) {
+        progress_end(progress);
+    }
+    int code = ctl_judge(answer);
+    return code == CTL_DONE ? show_done(ctl, answer) : code;
+}
+
+/* Many, in order; the first that fails ends it. */
+static int propose_lines(struct ctl *ctl, const char *path) {
+    struct lines lines;
+    if (!lines_open(&lines, path)) {
+        fprintf(stderr, "raftctl: %s cannot be read: %s\n", path, strerror(errno));
+        return CTL_FAILED;
+    }
+    struct progress progress;
+    const char *line;
+    size_t size;
+    uint64_t done = 0;
+    int code = CTL_DONE;
+    progress_begin(&progress, "proposing");
+    if (isatty(STDOUT_FILENO)) {
+        progress.file = NULL; /* The results are told there. */
+    }
+    while (code == CTL_DONE && lines_next(&lines, &line, &size)) {
+        interrupt_hold(ctl->client);
+        code = do_line(ctl, &lines, line, size, &progress);
+        if (code == CTL_DONE) {
+            done++;
+            progress_show(&progress, lines.read, lines.total);
+        } else {
+            tell_where(&lines, done);
+        }
+        interrupt_release();
+    }
+    progress_end(&progress);
+    return !lines_close(&lines) && code == CTL_DONE ? CTL_FAILED : code;
+}
+
+int propose_run(struct ctl *ctl) {
+    const struct options *options = ctl->options;
+    bool many = options->file != NULL || (options->argument_count == 1 && strcmp(options->arguments[0], "-") == 0);
+    if (options->argument_count + (options->file != NULL) != 1) {
+        return ctl_wrong("propose takes one command (JSON in quotes), or -, or --file FILE");
+    }
+    return many ? propose_lines(ctl, options->file != NULL ? options->file : "-") : propose_one(ctl, options->arguments[0]);
+}

@@ -1,0 +1,205 @@
+/* A backup has its name when all of it is on the disk: it is written under a temporary one beside it, synced, renamed, and
+ * the folder synced. */
+#include "api/client/backup_source.h"
+#include "api/raftctl/ctl.h"
+#include "api/raftctl/interrupt.h"
+#include "api/raftctl/progress.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <libgen.h>
+#include <limits.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+enum { SAVE_TIMEOUT_MS = 60000 };
+
+struct save {
+    char temporary[PATH_MAX];
+    int file;
+    uint64_t written, total;
+    int error; /* An errno; 0: none. */
+    struct progress progress;
+    struct backup_source source;
+};
+
+static bool put(struct save *save, const char *bytes, size_t size) {
+    while (size > 0) {
+        ssize_t written = write(save->file, bytes, size);
+        if (written < 0 && errno == EINTR) {
+            continue;
+        }
+        if (written <= 0) {
+            save->error = written < 0 ? errno : EIO;
+            return false;
+        }
+        bytes += written;
+        size -= (size_t)written;
+        save->written += (uint64_t)written;
+    }
+    return true;
+}
+
+static bool sink(void *context, const char *bytes, size_t size, uint64_t total) {
+    struct save *save = context;
+    if (bytes != NULL) {
+        progress_show(&save->progress, save->written, save->total);
+        return put(save, bytes, size);
+    }
+    save->written = 0;
+    save->total = total;
+    if (lseek(save->file, 0, SEEK_SET) < 0 || ftruncate(save->file, 0) != 0) {
+        save->error = errno;
+        return false;
+    }
+    return true;
+}
+
+static int download(struct ctl *ctl, raftclient_sink sink_to, struct save *save) {
+    const struct raftclient_request request = {.size = sizeof request,
+                                               .method = "GET",
+                                               .path = "/v1/snapshot",
+                                               .attempt_ms = OPTIONS_TIMEOUT_MAX_MS, /* To take one may take long. */
+                                               .sink = sink_to,
+                                               .sink_context = save};
+    uint32_t timeout_ms = ctl->options->timeout_ms != 0 ? ctl->options->timeout_ms : SAVE_TIMEOUT_MS;
+    const struct raftclient_answer *answer =
+        backup_source_download(ctl->client, ctl->options->endpoints, &request, timeout_ms, &save->source);
+    progress_end(&save->progress);
+    return ctl_judge(answer);
+}
+
+/* The file's folder; its name in it is what counts after the rename. */
+static bool sync_folder(const char *path) {
+    char copy[PATH_MAX];
+    snprintf(copy, sizeof copy, "%s", path);
+    int folder = open(dirname(copy), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    bool well = folder >= 0 && fsync(folder) == 0;
+    if (folder >= 0) {
+        close(folder);
+    }
+    return well;
+}
+
+/* The bytes came; now they get their name. */
+static int finish(struct save *save, const char *path) {
+    if (save->error == 0 && save->total != 0 && save->written != save->total) {
+        fprintf(stderr, "raftctl: %" PRIu64 " of %" PRIu64 " bytes arrived\n", save->written, save->total);
+        return CTL_FAILED;
+    }
+    if (save->error == 0 && save->written == 0) {
+        fprintf(stderr, "raftctl: the backup that arrived is empty\n");
+        return CTL_FAILED;
+    }
+    if (save->error == 0 && (fsync(save->file) != 0 || rename(save->temporary, path) != 0)) {
+        save->error = errno;
+    }
+    if (save->error != 0) {
+        fprintf(stderr, "raftctl: %s: %s\n", path, strerror(save->error));
+        return CTL_FAILED;
+    }
+    save->temporary[0] = '\0';
+    if (!sync_folder(path)) {
+        fprintf(stderr, "raftctl: %s is saved, but its folder cannot be synced: %s\n", path, strerror(errno));
+        return CTL_FAILED;
+    }
+    return CTL_DONE;
+}
+
+static int tell(const struct ctl *ctl, const char *path, uint64_t bytes) {
+    int said = ctl->options->json ? printf("{\"size_bytes\":%" PRIu64 "}\n", bytes)
+                                  : printf("%s: %" PRIu64 " bytes\n", path, bytes);
+    return said > 0 ? CTL_DONE : CTL_FAILED;
+}
+
+static void warn_if_stale(const struct backup_source *source) {
+    if (source->is_stale) {
+        fprintf(stderr,
+                "raftctl: warning: no leader confirmed that the backup is current. It has the state of node %" PRIu64
+                " at index %" PRIu64 ", the newest available; later writes may be missing\n",
+                source->node, source->index);
+    }
+}
+
+/* What is written stays written: a second attempt would begin in the middle of the first. */
+static bool pass_on(void *context, const char *bytes, size_t size, uint64_t total) {
+    struct save *save = context;
+    if (bytes != NULL) {
+        return put(save, bytes, size);
+    }
+    save->total = total;
+    save->error = save->written > 0 ? ECONNRESET : 0;
+    return save->written == 0;
+}
+
+static int save_to_output(struct ctl *ctl) {
+    struct save save = {.file = STDOUT_FILENO};
+    if (isatty(STDOUT_FILENO)) {
+        fprintf(stderr, "raftctl: a backup is binary and is not written to a terminal: add >FILE\n");
+        return CTL_WRONG_OPTION;
+    }
+    int code = download(ctl, pass_on, &save);
+    if (save.error != 0 || (save.written > 0 && (code != CTL_DONE || (save.total != 0 && save.written != save.total)))) {
+        fprintf(stderr, "raftctl: the backup is incomplete (%s): delete what was written of it, and try again\n",
+                save.error != 0 ? strerror(save.error) : "the download was cut short");
+        return CTL_FAILED;
+    }
+    if (code == CTL_DONE) {
+        warn_if_stale(&save.source);
+    }
+    return code;
+}
+
+static int save_to(struct ctl *ctl, const char *path) {
+    struct save save = {.file = -1};
+    struct stat there;
+    bool exists = stat(path, &there) == 0; /* Looked at before all is downloaded. */
+    if (exists && S_ISDIR(there.st_mode)) {
+        fprintf(stderr, "raftctl: %s is a folder; name a file in it\n", path);
+        return CTL_FAILED;
+    }
+    if (exists && !S_ISREG(there.st_mode)) {
+        fprintf(stderr, "raftctl: %s is not a file; to write a backup to a pipe, use - for standard output\n", path);
+        return CTL_FAILED;
+    }
+    int length = snprintf(save.temporary, sizeof save.temporary, "%s.XXXXXX", path);
+    errno = ENAMETOOLONG;
+    interrupt_hold(ctl->client); /* No half of a backup is left behind. */
+    if (length < 0 || (size_t)length >= sizeof save.temporary || (save.file = mkostemp(save.temporary, O_CLOEXEC)) < 0) {
+        fprintf(stderr, "raftctl: %s cannot be written: %s\n", path, strerror(errno));
+        return CTL_FAILED;
+    }
+    progress_begin(&save.progress, "downloading");
+    int code = download(ctl, sink, &save);
+    if (code == CTL_DONE) {
+        code = finish(&save, path);
+    }
+    close(save.file);
+    if (save.temporary[0] != '\0') {
+        unlink(save.temporary);
+    }
+    interrupt_release();
+    if (code != CTL_DONE) {
+        return code;
+    }
+    warn_if_stale(&save.source);
+    return tell(ctl, path, save.written);
+}
+
+int snapshot_run(struct ctl *ctl) {
+    const struct options *options = ctl->options;
+    if (options->argument_count == 2 && strcmp(options->arguments[0], "save") == 0) {
+        if (strcmp(options->arguments[1], "-") == 0) {
+            return save_to_output(ctl);
+        }
+        return save_to(ctl, options->arguments[1]);
+    }
+    if (options->argument_count == 2 &&
+        (strcmp(options->arguments[0], "verify") == 0 || strcmp(options->arguments[0], "restore") == 0)) {
+        return snapshot_verify(ctl, options->arguments[1]);
+    }
+    return ctl_wrong("snapshot takes save FILE or verify FILE");
+}

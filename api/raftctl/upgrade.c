@@ -1,0 +1,53 @@
+#include "api/raftctl/ctl.h"
+
+#include "server/json/json.h"
+#include "storage/snapshot/snapshot_file.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+/* An older leader reports success for the newest feature level that it supports itself. */
+static void warn_of_old_leader(const struct raftclient_answer *response) {
+    struct json_span body;
+    struct json_span member;
+    size_t offset;
+    uint64_t level;
+    if (json_scan(response->body, response->body_size, &body, &offset) && json_type(body) == JSON_OBJECT &&
+        json_member(body, "level", &member) && json_type(member) == JSON_NUMBER &&
+        json_number_uint64(member, SNAPSHOT_LEVEL_MAX - 1, &level)) {
+        fprintf(stderr,
+                "raftctl: warning: the leader runs an older raftd, so the cluster has feature level %" PRIu64
+                " of %d: install this version on every node, and run upgrade again\n",
+                level, SNAPSHOT_LEVEL_MAX);
+    }
+}
+
+static int show(const struct ctl *ctl, const struct raftclient_answer *answer) {
+    warn_of_old_leader(answer);
+    if (ctl->options->json) {
+        return ctl_line(answer->body, answer->body_size) ? CTL_DONE : CTL_FAILED;
+    }
+    static const char line[] = "the cluster uses all features of its leader's version; no node can go back to an older one";
+    return ctl_line(line, sizeof line - 1) ? CTL_DONE : CTL_FAILED;
+}
+
+int upgrade_run(struct ctl *ctl) {
+    if (ctl->options->argument_count > 0) {
+        return ctl_wrong("upgrade takes no argument");
+    }
+    const struct raftclient_request request = {.size = sizeof request,
+                                               .method = "POST",
+                                               .path = "/v1/upgrade",
+                                               .repeatable = true, /* What is reached stays so. */
+                                               .takes_timeout = true};
+    const struct raftclient_answer *answer = raftclient_call(ctl->client, &request);
+    if (strcmp(answer->code, "not_found") == 0) { /* It is from before there were levels. */
+        fprintf(stderr, "raftctl: level_too_low: %s runs an older raftd: install this version on every node first\n",
+                answer->node_url);
+        return CTL_FAILED;
+    }
+    int code = ctl_judge(answer);
+    ctl->changed = code == CTL_DONE;
+    return code == CTL_DONE ? show(ctl, answer) : code;
+}

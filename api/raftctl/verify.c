@@ -1,0 +1,201 @@
+/* A backup as it lies on a disk: whether all of it is there, what it holds, and how to begin a cluster with it. */
+#include "api/raftctl/ctl.h"
+
+#include "server/base/shell_word.h"
+#include "server/machine/registry.h"
+#include "storage/bytes.h"
+#include "storage/crc32c.h"
+#include "storage/snapshot/snapshot_envelope.h"
+#include "storage/snapshot/snapshot_format.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <limits.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+enum { PIECE_BYTES = 64 << 10 };
+
+struct backup {
+    struct snapshot_head head;
+    uint64_t bytes;
+    bool state_loaded;
+};
+
+/* Where it ends: etcdctl puts something behind it. */
+static uint64_t length_of(FILE *file) {
+    struct stat about;
+    char end[SNAPSHOT_ENVELOPE_END];
+    uint64_t size = fstat(fileno(file), &about) == 0 ? (uint64_t)about.st_size : 0;
+    uint64_t at = snapshot_envelope_find(size);
+    return at != 0 && pread(fileno(file), end, sizeof end, (off_t)at) == sizeof end ? snapshot_envelope_read(end, size)
+                                                                                    : size;
+}
+
+/* The checksum of all before the last four bytes, which are it; `out_end` gets them. False: a read failed. */
+static bool read_all(FILE *file, struct backup *backup, uint32_t *out_crc, char out_end[SNAPSHOT_FORMAT_END]) {
+    char piece[SNAPSHOT_FORMAT_END + PIECE_BYTES];
+    size_t held = 0, got;
+    uint64_t left = length_of(file);
+    *out_crc = 0;
+    while ((got = fread(piece + held, 1, left < PIECE_BYTES ? (size_t)left : PIECE_BYTES, file)) > 0) {
+        left -= got;
+        backup->bytes += got;
+        held += got;
+        if (held > SNAPSHOT_FORMAT_END) { /* What may be the end waits for more. */
+            *out_crc = crc32c_extend(*out_crc, piece, held - SNAPSHOT_FORMAT_END);
+            memmove(piece, piece + held - SNAPSHOT_FORMAT_END, SNAPSHOT_FORMAT_END);
+            held = SNAPSHOT_FORMAT_END;
+        }
+    }
+    memcpy(out_end, piece, SNAPSHOT_FORMAT_END);
+    return ferror(file) == 0;
+}
+
+static const char *unreadable(void) {
+    static char why[128];
+    snprintf(why, sizeof why, "cannot be read: %s", strerror(errno));
+    return why;
+}
+
+static const char *foreign(const char head[SNAPSHOT_FORMAT_HEAD]) {
+    static char why[64];
+    const char *unpacker = snapshot_format_unpacker(head);
+    snprintf(why, sizeof why, "is compressed: unpack it first, with %s", unpacker != NULL ? unpacker : "");
+    return unpacker != NULL ? why : "is not a backup";
+}
+
+/* NULL, or what is wrong with it. */
+static const char *examine(FILE *file, struct backup *backup) {
+    char head[SNAPSHOT_FORMAT_HEAD] = "", end[SNAPSHOT_FORMAT_END];
+    uint32_t crc;
+    if (fread(head, 1, sizeof head, file) != sizeof head && snapshot_format_unpacker(head) == NULL) {
+        return ferror(file) ? unreadable() : "is not a backup: it is too short";
+    }
+    switch (snapshot_format_parse_head(head, &backup->head)) {
+    case SNAPSHOT_FORMAT_OK:
+        break;
+    case SNAPSHOT_FORMAT_VERSION:
+        return "was written by a newer raftd, whose backups this one cannot read";
+    case SNAPSHOT_FORMAT_MAGIC:
+        return foreign(head);
+    case SNAPSHOT_FORMAT_VALUE:
+        return "has a damaged header";
+    }
+    rewind(file);
+    if (!read_all(file, backup, &crc, end)) {
+        return unreadable();
+    }
+    if (backup->bytes < SNAPSHOT_FORMAT_MIN || crc != bytes_get_u32(end)) {
+        return "is cut off or damaged; use another one";
+    }
+    return NULL;
+}
+
+static size_t read_state(void *file, void *bytes, size_t capacity) {
+    return snapshot_file_read(file, SNAPSHOT_STATE, bytes, capacity);
+}
+
+static bool append_reason(void *reason, const void *bytes, size_t size) {
+    json_write_bytes(reason, bytes, size);
+    return true;
+}
+
+/* Loads the state into memory as a restore does, and discards it. Returns NULL, or the error. */
+static const char *load_state(struct snapshot_file *file, const struct machine *machine) {
+    static char error[512];
+    struct json_writer reason = {0};
+    char extra;
+    void *state = machine->create();
+    bool loaded =
+        machine->restore(state, (struct machine_input){read_state, file}, (struct machine_output){append_reason, &reason});
+    if (loaded && read_state(file, &extra, 1) != 0) {
+        static const char trailing[] = "the state has trailing bytes";
+        json_write_bytes(&reason, trailing, sizeof trailing - 1);
+        loaded = false;
+    }
+    snprintf(error, sizeof error, "has a correct checksum, but this version of the state machine %s cannot load it: %.*s",
+             machine->name, (int)reason.size, reason.size == 0 ? "" : reason.data);
+    json_writer_discard(&reason);
+    machine->destroy(state);
+    return loaded ? NULL : error;
+}
+
+/* Opens the file as a restore does, and loads the state of a built-in state machine. Returns NULL, or the error. */
+static const char *check_contents(const char *path, struct backup *backup) {
+    static char error[sizeof(struct storage_message) + 32];
+    struct snapshot_file *file;
+    struct storage_snapshot snapshot;
+    struct storage_message message;
+    if (snapshot_file_open_path(path, &file, &snapshot, &message) != STORAGE_OK) {
+        snprintf(error, sizeof error, "cannot be restored: %s", message.text);
+        return error;
+    }
+    const struct machine *machine = machine_by_name(backup->head.machine);
+    const char *failure = machine != NULL ? load_state(file, machine) : NULL;
+    backup->state_loaded = machine != NULL && failure == NULL;
+    snapshot_file_close(file);
+    return failure;
+}
+
+static int tell(const struct ctl *ctl, const struct backup *backup, const char *path) {
+    static const char all[] = "--listen 0.0.0.0:8001 --token-file TOKENS"
+                              " --cluster 1=http://node1:8001,2=http://node2:8001,3=http://node3:8001";
+    const struct snapshot_head *head = &backup->head;
+    char file[SHELL_WORD_SIZE(PATH_MAX)];
+    bool said;
+    shell_word(path, file, sizeof file);
+    if (ctl->options->json) {
+        said = printf("{\"index\":%" PRIu64 ",\"term\":%" PRIu64
+                      ",\"machine\":\"%s\",\"cluster_id\":\"%s\",\"size_bytes\":%" PRIu64 ",\"state_loaded\":%s}\n",
+                      head->id.index, head->id.term, head->machine, head->cluster_id, backup->bytes,
+                      backup->state_loaded ? "true" : "false") > 0;
+        return said ? CTL_DONE : CTL_FAILED;
+    }
+    said =
+        printf("%s is complete: %" PRIu64 " bytes, everything up to index %" PRIu64
+               " of the state machine %s, from cluster %s.\n"
+               "%s\n",
+               path, backup->bytes, head->id.index, head->machine, head->cluster_id,
+               backup->state_loaded ? ""
+                                    : "The state itself was not loaded, because this state machine is not built in.\n") > 0;
+    said = said && printf("It creates a new cluster with a new id; the old one, if it still runs, is not affected. "
+                          "Start nodes with empty\n"
+                          "data directories and the same list, and one of them (or all) with the file:\n"
+                          "\n") > 0;
+    for (int id = 1; said && id <= 3; id++) {
+        said = printf("  raftd --id %d --data-dir DIRECTORY --machine %s %s%s%s\n", id, head->machine, all,
+                      id == 1 ? " --restore " : "", id == 1 ? file : "") > 0;
+    }
+    said = said && printf("\n"
+                          "The others get the state from the first. Until all listed nodes have joined, the cluster "
+                          "answers queries but rejects\n"
+                          "commands. Without tokens, use --insecure instead of --token-file TOKENS. For a state "
+                          "machine of your own, give its\n"
+                          "file to --machine. On a data directory that is not empty, --restore does nothing.\n") > 0;
+    return said ? CTL_DONE : CTL_FAILED;
+}
+
+int snapshot_verify(struct ctl *ctl, const char *path) {
+    struct backup backup = {.bytes = 0};
+    char whole[PATH_MAX];
+    struct stat about;
+    FILE *file = fopen(path, "r");
+    bool is_pipe = file != NULL && fstat(fileno(file), &about) == 0 && !S_ISREG(about.st_mode) && !S_ISDIR(about.st_mode);
+    const char *wrong = is_pipe ? "is not a file: save the backup to a regular file first"
+                        : file == NULL || realpath(path, whole) == NULL ? unreadable()
+                                                                        : examine(file, &backup);
+    if (file != NULL) {
+        fclose(file);
+    }
+    if (wrong == NULL) {
+        wrong = check_contents(path, &backup);
+    }
+    if (wrong != NULL) {
+        fprintf(stderr, "raftctl: %s %s\n", path, wrong);
+        return CTL_FAILED;
+    }
+    return tell(ctl, &backup, whole);
+}

@@ -1,0 +1,67 @@
+#include "api/raftctl/view.h"
+
+#include "server/replies/response_json.h"
+
+#include <string.h>
+
+static uint64_t number(const cJSON *object, const char *name) {
+    uint64_t found = 0;
+    replied_number(object, name, &found);
+    return found;
+}
+
+static void read_status(const cJSON *status, struct view_node *node) {
+    const cJSON *disk = replied_object(status, "disk");
+    snprintf(node->role, sizeof node->role, "%s", replied_text(status, "role"));
+    snprintf(node->version, sizeof node->version, "%s", replied_text(status, "version"));
+    node->term = number(status, "term");
+    node->last_index = number(status, "last_index");
+    node->commit_index = number(status, "commit_index");
+    node->applied_index = number(status, "applied_index");
+    node->uptime_seconds = number(status, "uptime_seconds");
+    node->storage_bytes = number(status, "storage_bytes");
+    node->level = number(replied_object(status, "level"), "known");
+    snprintf(node->upgrade_adds, sizeof node->upgrade_adds, "%s",
+             replied_text(replied_object(status, "level"), "upgrade_adds"));
+    node->diverged = replied_object(status, "diverged") != NULL;
+    node->divergence_alarm = replied_true(status, "divergence_alarm");
+    node->disk_stalled = replied_true(disk, "stalled");
+    node->disk_full = replied_true(disk, "full");
+}
+
+/* Nobody tells a node that was removed who leads. A leader of an earlier term may lead no more. */
+static void find_leader(struct view *view) {
+    for (size_t i = 0; i < view->count && view->leader == 0; i++) {
+        const struct view_node *node = &view->nodes[i];
+        if (strcmp(node->role, "leader") == 0 && node->term >= view->term) {
+            view->leader = node->id;
+            view->term = node->term;
+        }
+    }
+}
+
+bool view_read(const char *body, size_t size, struct view *out_view) {
+    cJSON *cluster = replied_read(body, size);
+    const cJSON *list = replied_array(cluster, "nodes"), *element;
+    out_view->leader = number(cluster, "leader");
+    out_view->term = number(cluster, "term");
+    out_view->count = out_view->newest_level = 0;
+    cJSON_ArrayForEach(element, list) {
+        if (out_view->count == VIEW_NODES_MAX) {
+            break;
+        }
+        struct view_node *node = &out_view->nodes[out_view->count++];
+        const cJSON *status = replied_object(element, "status");
+        *node = (struct view_node){.id = number(element, "id")};
+        node->reachable = replied_true(element, "reachable") && status != NULL;
+        if (node->reachable) {
+            read_status(status, node);
+            out_view->newest_level = node->level > out_view->newest_level ? node->level : out_view->newest_level;
+        }
+        snprintf(node->client_url, sizeof node->client_url, "%s", replied_text(element, "client_url"));
+    }
+    find_leader(out_view);
+    bool read = list != NULL;
+    cJSON_Delete(cluster);
+    return read;
+}

@@ -1,0 +1,93 @@
+#include "api/routes/cluster/cluster.h"
+
+#include "api/http/answer.h"
+#include "api/routes/status.h"
+#include "api/routes/cluster/members_status.h"
+
+#include "server/base/memory.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+static void write_node(const struct request *request, const struct ask_nodes_one *node, const struct node_status *status,
+                       struct json_writer *writer) {
+    const struct api *api = request->api;
+    bool self = node->id == status->id;
+    const char *url = self ? api->options.advertise_url : node->url;
+    const char *client_url =
+        self ? api->options.client_url : client_urls_find(&api->client_urls, node->id, node->url, 0); /* Also while away. */
+    json_write_object_begin(writer);
+    json_write_member_uint64(writer, "id", node->id);
+    json_write_member_text(writer, "url", url);
+    json_write_name(writer, "client_url");
+    json_write_text(writer, request_member_url(request, url, client_url));
+    json_write_member_bool(writer, "reachable", self || node->object.size > 0);
+    json_write_name(writer, "status");
+    if (self) {
+        status_write(api, status, writer);
+    } else if (node->object.size > 0) {
+        json_write_value(writer, node->object);
+    } else {
+        json_write_null(writer);
+    }
+    json_write_object_end(writer);
+}
+
+static void answer_cluster(struct request *request, const struct ask_nodes *asked) {
+    struct node_status *status = memory_alloc(sizeof *status);
+    node_status(request->api->node, status);
+    struct json_writer writer = {0};
+    json_write_object_begin(&writer);
+    json_write_member_uint64(&writer, "leader", status->raft.leader);
+    json_write_member_uint64(&writer, "term", status->raft.hard_state.term);
+    json_write_name(&writer, "nodes");
+    json_write_array_begin(&writer);
+    for (size_t i = 0; i < asked->count; i++) {
+        write_node(request, &asked->list[i], status, &writer);
+    }
+    json_write_array_end(&writer);
+    json_write_object_end(&writer);
+    free(status);
+    answer_written(request, &(struct answer){.status = 200, .content_type = ANSWER_JSON}, &writer);
+}
+
+void cluster_handle(struct request *request) {
+    members_status_wait(request, answer_cluster);
+}
+
+/* Whatever answers there is there: who it is, the doctor sees by itself. */
+static void write_reach(const struct ask_nodes_one *node, struct json_writer *writer) {
+    bool reachable = node->status == 200;
+    json_write_object_begin(writer);
+    json_write_member_uint64(writer, "id", node->id);
+    json_write_member_bool(writer, "reachable", reachable);
+    if (!reachable) {
+        char answers[24];
+        snprintf(answers, sizeof answers, "answers %u", node->status);
+        json_write_member_text(writer, "why", node->status != 0 ? answers : node->why);
+    }
+    json_write_object_end(writer);
+}
+
+static void answer_reach(struct request *request, const struct ask_nodes *asked) {
+    const struct node *node = request->api->node;
+    struct node_brief brief;
+    node_brief(node, &brief);
+    struct json_writer writer = {0};
+    json_write_object_begin(&writer);
+    json_write_member_uint64(&writer, "id", brief.id);
+    json_write_name(&writer, "reach");
+    json_write_array_begin(&writer);
+    for (size_t i = 0; i < asked->count; i++) {
+        if (asked->list[i].id != brief.id && node_member_url(node, asked->list[i].id) != NULL) {
+            write_reach(&asked->list[i], &writer);
+        }
+    }
+    json_write_array_end(&writer);
+    json_write_object_end(&writer);
+    answer_written(request, &(struct answer){.status = 200, .content_type = ANSWER_JSON}, &writer);
+}
+
+void peers_reached_handle(struct request *request) {
+    members_status_wait(request, answer_reach);
+}

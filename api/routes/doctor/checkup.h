@@ -1,0 +1,208 @@
+/* What GET /v1/doctor knows of a cluster, and what it makes of it: problems, each with its evidence and what to do. Pure:
+ * the same checkup has the same findings.
+ *
+ * A checkup is filled in by api/routes/doctor/doctor: what each member said of itself, twice, CHECKUP_APART_MS apart (so
+ * that clocks and progress can be compared), and whom each of them reaches. What a member did not say is no evidence of
+ * anything. */
+#ifndef RAFTD_API_CHECKUP_H
+#define RAFTD_API_CHECKUP_H
+
+#include "server/access/token_warnings.h"
+#include "server/node/events.h"
+#include "server/members/members.h"
+
+#include <stdbool.h>
+#include <stdint.h>
+
+enum {
+    CHECKUP_NODES_MAX = RAFT_MEMBERS_MAX + 1, /* The node itself may stand outside the configuration. */
+    CHECKUP_APART_MS = 1000,
+    CHECKUP_FINDINGS_MAX = 256,
+    CHECKUP_TEXT_SIZE = 512,
+    /* What counts as too much or too little. */
+    CHECKUP_SILENT_MS = 10000,              /* Since the leader heard a member. */
+    CHECKUP_SLOW_WRITE_MS = 100,            /* The 99th percentile of synced writes, */
+    CHECKUP_WRITES_MIN = 100,               /* when there were so many: of fewer it is the slowest one. */
+    CHECKUP_FREE_BYTES = 256 * 1024 * 1024, /* On the disk; or as much as raftd has on it already, if that is more. */
+    CHECKUP_EXPIRES_SOON_S = 14 * 86400,    /* A certificate. */
+    CHECKUP_EXPIRES_NOW_S = 86400,
+    CHECKUP_LEADER_CHANGES = 3,                 /* So many are borne */
+    CHECKUP_LEADER_CHANGES_MS = 15 * 60 * 1000, /* in so long. */
+    CHECKUP_WALL_APART_MS = 5000,
+    CHECKUP_DRIFT_PER_MILLE = 10, /* Clocks worth a look; */
+    CHECKUP_DRIFT_BAD_PER_MILLE =
+        RAFT_LEASE_DRIFT_PERCENT * 10 / 2 /* half of what leases allow: others may err the other way. */
+};
+
+struct cJSON;
+
+enum checkup_severity { CHECKUP_HINT, CHECKUP_WARNING, CHECKUP_PROBLEM };
+/* "hint", "warning", "problem". */
+const char *checkup_severity_name(enum checkup_severity severity);
+
+/* What another node's clocks showed, at some time between two looks at our own. */
+struct checkup_clock {
+    bool known;
+    uint64_t sent_us;
+    uint64_t got_us;
+    uint64_t elapsed_us; /* Theirs. */
+    uint64_t got_wall_ms;
+    uint64_t wall_ms; /* Theirs; 0: not told. */
+};
+
+struct checkup_node {
+    raft_node_id id;
+    char url[MEMBERS_URL_SIZE];
+    bool member;
+    bool voter;
+    bool promote;                                   /* A learner that is to vote. */
+    bool awaited;                                   /* No member: a restored or recovered cluster waits for it. */
+    char incarnation[STORAGE_INCARNATION_SIZE + 1]; /* As the configuration has it; empty: not known. */
+    bool answered;                                  /* The rest is what it said. */
+    char why[64];                                   /* It did not. */
+    raft_node_id said_id;
+    char cluster_id[STORAGE_CLUSTER_ID_SIZE + 1]; /* Empty: none. */
+    char said_incarnation[STORAGE_INCARNATION_SIZE + 1];
+    char version[32];
+    uint64_t level;        /* The newest of the cluster's levels that its program knows. */
+    char upgrade_adds[96]; /* What `raftctl upgrade` would add; empty: nothing. */
+    char role[16];
+    raft_node_id said_leader;               /* 0: it knows none. */
+    char waits_for[CHECKUP_TEXT_SIZE - 64]; /* While it waits; of a member of a restored cluster: who is to join. */
+    uint64_t term;
+    uint64_t last_index;
+    double write_p99_ms;
+    uint64_t write_count; /* Since its start; 0 as well when it does not say. */
+    uint64_t oldest_write_ms;
+    bool stalled;
+    bool full;
+    bool files_deleted;
+    uint64_t free_bytes; /* UINT64_MAX: not known. */
+    uint64_t storage_bytes;
+    uint64_t diverged_since;
+    bool divergence_alarm;
+    uint64_t certificate_expires_s; /* 0: there is none, or it does not say. */
+    bool tokens_optional;           /* Requests that have none are let in; */
+    uint64_t without_token;         /* so many were. */
+    bool tls_optional;              /* The same of connections */
+    uint64_t without_tls;           /* without TLS. */
+    struct checkup_clock clocks[2];
+    /* The lines of its token file with each kind of warning; empty: none. */
+    char token_warnings[TOKEN_WARNING_KINDS][TOKEN_WARNING_TEXT_SIZE];
+};
+
+enum checkup_reach {
+    CHECKUP_NOT_TRIED,
+    CHECKUP_REACHED,
+    CHECKUP_NOT_REACHED,
+    /* What comes after that says that the other one runs. */
+    CHECKUP_TOKEN_REFUSED,       /* The token of who asked, */
+    CHECKUP_CERTIFICATE_REFUSED, /* or its certificate. */
+    CHECKUP_NOT_TRUSTED          /* Who asked refuses the other's certificate. */
+};
+
+/* What the leader knows of another one. */
+struct checkup_peer {
+    raft_node_id id;
+    uint64_t match_index;
+    uint64_t last_contact_ms;
+    uint64_t snapshot_percent; /* 0 as well when there is none on its way. */
+};
+
+struct checkup {
+    raft_node_id self;
+    char client_url[MEMBERS_URL_SIZE];            /* Of the node that was asked. */
+    char cluster_id[STORAGE_CLUSTER_ID_SIZE + 1]; /* Its own; empty: none. */
+    raft_node_id leader;                          /* As it knows it. */
+    uint64_t term;
+    uint64_t now_s;                                /* By its wall clock. */
+    size_t leader_changes;                         /* That it has seen lately, */
+    size_t handed_over;                            /* how many of them the leader before had asked for, */
+    char leader_changed_at[CHECKUP_TEXT_SIZE / 2]; /* and when: "15:04:05, 15:06:10". */
+    bool disk_stalled;                             /* Somebody's, lately: its node then hands over unasked. */
+    size_t count;
+    struct checkup_node nodes[CHECKUP_NODES_MAX];
+    /* By places in `nodes`: whether the first reaches the second, and what was said why not, last. */
+    enum checkup_reach reach[CHECKUP_NODES_MAX][CHECKUP_NODES_MAX];
+    char reach_why[CHECKUP_NODES_MAX][64];
+    size_t peer_count[2]; /* Of the leader, at the first and at the second time. */
+    uint64_t peers_term[2];
+    uint64_t leader_last_index; /* At the first time: what came later may be on its way to others. */
+    struct checkup_peer peers[2][RAFT_MEMBERS_MAX];
+};
+
+struct checkup_finding {
+    enum checkup_severity severity;
+    const char *code;  /* Stable, for programs. */
+    raft_node_id node; /* 0: none in particular. */
+    char problem[CHECKUP_TEXT_SIZE];
+    char evidence[CHECKUP_TEXT_SIZE];
+    char command[CHECKUP_TEXT_SIZE];
+};
+
+struct checkup_findings {
+    size_t count;
+    struct checkup_finding list[CHECKUP_FINDINGS_MAX];
+};
+
+/* The place of a node; NULL: it is not there. */
+const struct checkup_node *checkup_find(const struct checkup *checkup, raft_node_id id);
+/* What the leader knew of it at the first (0) or second (1) time; NULL: nothing. */
+const struct checkup_peer *checkup_find_peer(const struct checkup *checkup, size_t time, raft_node_id id);
+/* Takes what a node said of itself (GET /v1/status) at the first (0) or second (1) time; `clock` has what is ours of it.
+ * False: that is no status. */
+bool checkup_take_status(struct checkup *checkup, size_t place, size_t time, const struct cJSON *status,
+                         const struct checkup_clock *clock);
+/* What it means that a node is not reached at `url`, by what was said why: "answers 401", "timed out". */
+enum checkup_reach checkup_why_not(const char *url, const char *why);
+/* What was said why a node does not answer is about the way there: it may run. */
+bool checkup_has_no_name(const char *why);
+bool checkup_has_no_way(const char *why);
+/* Takes what happened to the node that is asked, oldest first. */
+void checkup_take_events(struct checkup *checkup, const struct event *events, size_t count, uint64_t now_ms);
+/* Takes what happened to another one (GET /raft/v1/events). */
+void checkup_take_told_events(struct checkup *checkup, const struct cJSON *told);
+/* Takes whom a node reaches (GET /raft/v1/reach). */
+void checkup_take_reach(struct checkup *checkup, size_t place, const struct cJSON *reach);
+
+/* Whether one of them is more than a hint. */
+bool checkup_is_bad(const struct checkup_findings *findings);
+
+/* -- The parts of checkup_judge (api/routes/doctor/doctor.h) -- */
+
+/* A new one, to be worded; the last one again when there are too many. */
+struct checkup_finding *checkup_add(struct checkup_findings *findings, enum checkup_severity severity, const char *code,
+                                    raft_node_id node);
+/* Words for one of its texts; cut where they are too many. */
+void checkup_say(char out[CHECKUP_TEXT_SIZE], const char *format, ...) __attribute__((format(printf, 2, 3)));
+/* Whether that place is occupied by whom it should be: what a stranger says of itself is nobody's. */
+bool checkup_is_ours(const struct checkup *checkup, const struct checkup_node *node);
+/* It answers with the data of another cluster: one of both has been left behind (raftd recover, --restore). */
+bool checkup_is_elsewhere(const struct checkup *checkup, const struct checkup_node *node);
+/* The leader has heard it between the two looks, or it leads itself. */
+bool checkup_is_heard(const struct checkup *checkup, raft_node_id id);
+/* It answers, but its data directory is not the one that the configuration counts. */
+bool checkup_has_lost_disk(const struct checkup *checkup, const struct checkup_node *node);
+/* It answers as the member that it is: not as one that waits, was removed or has lost its disk. */
+bool checkup_takes_part(const struct checkup *checkup, const struct checkup_node *node);
+/* Where --join of node `id` finds a member, best the leader. */
+const char *checkup_join_url(const struct checkup *checkup, raft_node_id id);
+struct checkup_voters {
+    size_t all;
+    size_t majority; /* So many of them are. */
+    size_t here;     /* Take part. */
+    size_t lost;     /* Answer, and have lost their disks. */
+    size_t elsewhere;
+    size_t refusing;     /* Run, but refuse a token or certificate, or theirs is refused. */
+    size_t without_name; /* Do not answer, because of that. */
+    size_t without_way;
+    bool more_to_come; /* A restored cluster waits for the others of its list. */
+};
+struct checkup_voters checkup_voters(const struct checkup *checkup);
+void checkup_cluster(const struct checkup *checkup, struct checkup_findings *findings);  /* Leader, voters, versions. */
+void checkup_contacts(const struct checkup *checkup, struct checkup_findings *findings); /* Who reaches whom. */
+void checkup_nodes(const struct checkup *checkup, struct checkup_findings *findings);    /* Each by itself. */
+void checkup_removed(const struct checkup *checkup, const struct checkup_node *node, struct checkup_findings *findings);
+void checkup_clocks(const struct checkup *checkup, struct checkup_findings *findings);
+
+#endif

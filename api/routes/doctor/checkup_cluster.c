@@ -1,0 +1,171 @@
+#include "api/routes/doctor/checkup.h"
+
+#include "server/options/option_value.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+/* Who is not found, or not reached, may run: whoever recovers a survivor then has two clusters. */
+static void say_whom_to_start(const struct checkup_voters *voters, struct checkup_finding *found) {
+    if (voters->without_name > 0) {
+        checkup_say(found->command, "raftd doctor URL-OF-ANOTHER   # host names are not resolved here: fix DNS or "
+                                    "/etc/hosts, or start the containers with these names; until then, do not recover "
+                                    "anything");
+        return;
+    }
+    checkup_say(found->command,
+                "raftd doctor URL-OF-ANOTHER   # if there is no leader there either, %sstart %zu more of "
+                "the voters with their data; if that is lost for good: docs/troubleshooting.md, \"When a "
+                "majority is lost\"",
+                voters->without_way > 0 ? "look for a firewall or a route that cuts them off; otherwise " : "",
+                voters->majority - voters->here - voters->refusing);
+}
+
+static void look_at_leader(const struct checkup *checkup, struct checkup_findings *findings) {
+    struct checkup_voters voters = checkup_voters(checkup);
+    if (checkup->cluster_id[0] == '\0' || checkup->leader != 0 || voters.all == 0) {
+        return;
+    }
+    struct checkup_finding *found = checkup_add(findings, CHECKUP_PROBLEM, "no_leader", 0);
+    checkup_say(found->problem, "there is no leader, so nothing can be written");
+    size_t size = (size_t)snprintf(found->evidence, sizeof found->evidence,
+                                   "node %" PRIu64 " knows no leader in term %" PRIu64 "; %zu of %zu voters answer it",
+                                   checkup->self, checkup->term, voters.here, voters.all);
+    if (voters.refusing > 0) { /* They may have a leader. */
+        checkup_say(found->problem, "node %" PRIu64 " knows no leader, so nothing can be written there", checkup->self);
+        snprintf(found->evidence + size, sizeof found->evidence - size,
+                 "; %zu are running, but a token or certificate is rejected between them", voters.refusing);
+    }
+    if (voters.here >= voters.majority) {
+        checkup_say(found->command, "curl %s/readyz   # an election may be under way: ask again", checkup->client_url);
+    } else if (voters.elsewhere > 0) {
+        checkup_say(found->command,
+                    "if the other nodes' cluster is the one in use: move the data directory of node %" PRIu64
+                    " away, and start it with --replace",
+                    checkup->self);
+    } else if (voters.here + voters.refusing >= voters.majority) {
+        checkup_say(found->command,
+                    "fix the rejected tokens or certificates, as described below; no node needs to be started");
+    } else if (voters.all - voters.lost >= voters.majority) {
+        checkup_say(found->problem, "node %" PRIu64 " knows no leader; perhaps it is cut off from the others",
+                    checkup->self);
+        say_whom_to_start(&voters, found);
+    } else {
+        checkup_say(found->command, "bring the lost data directories back; only if they are lost for good: raftd recover "
+                                    "--data-dir DIR   # on a survivor");
+    }
+}
+
+/* A network or a machine that fails for seconds, again and again, looks well most of the time. */
+static void look_at_changes(const struct checkup *checkup, struct checkup_findings *findings) {
+    /* A leader hands over when somebody asks for it or stops the leader, and unasked if its disk stalls. */
+    size_t asked_for = checkup->disk_stalled ? 0 : checkup->handed_over;
+    if (checkup->leader_changes - asked_for <= CHECKUP_LEADER_CHANGES) {
+        return;
+    }
+    struct checkup_finding *found = checkup_add(findings, CHECKUP_WARNING, "leader_changes", 0);
+    checkup_say(found->problem, "the leader changed %zu times within %d minutes", checkup->leader_changes,
+                CHECKUP_LEADER_CHANGES_MS / 60000);
+    checkup_say(found->evidence, "node %" PRIu64 " saw it at %s UTC", checkup->self, checkup->leader_changed_at);
+    checkup_say(found->command, "journalctl -u raftd   # on all nodes, at these times: is a cable or switch unreliable, "
+                                "a machine overloaded, a disk slow?");
+}
+
+/* Others would find themselves there. */
+static bool is_loopback(const char *url) {
+    struct options_address address;
+    const char *host = strstr(url, "://");
+    return host != NULL && option_value_address(host + 3, &address) && option_value_loopback(address.host);
+}
+
+/* Their number can be changed only while somebody leads, and is not final before all of a restored cluster are in. */
+static void look_at_voters(const struct checkup *checkup, struct checkup_findings *findings) {
+    struct checkup_voters counted = checkup_voters(checkup);
+    size_t voters = checkup->leader != 0 && !counted.more_to_come ? counted.all : 0;
+    if (voters == 1) {
+        struct checkup_finding *found = checkup_add(findings, CHECKUP_WARNING, "one_voter", 0);
+        checkup_say(found->problem,
+                    "there is only one voter: if it fails, everything stops, and if its disk fails, all data "
+                    "is lost");
+        checkup_say(found->evidence, "the configuration has 1 voter");
+        const char *url = checkup_join_url(checkup, 0);
+        checkup_say(found->command, "raftd --id ID --join %s ...   # on two more machines%s", url,
+                    is_loopback(url) ? "; first start this node with --listen and --advertise, and join that URL" : "");
+    } else if (voters > 0 && voters % 2 == 0) {
+        struct checkup_finding *found = checkup_add(findings, CHECKUP_WARNING, "even_voters", 0);
+        checkup_say(found->problem, "an even number of voters tolerates no more failures than one voter fewer");
+        checkup_say(found->evidence, "%zu voters need a majority of %zu: %zu may fail, the same as with %zu", voters,
+                    voters / 2 + 1, (voters - 1) / 2, voters - 1);
+        checkup_say(found->command,
+                    "raftd --id ID --join %s ...   # one more; or remove one: curl -X DELETE %s/v1/members/ID",
+                    checkup_join_url(checkup, 0), checkup->client_url);
+    }
+}
+
+static void look_at_versions(const struct checkup *checkup, struct checkup_findings *findings) {
+    const struct checkup_node *first = NULL;
+    bool mixed = false;
+    char list[CHECKUP_TEXT_SIZE] = "";
+    size_t size = 0;
+    for (size_t i = 0; i < checkup->count; i++) {
+        const struct checkup_node *node = &checkup->nodes[i];
+        if (!checkup_is_ours(checkup, node) || node->version[0] == '\0') {
+            continue;
+        }
+        first = first == NULL ? node : first;
+        mixed = mixed || strcmp(first->version, node->version) != 0;
+        if (size < sizeof list) {
+            size += (size_t)snprintf(list + size, sizeof list - size, "%snode %" PRIu64 " runs %s", size > 0 ? ", " : "",
+                                     node->id, node->version);
+        }
+    }
+    if (mixed) {
+        struct checkup_finding *found = checkup_add(findings, CHECKUP_WARNING, "mixed_versions", 0);
+        checkup_say(found->problem, "nodes run different versions: an upgrade is not finished");
+        checkup_say(found->evidence, "%s", list);
+        checkup_say(found->command,
+                    "install the newest raftd on the others, one after the other; wait for /readyz between them");
+    }
+}
+
+/* Members that keep the others from what those know; without them, the upgrade can be finished (docs/running.md). */
+static void look_at_levels(const struct checkup *checkup, struct checkup_findings *findings) {
+    const struct checkup_node *newest = NULL;
+    const struct checkup_node *leader = NULL; /* Others may not have all of the log yet. */
+    bool all = true;
+    for (size_t i = 0; i < checkup->count; i++) {
+        const struct checkup_node *node = &checkup->nodes[i];
+        bool ours = checkup_is_ours(checkup, node) && node->version[0] != '\0';
+        newest = ours && (newest == NULL || node->level > newest->level) ? node : newest;
+        leader = ours && node->id == checkup->leader ? node : leader;
+        all = all && (ours || !node->member);
+    }
+    for (size_t i = 0; i < checkup->count; i++) {
+        const struct checkup_node *node = &checkup->nodes[i];
+        if (!checkup_is_ours(checkup, node) || node->version[0] == '\0' || node->level == newest->level) {
+            continue;
+        }
+        struct checkup_finding *found = checkup_add(findings, CHECKUP_WARNING, "level_too_low", node->id);
+        checkup_say(found->problem, "node %" PRIu64 " runs an older raftd than others: the upgrade cannot be finished",
+                    node->id);
+        checkup_say(found->evidence, "it supports feature levels up to %" PRIu64 ", node %" PRIu64 " up to %" PRIu64,
+                    node->level, newest->id, newest->level);
+        checkup_say(found->command, "install the newest raftd on node %" PRIu64 "; then: raftctl upgrade", node->id);
+        all = false;
+    }
+    if (all && leader != NULL && leader->upgrade_adds[0] != '\0') {
+        struct checkup_finding *found = checkup_add(findings, CHECKUP_HINT, "upgrade_unfinished", 0);
+        checkup_say(found->problem, "the upgrade can be finished; that adds %s", leader->upgrade_adds);
+        checkup_say(found->evidence, "all members run the new version, and each can still go back to the one before");
+        checkup_say(found->command, "raftctl upgrade   # no node can go back afterwards");
+    }
+}
+
+void checkup_cluster(const struct checkup *checkup, struct checkup_findings *findings) {
+    look_at_leader(checkup, findings);
+    look_at_changes(checkup, findings);
+    look_at_voters(checkup, findings);
+    look_at_versions(checkup, findings);
+    look_at_levels(checkup, findings);
+}

@@ -1,0 +1,280 @@
+#include "api/routes/doctor/checkup.h"
+
+#include "storage/space.h"
+
+#include <inttypes.h>
+#include <string.h>
+
+/* -- Not, or no more, of the cluster -- */
+
+void checkup_removed(const struct checkup *checkup, const struct checkup_node *node, struct checkup_findings *findings) {
+    struct checkup_finding *found = checkup_add(findings, CHECKUP_WARNING, "removed", node->id);
+    checkup_say(found->problem, "node %" PRIu64 " was removed from its cluster and still runs", node->id);
+    bool alone = checkup_voters(checkup).here == 0;
+    checkup_say(found->evidence, "its role is removed%s", alone ? ", and no member answers" : "");
+    if (alone) {
+        checkup_say(found->command,
+                    "keep its data directory: it may be the last copy; if the members are lost for good: systemctl stop "
+                    "raftd; raftd recover --data-dir DIR   # on its machine; it recovers from that data, or says how");
+        return;
+    }
+    checkup_say(found->command,
+                "systemctl disable --now raftd   # on its machine; to add it back: start it with an empty data directory "
+                "and --replace --join %s instead of --cluster",
+                checkup_join_url(checkup, node->id));
+}
+
+static void look_at_place(const struct checkup *checkup, const struct checkup_node *node,
+                          struct checkup_findings *findings) {
+    struct checkup_finding *found;
+    if (checkup_has_lost_disk(checkup, node)) {
+        struct checkup_voters voters = checkup_voters(checkup);
+        found = checkup_add(findings, CHECKUP_PROBLEM, "lost_disk", node->id);
+        checkup_say(found->problem, "node %" PRIu64 " has lost its data, or has another data directory", node->id);
+        checkup_say(found->evidence,
+                    "its data directory has instance ID %s, but the configuration has %s: it must not vote%s%s",
+                    node->said_incarnation, node->incarnation, node->waits_for[0] != '\0' ? "; it waits for " : "",
+                    node->waits_for);
+        if (voters.here >= voters.majority) {
+            checkup_say(found->command,
+                        "%sraftd --id %" PRIu64 " --replace ...   # start it again with --replace and its other options",
+                        node->cluster_id[0] != '\0' ? "mv DIR DIR.old; " : "", node->id);
+        } else {
+            checkup_say(found->command,
+                        "bring its old data directory back: --replace needs a majority of the other voters");
+        }
+    } else if (strcmp(node->role, "waiting") == 0) {
+        found = checkup_add(findings, CHECKUP_PROBLEM, "waiting", node->id);
+        checkup_say(found->problem, "node %" PRIu64 " is in no cluster yet", node->id);
+        checkup_say(found->evidence, "it waits for %s", node->waits_for[0] != '\0' ? node->waits_for : "others");
+        checkup_say(found->command, "start the nodes that do not respond; for the others, the evidence says what to do");
+    } else if (strcmp(node->role, "removed") == 0) {
+        checkup_removed(checkup, node, findings);
+    } else if (node->waits_for[0] != '\0') {
+        found = checkup_add(findings, CHECKUP_PROBLEM, "waiting", node->id);
+        checkup_say(found->problem,
+                    "node %" PRIu64 " waits for nodes of its --cluster list that are not in the cluster yet", node->id);
+        checkup_say(found->evidence, "%s", node->waits_for);
+        checkup_say(found->command,
+                    "start those that are empty with the same --cluster list; if one has data, inspect that first: it "
+                    "may be newer");
+    }
+}
+
+/* -- Disks -- */
+
+static void look_at_speed(const struct checkup_node *node, struct checkup_findings *findings) {
+    if (node->stalled) {
+        struct checkup_finding *found = checkup_add(findings, CHECKUP_PROBLEM, "disk_stalled", node->id);
+        checkup_say(found->problem,
+                    "the disk of node %" PRIu64 " does not respond; until it does, that node leads only if no other can",
+                    node->id);
+        checkup_say(found->evidence, "a write has taken %" PRIu64 " ms so far, or one did recently", node->oldest_write_ms);
+        checkup_say(found->command, "iostat -x 1; dmesg | tail   # on its machine");
+    } else if (node->write_p99_ms > CHECKUP_SLOW_WRITE_MS && node->write_count >= CHECKUP_WRITES_MIN) {
+        struct checkup_finding *found = checkup_add(findings, CHECKUP_WARNING, "disk_slow", node->id);
+        checkup_say(found->problem, "the disk of node %" PRIu64 " is slow", node->id);
+        checkup_say(found->evidence,
+                    "1 in 100 of its recent synced writes took %.0f ms or longer (limit: %d ms); %" PRIu64 " writes "
+                    "since it started",
+                    node->write_p99_ms, CHECKUP_SLOW_WRITE_MS, node->write_count);
+        checkup_say(found->command, "iostat -x 1; pidstat -d 1   # on its machine: which other program uses that disk?");
+    }
+}
+
+static void look_at_files(const struct checkup_node *node, struct checkup_findings *findings) {
+    if (node->files_deleted) {
+        struct checkup_finding *found = checkup_add(findings, CHECKUP_PROBLEM, "files_deleted", node->id);
+        checkup_say(found->problem, "files were deleted in the data directory of node %" PRIu64 ": do NOT restart it",
+                    node->id);
+        checkup_say(found->evidence, "files that it writes to were deleted: their content is lost when it stops");
+        checkup_say(found->command, "raftctl snapshot save FILE   # first; then start it with an empty data directory and "
+                                    "--replace, or --restore FILE if no other node has the data");
+    }
+}
+
+static void look_at_room(const struct checkup_node *node, struct checkup_findings *findings) {
+    uint64_t wanted = node->storage_bytes > CHECKUP_FREE_BYTES ? node->storage_bytes : (uint64_t)CHECKUP_FREE_BYTES;
+    const uint64_t mib = 1024 * 1024;
+    if (node->full && !node->files_deleted) {
+        struct checkup_finding *found = checkup_add(findings, CHECKUP_PROBLEM, "disk_full", node->id);
+        checkup_say(found->problem, "the disk of node %" PRIu64 " has no space for commands", node->id);
+        /* With so much it has room whatever the size of the disk, and whether the ballast is there or not. */
+        const uint64_t enough = SPACE_BALLAST_BYTES + SPACE_KEPT_BYTES + 2 * SPACE_SLACK_BYTES;
+        checkup_say(found->evidence,
+                    "%" PRIu64 " MiB are free, %" PRIu64 " MiB are enough; raftd uses %" PRIu64 " MiB there",
+                    node->free_bytes == UINT64_MAX ? 0 : node->free_bytes / mib, enough / mib, node->storage_bytes / mib);
+        checkup_say(found->command,
+                    "df -h DIR; du -xh / | sort -h | tail   # on its machine; delete nothing in DIR itself; "
+                    "the node continues when there is room");
+    } else if (node->free_bytes != UINT64_MAX && node->free_bytes < wanted) {
+        struct checkup_finding *found = checkup_add(findings, CHECKUP_WARNING, "disk_nearly_full", node->id);
+        checkup_say(found->problem, "the disk of node %" PRIu64 " is nearly full", node->id);
+        checkup_say(found->evidence,
+                    "%" PRIu64 " MiB are free; wanted: %" PRIu64 " MiB (as much as raftd uses there, at least %d MiB)",
+                    node->free_bytes / mib, wanted / mib, CHECKUP_FREE_BYTES / (1024 * 1024));
+        checkup_say(found->command, "df -h DIR   # on its machine: free or add space");
+    }
+}
+
+/* -- State, certificate -- */
+
+static void look_at_state(const struct checkup *checkup, const struct checkup_node *node,
+                          struct checkup_findings *findings) {
+    if (node->diverged_since != 0) {
+        struct checkup_finding *found = checkup_add(findings, CHECKUP_PROBLEM, "diverged", node->id);
+        checkup_say(found->problem, "the state of node %" PRIu64 " differs from the majority's; it answers no queries",
+                    node->id);
+        checkup_say(found->evidence, "it differs since index %" PRIu64 " or before", node->diverged_since);
+        checkup_say(found->command, "nothing: a snapshot repairs it; if it happens again, test the memory of its machine "
+                                    "(memtest86+)");
+    }
+    if (node->divergence_alarm) {
+        struct checkup_finding *found = checkup_add(findings, CHECKUP_PROBLEM, "divergence_alarm", 0);
+        checkup_say(found->problem, "states differ, and no majority agrees on one");
+        checkup_say(found->evidence,
+                    "the leader, node %" PRIu64 ", reports this; state_hash in each status shows which nodes agree",
+                    node->id);
+        checkup_say(found->command,
+                    "curl %s/v1/cluster   # stop writing; docs/troubleshooting.md: \"When a node's state differs\"",
+                    checkup->client_url);
+    }
+}
+
+static void look_at_certificate(const struct checkup *checkup, const struct checkup_node *node,
+                                struct checkup_findings *findings) {
+    uint64_t expires_s = node->certificate_expires_s;
+    uint64_t left_s = expires_s > checkup->now_s ? expires_s - checkup->now_s : 0;
+    if (expires_s == 0 || left_s >= CHECKUP_EXPIRES_SOON_S) {
+        return;
+    }
+    bool now = left_s < CHECKUP_EXPIRES_NOW_S;
+    struct checkup_finding *found =
+        checkup_add(findings, now ? CHECKUP_PROBLEM : CHECKUP_WARNING, "certificate_expires", node->id);
+    checkup_say(found->problem, "the certificate of node %" PRIu64 ", or its authority's, %s", node->id,
+                left_s == 0 ? "has expired" : "expires soon");
+    checkup_say(found->evidence, "%" PRIu64 " hours are left", left_s / 3600);
+    checkup_say(found->command,
+                "replace the files of --tls-cert and --tls-key of node %" PRIu64 "; if its authority expires, first add "
+                "a new one to --tls-ca of all nodes; raftd reloads the files automatically",
+                node->id);
+}
+
+static void look_at_tokens(const struct checkup_node *node, struct checkup_findings *findings) {
+    if (node->tokens_optional) {
+        struct checkup_finding *found = checkup_add(findings, CHECKUP_WARNING, "tokens_optional", node->id);
+        checkup_say(found->problem, "node %" PRIu64 " accepts requests without a token", node->id);
+        checkup_say(found->evidence, "--tokens-optional is on; %" PRIu64 " requests since its start had none",
+                    node->without_token);
+        checkup_say(found->command,
+                    "journalctl -u raftd | grep tokens-optional   # on its machine: lists clients without a token; then "
+                    "restart it without that option");
+    }
+}
+
+static void check_token_file(const struct checkup_node *node, struct checkup_findings *findings) {
+    for (enum token_warning_kind kind = 0; kind < TOKEN_WARNING_KINDS; kind++) {
+        if (node->token_warnings[kind][0] != '\0') {
+            struct checkup_finding *found = checkup_add(findings, CHECKUP_WARNING, token_warning_code(kind), node->id);
+            checkup_say(found->problem, "the token file of node %" PRIu64 " has %s", node->id, token_warning_problem(kind));
+            checkup_say(found->evidence, "%s of its --token-file", node->token_warnings[kind]);
+            checkup_say(found->command, "%s", token_warning_remedy(kind));
+        }
+    }
+}
+
+static void look_at_tls(const struct checkup_node *node, struct checkup_findings *findings) {
+    if (node->tls_optional) {
+        struct checkup_finding *found = checkup_add(findings, CHECKUP_WARNING, "tls_optional", node->id);
+        checkup_say(found->problem, "node %" PRIu64 " accepts connections without TLS", node->id);
+        checkup_say(found->evidence, "--tls-optional is on; %" PRIu64 " connections since its start did not use TLS",
+                    node->without_tls);
+        checkup_say(found->command,
+                    "journalctl -u raftd | grep tls-optional   # on its machine: lists clients without TLS; then restart "
+                    "it without that option");
+    }
+}
+
+/* -- Progress -- */
+
+/* Within a term the log of a follower loses nothing that the leader counts on, and the leader does not ask again for what
+ * was acknowledged: it would wait for ever. The leader was asked first, so that no entry on its way looks like one that is
+ * gone. */
+static bool has_forgotten(const struct checkup *checkup, const struct checkup_node *node) {
+    const struct checkup_peer *before = checkup_find_peer(checkup, 0, node->id);
+    const struct checkup_peer *after = checkup_find_peer(checkup, 1, node->id);
+    return before != NULL && after != NULL && after->match_index >= before->match_index && node->term != 0 &&
+           node->term == checkup->peers_term[0] && node->last_index < before->match_index &&
+           checkup_takes_part(checkup, node);
+}
+
+static void tell_forgotten(const struct checkup *checkup, const struct checkup_node *node,
+                           struct checkup_findings *findings) {
+    struct checkup_voters voters = checkup_voters(checkup);
+    struct checkup_finding *found = checkup_add(findings, CHECKUP_PROBLEM, "forgot_entries", node->id);
+    checkup_say(found->problem,
+                "node %" PRIu64 " has forgotten entries that it acknowledged: its data directory is an older copy, or two "
+                "processes run on copies of one",
+                node->id);
+    checkup_say(found->evidence, "%s: its log ends at %" PRIu64 ", but in the same term it acknowledged up to %" PRIu64,
+                node->url, node->last_index, checkup_find_peer(checkup, 0, node->id)->match_index);
+    if (voters.here - (node->voter ? 1 : 0) >= voters.majority) {
+        checkup_say(found->command,
+                    "if two run, as after a machine was cloned, stop only the clone; otherwise, on its "
+                    "machine: systemctl stop raftd; mv DIR DIR.old; raftd --id %" PRIu64 " --replace ...",
+                    node->id);
+    } else {
+        checkup_say(found->command,
+                    "stop it, and bring its newest data directory back or start the others: --replace needs "
+                    "a majority of the other voters; if that is lost for good: docs/troubleshooting.md, "
+                    "\"When a majority is lost\"");
+    }
+}
+
+/* Behind, and not a bit further after CHECKUP_APART_MS. What is new within that time counts for nothing, and a disk that
+ * takes no entries is told of already. */
+static void look_at_progress(const struct checkup *checkup, const struct checkup_node *node,
+                             struct checkup_findings *findings) {
+    const struct checkup_peer *before = checkup_find_peer(checkup, 0, node->id);
+    const struct checkup_peer *after = checkup_find_peer(checkup, 1, node->id);
+    uint64_t last = checkup->leader_last_index;
+    bool moves = before == NULL || after == NULL || before->match_index != after->match_index ||
+                 before->snapshot_percent != after->snapshot_percent;
+    if (moves || node->full || node->stalled || after->match_index >= last || !checkup_takes_part(checkup, node)) {
+        return;
+    }
+    const char *kind = node->voter ? "voter" : "learner";
+    struct checkup_finding *found =
+        checkup_add(findings, CHECKUP_WARNING, node->voter ? "voter_stuck" : "learner_stuck", node->id);
+    checkup_say(found->problem, "node %" PRIu64 ", a %s, does not catch up%s", node->id, kind,
+                node->promote ? ", so it is not promoted to voter" : "");
+    checkup_say(found->evidence, "it has the log up to %" PRIu64 " of %" PRIu64 ", and made no progress in %d ms",
+                after->match_index, last, CHECKUP_APART_MS);
+    checkup_say(found->command,
+                "journalctl -u raftd   # on its machine; if small messages arrive but large ones do not, "
+                "check the MTU: ping -M do -s 1472 HOST; to remove it: curl -X DELETE %s/v1/members/%" PRIu64,
+                checkup->client_url, node->id);
+}
+
+void checkup_nodes(const struct checkup *checkup, struct checkup_findings *findings) {
+    for (size_t i = 0; i < checkup->count; i++) {
+        const struct checkup_node *node = &checkup->nodes[i];
+        if (node->awaited || !checkup_is_ours(checkup, node)) { /* Why it is awaited, who waits for it says. */
+            continue;
+        }
+        look_at_place(checkup, node, findings);
+        look_at_speed(node, findings);
+        look_at_files(node, findings);
+        look_at_room(node, findings);
+        look_at_state(checkup, node, findings);
+        look_at_certificate(checkup, node, findings);
+        look_at_tokens(node, findings);
+        check_token_file(node, findings);
+        look_at_tls(node, findings);
+        if (has_forgotten(checkup, node)) {
+            tell_forgotten(checkup, node, findings);
+        } else {
+            look_at_progress(checkup, node, findings);
+        }
+    }
+}

@@ -1,0 +1,216 @@
+#include "api/routes/doctor/checkup.h"
+
+#include "server/replies/response_json.h"
+#include "server/common/problem.h"
+
+#include <stdio.h>
+#include <string.h>
+#include <time.h>
+
+/* What is not there stays as it is, what is too long is cut, and what is not printable is a question mark: it goes to
+ * terminals. */
+static void read_text(const cJSON *object, const char *name, char *out, size_t size) {
+    const char *text = replied_text(object, name);
+    size_t length = 0;
+    if (text[0] == '\0') {
+        return;
+    }
+    for (; text[length] != '\0' && length < size - 1; length++) {
+        out[length] = text[length] < 0x20 || text[length] > 0x7e ? '?' : text[length];
+    }
+    out[length] = '\0';
+}
+
+/* -- A status -- */
+
+static void read_disk(const cJSON *status, struct checkup_node *node) {
+    const cJSON *part = replied_object(status, "disk_write_ms");
+    replied_number(status, "storage_bytes", &node->storage_bytes);
+    if (part != NULL) {
+        double p99_ms = cJSON_GetNumberValue(cJSON_GetObjectItemCaseSensitive(part, "p99"));
+        node->write_p99_ms = p99_ms > 0 ? p99_ms : 0; /* No number: not a number. */
+        node->write_count = 0;
+        replied_number(part, "count", &node->write_count);
+    }
+    node->free_bytes = UINT64_MAX;
+    part = replied_object(status, "disk");
+    if (part != NULL) {
+        replied_number(part, "oldest_write_ms", &node->oldest_write_ms);
+        replied_number(part, "free_bytes", &node->free_bytes);
+        node->stalled = replied_true(part, "stalled");
+        node->full = replied_true(part, "full");
+        node->files_deleted = replied_true(part, "files_deleted");
+    }
+}
+
+static void read_waiting(const cJSON *status, struct checkup_node *node) {
+    const cJSON *element;
+    size_t size = 0;
+    node->waits_for[0] = '\0';
+    cJSON_ArrayForEach(element, replied_array(status, "waiting_for")) {
+        if (size >= sizeof node->waits_for - 1) {
+            return;
+        }
+        uint64_t id = 0;
+        char why[PROBLEM_DETAIL_SIZE] = "";
+        char name[MEMBERS_URL_SIZE] = "";
+        replied_number(element, "id", &id);
+        read_text(element, "why", why, sizeof why);
+        if (id != 0) {
+            snprintf(name, sizeof name, "node %llu", (unsigned long long)id);
+        } else { /* Who joins knows a URL only. */
+            read_text(element, "url", name, sizeof name);
+        }
+        int added =
+            snprintf(node->waits_for + size, sizeof node->waits_for - size, "%s%s: %s", size > 0 ? "; " : "", name, why);
+        size += added > 0 ? (size_t)added : 0;
+    }
+}
+
+static void read_token_warnings(const cJSON *status, struct checkup_node *node) {
+    for (enum token_warning_kind kind = 0; kind < TOKEN_WARNING_KINDS; kind++) {
+        node->token_warnings[kind][0] = '\0';
+        read_text(replied_object(status, "token_warnings"), token_warning_code(kind), node->token_warnings[kind],
+                  sizeof node->token_warnings[kind]);
+    }
+}
+
+static void read_clock(const cJSON *status, struct checkup_clock *clock) {
+    const cJSON *told = replied_object(status, "clock");
+    clock->known = replied_number(told, "elapsed_us", &clock->elapsed_us);
+    if (clock->known) {
+        replied_number(told, "wall_ms", &clock->wall_ms);
+    }
+}
+
+static void read_peers(struct checkup *checkup, size_t time, const cJSON *status) {
+    const cJSON *peers = replied_array(status, "peers"), *element;
+    size_t count = 0;
+    if (peers == NULL) {
+        return;
+    }
+    cJSON_ArrayForEach(element, peers) {
+        struct checkup_peer peer = {0};
+        if (count < RAFT_MEMBERS_MAX && replied_number(element, "id", &peer.id) &&
+            replied_number(element, "match_index", &peer.match_index) &&
+            replied_number(element, "last_contact_ms", &peer.last_contact_ms)) {
+            replied_number(element, "snapshot_percent", &peer.snapshot_percent);
+            checkup->peers[time][count++] = peer;
+        }
+    }
+    checkup->peer_count[time] = count;
+}
+
+bool checkup_take_status(struct checkup *checkup, size_t place, size_t time, const cJSON *status,
+                         const struct checkup_clock *clock) {
+    struct checkup_node *node = &checkup->nodes[place];
+    uint64_t id = 0;
+    if (!replied_number(status, "id", &id)) {
+        return false;
+    }
+    node->answered = true;
+    node->said_id = id;
+    node->cluster_id[0] = '\0';
+    read_text(status, "cluster_id", node->cluster_id, sizeof node->cluster_id);
+    read_text(status, "incarnation", node->said_incarnation, sizeof node->said_incarnation);
+    read_text(status, "version", node->version, sizeof node->version);
+    read_text(status, "role", node->role, sizeof node->role);
+    node->level = 0;
+    replied_number(replied_object(status, "level"), "known", &node->level);
+    node->upgrade_adds[0] = '\0';
+    read_text(replied_object(status, "level"), "upgrade_adds", node->upgrade_adds, sizeof node->upgrade_adds);
+    node->said_leader = 0;
+    replied_number(replied_object(status, "leader"), "id", &node->said_leader);
+    node->term = 0;
+    replied_number(status, "term", &node->term);
+    replied_number(status, "last_index", &node->last_index);
+    read_disk(status, node);
+    read_waiting(status, node);
+    read_token_warnings(status, node);
+    node->diverged_since = 0;
+    replied_number(replied_object(status, "diverged"), "since_index", &node->diverged_since);
+    node->divergence_alarm = replied_true(status, "divergence_alarm");
+    replied_number(status, "certificate_expires", &node->certificate_expires_s);
+    node->tokens_optional = replied_number(status, "without_token", &node->without_token);
+    node->tls_optional = replied_number(status, "without_tls", &node->without_tls);
+    node->clocks[time] = *clock;
+    read_clock(status, &node->clocks[time]);
+    if (id == checkup->leader && strcmp(node->role, "leader") == 0) {
+        read_peers(checkup, time, status);
+        checkup->peers_term[time] = node->term;
+        checkup->leader_last_index = time == 0 ? node->last_index : checkup->leader_last_index;
+    }
+    return true;
+}
+
+/* -- Whom it reaches -- */
+
+enum checkup_reach checkup_why_not(const char *url, const char *why) {
+    /* A token that is known is enough between nodes: where there are certificates, 403 is about those. */
+    bool forbidden = strncmp(why, "answers 403", 11) == 0;
+    if (strncmp(why, "answers 401", 11) == 0 || (forbidden && strncmp(url, "https:", 6) != 0)) {
+        return CHECKUP_TOKEN_REFUSED;
+    }
+    return forbidden                            ? CHECKUP_CERTIFICATE_REFUSED
+           : strstr(why, "certificate") != NULL ? CHECKUP_NOT_TRUSTED
+                                                : CHECKUP_NOT_REACHED;
+}
+
+void checkup_take_reach(struct checkup *checkup, size_t place, const cJSON *reach) {
+    const cJSON *element;
+    uint64_t id = 0;
+    if (!replied_number(reach, "id", &id) || id != checkup->nodes[place].id) {
+        return;
+    }
+    cJSON_ArrayForEach(element, replied_array(reach, "reach")) {
+        const struct checkup_node *other = replied_number(element, "id", &id) ? checkup_find(checkup, id) : NULL;
+        if (other == NULL || id == checkup->nodes[place].id) {
+            continue;
+        }
+        size_t to = (size_t)(other - checkup->nodes);
+        if (replied_true(element, "reachable")) {
+            checkup->reach[place][to] = CHECKUP_REACHED;
+        } else {
+            checkup->reach_why[to][0] = '\0';
+            read_text(element, "why", checkup->reach_why[to], sizeof checkup->reach_why[to]);
+            checkup->reach[place][to] = checkup_why_not(other->url, checkup->reach_why[to]);
+        }
+    }
+}
+
+/* -- What happened lately -- */
+
+void checkup_take_events(struct checkup *checkup, const struct event *events, size_t count, uint64_t now_ms) {
+    raft_term led = 0; /* Who led when it came is no change. */
+    size_t size = 0;
+    for (size_t i = 0; i < count; i++) {
+        const struct event *event = &events[i];
+        uint64_t ago_ms = now_ms - event->at_ms;
+        checkup->disk_stalled |= event->kind == EVENT_DISK_STALLED && ago_ms < CHECKUP_LEADER_CHANGES_MS;
+        if ((event->kind != EVENT_LEADER && event->kind != EVENT_FOLLOWS) || event->term == led) {
+            continue;
+        }
+        if (led != 0 && ago_ms < CHECKUP_LEADER_CHANGES_MS) {
+            time_t at = (time_t)(checkup->now_s - ago_ms / 1000);
+            struct tm utc;
+            char text[16] = "";
+            strftime(text, sizeof text, "%T", gmtime_r(&at, &utc));
+            size_t room = sizeof checkup->leader_changed_at - size;
+            int written = snprintf(checkup->leader_changed_at + size, room, "%s%s", size > 0 ? ", " : "", text);
+            size += (size_t)written < room ? (size_t)written : 0;
+            checkup->leader_changed_at[size] = '\0'; /* What is cut is left out. */
+            checkup->leader_changes++;
+            checkup->handed_over += event->handed_over ? 1 : 0;
+        }
+        led = event->term;
+    }
+}
+
+void checkup_take_told_events(struct checkup *checkup, const cJSON *told) {
+    const cJSON *element;
+    cJSON_ArrayForEach(element, replied_array(told, "events")) {
+        uint64_t ago_ms = 0;
+        checkup->disk_stalled |= strcmp(replied_text(element, "kind"), event_kind_name(EVENT_DISK_STALLED)) == 0 &&
+                                 replied_number(element, "age_ms", &ago_ms) && ago_ms < CHECKUP_LEADER_CHANGES_MS;
+    }
+}

@@ -1,0 +1,295 @@
+#include "api/routes/doctor/doctor.h"
+
+#include "api/http/answer.h"
+#include "api/routes/doctor/checkup.h"
+#include "api/http/http.h"
+#include "api/routes/node_requests.h"
+#include "api/routes/status.h"
+
+#include "server/replies/response_json.h"
+#include "server/base/memory.h"
+#include "server/base/now.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+/* Few, and their order within a severity is kept. */
+static void worst_first(struct checkup_findings *findings) {
+    for (size_t i = 1; i < findings->count; i++) {
+        for (size_t j = i; j > 0 && findings->list[j].severity > findings->list[j - 1].severity; j--) {
+            struct checkup_finding moved = findings->list[j];
+            findings->list[j] = findings->list[j - 1];
+            findings->list[j - 1] = moved;
+        }
+    }
+}
+
+/* Some shells take the brackets of an IPv6 address for a pattern, and refuse the command. */
+static void quote_addresses(char command[CHECKUP_TEXT_SIZE]) {
+    for (char *at = command; (at = strstr(at, "://[")) != NULL && strlen(command) + 2 < CHECKUP_TEXT_SIZE;) {
+        char *begin = at, *end = at + strcspn(at, " ,;");
+        while (begin > command && begin[-1] != ' ') {
+            begin--;
+        }
+        memmove(end + 2, end, strlen(end) + 1);
+        memmove(begin + 1, begin, (size_t)(end - begin));
+        *begin = end[1] = '\'';
+        at = end + 2;
+    }
+}
+
+static void judge(const struct checkup *checkup, struct checkup_findings *out_findings) {
+    const struct checkup_node *self = checkup_find(checkup, checkup->self);
+    if (strcmp(self->role, "removed") == 0) { /* What it knows of the others stopped with that. */
+        checkup_removed(checkup, self, out_findings);
+        return;
+    }
+    checkup_cluster(checkup, out_findings);
+    checkup_contacts(checkup, out_findings);
+    checkup_nodes(checkup, out_findings);
+    checkup_clocks(checkup, out_findings);
+}
+
+void checkup_judge(const struct checkup *checkup, struct checkup_findings *out_findings) {
+    out_findings->count = 0;
+    judge(checkup, out_findings);
+    worst_first(out_findings);
+    for (size_t i = 0; i < out_findings->count; i++) {
+        quote_addresses(out_findings->list[i].command);
+    }
+}
+
+enum { REACH_TIMEOUT_MS = 2 * API_ASK_TIMEOUT_MS }; /* Whoever is asked asks others first. */
+
+#define STATUS "/raft/v1/status"
+#define REACH  "/raft/v1/reach"
+#define EVENTS "/raft/v1/events"
+
+/* One who asked the doctor. */
+struct visit {
+    struct request *request;
+    uint64_t begun_ms;
+    size_t time;           /* The first or the second. */
+    struct ask_nodes *ask; /* Owned; of that time. */
+    struct checkup checkup;
+};
+
+/* -- The answer -- */
+
+static void write_finding(const struct checkup_finding *finding, struct json_writer *writer) {
+    json_write_object_begin(writer);
+    json_write_member_text(writer, "severity", checkup_severity_name(finding->severity));
+    json_write_member_text(writer, "code", finding->code);
+    json_write_name(writer, "node");
+    if (finding->node != 0) {
+        json_write_uint64(writer, finding->node);
+    } else {
+        json_write_null(writer);
+    }
+    json_write_member_text(writer, "problem", finding->problem);
+    json_write_member_text(writer, "evidence", finding->evidence);
+    json_write_member_text(writer, "command", finding->command);
+    json_write_object_end(writer);
+}
+
+static void finish(struct visit *visit) {
+    visit->request->api->doctors--;
+    ask_nodes_destroy(visit->ask);
+    free(visit);
+}
+
+static void tell(struct visit *visit) {
+    struct checkup_findings *findings = memory_alloc(sizeof *findings);
+    checkup_judge(&visit->checkup, findings);
+    struct json_writer writer = {0};
+    json_write_object_begin(&writer);
+    json_write_member_uint64(&writer, "node", visit->checkup.self);
+    json_write_member_uint64(&writer, "leader", visit->checkup.leader);
+    json_write_member_uint64(&writer, "term", visit->checkup.term);
+    json_write_member_bool(&writer, "healthy", !checkup_is_bad(findings));
+    json_write_name(&writer, "findings");
+    json_write_array_begin(&writer);
+    for (size_t i = 0; i < findings->count; i++) {
+        write_finding(&findings->list[i], &writer);
+    }
+    json_write_array_end(&writer);
+    json_write_object_end(&writer);
+    free(findings);
+    answer_written(visit->request, &(struct answer){.status = 200, .content_type = ANSWER_JSON}, &writer);
+    finish(visit);
+}
+
+/* -- Asking -- */
+
+static void ask_all(struct visit *visit);
+
+static void again(struct request *request) {
+    struct visit *visit = request->state;
+    http_set_no_due(request);
+    visit->time = 1;
+    ask_all(visit);
+}
+
+static void take_status(struct visit *visit, const struct ask_nodes_one *one, const cJSON *value) {
+    struct checkup *checkup = &visit->checkup;
+    size_t place = (size_t)(checkup_find(checkup, one->id) - checkup->nodes);
+    size_t self = (size_t)(checkup_find(checkup, checkup->self) - checkup->nodes);
+    struct checkup_node *node = &checkup->nodes[place];
+    const struct checkup_clock clock = {.sent_us = one->sent_us, .got_us = one->got_us, .got_wall_ms = one->got_wall_ms};
+    bool answered = checkup_take_status(checkup, place, visit->time, value, &clock);
+    char said[sizeof node->why];
+    if (!answered && one->status != 0) {
+        snprintf(said, sizeof said, "answers %u without a status", one->status);
+    } else {
+        snprintf(said, sizeof said, "%s", one->why);
+    }
+    snprintf(node->why, sizeof node->why, "%s", said);
+    if (!answered) {
+        snprintf(checkup->reach_why[place], sizeof checkup->reach_why[0], "%s", said);
+    }
+    checkup->reach[self][place] = answered ? CHECKUP_REACHED : checkup_why_not(node->url, said);
+}
+
+static void take(struct visit *visit, const struct ask_nodes_one *one) {
+    struct checkup *checkup = &visit->checkup;
+    cJSON *value = one->body != NULL ? replied_read(one->body, one->size) : NULL;
+    if (strcmp(one->path, REACH) == 0) {
+        checkup_take_reach(checkup, (size_t)(checkup_find(checkup, one->id) - checkup->nodes), value);
+    } else if (strcmp(one->path, EVENTS) == 0) {
+        checkup_take_told_events(checkup, value);
+    } else {
+        take_status(visit, one, value);
+    }
+    cJSON_Delete(value);
+}
+
+static void all_told(void *context) {
+    struct visit *visit = context;
+    uint64_t now_ms = visit->request->api->now_ms;
+    uint64_t next_ms = visit->begun_ms + CHECKUP_APART_MS;
+    for (size_t i = 0; i < visit->ask->count; i++) {
+        take(visit, &visit->ask->list[i]);
+    }
+    ask_nodes_destroy(visit->ask);
+    visit->ask = NULL;
+    if (visit->time == 1) {
+        tell(visit);
+    } else {
+        request_wait_due(visit->request, again);
+        http_set_due(visit->request, next_ms > now_ms ? next_ms - now_ms : 0);
+    }
+}
+
+static void undo(struct request *request) {
+    finish(request->state);
+}
+
+/* What this node says of itself goes the way of the others'. */
+static void ask_self(struct visit *visit, size_t place) {
+    const struct api *api = visit->request->api;
+    struct node_status *status = memory_alloc(sizeof *status);
+    struct json_writer writer = {0};
+    struct checkup_clock clock = {.sent_us = now_us(CLOCK_BOOTTIME)};
+    node_status(api->node, status);
+    status_write(api, status, &writer);
+    free(status);
+    cJSON *value = replied_read(writer.data, writer.size);
+    clock.got_us = now_us(CLOCK_BOOTTIME);
+    clock.got_wall_ms = now_us(CLOCK_REALTIME) / 1000;
+    (void)checkup_take_status(&visit->checkup, place, visit->time, value, &clock);
+    cJSON_Delete(value);
+    json_writer_discard(&writer);
+}
+
+static void ask_all(struct visit *visit) {
+    visit->ask = ask_nodes_create(visit->request->api, 2 * CHECKUP_NODES_MAX, all_told, visit);
+    for (size_t i = 0; i < visit->checkup.count; i++) {
+        struct checkup_node *node = &visit->checkup.nodes[i];
+        node->answered = false;
+        if (node->id == visit->checkup.self) {
+            ask_self(visit, i);
+            continue;
+        }
+        ask_nodes_add(visit->ask, node->id, node->url, STATUS, API_ASK_TIMEOUT_MS);
+        if (visit->time == 0 && !node->awaited) {
+            ask_nodes_add(visit->ask, node->id, node->url, REACH, REACH_TIMEOUT_MS);
+        }
+        if (visit->time == 1 && visit->checkup.leader_changes > CHECKUP_LEADER_CHANGES) {
+            ask_nodes_add(visit->ask, node->id, node->url, EVENTS, API_ASK_TIMEOUT_MS);
+        }
+    }
+}
+
+/* -- Whom -- */
+
+static struct checkup_node *include(struct checkup *checkup, raft_node_id id, const char *url) {
+    struct checkup_node *node = &checkup->nodes[checkup->count++];
+    node->id = id;
+    snprintf(node->url, sizeof node->url, "%s", url);
+    return node;
+}
+
+static void list(struct checkup *checkup, const struct request *request, const struct node_status *status) {
+    const struct api *api = request->api;
+    checkup->self = status->id;
+    checkup->leader = status->raft.leader;
+    checkup->term = status->raft.hard_state.term;
+    checkup->now_s = now_us(CLOCK_REALTIME) / 1000000;
+    snprintf(checkup->client_url, sizeof checkup->client_url, "%s",
+             request_member_url(request, api->options.advertise_url, api->options.client_url));
+    snprintf(checkup->cluster_id, sizeof checkup->cluster_id, "%s", status->cluster_id);
+    for (size_t i = 0; i < status->members.count; i++) {
+        const struct members_member *member = &status->members.list[i];
+        bool self = member->id == status->id;
+        struct checkup_node *node = include(checkup, member->id, self ? api->options.advertise_url : member->url);
+        node->member = true;
+        node->voter = member->voter;
+        node->promote = members_is_learner(member) && member->next == MEMBERS_NEXT_VOTER;
+        snprintf(node->incarnation, sizeof node->incarnation, "%s", member->incarnation);
+    }
+    if (members_find(&status->members, status->id) == NULL) {
+        include(checkup, status->id, api->options.advertise_url);
+    }
+    /* A survivor that was recovered has forgotten the others, who may go on without it. */
+    for (size_t i = 0; status->cluster_id[0] != '\0' && i < status->waiting_count; i++) {
+        const struct node_waiting *waiting = &status->waiting[i];
+        if (checkup->count < CHECKUP_NODES_MAX && checkup_find(checkup, waiting->id) == NULL) {
+            include(checkup, waiting->id, waiting->url)->awaited = true;
+        }
+    }
+}
+
+static void take_events(struct checkup *checkup, const struct api *api) {
+    struct event *events = memory_alloc(EVENTS_MAX * sizeof *events);
+    uint64_t now_ms;
+    size_t count = node_events(api->node, events, &now_ms);
+    checkup_take_events(checkup, events, count, now_ms);
+    free(events);
+}
+
+void doctor_handle(struct request *request) {
+    struct api *api = request->api;
+    if (api->doctors == API_DOCTORS_MAX) {
+        struct problem problem;
+        problem_set(&problem, PROBLEM_OVERLOADED, false,
+                    "%d other clients are already requesting a diagnosis from this node; try again soon", API_DOCTORS_MAX);
+        answer_problem(request, &problem);
+        return;
+    }
+    api->doctors++;
+    struct visit *visit = memory_zalloc(sizeof *visit);
+    struct node_status *status = memory_alloc(sizeof *status);
+    node_status(api->node, status);
+    list(&visit->checkup, request, status);
+    take_events(&visit->checkup, api);
+    free(status);
+    visit->request = request;
+    visit->begun_ms = api->now_ms;
+    ask_all(visit);
+    if (visit->ask->open > 0) {
+        request_wait(request, undo, visit);
+    } else {
+        tell(visit);
+    }
+}

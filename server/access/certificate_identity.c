@@ -1,0 +1,151 @@
+#include "server/access/certificate_identity.h"
+
+#include "server/base/memory.h"
+
+#include <arpa/inet.h>
+#include <assert.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+enum {
+    SANS_MAX = 1000,
+    UNVERIFIED_SANS_MAX = 16 /* Any client can send such a certificate, and its names are only reported. */
+};
+
+/* -- Reading the names -- */
+
+/* Skips a name that cannot be in a token file. */
+static void add_name(struct certified *certified, const char *name, size_t size) {
+    if (size == 0 || size > TOKENS_TOKEN_MAX || memchr(name, '\0', size) != NULL) {
+        return;
+    }
+    certified->names = memory_realloc(certified->names, certified->names_size + size + 1);
+    memcpy(certified->names + certified->names_size, name, size);
+    certified->names_size += size;
+    certified->names[certified->names_size++] = '\0';
+}
+
+/* GnuTLS returns the name with a backslash before a comma, a plus sign and the like, and with \00 for a NUL. */
+static void read_common_name(struct certified *certified, gnutls_x509_crt_t certificate) {
+    char escaped[2 * TOKENS_TOKEN_MAX + 1];
+    char name[sizeof escaped];
+    size_t escaped_size = sizeof escaped;
+    size_t size = 0;
+    if (gnutls_x509_crt_get_dn_by_oid(certificate, GNUTLS_OID_X520_COMMON_NAME, 0, 0, escaped, &escaped_size) < 0 ||
+        memchr(escaped, '\0', escaped_size) != NULL) {
+        return;
+    }
+    for (size_t i = 0; i < escaped_size; i++) {
+        if (escaped[i] == '\\' && (++i == escaped_size || escaped[i] == '0')) {
+            return;
+        }
+        name[size++] = escaped[i];
+    }
+    add_name(certified, name, size);
+    if (size != escaped_size) {
+        certified->escaped_name = memory_text(escaped, escaped_size);
+    }
+}
+
+/* Adds an address in its usual form: 10.0.0.7 or 2001:db8::7. */
+static void add_address(struct certified *certified, const char *bytes, size_t size) {
+    char text[INET6_ADDRSTRLEN];
+    if ((size == 4 || size == 16) && inet_ntop(size == 4 ? AF_INET : AF_INET6, bytes, text, sizeof text) != NULL) {
+        add_name(certified, text, strlen(text));
+    }
+}
+
+static void read_sans(struct certified *certified, gnutls_x509_crt_t certificate) {
+    unsigned limit = certified->verified ? SANS_MAX : UNVERIFIED_SANS_MAX;
+    int type = 0;
+    for (unsigned i = 0; i < limit && type != GNUTLS_E_REQUESTED_DATA_NOT_AVAILABLE; i++) {
+        char bytes[TOKENS_TOKEN_MAX + 1];
+        size_t size = sizeof bytes;
+        type = gnutls_x509_crt_get_subject_alt_name(certificate, i, bytes, &size, NULL);
+        if (type == GNUTLS_SAN_DNSNAME || type == GNUTLS_SAN_URI || type == GNUTLS_SAN_RFC822NAME) {
+            add_name(certified, bytes, size);
+        } else if (type == GNUTLS_SAN_IPADDRESS) {
+            add_address(certified, bytes, size);
+        }
+    }
+}
+
+/* -- The connection -- */
+
+void certified_clear(struct certified *certified) {
+    free(certified->names);
+    free(certified->escaped_name);
+    *certified = (struct certified){0};
+}
+
+void certified_look(struct certified *certified, const struct tls *tls, gnutls_session_t session, uint64_t now_ms) {
+    if (certified->verified && now_ms < certified->checked_ms + TLS_CHECKED_MS) {
+        return;
+    }
+    certified_clear(certified);
+    certified->why = "no certificate was presented";
+    certified->checked_ms = now_ms;
+    gnutls_x509_crt_t certificate = tls != NULL ? tls_client(tls, session, &certified->why) : NULL;
+    if (certificate == NULL) {
+        return;
+    }
+    certified->presented = true;
+    certified->verified = certified->why == NULL;
+    certified->node = certified->verified ? tls_node(certificate) : 0;
+    read_common_name(certified, certificate);
+    read_sans(certified, certificate);
+    gnutls_x509_crt_deinit(certificate);
+}
+
+uint64_t certified_node(const struct certified *certified, const char **out_why) {
+    *out_why = certified->verified ? "the certificate names no node (URI:raftd://node/ID)" : certified->why;
+    return certified->node;
+}
+
+static enum tokens_role find_role(const struct tokens *tokens, const char *name, char out_name[TOKENS_TOKEN_MAX + 1]) {
+    enum tokens_role role = tokens_certificate_role(tokens, name, strlen(name));
+    if (role != TOKENS_NOBODY) {
+        snprintf(out_name, TOKENS_TOKEN_MAX + 1, "%s", name);
+    }
+    return role;
+}
+
+enum tokens_role certified_role(const struct certified *certified, const struct tokens *tokens,
+                                char out_name[TOKENS_TOKEN_MAX + 1]) {
+    enum tokens_role role = TOKENS_NOBODY;
+    out_name[0] = '\0';
+    if (!certified->verified) {
+        return role;
+    }
+    for (size_t at = 0; role == TOKENS_NOBODY && at < certified->names_size; at += strlen(certified->names + at) + 1) {
+        role = find_role(tokens, certified->names + at, out_name);
+        /* Version 0.2.0 matched only the escaped common name, so token files may have that. */
+        if (role == TOKENS_NOBODY && at == 0 && certified->escaped_name != NULL) {
+            role = find_role(tokens, certified->escaped_name, out_name);
+        }
+    }
+    return role;
+}
+
+void certified_format_names(const struct certified *certified, char *out_text, size_t capacity) {
+    enum { STEP_MAX = sizeof "\\xFF..." };
+    assert(capacity > STEP_MAX);
+    size_t size = (size_t)snprintf(out_text, capacity, "%s", certified->names_size > 0 ? "\"" : "none");
+    for (size_t i = 0; i < certified->names_size; i++) {
+        unsigned char byte = (unsigned char)certified->names[i];
+        char *end = out_text + size;
+        size_t left = capacity - size;
+        if (left < STEP_MAX) {
+            snprintf(end, left, "...");
+            return;
+        }
+        if (byte == '\0') {
+            size += (size_t)snprintf(end, left, "%s", i + 1 < certified->names_size ? "\", \"" : "\"");
+        } else if (byte < ' ' || byte > '~' || byte == '"' || byte == '\\') {
+            size += (size_t)snprintf(end, left, "\\x%02X", byte);
+        } else {
+            size += (size_t)snprintf(end, left, "%c", byte);
+        }
+    }
+}

@@ -1,0 +1,101 @@
+#include "server/bootstrap/marks.h"
+
+#include "storage/file.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+enum { NAME_MAX_BYTES = 100, LINE_MAX_BYTES = 4096 };
+
+static const char *const names[] = {
+    [MARK_RENUMBER] = "renumber", [MARK_RECOVERED] = "recovered", [MARK_RESTORING] = "restoring"};
+
+static int open_directory(const char *path) {
+    return path == NULL ? -1 : open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+}
+
+bool marks_has(const char *directory, enum mark mark) {
+    int descriptor = open_directory(directory);
+    bool is_there = descriptor >= 0 && faccessat(descriptor, names[mark], F_OK, 0) == 0;
+    file_close(descriptor);
+    return is_there;
+}
+
+bool marks_set(const char *directory, enum mark mark, struct storage_message *out_message) {
+    int descriptor = open_directory(directory);
+    int file = descriptor < 0 ? -1 : openat(descriptor, names[mark], O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
+    bool set = file >= 0 && fsync(descriptor) == 0;
+    file_close(file);
+    file_close(descriptor);
+    if (!set) {
+        snprintf(out_message->text, sizeof out_message->text, "%.300s/%s cannot be written: %s", directory, names[mark],
+                 strerror(errno));
+    }
+    return set;
+}
+
+void marks_remove(const char *directory, enum mark mark, const struct diagnostics *diagnostics) {
+    int descriptor = open_directory(directory);
+    bool removed =
+        descriptor >= 0 && (unlinkat(descriptor, names[mark], 0) == 0 || errno == ENOENT) && fsync(descriptor) == 0;
+    file_close(descriptor);
+    if (!removed && diagnostics != NULL) {
+        diagnostics_write(diagnostics, DIAGNOSTICS_WARNING, "raftd", "%s/%s cannot be removed: %s", directory, names[mark],
+                          strerror(errno));
+    }
+}
+
+/* Who is recovered while it is being restored waits for nobody. */
+enum node_founding marks_founding(const char *directory) {
+    return marks_has(directory, MARK_RECOVERED)   ? NODE_FOUNDING_RECOVERED
+           : marks_has(directory, MARK_RESTORING) ? NODE_FOUNDING_RESTORED
+                                                  : NODE_FOUNDING_NONE;
+}
+
+/* -- The machine -- */
+
+/* The name; "" when there is none. */
+static void read_machine(int directory, char out_name[NAME_MAX_BYTES + 1]) {
+    char *line;
+    size_t size;
+    out_name[0] = '\0';
+    if (directory >= 0 && file_read(directory, "machine", LINE_MAX_BYTES, &line, &size)) {
+        snprintf(out_name, NAME_MAX_BYTES + 1, "%.*s", (int)size, line);
+        out_name[strcspn(out_name, "\n")] = '\0';
+        free(line);
+    }
+}
+
+static bool write_machine(int directory, const char *machine) {
+    char line[NAME_MAX_BYTES + 2];
+    int size = snprintf(line, sizeof line, "%.*s\n", NAME_MAX_BYTES, machine);
+    return file_replace(directory, "machine", "machine.new", line, (size_t)size);
+}
+
+bool marks_check_machine(const char *directory, bool has_log, const char *machine, const struct diagnostics *diagnostics,
+                         struct storage_message *out_message) {
+    if (directory == NULL) {
+        return true;
+    }
+    char marked[NAME_MAX_BYTES + 1];
+    int descriptor = open_directory(directory);
+    read_machine(descriptor, marked);
+    bool is_other = marked[0] != '\0' && strncmp(marked, machine, NAME_MAX_BYTES) != 0;
+    if ((marked[0] == '\0' || (is_other && !has_log)) && !write_machine(descriptor, machine)) {
+        diagnostics_write(diagnostics, DIAGNOSTICS_WARNING, "raftd", "%s/machine cannot be written: %s", directory,
+                          strerror(errno));
+    }
+    file_close(descriptor);
+    if (is_other && has_log) {
+        snprintf(out_message->text, sizeof out_message->text,
+                 "the data in %.200s belongs to the state machine %.100s, but this node runs --machine "
+                 "%.100s: use that one, or another --data-dir",
+                 directory, marked, machine);
+        return false;
+    }
+    return true;
+}

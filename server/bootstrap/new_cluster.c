@@ -1,0 +1,76 @@
+#include "server/bootstrap/new_cluster.h"
+
+#include "server/machine/registry.h"
+#include "server/bootstrap/new_revisions.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/random.h>
+#include <time.h>
+
+/* Sessions are named by indexes. What the old cluster logged after the backup is lost, but clients go on with the sessions
+ * that they opened there: the new one must give those names to nobody else. */
+enum { LOST_ENTRIES_MAX = 1000000000, ENTRIES_PER_S = 100, SINCE_S = 1767225600 /* 2026, to save digits. */ };
+
+/* So do clients of a cluster that began with the same backup before: each begins further behind it. A busy one may have
+ * come that far, but its sessions will hardly have the very numbers of new ones; whoever must be sure says whose they are
+ * (Raft-Cluster). */
+static raft_index lost_entries(void) {
+    const time_t now_s = time(NULL);
+    return LOST_ENTRIES_MAX + (now_s > SINCE_S ? (raft_index)(now_s - SINCE_S) * ENTRIES_PER_S : 0);
+}
+
+bool new_cluster_id(char out_cluster_id[STORAGE_CLUSTER_ID_SIZE + 1], struct storage_message *out_message) {
+    unsigned char bytes[STORAGE_CLUSTER_ID_SIZE / 2];
+    if (getrandom(bytes, sizeof bytes, 0) != (ssize_t)sizeof bytes) {
+        snprintf(out_message->text, sizeof out_message->text, "no random bytes for a cluster id: %s", strerror(errno));
+        return false;
+    }
+    for (size_t i = 0; i < sizeof bytes; i++) {
+        snprintf(out_cluster_id + 2 * i, 3, "%02x", bytes[i]);
+    }
+    return true;
+}
+
+static void copy_section(struct snapshot_file *from, enum snapshot_section section, struct snapshot_writer_file *to) {
+    static char bytes[65536];
+    size_t size;
+    while ((size = snapshot_file_read(from, section, bytes, sizeof bytes)) > 0) {
+        if (!snapshot_file_write(to, section, bytes, size)) {
+            return; /* snapshot_file_finish says how it failed. */
+        }
+    }
+}
+
+enum storage_error new_cluster_snapshot(struct snapshot_file *file, const char *cluster_id, const struct members *members,
+                                        const struct machine *machine, struct snapshot_directory *directory,
+                                        struct storage_snapshot *out_snapshot, struct storage_message *out_message) {
+    struct snapshot_head head = *snapshot_file_head(file);
+    memcpy(head.cluster_id, cluster_id, sizeof head.cluster_id);
+    if (members != NULL) {
+        head.id.index += head.id.index <= RAFT_NUMBER_MAX / 2 ? lost_entries() : 0;
+        head.configuration_index = head.id.index;
+    }
+    struct snapshot_writer_file *writer;
+    enum storage_error error = snapshot_file_create(directory, &head, &writer, out_message);
+    if (error != STORAGE_OK) {
+        return error;
+    }
+    if (members != NULL) {
+        struct json_writer text = {0};
+        members_write(members, &text);
+        snapshot_file_write(writer, SNAPSHOT_CONFIGURATION, text.data, text.size);
+        json_writer_discard(&text);
+    } else {
+        copy_section(file, SNAPSHOT_CONFIGURATION, writer);
+    }
+    copy_section(file, SNAPSHOT_SESSIONS, writer);
+    if (machine != machine_etcd()) {
+        copy_section(file, SNAPSHOT_STATE, writer);
+    } else if (!new_revisions_write(file, cluster_id, writer, out_message)) {
+        snapshot_file_abandon(writer);
+        return STORAGE_DAMAGED;
+    }
+    return snapshot_file_finish(writer, out_snapshot, out_message);
+}

@@ -1,0 +1,229 @@
+#include "server/bootstrap/restore.h"
+
+#include "server/base/error_text.h"
+#include "server/base/now.h"
+#include "server/bootstrap/cluster_probe.h"
+#include "server/bootstrap/marks.h"
+#include "server/bootstrap/new_cluster.h"
+#include "server/node/snapshots/restoring.h"
+#include "storage/directory.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+enum {
+    /* From the end of the probes until the others can see the cluster that was founded. A large backup takes many times as
+     * long as it took to check: it is copied, synced and read again. */
+    FOUNDING_MS = 5000,
+    FOUNDING_MAX_MS = 60000,
+    FOUNDING_READS = 4
+};
+
+static uint64_t clock_s(void) {
+    return now_us(CLOCK_MONOTONIC) / 1000000;
+}
+
+static bool is_blank(const struct storage_state *state) {
+    return state->identity.cluster_id[0] == '\0' && state->last.index == 0 && state->snapshot.length == 0;
+}
+
+static void name_option(const char *file, struct storage_message *out_message) {
+    struct storage_message what = *out_message;
+    if (strncmp(what.text, file, strlen(file)) != 0) {
+        snprintf(out_message->text, sizeof out_message->text, "--restore %.200s: %.280s", file, what.text);
+    }
+}
+
+/* Everything in it makes sense to this node's machine; all of it is read, and forgotten. */
+static bool is_sound(const struct restore_request *request, struct storage_message *out_message) {
+    struct snapshot_file *file;
+    struct storage_snapshot snapshot;
+    if (snapshot_file_open_path(request->file, &file, &snapshot, out_message) != STORAGE_OK) {
+        return false;
+    }
+    struct restored restored;
+    bool sound = restoring_read(file, request->machine, snapshot_file_head(file)->cluster_id, &restored, out_message);
+    if (sound) {
+        restoring_discard(&restored);
+    }
+    snapshot_file_close(file);
+    return sound;
+}
+
+/* The backup with another cluster id, and this node as its only member. */
+static bool copy_backup(const struct restore_request *request, const struct storage_state *state, const char *cluster_id,
+                        struct snapshot_directory *directory, struct storage_snapshot *out_snapshot,
+                        struct storage_message *out_message) {
+    struct members members = {.count = 1, .list = {*members_find(request->cluster, request->id)}};
+    members.list[0].voter = true;
+    memcpy(members.list[0].incarnation, state->identity.incarnation, sizeof members.list[0].incarnation);
+    struct snapshot_file *backup;
+    struct storage_snapshot read;
+    if (snapshot_file_open_path(request->file, &backup, &read, out_message) != STORAGE_OK) {
+        return false;
+    }
+    bool made = new_cluster_snapshot(backup, cluster_id, &members, request->machine, directory, out_snapshot,
+                                     out_message) == STORAGE_OK;
+    snapshot_file_close(backup);
+    return made;
+}
+
+static bool write_cluster(struct storage *storage, const char *cluster_id, const struct storage_snapshot *snapshot,
+                          struct storage_message *out_message) {
+    struct storage_write write = {
+        .replaced_by = snapshot->id,
+        .snapshot_changed = true,
+        .snapshot = *snapshot,
+        .hard_state_changed = true,
+        .hard_state = {.term = snapshot->id.term, .voted_for = 0},
+        .cluster_changed = true,
+        .formed = true,
+    };
+    memcpy(write.cluster_id, cluster_id, sizeof write.cluster_id);
+    return storage_write(storage, &write, out_message) == STORAGE_OK;
+}
+
+/* A name that leads nowhere is a slip of the pen; what lies in the file is judged later. */
+static bool can_be_read(const char *file, struct storage_message *out_message) {
+    struct stat status;
+    bool there = stat(file, &status) == 0;
+    if (there && !S_ISREG(status.st_mode) && !S_ISDIR(status.st_mode)) {
+        snprintf(out_message->text, sizeof out_message->text,
+                 "--restore %.300s: not a file: save the backup to a regular file first", file);
+        return false;
+    }
+    if (there && S_ISDIR(status.st_mode)) {
+        errno = EISDIR;
+    } else if (access(file, R_OK) == 0) {
+        return true;
+    }
+    char why[ERROR_TEXT_SIZE];
+    snprintf(out_message->text, sizeof out_message->text, "--restore %.300s: %s", file, error_text(errno, why));
+    return false;
+}
+
+/* What a start does not need is removed from there: the backup would be gone before it is copied. */
+static bool lies_in_snapshots(const char *file, const struct storage *storage) {
+    char snapshots[4096];
+    struct stat kept;
+    struct stat given;
+    snprintf(snapshots, sizeof snapshots, "%s/" DIRECTORY_SNAPSHOTS, storage_directory(storage));
+    char *path = realpath(file, NULL);
+    if (path == NULL) {
+        return false;
+    }
+    *strrchr(path, '/') = '\0';
+    bool there = stat(path, &given) == 0 && stat(snapshots, &kept) == 0 && given.st_dev == kept.st_dev &&
+                 given.st_ino == kept.st_ino;
+    free(path);
+    return there;
+}
+
+/* RESTORE_WELL: nobody is known to have a cluster, and this node may found one. */
+static enum restore_end ask_others(const struct restore_request *request, const struct storage_state *state,
+                                   uint64_t founding_ms, const struct diagnostics *diagnostics) {
+    const struct cluster_probe_request question = {.list = request->cluster,
+                                                   .self = &state->identity,
+                                                   .machine = request->machine->name,
+                                                   .tls = request->tls,
+                                                   .token = request->token,
+                                                   .founding_ms = founding_ms};
+    char text[CLUSTER_PROBE_TEXT_SIZE];
+    if (founding_ms != 0) {
+        diagnostics_write(diagnostics, DIAGNOSTICS_INFO, "restore",
+                          "asks the other nodes of the list whether they are in a cluster already; waits at most %" PRIu64
+                          " s",
+                          cluster_probe_longest_ms(&question) / 1000);
+    }
+    switch (cluster_probe_take(&question, text)) {
+    case CLUSTER_PROBE_CLUSTER:
+        diagnostics_write(diagnostics, DIAGNOSTICS_WARNING, "restore",
+                          "--restore %s is ignored: %s, and its data is newer than any backup of it. To let this "
+                          "node join it, start it with --replace instead of --restore. To start over from the "
+                          "backup, first stop all listed nodes and empty their data directories",
+                          request->file, text);
+        return RESTORE_LEFT;
+    case CLUSTER_PROBE_RESTORED:
+        diagnostics_write(diagnostics, DIAGNOSTICS_INFO, "restore",
+                          "--restore %s is ignored: %s, which was restored and adds the empty nodes of its --cluster list",
+                          request->file, text);
+        return RESTORE_LEFT;
+    case CLUSTER_PROBE_CUT_SHORT:
+        return RESTORE_CUT_SHORT;
+    case CLUSTER_PROBE_NO_CLUSTER:
+        break;
+    }
+    if (text[0] != '\0' && founding_ms != 0) {
+        diagnostics_write(diagnostics, DIAGNOSTICS_WARNING, "restore",
+                          "no node reports an existing cluster, but some did not answer: %s", text);
+    }
+    return RESTORE_WELL;
+}
+
+/* The others are asked once more at the last moment, so that little time passes between their answers and the founding. */
+static enum restore_end found_cluster(const struct restore_request *request, struct storage *storage,
+                                      const struct storage_state *state, const struct diagnostics *diagnostics,
+                                      struct storage_message *out_message) {
+    struct snapshot_directory *directory;
+    struct storage_snapshot snapshot;
+    char cluster_id[STORAGE_CLUSTER_ID_SIZE + 1];
+    if (!new_cluster_id(cluster_id, out_message) ||
+        snapshot_directory_open(storage_directory(storage), &state->snapshot, &directory, out_message) != STORAGE_OK) {
+        return RESTORE_FAILED;
+    }
+    bool copied = copy_backup(request, state, cluster_id, directory, &snapshot, out_message);
+    snapshot_directory_close(directory);
+    enum restore_end end = copied ? ask_others(request, state, 0, diagnostics) : RESTORE_FAILED;
+    if (end != RESTORE_WELL) {
+        return end;
+    }
+    if (!marks_set(storage_directory(storage), MARK_RESTORING, out_message) ||
+        !write_cluster(storage, cluster_id, &snapshot, out_message)) {
+        return RESTORE_FAILED;
+    }
+    diagnostics_write(diagnostics, DIAGNOSTICS_INFO, "restore", "creates cluster %s from %s, as of index %" PRIu64,
+                      cluster_id, request->file, snapshot.id.index);
+    return RESTORE_WELL;
+}
+
+enum restore_end restore_begin(const struct restore_request *request, struct storage *storage,
+                               const struct diagnostics *diagnostics, struct storage_message *out_message) {
+    if (lies_in_snapshots(request->file, storage)) {
+        snprintf(out_message->text, sizeof out_message->text,
+                 "--restore %.300s: this node removes files from its own " DIRECTORY_SNAPSHOTS
+                 "/: copy the file elsewhere, and restore from the copy",
+                 request->file);
+        return RESTORE_NO_FILE;
+    }
+    struct storage_state state;
+    storage_state(storage, &state);
+    if (!is_blank(&state)) {
+        diagnostics_write(diagnostics, DIAGNOSTICS_WARNING, "restore",
+                          "--restore %s is ignored%s: the data directory is not empty", request->file,
+                          request->joins ? ", and so is --join or --replace" : "");
+        return RESTORE_LEFT;
+    }
+    if (request->joins) {
+        snprintf(out_message->text, sizeof out_message->text,
+                 "--restore cannot be used with --join or --replace: a node that joins gets what the cluster has. To "
+                 "restore the backup, remove --join (RAFTD_JOIN) or --replace (RAFTD_REPLACE)");
+        return RESTORE_NO_FILE;
+    }
+    if (!can_be_read(request->file, out_message)) {
+        return RESTORE_NO_FILE;
+    }
+    uint64_t begun_s = clock_s();
+    if (!is_sound(request, out_message)) {
+        name_option(request->file, out_message);
+        return RESTORE_FAILED;
+    }
+    uint64_t founding_ms = FOUNDING_MS + (clock_s() - begun_s) * 1000 * FOUNDING_READS;
+    founding_ms = founding_ms < FOUNDING_MAX_MS ? founding_ms : FOUNDING_MAX_MS;
+    enum restore_end end = ask_others(request, &state, founding_ms, diagnostics);
+    return end == RESTORE_WELL ? found_cluster(request, storage, &state, diagnostics, out_message) : end;
+}

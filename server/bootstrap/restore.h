@@ -1,0 +1,53 @@
+/* `--restore FILE`: a new cluster that begins with the state of a backup (what GET /v1/snapshot gives, storage/README.md).
+ *
+ * Model. Before anything else runs, a blank data directory is made that of a formed cluster of one: a new cluster id, the
+ * backup's state and exactly-once table as the snapshot that counts, the log empty after it, this node its only voter, in
+ * the backup's term. Indexes go on far behind the backup's end, and the further the later it is restored: a watcher
+ * never sees one go back, no session gets the name of one that was opened in the old cluster after the backup, and hardly
+ * one that of another cluster that began with it. Sessions and keys are remembered, and cluster time goes on. All of it is
+ * one storage_write: whatever is killed, the directory is blank or restored.
+ *
+ * The other nodes of --cluster are blank. They learn from this one's answers that it takes them in
+ * (server/node/membership/admission.h), ask to join and get state and log as any new member does, one configuration
+ * after the other (ch. 4). A file in the directory keeps in mind that this is not done yet
+ * (server/bootstrap/marks.h). Safety is that of a cluster that grows: a node that lacks the backup's state votes
+ * in no configuration before it has it (§4.2.1), since nobody else founded anything.
+ *
+ * A directory that is not blank makes --restore and --join both mean nothing, so that they may stay. A blank directory
+ * cannot do both. A blank one may be that of a member that lost its disk,
+ * started with the command that once founded its cluster: what the others hold is newer than the backup. So the listed
+ * nodes are asked first (server/bootstrap/cluster_probe.h), and when one of them belongs to a cluster, this node goes on
+ * as a blank one of the list does without the option. So all nodes may be started with it: the one with the smallest id
+ * founds the cluster, and the others, which wait for longer, are taken in. Threads: before any other is started. */
+#ifndef RAFTD_RESTORE_H
+#define RAFTD_RESTORE_H
+
+#include "server/common/diagnostics.h"
+#include "server/machine/machine.h"
+#include "server/members/members.h"
+#include "server/access/tls.h"
+#include "storage/storage.h"
+
+struct restore_request {
+    const char *file;
+    const struct machine *machine;
+    const struct members *cluster; /* --cluster; of a node alone itself. */
+    raft_node_id id;
+    bool joins;                  /* --join or --replace are given, too. */
+    const struct tls_files *tls; /* For asking the others; NULL: http. */
+    const char *token;           /* The same; NULL: none. */
+};
+
+enum restore_end {
+    RESTORE_WELL,      /* The node begins with the backup. */
+    RESTORE_LEFT,      /* It begins with what there is: its own data, or nothing, as others have a cluster. */
+    RESTORE_CUT_SHORT, /* The process has been told to end meanwhile. */
+    RESTORE_NO_FILE,   /* Nothing can be read there, or nothing stays there: the option is wrong. */
+    RESTORE_FAILED     /* It is no backup that this node can begin with, or the disk failed. */
+};
+
+/* Unless it is RESTORE_WELL the directory is as it was; after the last two `out_message` says in one line what is wrong. */
+enum restore_end restore_begin(const struct restore_request *request, struct storage *storage,
+                               const struct diagnostics *diagnostics, struct storage_message *out_message);
+
+#endif

@@ -1,0 +1,181 @@
+#include "server/machine/btree/cow_tree.h"
+
+#include <assert.h>
+#include <stddef.h>
+
+struct cow_tree cow_tree_share(const struct cow_tree *tree) {
+    return (struct cow_tree){.root = cow_node_retain(tree->root)};
+}
+
+void cow_tree_clear(struct cow_tree *tree) {
+    cow_node_release(tree->root);
+    *tree = (struct cow_tree){0};
+}
+
+const struct pair *cow_tree_get(const struct cow_tree *tree, const char *key, size_t key_size) {
+    const struct cow_node *node = tree->root;
+    while (node != NULL) {
+        bool found;
+        size_t at = cow_node_search(node, key, key_size, &found);
+        if (found) {
+            return node->pairs[at];
+        }
+        node = node->leaf ? NULL : node->children[at];
+    }
+    return NULL;
+}
+
+uint64_t cow_tree_count_below(const struct cow_tree *tree, const char *key, size_t key_size) {
+    uint64_t below = 0;
+    const struct cow_node *node = tree->root;
+    while (node != NULL) {
+        bool found;
+        size_t at = cow_node_search(node, key, key_size, &found);
+        below += at;
+        for (size_t i = 0; !node->leaf && i < at + found; i++) {
+            below += node->children[i]->total;
+        }
+        node = node->leaf || found ? NULL : node->children[at];
+    }
+    return below;
+}
+
+/* An owned root with room for one pair more. */
+static struct cow_node *roomy_root(struct cow_tree *tree) {
+    if (tree->root == NULL) {
+        tree->root = cow_node_create(true);
+    }
+    struct cow_node *root = cow_node_own(&tree->root);
+    if (root->count < COW_NODE_PAIRS_MAX) {
+        return root;
+    }
+    tree->root = cow_node_create(false);
+    tree->root->total = root->total;
+    tree->root->children[0] = root;
+    cow_node_split(tree->root, 0);
+    return tree->root;
+}
+
+static struct pair *replace(struct pair **place, struct pair *pair_take) {
+    struct pair *previous = *place;
+    *place = pair_take;
+    return previous;
+}
+
+/* Full nodes are split on the way down, so that a split never has to go back up. */
+struct pair *cow_tree_put(struct cow_tree *tree, struct pair *pair_take) {
+    struct cow_node *above[COW_NODE_LEVELS_MAX];
+    size_t depth = 0;
+    struct cow_node *node = roomy_root(tree);
+    for (;;) {
+        bool found;
+        size_t at = cow_node_search(node, pair_take->bytes, pair_take->key_size, &found);
+        if (found) {
+            return replace(&node->pairs[at], pair_take);
+        }
+        if (node->leaf) {
+            cow_node_insert(node, at, pair_take);
+            while (depth > 0) {
+                above[--depth]->total++;
+            }
+            return NULL;
+        }
+        if (node->children[at]->count == COW_NODE_PAIRS_MAX) {
+            cow_node_split(node, at);
+            int order = pair_compare(pair_take->bytes, pair_take->key_size, node->pairs[at]);
+            if (order == 0) {
+                return replace(&node->pairs[at], pair_take);
+            }
+            at += order > 0;
+        }
+        assert(depth < COW_NODE_LEVELS_MAX);
+        above[depth++] = node;
+        node = cow_node_own(&node->children[at]);
+    }
+}
+
+/* -- Taking a pair out -- */
+
+/* On the way down every child that is entered is first given a pair more than the least,
+ * from a sibling or by merging with one, so that taking a pair away from it never has to be mended on the way back up.
+ * `total` goes down by one on the way, too. */
+
+/* Makes children[at] owned and gives it more than COW_NODE_PAIRS_MIN pairs; answers the place of the child that then holds
+ * the keys of the old children[at]. */
+static size_t fatten(struct cow_node *node, size_t at) {
+    assert(!node->leaf && at <= node->count);
+    struct cow_node *child = cow_node_own(&node->children[at]);
+    if (child->count > COW_NODE_PAIRS_MIN) {
+        return at;
+    }
+    if (at > 0 && node->children[at - 1]->count > COW_NODE_PAIRS_MIN) {
+        cow_node_rotate_right(node, at - 1);
+        return at;
+    }
+    if (at < node->count && node->children[at + 1]->count > COW_NODE_PAIRS_MIN) {
+        cow_node_rotate_left(node, at);
+        return at;
+    }
+    size_t left = at == node->count ? at - 1 : at;
+    cow_node_merge(node, left);
+    return left;
+}
+
+/* The greatest pair below `node`, which is owned and has a pair to spare. */
+static struct pair *take_last(struct cow_node *node) {
+    while (!node->leaf) {
+        node->total--;
+        node = node->children[fatten(node, node->count)];
+    }
+    return cow_node_extract(node, node->count - 1u);
+}
+
+static struct pair *take_first(struct cow_node *node) {
+    while (!node->leaf) {
+        node->total--;
+        node = node->children[fatten(node, 0)];
+    }
+    return cow_node_extract(node, 0);
+}
+
+/* Takes out a pair that is known to be there. `node` is the owned root. */
+static struct pair *take(struct cow_node *node, const char *key, size_t key_size) {
+    for (;;) {
+        bool found;
+        size_t at = cow_node_search(node, key, key_size, &found);
+        if (node->leaf) {
+            assert(found);
+            return cow_node_extract(node, at);
+        }
+        node->total--;
+        if (!found) {
+            node = node->children[fatten(node, at)];
+            continue;
+        }
+        /* A neighbour in key order takes the place of a pair in an inner node. */
+        struct pair *pair = node->pairs[at];
+        if (node->children[at]->count > COW_NODE_PAIRS_MIN) {
+            node->pairs[at] = take_last(cow_node_own(&node->children[at]));
+            return pair;
+        }
+        if (node->children[at + 1]->count > COW_NODE_PAIRS_MIN) {
+            node->pairs[at] = take_first(cow_node_own(&node->children[at + 1]));
+            return pair;
+        }
+        cow_node_merge(node, at);
+        node = node->children[at];
+    }
+}
+
+struct pair *cow_tree_remove(struct cow_tree *tree, const char *key, size_t key_size) {
+    if (cow_tree_get(tree, key, key_size) == NULL) {
+        return NULL;
+    }
+    struct pair *pair = take(cow_node_own(&tree->root), key, key_size);
+    if (tree->root->count == 0) {
+        struct cow_node *root = tree->root;
+        tree->root = root->leaf ? NULL : cow_node_retain(root->children[0]);
+        cow_node_release(root);
+    }
+    return pair;
+}

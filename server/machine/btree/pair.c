@@ -1,0 +1,68 @@
+#include "server/machine/btree/pair.h"
+
+#include "server/base/memory.h"
+
+#include <assert.h>
+#include <stdlib.h>
+#include <string.h>
+
+struct pair *pair_create(const char *key, size_t key_size, struct json_span value) {
+    return pair_create_headed(key, key_size, value, NULL, 0);
+}
+
+struct pair *pair_create_headed(const char *key, size_t key_size, struct json_span value, const void *head,
+                                size_t head_size) {
+    assert(key_size <= PAIR_KEY_SIZE_MAX);
+    assert(head_size <= UINT8_MAX && head_size % _Alignof(struct pair) == 0);
+    /* From offsetof, not sizeof: the padding behind the last field belongs to the bytes, and it counts when there are
+     * millions of pairs. */
+    char *block = memory_alloc(head_size + offsetof(struct pair, bytes) + key_size + value.size);
+    struct pair *pair = (struct pair *)(void *)(block + head_size);
+    pair->value_size = value.size;
+    pair->references = 1;
+    pair->key_size = (uint16_t)key_size;
+    pair->head_size = (uint8_t)head_size;
+    if (head_size > 0) {
+        memcpy(block, head, head_size);
+    }
+    memcpy(pair->bytes, key, key_size);
+    memcpy(pair->bytes + key_size, value.data, value.size);
+    return pair;
+}
+
+const void *pair_head(const struct pair *pair) {
+    return (const char *)pair - pair->head_size;
+}
+
+void *pair_mutable_head(struct pair *pair) {
+    return (char *)pair - pair->head_size;
+}
+
+struct pair *pair_retain(struct pair *pair) {
+    assert(pair->references > 0 && pair->references < UINT32_MAX);
+    pair->references++;
+    return pair;
+}
+
+void pair_release(struct pair *pair) {
+    if (pair == NULL) {
+        return;
+    }
+    assert(pair->references > 0);
+    if (--pair->references == 0) {
+        free(pair_mutable_head(pair));
+    }
+}
+
+struct json_span pair_value(const struct pair *pair) {
+    return (struct json_span){.data = pair->bytes + pair->key_size, .size = pair->value_size};
+}
+
+int pair_compare(const char *key, size_t key_size, const struct pair *pair) {
+    size_t shorter = key_size < pair->key_size ? key_size : pair->key_size;
+    int order = memcmp(key, pair->bytes, shorter);
+    if (order != 0) {
+        return order;
+    }
+    return (key_size > pair->key_size) - (key_size < pair->key_size);
+}

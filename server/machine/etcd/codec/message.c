@@ -1,0 +1,399 @@
+#include "server/machine/etcd/codec/message.h"
+
+#include "server/base/memory.h"
+#include "server/machine/etcd/codec/base64.h"
+
+#include <assert.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+enum {
+    BLOCK_BYTES = 960,     /* malloc keeps what is no larger at hand. */
+    NAME_LITERAL_MAX = 192 /* Longer names are none of ours, however they are escaped. */
+};
+
+struct etcd_block {
+    struct etcd_block *older;
+    size_t used;
+    size_t size;
+    max_align_t bytes[];
+};
+
+void *etcd_arena_take(struct etcd_arena *arena, size_t size) {
+    size = (size + sizeof(max_align_t) - 1) / sizeof(max_align_t) * sizeof(max_align_t);
+    struct etcd_block *block = arena->newest;
+    if (block == NULL || block->size - block->used < size) {
+        size_t room = size > BLOCK_BYTES ? size : BLOCK_BYTES;
+        block = memory_alloc(sizeof *block + room);
+        *block = (struct etcd_block){.older = arena->newest, .size = room};
+        arena->newest = block;
+    }
+    char *taken = (char *)block->bytes + block->used;
+    block->used += size;
+    return taken;
+}
+
+void etcd_arena_free(struct etcd_arena *arena) {
+    while (arena->newest != NULL) {
+        struct etcd_block *older = arena->newest->older;
+        free(arena->newest);
+        arena->newest = older;
+    }
+}
+
+/* -- Names -- */
+
+static bool is_snake(const char *text, size_t size, const char *name) {
+    return strlen(name) == size && memcmp(text, name, size) == 0;
+}
+
+/* `name` in camelCase: what follows an underscore is a capital. */
+static bool is_camel(const char *text, size_t size, const char *name) {
+    size_t at = 0;
+    for (; *name != '\0'; name++, at++) {
+        char wanted = *name;
+        if (wanted == '_') {
+            wanted = *++name;
+            wanted = wanted >= 'a' && wanted <= 'z' ? (char)(wanted - 'a' + 'A') : wanted;
+        }
+        if (at == size || text[at] != wanted) {
+            return false;
+        }
+    }
+    return at == size;
+}
+
+/* -- Values -- */
+
+static const char *type_name(struct json_span value) {
+    static const char *const names[] = {
+        [JSON_NULL] = "null",     [JSON_FALSE] = "bool",  [JSON_TRUE] = "bool",     [JSON_NUMBER] = "number",
+        [JSON_STRING] = "string", [JSON_ARRAY] = "array", [JSON_OBJECT] = "object",
+    };
+    return names[json_type(value)];
+}
+
+static bool refuse_type(struct json_span value, const char *wanted, struct etcd_why *out_why) {
+    snprintf(out_why->text, sizeof out_why->text, "json: cannot unmarshal %s into Go value of type %s", type_name(value),
+             wanted);
+    return false;
+}
+
+static bool refuse_number(struct json_span number, const char *wanted, struct etcd_why *out_why) {
+    snprintf(out_why->text, sizeof out_why->text, "json: cannot unmarshal number %.*s into Go value of type %s",
+             (int)(number.size < 60 ? number.size : 60), number.data, wanted);
+    return false;
+}
+
+/* An integer literal between the bounds of the type. */
+static bool parse_integer(struct json_span number, int64_t lowest, int64_t highest, int64_t *out_number) {
+    bool negative = number.data[0] == '-';
+    struct json_span digits = {number.data + negative, number.size - negative};
+    uint64_t most = negative ? (uint64_t) - (lowest + 1) + 1 : (uint64_t)highest;
+    uint64_t magnitude;
+    if (!json_number_uint64(digits, most, &magnitude)) {
+        return false;
+    }
+    *out_number = negative ? (int64_t)(0 - magnitude) : (int64_t)magnitude;
+    return true;
+}
+
+/* The literal of a number: by itself, or in a string. `*out_number` without bytes: it is null. */
+static bool read_literal(struct json_span value, const char *wanted, struct json_span *out_number,
+                         struct etcd_why *out_why) {
+    struct json_span number = value;
+    if (json_type(value) == JSON_STRING) { /* What stands between the quotes is read as JSON. */
+        size_t offset;
+        struct json_span inside = {value.data + 1, value.size - 2};
+        if (!json_scan(inside.data, inside.size, &number, &offset)) {
+            if (offset == inside.size) {
+                snprintf(out_why->text, sizeof out_why->text, "unexpected end of JSON input");
+            } else {
+                const char *where = offset == 0 ? "looking for beginning of value" : "after top-level value";
+                snprintf(out_why->text, sizeof out_why->text, "invalid character '%c' %s",
+                         inside.data[offset] >= ' ' && inside.data[offset] < 127 ? inside.data[offset] : '?', where);
+            }
+            return false;
+        }
+    }
+    bool is_null = json_type(number) == JSON_NULL;
+    if (!is_null && json_type(number) != JSON_NUMBER) {
+        return refuse_type(number, wanted, out_why);
+    }
+    *out_number = is_null ? (struct json_span){0} : number;
+    return true;
+}
+
+static bool read_integer(struct json_span value, int64_t lowest, int64_t highest, const char *wanted, int64_t *out_number,
+                         struct etcd_why *out_why) {
+    struct json_span number;
+    return read_literal(value, wanted, &number, out_why) &&
+           (number.size == 0 || parse_integer(number, lowest, highest, out_number) ||
+            refuse_number(number, wanted, out_why));
+}
+
+static bool read_unsigned(struct json_span value, uint64_t highest, const char *wanted, uint64_t *out_number,
+                          struct etcd_why *out_why) {
+    struct json_span number;
+    return read_literal(value, wanted, &number, out_why) &&
+           (number.size == 0 || json_number_uint64(number, highest, out_number) || refuse_number(number, wanted, out_why));
+}
+
+static bool read_enum(const struct etcd_enum *names, struct json_span value, int32_t *out_number,
+                      struct etcd_why *out_why) {
+    if (json_type(value) == JSON_STRING) {
+        for (int32_t i = 0; i < names->count; i++) {
+            if (json_string_is(value, names->names[i])) {
+                *out_number = i;
+                return true;
+            }
+        }
+        size_t size = value.size - 2 < 60 ? value.size - 2 : 60;
+        while (size < value.size - 2 && (value.data[1 + size] & 0xC0) == 0x80) { /* Not in the middle of a character. */
+            size--;
+        }
+        snprintf(out_why->text, sizeof out_why->text, "unknown value \"%.*s\" for enum %s", (int)size, value.data + 1,
+                 names->type);
+        return false;
+    }
+    int64_t number = 0;
+    if (!read_integer(value, INT32_MIN, INT32_MAX, names->type, &number, out_why)) {
+        return false;
+    }
+    *out_number = (int32_t)number;
+    return true;
+}
+
+static size_t count_elements(struct json_span array) {
+    struct json_span item;
+    size_t count = 0;
+    for (struct json_cursor cursor = json_open(array); json_next_element(&cursor, &item);) {
+        count++;
+    }
+    return count;
+}
+
+static bool read_bytes(struct json_span value, struct json_span *out_bytes, struct etcd_arena *arena,
+                       struct etcd_why *out_why) {
+    if (json_type(value) != JSON_STRING) {
+        return refuse_type(value, "[]uint8", out_why);
+    }
+    char *text = etcd_arena_take(arena, value.size);
+    struct json_span letters = {text, json_string_decode(value, text)};
+    size_t fault;
+    if (!base64_decode(letters, text, &out_bytes->size, &fault)) { /* In place: three bytes for four letters. */
+        snprintf(out_why->text, sizeof out_why->text, "illegal base64 data at input byte %zu", fault);
+        return false;
+    }
+    out_bytes->data = text;
+    return true;
+}
+
+static bool read_text(struct json_span value, struct json_span *out_text, struct etcd_arena *arena,
+                      struct etcd_why *out_why) {
+    if (json_type(value) != JSON_STRING) {
+        return refuse_type(value, "string", out_why);
+    }
+    char *text = etcd_arena_take(arena, value.size);
+    *out_text = (struct json_span){text, json_string_decode(value, text)};
+    return true;
+}
+
+/* Each element by itself, as bytes or text. */
+static bool read_spans(bool as_text, struct json_span value, struct etcd_list *out_list, struct etcd_arena *arena,
+                       struct etcd_why *out_why) {
+    if (json_type(value) != JSON_ARRAY) {
+        return refuse_type(value, "[]json.RawMessage", out_why);
+    }
+    struct json_span *items = etcd_arena_take(arena, count_elements(value) * sizeof *items);
+    *out_list = (struct etcd_list){.items = items};
+    struct json_span item;
+    for (struct json_cursor cursor = json_open(value); json_next_element(&cursor, &item); out_list->count++) {
+        struct json_span *place = &items[out_list->count];
+        if (!(as_text ? read_text(item, place, arena, out_why) : read_bytes(item, place, arena, out_why))) {
+            return false;
+        }
+    }
+    return true;
+}
+
+static bool read_list(const struct etcd_message *shape, struct json_span value, struct etcd_list *out_list,
+                      struct etcd_arena *arena, struct etcd_why *out_why) {
+    if (json_type(value) != JSON_ARRAY) {
+        return refuse_type(value, "[]json.RawMessage", out_why);
+    }
+    struct json_span item;
+    size_t count = count_elements(value);
+    char *items = etcd_arena_take(arena, count * shape->size);
+    *out_list = (struct etcd_list){.items = items, .count = count};
+    for (struct json_cursor cursor = json_open(value); json_next_element(&cursor, &item); items += shape->size) {
+        if (!etcd_message_read_lenient(shape, item, items, arena, out_why)) {
+            return false;
+        }
+    }
+    return true;
+}
+
+static bool read_enums(const struct etcd_enum *names, struct json_span value, uint32_t *out_bits,
+                       struct etcd_why *out_why) {
+    if (json_type(value) != JSON_ARRAY) {
+        return refuse_type(value, "[]json.RawMessage", out_why);
+    }
+    struct json_span item;
+    for (struct json_cursor cursor = json_open(value); json_next_element(&cursor, &item);) {
+        int32_t number = 0;
+        if (!read_enum(names, item, &number, out_why)) {
+            return false;
+        }
+        *out_bits |= number >= 0 && number < names->count ? UINT32_C(1) << number : 0;
+    }
+    return true;
+}
+
+static bool read_field(const struct etcd_field *field, struct json_span value, char *place, struct etcd_arena *arena,
+                       struct etcd_why *out_why) {
+    if (json_type(value) == JSON_NULL) {
+        return true;
+    }
+    switch (field->kind) {
+    case ETCD_BYTES:
+        return read_bytes(value, (struct json_span *)(void *)place, arena, out_why);
+    case ETCD_TEXT:
+        return read_text(value, (struct json_span *)(void *)place, arena, out_why);
+    case ETCD_UINT64:
+        return read_unsigned(value, UINT64_MAX, "uint64", (uint64_t *)(void *)place, out_why);
+    case ETCD_UINT32: {
+        uint64_t number = 0;
+        bool good = read_unsigned(value, UINT32_MAX, "uint32", &number, out_why);
+        *(uint32_t *)(void *)place = (uint32_t)number;
+        return good;
+    }
+    case ETCD_INT64:
+        return read_integer(value, INT64_MIN, INT64_MAX, "int64", (int64_t *)(void *)place, out_why);
+    case ETCD_BOOL:
+        if (json_type(value) != JSON_TRUE && json_type(value) != JSON_FALSE) {
+            return refuse_type(value, "bool", out_why);
+        }
+        *(bool *)place = json_type(value) == JSON_TRUE;
+        return true;
+    case ETCD_ENUM:
+        return read_enum(field->names, value, (int32_t *)(void *)place, out_why);
+    case ETCD_ENUMS:
+        return read_enums(field->names, value, (uint32_t *)(void *)place, out_why);
+    case ETCD_MESSAGE: {
+        void *message = etcd_arena_take(arena, field->shape->size);
+        *(void **)(void *)place = message;
+        return etcd_message_read_lenient(field->shape, value, message, arena, out_why);
+    }
+    case ETCD_LIST:
+        return read_list(field->shape, value, (struct etcd_list *)(void *)place, arena, out_why);
+    case ETCD_BYTES_LIST:
+    case ETCD_TEXT_LIST:
+        return read_spans(field->kind == ETCD_TEXT_LIST, value, (struct etcd_list *)(void *)place, arena, out_why);
+    }
+    return false;
+}
+
+/* Which field a member is; `*out_camel` when it is named so, which counts more. NULL: none. */
+static const struct etcd_field *find_field(const struct etcd_message *message, struct json_span name, bool *out_camel) {
+    char text[NAME_LITERAL_MAX];
+    if (name.size > sizeof text) {
+        return NULL;
+    }
+    size_t size = json_string_decode(name, text);
+    for (size_t i = 0; i < message->count; i++) {
+        *out_camel = !is_snake(text, size, message->fields[i].name);
+        if (!*out_camel || is_camel(text, size, message->fields[i].name)) {
+            return &message->fields[i];
+        }
+    }
+    return NULL;
+}
+
+bool etcd_message_read_lenient(const struct etcd_message *message, struct json_span value, void *out,
+                               struct etcd_arena *arena, struct etcd_why *out_why) {
+    struct json_span values[ETCD_FIELDS_MAX] = {0};
+    bool by_camel[ETCD_FIELDS_MAX] = {false};
+    assert(message->count <= ETCD_FIELDS_MAX);
+    memset(out, 0, message->size);
+    if (json_type(value) == JSON_NULL) {
+        return true;
+    }
+    if (json_type(value) != JSON_OBJECT) {
+        return refuse_type(value, "map[string]json.RawMessage", out_why);
+    }
+    struct json_cursor cursor = json_open(value);
+    struct json_span name;
+    struct json_span member;
+    while (json_next_member(&cursor, &name, &member)) {
+        bool camel;
+        const struct etcd_field *field = find_field(message, name, &camel);
+        size_t i = field != NULL ? (size_t)(field - message->fields) : 0;
+        if (field != NULL && (camel || !by_camel[i])) {
+            values[i] = member;
+            by_camel[i] = camel;
+        }
+    }
+    /* In the order of the table: the first one that is wrong is told. */
+    for (size_t i = 0; i < message->count; i++) {
+        const struct etcd_field *field = &message->fields[i];
+        if (values[i].data != NULL && !read_field(field, values[i], (char *)out + field->offset, arena, out_why)) {
+            return false;
+        }
+    }
+    return true;
+}
+
+/* -- Oneofs -- */
+
+static bool is_set(const struct etcd_field *field, const void *place) {
+    if (field->kind == ETCD_MESSAGE) {
+        return *(const void *const *)place != NULL;
+    }
+    return field->kind == ETCD_BYTES ? ((const struct json_span *)place)->size > 0 : *(const int64_t *)place != 0;
+}
+
+static bool check_oneofs(const struct etcd_message *message, const char *from, struct etcd_why *out_why);
+
+/* Checks the messages that a field contains, if any. */
+static bool check_nested_oneofs(const struct etcd_field *field, const void *place, struct etcd_why *out_why) {
+    if (field->kind == ETCD_MESSAGE) {
+        return !is_set(field, place) || check_oneofs(field->shape, *(const void *const *)place, out_why);
+    }
+    if (field->kind == ETCD_LIST) {
+        const struct etcd_list *list = place;
+        for (size_t i = 0; i < list->count; i++) {
+            if (!check_oneofs(field->shape, (const char *)list->items + i * field->shape->size, out_why)) {
+                return false;
+            }
+        }
+    }
+    return true;
+}
+
+/* Returns false if a oneof of the message, or of a message within it, has several members. */
+static bool check_oneofs(const struct etcd_message *message, const char *from, struct etcd_why *out_why) {
+    const struct etcd_field *chosen = NULL;
+    for (size_t i = 0; i < message->count; i++) {
+        const struct etcd_field *field = &message->fields[i];
+        if (field->oneof && is_set(field, from + field->offset)) {
+            if (chosen != NULL) {
+                snprintf(out_why->text, sizeof out_why->text,
+                         "\"%s\" and \"%s\" are members of a oneof: set only one of them", chosen->name, field->name);
+                return false;
+            }
+            chosen = field;
+        }
+        if (!check_nested_oneofs(field, from + field->offset, out_why)) {
+            return false;
+        }
+    }
+    return true;
+}
+
+bool etcd_message_read(const struct etcd_message *message, struct json_span value, void *out, struct etcd_arena *arena,
+                       struct etcd_why *out_why) {
+    return etcd_message_read_lenient(message, value, out, arena, out_why) && check_oneofs(message, out, out_why);
+}

@@ -1,0 +1,153 @@
+#include "server/machine/etcd/codec/protobuf.h"
+
+#include "server/base/memory.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+enum { VARINT = 0, SIZED = 2, FIRST_BYTES = 256 };
+
+static void grow(struct protobuf_writer *writer, size_t size) {
+    size_t capacity = writer->capacity * 2 > writer->size + size ? writer->capacity * 2 : writer->size + size;
+    capacity = capacity > FIRST_BYTES ? capacity : FIRST_BYTES;
+    char *data = memory_alloc(capacity);
+    if (writer->size > 0) {
+        memcpy(data + capacity - writer->size, writer->data + writer->capacity - writer->size, writer->size);
+    }
+    free(writer->data);
+    writer->data = data;
+    writer->capacity = capacity;
+}
+
+/* Room for bytes before the others; NULL: they are only counted. */
+static inline char *take(struct protobuf_writer *writer, size_t size) {
+    if (!writer->counts && writer->capacity - writer->size < size) {
+        grow(writer, size);
+    }
+    writer->size += size;
+    return writer->counts ? NULL : writer->data + writer->capacity - writer->size;
+}
+
+static void put(struct protobuf_writer *writer, const char *bytes, size_t size) {
+    char *room = size > 0 ? take(writer, size) : NULL;
+    if (room != NULL) {
+        memcpy(room, bytes, size);
+    }
+}
+
+static void put_varint(struct protobuf_writer *writer, uint64_t number) {
+    if (number < 0x80) { /* Most are: tags, sizes, versions. */
+        char *room = take(writer, 1);
+        if (room != NULL) {
+            *room = (char)number;
+        }
+        return;
+    }
+    size_t size = 1;
+    for (uint64_t rest = number >> 7; rest > 0; rest >>= 7) {
+        size++;
+    }
+    char *room = take(writer, size);
+    for (size_t i = 0; room != NULL && i < size; i++, number >>= 7) {
+        room[i] = (char)((number & 0x7F) | (i + 1 < size ? 0x80 : 0));
+    }
+}
+
+static void put_tag(struct protobuf_writer *writer, const struct etcd_field *field, unsigned wire) {
+    put_varint(writer, (uint64_t)field->number << 3 | wire);
+}
+
+static void put_number(struct protobuf_writer *writer, const struct etcd_field *field, uint64_t number) {
+    if (number != 0) {
+        put_varint(writer, number);
+        put_tag(writer, field, VARINT);
+    }
+}
+
+static void put_span(struct protobuf_writer *writer, const struct etcd_field *field, struct json_span bytes) {
+    put(writer, bytes.data, bytes.size);
+    put_varint(writer, bytes.size);
+    put_tag(writer, field, SIZED);
+}
+
+static void put_message(struct protobuf_writer *writer, const struct etcd_field *field, const void *message) {
+    size_t before = writer->size;
+    protobuf_write(field->shape, message, writer);
+    put_varint(writer, writer->size - before);
+    put_tag(writer, field, SIZED);
+}
+
+static void put_list(struct protobuf_writer *writer, const struct etcd_field *field, const struct etcd_list *list) {
+    for (size_t i = list->count; i-- > 0;) {
+        if (field->kind == ETCD_LIST) {
+            put_message(writer, field, (const char *)list->items + i * field->shape->size);
+        } else {
+            put_span(writer, field, ((const struct json_span *)list->items)[i]);
+        }
+    }
+}
+
+static void put_enums(struct protobuf_writer *writer, const struct etcd_field *field, uint32_t bits) {
+    for (int32_t i = field->names->count; i-- > 0;) {
+        if ((bits & UINT32_C(1) << i) != 0) {
+            put_varint(writer, (uint64_t)i);
+            put_tag(writer, field, VARINT);
+        }
+    }
+}
+
+static void put_field(struct protobuf_writer *writer, const struct etcd_field *field, const void *place) {
+    switch (field->kind) {
+    case ETCD_BYTES:
+    case ETCD_TEXT:
+        if (((const struct json_span *)place)->size > 0) {
+            put_span(writer, field, *(const struct json_span *)place);
+        }
+        return;
+    case ETCD_INT64:
+    case ETCD_UINT64:
+        put_number(writer, field, *(const uint64_t *)place);
+        return;
+    case ETCD_UINT32:
+        put_number(writer, field, *(const uint32_t *)place);
+        return;
+    case ETCD_BOOL:
+        put_number(writer, field, *(const bool *)place ? 1 : 0);
+        return;
+    case ETCD_ENUM:
+        put_number(writer, field, (uint64_t)(int64_t) * (const int32_t *)place);
+        return;
+    case ETCD_ENUMS:
+        put_enums(writer, field, *(const uint32_t *)place);
+        return;
+    case ETCD_MESSAGE:
+        if (*(const void *const *)place != NULL) {
+            put_message(writer, field, *(const void *const *)place);
+        }
+        return;
+    case ETCD_LIST:
+    case ETCD_BYTES_LIST:
+    case ETCD_TEXT_LIST:
+        put_list(writer, field, place);
+        return;
+    }
+}
+
+void protobuf_write(const struct etcd_message *message, const void *from, struct protobuf_writer *writer) {
+    for (size_t i = message->count; i-- > 0;) {
+        const struct etcd_field *field = &message->fields[i];
+        if (field->number != 0) {
+            put_field(writer, field, (const char *)from + field->offset);
+        }
+    }
+}
+
+char *protobuf_take(struct protobuf_writer *writer, size_t *out_size) {
+    char *data = writer->data != NULL ? writer->data : memory_alloc(1);
+    if (writer->size > 0) {
+        memmove(data, data + writer->capacity - writer->size, writer->size);
+    }
+    *out_size = writer->size;
+    *writer = (struct protobuf_writer){0};
+    return data;
+}

@@ -1,0 +1,137 @@
+#include "server/machine/hashmap/hashmap.h"
+
+#include "server/base/memory.h"
+#include "server/machine/registry.h"
+
+#include <stdlib.h>
+
+static void *create(void) {
+    return memory_zalloc(sizeof(struct hashmap));
+}
+
+static void destroy(void *state) {
+    struct hashmap *map = state;
+    if (map != NULL) {
+        hashmap_dues_clear(&map->dues);
+        cow_tree_clear(&map->now.tree);
+        free(map);
+    }
+}
+
+/* The entry at `index` begins to change the state. */
+static struct hashmap *begin(void *state, uint64_t index) {
+    struct hashmap *map = state;
+    hashmap_news_begin(&map->news, index);
+    map->index = index;
+    return map;
+}
+
+static uint32_t command_level(const char *command, size_t size) {
+    return hashmap_level(hashmap_kinds, (struct json_span){command, size});
+}
+
+static enum machine_verdict apply(void *state, uint64_t index, const char *command, size_t size,
+                                  struct machine_output result) {
+    struct hashmap *map = begin(state, index);
+    struct hashmap_command parsed;
+    if (hashmap_read(command, size, &parsed, result) == MACHINE_REFUSED) {
+        return MACHINE_REFUSED;
+    }
+    bool is_txn = hashmap_is_txn(parsed.kind);
+    uint32_t needed = is_txn ? command_level(command, size) : parsed.kind->level;
+    if (needed > (map->now.raised ? HASHMAP_LEVEL : 0)) {
+        return operation_refuse(result, "set, touch and txn need a cluster of level 1");
+    }
+    if (is_txn) {
+        return hashmap_run_txn(map, &parsed, result);
+    }
+    hashmap_run(map, &parsed, result);
+    return MACHINE_DONE;
+}
+
+static enum machine_verdict query(const void *state, const char *text, size_t size, struct machine_output result) {
+    const struct hashmap *map = state;
+    return hashmap_query(&map->now, text, size, result);
+}
+
+/* A frozen view of the map is one more reference to the root: nodes are copied when they are changed. */
+static void *freeze(void *state) {
+    struct hashmap *map = state;
+    struct hashmap_view *view = memory_copy(&map->now, sizeof map->now);
+    view->tree = cow_tree_share(&map->now.tree);
+    return view;
+}
+
+static bool write(const void *frozen, struct machine_output snapshot) {
+    return hashmap_write(frozen, snapshot);
+}
+
+static void release(void *state, void *frozen) {
+    (void)state; /* The view holds its own references. */
+    struct hashmap_view *view = frozen;
+    cow_tree_clear(&view->tree);
+    free(view);
+}
+
+static bool restore(void *state, struct machine_input snapshot, struct machine_output why) {
+    return hashmap_restore(state, snapshot, why);
+}
+
+static bool may_have_changed(const void *state, const char *text, size_t size, uint64_t since) {
+    return hashmap_may_have_changed(state, text, size, since);
+}
+
+static void advance(void *state, uint64_t time_ms) {
+    struct hashmap *map = state;
+    map->now.time_ms = time_ms > map->now.time_ms ? time_ms : map->now.time_ms;
+    map->changes++;
+}
+
+static uint64_t due(const void *state) {
+    const struct hashmap *map = state;
+    return map->dues.count > 0 ? map->dues.heap[0].expires_ms : UINT64_MAX;
+}
+
+static void expire(void *state, uint64_t index, struct machine_output result) {
+    hashmap_expire(begin(state, index), result);
+}
+
+/* Every key is as if it had last changed here: snapshots of before do not tell when that was. */
+static void raise_level(void *state, uint32_t level, uint64_t index) {
+    struct hashmap *map = state;
+    if (level >= HASHMAP_LEVEL && !map->now.raised) {
+        map->now.raised = true;
+        map->now.raised_at = index;
+        map->changes++;
+        hashmap_news_forget(&map->news, index);
+    }
+}
+
+uint64_t hashmap_revision(const void *state) {
+    const struct hashmap *map = state;
+    return map->changes;
+}
+
+const struct machine *machine_hashmap(void) {
+    static const struct machine hashmap = {
+        .abi_version = MACHINE_ABI_VERSION,
+        .table_size = sizeof(struct machine),
+        .name = "hashmap",
+        .create = create,
+        .destroy = destroy,
+        .check = hashmap_check,
+        .apply = apply,
+        .query = query,
+        .freeze = freeze,
+        .write = write,
+        .release = release,
+        .restore = restore,
+        .may_have_changed = may_have_changed,
+        .advance = advance,
+        .due = due,
+        .expire = expire,
+        .level = command_level,
+        .raise = raise_level,
+    };
+    return &hashmap;
+}

@@ -1,0 +1,188 @@
+/* Commands of `hashmap` applied, and keys that end. */
+#include "server/machine/hashmap/hashmap.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+
+static const struct pair *find(const struct hashmap *map, const struct operation_text *key) {
+    return cow_tree_get(&map->now.tree, key->bytes, key->size);
+}
+
+/* Stores the command's value; answers the pair it replaced as hashmap_put does. */
+static struct pair *store(struct hashmap *map, const struct hashmap_command *command) {
+    return hashmap_put(map, hashmap_pair(map, command->key.bytes, command->key.size, command->value, command->ttl_ms));
+}
+
+static bool is_equal(struct hashmap *map, struct json_span expected, const struct pair *pair) {
+    map->read_bytes += pair->value_size;
+    return json_equal(expected, pair_value(pair));
+}
+
+bool hashmap_holds(struct hashmap *map, const struct hashmap_condition *condition, const struct pair *current) {
+    if (condition->absent.data != NULL && (current == NULL) != (json_type(condition->absent) == JSON_TRUE)) {
+        return false;
+    }
+    if (condition->has_modified && (current == NULL || hashmap_modified(&map->now, current) != condition->modified)) {
+        return false;
+    }
+    return condition->equals.data == NULL || (current != NULL && is_equal(map, condition->equals, current));
+}
+
+static void put_value(struct hashmap *map, const struct hashmap_command *command, struct machine_output result) {
+    struct pair *previous = store(map, command);
+    if (previous == NULL) {
+        operation_say(result, "{}");
+        return;
+    }
+    operation_say(result, "{\"previous\":");
+    operation_say_value(result, pair_value(previous));
+    operation_say(result, "}");
+    pair_release(previous);
+}
+
+static void compare_and_swap(struct hashmap *map, const struct hashmap_command *command, struct machine_output result) {
+    const struct pair *current = find(map, &command->key);
+    bool expects_absent = command->expected.data == NULL;
+    bool as_expected = current == NULL ? expects_absent : !expects_absent && is_equal(map, command->expected, current);
+    if (as_expected) {
+        pair_release(store(map, command));
+        operation_say(result, "{\"swapped\":true}");
+    } else if (current == NULL) {
+        operation_say(result, "{\"swapped\":false}");
+    } else {
+        operation_say(result, "{\"swapped\":false,\"current\":");
+        operation_say_value(result, pair_value(current));
+        operation_say(result, "}");
+    }
+}
+
+static void remove_key(struct hashmap *map, const struct hashmap_command *command, struct machine_output result) {
+    struct pair *previous = hashmap_take(map, command->key.bytes, command->key.size);
+    if (previous == NULL) {
+        operation_say(result, "{\"deleted\":false}");
+        return;
+    }
+    operation_say(result, "{\"deleted\":true,\"previous\":");
+    operation_say_value(result, pair_value(previous));
+    operation_say(result, "}");
+    pair_release(previous);
+}
+
+static void set_value(struct hashmap *map, const struct hashmap_command *command, struct machine_output result) {
+    const struct pair *current = find(map, &command->key);
+    if (hashmap_holds(map, &command->condition, current)) {
+        pair_release(store(map, command));
+        operation_say(result, "{\"done\":true}");
+    } else if (current == NULL) {
+        operation_say(result, "{\"done\":false}");
+    } else {
+        char modified[sizeof ",\"modified\":18446744073709551615}"];
+        snprintf(modified, sizeof modified, ",\"modified\":%" PRIu64 "}", hashmap_modified(&map->now, current));
+        operation_say(result, "{\"done\":false,\"current\":");
+        operation_say_value(result, pair_value(current));
+        operation_say(result, modified);
+    }
+}
+
+/* Another life for the same value: what was set aside for a snapshot keeps the old one. */
+static void touch(struct hashmap *map, const struct hashmap_command *command, struct machine_output result) {
+    const struct pair *current = find(map, &command->key);
+    if (current == NULL) {
+        operation_say(result, "{\"found\":false}");
+        return;
+    }
+    map->read_bytes += current->value_size;
+    pair_release(
+        hashmap_put(map, hashmap_pair_of(current->bytes, current->key_size, pair_value(current),
+                                         hashmap_modified(&map->now, current), map->now.time_ms + command->ttl_ms)));
+    operation_say(result, "{\"found\":true}");
+}
+
+#define KEYED (FORM_MEMBER(OP) | FORM_MEMBER(KEY))
+
+static const char use_set_if[] = "Use set: {\"op\":\"set\",\"key\":\"k\",\"value\":2,\"if\":{\"equals\":1}}; "
+                                 "\"if\" takes \"equals\", \"absent\" and \"modified\"";
+static const char use_set_ttl[] = "Use set, with milliseconds: {\"op\":\"set\",\"key\":\"k\",\"value\":1,\"ttl_ms\":60000}";
+
+/* A released row never changes its level or its members: nodes of that release would apply the command differently. A new
+ * command gets the next feature level. */
+const struct hashmap_kind hashmap_kinds[] = {
+    {.form = {.name = "put",
+              .members = KEYED | FORM_MEMBER(VALUE),
+              .place = SPELLING_IN_WRITE,
+              .usage = "It writes one key: {\"op\":\"put\",\"key\":\"k\",\"value\":1}",
+              .condition = use_set_if,
+              .ttl = use_set_ttl},
+     .level = 0,
+     .required = FORM_MEMBER(VALUE),
+     .run = put_value},
+    {.form = {.name = "cas",
+              .members = KEYED | FORM_MEMBER(VALUE) | FORM_MEMBER(EXPECTED),
+              .place = SPELLING_IN_WRITE,
+              .usage = "It writes one key: {\"op\":\"cas\",\"key\":\"k\",\"expected\":1,\"value\":2}",
+              .condition = "Use {\"op\":\"cas\",\"key\":\"k\",\"expected\":1,\"value\":2}, or "
+                           "{\"op\":\"set\",\"key\":\"k\",\"value\":2,\"if\":{\"modified\":7}}",
+              .ttl = "Use set: {\"op\":\"set\",\"key\":\"k\",\"value\":2,\"ttl_ms\":60000,\"if\":{\"equals\":1}}"},
+     .level = 0,
+     .required = FORM_MEMBER(VALUE),
+     .run = compare_and_swap},
+    {.form = {.name = "delete",
+              .members = KEYED,
+              .place = SPELLING_IN_LOOKUP,
+              .usage =
+                  "Use {\"op\":\"delete\",\"key\":\"k\"}, or with a condition "
+                  "{\"op\":\"txn\",\"if\":[{\"key\":\"k\",\"equals\":1}],\"then\":[{\"op\":\"delete\",\"key\":\"k\"}]}",
+              .ttl = "To delete a key later, use {\"op\":\"touch\",\"key\":\"k\",\"ttl_ms\":60000}",
+              .range = "It deletes one key. Find the keys with the query {\"op\":\"list\",\"prefix\":\"p\"}, then use "
+                       "{\"op\":\"txn\",\"then\":[{\"op\":\"delete\",\"key\":\"p1\"},...]}"},
+     .level = 0,
+     .run = remove_key},
+    {.form = {.name = "set",
+              .members = KEYED | FORM_MEMBER(VALUE) | FORM_MEMBER(TTL) | FORM_MEMBER(IF),
+              .place = SPELLING_IN_WRITE,
+              .usage = "Use {\"op\":\"set\",\"key\":\"k\",\"value\":1,\"ttl_ms\":60000,\"if\":{\"absent\":true}}; "
+                       "\"if\" takes \"equals\", \"absent\" and \"modified\""},
+     .level = 1,
+     .required = FORM_MEMBER(VALUE),
+     .run = set_value},
+    {.form = {.name = "touch",
+              .members = KEYED | FORM_MEMBER(TTL),
+              .place = SPELLING_IN_WRITE,
+              .usage = "It renews one key: {\"op\":\"touch\",\"key\":\"k\",\"ttl_ms\":60000}",
+              .condition = "Use txn: {\"op\":\"txn\",\"if\":[{\"key\":\"k\",\"equals\":1}],"
+                           "\"then\":[{\"op\":\"touch\",\"key\":\"k\",\"ttl_ms\":60000}]}"},
+     .level = 1,
+     .required = FORM_MEMBER(TTL),
+     .run = touch},
+    {.form = {.name = "txn",
+              .members = FORM_MEMBER(OP) | FORM_MEMBER(IF) | FORM_MEMBER(THEN) | FORM_MEMBER(ELSE),
+              .place = SPELLING_IN_WRITE,
+              .usage = "Use {\"op\":\"txn\",\"if\":[{\"key\":\"k\",\"equals\":1}],"
+                       "\"then\":[{\"op\":\"set\",\"key\":\"k\",\"value\":2,\"ttl_ms\":60000}],\"else\":[]}"},
+     .level = 1},
+    {.form = {.name = NULL}},
+};
+
+void hashmap_run(struct hashmap *map, const struct hashmap_command *command, struct machine_output result) {
+    command->kind->run(map, command, result);
+}
+
+void hashmap_expire(struct hashmap *map, struct machine_output result) {
+    struct json_writer writer = {0};
+    json_write_object_begin(&writer);
+    json_write_name(&writer, "expired");
+    json_write_array_begin(&writer);
+    for (int ended = 0; ended < HASHMAP_EXPIRE_KEYS_MAX && map->dues.count > 0; ended++) {
+        const struct hashmap_due *first = &map->dues.heap[0];
+        if (first->expires_ms > map->now.time_ms) {
+            break;
+        }
+        struct pair *pair = hashmap_take(map, first->pair->bytes, first->pair->key_size);
+        json_write_string(&writer, pair->bytes, pair->key_size);
+        pair_release(pair);
+    }
+    json_write_array_end(&writer);
+    json_write_object_end(&writer);
+    operation_say_value(result, (struct json_span){.data = writer.data, .size = writer.size});
+    json_writer_discard(&writer);
+}

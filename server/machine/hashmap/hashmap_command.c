@@ -1,0 +1,312 @@
+/* Commands of `hashmap`: read the same way before they enter the log and when they are applied. */
+#include "server/machine/hashmap/hashmap.h"
+
+#include <stdio.h>
+
+/* Returns the row for the value of "op", or NULL. `op.data` is NULL if the member is missing. */
+static const struct hashmap_kind *find_kind(const struct hashmap_kind *kinds, struct json_span op) {
+    for (const struct hashmap_kind *kind = kinds; op.data != NULL && kind->form.name != NULL; kind++) {
+        if (json_string_is(op, kind->form.name)) {
+            return kind;
+        }
+    }
+    return NULL;
+}
+
+/* -- Members -- */
+
+static enum machine_verdict read_ttl(const struct operation *operation, bool needed, uint64_t *out_ttl_ms,
+                                     struct machine_output why) {
+    _Static_assert(HASHMAP_TTL_MS_MAX == 3153600000000, "the sentence below names the limit");
+    struct json_span ttl = operation->members[OPERATION_TTL];
+    *out_ttl_ms = 0;
+    if (ttl.data == NULL && !needed) {
+        return MACHINE_DONE;
+    }
+    if (ttl.data == NULL || json_type(ttl) != JSON_NUMBER || !json_number_uint64(ttl, HASHMAP_TTL_MS_MAX, out_ttl_ms) ||
+        *out_ttl_ms == 0) {
+        return operation_refuse(
+            why, "\"ttl_ms\" must be a whole number of milliseconds from 1 to 3153600000000, written in digits alone");
+    }
+    return MACHINE_DONE;
+}
+
+static enum machine_verdict read_condition(const struct operation *operation, struct hashmap_condition *out_condition,
+                                           struct machine_output why) {
+    struct json_span absent = operation->members[OPERATION_ABSENT];
+    struct json_span modified = operation->members[OPERATION_MODIFIED];
+    *out_condition = (struct hashmap_condition){
+        .equals = operation->members[OPERATION_EQUALS], .absent = absent, .has_modified = modified.data != NULL};
+    if (out_condition->equals.data == NULL && absent.data == NULL && modified.data == NULL) {
+        return operation_refuse(why, "a condition must have \"equals\", \"absent\" or \"modified\"");
+    }
+    if (absent.data != NULL && json_type(absent) != JSON_TRUE && json_type(absent) != JSON_FALSE) {
+        return operation_refuse(why, "\"absent\" must be true or false");
+    }
+    if (modified.data != NULL &&
+        (json_type(modified) != JSON_NUMBER || !json_number_uint64(modified, UINT64_MAX, &out_condition->modified))) {
+        return operation_refuse(why, "\"modified\" must be a log index, written in digits alone");
+    }
+    return MACHINE_DONE;
+}
+
+/* The condition of a set: an object of its own. */
+static enum machine_verdict read_if(const struct operation *operation, struct hashmap_condition *out_condition,
+                                    struct machine_output why) {
+    struct json_span text = operation->members[OPERATION_IF];
+    struct operation condition;
+    *out_condition = (struct hashmap_condition){0};
+    if (text.data == NULL) {
+        return MACHINE_DONE;
+    }
+    if (!operation_read(text.data, text.size, &condition)) {
+        return operation_refuse(why, "\"if\" of a set must be an object like {\"absent\":true}");
+    }
+    return read_condition(&condition, out_condition, why);
+}
+
+/* -- Transactions -- */
+
+static enum machine_verdict look_at_condition(struct json_span element, struct machine_output why) {
+    struct operation operation;
+    struct operation_text key;
+    struct hashmap_condition ignored;
+    if (!operation_read(element.data, element.size, &operation)) {
+        return operation_refuse(why, "a condition must be an object like {\"key\":\"k\",\"absent\":true}");
+    }
+    return operation_text(&operation, OPERATION_KEY, &key, why) ? read_condition(&operation, &ignored, why)
+                                                                : MACHINE_REFUSED;
+}
+
+/* No txn within a txn: each would put two levels more around the values that it answers, and a value may have all the
+ * levels that nodes take from each other. */
+static enum machine_verdict look_at_command(struct json_span element, struct machine_output why) {
+    struct hashmap_command ignored;
+    struct operation operation;
+    if (operation_read(element.data, element.size, &operation) && operation_is(&operation, "txn")) {
+        return operation_refuse(why, "a txn cannot hold another one");
+    }
+    return hashmap_read(element.data, element.size, &ignored, why);
+}
+
+/* Where in a transaction the sentence belongs is said before its first bytes. */
+struct placed_sentence {
+    const char *member;
+    size_t number; /* Of the element, from 1 on. */
+    bool begun;
+    struct machine_output why;
+};
+
+static bool say_placed(void *context, const void *bytes, size_t size) {
+    struct placed_sentence *sentence = context;
+    if (!sentence->begun) {
+        char place[48];
+        snprintf(place, sizeof place, "number %zu of \"%s\": ", sentence->number, sentence->member);
+        operation_say(sentence->why, place);
+        sentence->begun = true;
+    }
+    return sentence->why.append(sentence->why.context, bytes, size);
+}
+
+/* Each element of the array, if there is one. */
+static enum machine_verdict look_at_elements(struct json_span array, const char *member,
+                                             enum machine_verdict (*look)(struct json_span, struct machine_output),
+                                             struct machine_output why) {
+    if (array.data == NULL) {
+        return MACHINE_DONE;
+    }
+    if (json_type(array) != JSON_ARRAY) {
+        operation_say(why, "\"");
+        operation_say(why, member);
+        return operation_refuse(why, "\" of a txn must be an array");
+    }
+    struct placed_sentence sentence = {.member = member, .why = why};
+    struct json_cursor cursor = json_open(array);
+    enum machine_verdict verdict = MACHINE_DONE;
+    for (struct json_span element; verdict == MACHINE_DONE && json_next_element(&cursor, &element);) {
+        sentence.number++;
+        verdict = look(element, (struct machine_output){.append = say_placed, .context = &sentence});
+    }
+    return verdict;
+}
+
+static enum machine_verdict read_txn(const struct operation *operation, struct hashmap_command *out_command,
+                                     struct machine_output why) {
+    out_command->conditions = operation->members[OPERATION_IF];
+    out_command->then = operation->members[OPERATION_THEN];
+    out_command->otherwise = operation->members[OPERATION_ELSE];
+    if (out_command->then.data == NULL && out_command->otherwise.data == NULL) {
+        return operation_refuse(why, "a txn must have \"then\" or \"else\": an array of commands");
+    }
+    if (look_at_elements(out_command->conditions, "if", look_at_condition, why) == MACHINE_REFUSED ||
+        look_at_elements(out_command->then, "then", look_at_command, why) == MACHINE_REFUSED) {
+        return MACHINE_REFUSED;
+    }
+    return look_at_elements(out_command->otherwise, "else", look_at_command, why);
+}
+
+/* -- Commands -- */
+
+static enum machine_verdict read_members(const struct operation *operation, struct hashmap_command *out_command,
+                                         struct machine_output why) {
+    const struct hashmap_kind *kind = out_command->kind;
+    if (!operation_text(operation, OPERATION_KEY, &out_command->key, why)) {
+        return MACHINE_REFUSED;
+    }
+    if ((kind->required & FORM_MEMBER(VALUE)) != 0 && !operation_has(operation, OPERATION_VALUE)) {
+        return operation_refuse(why, operation_is(operation, "set")
+                                         ? "\"value\" is missing: set needs one (it may be null)"
+                                         : "\"value\" is missing: put and cas need one (it may be null)");
+    }
+    out_command->value = operation->members[OPERATION_VALUE];
+    out_command->expected = operation->members[OPERATION_EXPECTED];
+    out_command->ttl_ms = 0;
+    if ((kind->form.members & FORM_MEMBER(TTL)) != 0 &&
+        read_ttl(operation, (kind->required & FORM_MEMBER(TTL)) != 0, &out_command->ttl_ms, why) == MACHINE_REFUSED) {
+        return MACHINE_REFUSED;
+    }
+    return (kind->form.members & FORM_MEMBER(IF)) != 0 ? read_if(operation, &out_command->condition, why) : MACHINE_DONE;
+}
+
+static enum machine_verdict read_kind(const char *text, size_t size, struct operation *out_operation,
+                                      struct hashmap_command *out_command, struct machine_output why) {
+    if (!operation_read(text, size, out_operation)) {
+        return operation_refuse(why, "a command must be an object like {\"op\":\"put\",\"key\":\"k\",\"value\":1}");
+    }
+    out_command->kind = find_kind(hashmap_kinds, out_operation->members[OPERATION_OP]);
+    if (out_command->kind == NULL) {
+        return operation_refuse(why,
+                                "\"op\" of a command must be \"put\", \"cas\", \"delete\", \"set\", \"touch\" or \"txn\"");
+    }
+    return MACHINE_DONE;
+}
+
+static enum machine_verdict read_arguments(const struct operation *operation, struct hashmap_command *out_command,
+                                           struct machine_output why) {
+    return hashmap_is_txn(out_command->kind) ? read_txn(operation, out_command, why)
+                                             : read_members(operation, out_command, why);
+}
+
+enum machine_verdict hashmap_read(const char *text, size_t size, struct hashmap_command *out_command,
+                                  struct machine_output why) {
+    struct operation operation;
+    return read_kind(text, size, &operation, out_command, why) == MACHINE_DONE
+               ? read_arguments(&operation, out_command, why)
+               : MACHINE_REFUSED;
+}
+
+void hashmap_read_condition(struct json_span element, struct hashmap_condition *out_condition,
+                            struct operation_text *out_key) {
+    const struct machine_output nowhere = operation_nowhere();
+    struct operation operation;
+    operation_read(element.data, element.size, &operation);
+    operation_text(&operation, OPERATION_KEY, out_key, nowhere);
+    read_condition(&operation, out_condition, nowhere);
+}
+
+/* -- Before the log: members that would be ignored. What is malformed passes here, and read_arguments rejects it. -- */
+
+#define CONDITION_MEMBERS (FORM_MEMBER(EQUALS) | FORM_MEMBER(ABSENT) | FORM_MEMBER(MODIFIED))
+
+static enum machine_verdict check_set_condition(const struct operation *set, struct machine_output why) {
+    static const struct form form = {
+        .name = "\"if\" of a set",
+        .members = CONDITION_MEMBERS,
+        .place = SPELLING_IN_CONDITION,
+        .usage =
+            "It takes \"equals\", \"absent\" and \"modified\", for the key of the set: "
+            "{\"op\":\"set\",\"key\":\"k\",\"value\":2,\"ttl_ms\":60000,\"if\":{\"equals\":1}}. For other keys, use txn"};
+    struct json_span text = set->members[OPERATION_IF];
+    struct operation condition;
+    if (text.data == NULL || !operation_read(text.data, text.size, &condition)) {
+        return MACHINE_DONE;
+    }
+    struct form allowed = form;
+    if (operation_has(&condition, OPERATION_KEY) && operation_has(set, OPERATION_KEY) &&
+        json_equal(condition.members[OPERATION_KEY], set->members[OPERATION_KEY])) {
+        allowed.members |= FORM_MEMBER(KEY); /* The condition holds for the key that it names. */
+    }
+    return form_check(&allowed, &condition, why);
+}
+
+static enum machine_verdict check_txn_condition(struct json_span element, struct machine_output why) {
+    static const struct form form = {
+        .name = "a condition",
+        .members = FORM_MEMBER(KEY) | CONDITION_MEMBERS,
+        .place = SPELLING_IN_CONDITION,
+        .usage = "It takes one \"key\", and \"equals\", \"absent\" or \"modified\": {\"key\":\"k\",\"equals\":1}"};
+    struct operation condition;
+    return operation_read(element.data, element.size, &condition) ? form_check(&form, &condition, why) : MACHINE_DONE;
+}
+
+/* Checks a command that is not a txn. */
+static enum machine_verdict check_single(const struct hashmap_kind *kind, const struct operation *operation,
+                                         struct machine_output why) {
+    if (form_check(&kind->form, operation, why) == MACHINE_REFUSED) {
+        return MACHINE_REFUSED;
+    }
+    return (kind->form.members & FORM_MEMBER(IF)) != 0 ? check_set_condition(operation, why) : MACHINE_DONE;
+}
+
+static enum machine_verdict check_txn_command(struct json_span element, struct machine_output why) {
+    struct operation operation;
+    if (!operation_read(element.data, element.size, &operation)) {
+        return MACHINE_DONE;
+    }
+    const struct hashmap_kind *kind = find_kind(hashmap_kinds, operation.members[OPERATION_OP]);
+    return kind == NULL || hashmap_is_txn(kind) ? MACHINE_DONE : check_single(kind, &operation, why);
+}
+
+static enum machine_verdict check_txn(const struct hashmap_kind *kind, const struct operation *txn,
+                                      struct machine_output why) {
+    if (form_check(&kind->form, txn, why) == MACHINE_REFUSED ||
+        look_at_elements(txn->members[OPERATION_IF], "if", check_txn_condition, why) == MACHINE_REFUSED ||
+        look_at_elements(txn->members[OPERATION_THEN], "then", check_txn_command, why) == MACHINE_REFUSED) {
+        return MACHINE_REFUSED;
+    }
+    return look_at_elements(txn->members[OPERATION_ELSE], "else", check_txn_command, why);
+}
+
+/* Rejects more than hashmap_read: a command in a log must mean the same to all versions. A misspelled member is reported
+ * before a missing one, because it is usually the cause. */
+enum machine_verdict hashmap_check(const char *command, size_t size, struct machine_output why) {
+    struct operation operation;
+    struct hashmap_command parsed;
+    if (read_kind(command, size, &operation, &parsed, why) == MACHINE_REFUSED) {
+        return MACHINE_REFUSED;
+    }
+    enum machine_verdict verdict =
+        hashmap_is_txn(parsed.kind) ? check_txn(parsed.kind, &operation, why) : check_single(parsed.kind, &operation, why);
+    return verdict == MACHINE_DONE ? read_arguments(&operation, &parsed, why) : MACHINE_REFUSED;
+}
+
+/* -- Feature levels -- */
+
+static const struct hashmap_kind *find_kind_of(const struct hashmap_kind *kinds, struct json_span command) {
+    struct json_span op;
+    return json_member(command, "op", &op) ? find_kind(kinds, op) : NULL;
+}
+
+/* Returns the highest of `level` and the levels of the commands in one branch of a txn. */
+static uint32_t raise_to_branch(const struct hashmap_kind *kinds, struct json_span txn, const char *name, uint32_t level) {
+    struct json_span branch;
+    if (!json_member(txn, name, &branch) || json_type(branch) != JSON_ARRAY) {
+        return level;
+    }
+    struct json_cursor cursor = json_open(branch);
+    for (struct json_span element; json_next_element(&cursor, &element);) {
+        const struct hashmap_kind *kind = find_kind_of(kinds, element);
+        level = kind != NULL && kind->level > level ? kind->level : level;
+    }
+    return level;
+}
+
+uint32_t hashmap_level(const struct hashmap_kind *kinds, struct json_span command) {
+    const struct hashmap_kind *kind = find_kind_of(kinds, command);
+    if (kind == NULL) {
+        return 0;
+    }
+    return hashmap_is_txn(kind)
+               ? raise_to_branch(kinds, command, "else", raise_to_branch(kinds, command, "then", kind->level))
+               : kind->level;
+}

@@ -1,0 +1,281 @@
+/* Queries of `hashmap`. */
+#include "server/machine/hashmap/hashmap.h"
+
+#include "server/machine/btree/key_walk.h"
+#include "server/machine/operation.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+/* -- "meta": what else is known of a key. Below level 1 that is nothing, and the member says nothing, as to older nodes --
+ */
+
+static enum machine_verdict read_meta(const struct hashmap_view *view, const struct operation *query, bool *out_meta,
+                                      struct machine_output why) {
+    struct json_span meta = query->members[OPERATION_META];
+    *out_meta = false;
+    if (meta.data == NULL || !view->raised) {
+        return MACHINE_DONE;
+    }
+    if (json_type(meta) != JSON_TRUE && json_type(meta) != JSON_FALSE) {
+        return operation_refuse(why, "\"meta\" must be true or false");
+    }
+    *out_meta = json_type(meta) == JSON_TRUE;
+    return MACHINE_DONE;
+}
+
+/* Members behind the value of a pair. */
+struct meta_text {
+    char bytes[sizeof ",\"modified\":18446744073709551615,\"expires_ms\":18446744073709551615"];
+    size_t size;
+};
+
+static struct meta_text meta_of(const struct hashmap_view *view, const struct pair *pair) {
+    struct meta_text text;
+    uint64_t expires_ms = hashmap_expires_ms(pair);
+    int size = snprintf(text.bytes, sizeof text.bytes, ",\"modified\":%" PRIu64, hashmap_modified(view, pair));
+    if (expires_ms > 0) {
+        size += snprintf(text.bytes + size, sizeof text.bytes - (size_t)size, ",\"expires_ms\":%" PRIu64, expires_ms);
+    }
+    text.size = (size_t)size;
+    return text;
+}
+
+/* -- Queries -- */
+
+static enum machine_verdict get(const struct hashmap_view *view, const struct operation *query,
+                                struct machine_output result) {
+    struct operation_text key;
+    bool meta;
+    if (!operation_text(query, OPERATION_KEY, &key, result) || read_meta(view, query, &meta, result) == MACHINE_REFUSED) {
+        return MACHINE_REFUSED;
+    }
+    const struct pair *pair = cow_tree_get(&view->tree, key.bytes, key.size);
+    operation_say(result, pair == NULL ? "{\"found\":false" : "{\"found\":true,\"value\":");
+    if (pair != NULL) {
+        operation_say_value(result, pair_value(pair));
+    }
+    if (meta && pair != NULL) {
+        struct meta_text text = meta_of(view, pair);
+        operation_say_value(result, (struct json_span){text.bytes, text.size});
+    }
+    if (meta) {
+        char now[sizeof ",\"now_ms\":18446744073709551615"];
+        snprintf(now, sizeof now, ",\"now_ms\":%" PRIu64, view->time_ms);
+        operation_say(result, now);
+    }
+    operation_say(result, "}");
+    return MACHINE_DONE;
+}
+
+static enum machine_verdict count(const struct hashmap_view *view, const struct operation *query,
+                                  struct machine_output result) {
+    (void)query;
+    char text[sizeof "{\"count\":18446744073709551615}"];
+    snprintf(text, sizeof text, "{\"count\":%" PRIu64 "}", cow_tree_count(&view->tree));
+    operation_say(result, text);
+    return MACHINE_DONE;
+}
+
+enum { LIST_PIECE_BYTES = 64 * 1024 };
+
+/* Which keys a page of `list` shows. The texts of `query` are the others. */
+struct page {
+    struct operation_text prefix;
+    struct operation_text after;
+    struct operation_text folders;
+    struct operation_text contains;
+    struct key_query query;
+    uint64_t limit;
+    uint64_t longest; /* Of values, in bytes. */
+    bool counts; /* Somebody asked for folders or a text: the page tells where it goes on, and how many keys there are. */
+};
+
+static bool read_number(const struct operation *query, enum operation_member member, uint64_t most, uint64_t *out_number) {
+    struct json_span number = query->members[member];
+    return number.data == NULL ||
+           (json_type(number) == JSON_NUMBER && json_number_uint64(number, most, out_number) && *out_number > 0);
+}
+
+/* Empty when it is left out. False: it is there, and no text. */
+static bool read_text(const struct operation *query, enum operation_member member, struct operation_text *room,
+                      struct json_span *out_text, struct machine_output why) {
+    room->size = 0;
+    bool good = !operation_has(query, member) || operation_text(query, member, room, why);
+    *out_text = (struct json_span){.data = room->bytes, .size = room->size};
+    return good;
+}
+
+static enum machine_verdict read_page(const struct operation *query, struct page *out_page, struct machine_output why) {
+    _Static_assert(HASHMAP_LIST_LIMIT_MAX == 1000, "the sentence below names the limit");
+    if (!read_text(query, OPERATION_PREFIX, &out_page->prefix, &out_page->query.prefix, why) ||
+        !read_text(query, OPERATION_AFTER, &out_page->after, &out_page->query.after, why) ||
+        !read_text(query, OPERATION_FOLDERS, &out_page->folders, &out_page->query.separator, why) ||
+        !read_text(query, OPERATION_CONTAINS, &out_page->contains, &out_page->query.contains, why)) {
+        return MACHINE_REFUSED;
+    }
+    if (!operation_has(query, OPERATION_AFTER)) {
+        out_page->query.after.data = NULL;
+    }
+    out_page->counts = operation_has(query, OPERATION_FOLDERS) || operation_has(query, OPERATION_CONTAINS);
+    out_page->limit = HASHMAP_LIST_LIMIT_DEFAULT;
+    out_page->longest = UINT64_MAX;
+    if (!read_number(query, OPERATION_LIMIT, HASHMAP_LIST_LIMIT_MAX, &out_page->limit)) {
+        return operation_refuse(why, "\"limit\" must be a whole number from 1 to 1000, written in digits alone");
+    }
+    if (!read_number(query, OPERATION_LONGEST, UINT32_MAX, &out_page->longest)) {
+        return operation_refuse(why, "\"longest\" must be a whole number of bytes from 1 on, written in digits alone");
+    }
+    return MACHINE_DONE;
+}
+
+static void write_entry(const struct hashmap_view *view, bool meta, uint64_t longest, const struct key_walk *walk,
+                        struct json_writer *writer) {
+    const struct pair *pair = walk->pair;
+    json_write_object_begin(writer);
+    if (walk->folder_size > 0) {
+        json_write_name(writer, "folder");
+        json_write_string(writer, pair->bytes, walk->folder_size);
+        json_write_member_uint64(writer, "count", walk->count);
+        json_write_object_end(writer);
+        return;
+    }
+    json_write_name(writer, "key");
+    json_write_string(writer, pair->bytes, pair->key_size);
+    if (pair->value_size > longest) {
+        json_write_member_uint64(writer, "bytes", pair->value_size);
+    } else {
+        json_write_name(writer, "value");
+        json_write_value(writer, pair_value(pair));
+    }
+    if (meta) {
+        struct meta_text text = meta_of(view, pair);
+        json_write_bytes(writer, text.bytes, text.size);
+    }
+    json_write_object_end(writer);
+}
+
+/* What is written so far goes out, so that a long list is in memory once. */
+static size_t flush(struct json_writer *writer, struct machine_output result) {
+    size_t size = writer->size;
+    result.append(result.context, writer->data, size);
+    writer->size = 0;
+    return size;
+}
+
+static void write_rest(const struct hashmap_view *view, const struct page *page, struct json_span last, bool more,
+                       struct json_writer *writer) {
+    if (!page->counts) {
+        return;
+    }
+    if (more) {
+        json_write_name(writer, "after");
+        json_write_string(writer, last.data, last.size);
+    }
+    json_write_member_uint64(writer, "count", key_walk_count(&view->tree, page->query.prefix));
+}
+
+static enum machine_verdict list(const struct hashmap_view *view, const struct operation *query,
+                                 struct machine_output result) {
+    struct page page;
+    bool meta;
+    if (read_page(query, &page, result) == MACHINE_REFUSED || read_meta(view, query, &meta, result) == MACHINE_REFUSED) {
+        return MACHINE_REFUSED;
+    }
+    struct json_writer writer = {0};
+    json_write_object_begin(&writer);
+    json_write_name(&writer, "entries");
+    json_write_array_begin(&writer);
+    struct key_walk walk = key_walk_open(&view->tree, &page.query);
+    enum key_walk_state state = key_walk_next(&walk);
+    struct json_span last = {0};
+    size_t size = 0;
+    bool ends = false;
+    for (uint64_t shown = 0; state == KEY_WALK_FOUND; state = key_walk_next(&walk)) {
+        if (shown++ == page.limit || size + writer.size >= HASHMAP_LIST_BYTES_MAX) {
+            break;
+        }
+        write_entry(view, meta, page.longest, &walk, &writer);
+        last = key_walk_name(&walk);
+        ends = ends || (walk.folder_size == 0 && hashmap_expires_ms(walk.pair) > 0);
+        size += writer.size >= LIST_PIECE_BYTES ? flush(&writer, result) : 0;
+    }
+    json_write_array_end(&writer);
+    json_write_member_bool(&writer, "more", state != KEY_WALK_ENDED);
+    write_rest(view, &page, state == KEY_WALK_PAUSED ? key_walk_name(&walk) : last, state != KEY_WALK_ENDED, &writer);
+    /* Without a key that ends the time would only make each page look new. */
+    if (meta && (ends || !page.counts)) {
+        json_write_member_uint64(&writer, "now_ms", view->time_ms);
+    }
+    json_write_object_end(&writer);
+    flush(&writer, result);
+    json_writer_discard(&writer);
+    return MACHINE_DONE;
+}
+
+static const struct {
+    struct form form;
+    enum machine_verdict (*run)(const struct hashmap_view *view, const struct operation *query,
+                                struct machine_output result);
+} queries[] = {
+    {{.name = "get",
+      .members = FORM_MEMBER(OP) | FORM_MEMBER(KEY) | FORM_MEMBER(META),
+      .place = SPELLING_IN_LOOKUP,
+      .usage = "It reads the current value of one key: {\"op\":\"get\",\"key\":\"k\",\"meta\":true}",
+      .ttl = "To read when a key expires, use {\"op\":\"get\",\"key\":\"k\",\"meta\":true}. To renew it, propose "
+             "{\"op\":\"touch\",\"key\":\"k\",\"ttl_ms\":60000}",
+      .range = "It reads one key. For several, use {\"op\":\"list\",\"prefix\":\"p\",\"after\":\"p1\",\"limit\":100}"},
+     get},
+    {{.name = "list",
+      .members = FORM_MEMBER(OP) | FORM_MEMBER(PREFIX) | FORM_MEMBER(AFTER) | FORM_MEMBER(LIMIT) | FORM_MEMBER(META) |
+                 FORM_MEMBER(FOLDERS) | FORM_MEMBER(CONTAINS) | FORM_MEMBER(LONGEST),
+      .place = SPELLING_IN_LIST,
+      .usage = "Use {\"op\":\"list\",\"prefix\":\"p\",\"after\":\"p1\",\"limit\":100}, which also takes \"folders\", "
+               "\"contains\", \"longest\" and \"meta\". For one key, use {\"op\":\"get\",\"key\":\"k\"}"},
+     list},
+    {{.name = "count",
+      .members = FORM_MEMBER(OP),
+      .place = SPELLING_IN_LIST,
+      .usage = "{\"op\":\"count\"} counts all keys. For a prefix, read \"count\" in the result of "
+               "{\"op\":\"list\",\"prefix\":\"p\",\"folders\":\"\",\"limit\":1}"},
+     count},
+};
+
+enum machine_verdict hashmap_query(const struct hashmap_view *view, const char *text, size_t size,
+                                   struct machine_output result) {
+    struct operation query;
+    if (!operation_read(text, size, &query)) {
+        return operation_refuse(result, "a query must be an object like {\"op\":\"get\",\"key\":\"k\"}");
+    }
+    for (size_t i = 0; i < sizeof queries / sizeof queries[0]; i++) {
+        if (operation_is(&query, queries[i].form.name)) {
+            return form_check(&queries[i].form, &query, result) == MACHINE_DONE ? queries[i].run(view, &query, result)
+                                                                                : MACHINE_REFUSED;
+        }
+    }
+    return operation_refuse(result, "\"op\" of a query must be \"get\", \"list\" or \"count\"");
+}
+
+static bool key_may_have_changed(const struct hashmap *map, const struct operation *query, uint64_t since) {
+    struct operation_text key;
+    return !operation_text(query, OPERATION_KEY, &key, operation_nowhere()) ||
+           hashmap_news_of_key(&map->news, since, key.bytes, key.size);
+}
+
+static bool page_may_have_changed(const struct hashmap *map, const struct operation *query, uint64_t since) {
+    struct page page;
+    return read_page(query, &page, operation_nowhere()) == MACHINE_REFUSED ||
+           hashmap_news_of_prefix(&map->news, since, page.query.prefix.data, page.query.prefix.size);
+}
+
+/* That time goes on ("now_ms") is no change. */
+bool hashmap_may_have_changed(const struct hashmap *map, const char *text, size_t size, uint64_t since) {
+    struct operation query;
+    if (!operation_read(text, size, &query)) {
+        return true;
+    }
+    return operation_is(&query, "get")    ? key_may_have_changed(map, &query, since)
+           : operation_is(&query, "list") ? page_may_have_changed(map, &query, since)
+                                          : !operation_is(&query, "count") || hashmap_news_of_count(&map->news, since);
+}

@@ -1,0 +1,157 @@
+/* Snapshots of `hashmap`. What is read back is judged as strictly as a command: a snapshot that was accepted would be
+ * written again byte for byte. */
+#include "server/machine/hashmap/hashmap.h"
+
+#include "server/machine/btree/cow_cursor.h"
+#include "server/machine/operation.h"
+#include "server/machine/snapshot_stream.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+static const char format_name[] = "raftdmap";
+/* The first version is that of every raftd, written below level 1. The second tells the time, and of each key its last
+ * change and its end. */
+enum { FORMAT_VERSION_PLAIN = 1, FORMAT_VERSION_RAISED = 2, KEY_SIZE_WIDTH = 2, VALUE_SIZE_WIDTH = 8, NUMBER_WIDTH = 8 };
+#define TIME_MS_MAX (UINT64_MAX / 2) /* With a time to live it is still a number. */
+
+bool hashmap_write(const struct hashmap_view *view, struct machine_output snapshot) {
+    struct snapshot_writer *writer = snapshot_writer_create(snapshot);
+    snapshot_write_head(writer, format_name, view->raised ? FORMAT_VERSION_RAISED : FORMAT_VERSION_PLAIN);
+    if (view->raised) {
+        snapshot_write_number(writer, view->time_ms, NUMBER_WIDTH);
+    }
+    snapshot_write_number(writer, cow_tree_count(&view->tree), NUMBER_WIDTH);
+    struct cow_cursor cursor = cow_cursor_seek(&view->tree, "", 0, false);
+    const struct pair *pair;
+    while (snapshot_writer_is_good(writer) && (pair = cow_cursor_next(&cursor)) != NULL) {
+        struct json_span value = pair_value(pair);
+        snapshot_write_number(writer, pair->key_size, KEY_SIZE_WIDTH);
+        snapshot_write_number(writer, value.size, VALUE_SIZE_WIDTH);
+        if (view->raised) {
+            snapshot_write_number(writer, hashmap_modified(view, pair), NUMBER_WIDTH);
+            snapshot_write_number(writer, hashmap_expires_ms(pair), NUMBER_WIDTH);
+        }
+        snapshot_write_bytes(writer, pair->bytes, pair->key_size);
+        snapshot_write_bytes(writer, value.data, value.size);
+    }
+    return snapshot_writer_finish(writer);
+}
+
+struct restore {
+    struct hashmap *map;
+    struct snapshot_reader *reader;
+    struct json_writer writer; /* For the keys, used again and again. */
+    struct pair *last;         /* Borrowed from the map; NULL before the first. */
+};
+
+/* A key that some JSON string stands for: well-formed text, in which surrogates stand alone if at all. That string is put
+ * together and taken apart again. */
+static bool is_key(struct json_writer *writer, const char *key, size_t key_size) {
+    writer->size = 0;
+    json_write_string(writer, key, key_size);
+    struct json_span string;
+    size_t offset;
+    if (!json_scan(writer->data, writer->size, &string, &offset) || string.size > OPERATION_LITERAL_SIZE_MAX) {
+        return false;
+    }
+    char decoded[OPERATION_LITERAL_SIZE_MAX];
+    return json_string_decode(string, decoded) == key_size && memcmp(decoded, key, key_size) == 0;
+}
+
+/* One JSON value without anything around it. */
+static bool is_value(struct json_span bytes) {
+    struct json_span value;
+    size_t offset;
+    return bytes.size > 0 && json_scan(bytes.data, bytes.size, &value, &offset) && value.size == bytes.size;
+}
+
+/* Where the machine knows more of a key than its value. */
+static bool read_meta(struct restore *restore, uint64_t *out_modified, uint64_t *out_expires_ms) {
+    return !restore->map->now.raised || (snapshot_read_number(restore->reader, NUMBER_WIDTH, out_modified) &&
+                                         snapshot_read_number(restore->reader, NUMBER_WIDTH, out_expires_ms));
+}
+
+/* Reads the next pair into the map. Answers what is wrong with it; NULL: nothing. */
+static const char *restore_pair(struct restore *restore) {
+    uint64_t key_size;
+    uint64_t value_size;
+    uint64_t modified;
+    uint64_t expires_ms;
+    if (!snapshot_read_number(restore->reader, KEY_SIZE_WIDTH, &key_size) ||
+        !snapshot_read_number(restore->reader, VALUE_SIZE_WIDTH, &value_size) ||
+        !read_meta(restore, &modified, &expires_ms)) {
+        return "the snapshot ends before it";
+    }
+    if (key_size > PAIR_KEY_SIZE_MAX) {
+        return "its key is too long";
+    }
+    char key[PAIR_KEY_SIZE_MAX];
+    struct json_span value;
+    if (!snapshot_read_bytes(restore->reader, key, (size_t)key_size) ||
+        !snapshot_read_span(restore->reader, value_size, &value)) {
+        return "the snapshot ends within it";
+    }
+    if (!is_key(&restore->writer, key, (size_t)key_size)) {
+        return "its key is not a valid string";
+    }
+    if (!is_value(value)) {
+        return "its value is not valid JSON";
+    }
+    if (restore->last != NULL && pair_compare(key, (size_t)key_size, restore->last) <= 0) {
+        return "its key is out of order";
+    }
+    restore->last = restore->map->now.raised ? hashmap_pair_of(key, (size_t)key_size, value, modified, expires_ms)
+                                             : pair_create(key, (size_t)key_size, value);
+    hashmap_put(restore->map, restore->last);
+    return NULL;
+}
+
+/* Up to the first pair. */
+static const char *restore_head(struct restore *restore, uint64_t *out_count) {
+    struct hashmap_view *now = &restore->map->now;
+    uint32_t version;
+    const char *fault = snapshot_read_version(restore->reader, format_name, FORMAT_VERSION_RAISED, &version);
+    if (fault != NULL) {
+        return fault;
+    }
+    now->raised = version == FORMAT_VERSION_RAISED;
+    if ((now->raised && !snapshot_read_number(restore->reader, NUMBER_WIDTH, &now->time_ms)) ||
+        !snapshot_read_number(restore->reader, NUMBER_WIDTH, out_count)) {
+        return "the snapshot's header is truncated";
+    }
+    return now->time_ms <= TIME_MS_MAX ? NULL : "the snapshot's timestamp is out of range";
+}
+
+static bool restore_pairs(struct restore *restore, struct machine_output why) {
+    uint64_t count;
+    const char *fault = restore_head(restore, &count);
+    if (fault != NULL) {
+        operation_say(why, fault);
+        return false;
+    }
+    for (uint64_t i = 0; i < count; i++) {
+        fault = restore_pair(restore);
+        if (fault != NULL) {
+            char place[sizeof "pair 18446744073709551615 of 18446744073709551615: "];
+            snprintf(place, sizeof place, "pair %" PRIu64 " of %" PRIu64 ": ", i + 1, count);
+            operation_say(why, place);
+            operation_say(why, fault);
+            return false;
+        }
+    }
+    if (!snapshot_reader_is_at_end(restore->reader)) {
+        operation_say(why, "the snapshot has trailing bytes after its last pair");
+        return false;
+    }
+    return true;
+}
+
+bool hashmap_restore(struct hashmap *map, struct machine_input snapshot, struct machine_output why) {
+    struct restore restore = {.map = map, .reader = snapshot_reader_create(snapshot)};
+    bool good = restore_pairs(&restore, why);
+    json_writer_discard(&restore.writer);
+    snapshot_reader_destroy(restore.reader);
+    return good;
+}

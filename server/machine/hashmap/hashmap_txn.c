@@ -1,0 +1,76 @@
+/* Transactions of `hashmap`: conditions, and then commands that all take effect or none. Nobody sees the state in between,
+ * since one entry holds them all. What a command answers (a cas that does not swap) stops nothing. */
+#include "server/machine/hashmap/hashmap.h"
+
+struct txn {
+    struct hashmap *map;
+    struct json_writer results;
+    struct machine_output output; /* Into `results`. */
+    uint64_t read_before;
+};
+
+static bool append_result(void *context, const void *bytes, size_t size) {
+    json_write_bytes(context, bytes, size);
+    return true;
+}
+
+static bool is_too_much(const struct txn *txn) {
+    return txn->results.size + (txn->map->read_bytes - txn->read_before) > HASHMAP_TXN_BYTES_MAX;
+}
+
+static bool conditions_hold(const struct txn *txn, struct json_span conditions) {
+    if (conditions.data == NULL) {
+        return true;
+    }
+    struct json_cursor cursor = json_open(conditions);
+    for (struct json_span element; !is_too_much(txn) && json_next_element(&cursor, &element);) {
+        struct hashmap_condition condition;
+        struct operation_text key;
+        hashmap_read_condition(element, &condition, &key);
+        if (!hashmap_holds(txn->map, &condition, cow_tree_get(&txn->map->now.tree, key.bytes, key.size))) {
+            return false;
+        }
+    }
+    return true;
+}
+
+/* Ends early when it is too much. */
+static void run(struct txn *txn, const struct hashmap_command *command) {
+    bool succeeded = conditions_hold(txn, command->conditions);
+    struct json_span commands = succeeded ? command->then : command->otherwise;
+    operation_say(txn->output, succeeded ? "{\"succeeded\":true,\"results\":[" : "{\"succeeded\":false,\"results\":[");
+    struct json_cursor cursor = {0};
+    bool any = commands.data != NULL;
+    if (any) {
+        cursor = json_open(commands);
+    }
+    const char *comma = "";
+    for (struct json_span element; any && !is_too_much(txn) && json_next_element(&cursor, &element); comma = ",") {
+        struct hashmap_command inner;
+        hashmap_read(element.data, element.size, &inner, txn->output); /* Accepted before: says nothing. */
+        operation_say(txn->output, comma);
+        hashmap_run(txn->map, &inner, txn->output);
+    }
+    operation_say(txn->output, "]}");
+}
+
+enum machine_verdict hashmap_run_txn(struct hashmap *map, const struct hashmap_command *command,
+                                     struct machine_output result) {
+    _Static_assert(HASHMAP_TXN_BYTES_MAX == 16000000, "the sentence below names the limit");
+    struct hashmap_undo undo = {0};
+    struct txn txn = {.map = map, .read_before = map->read_bytes};
+    txn.output = (struct machine_output){.append = append_result, .context = &txn.results};
+    map->undo = &undo;
+    run(&txn, command);
+    map->undo = NULL;
+    bool done = !is_too_much(&txn);
+    if (done) {
+        operation_say_value(result, (struct json_span){.data = txn.results.data, .size = txn.results.size});
+    } else {
+        hashmap_undo_run(map, &undo);
+        operation_say(result, "the txn would read or answer more than 16000000 bytes of values: nothing was changed");
+    }
+    hashmap_undo_discard(&undo);
+    json_writer_discard(&txn.results);
+    return done ? MACHINE_DONE : MACHINE_REFUSED;
+}

@@ -1,0 +1,375 @@
+#include "server/machine/plugin/machine_exec.h"
+
+#include "server/base/fatal_message.h"
+#include "server/base/fail.h"
+#include "server/base/memory.h"
+#include "server/machine/plugin/machine_guard.h"
+#include "server/machine/operation.h"
+#include "server/machine/plugin/program.h"
+#include "server/machine/registry.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+static char *program_path;
+static char name[MACHINE_NAME_SIZE_MAX + 1];
+static uint32_t deadline_ms = MACHINE_EXEC_DEADLINE_MS;
+static bool has_time;
+static struct machine table;
+static const struct machine *opened; /* The table behind its guard. */
+
+/* The state is the program's; of time it is told what it needs, and says when something ends next. */
+struct exec_state {
+    struct program *program; /* Owned. */
+    uint64_t time_ms;
+    uint64_t due_ms;
+};
+
+/* -- What it said -- */
+
+static bool is_string(struct json_span answer, const char *member, struct json_span *out_string) {
+    return json_member(answer, member, out_string) && json_type(*out_string) == JSON_STRING;
+}
+
+/* Says the characters of a string. */
+static void say_string(struct machine_output output, struct json_span string) {
+    char *text = memory_alloc(string.size);
+    output.append(output.context, text, json_string_decode(string, text));
+    free(text);
+}
+
+/* -- hello -- */
+
+static bool read_deadline(struct json_span answer, uint32_t *out_ms, struct program_message *out_message) {
+    struct json_span value;
+    uint64_t ms = MACHINE_EXEC_DEADLINE_MS;
+    if (json_member(answer, "deadline_ms", &value) &&
+        (!json_number_uint64(value, MACHINE_EXEC_DEADLINE_MS_MAX, &ms) || ms < MACHINE_EXEC_DEADLINE_MS_MIN)) {
+        return fail(out_message, "reports a deadline_ms outside %d to %d", MACHINE_EXEC_DEADLINE_MS_MIN,
+                    MACHINE_EXEC_DEADLINE_MS_MAX);
+    }
+    *out_ms = (uint32_t)ms;
+    return true;
+}
+
+static bool read_name(struct json_span answer, char *out_name, struct program_message *out_message) {
+    struct json_span string;
+    char *text = NULL;
+    bool is_one = is_string(answer, "name", &string) && string.size <= MACHINE_NAME_SIZE_MAX + 2;
+    if (is_one) {
+        text = memory_zalloc(string.size + 1);
+        size_t size = json_string_decode(string, text);
+        is_one = strlen(text) == size && machine_name_valid(text);
+    }
+    if (is_one) {
+        memcpy(out_name, text, strlen(text) + 1);
+    } else {
+        fail(out_message, "does not report a name of 1 to %d letters, digits, '.', '_' or '-'", MACHINE_NAME_SIZE_MAX);
+    }
+    free(text);
+    return is_one;
+}
+
+struct greeting {
+    char name[MACHINE_NAME_SIZE_MAX + 1];
+    uint32_t deadline_ms;
+    bool has_time;
+};
+
+static bool greet(struct program *program, struct greeting *out_greeting, struct program_message *out_message) {
+    struct json_span answer, version;
+    struct json_span question = json_span_of("{\"do\":\"hello\",\"version\":1}");
+    uint64_t number;
+    if (!program_ask(program, &question, 1, MACHINE_EXEC_LONG_MS, &answer, out_message)) {
+        return false;
+    }
+    if (!json_member(answer, "version", &version) || !json_number_uint64(version, UINT32_MAX, &number)) {
+        return fail(out_message, "answers hello without a version");
+    }
+    if (number != MACHINE_EXEC_VERSION) {
+        return fail(out_message, "speaks version %" PRIu64 " of the protocol, this raftd version %d", number,
+                    MACHINE_EXEC_VERSION);
+    }
+    out_greeting->has_time = json_member_true(answer, "time");
+    return read_name(answer, out_greeting->name, out_message) &&
+           read_deadline(answer, &out_greeting->deadline_ms, out_message);
+}
+
+/* A process that has said hello; NULL: why not. */
+static struct program *begin(const char *path, struct greeting *out_greeting, struct program_message *out_message) {
+    struct program *program = program_start(path, out_message);
+    if (program != NULL && !greet(program, out_greeting, out_message)) {
+        program_end(program);
+        return NULL;
+    }
+    return program;
+}
+
+/* -- The machine -- */
+
+/* Its state is lost, or unknown: see the header. Without the orderly end, which would take a snapshot of it. A program that
+ * hangs does not see that its input has ended, so it is ended here. */
+_Noreturn static void end_node(const struct program *program, const char *doing, const char *what) {
+    last_words("raftd: the state machine %s%s, %s, %s, so this node stops; after a restart it continues from its "
+               "snapshot and log\n",
+               MACHINE_EXEC_PREFIX, program_path, doing, what);
+    program_kill(program);
+    _exit(MACHINE_EXEC_EXIT);
+}
+
+static void *create(void) {
+    struct program_message message;
+    struct greeting greeting;
+    struct program *program = begin(program_path, &greeting, &message);
+    if (program != NULL && (strcmp(greeting.name, name) != 0 || greeting.has_time != has_time)) {
+        program_end(program);
+        fail(&message, "has changed since startup: it now reports the name %s, %s \"time\"", greeting.name,
+             greeting.has_time ? "with" : "without");
+        program = NULL;
+    }
+    if (program == NULL) {
+        end_node(NULL, "asked for its name", message.text);
+    }
+    struct exec_state *state = memory_alloc(sizeof *state);
+    *state = (struct exec_state){.program = program, .due_ms = UINT64_MAX};
+    return state;
+}
+
+static void destroy(void *opaque) {
+    struct exec_state *state = opaque;
+    if (state != NULL) {
+        program_end(state->program);
+        free(state);
+    }
+}
+
+/* {"result":R}, or {"refused":"why"}; anything else is the node's end. */
+static enum machine_verdict pass_on(const struct program *program, struct json_span answer, const char *doing,
+                                    struct machine_output output) {
+    struct json_span value;
+    if (is_string(answer, "refused", &value)) {
+        say_string(output, value);
+        return MACHINE_REFUSED;
+    }
+    if (!json_member(answer, "result", &value)) {
+        end_node(program, doing, "answers neither a result nor a refusal");
+    }
+    output.append(output.context, value.data, value.size);
+    return MACHINE_DONE;
+}
+
+/* ,"time_ms":N for a program that has time. */
+struct told_time {
+    char text[sizeof ",\"time_ms\":18446744073709551615"];
+};
+
+static struct told_time tell_time(const struct exec_state *state) {
+    struct told_time told = {.text = ""};
+    if (has_time) {
+        snprintf(told.text, sizeof told.text, ",\"time_ms\":%" PRIu64, state->time_ms);
+    }
+    return told;
+}
+
+/* Every answer that may have changed the state says when something ends next; nothing, when it does not. */
+static void read_due(struct exec_state *state, struct json_span answer) {
+    if (!has_time || !json_member_uint64(answer, "due_ms", UINT64_MAX, &state->due_ms)) {
+        state->due_ms = UINT64_MAX;
+    }
+}
+
+static enum machine_verdict apply(void *opaque, uint64_t index, const char *command, size_t size,
+                                  struct machine_output result) {
+    struct exec_state *state = opaque;
+    char head[96], doing[64];
+    int head_size =
+        snprintf(head, sizeof head, "{\"do\":\"apply\",\"index\":%" PRIu64 "%s,\"command\":", index, tell_time(state).text);
+    const struct json_span pieces[] = {{head, (size_t)head_size}, {command, size}, json_span_of("}")};
+    struct json_span answer;
+    struct program_message message;
+    snprintf(doing, sizeof doing, "applying the command at index %" PRIu64, index);
+    if (!program_ask(state->program, pieces, 3, deadline_ms, &answer, &message)) {
+        end_node(state->program, doing, message.text);
+    }
+    enum machine_verdict verdict = pass_on(state->program, answer, doing, result);
+    if (verdict == MACHINE_DONE) {
+        read_due(state, answer);
+    }
+    return verdict;
+}
+
+static enum machine_verdict query(const void *opaque, const char *text, size_t size, struct machine_output result) {
+    static const char doing[] = "answering a query";
+    const struct exec_state *state = opaque;
+    struct told_time time = tell_time(state);
+    const struct json_span pieces[] = {json_span_of("{\"do\":\"query\""),
+                                       json_span_of(time.text),
+                                       json_span_of(",\"query\":"),
+                                       {text, size},
+                                       json_span_of("}")};
+    struct json_span answer;
+    struct program_message message;
+    if (!program_ask(state->program, pieces, 5, deadline_ms, &answer, &message)) {
+        end_node(state->program, doing, message.text);
+    }
+    return pass_on(state->program, answer, doing, result);
+}
+
+/* -- Time -- */
+
+static void advance(void *opaque, uint64_t time_ms) {
+    struct exec_state *state = opaque;
+    state->time_ms = time_ms;
+}
+
+static uint64_t due(const void *opaque) {
+    const struct exec_state *state = opaque;
+    return state->due_ms;
+}
+
+static void expire(void *opaque, uint64_t index, struct machine_output result) {
+    struct exec_state *state = opaque;
+    char question[96], doing[64];
+    int size =
+        snprintf(question, sizeof question, "{\"do\":\"expire\",\"index\":%" PRIu64 "%s}", index, tell_time(state).text);
+    const struct json_span piece = {question, (size_t)size};
+    struct json_span answer, value;
+    struct program_message message;
+    snprintf(doing, sizeof doing, "running expire at index %" PRIu64, index);
+    if (!program_ask(state->program, &piece, 1, deadline_ms, &answer, &message)) {
+        end_node(state->program, doing, message.text);
+    }
+    if (!json_member(answer, "result", &value)) {
+        end_node(state->program, doing, "answers without a result");
+    }
+    result.append(result.context, value.data, value.size);
+    read_due(state, answer);
+}
+
+/* -- Snapshots: the JSON value as the program wrote it -- */
+
+static void *freeze(void *opaque) {
+    static const char doing[] = "asked for its snapshot";
+    const struct exec_state *state = opaque;
+    struct json_span question = json_span_of("{\"do\":\"snapshot\"}"), answer, value;
+    struct program_message message;
+    if (!program_ask(state->program, &question, 1, MACHINE_EXEC_LONG_MS, &answer, &message)) {
+        end_node(state->program, doing, message.text);
+    }
+    if (!json_member(answer, "snapshot", &value)) {
+        end_node(state->program, doing, "answers without a snapshot");
+    }
+    struct json_span *frozen = memory_alloc(sizeof *frozen);
+    *frozen = (struct json_span){memory_copy(value.data, value.size), value.size};
+    return frozen;
+}
+
+static bool write_frozen(const void *frozen, struct machine_output snapshot) {
+    const struct json_span *value = frozen;
+    return snapshot.append(snapshot.context, value->data, value->size);
+}
+
+static void release(void *state, void *frozen) {
+    struct json_span *value = frozen;
+    (void)state;
+    free((char *)(uintptr_t)value->data);
+    free(value);
+}
+
+/* Only a refusal is a verdict on the snapshot: a program that failed says nothing about it. */
+static bool ask_to_restore(struct exec_state *state, struct json_span value, struct machine_output why) {
+    static const char doing[] = "restoring a snapshot";
+    const struct json_span pieces[] = {json_span_of("{\"do\":\"restore\",\"snapshot\":"), value, json_span_of("}")};
+    struct program *program = state->program;
+    struct json_span answer, said;
+    struct program_message message;
+    if (!program_ask(program, pieces, 3, MACHINE_EXEC_LONG_MS, &answer, &message)) {
+        end_node(program, doing, message.text);
+    }
+    if (is_string(answer, "refused", &said)) {
+        say_string(why, said);
+        return false;
+    }
+    if (!json_member(answer, "restored", &said) || json_type(said) != JSON_TRUE) {
+        end_node(program, doing, "answers with neither \"restored\":true nor \"refused\"");
+    }
+    read_due(state, answer);
+    return true;
+}
+
+static bool restore(void *state, struct machine_input snapshot, struct machine_output why) {
+    enum { PIECE = 64 * 1024 };
+    struct json_writer text = {0};
+    char *piece = memory_alloc(PIECE);
+    for (size_t got; (got = snapshot.read(snapshot.context, piece, PIECE)) > 0;) {
+        json_write_bytes(&text, piece, got);
+    }
+    free(piece);
+    struct json_span value;
+    size_t offset;
+    bool restored =
+        text.size > 0 && text.size <= PROGRAM_FRAME_BYTES_MAX && json_scan_message(text.data, text.size, &value, &offset);
+    if (restored) {
+        restored = ask_to_restore(state, value, why);
+    } else {
+        operation_say(why, "it is not valid JSON");
+    }
+    json_writer_discard(&text);
+    return restored;
+}
+
+void machine_exec_look(const void *opaque) {
+    const struct exec_state *state = opaque;
+    struct program_message message;
+    if (program_has_ended(state->program, &message)) {
+        end_node(state->program, "while idle", message.text);
+    }
+}
+
+const struct machine *machine_exec_open(const char *path, struct machine_exec_message *out_message) {
+    struct program_message message;
+    struct greeting greeting;
+    if (opened != NULL && strcmp(path, program_path) == 0) {
+        return opened;
+    }
+    if (machine_guard_taken()) {
+        snprintf(out_message->text, sizeof out_message->text,
+                 "%s%s: this process already runs another state machine, and can run only one", MACHINE_EXEC_PREFIX, path);
+        return NULL;
+    }
+    struct program *program = begin(path, &greeting, &message);
+    bool good = program != NULL;
+    program_end(program);
+    if (good && machine_by_name(greeting.name) != NULL) {
+        good = fail(&message, "calls itself %s, which is the name of a built-in state machine", greeting.name);
+    }
+    if (!good) {
+        snprintf(out_message->text, sizeof out_message->text, "%s%s %s", MACHINE_EXEC_PREFIX, path, message.text);
+        return NULL;
+    }
+    program_path = memory_text(path, strlen(path));
+    memcpy(name, greeting.name, sizeof name);
+    deadline_ms = greeting.deadline_ms;
+    has_time = greeting.has_time;
+    table = (struct machine){
+        .abi_version = MACHINE_ABI_VERSION,
+        .table_size = sizeof table,
+        .name = name,
+        .create = create,
+        .destroy = destroy,
+        .apply = apply,
+        .query = query,
+        .freeze = freeze,
+        .write = write_frozen,
+        .release = release,
+        .restore = restore,
+        .advance = has_time ? advance : NULL,
+        .due = has_time ? due : NULL,
+        .expire = has_time ? expire : NULL,
+    };
+    opened = machine_guard(&table);
+    return opened;
+}

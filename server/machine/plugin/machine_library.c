@@ -1,0 +1,151 @@
+#include "server/machine/plugin/machine_library.h"
+
+#include "server/base/fail.h"
+#include "server/base/memory.h"
+#include "server/machine/plugin/machine_guard.h"
+#include "server/machine/registry.h"
+
+#include <dlfcn.h>
+#include <string.h>
+
+#define SYMBOL "raftd_machine"
+
+static const struct machine *loaded;
+static char *loaded_path;
+static const struct machine *taken; /* Instead, the process has its own. */
+static struct machine whole;        /* What was loaded or taken, with NULL for what a shorter table lacks. */
+
+/* -- Loading -- */
+
+/* One line, whatever the loader says. */
+static bool fail_to_load(const char *path, struct machine_library_message *out_message) {
+    const char *said = dlerror();
+    said = said != NULL ? said : "it cannot be loaded";
+    if (strncmp(said, path, strlen(path)) == 0) {
+        fail(out_message, "%s", said);
+    } else {
+        fail(out_message, "%s: %s", path, said);
+    }
+    for (char *at = out_message->text; *at != '\0'; at++) {
+        *at = *at == '\n' ? ' ' : *at;
+    }
+    return false;
+}
+
+static bool is_whole(const struct machine *machine) {
+    return machine->create != NULL && machine->destroy != NULL && machine->apply != NULL && machine->query != NULL &&
+           machine->freeze != NULL && machine->write != NULL && machine->release != NULL && machine->restore != NULL;
+}
+
+/* Time, all three functions or none. */
+static bool time_is_whole(const struct machine *machine) {
+    return (machine->advance != NULL) == (machine->due != NULL) && (machine->due != NULL) == (machine->expire != NULL);
+}
+
+/* Whole functions were added behind `restore` since the first table. One of a later header may be longer. */
+static bool size_fits(const struct machine *machine, size_t least) {
+    size_t size = machine->table_size;
+    return size >= least && (size >= sizeof *machine || (size - least) % sizeof machine->raise == 0) &&
+           memory_rest_is_zero(machine, sizeof *machine, size);
+}
+
+static bool look_over(const char *path, const struct machine *machine, struct machine_library_message *out_message) {
+    const size_t least = offsetof(struct machine, may_have_changed);
+    if (machine == NULL) {
+        return fail(out_message, "%s: %s() returned NULL", path, SYMBOL);
+    }
+    if (machine->abi_version != MACHINE_ABI_VERSION) {
+        return fail(out_message, "%s is compiled for version %u of the machine interface, this raftd has version %d", path,
+                    (unsigned)machine->abi_version, MACHINE_ABI_VERSION);
+    }
+    if (!size_fits(machine, least)) {
+        return fail(out_message, "%s has a table of %u bytes, but version %d of the machine interface needs %zu to %zu",
+                    path, (unsigned)machine->table_size, MACHINE_ABI_VERSION, least, sizeof *machine);
+    }
+    if (machine->name == NULL || !machine_name_valid(machine->name)) {
+        return fail(out_message, "%s: the machine's name must be 1 to %d letters, digits, '.', '_' or '-'", path,
+                    MACHINE_NAME_SIZE_MAX);
+    }
+    if (machine_by_name(machine->name) != NULL) {
+        return fail(out_message, "%s calls itself %s, which is the name of a built-in state machine", path, machine->name);
+    }
+    return is_whole(machine) || fail(out_message,
+                                     "%s: the machine %s lacks a function; only check and the functions after restore "
+                                     "are optional",
+                                     path, machine->name);
+}
+
+/* The table with NULL for what it is too short for, behind the guard; NULL: it cannot be used. */
+static const struct machine *take(const char *path, const struct machine *machine,
+                                  struct machine_library_message *out_message) {
+    if (!look_over(path, machine, out_message)) {
+        return NULL;
+    }
+    whole = (struct machine){0};
+    memcpy(&whole, machine, machine->table_size < sizeof whole ? machine->table_size : sizeof whole);
+    if (!time_is_whole(&whole)) {
+        fail(out_message, "%s: the machine %s has only some of advance, due and expire: define all three, or none", path,
+             machine->name);
+        return NULL;
+    }
+    return machine_guard(&whole);
+}
+
+static const struct machine *load(const char *path, struct machine_library_message *out_message) {
+    void *library = dlopen(path, RTLD_NOW | RTLD_LOCAL);
+    if (library == NULL) {
+        fail_to_load(path, out_message);
+        return NULL;
+    }
+    /* ISO C has no cast from an object to a function; POSIX says that their pointers have one form. */
+    const struct machine *(*answer)(void) = NULL;
+    void *symbol = dlsym(library, SYMBOL);
+    memcpy(&answer, &symbol, sizeof answer);
+    const struct machine *machine = NULL;
+    if (answer == NULL) {
+        fail(out_message, "%s has no function %s: it is not a state machine", path, SYMBOL);
+    } else {
+        machine = take(path, answer(), out_message);
+    }
+    if (machine == NULL) {
+        dlclose(library);
+    }
+    return machine;
+}
+
+const struct machine *machine_library_open(const char *path, struct machine_library_message *out_message) {
+    if (loaded_path != NULL) {
+        if (strcmp(path, loaded_path) == 0) {
+            return loaded;
+        }
+        fail(out_message, "%s: this process has already loaded %s, and can run only one state machine", path, loaded_path);
+        return NULL;
+    }
+    if (machine_guard_taken()) {
+        fail(out_message, "%s: this process already runs another state machine, and can run only one", path);
+        return NULL;
+    }
+    const struct machine *machine = load(path, out_message);
+    if (machine == NULL) {
+        return NULL;
+    }
+    loaded_path = memory_text(path, strlen(path));
+    loaded = machine;
+    return loaded;
+}
+
+const struct machine *machine_library_take(const struct machine *machine, struct machine_library_message *out_message) {
+    if (taken != NULL && taken == machine) {
+        return loaded;
+    }
+    if (machine_guard_taken()) {
+        fail(out_message, "this process already runs another custom state machine, and can run only one");
+        return NULL;
+    }
+    const struct machine *guarded = take("the program's machine", machine, out_message);
+    if (guarded != NULL) {
+        loaded = guarded;
+        taken = machine;
+    }
+    return guarded;
+}

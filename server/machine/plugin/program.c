@@ -1,0 +1,279 @@
+#include "server/machine/plugin/program.h"
+
+#include "server/base/fail.h"
+#include "server/base/memory.h"
+#include "server/base/now.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <poll.h>
+#include <signal.h>
+#include <spawn.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/wait.h>
+#include <time.h>
+#include <unistd.h>
+
+enum {
+    SLICE_MS = 100,    /* Waited for at once; more than that is never counted between two looks at the clock. */
+    FAREWELL_MS = 100, /* For a program that closed its output to have ended, so that its end can be told. */
+    READ_SIZE = 64 * 1024,
+    KEPT_SIZE = 1024 * 1024 /* Memory that is kept from one question to the next; a snapshot's is not. */
+};
+
+struct program {
+    pid_t process;
+    int to;   /* Its standard input, */
+    int from; /* its standard output. Both do not block. */
+    struct json_writer question;
+    char *bytes; /* Owned; what came of the answer. */
+    size_t size;
+    size_t capacity;
+};
+
+/* -- Its life -- */
+
+static int spawn(const char *path, int input, int output, pid_t *out_process) {
+    posix_spawn_file_actions_t actions;
+    posix_spawnattr_t attributes;
+    sigset_t none, all;
+    sigemptyset(&none);
+    sigfillset(&all);
+    posix_spawn_file_actions_init(&actions);
+    posix_spawnattr_init(&attributes);
+    posix_spawn_file_actions_adddup2(&actions, input, STDIN_FILENO);
+    posix_spawn_file_actions_adddup2(&actions, output, STDOUT_FILENO);
+#if defined(__GLIBC__) /* Others have no such thing. What raftd itself opens closes anyway. */
+    posix_spawn_file_actions_addclosefrom_np(&actions, STDERR_FILENO + 1);
+#endif
+    posix_spawnattr_setsigmask(&attributes, &none);
+    posix_spawnattr_setsigdefault(&attributes, &all);
+    posix_spawnattr_setpgroup(&attributes, 0);
+    posix_spawnattr_setflags(&attributes, POSIX_SPAWN_SETSIGMASK | POSIX_SPAWN_SETSIGDEF | POSIX_SPAWN_SETPGROUP);
+    char *const arguments[] = {(char *)(uintptr_t)path, NULL};
+    int error = posix_spawn(out_process, path, &actions, &attributes, arguments, environ);
+    posix_spawnattr_destroy(&attributes);
+    posix_spawn_file_actions_destroy(&actions);
+    return error;
+}
+
+struct program *program_start(const char *path, struct program_message *out_message) {
+    int to[2], from[2];
+    if (pipe2(to, O_CLOEXEC) != 0) {
+        fail(out_message, "cannot create a pipe: %s", strerror(errno));
+        return NULL;
+    }
+    if (pipe2(from, O_CLOEXEC) != 0) {
+        fail(out_message, "cannot create a pipe: %s", strerror(errno));
+        close(to[0]);
+        close(to[1]);
+        return NULL;
+    }
+    pid_t process;
+    int error = spawn(path, to[0], from[1], &process);
+    close(to[0]);
+    close(from[1]);
+    if (error != 0) {
+        fail(out_message, "cannot be started: %s", strerror(error));
+        close(to[1]);
+        close(from[0]);
+        return NULL;
+    }
+    fcntl(to[1], F_SETFL, O_NONBLOCK);
+    fcntl(from[0], F_SETFL, O_NONBLOCK);
+    struct program *program = memory_zalloc(sizeof *program);
+    program->process = process;
+    program->to = to[1];
+    program->from = from[0];
+    return program;
+}
+
+void program_kill(const struct program *program) {
+    if (program != NULL) {
+        kill(-program->process, SIGKILL);
+    }
+}
+
+void program_end(struct program *program) {
+    if (program == NULL) {
+        return;
+    }
+    close(program->to);
+    close(program->from);
+    program_kill(program);
+    /* Ended already when its end was told: then there is nothing left to wait for. */
+    while (waitpid(program->process, NULL, 0) < 0 && errno == EINTR) {
+    }
+    json_writer_discard(&program->question);
+    free(program->bytes);
+    free(program);
+}
+
+/* It says nothing more, or listens no more: how did it end? Its status is left for program_end. */
+static bool tell_end(const struct program *program, struct program_message *out_message) {
+    const struct timespec pause = {.tv_nsec = 1000000L};
+    siginfo_t info = {.si_pid = 0};
+    for (int waited_ms = 0; waited_ms < FAREWELL_MS && info.si_pid == 0; waited_ms++) {
+        if (waitid(P_PID, (id_t)program->process, &info, WEXITED | WNOHANG | WNOWAIT) != 0 || info.si_pid != 0) {
+            break;
+        }
+        nanosleep(&pause, NULL);
+    }
+    if (info.si_pid == 0) {
+        return fail(out_message, "has closed its input or output");
+    }
+    return info.si_code == CLD_EXITED ? fail(out_message, "has ended with exit code %d", info.si_status)
+                                      : fail(out_message, "was ended by signal %d", info.si_status);
+}
+
+bool program_has_ended(const struct program *program, struct program_message *out_message) {
+    struct pollfd output = {.fd = program->from};
+    if (poll(&output, 1, 0) <= 0) {
+        return false;
+    }
+    tell_end(program, out_message);
+    return true;
+}
+
+/* -- One question -- */
+
+struct patience {
+    uint32_t deadline_ms;
+    uint32_t passed_ms;
+    uint64_t looked_ms; /* At the clock, last. */
+};
+
+/* Counts the time since the last look, whatever was done in it. False: it is over. */
+static bool has_time(struct patience *patience) {
+    uint64_t now = now_us(CLOCK_MONOTONIC) / 1000, passed = now - patience->looked_ms;
+    patience->looked_ms = now;
+    patience->passed_ms += passed < SLICE_MS ? (uint32_t)passed : SLICE_MS;
+    return patience->passed_ms < patience->deadline_ms;
+}
+
+/* Until the program can be written to (if there is something to write) or has said something, but not for long. */
+static void wait_for(const struct program *program, bool to_write, const struct patience *patience) {
+    struct pollfd both[2] = {{.fd = program->from, .events = POLLIN}, {.fd = program->to, .events = POLLOUT}};
+    uint32_t left = patience->deadline_ms - patience->passed_ms;
+    poll(both, to_write ? 2 : 1, left < SLICE_MS ? (int)left : SLICE_MS);
+}
+
+/* Writes what the pipe takes. False: nobody reads it. */
+static bool write_some(struct program *program, size_t *written) {
+    ssize_t size = write(program->to, program->question.data + *written, program->question.size - *written);
+    if (size > 0) {
+        *written += (size_t)size;
+    }
+    return size >= 0 || errno == EAGAIN || errno == EINTR;
+}
+
+enum reading { READING_MORE, READING_NOTHING, READING_END };
+
+static enum reading read_some(struct program *program) {
+    program->bytes = memory_grow(program->bytes, &program->capacity, program->size + READ_SIZE, 1);
+    ssize_t size = read(program->from, program->bytes + program->size, READ_SIZE);
+    if (size > 0) {
+        program->size += (size_t)size;
+        return READING_MORE;
+    }
+    return size < 0 && (errno == EAGAIN || errno == EINTR) ? READING_NOTHING : READING_END;
+}
+
+/* Looks at the frame's first line. False: it is none; `*out_whole` is the size of the whole frame, 0: not known yet. */
+static bool read_head(const struct program *program, size_t *out_start, size_t *out_whole,
+                      struct program_message *out_message) {
+    uint64_t size = 0;
+    *out_whole = 0;
+    for (size_t i = 0; i < program->size && i < PROGRAM_HEAD_SIZE_MAX; i++) {
+        char byte = program->bytes[i];
+        if (byte == '\n' && i > 0) {
+            *out_start = i + 1;
+            *out_whole = i + 1 + (size_t)size + 1;
+            return size <= PROGRAM_FRAME_BYTES_MAX ||
+                   fail(out_message, "answers with a frame of %" PRIu64 " bytes, but the limit is %d", size,
+                        PROGRAM_FRAME_BYTES_MAX);
+        }
+        if (byte < '0' || byte > '9') {
+            return fail(out_message,
+                        "answers with an invalid frame: it must begin with its length in bytes and a line feed");
+        }
+        size = size * 10 + (uint64_t)(byte - '0');
+    }
+    return program->size < PROGRAM_HEAD_SIZE_MAX ||
+           fail(out_message, "answers with a frame whose length has too many digits");
+}
+
+static bool check_frame(const struct program *program, size_t start, size_t whole, struct json_span *out_answer,
+                        struct program_message *out_message) {
+    size_t offset;
+    if (program->size > whole) {
+        return fail(out_message, "writes output that was not requested");
+    }
+    if (program->bytes[whole - 1] != '\n') {
+        return fail(out_message, "answers with a frame that does not end in a line feed after its declared length");
+    }
+    if (!json_scan_message(program->bytes + start, whole - start - 1, out_answer, &offset)) {
+        return fail(out_message, "answers with invalid JSON at byte %zu", offset);
+    }
+    return json_type(*out_answer) == JSON_OBJECT || fail(out_message, "answers with JSON that is not an object");
+}
+
+static void write_question(struct program *program, const struct json_span *pieces, size_t count) {
+    size_t size = 0;
+    for (size_t i = 0; i < count; i++) {
+        size += pieces[i].size;
+    }
+    char head[32];
+    int head_size = snprintf(head, sizeof head, "%zu\n", size);
+    if (program->question.capacity > KEPT_SIZE) {
+        json_writer_discard(&program->question);
+    }
+    program->question.size = 0;
+    json_write_bytes(&program->question, head, (size_t)head_size);
+    for (size_t i = 0; i < count; i++) {
+        json_write_bytes(&program->question, pieces[i].data, pieces[i].size);
+    }
+    json_write_bytes(&program->question, "\n", 1);
+}
+
+bool program_ask(struct program *program, const struct json_span *pieces, size_t count, uint32_t deadline_ms,
+                 struct json_span *out_answer, struct program_message *out_message) {
+    struct patience patience = {.deadline_ms = deadline_ms, .looked_ms = now_us(CLOCK_MONOTONIC) / 1000};
+    size_t written = 0, start = 0, whole = 0;
+    program->size = 0;
+    if (program->capacity > KEPT_SIZE) {
+        free(program->bytes);
+        program->bytes = NULL;
+        program->capacity = 0;
+    }
+    if (read_some(program) == READING_MORE) { /* It would be taken for the answer to what is asked now. */
+        return fail(out_message, "writes output that was not requested");
+    }
+    write_question(program, pieces, count);
+    /* Read as well while writing: both would wait for ever for a program that answers before it has read all. */
+    for (bool listening = true;;) {
+        if (written < program->question.size && listening) {
+            listening = write_some(program, &written);
+        }
+        enum reading reading = read_some(program);
+        if (reading == READING_END) {
+            return tell_end(program, out_message);
+        }
+        if (!read_head(program, &start, &whole, out_message)) {
+            return false;
+        }
+        if (whole > 0 && program->size >= whole) {
+            return written < program->question.size ? fail(out_message, "answers before it has read the whole request")
+                                                    : check_frame(program, start, whole, out_answer, out_message);
+        }
+        if (!has_time(&patience)) {
+            return fail(out_message, "has not answered within %" PRIu32 " ms", deadline_ms);
+        }
+        if (reading == READING_NOTHING) {
+            wait_for(program, written < program->question.size && listening, &patience);
+        }
+    }
+}

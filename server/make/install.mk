@@ -1,0 +1,62 @@
+# What is installed, and what is made to be installed elsewhere: packages, images and certificates.
+.PHONY: certs
+CERTS ?= certs
+certs: ## write a certificate authority and three nodes' certificates to certs (CERTS=), to try TLS
+	@.ci/setup certs
+	server/certs.sh $(CERTS)
+
+.PHONY: install uninstall deb
+BIN_DIR := $(DESTDIR)$(PREFIX)/bin
+INCLUDE_DIR := $(DESTDIR)$(PREFIX)/include/raftd
+DOC_DIR := $(DESTDIR)$(PREFIX)/share/doc/raftd
+MAN_DIR := $(DESTDIR)$(PREFIX)/share/man
+COMPLETION_DIR := $(DESTDIR)$(PREFIX)/share/bash-completion/completions
+UNIT_DIR := $(DESTDIR)$(PREFIX)/lib/systemd/system
+
+# The time of what is made from the tree: of its last commit, or of the version's file where there is no git.
+SOURCE_DATE_EPOCH ?= $(shell git log -1 --format=%ct 2>/dev/null || stat -c %Y VERSION)
+
+$(BUILD)/raftd.8: server/package/man/raftd.8.in server/package/man/man.sh $(BUILD)/raftd
+	server/package/man/man.sh $< $(BUILD)/raftd $(VERSION) "$$(date -u -d @$(SOURCE_DATE_EPOCH) +%F)" >$@.new
+	mv $@.new $@
+
+$(BUILD)/raftctl.1: server/package/man/raftctl.1.in server/package/man/man.sh $(BUILD)/raftctl
+	server/package/man/man.sh $< $(BUILD)/raftctl $(VERSION) "$$(date -u -d @$(SOURCE_DATE_EPOCH) +%F)" >$@.new
+	mv $@.new $@
+
+include server/make/libraries.mk
+
+install: all $(BUILD)/raftd.8 $(BUILD)/raftctl.1 install-libraries ## install programs, libraries, headers and manuals below PREFIX (/usr/local) and DESTDIR
+	install -d $(BIN_DIR) $(INCLUDE_DIR) $(DOC_DIR) $(MAN_DIR)/man8 $(MAN_DIR)/man1 $(COMPLETION_DIR) $(UNIT_DIR)
+	install -m 755 $(BUILD)/raftd $(BIN_DIR)/raftd
+	install -m 755 $(BUILD)/raftctl $(BIN_DIR)/raftctl
+	install -m 644 server/machine/machine.h $(INCLUDE_DIR)/machine.h
+	install -m 644 LICENSE $(wildcard README.md CHANGELOG.md SECURITY.md api/openapi.json) $(DOC_DIR)
+	install -d $(DOC_DIR)/docs $(DOC_DIR)/examples
+	install -m 644 $(wildcard docs/*.md) $(DOC_DIR)/docs
+	install -m 755 $(wildcard api/examples/*) $(DOC_DIR)/examples
+	install -d $(DOC_DIR)/prometheus
+	install -m 644 $(wildcard api/prometheus/*) $(DOC_DIR)/prometheus
+	install -m 644 $(BUILD)/raftd.8 $(MAN_DIR)/man8/raftd.8
+	install -m 644 $(BUILD)/raftctl.1 $(MAN_DIR)/man1/raftctl.1
+	install -m 644 server/package/raftd.bash $(COMPLETION_DIR)/raftd
+	install -m 644 server/package/raftctl.bash $(COMPLETION_DIR)/raftctl
+	sed 's|/usr/|$(PREFIX)/|' server/package/raftd.service >$(BUILD)/raftd.service
+	install -m 644 $(BUILD)/raftd.service $(UNIT_DIR)/raftd.service
+	@[ "$$(id -u)" != 0 ] || [ -z "$$SUDO_UID" ] || chown -R "$$SUDO_UID:$$SUDO_GID" $(BUILD) || true # Else only root could go on building.
+
+uninstall: uninstall-libraries ## remove what install installed
+	rm -f $(BIN_DIR)/raftd $(MAN_DIR)/man8/raftd.8 $(COMPLETION_DIR)/raftd $(UNIT_DIR)/raftd.service
+	rm -f $(BIN_DIR)/raftctl $(MAN_DIR)/man1/raftctl.1 $(COMPLETION_DIR)/raftctl
+	rm -rf $(INCLUDE_DIR) $(DOC_DIR)
+
+# In a folder of its own, so that what else the tree was built with (BUILD, CFLAGS, SANITIZE) makes no difference to it.
+deb: ## build a Debian package, build/raftd_VERSION_ARCHITECTURE.deb
+	@.ci/setup $(or $(FOREIGN),deb)
+	rm -rf build/deb/root
+	$(MAKE) --no-print-directory BUILD=build/deb SANITIZE= DESTDIR=$(CURDIR)/build/deb/root PREFIX=/usr install >/dev/null
+	@SOURCE_DATE_EPOCH=$(SOURCE_DATE_EPOCH) CROSS_COMPILE=$(CROSS_COMPILE) server/package/debian/deb.sh $(CURDIR)/build/deb/root $(VERSION) build
+
+.PHONY: image
+image: ## build the container image raftd; DEBIAN=trixie; PLATFORMS='linux/amd64 linux/arm64' for each of these
+	server/package/image.sh $(VERSION) $(PLATFORMS)

@@ -1,0 +1,95 @@
+#include "server/subcommands/doctor.h"
+
+#include "server/replies/findings.h"
+#include "server/base/command_line.h"
+#include "server/base/memory.h"
+#include "server/access/tokens.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+/* -- The command line -- */
+
+enum options_end doctor_read(const char *const *arguments, const char *const *environment,
+                             struct doctor_request *out_request, struct options_message *out_message) {
+    const char *url = NULL;
+    struct doctor_request request = {.token = command_line_environment(environment, "RAFTD_TOKEN"),
+                                     .token_file = command_line_environment(environment, "RAFTD_TOKEN_FILE")};
+    const char *token_file = NULL;
+    const struct command_line_option few[] = {{"json", NULL, &request.json}, {"token-file", &token_file, NULL}};
+    enum options_end end =
+        options_read_few("doctor [--json] [--token-file FILE] [URL]", arguments, few, 2, &url, out_message);
+    if (end != OPTIONS_RUN) {
+        return end;
+    }
+    if (token_file != NULL) {
+        request.token_file = token_file;
+        request.token = NULL;
+    }
+    if (!local_node_read("doctor", url, environment, &request.local, out_message)) {
+        return OPTIONS_WRONG;
+    }
+    *out_request = request;
+    return OPTIONS_RUN;
+}
+
+/* -- Asking -- */
+
+/* The smallest token of the file that may read; whoever listens there gets to see it. */
+static bool find_token(const struct doctor_request *request, char out_token[TOKENS_TOKEN_MAX + 1], FILE *errors) {
+    struct tokens_message message;
+    out_token[0] = '\0';
+    if (request->token != NULL || request->token_file == NULL) {
+        snprintf(out_token, TOKENS_TOKEN_MAX + 1, "%s", request->token != NULL ? request->token : "");
+        return true;
+    }
+    struct tokens *tokens = tokens_open(request->token_file, &message);
+    if (tokens == NULL) {
+        fprintf(errors, "raftd: doctor: %s\n", message.text);
+        return false;
+    }
+    const char *token = tokens_reader(tokens);
+    snprintf(out_token, TOKENS_TOKEN_MAX + 1, "%s", token != NULL ? token : "");
+    tokens_close(tokens);
+    return true;
+}
+
+static int tell(const struct doctor_request *request, const struct local_node_answer *answer, const char *url, FILE *out,
+                FILE *errors) {
+    bool healthy = false;
+    int code = DOCTOR_NO_ANSWER;
+    if (answer->status == 0) {
+        fprintf(errors, "raftd: doctor: %s: %s\n", url, answer->error);
+        return code;
+    }
+    cJSON *value = answer->cut ? NULL : replied_read(answer->body, answer->size);
+    if (answer->status != 200 || value == NULL) {
+        fprintf(errors, "raftd: doctor: %s answered %ld%s", url, answer->status, value != NULL ? ": " : "");
+        replied_print(replied_text(value, "detail"), errors);
+        fputs(answer->status == 401 ? "; name the node's token file with --token-file, or set RAFTD_TOKEN\n" : "\n",
+              errors);
+    } else if (!findings_show(value, request->json ? NULL : out, &healthy)) {
+        fprintf(errors, "raftd: doctor: %s answered something else\n", url);
+    } else {
+        if (request->json) {
+            fprintf(out, "%.*s\n", (int)answer->size, answer->body);
+        }
+        code = healthy ? DOCTOR_WELL : DOCTOR_ILL;
+    }
+    cJSON_Delete(value);
+    return code;
+}
+
+int doctor_run(const struct doctor_request *request, FILE *out, FILE *errors) {
+    char token[TOKENS_TOKEN_MAX + 1];
+    char url[LOCAL_NODE_URL_SIZE + 16];
+    if (!find_token(request, token, errors)) {
+        return DOCTOR_NO_ANSWER;
+    }
+    struct local_node_answer answer = {.body = memory_alloc(DOCTOR_BODY_MAX), .capacity = DOCTOR_BODY_MAX};
+    snprintf(url, sizeof url, "%s/v1/doctor", request->local.base);
+    local_node_get(&request->local, url, token[0] != '\0' ? token : NULL, DOCTOR_TIMEOUT_MS, &answer);
+    int code = tell(request, &answer, url, out, errors);
+    free(answer.body);
+    return code;
+}

@@ -1,0 +1,124 @@
+#include "storage/leveldb/creation.h"
+
+#include "storage/leveldb/batch.h"
+#include "storage/leveldb/database.h"
+#include "storage/failure.h"
+#include "storage/floor.h"
+#include "storage/identity.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+static enum storage_error failed(const struct directory *directory, const char *what, struct storage_message *out_message) {
+    return failure_tell(out_message, STORAGE_FAILED, "cannot make a store in %.200s: %s: %s", directory->path, what,
+                        strerror(errno));
+}
+
+static bool mark(const struct directory *directory) {
+    int marker = openat(directory->descriptor, DIRECTORY_CREATING, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
+    if (marker < 0) {
+        return false;
+    }
+    bool ok = fsync(marker) == 0;
+    close(marker);
+    return ok && fsync(directory->descriptor) == 0;
+}
+
+static enum storage_error write_first_batch(const struct directory *directory, const struct storage_state *state,
+                                            const struct floor *floor, struct storage_message *out_message) {
+    struct database *database = NULL;
+    enum storage_error error =
+        database_open(directory->database_path, true, state->identity.node_id, &database, out_message);
+    if (error != STORAGE_OK) {
+        return error;
+    }
+    const struct storage_write write = {.hard_state_changed = true, .cluster_changed = true};
+    struct batch *batch = batch_create();
+    const struct storage_state nothing = {.base = {.index = 0}};
+    batch_fill(batch, &write, &nothing, state, floor->newest);
+    char *text = database_write(database, batch->batch);
+    if (text != NULL) {
+        error = failure_tell(out_message, STORAGE_FAILED, "cannot write the first batch: %.300s", text);
+        leveldb_free(text);
+    }
+    batch_destroy(batch);
+    database_close(database);
+    return error;
+}
+
+static enum storage_error write_floor(const struct directory *directory, const struct floor *floor,
+                                      struct storage_message *out_message) {
+    int descriptor = floor_create(directory->descriptor, floor);
+    if (descriptor < 0) {
+        return failed(directory, "the file floor", out_message);
+    }
+    close(descriptor);
+    return STORAGE_OK;
+}
+
+/* Step 5, also for a store whose creation was interrupted just before it. */
+static enum storage_error creation_finish(const struct directory *directory, struct storage_message *out_message) {
+    if (unlinkat(directory->descriptor, DIRECTORY_CREATING, 0) != 0) {
+        return errno == ENOENT ? STORAGE_OK : failed(directory, "the file creating", out_message);
+    }
+    return fsync(directory->descriptor) == 0 ? STORAGE_OK : failed(directory, "the directory", out_message);
+}
+
+/* In a directory that is DIRECTORY_EMPTY or DIRECTORY_HALF_MADE. */
+static enum storage_error creation_make(const struct directory *directory, raft_node_id node_id,
+                                        struct storage_message *out_message) {
+    if (!mark(directory)) {
+        return failure_tell(out_message, STORAGE_FAILED, "cannot make a store in %.200s: %s", directory->path,
+                            failure_of_sync(errno));
+    }
+    enum storage_error error = database_remove(directory->database_path, out_message);
+    if (error != STORAGE_OK) {
+        return error;
+    }
+    /* Ours, not LevelDB's, because LevelDB would let everybody read it. */
+    if (mkdir(directory->database_path, 0700) != 0 && errno != EEXIST) {
+        return failed(directory, DIRECTORY_DATABASE, out_message);
+    }
+    const struct storage_state state = {.identity = identity_make(node_id)};
+    const struct floor floor = {.newest = {.number = 1}};
+    error = write_first_batch(directory, &state, &floor, out_message);
+    if (error == STORAGE_OK && !directory_sync_database(directory)) {
+        error = failed(directory, DIRECTORY_DATABASE, out_message);
+    }
+    if (error == STORAGE_OK) {
+        error = write_floor(directory, &floor, out_message);
+    }
+    if (error == STORAGE_OK) {
+        error = identity_write(directory->descriptor, &state.identity, out_message);
+    }
+    return error == STORAGE_OK ? creation_finish(directory, out_message) : error;
+}
+
+enum storage_error creation_ensure(const struct directory *directory, raft_node_id node_id,
+                                   struct storage_message *out_message) {
+    enum directory_contents contents = DIRECTORY_FOREIGN;
+    char name[256] = "";
+    if (!directory_look(directory, &contents, name)) {
+        return failure_tell(out_message, STORAGE_UNUSABLE, "cannot read the data directory %.200s: %s", directory->path,
+                            strerror(errno));
+    }
+    switch (contents) {
+    case DIRECTORY_EMPTY:
+    case DIRECTORY_HALF_MADE:
+        return creation_make(directory, node_id, out_message);
+    case DIRECTORY_STORE:
+        return creation_finish(directory, out_message);
+    case DIRECTORY_BEHEADED:
+        return failure_tell(out_message, STORAGE_DAMAGED, "the data directory %.200s lacks the file identity" FAILURE_CURE,
+                            directory->path);
+    case DIRECTORY_FOREIGN:
+        break;
+    }
+    return failure_tell(out_message, STORAGE_UNUSABLE,
+                        "the data directory %.200s is not empty and is not a raftd data directory (it holds %.100s): use "
+                        "another, or empty it",
+                        directory->path, name);
+}

@@ -1,0 +1,265 @@
+#include "storage/leveldb/database.h"
+
+#include "storage/failure.h"
+
+#include "server/base/memory.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <stdbool.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/mman.h>
+#include <unistd.h>
+
+enum {
+    /* Held in memory before it becomes a table: what an idle node keeps resident, and how much log a start replays. */
+    WRITE_BUFFER_BYTES = 4 << 20,
+    WRITE_BUFFER_STEP_BYTES = 512 << 10, /* Less for one node than for the one before, */
+    WRITE_BUFFER_SIZES = 4,              /* until it begins anew. */
+    OPEN_FILES = 74,                     /* LevelDB's least: ten of its own and 64 tables. */
+    BLOCK_BYTES = 16 << 10,  /* Entries are read in order, so large blocks cost nothing and keep the index small. */
+    CACHE_BYTES = 256 << 10, /* Tables are mapped; the cache only serves what could not be. */
+    AMPLE_MEMORY_BYTES = 128 << 20
+};
+
+static bool is_memory_short;
+
+void storage_fit(uint64_t limit_bytes) {
+    is_memory_short = limit_bytes < AMPLE_MEMORY_BYTES;
+}
+
+/* All members write the same entries. If all had one size, all would write their tables at the same moment, and there would
+ * be no majority of quick disks then. */
+static size_t write_buffer_bytes(raft_node_id node_id) {
+    size_t less = (size_t)(node_id + WRITE_BUFFER_SIZES - 1) % WRITE_BUFFER_SIZES * WRITE_BUFFER_STEP_BYTES;
+    return (WRITE_BUFFER_BYTES - less) / (is_memory_short ? 2 : 1);
+}
+
+static leveldb_options_t *make_options(leveldb_cache_t *cache, bool is_new, raft_node_id node_id) {
+    leveldb_options_t *options = leveldb_options_create();
+    leveldb_options_set_create_if_missing(options, is_new);
+    leveldb_options_set_error_if_exists(options, is_new);
+    /* Safe because recovery.c has cut off the torn tail that paranoid checks would refuse. */
+    leveldb_options_set_paranoid_checks(options, 1);
+    leveldb_options_set_write_buffer_size(options, write_buffer_bytes(node_id));
+    leveldb_options_set_max_open_files(options, OPEN_FILES);
+    leveldb_options_set_block_size(options, BLOCK_BYTES);
+    /* A reader unpacks one block of each table that it merges, and a block is at least as large as an entry. LevelDB reads
+     * a block that is not compressed from the mapped file, whose pages the system can take back. */
+    if (is_memory_short) {
+        leveldb_options_set_compression(options, leveldb_no_compression);
+    }
+    if (cache != NULL) {
+        leveldb_options_set_cache(options, cache);
+    }
+    return options;
+}
+
+/* LevelDB takes a listing of the directory that breaks off for the end of it, and then misses files that are there. It
+ * names one of them. */
+static bool is_there_after_all(const char *text) {
+    static const char naming[] = "missing files; e.g.: ";
+    const char *found = strstr(text, naming);
+    return found != NULL && access(found + sizeof naming - 1, F_OK) == 0;
+}
+
+/* LevelDB tells its errors as text; the text begins with the kind. */
+static enum storage_error open_error(const char *path, const char *text, struct storage_message *out_message) {
+    if (strncmp(text, "IO error: lock ", 15) == 0) {
+        return failure_tell(out_message, STORAGE_LOCKED, "%.200s is in use by another process (%.200s)", path, text);
+    }
+    if (strncmp(text, "IO error", 8) == 0) {
+        return failure_tell(out_message, STORAGE_FAILED, "cannot open %.150s: %.300s", path, text);
+    }
+    if (is_there_after_all(text)) {
+        return failure_tell(out_message, STORAGE_FAILED,
+                            "cannot open %.150s: a listing of it broke off, or it changed meanwhile (%.200s); start again",
+                            path, text);
+    }
+    return failure_tell(out_message, STORAGE_DAMAGED, "cannot open %.100s: %.200s" FAILURE_CURE, path, text);
+}
+
+enum storage_error database_open(const char *path, bool is_new, raft_node_id node_id, struct database **out_database,
+                                 struct storage_message *out_message) {
+    struct database *database = memory_zalloc(sizeof *database);
+    database->cache = leveldb_cache_create_lru(CACHE_BYTES);
+    database->options = make_options(database->cache, is_new, node_id);
+    database->verified = leveldb_readoptions_create();
+    leveldb_readoptions_set_verify_checksums(database->verified, 1);
+    leveldb_readoptions_set_fill_cache(database->verified, 0);
+    database->synced = leveldb_writeoptions_create();
+    leveldb_writeoptions_set_sync(database->synced, 1);
+    database->buffer_bytes = write_buffer_bytes(node_id);
+    database->reserve = (struct zeros_ahead){.directory = -1, .log = -1};
+    pthread_mutex_init(&database->writing, NULL);
+    char *text = NULL;
+    database->handle = leveldb_open(database->options, path, &text);
+    if (text != NULL) {
+        enum storage_error error = open_error(path, text, out_message);
+        leveldb_free(text);
+        database_close(database);
+        return error;
+    }
+    zeros_ahead_open(&database->reserve, path);
+    *out_database = database;
+    return STORAGE_OK;
+}
+
+void database_close(struct database *database) {
+    if (database == NULL) {
+        return;
+    }
+    if (database->failure == NULL) {
+        (void)zeros_ahead_cut(&database->reserve); /* Else the next start does it. */
+    }
+    zeros_ahead_close(&database->reserve);
+    if (database->handle != NULL) {
+        leveldb_close(database->handle);
+    }
+    leveldb_writeoptions_destroy(database->synced);
+    leveldb_readoptions_destroy(database->verified);
+    leveldb_options_destroy(database->options);
+    leveldb_cache_destroy(database->cache);
+    pthread_mutex_destroy(&database->writing);
+    free(database->failure);
+    free(database);
+}
+
+/* Before LevelDB begins another log. `writing` is held. */
+static void cut_reserve(struct database *database) {
+    if (database->failure == NULL && !zeros_ahead_cut(&database->reserve)) {
+        char text[200];
+        int size = snprintf(text, sizeof text, "cutting off what was reserved in the log: %s", strerror(errno));
+        database->failure = memory_text(text, (size_t)size);
+    }
+}
+
+void database_flush(struct database *database) {
+    pthread_mutex_lock(&database->writing);
+    cut_reserve(database); /* It begins with another log. */
+    bool may_flush = database->failure == NULL;
+    database->flushing = may_flush;
+    pthread_mutex_unlock(&database->writing);
+    if (!may_flush) {
+        return;
+    }
+    /* The range must overlap no table (storage/README.md). The empty key sorts before all records. */
+    leveldb_compact_range(database->handle, "", 0, "", 0);
+    pthread_mutex_lock(&database->writing);
+    database->flushing = false;
+    pthread_mutex_unlock(&database->writing);
+}
+
+bool database_has_failed(struct database *database, struct storage_message *out_message) {
+    pthread_mutex_lock(&database->writing);
+    bool failed = database->failure != NULL;
+    if (failed && out_message != NULL) {
+        snprintf(out_message->text, sizeof out_message->text, "%s", database->failure);
+    }
+    pthread_mutex_unlock(&database->writing);
+    return failed;
+}
+
+/* In memory; not less than what the log holds, since each record takes more there. */
+static uint64_t used_bytes(const struct database *database) {
+    char *bytes = leveldb_property_value(database->handle, "leveldb.approximate-memory-usage");
+    uint64_t used = bytes == NULL ? UINT64_MAX : strtoull(bytes, NULL, 10);
+    leveldb_free(bytes);
+    return used;
+}
+
+/* The next write would have LevelDB begin another buffer and another log, and make a table of this one. */
+static bool is_buffer_full(const struct database *database) {
+    return used_bytes(database) > database->buffer_bytes;
+}
+
+void database_reserve(struct database *database) {
+    pthread_mutex_lock(&database->writing);
+    if (!database->flushing && database->failure == NULL) {
+        uint64_t used = used_bytes(database);
+        if (used <= database->buffer_bytes) {
+            zeros_ahead_extend(&database->reserve, used);
+        }
+    }
+    pthread_mutex_unlock(&database->writing);
+}
+
+char *database_write(struct database *database, leveldb_writebatch_t *batch) {
+    char *text = NULL;
+    pthread_mutex_lock(&database->writing);
+    if (database->reserve.log >= 0 && is_buffer_full(database)) {
+        cut_reserve(database);
+    }
+    if (database->failure == NULL) {
+        leveldb_write(database->handle, database->synced, batch, &text);
+        database->failure = text == NULL ? NULL : memory_text(text, strlen(text));
+    } else {
+        text = memory_text(database->failure, strlen(database->failure));
+    }
+    pthread_mutex_unlock(&database->writing);
+    return text;
+}
+
+enum storage_error database_remove(const char *path, struct storage_message *out_message) {
+    leveldb_options_t *options = make_options(NULL, false, 0);
+    char *text = NULL;
+    leveldb_destroy_db(options, path, &text);
+    leveldb_options_destroy(options);
+    if (text == NULL) {
+        return STORAGE_OK;
+    }
+    enum storage_error error = failure_tell(out_message, STORAGE_FAILED, "cannot clear %.200s away: %.250s", path, text);
+    leveldb_free(text);
+    return error;
+}
+
+/* A call that fails (no descriptors, a bad cable) is no reason to wipe anything. LevelDB says "Invalid argument" itself, of
+ * a place outside a table, which only damage leads to. */
+static bool is_call_failed(const char *text) {
+    return strncmp(text, "IO error", 8) == 0 && strstr(text, strerror(EINVAL)) == NULL;
+}
+
+enum storage_error database_end_of_loop(const leveldb_iterator_t *iterator, struct storage_message *out_message) {
+    char *text = NULL;
+    leveldb_iter_get_error(iterator, &text);
+    if (text == NULL) {
+        return STORAGE_OK;
+    }
+    enum storage_error error =
+        is_call_failed(text) ? failure_tell(out_message, STORAGE_FAILED, "reading the log: %.300s", text)
+                             : failure_tell(out_message, STORAGE_DAMAGED, "reading the log: %.300s" FAILURE_CURE, text);
+    leveldb_free(text);
+    return error;
+}
+
+/* Is this line of /proc/self/maps a file in `directory`? Then what it maps. */
+static bool parse_line(const char *line, const char *directory, uintptr_t *out_start, uintptr_t *out_end) {
+    int path_at = 0;
+    if (sscanf(line, "%" SCNxPTR "-%" SCNxPTR " %*s %*s %*s %*s %n", out_start, out_end, &path_at) != 2 || path_at == 0) {
+        return false;
+    }
+    size_t size = strlen(directory);
+    return strncmp(line + path_at, directory, size) == 0 && line[path_at + (int)size] == '/';
+}
+
+void resident_release(const char *directory) {
+    FILE *maps = fopen("/proc/self/maps", "re");
+    if (maps == NULL) {
+        return; /* Nothing is promised, so nothing is lost. */
+    }
+    char *line = NULL;
+    size_t capacity = 0;
+    while (getline(&line, &capacity, maps) > 0) {
+        uintptr_t start = 0;
+        uintptr_t end = 0;
+        if (parse_line(line, directory, &start, &end)) {
+            /* Not MADV_DONTNEED: LevelDB's thread may have put something else at this address since the line was read, and
+             * that would lose its contents. */
+            (void)madvise((void *)start, end - start, MADV_PAGEOUT);
+        }
+    }
+    free(line);
+    fclose(maps);
+}

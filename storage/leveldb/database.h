@@ -1,0 +1,61 @@
+/* LevelDB as this room uses it: opened for a log (few readers, one writer, every batch synced), its errors as ours. */
+#ifndef RAFTD_DATABASE_H
+#define RAFTD_DATABASE_H
+
+#include "storage/record.h"
+#include "storage/leveldb/zeros_ahead.h"
+#include "storage/storage.h"
+
+#include <leveldb/c.h>
+#include <pthread.h>
+
+struct database {
+    leveldb_t *handle;
+    leveldb_options_t *options;
+    leveldb_cache_t *cache;
+    leveldb_readoptions_t *verified; /* Every block's checksum is looked at; nothing is put into the cache. */
+    leveldb_writeoptions_t *synced;
+    size_t buffer_bytes; /* LevelDB writes a table when it holds more in memory. */
+    pthread_mutex_t writing;
+    bool flushing;              /* database_flush is running; under `writing`. */
+    struct zeros_ahead reserve; /* In the log, under `writing`. */
+    char *failure;              /* What the first write that failed said, under `writing`; owned, NULL: none has. */
+};
+
+/* Opens what is at `path`; with `is_new`, makes it, and what is there already is an error. The node's id only decides when
+ * LevelDB writes its tables: not when the other members' do. */
+enum storage_error database_open(const char *path, bool is_new, raft_node_id node_id, struct database **out_database,
+                                 struct storage_message *out_message);
+void database_close(struct database *database); /* NULL is a no-op. */
+
+/* Puts the batch into LevelDB, synced. NULL: it is on disk; else why not, for leveldb_free.
+ *
+ * One write at a time, of any thread, and none after one that failed: a part of its record may stand in LevelDB's log, and
+ * LevelDB would put the next one behind it, where no start finds it. Later writes say what the first one said, until the
+ * database is opened anew, which cuts that part off. */
+char *database_write(struct database *database, leveldb_writebatch_t *batch);
+
+/* Before a write, when the file system has plenty of room: it, and those that follow, are cheaper then (zeros_ahead.h). */
+void database_reserve(struct database *database);
+
+/* Makes LevelDB write its buffer to a table and delete obsolete files, and waits for that. Runs concurrently with writes,
+ * on one thread at a time. Does nothing after a failed write. If the flush fails, the next write returns the error. */
+void database_flush(struct database *database);
+
+/* Returns true if a write has failed, and its error in `out_message` unless that is NULL. */
+bool database_has_failed(struct database *database, struct storage_message *out_message);
+
+/* Removes LevelDB's files at `path`, and only those; nothing there is fine. */
+enum storage_error database_remove(const char *path, struct storage_message *out_message);
+
+/* What a loop over an iterator ended with: without this a damaged table looks like the end of the data. */
+enum storage_error database_end_of_loop(const leveldb_iterator_t *iterator, struct storage_message *out_message);
+
+/* LevelDB maps its tables and keeps up to 64 of them mapped: after the log was read once, a hundred megabytes of it count
+ * as memory of this process. This gives the pages back. */
+
+/* Asks the kernel to page out what is mapped of the files in `directory` (a real path). Harmless at any time and beside any
+ * thread: contents do not change, and what is needed again is read again. */
+void resident_release(const char *directory);
+
+#endif

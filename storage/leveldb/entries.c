@@ -1,0 +1,139 @@
+#include "storage/leveldb/entries.h"
+
+#include "storage/failure.h"
+#include "storage/record.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+enum storage_error entries_bad_record(const char *name, enum record_error error, struct storage_message *out_message) {
+    return error == RECORD_VERSION
+               ? failure_tell(out_message, STORAGE_UNUSABLE, "the store cannot be read: %s %s", name,
+                              record_error_text(error))
+               : failure_tell(out_message, STORAGE_DAMAGED, "%s %s" FAILURE_CURE, name, record_error_text(error));
+}
+
+enum storage_error entries_unknown_key(struct storage_message *out_message) {
+    return failure_tell(out_message, STORAGE_DAMAGED,
+                        "the log holds a record under a key that raftd does not write" FAILURE_CURE);
+}
+
+/* What the log begins after, {0,0} when it is whole. Moves the iterator. */
+static enum storage_error find_base(leveldb_iterator_t *iterator, struct raft_entry_id *out_base,
+                                    struct storage_message *out_message) {
+    struct record_key key = record_key(RECORD_BASE);
+    *out_base = (struct raft_entry_id){.index = 0};
+    leveldb_iter_seek(iterator, key.bytes, key.size);
+    size_t size = 0;
+    const char *found = leveldb_iter_valid(iterator) ? leveldb_iter_key(iterator, &size) : NULL;
+    if (found == NULL || size != key.size || memcmp(found, key.bytes, size) != 0) {
+        return database_end_of_loop(iterator, out_message);
+    }
+    const char *value = leveldb_iter_value(iterator, &size);
+    enum record_error error = record_decode_base(value, size, out_base);
+    return error == RECORD_OK ? STORAGE_OK : entries_bad_record("the base of the log", error, out_message);
+}
+
+/* A loop over records. */
+struct passing {
+    raft_index first; /* Entries before it are passed over. */
+    raft_index expected;
+    bool (*each)(void *context, const struct raft_entry *entry);
+    void *context;
+    bool goes_on;
+    struct storage_message *message;
+};
+
+/* Does a record that begins with this entry follow? The first one may begin earlier. */
+static bool is_next(const struct passing *passing, raft_index begin) {
+    return begin == passing->expected || (begin < passing->expected && passing->expected == passing->first);
+}
+
+/* One record, of one entry or of several. */
+static enum storage_error pass(struct passing *passing, raft_index last, const char *value, size_t size) {
+    struct record_entries entries;
+    struct raft_entry entry = {.size = 0};
+    enum record_error record = record_decode_entries(last, value, size, &entries);
+    if (record == RECORD_OK && !is_next(passing, entries.next)) {
+        return failure_tell(passing->message, STORAGE_DAMAGED,
+                            "entry %" PRIu64 " is missing from the log (%" PRIu64 " comes next)" FAILURE_CURE,
+                            passing->expected, entries.next);
+    }
+    while (record == RECORD_OK && passing->goes_on && entries.next <= last) {
+        record = record_next_entry(&entries, &entry);
+        if (record == RECORD_OK && entry.id.index >= passing->first) {
+            passing->expected = entry.id.index + 1;
+            passing->goes_on = passing->each(passing->context, &entry);
+        }
+    }
+    if (record != RECORD_OK) {
+        char name[32];
+        snprintf(name, sizeof name, "entry %" PRIu64, last);
+        return entries_bad_record(name, record, passing->message);
+    }
+    return STORAGE_OK;
+}
+
+/* The loop of entries_visit; what the iterator itself says is looked at by the caller. */
+static enum storage_error visit(leveldb_iterator_t *iterator, struct passing *passing) {
+    struct record_key from = record_entry_key(passing->first);
+    enum storage_error error = STORAGE_OK;
+    for (leveldb_iter_seek(iterator, from.bytes, from.size);
+         error == STORAGE_OK && passing->goes_on && leveldb_iter_valid(iterator); leveldb_iter_next(iterator)) {
+        size_t size = 0;
+        raft_index last = 0;
+        const char *key = leveldb_iter_key(iterator, &size);
+        enum record_kind kind = record_key_kind(key, size, &last);
+        if (kind != RECORD_ENTRY) {
+            return kind == RECORD_UNKNOWN ? entries_unknown_key(passing->message) : STORAGE_OK;
+        }
+        const char *value = leveldb_iter_value(iterator, &size);
+        error = pass(passing, last, value, size);
+    }
+    return error;
+}
+
+enum storage_error entries_visit(const struct database *database, raft_index first,
+                                 bool (*each)(void *context, const struct raft_entry *entry), void *context,
+                                 struct storage_message *out_message) {
+    /* The base is read by the same iterator, so it is of the same moment: with an older one an entry that was compacted
+     * away in between would look lost. */
+    leveldb_iterator_t *iterator = leveldb_create_iterator(database->handle, database->verified);
+    struct raft_entry_id base;
+    enum storage_error error = find_base(iterator, &base, out_message);
+    if (error == STORAGE_OK) {
+        struct passing passing = {.first = first > base.index ? first : base.index + 1,
+                                  .each = each,
+                                  .context = context,
+                                  .goes_on = true,
+                                  .message = out_message};
+        passing.expected = passing.first;
+        error = visit(iterator, &passing);
+    }
+    /* First of all: what could not be read looks missing. */
+    enum storage_error end = database_end_of_loop(iterator, out_message);
+    leveldb_iter_destroy(iterator);
+    return end != STORAGE_OK ? end : error;
+}
+
+enum storage_error entries_shared(const struct database *database, raft_index index, raft_index *out_first,
+                                  struct storage_message *out_message) {
+    struct record_key key = record_entry_key(index);
+    leveldb_iterator_t *iterator = leveldb_create_iterator(database->handle, database->verified);
+    leveldb_iter_seek(iterator, key.bytes, key.size);
+    *out_first = 0;
+    size_t size = 0;
+    raft_index last = 0;
+    const char *found = leveldb_iter_valid(iterator) ? leveldb_iter_key(iterator, &size) : NULL;
+    enum record_error record = RECORD_OK;
+    if (found != NULL && record_key_kind(found, size, &last) == RECORD_ENTRY && last > index) {
+        struct record_entries entries;
+        const char *value = leveldb_iter_value(iterator, &size);
+        record = record_decode_entries(last, value, size, &entries);
+        *out_first = record == RECORD_OK && entries.next <= index ? entries.next : 0;
+    }
+    enum storage_error end = database_end_of_loop(iterator, out_message);
+    leveldb_iter_destroy(iterator);
+    return end != STORAGE_OK || record == RECORD_OK ? end : entries_bad_record("the end of the log", record, out_message);
+}

@@ -1,0 +1,23 @@
+/* The log's entries in LevelDB, in order, as of one moment: whatever is written or removed meanwhile. */
+#ifndef RAFTD_ENTRIES_H
+#define RAFTD_ENTRIES_H
+
+#include "storage/leveldb/database.h"
+#include "storage/record.h"
+#include "storage/storage.h"
+
+/* Calls `each` with every entry from `first` on, or from the first behind the base when that is later, until it answers
+ * false or the log ends. STORAGE_DAMAGED when one is missing or not as it was written. */
+enum storage_error entries_visit(const struct database *database, raft_index first,
+                                 bool (*each)(void *context, const struct raft_entry *entry), void *context,
+                                 struct storage_message *out_message);
+
+/* The first entry of the record that `index` shares with later ones; 0: it shares none with them. */
+enum storage_error entries_shared(const struct database *database, raft_index index, raft_index *out_first,
+                                  struct storage_message *out_message);
+
+/* Verdicts on records: `name` of one that is not as it was written, and on a key that none has. */
+enum storage_error entries_bad_record(const char *name, enum record_error error, struct storage_message *out_message);
+enum storage_error entries_unknown_key(struct storage_message *out_message);
+
+#endif

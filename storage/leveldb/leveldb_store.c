@@ -1,0 +1,479 @@
+/* The store on disk, in LevelDB. */
+#include "storage/leveldb/batch.h"
+#include "storage/leveldb/creation.h"
+#include "storage/leveldb/cut_record.h"
+#include "storage/leveldb/database.h"
+#include "storage/directory.h"
+#include "storage/leveldb/entries.h"
+#include "storage/failure.h"
+#include "storage/floor.h"
+#include "storage/identity.h"
+#include "storage/file.h"
+#include "storage/leveldb/recovery.h"
+#include "storage/leveldb/removal.h"
+#include "storage/space.h"
+#include "storage/store.h"
+#include "storage/store_reading.h"
+#include "storage/leveldb/verify.h"
+
+#include "server/base/memory.h"
+
+#include <assert.h>
+#include <errno.h>
+#include <inttypes.h>
+#include <pthread.h>
+#include <stdatomic.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <time.h>
+#include <unistd.h>
+
+enum {
+    RELEASE_AFTER_BYTES = 16 << 20, /* Of reading for followers; giving memory back costs a tenth of a millisecond. */
+    TRIES = 3                       /* Of a write that has no room, with LevelDB opened anew between them. */
+};
+
+struct leveldb_store {
+    struct storage storage;
+    struct directory *directory;
+    raft_node_id node_id;
+    void (*log)(void *context, const char *line); /* What was mended; NULL: nobody is told. */
+    void *log_context;
+    struct database *database; /* NULL when it could not be opened anew. */
+    pthread_rwlock_t lock;     /* Who writes takes it to open LevelDB anew, all others to use it. */
+    struct batch *batch;
+    char *real_path; /* Owned; of LevelDB's directory, as /proc tells it. NULL when it could not be found out. */
+    struct new_names names;
+    struct space space;
+    time_t looked_s;                 /* When the store's files were last looked for; the writing thread's, like */
+    bool files_deleted;              /* this: some were not there. */
+    size_t read_bytes;               /* Read by storage_read since memory was last given back; its thread's. */
+    int floor;                       /* Descriptor of the file, -1 before it is open. */
+    uint64_t number;                 /* Of the newest write. */
+    _Atomic raft_index base_on_disk; /* storage.state.base's, for storage_compact beside a write. */
+    bool failed;                     /* A write has failed: what LevelDB holds is unknown, so nothing more is written. */
+    struct storage_message failure;  /* Of that write. */
+};
+
+static struct leveldb_store *self(struct storage *storage) {
+    return (struct leveldb_store *)storage;
+}
+
+static void leveldb_store_close(struct storage *storage) {
+    struct leveldb_store *store = self(storage);
+    database_close(store->database);
+    batch_destroy(store->batch);
+    free(store->real_path);
+    new_names_close(&store->names);
+    if (store->floor >= 0) {
+        close(store->floor);
+    }
+    directory_close(store->directory); /* Last: it holds the lock. */
+    pthread_rwlock_destroy(&store->lock);
+    free(store);
+}
+
+static void release_memory(const struct leveldb_store *store) {
+    if (store->real_path != NULL) {
+        resident_release(store->real_path);
+    }
+}
+
+/* As entries_visit; beside writes. */
+static enum storage_error visit_entries(struct leveldb_store *store, raft_index first,
+                                        bool (*visit)(void *context, const struct raft_entry *entry), void *context,
+                                        struct storage_message *out_message) {
+    pthread_rwlock_rdlock(&store->lock);
+    enum storage_error error = store->database == NULL
+                                   ? failure_tell(out_message, STORAGE_FAILED, "the log is closed already")
+                                   : entries_visit(store->database, first, visit, context, out_message);
+    pthread_rwlock_unlock(&store->lock);
+    return error;
+}
+
+static enum storage_error leveldb_store_visit(struct storage *storage, raft_index first,
+                                              bool (*visit)(void *context, const struct raft_entry *entry), void *context,
+                                              struct storage_message *out_message) {
+    struct leveldb_store *store = self(storage);
+    enum storage_error error = visit_entries(store, first, visit, context, out_message);
+    release_memory(store);
+    return error;
+}
+
+/* Touches no field of the store that a write beside it changes. */
+static enum storage_error leveldb_store_read(struct storage *storage, raft_index first, raft_index last, size_t max_bytes,
+                                             struct raft_entry **out_entries, size_t *out_count, struct buffer **out_buffer,
+                                             struct storage_message *out_message) {
+    struct store_range range = {.reading = {.max_bytes = max_bytes}, .first = first, .last = last};
+    if (first >= 1 && first <= last) {
+        enum storage_error error = visit_entries(self(storage), first, store_range_add, &range, out_message);
+        if (error != STORAGE_OK) {
+            store_reading_drop(&range.reading);
+            return error;
+        }
+    }
+    struct leveldb_store *store = self(storage);
+    store->read_bytes += range.reading.size;
+    if (store->read_bytes >= RELEASE_AFTER_BYTES) {
+        store->read_bytes = 0;
+        release_memory(store);
+    }
+    store_reading_finish(&range.reading, out_entries, out_count, out_buffer);
+    return STORAGE_OK;
+}
+
+static bool take_term(void *context, const struct raft_entry *entry) {
+    *(raft_term *)context = entry->id.term;
+    return false;
+}
+
+static enum storage_error leveldb_store_term_of(struct storage *storage, raft_index index, raft_term *out_term,
+                                                struct storage_message *out_message) {
+    return visit_entries(self(storage), index, take_term, out_term, out_message);
+}
+
+static bool lacks_room(enum storage_error error, const struct storage_message *message) {
+    return error == STORAGE_FAILED && failure_lacks_room(message);
+}
+
+/* Batch, names, floor: in this order, because each says that the one before is on disk. */
+static enum storage_error put_on_disk(struct leveldb_store *store, const struct floor *floor,
+                                      struct storage_message *out_message) {
+    char *text = database_write(store->database, store->batch->batch);
+    if (text != NULL) {
+        enum storage_error error = failure_tell(out_message, STORAGE_FAILED, "writing the log failed: %.450s", text);
+        leveldb_free(text);
+        return error;
+    }
+    if (!new_names_sync(&store->names)) {
+        return failure_tell(out_message, STORAGE_FAILED, "syncing the log's directory failed: %s", strerror(errno));
+    }
+    if (!floor_write(store->floor, floor)) {
+        return failure_tell(out_message, STORAGE_FAILED, "writing the file floor failed: %s", strerror(errno));
+    }
+    return STORAGE_OK;
+}
+
+/* Opens LevelDB, and the directory beside it, as a start does: the names of new files are synced before anything counts. */
+static enum storage_error open_database(struct leveldb_store *store, struct storage_message *out_message) {
+    enum storage_error error =
+        database_open(store->directory->database_path, false, store->node_id, &store->database, out_message);
+    if (error == STORAGE_OK && !new_names_open(&store->names, store->directory->descriptor, DIRECTORY_DATABASE)) {
+        return failure_tell(out_message, STORAGE_FAILED, "cannot sync %.200s: %s", store->directory->database_path,
+                            failure_of_sync(errno));
+    }
+    return error;
+}
+
+/* What is there must be all that was promised; of the write that failed all may be there, or nothing. */
+static enum storage_error check_promised(const struct leveldb_store *store, struct storage_message *out_message) {
+    const struct storage_state *state = &store->storage.state;
+    struct floor promised = {.newest = {.number = store->number, .last = state->last},
+                             .hard_state = state->hard_state,
+                             .commit_index = state->commit_index};
+    struct floor found = {.newest = {.number = 0}};
+    struct storage_state found_state;
+    enum storage_error error = verify_facts(store->database, &found_state, &found.newest, out_message);
+    if (error == STORAGE_OK) {
+        error = verify_entries(store->database, &found_state, out_message);
+    }
+    if (error != STORAGE_OK) {
+        return error;
+    }
+    found.hard_state = found_state.hard_state;
+    return floor_check(&promised, &found, out_message);
+}
+
+static void close_without_room(struct leveldb_store *store) {
+    database_close(store->database);
+    store->database = NULL;
+    new_names_close(&store->names);
+    space_let_go(&store->space);
+}
+
+/* After a call that had no room, also one of LevelDB's own thread, which refuses all writes from then on: the reserve is
+ * let go and LevelDB opened anew, as a new process would. That removes what it had half made. Readers wait until it is open
+ * or no try is left: one that finds it closed ends the process. */
+static enum storage_error open_anew(struct leveldb_store *store, size_t *inout_tried, struct storage_message *out_message) {
+    enum storage_error error;
+    pthread_rwlock_wrlock(&store->lock);
+    do {
+        (*inout_tried)++;
+        close_without_room(store);
+        error = recovery_prepare(store->directory, store->log, store->log_context, out_message);
+        if (error == STORAGE_OK) {
+            error = open_database(store, out_message);
+        }
+        if (error == STORAGE_OK) {
+            error = check_promised(store, out_message);
+        }
+    } while (lacks_room(error, out_message) && *inout_tried < TRIES);
+    pthread_rwlock_unlock(&store->lock);
+    return error;
+}
+
+/* Where there is no room the reserve is for such a write; others that fail leave unknown what LevelDB holds. */
+static enum storage_error put_with_reserve(struct leveldb_store *store, const struct floor *floor,
+                                           struct storage_message *out_message) {
+    enum storage_error error = put_on_disk(store, floor, out_message);
+    for (size_t tried = 1; lacks_room(error, out_message) && tried < TRIES;) {
+        if (store->log != NULL) {
+            char line[sizeof out_message->text + 100];
+            snprintf(line, sizeof line, "%s: the log is opened again, and the reserved space is freed", out_message->text);
+            store->log(store->log_context, line);
+        }
+        error = open_anew(store, &tried, out_message);
+        if (error == STORAGE_OK) {
+            error = put_on_disk(store, floor, out_message);
+        }
+    }
+    return error;
+}
+
+static enum storage_error write_all(struct leveldb_store *store, const struct storage_write *write,
+                                    struct storage_message *out_message) {
+    struct storage *storage = &store->storage;
+    struct storage_state after;
+    struct cut_record cut = {.buffer = NULL};
+    enum storage_error error = store_state_after(storage, write, &after, out_message);
+    if (error == STORAGE_OK) {
+        error = cut_record_join(&cut, store->database, &storage->state, write, out_message);
+    }
+    if (error != STORAGE_OK) {
+        return error;
+    }
+    struct floor floor = {.newest = {.number = store->number + 1, .last = after.last},
+                          .hard_state = after.hard_state,
+                          .commit_index = after.commit_index};
+    batch_fill(store->batch, &cut.write, &storage->state, &after, floor.newest);
+    cut_record_end(&cut);
+    if (space_is_ample(&store->space)) {
+        database_reserve(store->database);
+    }
+    error = put_with_reserve(store, &floor, out_message);
+    if (error == STORAGE_OK) {
+        storage->state = after;
+        store->number++;
+        atomic_store(&store->base_on_disk, after.base.index);
+    }
+    return error;
+}
+
+static enum storage_error leveldb_store_write(struct storage *storage, const struct storage_write *write,
+                                              struct storage_message *out_message) {
+    struct leveldb_store *store = self(storage);
+    if (store->failed) {
+        return failure_tell(out_message, STORAGE_FAILED, "an earlier write has failed: %.400s", store->failure.text);
+    }
+    space_make_way(&store->space);
+    if (write_all(store, write, &store->failure) == STORAGE_OK) {
+        return STORAGE_OK;
+    }
+    store->failed = true;
+    return failure_tell(out_message, STORAGE_FAILED, "%s", store->failure.text);
+}
+
+/* Once a second. What was written meanwhile stays lost, whatever LevelDB makes afterwards. */
+static void look_for_files(struct leveldb_store *store) {
+    struct timespec now;
+    struct stat floor;
+    clock_gettime(CLOCK_MONOTONIC_COARSE, &now);
+    if (!store->files_deleted && now.tv_sec != store->looked_s) {
+        store->looked_s = now.tv_sec;
+        store->files_deleted =
+            (fstat(store->floor, &floor) == 0 && floor.st_nlink == 0) || directory_has_lost_log(store->names.descriptor);
+    }
+}
+
+/* Reopens LevelDB if storage_compact has found the disk full. A full node may have no write that would do so. */
+static void resume_compaction(struct leveldb_store *store) {
+    struct storage_message message;
+    size_t tried = 0;
+    if (!store->failed && database_has_failed(store->database, &message) && lacks_room(STORAGE_FAILED, &message) &&
+        space_has_slack(store->directory->descriptor, space_measure_directory)) {
+        store->failed = open_anew(store, &tried, &store->failure) != STORAGE_OK;
+    }
+}
+
+static void leveldb_store_room(struct storage *storage, struct storage_room *out_room) {
+    struct leveldb_store *store = self(storage);
+    resume_compaction(store);
+    space_look(&store->space, out_room);
+    look_for_files(store);
+    out_room->files_deleted = store->files_deleted;
+}
+
+static bool leveldb_store_compact(struct storage *storage) {
+    struct leveldb_store *store = self(storage);
+    pthread_rwlock_rdlock(&store->lock);
+    bool done = store->database == NULL ||
+                removal_run(store->database, store->directory->descriptor, atomic_load(&store->base_on_disk));
+    pthread_rwlock_unlock(&store->lock);
+    release_memory(store);
+    return done;
+}
+
+static const char *leveldb_store_directory(const struct storage *storage) {
+    return ((const struct leveldb_store *)storage)->directory->path;
+}
+
+static uint64_t leveldb_store_size_bytes(const struct storage *storage) {
+    return directory_size_bytes(((const struct leveldb_store *)storage)->directory);
+}
+
+static const struct store_operations operations = {.close = leveldb_store_close,
+                                                   .visit = leveldb_store_visit,
+                                                   .write = leveldb_store_write,
+                                                   .read = leveldb_store_read,
+                                                   .room = leveldb_store_room,
+                                                   .term_of = leveldb_store_term_of,
+                                                   .compact = leveldb_store_compact,
+                                                   .directory = leveldb_store_directory,
+                                                   .size_bytes = leveldb_store_size_bytes};
+
+static enum storage_error check_identity(const struct directory *directory, raft_node_id node_id,
+                                         struct storage_identity *out_identity, struct storage_message *out_message) {
+    struct storage_identity identity;
+    enum storage_error error = identity_read(directory->descriptor, &identity, out_message);
+    if (error != STORAGE_OK) {
+        return error;
+    }
+    if (identity.node_id != node_id) {
+        return failure_tell(out_message, STORAGE_WRONG_NODE,
+                            "the data directory %.200s belongs to node %" PRIu64 ", not to node %" PRIu64, directory->path,
+                            identity.node_id, node_id);
+    }
+    *out_identity = identity;
+    return STORAGE_OK;
+}
+
+/* What LevelDB holds against the two files beside it; of `floor` the commit index is taken over. */
+static enum storage_error check_against_files(const struct leveldb_store *store, const struct storage_identity *identity,
+                                              struct floor *found, struct storage_message *out_message) {
+    const struct storage_identity *stored = &store->storage.state.identity;
+    if (stored->node_id != identity->node_id || strcmp(stored->incarnation, identity->incarnation) != 0) {
+        return failure_tell(
+            out_message, STORAGE_DAMAGED,
+            "the log has instance ID %s, but the file identity has %s: files of two stores are mixed" FAILURE_CURE,
+            stored->incarnation, identity->incarnation);
+    }
+    struct floor floor = {.commit_index = 0};
+    bool readable = floor_read(store->directory->descriptor, &floor);
+    found->commit_index = floor.commit_index;
+    return readable ? floor_check(&floor, found, out_message) : STORAGE_OK;
+}
+
+/* What was mended before the store was looked at. It is told when the store is found to be whole: else the damage is told,
+ * and that alone. */
+enum { MENDED_MAX = 6 }; /* CURRENT, the ends of its MANIFEST and of the newest .log; twice, where a try lacked room. */
+struct mended {
+    size_t count;
+    struct storage_message lines[MENDED_MAX];
+};
+
+static void note_mended(void *context, const char *line) {
+    struct mended *mended = context;
+    assert(mended->count < MENDED_MAX);
+    snprintf(mended->lines[mended->count++].text, sizeof mended->lines->text, "%s", line);
+}
+
+static void tell_mended(const struct leveldb_store *store, const struct mended *mended) {
+    for (size_t i = 0; i < mended->count && store->log != NULL; i++) {
+        store->log(store->log_context, mended->lines[i].text);
+    }
+}
+
+/* Opens LevelDB and the files beside it and believes none before it is checked. */
+static enum storage_error open_parts(struct leveldb_store *store, const struct storage_identity *identity,
+                                     struct mended *mended, struct storage_message *out_message) {
+    enum storage_error error = recovery_prepare(store->directory, note_mended, mended, out_message);
+    if (error == STORAGE_OK) {
+        error = open_database(store, out_message);
+    }
+    if (error != STORAGE_OK) {
+        return error;
+    }
+    struct floor found = {.newest = {.number = 0}};
+    error = verify_facts(store->database, &store->storage.state, &found.newest, out_message);
+    if (error != STORAGE_OK) {
+        return error;
+    }
+    found.hard_state = store->storage.state.hard_state;
+    store->number = found.newest.number;
+    error = check_against_files(store, identity, &found, out_message);
+    if (error != STORAGE_OK) {
+        return error;
+    }
+    raft_index covered = store->storage.state.snapshot.id.index;
+    store->storage.state.commit_index = found.commit_index > covered ? found.commit_index : covered;
+    atomic_store(&store->base_on_disk, store->storage.state.base.index);
+    store->floor = floor_create(store->directory->descriptor, &found);
+    return store->floor >= 0
+               ? STORAGE_OK
+               : failure_tell(out_message, STORAGE_FAILED, "cannot write the file floor: %s", strerror(errno));
+}
+
+/* A log that ends before the snapshot has nothing that the snapshot does not cover: it begins anew after it. */
+static enum storage_error drop_covered_log(struct storage *storage, void (*log)(void *context, const char *line),
+                                           void *log_context, struct storage_message *out_message) {
+    const struct storage_state *state = &storage->state;
+    if (state->snapshot.id.index <= state->last.index) {
+        return STORAGE_OK;
+    }
+    if (log != NULL) {
+        char line[160];
+        snprintf(line, sizeof line,
+                 "dropped the log, which ends with entry %" PRIu64 ", before the snapshot as of entry %" PRIu64,
+                 state->last.index, state->snapshot.id.index);
+        log(log_context, line);
+    }
+    const struct storage_write write = {
+        .replaced_by = state->snapshot.id, .snapshot_changed = true, .snapshot = state->snapshot};
+    return leveldb_store_write(storage, &write, out_message);
+}
+
+enum storage_error storage_open(const char *path, raft_node_id node_id, void (*log)(void *context, const char *line),
+                                void *log_context, struct storage **out_storage, struct storage_message *out_message) {
+    struct directory *directory = NULL;
+    enum storage_error error = directory_open(path, &directory, out_message);
+    if (error != STORAGE_OK) {
+        return error;
+    }
+    struct leveldb_store *store = memory_zalloc(sizeof *store);
+    store->storage.operations = &operations;
+    store->directory = directory;
+    store->node_id = node_id;
+    store->log = log;
+    store->log_context = log_context;
+    pthread_rwlock_init(&store->lock, NULL);
+    store->batch = batch_create();
+    store->floor = -1;
+    store->names.descriptor = -1;
+    struct storage_identity identity;
+    struct mended mended = {.count = 0};
+    error = creation_ensure(directory, node_id, out_message);
+    if (error == STORAGE_OK) {
+        error = check_identity(directory, node_id, &identity, out_message);
+    }
+    if (error == STORAGE_OK) {
+        space_open(&store->space, directory->descriptor, space_measure_directory);
+        store->real_path = realpath(directory->database_path, NULL);
+        error = open_parts(store, &identity, &mended, out_message);
+        if (lacks_room(error, out_message)) { /* More was free than a quota allows, or than a start needs. */
+            close_without_room(store);
+            error = open_parts(store, &identity, &mended, out_message);
+        }
+    }
+    if (error == STORAGE_OK) {
+        tell_mended(store, &mended);
+        error = drop_covered_log(&store->storage, log, log_context, out_message);
+    }
+    if (error != STORAGE_OK) {
+        leveldb_store_close(&store->storage);
+        return error;
+    }
+    *out_storage = &store->storage;
+    return STORAGE_OK;
+}

@@ -1,0 +1,80 @@
+#include "storage/leveldb/table_list.h"
+
+#include "server/base/memory.h"
+
+#include <ctype.h>
+#include <stdlib.h>
+#include <string.h>
+
+static bool is_escape(const char *text) {
+    return text[0] == '\\' && text[1] == 'x' && isxdigit((unsigned char)text[2]) && isxdigit((unsigned char)text[3]);
+}
+
+/* Parses the last `count` bytes of an index whose first bytes are `prefix`. Returns the end of the key, or NULL.
+ * LevelDB prints an unprintable byte as \xNN but does not escape a backslash, so this tries both readings. */
+static const char *parse_index(const char *text, size_t count, raft_index prefix, raft_index *out_index) {
+    if (count == 0) {
+        *out_index = prefix;
+        return strncmp(text, "' @ ", 4) == 0 ? text : NULL;
+    }
+    if (is_escape(text)) {
+        const char digits[] = {text[2], text[3], '\0'};
+        const char *end = parse_index(text + 4, count - 1, prefix << 8 | strtoul(digits, NULL, 16), out_index);
+        if (end != NULL) {
+            return end;
+        }
+    }
+    return *text == '\0' ? NULL : parse_index(text + 1, count - 1, prefix << 8 | (unsigned char)*text, out_index);
+}
+
+/* Parses the key after the next `opening` in `text`. Returns a position behind the opening, or NULL. */
+static const char *parse_key(const char *text, const char *opening, raft_index *out_index) {
+    const char *key = text == NULL ? NULL : strstr(text, opening);
+    if (key == NULL) {
+        return NULL;
+    }
+    key += strlen(opening);
+    *out_index = TABLE_AFTER_ENTRIES;
+    return *key == 'e' ? parse_index(key + 1, sizeof *out_index, 0, out_index) : key;
+}
+
+/* A table's line is: NUMBER:BYTES['KEY' @ SEQUENCE : TYPE .. 'KEY' @ SEQUENCE : TYPE] */
+static bool parse_table(const char *line, struct table_span *out_table) {
+    const char *colon = strchr(line, ':');
+    if (colon == NULL) {
+        return false;
+    }
+    out_table->bytes = strtoull(colon + 1, NULL, 10);
+    return parse_key(parse_key(colon, "['", &out_table->first), " .. '", &out_table->last) != NULL;
+}
+
+struct table_list table_list_parse(const char *text, raft_index base) {
+    struct table_list list = {.tables = NULL};
+    size_t capacity = 0;
+    char *lines = memory_text(text, strlen(text));
+    char *rest = NULL;
+    for (char *line = strtok_r(lines, "\n", &rest); line != NULL; line = strtok_r(NULL, "\n", &rest)) {
+        struct table_span table;
+        if (parse_table(line, &table) && table.first <= base) {
+            list.tables = memory_grow(list.tables, &capacity, list.count + 1, sizeof *list.tables);
+            list.tables[list.count++] = table;
+        }
+    }
+    free(lines);
+    return list;
+}
+
+bool table_list_find_overlap(const struct table_list *list, raft_index *out_index) {
+    for (size_t i = 0; i < list->count; i++) {
+        const struct table_span *upper = &list->tables[i];
+        for (size_t j = i + 1; j < list->count; j++) {
+            const struct table_span *lower = &list->tables[j];
+            raft_index first = upper->first > lower->first ? upper->first : lower->first;
+            if (first < upper->last && first < lower->last) {
+                *out_index = first;
+                return true;
+            }
+        }
+    }
+    return false;
+}

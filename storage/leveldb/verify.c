@@ -1,0 +1,165 @@
+#include "storage/leveldb/verify.h"
+
+#include "storage/leveldb/entries.h"
+#include "storage/failure.h"
+#include "storage/log_order.h"
+
+#include <inttypes.h>
+#include <string.h>
+
+struct verification {
+    struct storage_state state;
+    struct record_newest_write newest;
+    bool found[RECORD_UNKNOWN];
+    struct storage_message *message;
+};
+
+static enum storage_error verify_record(struct verification *verification, const leveldb_iterator_t *iterator) {
+    static const char *const names[] = {[RECORD_HARD_STATE] = "the hard state",
+                                        [RECORD_IDENTITY] = "the identity in the log",
+                                        [RECORD_NEWEST_WRITE] = "the number of the newest write",
+                                        [RECORD_BASE] = "the base of the log",
+                                        [RECORD_SNAPSHOT] = "the name of the snapshot"};
+    struct storage_state *state = &verification->state;
+    size_t key_size = 0;
+    size_t size = 0;
+    const char *key = leveldb_iter_key(iterator, &key_size);
+    const char *value = leveldb_iter_value(iterator, &size);
+    raft_index index = 0;
+    enum record_kind kind = record_key_kind(key, key_size, &index);
+    enum record_error error = RECORD_OK;
+    switch (kind) {
+    case RECORD_ENTRY:
+        return failure_tell(verification->message, STORAGE_DAMAGED,
+                            "the log goes on with entry %" PRIu64 ", but the newest write left entry %" PRIu64
+                            " of term %" PRIu64 FAILURE_CURE,
+                            index, verification->newest.last.index, verification->newest.last.term);
+    case RECORD_HARD_STATE:
+        error = record_decode_hard_state(value, size, &state->hard_state);
+        break;
+    case RECORD_IDENTITY:
+        error = record_decode_identity(value, size, &state->identity);
+        break;
+    case RECORD_NEWEST_WRITE:
+        error = record_decode_newest_write(value, size, &verification->newest);
+        break;
+    case RECORD_BASE:
+        error = record_decode_base(value, size, &state->base);
+        break;
+    case RECORD_SNAPSHOT:
+        error = record_decode_snapshot(value, size, &state->snapshot);
+        break;
+    case RECORD_UNKNOWN:
+        return entries_unknown_key(verification->message);
+    }
+    if (error != RECORD_OK) {
+        return entries_bad_record(names[kind], error, verification->message);
+    }
+    verification->found[kind] = true;
+    return STORAGE_OK;
+}
+
+/* The base against the snapshot. */
+static enum storage_error verify_base(const struct verification *verification) {
+    struct raft_entry_id base = verification->state.base;
+    struct raft_entry_id covered = verification->state.snapshot.id;
+    bool ok =
+        base.index < covered.index ? base.term <= covered.term : base.index == covered.index && base.term == covered.term;
+    return ok ? STORAGE_OK
+              : failure_tell(verification->message, STORAGE_DAMAGED,
+                             "the log begins after entry %" PRIu64 " of term %" PRIu64
+                             ", but the snapshot covers entry %" PRIu64 " of term %" PRIu64 FAILURE_CURE,
+                             base.index, base.term, covered.index, covered.term);
+}
+
+/* The facts against each other. */
+static enum storage_error verify_agreement(const struct verification *verification) {
+    const struct storage_state *state = &verification->state;
+    struct storage_message *message = verification->message;
+    if (state->hard_state.term < state->last.term) {
+        return failure_tell(message, STORAGE_DAMAGED,
+                            "the hard state has term %" PRIu64 ", but the last entry has term %" PRIu64 FAILURE_CURE,
+                            state->hard_state.term, state->last.term);
+    }
+    if (state->hard_state.term < state->snapshot.id.term) {
+        return failure_tell(message, STORAGE_DAMAGED,
+                            "the hard state has term %" PRIu64 ", but the snapshot has term %" PRIu64 FAILURE_CURE,
+                            state->hard_state.term, state->snapshot.id.term);
+    }
+    if (state->last.index < state->base.index) {
+        return failure_tell(message, STORAGE_DAMAGED,
+                            "the log begins after entry %" PRIu64 ", but the newest write left entry %" PRIu64 FAILURE_CURE,
+                            state->base.index, state->last.index);
+    }
+    return verify_base(verification);
+}
+
+/* The log ends where the newest write left it, and the other records begin there. */
+static enum storage_error find_end(struct verification *verification, leveldb_iterator_t *iterator) {
+    struct record_key key = record_key(RECORD_NEWEST_WRITE);
+    size_t size = 0;
+    leveldb_iter_seek(iterator, key.bytes, key.size);
+    const char *found = leveldb_iter_valid(iterator) ? leveldb_iter_key(iterator, &size) : NULL;
+    bool there = found != NULL && size == key.size && memcmp(found, key.bytes, size) == 0;
+    return there ? verify_record(verification, iterator) : STORAGE_OK;
+}
+
+static bool is_entry(const leveldb_iterator_t *iterator) {
+    size_t size = 0;
+    raft_index index = 0;
+    const char *key = leveldb_iter_key(iterator, &size);
+    return record_key_kind(key, size, &index) == RECORD_ENTRY;
+}
+
+/* All that is neither an entry nor between entries: before the first and behind the last. */
+static enum storage_error verify_around(struct verification *verification, leveldb_iterator_t *iterator) {
+    enum storage_error error = STORAGE_OK;
+    leveldb_iter_seek_to_first(iterator);
+    while (error == STORAGE_OK && leveldb_iter_valid(iterator) && !is_entry(iterator)) {
+        error = verify_record(verification, iterator);
+        leveldb_iter_next(iterator);
+    }
+    if (error != STORAGE_OK || !leveldb_iter_valid(iterator)) {
+        return error;
+    }
+    struct record_key behind = record_entry_key(verification->newest.last.index + 1);
+    for (leveldb_iter_seek(iterator, behind.bytes, behind.size); error == STORAGE_OK && leveldb_iter_valid(iterator);
+         leveldb_iter_next(iterator)) {
+        error = verify_record(verification, iterator);
+    }
+    return error;
+}
+
+enum storage_error verify_facts(const struct database *database, struct storage_state *out_state,
+                                struct record_newest_write *out_newest, struct storage_message *out_message) {
+    struct verification verification = {.message = out_message};
+    leveldb_iterator_t *iterator = leveldb_create_iterator(database->handle, database->verified);
+    const bool *found = verification.found;
+    enum storage_error error = find_end(&verification, iterator);
+    if (error == STORAGE_OK && found[RECORD_NEWEST_WRITE]) {
+        error = verify_around(&verification, iterator);
+    }
+    /* First of all: what could not be read looks missing. */
+    enum storage_error end = database_end_of_loop(iterator, out_message);
+    error = end != STORAGE_OK ? end : error;
+    leveldb_iter_destroy(iterator);
+    if (error == STORAGE_OK && (!found[RECORD_HARD_STATE] || !found[RECORD_IDENTITY] || !found[RECORD_NEWEST_WRITE])) {
+        error = failure_tell(out_message, STORAGE_DAMAGED,
+                             "the log lacks its hard state, identity or newest write" FAILURE_CURE);
+    }
+    verification.state.last = verification.newest.last;
+    if (error == STORAGE_OK) {
+        error = verify_agreement(&verification);
+    }
+    if (error == STORAGE_OK) {
+        *out_state = verification.state;
+        *out_newest = verification.newest;
+    }
+    return error;
+}
+
+enum storage_error verify_entries(const struct database *database, const struct storage_state *state,
+                                  struct storage_message *out_message) {
+    struct log_order sequence = log_order_begin(state, 0, NULL, NULL, out_message);
+    return log_order_end(&sequence, entries_visit(database, 0, log_order_pass, &sequence, out_message));
+}

@@ -1,0 +1,141 @@
+#include "storage/leveldb/zeros_ahead.h"
+
+#include "storage/directory.h"
+#include "storage/file.h"
+#include "storage/leveldb/log_file.h"
+
+#include "server/base/memory.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <linux/magic.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/stat.h>
+#include <sys/vfs.h>
+#include <unistd.h>
+
+enum {
+    PAGE_BYTES = 4096,
+    WRITES_COUNTED = 16,      /* In the average size. */
+    MEMORY_BLOCK_BYTES = 4096 /* In which LevelDB takes memory, and counts it. */
+};
+
+void zeros_ahead_open(struct zeros_ahead *zeros, const char *directory) {
+    *zeros = (struct zeros_ahead){.directory = open(directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC), .log = -1};
+}
+
+static void leave_log(struct zeros_ahead *zeros) {
+    if (zeros->log >= 0) {
+        close(zeros->log);
+    }
+    *zeros = (struct zeros_ahead){.directory = zeros->directory, .log = -1, .write_bytes = zeros->write_bytes};
+}
+
+void zeros_ahead_close(struct zeros_ahead *zeros) {
+    leave_log(zeros);
+    if (zeros->directory >= 0) {
+        close(zeros->directory);
+        zeros->directory = -1;
+    }
+}
+
+/* btrfs and ZFS put each byte that is written elsewhere: zeros ahead are of no use there. */
+static bool is_overwritten_in_place(int file) {
+    enum { ZFS_MAGIC = 0x2fc12fc1 };
+    struct statfs status;
+    return fstatfs(file, &status) == 0 && status.f_type != BTRFS_SUPER_MAGIC && status.f_type != ZFS_MAGIC;
+}
+
+static void open_log(struct zeros_ahead *zeros) {
+    char name[32];
+    uint64_t number = zeros->directory < 0 ? 0 : directory_newest_log(zeros->directory);
+    if (number != 0) {
+        snprintf(name, sizeof name, "%06" PRIu64 ".log", number);
+        zeros->log = openat(zeros->directory, name, O_RDWR | O_CLOEXEC);
+    }
+    if (zeros->log >= 0 && !is_overwritten_in_place(zeros->log)) {
+        zeros->fits_bytes = UINT64_MAX;
+    }
+}
+
+/* Moves zeros->end to the end of the log's last record. What is looked at was just written, so it is in memory. It is
+ * read and not mapped: 9p without a cache maps no file that is open for writing. */
+static bool find_end(struct zeros_ahead *zeros, size_t *out_size) {
+    struct stat status;
+    if (fstat(zeros->log, &status) != 0) {
+        return false;
+    }
+    *out_size = (size_t)status.st_size;
+    size_t begin = zeros->end - zeros->end % LOG_FILE_BLOCK_BYTES;
+    if (*out_size < zeros->end) {
+        errno = EBADMSG;
+        return false;
+    }
+    size_t size = *out_size - begin;
+    size_t end = zeros->end - begin;
+    uint8_t *bytes = memory_alloc(size);
+    bool ok = file_read_at(zeros->log, bytes, size, begin);
+    if (ok && !log_file_find_end(bytes, size, &end)) {
+        ok = false;
+        errno = EBADMSG;
+    }
+    int error = errno;
+    free(bytes);
+    errno = error;
+    zeros->end = begin + end;
+    return ok;
+}
+
+/* Page by page: Linux keeps what is written at once together, and would count all of it as written with every sync. */
+static bool write_zeros(int log, size_t from, size_t end) {
+    static const char zeros[PAGE_BYTES];
+    bool ok = true;
+    while (ok && from < end) {
+        size_t next = from - from % PAGE_BYTES + PAGE_BYTES;
+        next = next < end ? next : end;
+        ok = pwrite(log, zeros, next - from, (off_t)from) == (ssize_t)(next - from);
+        from = next;
+    }
+    return ok;
+}
+
+void zeros_ahead_extend(struct zeros_ahead *zeros, uint64_t used_bytes) {
+    /* Less than before: the table of an earlier buffer is made. */
+    uint64_t grown = used_bytes > zeros->used_bytes ? used_bytes - zeros->used_bytes : 0;
+    size_t size = 0;
+    zeros->used_bytes = used_bytes;
+    zeros->write_bytes += grown / WRITES_COUNTED;
+    zeros->write_bytes -= zeros->write_bytes / WRITES_COUNTED;
+    if (zeros->write_bytes > ZEROS_AHEAD_WRITE_BYTES || used_bytes + grown <= zeros->fits_bytes) {
+        return;
+    }
+    if (zeros->log < 0) {
+        open_log(zeros);
+    }
+    if (zeros->log < 0 || zeros->fits_bytes == UINT64_MAX) {
+        return;
+    }
+    bool ok = find_end(zeros, &size);
+    if (ok && size - zeros->end < ZEROS_AHEAD_LEFT_BYTES) {
+        /* Only behind all that is there. */
+        ok = write_zeros(zeros->log, size, size + ZEROS_AHEAD_BYTES);
+        size += ZEROS_AHEAD_BYTES;
+    }
+    /* When there was no room, nothing more is reserved in this log. */
+    zeros->fits_bytes = ok ? used_bytes + (size - zeros->end) - MEMORY_BLOCK_BYTES : UINT64_MAX;
+}
+
+bool zeros_ahead_cut(struct zeros_ahead *zeros) {
+    size_t size = 0;
+    if (zeros->log < 0) {
+        return true;
+    }
+    bool ok = find_end(zeros, &size) &&
+              (zeros->end == size || (ftruncate(zeros->log, (off_t)zeros->end) == 0 && fdatasync(zeros->log) == 0));
+    int error = errno;
+    leave_log(zeros);
+    errno = error;
+    return ok;
+}

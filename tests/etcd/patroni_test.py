@@ -1,0 +1,128 @@
+"""Debian's Patroni and PostgreSQL on three raftd, unmodified."""
+
+import json
+import os
+import re
+import shutil
+import subprocess
+import time
+import unittest
+
+import comparison  # noqa: F401  (finds the harness)
+import harness
+from harness import ROOT, ClusterTest, wait_for
+from pair import LOOP, TTL, Server, Watchman, Writer, primary, sql, wait_synchronous
+
+
+class Load(harness.Writer):
+    """Others who use the same raftd, as fast as it answers."""
+
+    def command(self, key, number):
+        return {"put": {"key": "bG9hZA==", "value": "MTIzNDU2Nzg="}}
+
+
+class PatroniTest(ClusterTest):
+    def end(self, cluster):
+        for server in getattr(self, "servers", []):
+            server.stop()
+            if self.has_failed():
+                print(f"--- log of {server.name} (last lines)\n" + "\n".join(server.log().splitlines()[-60:]))
+        super().end(cluster)
+
+    def has_failed(self):
+        result = getattr(self._outcome, "result", None)
+        return result and any(test is self for test, _ in result.failures + result.errors)
+
+    def test_postgresql_stays_available(self):
+        cluster = self.cluster(3, heartbeat="100ms", election="1s", extra=["--machine", "etcd"]).start()
+        hosts = [f"127.0.0.1:{node.port}" for node in cluster.nodes]
+        self.servers = [Server(name, cluster.directory, hosts) for name in ("one", "two")]
+        one, two = self.servers
+        one.start()
+        self.assertIs(primary([one]), one)
+        two.start()
+        wait_synchronous(two)
+        self.assertIsNotNone(sql(self.servers, "create table rows (number integer primary key)"))
+        watchman, writer = Watchman(self.servers), Writer(self.servers)
+
+        self.restart_all_nodes(cluster)
+        self.assertEqual(watchman.seen, ["one"], "one stayed the primary all the time")
+
+        status, text = one.look("/switchover", "POST", json.dumps({"leader": "one", "candidate": "two"}))
+        self.assertEqual(status, 200, text)
+        wait_for(two.is_primary, "two is the primary")
+        wait_synchronous(one)
+
+        before = time.monotonic()
+        two.kill()
+        wait_for(one.is_primary, "one takes over", 2 * TTL)
+        self.assertGreater(time.monotonic() - before, TTL - 2 * LOOP, "not before the lease was over")
+        two.start()
+        wait_synchronous(two)
+
+        writer.stop()
+        watchman.stop()
+        self.assertEqual(watchman.two, [], "never were there two primaries")
+        self.assertEqual([name for name in watchman.seen if name], ["one", "two", "one"])
+        there = {int(line) for line in wait_for(lambda: sql(self.servers, "select number from rows"), "rows are read").split()}
+        self.assertGreater(len(writer.acknowledged), 50)
+        self.assertEqual([number for number in writer.acknowledged if number not in there], [], "what was acknowledged is there")
+
+    def test_with_certificates_and_a_password(self):
+        cluster = self.cluster(1, extra=["--machine", "etcd"], urls=lambda ports: [f"https://localhost:{ports[0]}"])
+        node, certs = cluster.nodes[0], os.path.join(cluster.directory, "certs")
+        subprocess.run([os.path.join(ROOT, "server", "certs.sh"), certs, "1"], check=True, capture_output=True)
+        tokens = os.path.join(cluster.directory, "tokens")
+        with open(tokens, "w", encoding="ascii") as file:
+            file.write("write s3cret patroni\npeer others\n")
+        node.arguments[node.arguments.index("--client-url") + 1] = f"https://localhost:{node.port}"
+        node.arguments += ["--tls-cert", f"{certs}/node1.pem", "--tls-key", f"{certs}/node1.key", "--token-file", tokens]
+        node.start()
+        access = f', protocol: https, cacert: "{cluster.directory}/ca.pem", username: patroni, password: s3cret'
+        shutil.copy(f"{certs}/ca.pem", cluster.directory)
+        self.servers = [Server("one", cluster.directory, [f"localhost:{node.port}"], access)]
+        self.servers[0].start()
+        primary(self.servers)
+
+    def test_a_member_that_patroni_talks_to_is_removed(self):
+        cluster = self.cluster(3, heartbeat="100ms", election="1s", extra=["--machine", "etcd"]).start()
+        self.servers = [Server("one", cluster.directory, [f"127.0.0.1:{node.port}" for node in cluster.nodes]).start()]
+        primary(self.servers)
+        first = self.asked_next(cluster.nodes)
+        others = [node for node in cluster.nodes if node is not first]
+        self.assertEqual(others[0].ask("DELETE", f"/v1/members/{first.number}").status, 200)
+        for _ in range(3):
+            self.asked_next(others)
+            self.assertTrue(self.servers[0].is_primary())
+        self.assertNotIn("demot", self.servers[0].log())
+
+    def asked_next(self, nodes):
+        """The node that renews Patroni's lease next."""
+        def renewals(node):
+            return re.search(r'requests_total{route="propose",status="2xx"} (\d+)', node.ask("GET", "/metrics").body.decode())[1]
+        before = [renewals(node) for node in nodes]
+        return wait_for(lambda: next((node for node, count in zip(nodes, before) if renewals(node) != count), None),
+                        "Patroni renews its lease", 2 * LOOP + 10)
+
+    def restart_all_nodes(self, cluster):
+        """Under load raftd's leader dies, then each node is restarted in turn."""
+        load = [Load(node, "load") for node in cluster.nodes]
+        for each in load:
+            each.start()
+        leader = cluster.leader()
+        leader.kill()
+        cluster.leader()
+        leader.start()
+        cluster.wait_ready()
+        for node in cluster.nodes:
+            node.stop()
+            time.sleep(1)
+            node.start()
+            cluster.wait_ready()
+        for each in load:
+            each.stop()
+            self.assertGreater(len(each.acknowledged), 0)
+
+
+if __name__ == "__main__":
+    unittest.main()

@@ -1,0 +1,180 @@
+"""Random requests, drawn from a seed, to etcd and to raftd: GATEWAY_SEEDS=N of them, GATEWAY_SEED the first."""
+
+import base64
+import json
+import os
+import random
+import unittest
+
+from comparison import Both, Watch, wait_for
+
+KEYS = [b"a", b"a\x00", b"aa", b"ab", b"b", b"ba", b"c", b"\x00", b"\xff", b"\xff\xff", b"k/1", b"k/2", b"k/3", b"k0"]
+ENDS = [b"", b"\x00", b"b", b"a", b"c", b"k0", b"k/2", b"\xff", b"aa"]
+VALUES = [b"", b"1", b"2", b"x" * 50, b"\x00\xff", b"10"]
+LEASES = [7001, 7002, 7003, 7004]
+SORTS = [("sort_order", ["NONE", "ASCEND", "DESCEND", 0, 1, 2]), ("sort_target", ["KEY", "VERSION", "CREATE", "MOD", "VALUE", 0, 1, 2, 3, 4])]
+
+
+def text(data):
+    return base64.b64encode(data).decode()
+
+
+class Draw:
+    """Requests of one seed. Names and numbers are written in all the ways that are allowed."""
+
+    def __init__(self, seed):
+        self.random = random.Random(seed)
+        self.revision = 1
+
+    def maybe(self, chance=0.3):
+        return self.random.random() < chance
+
+    def number(self, value):
+        return value if self.maybe(0.5) else str(value)
+
+    def near(self):
+        return self.number(max(0, self.revision + self.random.randint(-8, 2)))
+
+    def spell(self, body):
+        """Some members in camelCase."""
+        if not self.maybe(0.2):
+            return body
+        return {name.split("_")[0] + "".join(part.capitalize() for part in name.split("_")[1:]): value for name, value in body.items()}
+
+    def key_and_end(self, chance=0.6):
+        body = {"key": text(self.random.choice(KEYS))}
+        if self.maybe(chance):
+            body["range_end"] = text(self.random.choice(ENDS))
+        if self.maybe(0.02):
+            del body["key"]
+        return body
+
+    def range(self):
+        body = self.key_and_end()
+        if self.maybe():
+            body["limit"] = self.number(self.random.randint(0, 4))
+        if self.maybe(0.4):
+            body["revision"] = self.near()
+        for name, values in SORTS:
+            if self.maybe():
+                body[name] = self.random.choice(values)
+        for name in ("serializable", "keys_only", "count_only"):
+            if self.maybe(0.15):
+                body[name] = True
+        for name in ("min_mod_revision", "max_mod_revision", "min_create_revision", "max_create_revision"):
+            if self.maybe(0.1):
+                body[name] = self.near()
+        return self.spell(body)
+
+    def put(self):
+        body = {"key": text(self.random.choice(KEYS)), "value": text(self.random.choice(VALUES))}
+        if self.maybe():
+            body["lease"] = self.number(self.random.choice([*LEASES, 0]))
+        if self.maybe():
+            body["prev_kv"] = True
+        if self.maybe(0.1):
+            body["ignore_value"] = True
+            if self.maybe(0.8):
+                del body["value"]
+        if self.maybe(0.1):
+            body["ignore_lease"] = True
+        return self.spell(body)
+
+    def delete(self):
+        body = self.key_and_end(0.4)
+        if self.maybe():
+            body["prev_kv"] = True
+        return self.spell(body)
+
+    def compare(self):
+        name, number, value = self.random.choice([
+            ("VERSION", 0, ("version", self.number(self.random.randint(0, 3)))), ("CREATE", 1, ("create_revision", self.near())),
+            ("CREATE", 1, ("create_revision", self.number(0))), ("MOD", 2, ("mod_revision", self.near())),
+            ("VALUE", 3, ("value", text(self.random.choice(VALUES)))), ("LEASE", 4, ("lease", self.number(self.random.choice([*LEASES, 0]))))])
+        body = {"target": self.random.choice([name, number]), "key": text(self.random.choice(KEYS))}
+        if self.maybe(0.9):
+            body[value[0]] = value[1]
+        if self.maybe(0.6):
+            body["result"] = self.random.choice(["EQUAL", "GREATER", "LESS", "NOT_EQUAL", 0, 1, 2, 3])
+        if self.maybe(0.2):
+            body["range_end"] = text(self.random.choice(ENDS))
+        return self.spell(body)
+
+    def operation(self, depth):
+        kind = self.random.choices(["range", "put", "delete_range", "txn"], [3, 5, 2, 1 if depth < 3 else 0])[0]
+        made = {"range": self.range, "put": self.put, "delete_range": self.delete, "txn": lambda: self.txn(depth + 1)}[kind]()
+        return self.spell({f"request_{kind}": made})
+
+    def txn(self, depth=0):
+        body = {}
+        if self.maybe(0.7):
+            body["compare"] = [self.compare() for _ in range(self.random.choice([1, 1, 1, 2, 3]))]
+        for branch in ("success", "failure"):
+            if self.maybe(0.8):
+                body[branch] = [self.operation(depth) for _ in range(self.random.choice([0, 1, 1, 2, 3, 4]))]
+        return body
+
+    def survivable(self):
+        """A transaction that does not end etcd: one that deletes all keys from one on, and then wants to keep the value of one, does."""
+        while True:
+            body = self.txn()
+            written = json.dumps(body)
+            if "ignore" not in written or '"AA=="' not in written:
+                return body
+
+    def request(self):
+        lease = {"ID": self.number(self.random.choice(LEASES))}
+        return self.random.choices([
+            ("/v3/kv/range", self.range()), ("/v3/kv/put", self.put()), ("/v3/kv/deleterange", self.delete()), ("/v3/kv/txn", self.survivable()),
+            ("/v3/lease/grant", {"TTL": self.number(self.random.randint(600, 900)), **lease}),
+            (self.random.choice(["/v3/lease/revoke", "/v3/kv/lease/revoke"]), lease), ("/v3/lease/keepalive", lease),
+            (self.random.choice(["/v3/lease/timetolive", "/v3/kv/lease/timetolive"]), {**lease, "keys": True}),
+            ("/v3/kv/compaction", {"revision": self.near()})], [20, 25, 8, 30, 6, 2, 2, 3, 0.7])[0]
+
+
+def tidy(answer):
+    """Beside names: seconds that may have passed, and the order of a lease's keys, which etcd draws."""
+    if isinstance(answer, dict):
+        answer = {name: tidy(member) for name, member in answer.items() if name not in ("cluster_id", "member_id", "raft_term")}
+        if "grantedTTL" in answer:
+            answer.pop("TTL", None)
+            answer["keys"] = sorted(answer.get("keys", []))
+    elif isinstance(answer, list):
+        answer = [tidy(element) for element in answer]
+    return answer
+
+
+class RandomTest(unittest.TestCase):
+    def test_random_requests_get_the_same_answers(self):
+        first, count = int(os.environ.get("GATEWAY_SEED", "1")), int(os.environ.get("GATEWAY_SEEDS", "4"))
+        for seed in range(first, first + count):
+            with self.subTest(seed=seed):
+                both = Both()
+                try:
+                    self.run_seed(both, seed, int(os.environ.get("GATEWAY_REQUESTS", "1500")))
+                finally:
+                    both.close()
+
+    def run_seed(self, both, seed, count):
+        draw = Draw(seed)
+        watched = {"create_request": {"key": text(b"\x00"), "range_end": text(b"\x00"), "prev_kv": True}}
+        narrow = {"create_request": {"key": text(b"a"), "range_end": text(b"b"), "filters": ["NOPUT"]}}
+        watches = [[Watch(node, body) for node in both.nodes] for body in (watched, narrow)]
+        for _ in range(count):
+            answer = both.ask(*draw.request(), tidy=tidy)
+            header = answer.get("header") or answer.get("result", {}).get("header") or {}
+            draw.revision = int(header.get("revision", draw.revision))
+        for ours, theirs in watches:
+            try:
+                wait_for(lambda a=ours, b=theirs: len(a.events()) == len(b.events()), "as many events", 5)
+            except AssertionError:
+                pass
+            self.assertEqual(ours.events(), theirs.events())
+            self.assertEqual([message["result"].get("header", {}).get("revision") for message in ours.messages],
+                             [message["result"].get("header", {}).get("revision") for message in theirs.messages])
+            ours.close()
+            theirs.close()
+
+
+if __name__ == "__main__":
+    unittest.main()

@@ -1,0 +1,49 @@
+#!/usr/bin/env bash
+# The compose file for several hosts, on one of them, as docs/containers.md says: tokens in a mounted folder, status and a backup by `exec`,
+# a revoked token, and TLS.
+set -euo pipefail
+cd "$(dirname "$0")/../../.."
+host=$(mktemp -d)
+cp server/package/docker-compose.host.yml "$host/docker-compose.yml"
+# shellcheck disable=SC2034
+compose_file=$host/docker-compose.yml
+# shellcheck source=tests/packaging/docker/common.sh
+. tests/packaging/docker/common.sh
+trap 'finish; rm -rf "$log" "$host"' EXIT
+if (exec 3<>/dev/tcp/127.0.0.1/8001) 2>/dev/null; then
+    skip "port 8001 is taken"
+fi
+
+make image >"$log" 2>&1 || { tail -n 30 "$log" >&2; fail "make image builds it"; }
+check "make image builds it"
+server/certs.sh "$host/certs" 1 >/dev/null
+cd "$host"
+printf 'ID=1\nCLUSTER=1=http://127.0.0.1:8001\n' >.env
+from_page 'openssl rand'
+RAFTCTL_TOKEN=$(sed -n 's/^admin //p' secrets/tokens)
+export RAFTCTL_TOKEN
+from_page 'chmod 400 secrets/tokens'
+until_true 60 "it is healthy" healthy 1
+[ "$(curl -s -o /dev/null -w '%{http_code}' http://127.0.0.1:8001/v1/status)" = 401 ] || fail "it asks for a token"
+check "it asks for a token"
+"${compose[@]}" exec -T -e RAFTCTL_TOKEN raftd raftctl status >"$log" 2>&1 || fail "raftctl has one by exec"
+check "raftctl has one by exec"
+"${compose[@]}" exec -T -e RAFTCTL_TOKEN raftd raftctl snapshot save - >raftd.snapshot 2>"$log" || fail "it is backed up"
+[ -s raftd.snapshot ] || fail "it is backed up"
+check "it is backed up"
+
+reader=$(sed -n 's/^read //p' secrets/tokens)
+reader_gets() { # STATUS
+    [ "$(curl -s -m 10 -o /dev/null -w '%{http_code}' -H "Authorization: Bearer $reader" http://127.0.0.1:8001/v1/status)" = "$1" ]
+}
+until_true 20 "a token works" reader_gets 200
+sed -i '/^read /d' secrets/tokens # sed renames a new file over the old one.
+until_true 20 "a revoked token stops working" reader_gets 401
+
+"${compose[@]}" down --volumes >"$log" 2>&1 || fail "the container is removed"
+cp certs/node1/* secrets
+from_page RAFTD_TLS_CERT
+until_true 60 "with a certificate beside the tokens, it speaks TLS" curl -sf -m 10 --cacert certs/ca.pem https://127.0.0.1:8001/readyz
+"${compose[@]}" exec -T -e RAFTCTL_TOKEN raftd raftctl status >"$log" 2>&1 || fail "raftctl speaks TLS by exec"
+check "raftctl speaks TLS by exec"
+echo "the container of one host: $checks checks passed"

@@ -1,0 +1,24 @@
+#!/usr/bin/env bash
+# A change to the manual, or to what starts a cluster, compiles nothing. It builds a copy of the tree, and moves no tag.
+set -euo pipefail
+cd "$(dirname "$0")/../../.."
+# shellcheck source=tests/packaging/docker/common.sh
+. tests/packaging/docker/common.sh
+copy=$(mktemp -d)
+trap 'rm -rf "$log" "$copy"' EXIT
+diagnose() {
+    tail -n 30 "$log"
+}
+
+layers() { # Of the stage that compiles.
+    docker build -q --target build ${DEBIAN:+--build-arg "DEBIAN=$DEBIAN"} . 2>"$log" | xargs docker image inspect -f '{{.RootFS.Layers}}'
+}
+
+cp -a Dockerfile .dockerignore Makefile VERSION README.md .ci admin-ui api docs server storage "$copy"
+cd "$copy"
+before=$(layers) || fail "the image builds"
+find . -name '*.md' -print0 | xargs -0 sed -i '1i changed'
+echo '# changed' | tee -a server/package/{.env,*.yml,man/*.in} >/dev/null
+[ "$(layers)" = "$before" ] || fail "a changed page of the manual compiles nothing"
+check "a changed page of the manual compiles nothing"
+echo "the image: $checks checks passed"

@@ -1,0 +1,143 @@
+/* No error that promises "no effect" follows a command that has left the node. */
+#include "api/grpc/outcome.h"
+#include "server/machine/etcd/service_request.h"
+#include "tests/unit/api/etcd/rpc.h"
+
+static const struct {
+    const char *path;
+    const struct etcd_message *shape; /* NULL: that of `call`. */
+    enum etcd_call call;
+    const char *text;
+} writes[] = {
+    {"/etcdserverpb.KV/Put", NULL, ETCD_CALL_PUT, "{\"key\":\"YQ==\"}"},
+    {"/etcdserverpb.Lease/LeaseKeepAlive", NULL, ETCD_CALL_KEEPALIVE, "{\"ID\":9}"},
+    {"/etcdserverpb.Cluster/MemberRemove", &etcd_member_request_shape, 0, "{\"ID\":3}"},
+    {"/etcdserverpb.Maintenance/MoveLeader", &etcd_move_leader_request_shape, 0, "{\"targetID\":3}"},
+    {"/v3lockpb.Lock/Lock", &etcd_lock_request_shape, 0, "{\"name\":\"YQ==\"}"},
+    {"/v3lockpb.Lock/Unlock", &etcd_unlock_request_shape, 0, "{\"key\":\"YQ==\"}"},
+};
+enum { WRITES = sizeof writes / sizeof writes[0], PUT = 0, LOCK = 4 };
+
+static void post_ok(struct harness *harness, const char *path, const char *body) {
+    struct reply reply = post(harness, path, body);
+    ck_assert_uint_eq(reply.status, 200);
+    reply_free(&reply);
+}
+
+static struct caller *begin(void) {
+    struct harness *harness = gateway_begin();
+    post_ok(harness, "/v3/kv/put", "{\"key\":\"YQ==\"}");
+    return caller_open(harness);
+}
+
+static void end(struct caller *caller) {
+    struct harness *harness = caller->harness;
+    caller_close(caller);
+    gateway_end(harness);
+}
+
+/* Returns once the node has received `requests` requests of the call. */
+static struct call_reply *begin_write(struct caller *caller, size_t row, const char *hasleader, size_t requests) {
+    const struct node *node = caller->harness->node;
+    size_t wanted = node->call_count + requests;
+    size_t size;
+    const struct etcd_message *shape = writes[row].shape;
+    char *message = encode(shape != NULL ? shape : etcd_request_shape(writes[row].call), writes[row].text, &size);
+    struct call_reply *reply = caller_begin(caller, writes[row].path, message, size, false, "hasleader", hasleader);
+    free(message);
+    for (int i = 0; i < 1000 && node->call_count < wanted; i++) {
+        caller_turn(caller);
+    }
+    ck_assert_uint_eq(node->call_count, wanted);
+    return reply;
+}
+
+static void lose_leader(struct caller *caller, uint64_t for_ms) {
+    caller->harness->node->leader = 0;
+    caller_turn(caller);
+    caller->harness->now_ms += for_ms;
+}
+
+static void check_unavailable(struct caller *caller, struct call_reply *reply, const char *text) {
+    caller_await(caller, reply);
+    ck_assert_str_eq(reply->status, "14");
+    ck_assert_str_eq(reply->text, text);
+}
+
+START_TEST(hasleader_reports_no_leader_only_for_a_withdrawn_command) {
+    for (int forwarded = 0; forwarded < 2; forwarded++) {
+        struct caller *caller = begin();
+        caller->harness->node->hold = true;
+        caller->harness->node->forwarded = forwarded;
+        struct call_reply *reply = begin_write(caller, (size_t)_i, "true", 1);
+        lose_leader(caller, GRPC_LEADERLESS_MS);
+        check_unavailable(caller, reply, forwarded ? GRPC_LEADER_FAILED : "etcdserver: no leader");
+        end(caller);
+    }
+}
+END_TEST
+
+START_TEST(a_problem_with_an_unknown_outcome_is_a_timeout) {
+    struct caller *caller = begin();
+    problem_set(&caller->harness->node->problem, PROBLEM_NOT_READY, true, "the node was removed");
+    check_unavailable(caller, begin_write(caller, (size_t)_i, "false", 1), GRPC_LEADER_FAILED);
+    problem_set(&caller->harness->node->problem, PROBLEM_OVERLOADED, true, "too many");
+    check_unavailable(caller, begin_write(caller, (size_t)_i, "false", 1), GRPC_TIMED_OUT);
+    end(caller);
+}
+END_TEST
+
+START_TEST(a_lock_that_has_put_its_key_never_reports_no_leader) {
+    struct caller *caller = begin();
+    post_ok(caller->harness, "/v3/lock/lock", writes[LOCK].text);
+    struct call_reply *reply = begin_write(caller, LOCK, _i == 0 ? "true" : "false", 3); /* Grant, put, read. */
+    lose_leader(caller, _i == 0 ? GRPC_LEADERLESS_MS : GATEWAY_LEADERLESS_MS);
+    check_unavailable(caller, reply, GRPC_LEADER_FAILED);
+    end(caller);
+}
+END_TEST
+
+START_TEST(a_bad_second_message_does_not_reject_a_forwarded_command) {
+    struct caller *caller = begin();
+    caller->harness->node->hold = caller->harness->node->forwarded = true;
+    struct call_reply *reply = begin_write(caller, PUT, "false", 1);
+    static const char compressed[] = "\0\0\5\0\0\0\0\0\1" /* DATA of stream 1 */
+                                     "\1\0\0\0\0";
+    ck_assert(caller_send(caller, compressed, sizeof compressed - 1));
+    caller_await(caller, reply);
+    ck_assert_str_eq(reply->status, "2");
+    end(caller);
+}
+END_TEST
+
+START_TEST(a_dropped_response_reports_that_the_command_was_applied) {
+    struct harness *harness = gateway_create();
+    harness->options.command_bytes_max = 1024 * 1024;
+    harness_start(harness);
+    struct caller *caller = caller_open(harness);
+    char body[100000];
+    snprintf(body, sizeof body, "{\"key\":\"YQ==\",\"value\":\"%096000d\"}", 0);
+    post_ok(harness, "/v3/kv/put", body);
+    struct allowance before = harness->api->answers;
+    size_t held = 0;
+    while (allowance_grow(&harness->api->answers, &held, held + 1024)) {
+    }
+    struct call_reply *reply = begin_call(caller, writes[PUT].path, etcd_request_shape(ETCD_CALL_PUT),
+                                          "{\"key\":\"YQ==\",\"prev_kv\":true}", true);
+    caller_await(caller, reply);
+    ck_assert_str_eq(reply->status, "2");
+    ck_assert_str_eq(reply->text, GRPC_RESPONSE_DROPPED);
+    harness->api->answers = before;
+    end(caller);
+}
+END_TEST
+
+static void add_tests(TCase *tcase) {
+    tcase_add_loop_test(tcase, hasleader_reports_no_leader_only_for_a_withdrawn_command, 0, WRITES);
+    tcase_add_loop_test(tcase, a_problem_with_an_unknown_outcome_is_a_timeout, 0, WRITES);
+    tcase_add_loop_test(tcase, a_lock_that_has_put_its_key_never_reports_no_leader, 0, 2);
+    tcase_add_test(tcase, a_bad_second_message_does_not_reject_a_forwarded_command);
+    tcase_add_test(tcase, a_dropped_response_reports_that_the_command_was_applied);
+}
+
+CHECK_MAIN(add_tests)

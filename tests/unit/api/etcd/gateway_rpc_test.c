@@ -1,0 +1,503 @@
+/* etcd's services by gRPC, on loopback sockets. Messages are written here as JSON: the tables of the messages turn them
+ * into protobuf, and the answers back. */
+#include "tests/unit/api/etcd/rpc.h"
+
+#include "server/machine/etcd/service_request.h"
+#include "server/machine/etcd/store.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+/* A whole call of the machine's, and its answer. */
+static void check_machine(struct caller *caller, const char *path, enum etcd_call call, const char *text,
+                          const char *answer) {
+    struct call_reply *reply = begin_call(caller, path, etcd_request_shape(call), text, true);
+    size_t at = 0;
+    caller_await(caller, reply);
+    ck_assert_str_eq(reply->status, "0");
+    check_message(reply, &at, etcd_response_shape(call), answer);
+    ck_assert_uint_eq(at, reply->size);
+}
+
+static void check_failure(struct caller *caller, const char *path, const struct etcd_message *shape, const char *text,
+                          const char *code, const char *why) {
+    struct call_reply *reply = begin_call(caller, path, shape, text, true);
+    caller_await(caller, reply);
+    ck_assert_str_eq(reply->status, code);
+    ck_assert_str_eq(reply->text, why);
+    ck_assert_uint_eq(reply->size, 0);
+}
+
+static void put(struct caller *caller, const char *text) {
+    check_machine(caller, "/etcdserverpb.KV/Put", ETCD_CALL_PUT, text, NULL);
+    struct node *node = caller->harness->node;
+    node->status.applied_index = node->highest_index;
+}
+
+/* -- Calls -- */
+
+START_TEST(a_recorded_connection_is_answered) {
+    /* What etcdctl 3.4 sends for `put a 1`: the preface, SETTINGS and their ACK, HEADERS, DATA, and the ACK of a PING. */
+    static const char begin[] = "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n";
+    static const unsigned char sent[] = {
+        0x00, 0x00, 0x00, 0x04, 0x00, 0x00, 0x00, 0x00, 0x00, 0x00, 0x00, 0x00, 0x04, 0x01, 0x00, 0x00, 0x00, 0x00, 0x00,
+        0x00, 0x69, 0x01, 0x04, 0x00, 0x00, 0x00, 0x01, 0x83, 0x86, 0x45, 0x8f, 0x60, 0xa9, 0x24, 0x88, 0x2d, 0x9d, 0xcb,
+        0x65, 0x71, 0xaf, 0x9b, 0x8b, 0x1a, 0xed, 0x4f, 0x41, 0x8a, 0x08, 0x9d, 0x5c, 0x0b, 0x81, 0x70, 0xdc, 0x13, 0x2e,
+        0xbf, 0x5f, 0x8b, 0x1d, 0x75, 0xd0, 0x62, 0x0d, 0x26, 0x3d, 0x4c, 0x4d, 0x65, 0x64, 0x7a, 0x8b, 0x9a, 0xca, 0xc8,
+        0xb4, 0xc7, 0x60, 0x2b, 0xb2, 0xca, 0xec, 0xff, 0x40, 0x02, 0x74, 0x65, 0x86, 0x4d, 0x83, 0x35, 0x05, 0xb1, 0x1f,
+        0x40, 0x89, 0x9a, 0xca, 0xc8, 0xb2, 0x4d, 0x49, 0x4f, 0x6a, 0x7f, 0x86, 0x69, 0xf7, 0x9e, 0x0b, 0x6e, 0x5b, 0x40,
+        0x8d, 0x25, 0x06, 0x2d, 0x49, 0x58, 0x75, 0x99, 0x6e, 0xe5, 0xb1, 0x06, 0x3d, 0x5f, 0x03, 0x33, 0x2e, 0x34, 0x00,
+        0x00, 0x0b, 0x00, 0x01, 0x00, 0x00, 0x00, 0x01, 0x00, 0x00, 0x00, 0x00, 0x06, 0x0a, 0x01, 0x61, 0x12, 0x01, 0x31,
+        0x00, 0x00, 0x08, 0x06, 0x00, 0x00, 0x00, 0x00, 0x00, 0x02, 0x04, 0x10, 0x10, 0x09, 0x0e, 0x07, 0x07};
+    struct harness *harness = gateway_begin();
+    struct caller *caller = caller_open(harness);
+    ck_assert(caller_send(caller, begin, sizeof begin - 1));
+    ck_assert(caller_send(caller, sent, sizeof sent));
+    /* The answer is read by nghttp2, which must believe that it has asked. */
+    const uint8_t *own;
+    struct call_reply *reply = caller_begin(caller, "/etcdserverpb.KV/Put", "", 0, true, NULL, NULL);
+    while (nghttp2_session_mem_send(caller->session, &own) > 0) {
+    }
+    caller_await(caller, reply);
+    ck_assert_str_eq(reply->status, "0");
+    ck_assert_str_eq(reply->type, "application/grpc");
+    size_t at = 0;
+    check_message(reply, &at, etcd_response_shape(ETCD_CALL_PUT), "{" HEADER("2") "}");
+    ck_assert_str_eq(fake_node_last(harness->node)->texts[0], "{\"put\":{\"key\":\"YQ==\",\"value\":\"MQ==\"}}");
+    caller_close(caller);
+    gateway_end(harness);
+}
+END_TEST
+
+START_TEST(keys_and_leases_mean_the_same_as_in_json) {
+    struct harness *harness = gateway_begin();
+    struct caller *caller = caller_open(harness);
+    check_machine(caller, "/etcdserverpb.Lease/LeaseGrant", ETCD_CALL_GRANT, "{\"TTL\":60,\"ID\":9}",
+                  "{" HEADER("1") ",\"ID\":\"9\",\"TTL\":\"60\"}");
+    put(caller, "{\"key\":\"YQ==\",\"value\":\"MQ==\",\"lease\":9}");
+    check_machine(
+        caller, "/etcdserverpb.KV/Range", ETCD_CALL_RANGE, "{\"key\":\"YQ==\"}",
+        "{" HEADER("2") ",\"kvs\":[{\"key\":\"YQ==\",\"create_revision\":\"2\",\"mod_revision\":\"2\",\"version\":"
+                        "\"1\",\"value\":\"MQ==\",\"lease\":\"9\"}],\"count\":\"1\"}");
+    check_machine(caller, "/etcdserverpb.KV/Txn", ETCD_CALL_TXN,
+                  "{\"compare\":[{\"target\":\"MOD\",\"key\":\"YQ==\"}],\"failure\":[{\"request_range\":{\"key\":\"YQ==\","
+                  "\"count_only\":true}},{\"request_delete_range\":{\"key\":\"YQ==\"}}]}",
+                  "{" HEADER("3") ",\"responses\":[{\"response_range\":{\"header\":{\"revision\":\"2\"},\"count\":\"1\"}},"
+                                  "{\"response_delete_range\":{\"header\":{\"revision\":\"3\"},\"deleted\":\"1\"}}]}");
+    check_failure(caller, "/etcdserverpb.KV/Range", etcd_request_shape(ETCD_CALL_RANGE), "{}", "3",
+                  "etcdserver: key is not provided");
+    check_failure(caller, "/etcdserverpb.KV/Range", etcd_request_shape(ETCD_CALL_RANGE),
+                  "{\"key\":\"YQ==\",\"revision\":9}", "11", "etcdserver: mvcc: required revision is a future revision");
+    check_failure(caller, "/etcdserverpb.KV/Put", etcd_request_shape(ETCD_CALL_PUT), "{\"key\":\"YQ==\",\"lease\":8}", "5",
+                  "etcdserver: requested lease not found");
+    check_failure(caller, "/etcdserverpb.KV/RangeStream", &etcd_empty_request, "{}", "12",
+                  "unknown method /etcdserverpb.KV/RangeStream");
+    caller_close(caller);
+    gateway_end(harness);
+}
+END_TEST
+
+START_TEST(a_large_value_is_taken_and_a_larger_one_refused_in_etcds_words) {
+    struct harness *harness = gateway_begin();
+    struct caller *caller = caller_open(harness);
+    enum { MOST = 1536 * 1024 };
+    struct etcd_put request = {.key = {"a", 1}};
+    char *value = memory_zalloc(MOST + 1);
+    for (size_t size = MOST - 8; size <= MOST + 1; size += 9) {
+        struct protobuf_writer writer = {0};
+        request.value = (struct json_span){value, size};
+        protobuf_write(etcd_request_shape(ETCD_CALL_PUT), &request, &writer);
+        size_t all;
+        char *message = protobuf_take(&writer, &all);
+        struct call_reply *reply = caller_begin(caller, "/etcdserverpb.KV/Put", message, all, true, NULL, NULL);
+        free(message);
+        caller_await(caller, reply);
+        ck_assert_str_eq(reply->status, size < MOST ? "0" : "3");
+        ck_assert_str_eq(reply->text, size < MOST ? "" : "etcdserver: request is too large");
+    }
+    harness->node->status.applied_index = harness->node->highest_index;
+    struct call_reply *range =
+        begin_call(caller, "/etcdserverpb.KV/Range", etcd_request_shape(ETCD_CALL_RANGE), "{\"key\":\"YQ==\"}", true);
+    caller_await(caller, range);
+    ck_assert_str_eq(range->status, "0");
+    ck_assert_uint_gt(range->size, MOST - 8);
+    ck_assert_uint_lt(range->size, MOST + 100);
+    ck_assert_uint_eq(harness->node->state_holds_taken, 1); /* The response outlives the turn. */
+    free(value);
+    caller_close(caller);
+    gateway_end(harness);
+}
+END_TEST
+
+/* Written while it is sent: the bytes are those of one message, whatever is changed meanwhile. */
+START_TEST(a_long_list_is_of_one_revision) {
+    struct harness *harness = gateway_begin();
+    struct caller *caller = caller_open(harness);
+    char *value = memory_zalloc(40000 + 1);
+    memset(value, 'A', 40000);
+    char *text = memory_alloc(40100);
+    for (int i = 0; i < 40; i++) {
+        snprintf(text, 40100, "{\"key\":\"YWFh%c%c==\",\"value\":\"%s\"}", 'A' + i / 16, "AQgw"[i % 4], value);
+        put(caller, text);
+    }
+    struct call_reply *reply = begin_call(caller, "/etcdserverpb.KV/Range", etcd_request_shape(ETCD_CALL_RANGE),
+                                          "{\"key\":\"YQ==\",\"range_end\":\"Yg==\"}", true);
+    caller_await_bytes(caller, reply, 1000);
+    ck_assert(!reply->closed);
+    put(caller, "{\"key\":\"YWFhAA==\"}");
+    caller_await(caller, reply);
+    ck_assert_str_eq(reply->status, "0");
+    struct etcd_arena arena = {0};
+    struct etcd_why why;
+    struct etcd_range_response response;
+    ck_assert(protobuf_read(&etcd_range_response_shape, (struct json_span){reply->bytes + PREFIX, reply->size - PREFIX},
+                            &response, &arena, &why));
+    ck_assert_int_eq(response.header->revision, 41);
+    ck_assert_int_eq(response.count, (int64_t)response.kvs.count);
+    const struct etcd_key_value *kvs = response.kvs.items;
+    for (size_t i = 0; i < response.kvs.count; i++) {
+        ck_assert_uint_eq(kvs[i].value.size, 30000);
+    }
+    etcd_arena_free(&arena);
+    free(text);
+    free(value);
+    caller_close(caller);
+    gateway_end(harness);
+}
+END_TEST
+
+/* -- Streams -- */
+
+#define KV(key, revision)                                                                                                  \
+    "\"kv\":{\"key\":\"" key "\",\"create_revision\":\"" revision "\",\"mod_revision\":\"" revision "\",\"version\":\"1\"}"
+
+START_TEST(one_stream_has_several_watches) {
+    static const char all[] = "{\"create_request\":{\"key\":\"AA==\",\"range_end\":\"AA==\",\"prev_kv\":true}}";
+    const struct etcd_message *request = &etcd_watch_message_shape;
+    const struct etcd_message *response = &etcd_watch_response_shape;
+    struct harness *harness = gateway_begin();
+    struct caller *caller = caller_open(harness);
+    put(caller, "{\"key\":\"YQ==\"}");
+    size_t at = 0;
+    struct call_reply *reply = begin_call(caller, "/etcdserverpb.Watch/Watch", request,
+                                          "{\"create_request\":{\"key\":\"Yg==\",\"start_revision\":2}}", false);
+    next_message(caller, reply, &at, response, "{" HEADER("2") ",\"created\":true}");
+    say(caller, reply, request, all);
+    next_message(caller, reply, &at, response, "{" HEADER("2") ",\"watch_id\":\"1\",\"created\":true}");
+    put(caller, "{\"key\":\"Yw==\"}");
+    next_message(caller, reply, &at, response, "{" HEADER("3") ",\"watch_id\":\"1\",\"events\":[{" KV("Yw==", "3") "}]}");
+    say(caller, reply, request, "{\"progress_request\":{}}");
+    next_message(caller, reply, &at, response, "{" HEADER("3") ",\"watch_id\":\"-1\"}");
+    say(caller, reply, request, "{\"cancel_request\":{\"watch_id\":1}}");
+    next_message(caller, reply, &at, response, "{" HEADER("3") ",\"watch_id\":\"1\",\"canceled\":true}");
+    put(caller, "{\"key\":\"Yw==\"}");
+    put(caller, "{\"key\":\"Yg==\"}");
+    next_message(caller, reply, &at, response, "{" HEADER("5") ",\"events\":[{" KV("Yg==", "5") "}]}");
+    say(caller, reply, request, "{\"create_request\":{\"key\":\"Yg==\",\"watch_id\":7}}");
+    next_message(caller, reply, &at, response, "{" HEADER("5") ",\"watch_id\":\"7\",\"created\":true}");
+    say(caller, reply, request, "{\"create_request\":{\"key\":\"Yg==\",\"watch_id\":7}}");
+    next_message(caller, reply, &at, response,
+                 "{" HEADER("5") ",\"watch_id\":\"-1\",\"created\":true,\"canceled\":true,\"cancel_reason\":"
+                                 "\"mvcc: duplicate watch ID provided on the WatchStream\"}");
+    ck_assert(!reply->closed);
+    caller_close(caller);
+    gateway_end(harness);
+}
+END_TEST
+
+/* As grpcurl does, and whoever has only one thing to ask. */
+START_TEST(who_has_said_all_still_hears) {
+    const struct etcd_message *response = &etcd_watch_response_shape;
+    struct harness *harness = gateway_begin();
+    struct caller *caller = caller_open(harness);
+    size_t at = 0;
+    struct call_reply *reply = begin_call(caller, "/etcdserverpb.Watch/Watch", &etcd_watch_message_shape,
+                                          "{\"create_request\":{\"key\":\"YQ==\"}}", true);
+    next_message(caller, reply, &at, response, "{" HEADER("1") ",\"created\":true}");
+    put(caller, "{\"key\":\"YQ==\"}");
+    next_message(caller, reply, &at, response, "{" HEADER("2") ",\"events\":[{" KV("YQ==", "2") "}]}");
+    ck_assert(!reply->closed);
+    caller_close(caller);
+    gateway_end(harness);
+}
+END_TEST
+
+/* Beyond what an answer of the machine may have, as when a lease ends that has much. */
+START_TEST(a_large_deletion_comes_in_parts_to_who_wants_them) {
+    enum { KEYS = 16, VALUE = 1400000 };
+    struct harness *harness = gateway_begin();
+    struct caller *caller = caller_open(harness);
+    struct call_reply *reply = begin_call(caller, "/etcdserverpb.Watch/Watch", &etcd_watch_message_shape,
+                                          "{\"create_request\":{\"key\":\"AA==\",\"range_end\":\"AA==\",\"prev_kv\":true,"
+                                          "\"fragment\":true,\"filters\":[\"NOPUT\"]}}",
+                                          false);
+    size_t at = 0;
+    next_message(caller, reply, &at, &etcd_watch_response_shape, "{" HEADER("1") ",\"created\":true}");
+    char *text = memory_alloc(VALUE + 100);
+    for (int i = 0; i < KEYS; i++) {
+        int head = snprintf(text, 100, "{\"key\":\"YW%c=\",\"value\":\"", "AEIMQUYcgkosw048"[i]);
+        memset(text + head, 'A', VALUE);
+        strcpy(text + head + VALUE, "\"}");
+        put(caller, text);
+    }
+    free(text);
+    check_machine(caller, "/etcdserverpb.KV/DeleteRange", ETCD_CALL_DELETE, "{\"key\":\"AA==\",\"range_end\":\"AA==\"}",
+                  NULL);
+    size_t events = 0;
+    for (bool more = true; more;) {
+        caller_await_bytes(caller, reply, at + PREFIX);
+        const unsigned char *prefix = (const unsigned char *)reply->bytes + at;
+        size_t size = (size_t)prefix[1] << 24 | (size_t)prefix[2] << 16 | (size_t)prefix[3] << 8 | prefix[4];
+        ck_assert_uint_lt(size, 2 * 1024 * 1024);
+        caller_await_bytes(caller, reply, at + PREFIX + size);
+        struct etcd_arena arena = {0};
+        struct etcd_why why;
+        struct etcd_watch_response response;
+        struct json_span bytes = {reply->bytes + at + PREFIX, size};
+        ck_assert(protobuf_read(&etcd_watch_response_shape, bytes, &response, &arena, &why));
+        events += response.events.count;
+        more = response.fragment;
+        at += PREFIX + size;
+        etcd_arena_free(&arena);
+    }
+    ck_assert_uint_eq(events, KEYS);
+    caller_close(caller);
+    gateway_end(harness);
+}
+END_TEST
+
+/* Nobody may hear of a revision before its events. */
+START_TEST(progress_waits_for_all_watches) {
+    const struct etcd_message *response = &etcd_watch_response_shape;
+    struct harness *harness = gateway_begin();
+    struct caller *caller = caller_open(harness);
+    put(caller, "{\"key\":\"YQ==\"}");
+    size_t at = 0;
+    struct call_reply *reply = begin_call(caller, "/etcdserverpb.Watch/Watch", &etcd_watch_message_shape,
+                                          "{\"create_request\":{\"key\":\"Yg==\"}}", false);
+    next_message(caller, reply, &at, response, "{" HEADER("2") ",\"created\":true}");
+    struct caller *other = caller_open(harness);
+    put(other, "{\"key\":\"Yg==\"}");
+    harness->node->hold = true; /* The watch asks what came, and has no answer. */
+    say(caller, reply, &etcd_watch_message_shape, "{\"progress_request\":{}}");
+    for (int i = 0; i < 20; i++) {
+        caller_turn(caller);
+    }
+    harness->node->hold = false;
+    next_message(caller, reply, &at, response, "{" HEADER("3") ",\"events\":[{" KV("Yg==", "3") "}]}");
+    next_message(caller, reply, &at, response, "{" HEADER("3") ",\"watch_id\":\"-1\"}");
+    caller_close(other);
+    caller_close(caller);
+    gateway_end(harness);
+}
+END_TEST
+
+START_TEST(a_stream_renews_leases_until_its_client_has_said_all) {
+    const struct etcd_message *request = etcd_request_shape(ETCD_CALL_KEEPALIVE);
+    const struct etcd_message *response = etcd_response_shape(ETCD_CALL_KEEPALIVE);
+    struct harness *harness = gateway_begin();
+    struct caller *caller = caller_open(harness);
+    check_machine(caller, "/etcdserverpb.Lease/LeaseGrant", ETCD_CALL_GRANT, "{\"TTL\":60,\"ID\":9}", NULL);
+    size_t at = 0;
+    struct call_reply *reply = begin_call(caller, "/etcdserverpb.Lease/LeaseKeepAlive", request, "{\"ID\":9}", false);
+    next_message(caller, reply, &at, response, "{" HEADER("1") ",\"ID\":\"9\",\"TTL\":\"60\"}");
+    say(caller, reply, request, "{\"ID\":8}"); /* Gone: it has no TTL. */
+    next_message(caller, reply, &at, response, "{" HEADER("1") ",\"ID\":\"8\"}");
+    at = 0;
+    reply = begin_call(caller, "/etcdserverpb.Lease/LeaseKeepAlive", request, "{\"ID\":9}", true);
+    caller_await(caller, reply);
+    ck_assert_str_eq(reply->status, "0");
+    check_message(reply, &at, response, "{" HEADER("1") ",\"ID\":\"9\",\"TTL\":\"60\"}");
+    caller_close(caller);
+    gateway_end(harness);
+}
+END_TEST
+
+/* -- Locks -- */
+
+static void await_revision(struct caller *caller, int64_t revision) {
+    const struct store *store = caller->harness->node->machine_state;
+    for (int i = 0; i < 20000 && store->revision < revision; i++) {
+        caller_turn(caller);
+    }
+    ck_assert_int_eq(store->revision, revision);
+}
+
+/* Its key is the machine's once `revision` is. */
+static struct call_reply *lock(struct caller *caller, int lease, int64_t revision) {
+    char text[100];
+    snprintf(text, sizeof text, "{\"TTL\":60,\"ID\":%d}", lease);
+    check_machine(caller, "/etcdserverpb.Lease/LeaseGrant", ETCD_CALL_GRANT, text, NULL);
+    snprintf(text, sizeof text, "{\"name\":\"YQ==\",\"lease\":%d}", lease);
+    struct call_reply *reply = begin_call(caller, "/v3lockpb.Lock/Lock", &etcd_lock_request_shape, text, true);
+    await_revision(caller, revision);
+    return reply;
+}
+
+START_TEST(a_lock_goes_to_the_next_who_still_waits) {
+    struct harness *harness = gateway_begin();
+    struct caller *first = caller_open(harness);
+    struct caller *second = caller_open(harness);
+    struct caller *third = caller_open(harness);
+    struct call_reply *held = lock(first, 1, 2);
+    caller_await(first, held);
+    ck_assert_str_eq(held->status, "0");
+    ck_assert(!lock(second, 2, 3)->closed);
+    struct call_reply *waits = lock(third, 3, 4);
+    ck_assert(!waits->closed);
+    caller_close(second); /* Its place goes with it. */
+    await_revision(third, 5);
+    struct call_reply *reply =
+        begin_call(first, "/v3lockpb.Lock/Unlock", &etcd_unlock_request_shape, "{\"key\":\"YS8x\"}", true);
+    caller_await(first, reply);
+    ck_assert_str_eq(reply->status, "0");
+    caller_await(third, waits);
+    size_t at = 0;
+    ck_assert_str_eq(waits->status, "0");
+    check_message(waits, &at, &etcd_lock_response_shape, "{" HEADER("6") ",\"key\":\"YS8z\"}");
+    caller_close(third);
+    caller_close(first);
+    gateway_end(harness);
+}
+END_TEST
+
+START_TEST(who_calls_by_a_members_host_is_told_member_urls) {
+    static const char *const authorities[] = {"localhost:8001", "node1.test:8001", "http://node1.test:8001"};
+    struct harness *harness = gateway_begin();
+    harness->node->status.members.count = 1;
+    for (size_t i = 0; i < 3; i++) {
+        struct caller *caller = caller_open(harness);
+        caller->authority = authorities[i];
+        struct call_reply *reply = begin_call(caller, "/etcdserverpb.Cluster/MemberList", &etcd_empty_request, "{}", true);
+        caller_await(caller, reply);
+        ck_assert_str_eq(reply->status, "0");
+        ck_assert_int_eq(memmem(reply->bytes, reply->size, "http://client1.test:8001", 24) != NULL, i == 0);
+        caller_close(caller);
+    }
+    gateway_end(harness);
+}
+END_TEST
+
+/* -- Whoever is gone, or says nothing sensible -- */
+
+static const struct {
+    const char *path;
+    const struct etcd_message *shape; /* NULL: the call's. */
+    enum etcd_call call;
+    const char *text;
+} calls[] = {
+    {"/etcdserverpb.KV/Put", NULL, ETCD_CALL_PUT, "{\"key\":\"YQ==\"}"},
+    {"/etcdserverpb.KV/Range", NULL, ETCD_CALL_RANGE, "{\"key\":\"YQ==\"}"},
+    {"/etcdserverpb.Lease/LeaseKeepAlive", NULL, ETCD_CALL_KEEPALIVE, "{\"ID\":9}"},
+    {"/etcdserverpb.Watch/Watch", &etcd_watch_message_shape, 0, "{\"create_request\":{\"key\":\"YQ==\"}}"},
+    {"/etcdserverpb.Maintenance/HashKV", &etcd_hash_request_shape, 0, "{}"},
+    {"/etcdserverpb.Maintenance/Defragment", &etcd_empty_request, 0, "{}"},
+    {"/etcdserverpb.Maintenance/MoveLeader", &etcd_move_leader_request_shape, 0, "{\"targetID\":3}"},
+    {"/etcdserverpb.Maintenance/Snapshot", &etcd_empty_request, 0, "{}"},
+    {"/etcdserverpb.Cluster/MemberRemove", &etcd_member_request_shape, 0, "{\"ID\":3}"},
+    {"/v3lockpb.Lock/Lock", &etcd_lock_request_shape, 0, "{\"name\":\"YQ==\"}"},
+    {"/v3electionpb.Election/Observe", &etcd_lock_request_shape, 0, "{\"name\":\"YQ==\"}"},
+};
+
+/* `belongs`: the state is this cluster's already, and what is asked first is the call itself. */
+static void hang_up(size_t which, bool belongs) {
+    struct harness *harness = gateway_begin();
+    struct caller *caller = caller_open(harness);
+    if (belongs) {
+        put(caller, "{\"key\":\"YQ==\"}");
+    }
+    size_t before = harness->node->call_count;
+    const struct etcd_message *shape = calls[which].shape;
+    harness->node->hold = true;
+    (void)begin_call(caller, calls[which].path, shape != NULL ? shape : etcd_request_shape(calls[which].call),
+                     calls[which].text, false);
+    for (int i = 0; i < 1000 && harness->node->call_count == before; i++) {
+        caller_turn(caller);
+    }
+    ck_assert_uint_eq(harness->node->call_count, before + 1);
+    caller_close(caller);
+    for (int i = 0; i < 20; i++) {
+        harness_turn(harness);
+    }
+    ck_assert(fake_node_last(harness->node)->cancelled);
+    harness->node->hold = false;
+    gateway_end(harness);
+}
+
+START_TEST(who_hangs_up_is_cancelled) {
+    hang_up((size_t)_i, true);
+    hang_up((size_t)_i, false);
+}
+END_TEST
+
+START_TEST(what_is_no_message_ends_the_call) {
+    struct harness *harness = gateway_begin();
+    struct caller *caller = caller_open(harness);
+    struct call_reply *reply = caller_begin(caller, calls[_i].path,
+                                            "\x0a\x05"
+                                            "a",
+                                            3, false, NULL, NULL);
+    if (calls[_i].shape != &etcd_empty_request) {
+        caller_await(caller, reply);
+        ck_assert_str_eq(reply->status, "13");
+        ck_assert_str_ne(reply->text, "");
+    }
+    caller_close(caller);
+    gateway_end(harness);
+}
+END_TEST
+
+START_TEST(a_node_that_answers_is_serving) {
+    struct harness *harness = gateway_begin();
+    struct caller *caller = caller_open(harness);
+    problem_set(&harness->node->problem, PROBLEM_NO_LEADER, false, "nobody leads");
+    check_call(caller, "/grpc.health.v1.Health/Check", "", "0", "\x08\x01");
+    check_call(caller, "/grpc.health.v1.Health/Check", "\x0a\x01x", "5", NULL);
+    check_call(caller, "/grpc.health.v1.Health/Check", "\x0a\x09x", "13", NULL);
+    struct call_reply *reply = caller_begin(caller, "/grpc.health.v1.Health/Watch", "", 0, true, NULL, NULL);
+    caller_await_bytes(caller, reply, PREFIX + 2);
+    ck_assert_mem_eq(reply->bytes + PREFIX, "\x08\x01", 2);
+    ck_assert(!reply->closed);
+    api_stop_accepting(harness->api);
+    caller_await(caller, reply);
+    ck_assert_str_eq(reply->status, "14");
+    caller_close(caller);
+    gateway_end(harness);
+}
+END_TEST
+
+START_TEST(what_the_cluster_cannot_do_ends_the_call) {
+    struct harness *harness = gateway_begin();
+    struct caller *caller = caller_open(harness);
+    put(caller, "{\"key\":\"YQ==\"}");
+    problem_set(&harness->node->problem, PROBLEM_NO_LEADER, false, "nobody leads");
+    const struct etcd_message *shape = calls[_i].shape;
+    struct call_reply *reply = begin_call(
+        caller, calls[_i].path, shape != NULL ? shape : etcd_request_shape(calls[_i].call), calls[_i].text, false);
+    caller_await(caller, reply);
+    ck_assert_str_eq(reply->status, "14");
+    caller_close(caller);
+    gateway_end(harness);
+}
+END_TEST
+
+static void add_tests(TCase *tcase) {
+    tcase_add_test(tcase, a_recorded_connection_is_answered);
+    tcase_add_test(tcase, keys_and_leases_mean_the_same_as_in_json);
+    tcase_add_test(tcase, a_large_value_is_taken_and_a_larger_one_refused_in_etcds_words);
+    tcase_add_test(tcase, a_long_list_is_of_one_revision);
+    tcase_add_test(tcase, one_stream_has_several_watches);
+    tcase_add_test(tcase, a_node_that_answers_is_serving);
+    tcase_add_test(tcase, who_has_said_all_still_hears);
+    tcase_add_test(tcase, a_large_deletion_comes_in_parts_to_who_wants_them);
+    tcase_add_test(tcase, progress_waits_for_all_watches);
+    tcase_add_test(tcase, a_stream_renews_leases_until_its_client_has_said_all);
+    tcase_add_test(tcase, a_lock_goes_to_the_next_who_still_waits);
+    tcase_add_test(tcase, who_calls_by_a_members_host_is_told_member_urls);
+    tcase_add_loop_test(tcase, who_hangs_up_is_cancelled, 0, (int)(sizeof calls / sizeof calls[0]));
+    tcase_add_loop_test(tcase, what_is_no_message_ends_the_call, 0, (int)(sizeof calls / sizeof calls[0]));
+    tcase_add_loop_test(tcase, what_the_cluster_cannot_do_ends_the_call, 0, (int)(sizeof calls / sizeof calls[0]));
+}
+
+CHECK_MAIN(add_tests)

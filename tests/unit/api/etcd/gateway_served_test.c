@@ -1,0 +1,76 @@
+/* Revisions do not go back at a node that has responded to a write before it has applied it. */
+#include "server/machine/etcd/service_request.h"
+#include "tests/unit/api/etcd/rpc.h"
+
+static const char PUT[] = "{\"key\":\"YQ==\"}";
+
+static struct harness *begin(void) {
+    struct harness *harness = gateway_begin();
+    check_post(harness, "/v3/kv/put", PUT, 200, "{" HEADER("2") "}");
+    return harness;
+}
+
+/* Responds with revision 3, and leaves the state at revision 2. */
+static void put_unapplied(struct harness *harness) {
+    harness->node->machine = NULL;
+    harness->node->result = "{\"header\":{\"revision\":\"3\"}}";
+    check_post(harness, "/v3/kv/put", PUT, 200, "{" HEADER("3") "}");
+    harness->node->machine = machine_etcd();
+    harness->node->behind = true;
+}
+
+static const char *const reads[][2] = {
+    {"/v3/kv/range", "{\"key\":\"YQ==\",\"serializable\":true}"},
+    {"/v3/maintenance/hashkv", "{}"},
+    {"/v3/watch", "{\"create_request\":{\"key\":\"Yg==\",\"range_end\":\"YQ==\"}}"}, /* It ends at once. */
+};
+
+START_TEST(reads_of_the_local_state_require_acknowledged_writes) {
+    struct harness *harness = begin();
+    struct reply reply = post(harness, reads[_i][0], reads[_i][1]);
+    reply_free(&reply);
+    ck_assert_int_eq(fake_node_last(harness->node)->kind, FAKE_QUERY);
+    ck_assert_int_eq(fake_node_last(harness->node)->catch_up, NODE_CATCH_UP_REQUIRED);
+    gateway_end(harness);
+}
+END_TEST
+
+START_TEST(status_reports_the_acknowledged_revision_even_if_the_wait_fails) {
+    struct harness *harness = begin();
+    put_unapplied(harness);
+    problem_set(&harness->node->problem, PROBLEM_TIMEOUT, false, "isolated");
+    struct reply reply = post(harness, "/v3/maintenance/status", "{}");
+    ck_assert_int_eq(fake_node_last(harness->node)->kind, FAKE_QUERY);
+    ck_assert_ptr_nonnull(strstr(reply.body, HEADER("3")));
+    reply_free(&reply);
+    gateway_end(harness);
+}
+END_TEST
+
+START_TEST(a_progress_request_waits_for_the_acknowledged_revision) {
+    struct harness *harness = begin();
+    struct caller *caller = caller_open(harness);
+    size_t at = 0;
+    struct call_reply *reply = begin_call(caller, "/etcdserverpb.Watch/Watch", &etcd_watch_message_shape,
+                                          "{\"create_request\":{\"key\":\"Yg==\"}}", false);
+    next_message(caller, reply, &at, &etcd_watch_response_shape, "{" HEADER("2") ",\"created\":true}");
+    put_unapplied(harness);
+    say(caller, reply, &etcd_watch_message_shape, "{\"progress_request\":{}}");
+    for (int i = 0; i < 20; i++) {
+        caller_turn(caller);
+    }
+    check_post(harness, "/v3/kv/put", PUT, 200, "{" HEADER("3") "}");
+    next_message(caller, reply, &at, &etcd_watch_response_shape, "{" HEADER("3") ",\"watch_id\":\"-1\"}");
+    caller_close(caller);
+    gateway_end(harness);
+}
+END_TEST
+
+static void add_tests(TCase *tcase) {
+    tcase_add_loop_test(tcase, reads_of_the_local_state_require_acknowledged_writes, 0,
+                        (int)(sizeof reads / sizeof reads[0]));
+    tcase_add_test(tcase, status_reports_the_acknowledged_revision_even_if_the_wait_fails);
+    tcase_add_test(tcase, a_progress_request_waits_for_the_acknowledged_revision);
+}
+
+CHECK_MAIN(add_tests)

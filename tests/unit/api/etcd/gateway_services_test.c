@@ -1,0 +1,185 @@
+/* What etcd's smaller services say: members, maintenance, users, locks and elections. */
+#include "tests/unit/api/etcd/gateway.h"
+
+#include "server/members/change.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define ERROR(text, code) "{\"error\":\"" text "\",\"message\":\"" text "\",\"code\":" code "}"
+#define MEMBERS                                                                                                            \
+    "{\"header\":{" NAMES ",\"raft_term\":\"7\"},\"members\":[{\"ID\":\"1\",\"name\":\"node1\",\"peerURLs\":["             \
+    "\"http://node1.test:8001\"],\"clientURLs\":[\"http://client1.test:8001\"]}]}"
+#define IN_FILE "etcdserver: raftd's users are the lines of its --token-file"
+
+static const struct {
+    const char *path;
+    const char *body;
+    unsigned status;
+    const char *answer;
+} answers[] = {
+    {"/v3/cluster/member/remove", "{\"ID\":77}", 404, ERROR("etcdserver: member not found", "5")},
+    {"/v3/cluster/member/remove", "{\"ID\":1}", 200, MEMBERS},
+    {"/v3/cluster/member/promote", "{\"ID\":77}", 404, ERROR("etcdserver: member not found", "5")},
+    {"/v3/cluster/member/promote", "{\"ID\":1}", 412, ERROR("etcdserver: can only promote a learner member", "9")},
+    {"/v3/cluster/member/update", "{\"ID\":77}", 404, ERROR("etcdserver: member not found", "5")},
+    {"/v3/cluster/member/update", "{\"ID\":1}", 501,
+     ERROR("etcdserver: a node of raftd reports its URL itself: start it with another --advertise", "12")},
+    {"/v3/maintenance/transfer-leadership", "{\"targetID\":1}", 200, "{" HEADER("1") "}"},
+    {"/v3/maintenance/transfer-leadership", "{\"targetID\":9}", 412, ERROR("etcdserver: bad leader transferee", "9")},
+    {"/v3/maintenance/defragment", "{}", 200, "{}"},
+    {"/v3/maintenance/alarm", "{\"action\":\"ACTIVATE\",\"alarm\":\"NOSPACE\"}", 501,
+     ERROR("etcdserver: raftd sets its alarms itself, and ends them", "12")},
+    {"/v3/maintenance/hashkv", "{\"revision\":9}", 400,
+     ERROR("etcdserver: mvcc: required revision is a future revision", "11")},
+    {"/v3/auth/status", "{}", 200, "{" HEADER("1") "}"},
+    {"/v3/auth/disable", "{}", 200, "{" HEADER("1") "}"},
+    {"/v3/auth/enable", "{}", 412, ERROR("etcdserver: root user does not exist", "9")},
+    {"/v3/auth/user/list", "{}", 200, "{" HEADER("1") "}"},
+    {"/v3/auth/user/get", "{\"name\":\"a\"}", 412, ERROR("etcdserver: user name not found", "9")},
+    {"/v3/auth/role/get", "{\"role\":\"a\"}", 412, ERROR("etcdserver: role name not found", "9")},
+    {"/v3/auth/user/add", "{\"name\":\"a\"}", 501, ERROR(IN_FILE, "12")},
+};
+
+START_TEST(each_call_has_its_answer) {
+    struct harness *harness = gateway_begin();
+    harness->node->status.members.count = 1;
+    check_post(harness, answers[_i].path, answers[_i].body, answers[_i].status, answers[_i].answer);
+    gateway_end(harness);
+}
+END_TEST
+
+START_TEST(a_learner_is_promoted_and_a_member_removed) {
+    struct harness *harness = gateway_begin();
+    harness->node->status.members.count = 1;
+    harness->node->status.members.list[0].voter = false;
+    check_post(harness, "/v3/cluster/member/promote", "{\"ID\":\"1\"}", 200,
+               "{\"header\":{" NAMES ",\"raft_term\":\"7\"},\"members\":[{\"ID\":\"1\",\"name\":\"node1\",\"peerURLs\":["
+               "\"http://node1.test:8001\"],\"clientURLs\":[\"http://client1.test:8001\"],\"isLearner\":true}]}");
+    ck_assert_int_eq(fake_node_last(harness->node)->change.kind, CHANGE_PROMOTE);
+    ck_assert_uint_eq(change_subject(&fake_node_last(harness->node)->change)->id, 1);
+    struct reply reply = post(harness, "/v3/cluster/member/remove", "{\"ID\":\"1\"}");
+    ck_assert_uint_eq(reply.status, 200);
+    reply_free(&reply);
+    ck_assert_int_eq(fake_node_last(harness->node)->change.kind, CHANGE_REMOVE);
+    gateway_end(harness);
+}
+END_TEST
+
+/* What the node says against it reaches the client. */
+START_TEST(what_cannot_be_done_is_told) {
+    static const char *const bodies[][2] = {
+        {"/v3/cluster/member/remove", "{\"ID\":1}"},    {"/v3/maintenance/transfer-leadership", "{\"targetID\":1}"},
+        {"/v3/maintenance/defragment", "{}"},           {"/v3/maintenance/hash", "{}"},
+        {"/v3/election/leader", "{\"name\":\"YQ==\"}"}, {"/v3/lock/unlock", "{\"key\":\"YQ==\"}"},
+        {"/v3/lock/lock", "{\"name\":\"YQ==\"}"},
+    };
+    struct harness *harness = gateway_begin();
+    struct reply reply = post(harness, "/v3/kv/put", "{\"key\":\"YQ==\"}"); /* The state is this cluster's. */
+    reply_free(&reply);
+    problem_set(&harness->node->problem, PROBLEM_TIMEOUT, false, "too late");
+    for (size_t i = 0; i < sizeof bodies / sizeof bodies[0]; i++) {
+        check_post(harness, bodies[i][0], bodies[i][1], 503, ERROR("etcdserver: request timed out", "14"));
+    }
+    gateway_end(harness);
+}
+END_TEST
+
+static char *ask_hash(struct harness *harness, const char *path, const char *body) {
+    struct reply reply = post(harness, path, body);
+    ck_assert_uint_eq(reply.status, 200);
+    const char *hash = strstr(reply.body, "\"hash\":");
+    ck_assert_ptr_nonnull(hash);
+    char *text = strdup(hash);
+    reply_free(&reply);
+    return text;
+}
+
+START_TEST(a_hash_is_that_of_the_keys_at_a_revision) {
+    struct harness *harness = gateway_begin();
+    struct reply reply = post(harness, "/v3/kv/put", "{\"key\":\"YQ==\",\"value\":\"MQ==\"}");
+    reply_free(&reply);
+    char *first = ask_hash(harness, "/v3/maintenance/hashkv", "{}");
+    reply = post(harness, "/v3/kv/put", "{\"key\":\"YQ==\",\"value\":\"Mg==\"}");
+    reply_free(&reply);
+    char *second = ask_hash(harness, "/v3/maintenance/hashkv", "{}");
+    char *old = ask_hash(harness, "/v3/maintenance/hashkv", "{\"revision\":2}");
+    char *all = ask_hash(harness, "/v3/maintenance/hash", "{}");
+    ck_assert_uint_eq(harness->node->state_holds_taken, 4);
+    ck_assert_str_ne(first, second);
+    ck_assert_str_eq(first, old);
+    ck_assert_ptr_nonnull(strstr(first, "\"compact_revision\":\"-1\""));
+    ck_assert_ptr_null(strstr(all, "compact_revision"));
+    free(first);
+    free(second);
+    free(old);
+    free(all);
+    gateway_end(harness);
+}
+END_TEST
+
+#define LEADER(value, modified, version)                                                                                   \
+    "\"kv\":{\"key\":\"YS85\",\"create_revision\":\"2\",\"mod_revision\":\"" modified "\",\"version\":\"" version          \
+    "\",\"value\":\"" value "\",\"lease\":\"9\"}}"
+#define KEY "\"leader\":{\"name\":\"YQ==\",\"key\":\"YS85\",\"rev\":\"2\",\"lease\":\"9\"}"
+
+START_TEST(an_election_goes_from_campaign_to_resignation) {
+    struct harness *harness = gateway_begin();
+    check_post(harness, "/v3/lease/grant", "{\"ID\":9,\"TTL\":60}", 200, "{" HEADER("1") ",\"ID\":\"9\",\"TTL\":\"60\"}");
+    check_post(harness, "/v3/election/leader", "{\"name\":\"YQ==\"}", 500, ERROR("election: no leader", "2"));
+    check_post(harness, "/v3/election/campaign", "{\"name\":\"YQ==\",\"lease\":9,\"value\":\"MQ==\"}", 200,
+               "{" HEADER("2") "," KEY "}");
+    check_post(harness, "/v3/election/leader", "{\"name\":\"YQ==\"}", 200, "{" HEADER("2") "," LEADER("MQ==", "2", "1"));
+    /* Once more with another value proclaims it. */
+    check_post(harness, "/v3/election/campaign", "{\"name\":\"YQ==\",\"lease\":9,\"value\":\"Mg==\"}", 200,
+               "{" HEADER("3") "," KEY "}");
+    check_post(harness, "/v3/election/proclaim", "{" KEY ",\"value\":\"Mw==\"}", 200, "{" HEADER("4") "}");
+    check_post(harness, "/v3/election/leader", "{\"name\":\"YQ==\"}", 200, "{" HEADER("4") "," LEADER("Mw==", "4", "3"));
+    check_post(harness, "/v3/election/proclaim", "{\"leader\":{\"key\":\"YS85\",\"rev\":7}}", 500,
+               ERROR("election: not leader", "2"));
+    check_post(harness, "/v3/election/proclaim", "{}", 500, ERROR("\\\"leader\\\" field must be provided", "2"));
+    check_post(harness, "/v3/election/resign", "{" KEY "}", 200, "{" HEADER("5") "}");
+    check_post(harness, "/v3/election/leader", "{\"name\":\"YQ==\"}", 500, ERROR("election: no leader", "2"));
+    check_post(harness, "/v3/lock/unlock", "{}", 500, ERROR("etcdserver: key is not provided", "2"));
+    gateway_end(harness);
+}
+END_TEST
+
+START_TEST(who_brings_no_lease_gets_one) {
+    struct harness *harness = gateway_begin();
+    struct reply reply = post(harness, "/v3/lock/lock", "{\"name\":\"YQ==\"}");
+    ck_assert_uint_eq(reply.status, 200);
+    ck_assert_ptr_nonnull(strstr(reply.body, "\"key\":\"YS8"));
+    reply_free(&reply);
+    reply = post(harness, "/v3/lease/leases", "{}");
+    ck_assert_ptr_nonnull(strstr(reply.body, "\"leases\":[{\"ID\":\""));
+    reply_free(&reply);
+    gateway_end(harness);
+}
+END_TEST
+
+/* Restored from another cluster's backup: revisions go on far above before anything else is done. */
+START_TEST(an_unlock_adopts_the_state_first) {
+    struct harness *harness = gateway_begin();
+    struct reply reply = post(harness, "/v1/propose", "{\"adopt\":{\"cluster\":\"YQ==\"}}");
+    reply_free(&reply);
+    check_post(harness, "/v3/lock/unlock", "{\"key\":\"YQ==\"}", 200, "{" HEADER("1000000001") "}");
+    ck_assert_uint_eq(fake_node_last(harness->node)->count, 2);
+    check_post(harness, "/v3/lock/unlock", "{\"key\":\"YQ==\"}", 200, "{" HEADER("1000000001") "}");
+    ck_assert_uint_eq(fake_node_last(harness->node)->count, 1);
+    gateway_end(harness);
+}
+END_TEST
+
+static void add_tests(TCase *tcase) {
+    tcase_add_loop_test(tcase, each_call_has_its_answer, 0, (int)(sizeof answers / sizeof answers[0]));
+    tcase_add_test(tcase, a_learner_is_promoted_and_a_member_removed);
+    tcase_add_test(tcase, what_cannot_be_done_is_told);
+    tcase_add_test(tcase, a_hash_is_that_of_the_keys_at_a_revision);
+    tcase_add_test(tcase, an_election_goes_from_campaign_to_resignation);
+    tcase_add_test(tcase, who_brings_no_lease_gets_one);
+    tcase_add_test(tcase, an_unlock_adopts_the_state_first);
+}
+
+CHECK_MAIN(add_tests)

@@ -1,0 +1,255 @@
+/* Watches on loopback sockets, chunk by chunk. */
+#include "tests/unit/api/etcd/gateway.h"
+#include "tests/unit/api/stream_reader.h"
+
+static bool has_chunk(void *context) {
+    struct stream *stream = context;
+    receive(stream);
+    if (stream->at == 0) {
+        const char *body = strstr(stream->bytes, "\r\n\r\n");
+        stream->at = body != NULL ? (size_t)(body + 4 - stream->bytes) : 0;
+    }
+    if (stream->at == 0) {
+        return false;
+    }
+    char *end;
+    unsigned long size = strtoul(stream->bytes + stream->at, &end, 16);
+    size_t begin = (size_t)(end + 2 - stream->bytes);
+    return end != stream->bytes + stream->at && stream->size >= begin + size + 2;
+}
+
+/* The next chunk is exactly this. */
+static void expect(struct stream *stream, const char *text) {
+    harness_until(stream->harness, has_chunk, stream);
+    char *end;
+    unsigned long size = strtoul(stream->bytes + stream->at, &end, 16);
+    char *chunk = memory_text(end + 2, size);
+    ck_assert_str_eq(chunk, text);
+    free(chunk);
+    stream->at = (size_t)(end + 2 - stream->bytes) + size + 2;
+}
+
+static struct stream begin(struct harness *harness, const char *body) {
+    struct stream stream = {.harness = harness, .client = client_open(harness)};
+    char request[1000];
+    snprintf(request, sizeof request, "POST /v3/watch HTTP/1.1\r\nHost: localhost\r\nContent-Length: %zu\r\n\r\n%s",
+             strlen(body), body);
+    client_send_text(harness, stream.client, request);
+    return stream;
+}
+
+static void put(struct harness *harness, const char *key) {
+    char body[100];
+    snprintf(body, sizeof body, "{\"key\":\"%s\"}", key);
+    struct reply reply = post(harness, "/v3/kv/put", body);
+    ck_assert_uint_eq(reply.status, 200);
+    reply_free(&reply);
+    harness->node->status.applied_index = harness->node->highest_index;
+}
+
+static bool append(void *context, const void *bytes, size_t size) {
+    json_write_bytes(context, bytes, size);
+    return true;
+}
+
+/* Another key is put past the server. */
+static void put_quietly(struct harness *harness) {
+    static const char command[] = "{\"put\":{\"key\":\"Yw==\"}}";
+    struct json_writer ignored = {0};
+    const struct machine_output output = {.append = append, .context = &ignored};
+    raft_index index = ++harness->node->highest_index;
+    machine_etcd()->apply(harness->node->machine_state, index, command, sizeof command - 1, output);
+    harness->node->status.applied_index = index;
+    json_writer_discard(&ignored);
+}
+
+#define ALL "\"key\":\"AA==\",\"range_end\":\"AA==\""
+#define EVENT(key, revision)                                                                                               \
+    "{\"kv\":{\"key\":\"" key "\",\"create_revision\":\"" revision "\",\"mod_revision\":\"" revision                       \
+    "\",\"version\":\"1\"}}"
+#define CREATED(revision) "{\"result\":{" HEADER(revision) ",\"created\":true}}\n"
+
+START_TEST(each_message_is_one_chunk_and_each_revision_one_message) {
+    struct harness *harness = gateway_begin();
+    put(harness, "YQ==");
+    put(harness, "Yg==");
+    struct stream stream = begin(harness, "{\"create_request\":{" ALL ",\"start_revision\":\"2\"}}");
+    expect(&stream, CREATED("3"));
+    expect(&stream, "{\"result\":{" HEADER("3") ",\"events\":[" EVENT("YQ==", "2") "," EVENT("Yg==", "3") "]}}\n");
+    put(harness, "Yw==");
+    put(harness, "ZA==");
+    expect(&stream, "{\"result\":{" HEADER("4") ",\"events\":[" EVENT("Yw==", "4") "]}}\n");
+    expect(&stream, "{\"result\":{" HEADER("5") ",\"events\":[" EVENT("ZA==", "5") "]}}\n");
+    stream_close(&stream);
+    gateway_end(harness);
+}
+END_TEST
+
+START_TEST(a_watch_of_what_is_forgotten_is_cancelled_and_closed) {
+    struct harness *harness = gateway_begin();
+    put(harness, "YQ==");
+    put(harness, "Yg==");
+    struct reply reply = post(harness, "/v3/kv/compaction", "{\"revision\":3}");
+    reply_free(&reply);
+    struct stream stream = begin(harness, "{\"create_request\":{" ALL ",\"start_revision\":2,\"watch_id\":7}}");
+    expect(&stream, "{\"result\":{" HEADER("3") ",\"watch_id\":\"7\",\"created\":true}}\n");
+    expect(&stream, "{\"result\":{\"header\":{" NAMES ",\"raft_term\":\"7\"},\"watch_id\":\"7\",\"canceled\":true,"
+                    "\"compact_revision\":\"3\"}}\n");
+    expect(&stream, "");
+    ck_assert(client_sees_end(harness, stream.client));
+    stream_close(&stream);
+    gateway_end(harness);
+}
+END_TEST
+
+START_TEST(a_watch_of_nothing_is_refused_in_its_first_message) {
+    struct harness *harness = gateway_begin();
+    struct stream stream = begin(harness, "{\"create_request\":{\"key\":\"Yg==\",\"range_end\":\"YQ==\"}}");
+    expect(&stream, "{\"result\":{" HEADER("1") ",\"watch_id\":\"-1\",\"created\":true,\"canceled\":true,"
+                                                "\"cancel_reason\":\"mvcc: watcher range is empty\"}}\n");
+    expect(&stream, "");
+    stream_close(&stream);
+    gateway_end(harness);
+}
+END_TEST
+
+START_TEST(progress_is_told_to_who_asks) {
+    struct harness *harness = gateway_begin();
+    put(harness, "YQ==");
+    struct stream stream =
+        begin(harness, "{\"create_request\":{" ALL ",\"progress_notify\":true}}\n{\"progress_request\":{}}");
+    expect(&stream, CREATED("2"));
+    expect(&stream, "{\"result\":{" HEADER("2") ",\"watch_id\":\"-1\"}}\n");
+    for (int i = 0; i <= 5; i++) { /* Much sooner than anybody compacts. */
+        harness->now_ms += 1000;
+        harness_turn(harness);
+        harness_turn(harness);
+    }
+    expect(&stream, "{\"result\":{" HEADER("2") "}}\n");
+    stream_close(&stream);
+    gateway_end(harness);
+}
+END_TEST
+
+START_TEST(a_node_without_a_leader_ends_its_watches) {
+    struct harness *harness = gateway_begin();
+    put(harness, "YQ==");
+    struct stream stream = begin(harness, "{\"create_request\":{" ALL "}}");
+    expect(&stream, CREATED("2"));
+    harness->node->leader = 0;
+    harness->node->status.raft.leader = 0;
+    harness_turn(harness);
+    harness->now_ms += GATEWAY_LEADERLESS_MS;
+    expect(&stream, "{\"error\":{\"grpc_code\":14,\"code\":14,\"http_code\":503,\"message\":\"etcdserver: no leader\","
+                    "\"http_status\":\"Service Unavailable\"}}\n");
+    expect(&stream, "");
+    stream_close(&stream);
+    gateway_end(harness);
+}
+END_TEST
+
+static void expect_watches(struct harness *harness, unsigned count) {
+    struct reply reply = get(harness, "/metrics");
+    char line[100];
+    snprintf(line, sizeof line, "\nraftd_watches %u\n", count);
+    ck_assert_ptr_nonnull(strstr(reply.body, line));
+    reply_free(&reply);
+}
+
+START_TEST(a_watch_goes_when_its_reader_does) {
+    struct harness *harness = gateway_begin();
+    put(harness, "YQ==");
+    struct stream first = begin(harness, "{\"create_request\":{" ALL "}}");
+    struct stream second = begin(harness, "{\"create_request\":{" ALL "}}");
+    expect(&first, CREATED("2"));
+    expect(&second, CREATED("2"));
+    expect_watches(harness, 2);
+    harness->node->hold = true; /* Gone in the middle of a question. */
+    harness->node->status.applied_index++;
+    harness_turn(harness);
+    stream_close(&first);
+    for (int i = 0; i < 10; i++) {
+        harness_turn(harness);
+    }
+    harness->node->hold = false;
+    put(harness, "Yg==");
+    expect(&second, "{\"result\":{" HEADER("3") ",\"events\":[" EVENT("Yg==", "3") "]}}\n");
+    expect_watches(harness, 1);
+    stream_close(&second);
+    gateway_end(harness);
+}
+END_TEST
+
+/* Whichever of several goes, the others are told on. */
+START_TEST(watches_come_and_go) {
+    struct harness *harness = gateway_begin();
+    put(harness, "YQ==");
+    for (size_t gone = 0; gone < 3; gone++) {
+        struct stream streams[3];
+        raft_index revision = gone + 2;
+        char created[200];
+        snprintf(created, sizeof created,
+                 "{\"result\":{\"header\":{" NAMES ",\"revision\":\"%d\",\"raft_term\":\"7\"},"
+                 "\"created\":true}}\n",
+                 (int)revision);
+        for (size_t i = 0; i < 3; i++) {
+            streams[i] = begin(harness, "{\"createRequest\":{\"key\":\"enp6\"}}");
+            expect(&streams[i], created);
+        }
+        harness_hang_up(harness, streams[gone].client);
+        free(streams[gone].bytes);
+        put(harness, "enp6");
+        for (size_t i = 0; i < 3; i++) {
+            if (i != gone) {
+                harness_until(harness, has_chunk, &streams[i]);
+                ck_assert_ptr_nonnull(strstr(streams[i].bytes + streams[i].at, "\"events\":[{\"kv\":{\"key\":\"enp6\""));
+                stream_close(&streams[i]);
+            }
+        }
+    }
+    gateway_end(harness);
+}
+END_TEST
+
+#define ENDED(text)                                                                                                        \
+    "{\"error\":{\"grpc_code\":14,\"code\":14,\"http_code\":503,\"message\":\"" text                                       \
+    "\",\"http_status\":\"Service Unavailable\"}}\n"
+
+START_TEST(a_watch_is_told_why_it_ends) {
+    struct harness *harness = gateway_begin();
+    put(harness, "YQ==");
+    struct stream first = begin(harness, "{\"create_request\":{" ALL "}}");
+    expect(&first, CREATED("2"));
+    put(harness, "Yg==");
+    expect(&first, "{\"result\":{" HEADER("3") ",\"events\":[" EVENT("Yg==", "3") "]}}\n");
+    harness->node->hold = true;
+    put_quietly(harness);
+    harness_turn(harness);
+    problem_set(&harness->node->problem, PROBLEM_NOT_READY, false, "so it is");
+    harness->node->hold = false;
+    expect(&first, ENDED("etcdserver: no leader"));
+    expect(&first, "");
+    stream_close(&first);
+    harness->node->problem.code = PROBLEM_NONE;
+    struct stream second = begin(harness, "{\"create_request\":{" ALL "}}");
+    expect(&second, CREATED("4"));
+    api_stop_accepting(harness->api);
+    expect(&second, ENDED("etcdserver: server stopped"));
+    expect(&second, "");
+    stream_close(&second);
+    gateway_end(harness);
+}
+END_TEST
+
+static void add_tests(TCase *tcase) {
+    tcase_add_test(tcase, each_message_is_one_chunk_and_each_revision_one_message);
+    tcase_add_test(tcase, a_watch_of_what_is_forgotten_is_cancelled_and_closed);
+    tcase_add_test(tcase, a_watch_of_nothing_is_refused_in_its_first_message);
+    tcase_add_test(tcase, progress_is_told_to_who_asks);
+    tcase_add_test(tcase, a_node_without_a_leader_ends_its_watches);
+    tcase_add_test(tcase, a_watch_goes_when_its_reader_does);
+    tcase_add_test(tcase, watches_come_and_go);
+    tcase_add_test(tcase, a_watch_is_told_why_it_ends);
+}
+
+CHECK_MAIN(add_tests)

@@ -1,0 +1,120 @@
+#include "api/http/protocol_detection.h"
+#include "tests/support/check_main.h"
+
+#include <string.h>
+
+/* A ClientHello of TLS 1.2 as short as it can be, with one extension; the lengths are written by `make`. */
+struct hello {
+    char bytes[256];
+    size_t size;
+};
+
+static void put(struct hello *hello, const void *bytes, size_t size) {
+    memcpy(hello->bytes + hello->size, bytes, size);
+    hello->size += size;
+}
+
+static void put_number(struct hello *hello, size_t number, size_t bytes) {
+    while (bytes-- > 0) {
+        hello->bytes[hello->size++] = (char)(number >> (8 * bytes));
+    }
+}
+
+/* `names`: protocols, each behind its length; NULL: the extension is another one. */
+static struct hello make(const char *names) {
+    static const char zeros[32];
+    size_t size = names != NULL ? strlen(names) : 0;
+    size_t extensions = 2 + 2 + 2 + size;
+    size_t message = 2 + 32 + 1 + 2 + 2 + 1 + 1 + 2 + extensions;
+    struct hello hello = {.size = 0};
+    put(&hello, "\x16\x03\x01", 3);
+    put_number(&hello, 4 + message, 2);
+    put(&hello, "\x01", 1);
+    put_number(&hello, message, 3);
+    put(&hello, "\x03\x03", 2);
+    put(&hello, zeros, 32);
+    put(&hello, "\x00\x00\x02\x13\x01\x01\x00", 7);
+    put_number(&hello, extensions, 2);
+    put_number(&hello, names != NULL ? 16 : 23, 2);
+    put_number(&hello, 2 + size, 2);
+    put_number(&hello, size, 2);
+    put(&hello, names != NULL ? names : "", size);
+    return hello;
+}
+
+/* What begins with `bytes` is cut until it is whole. */
+static void check_pieces(const char *bytes, size_t size, enum greeting greeting) {
+    for (size_t i = 0; i < size; i++) {
+        ck_assert_int_eq(greeting_read(bytes, i), GREETING_CUT);
+    }
+    ck_assert_int_eq(greeting_read(bytes, size), greeting);
+}
+
+START_TEST(http_1_is_known_by_its_first_byte_that_is_not_in_the_preface) {
+    static const char *const begins[] = {"G", "PO", "PU", "PR0", "PRI * HTTP/1"};
+    for (size_t i = 0; i < sizeof begins / sizeof begins[0]; i++) {
+        check_pieces(begins[i], strlen(begins[i]), GREETING_HTTP);
+    }
+}
+END_TEST
+
+START_TEST(http_2_is_known_by_its_whole_preface) {
+    static const char preface[] = "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n";
+    check_pieces(preface, sizeof preface - 1, GREETING_HTTP2);
+}
+END_TEST
+
+static const struct {
+    const char *names;
+    enum greeting greeting;
+} offers[] = {
+    {"\002h2", GREETING_TLS_HTTP2},
+    {"\002h2\010http/1.1", GREETING_TLS},
+    {"\010http/1.1\002h2", GREETING_TLS},
+    {"\010http/1.1", GREETING_TLS},
+    {"\002h3\002h2", GREETING_TLS_HTTP2},
+    {"\003h2c", GREETING_TLS},
+    {"\010http/1.0", GREETING_TLS},
+    {"", GREETING_TLS},
+    {NULL, GREETING_TLS},
+    {"\377h2", GREETING_TLS},
+};
+
+START_TEST(inside_tls_it_is_what_the_client_offers) {
+    struct hello hello = make(offers[_i].names);
+    check_pieces(hello.bytes, hello.size, offers[_i].greeting);
+}
+END_TEST
+
+START_TEST(the_first_message_may_lie_in_several_records) {
+    struct hello hello = make("\002h2");
+    char bytes[512];
+    size_t size = 0;
+    for (size_t at = 5; at < hello.size; at++) { /* One byte in each. */
+        memcpy(bytes + size, "\x16\x03\x01\x00\x01", 5);
+        bytes[size + 5] = hello.bytes[at];
+        size += 6;
+    }
+    check_pieces(bytes, size, GREETING_TLS_HTTP2);
+}
+END_TEST
+
+START_TEST(what_is_no_first_message_is_left_to_tls) {
+    ck_assert_int_eq(greeting_read("\x16\x03\x01\x00\x00", 5), GREETING_TLS);          /* An empty record. */
+    ck_assert_int_eq(greeting_read("\x16\x03\x01\x00\x05\x02", 6), GREETING_TLS);      /* A ServerHello. */
+    ck_assert_int_eq(greeting_read("\x15\x03\x01\x00\x02\x01\x00", 7), GREETING_HTTP); /* An alert. */
+    static char endless[GREETING_BYTES_MAX] = "\x16\x03\x01\xff\xff\x01\xff\xff\xff";
+    ck_assert_int_eq(greeting_read(endless, sizeof endless - 1), GREETING_CUT);
+    ck_assert_int_eq(greeting_read(endless, sizeof endless), GREETING_TLS);
+}
+END_TEST
+
+static void add_tests(TCase *tcase) {
+    tcase_add_test(tcase, http_1_is_known_by_its_first_byte_that_is_not_in_the_preface);
+    tcase_add_test(tcase, http_2_is_known_by_its_whole_preface);
+    tcase_add_loop_test(tcase, inside_tls_it_is_what_the_client_offers, 0, sizeof offers / sizeof offers[0]);
+    tcase_add_test(tcase, the_first_message_may_lie_in_several_records);
+    tcase_add_test(tcase, what_is_no_first_message_is_left_to_tls);
+}
+
+CHECK_MAIN(add_tests)

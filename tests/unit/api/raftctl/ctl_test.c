@@ -1,0 +1,49 @@
+/* What raftctl says on standard error when a node is not to be trusted. */
+#include "api/raftctl/ctl.h"
+
+#include "tests/support/check_main.h"
+#include "tests/support/fake_tls.h"
+
+#include <string.h>
+#include <sys/mman.h>
+#include <unistd.h>
+
+/* Of `raftctl status` with that authority, at a server with that certificate. */
+static void assert_says(const char *certificate, const char *host, bool authority, const char *what, const char *cure) {
+    struct fake_tls server;
+    char ca[128], url[64], text[1024] = "";
+    fake_tls_start(&server, certificate);
+    snprintf(ca, sizeof ca, "%s/ca.pem", server.folder);
+    snprintf(url, sizeof url, "https://%s:%u", host, server.port);
+    const struct options options = {.endpoints = url, .tls_ca = authority ? ca : NULL, .timeout_ms = 3000 * patience()};
+    struct ctl ctl;
+    const struct raftclient_answer *answer;
+    ck_assert(ctl_open(&ctl, &options));
+    do { /* Reading what the system trusts takes longer than connecting may, when the machine has much else to do. */
+        int said = memfd_create("said", 0), usual = dup(STDERR_FILENO);
+        dup2(said, STDERR_FILENO);
+        int code = ctl_get(&ctl, "/v1/status", &answer);
+        dup2(usual, STDERR_FILENO);
+        ck_assert_int_gt((int)pread(said, text, sizeof text - 1, 0), 0);
+        ck_assert_int_eq(code, CTL_UNAVAILABLE);
+        close(said);
+        close(usual);
+    } while (strstr(text, "connection timeout") != NULL);
+    ck_assert_msg(strstr(text, what) != NULL && strstr(text, cure) != NULL, "%s", text);
+    ctl_close(&ctl);
+    fake_tls_stop(&server);
+}
+
+START_TEST(a_certificate_that_is_refused_has_the_cure_that_helps) {
+    assert_says("late", "127.0.0.1", true, "authority's, has expired; ", "replace the files of that node's --tls-cert");
+    assert_says("node1", "127.0.0.1", false, "certificate", "; name its certificate authority with --tls-ca");
+    assert_says("node1", "127.0.0.2", true, "does not match", "; use the host name of its certificate in --endpoints");
+}
+END_TEST
+
+static void add_tests(TCase *tcase) {
+    tcase_set_timeout(tcase, 30);
+    tcase_add_test(tcase, a_certificate_that_is_refused_has_the_cure_that_helps);
+}
+
+CHECK_MAIN(add_tests)

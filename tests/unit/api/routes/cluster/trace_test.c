@@ -1,0 +1,110 @@
+#include "api/routes/cluster/trace.h"
+
+#include "api/http/internal.h"
+#include "tests/support/check_main.h"
+#include "tests/unit/api/harness.h"
+
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+/* Node 2 is a second server; node 3 is whatever its URL says. */
+struct pair {
+    struct harness *first;
+    struct harness *second;
+};
+
+static struct pair begin(void) {
+    struct pair pair = {harness_begin(), harness_create()};
+    pair.second->node->status.id = 2;
+    harness_start(pair.second);
+    pair.first->other = pair.second;
+    struct members *members = &pair.first->node->status.members;
+    snprintf(members->list[1].url, sizeof members->list[1].url, "http://127.0.0.1:%u", api_port(pair.second->api));
+    strcpy(members->list[2].url, "http://127.0.0.1:1"); /* Nobody listens there. */
+    return pair;
+}
+
+static void end(struct pair *pair) {
+    harness_end(pair->first);
+    harness_end(pair->second);
+}
+
+/* What GET /v1/trace/57 says of the nodes. */
+static void check_nodes(struct harness *harness, const char *nodes) {
+    char body[1024];
+    struct reply reply = get(harness, "/v1/trace/57");
+    snprintf(body, sizeof body, "{\"index\":57,\"nodes\":[%s]}", nodes);
+    check_reply(&reply, 200, body);
+}
+
+#define CLUSTER "\"cluster_id\":\"00112233445566778899aabbccddeeff\""
+#define SECOND                                                                                                             \
+    "{\"id\":2," CLUSTER ",\"state\":\"traced\",\"term\":7,\"steps\":[{\"step\":\"received\",\"node\":1,\"at_us\":0},"     \
+    "{\"step\":\"stored\",\"at_us\":1500}]}"
+
+START_TEST(each_member_tells_its_steps_by_its_own_clock_or_why_there_are_none) {
+    struct pair pair = begin();
+    struct trace trace = {.id = {.index = 57, .term = 7}, .count = 2};
+    trace.steps[0] = (struct trace_step){.at_us = 9000000, .node = 1, .kind = TRACE_RECEIVED};
+    trace.steps[1] = (struct trace_step){.at_us = 9001500, .kind = TRACE_STORED};
+    pair.second->node->trace = &trace;
+    check_nodes(pair.first, "{\"id\":1," CLUSTER ",\"state\":\"untraced\",\"term\":0,\"steps\":[]}," SECOND
+                            ",{\"id\":3,\"state\":\"silent\"}");
+    /* An older program knows no such path; and somebody else's answer is not taken for the member's. */
+    struct members *members = &pair.first->node->status.members;
+    snprintf(members->list[2].url, sizeof members->list[2].url, "http://127.0.0.1:%u/elsewhere",
+             api_port(pair.second->api));
+    pair.second->node->status.id = 4;
+    check_nodes(pair.first, "{\"id\":1," CLUSTER ",\"state\":\"untraced\",\"term\":0,\"steps\":[]},"
+                            "{\"id\":2,\"state\":\"refused\"},{\"id\":3,\"state\":\"unsupported\"}");
+    ck_assert_uint_eq(pair.first->api->traces, 0);
+    end(&pair);
+}
+END_TEST
+
+static int open_asking(struct harness *harness) {
+    int client = client_open(harness);
+    client_send_text(harness, client, "GET /v1/trace/57 HTTP/1.1\r\nHost: localhost\r\n\r\n");
+    return client;
+}
+
+static bool all_are_asked_for(void *context) {
+    return ((struct harness *)context)->api->traces == API_TRACES_MAX;
+}
+
+START_TEST(a_few_may_ask_at_once_and_who_hangs_up_makes_room) {
+    struct pair pair = begin();
+    int silent = silent_open(pair.first->node->status.members.list[2].url);
+    int clients[API_TRACES_MAX];
+    for (size_t i = 0; i < API_TRACES_MAX; i++) {
+        clients[i] = open_asking(pair.first);
+    }
+    harness_until(pair.first, all_are_asked_for, pair.first);
+    struct reply reply = get(pair.first, "/v1/trace/57");
+    check_problem(&reply, 429, "overloaded", NULL);
+    harness_hang_up(pair.first, clients[0]);
+    ck_assert_uint_lt(pair.first->api->traces, API_TRACES_MAX);
+    for (size_t i = 1; i < API_TRACES_MAX; i++) {
+        close(clients[i]);
+    }
+    close(silent);
+    end(&pair);
+}
+END_TEST
+
+START_TEST(an_index_is_a_number_above_zero) {
+    struct harness *harness = harness_begin();
+    struct reply reply = get(harness, "/v1/trace/0");
+    check_problem(&reply, 400, "bad_request", NULL);
+    harness_end(harness);
+}
+END_TEST
+
+static void add_tests(TCase *tcase) {
+    tcase_add_test(tcase, each_member_tells_its_steps_by_its_own_clock_or_why_there_are_none);
+    tcase_add_test(tcase, a_few_may_ask_at_once_and_who_hangs_up_makes_room);
+    tcase_add_test(tcase, an_index_is_a_number_above_zero);
+}
+
+CHECK_MAIN(add_tests)

@@ -1,0 +1,934 @@
+#include "api/routes/doctor/checkup.h"
+
+#include "api/routes/doctor/doctor.h"
+#include "server/replies/response_json.h"
+
+#include "tests/support/check_main.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define CLUSTER "00112233445566778899aabbccddeeff"
+
+static struct checkup *checkup;
+static struct checkup_findings *findings;
+
+static void take_status(size_t place, size_t time, const char *text, const struct checkup_clock *clock, bool taken) {
+    cJSON *status = replied_read(text, strlen(text));
+    ck_assert_msg(checkup_take_status(checkup, place, time, status, clock) == taken, "%s", text);
+    cJSON_Delete(status);
+}
+
+static void take_reach(size_t place, const char *text) {
+    cJSON *reach = replied_read(text, strlen(text));
+    checkup_take_reach(checkup, place, reach);
+    cJSON_Delete(reach);
+}
+
+/* Three healthy voters; node 1, which leads, is asked. */
+static void given_a_healthy_cluster(void) {
+    free(checkup);
+    checkup = calloc(1, sizeof *checkup);
+    findings = findings != NULL ? findings : malloc(sizeof *findings);
+    checkup->self = 1;
+    checkup->leader = 1;
+    checkup->term = 3;
+    checkup->now_s = 1000000000;
+    strcpy(checkup->client_url, "http://client1.test:8001");
+    strcpy(checkup->cluster_id, CLUSTER);
+    for (size_t i = 0; i < 3; i++) {
+        struct checkup_node *node = &checkup->nodes[checkup->count++];
+        node->id = node->said_id = i + 1;
+        snprintf(node->url, sizeof node->url, "http://node%zu.test:8001", i + 1);
+        node->member = node->voter = node->answered = true;
+        snprintf(node->incarnation, sizeof node->incarnation, "%032zu", i);
+        strcpy(node->said_incarnation, node->incarnation);
+        strcpy(node->cluster_id, CLUSTER);
+        strcpy(node->version, "1.0.0");
+        strcpy(node->role, i == 0 ? "leader" : "follower");
+        node->term = 3;
+        node->last_index = 40;
+        node->write_p99_ms = 2;
+        node->write_count = 5000;
+        node->free_bytes = UINT64_MAX / 2;
+        for (size_t time = 0; time < 2; time++) {
+            uint64_t at_us = 5000000 + time * 1000000;
+            node->clocks[time] = (struct checkup_clock){.known = true,
+                                                        .sent_us = at_us,
+                                                        .got_us = at_us + 2000,
+                                                        .elapsed_us = 777000000 + at_us + 1000,
+                                                        .got_wall_ms = 1000000000000,
+                                                        .wall_ms = 1000000000001};
+        }
+        for (size_t j = 0; j < 3; j++) {
+            checkup->reach[i][j] = i == j ? CHECKUP_NOT_TRIED : CHECKUP_REACHED;
+        }
+    }
+    checkup->leader_last_index = 40;
+    for (size_t time = 0; time < 2; time++) {
+        checkup->peer_count[time] = 2;
+        checkup->peers_term[time] = 3;
+        checkup->peers[time][0] = (struct checkup_peer){.id = 2, .match_index = 40, .last_contact_ms = 20};
+        checkup->peers[time][1] = (struct checkup_peer){.id = 3, .match_index = 40, .last_contact_ms = 20};
+    }
+}
+
+static void end(void) {
+    free(checkup);
+    free(findings);
+    checkup = NULL;
+    findings = NULL;
+}
+
+/* Exactly that one is found, and says all there is to say. Answers it. */
+static const struct checkup_finding *found(const char *code, enum checkup_severity severity, raft_node_id node) {
+    checkup_judge(checkup, findings);
+    ck_assert_msg(findings->count == 1, "%zu findings, the first: %s (%s)", findings->count,
+                  findings->count > 0 ? findings->list[0].code : "none",
+                  findings->count > 0 ? findings->list[0].evidence : "");
+    const struct checkup_finding *finding = &findings->list[0];
+    ck_assert_str_eq(finding->code, code);
+    ck_assert_int_eq(finding->severity, severity);
+    ck_assert_uint_eq(finding->node, node);
+    ck_assert_str_ne(finding->problem, "");
+    ck_assert_str_ne(finding->evidence, "");
+    ck_assert_str_ne(finding->command, "");
+    ck_assert(checkup_is_bad(findings) == (severity != CHECKUP_HINT));
+    return finding;
+}
+
+static void nothing_is_found(void) {
+    checkup_judge(checkup, findings);
+    ck_assert_msg(findings->count == 0, "%s: %s", findings->list[0].code, findings->list[0].evidence);
+    ck_assert(!checkup_is_bad(findings));
+}
+
+static void says(const char *text, const char *part) {
+    ck_assert_msg(strstr(text, part) != NULL, "'%s' is not in '%s'", part, text);
+}
+
+START_TEST(a_healthy_cluster_has_nothing) {
+    given_a_healthy_cluster();
+    nothing_is_found();
+    end();
+}
+END_TEST
+
+static void nobody_leads(size_t silent) {
+    given_a_healthy_cluster();
+    checkup->leader = 0;
+    strcpy(checkup->nodes[0].role, "follower");
+    checkup->peer_count[0] = checkup->peer_count[1] = 0;
+    for (size_t i = 3 - silent; i < 3; i++) {
+        checkup->nodes[i].answered = false;
+        for (size_t j = 0; j < 3; j++) {
+            checkup->reach[j][i] = j == 0 ? CHECKUP_NOT_REACHED : CHECKUP_NOT_TRIED;
+            checkup->reach[i][j] = CHECKUP_NOT_TRIED;
+        }
+    }
+}
+
+START_TEST(a_command_with_an_ipv6_address_can_be_pasted) {
+    given_a_healthy_cluster();
+    strcpy(checkup->client_url, "http://[fd00::1]:8001");
+    checkup->leader = 0;
+    strcpy(checkup->nodes[0].role, "follower");
+    checkup->peer_count[0] = checkup->peer_count[1] = 0;
+    says(found("no_leader", CHECKUP_PROBLEM, 0)->command, "curl 'http://[fd00::1]:8001/readyz'  ");
+    end();
+}
+END_TEST
+
+START_TEST(nobody_who_leads_is_a_problem_with_its_reason) {
+    nobody_leads(0);
+    says(found("no_leader", CHECKUP_PROBLEM, 0)->command, "/readyz");
+    nobody_leads(2);
+    checkup_judge(checkup, findings);
+    ck_assert_uint_eq(findings->count, 3);
+    ck_assert_str_eq(findings->list[0].code, "no_leader");
+    says(findings->list[0].evidence, "1 of 3 voters answer");
+    says(findings->list[0].problem, "perhaps it is cut off");
+    ck_assert_ptr_eq(strstr(findings->list[0].command, "raftd doctor URL-OF-ANOTHER"), findings->list[0].command);
+    says(findings->list[0].command, "start 1 more");
+    ck_assert_str_eq(findings->list[1].code, "member_silent");
+    ck_assert_str_eq(findings->list[2].code, "member_silent");
+    end();
+}
+END_TEST
+
+START_TEST(no_change_of_the_members_is_advised_while_nobody_leads) {
+    nobody_leads(1);
+    checkup->nodes[0].voter = false;
+    checkup_judge(checkup, findings);
+    ck_assert_uint_eq(findings->count, 2);
+    ck_assert_str_eq(findings->list[0].code, "no_leader");
+    ck_assert_str_eq(findings->list[1].code, "member_silent");
+    ck_assert_ptr_null(strstr(findings->list[1].command, "DELETE"));
+    end();
+}
+END_TEST
+
+START_TEST(a_leader_that_changes_again_and_again_is_told_with_the_times) {
+    enum { MINUTE_MS = 60 * 1000 };
+    struct event events[7] = {{.at_ms = 1, .kind = EVENT_STARTED}};
+    for (size_t i = 1; i < 7; i++) { /* The first was there, the second is long ago. */
+        events[i] = (struct event){
+            .at_ms = i * 10 * MINUTE_MS, .kind = i % 2 == 0 ? EVENT_LEADER : EVENT_FOLLOWS, .term = i, .subject = 1};
+    }
+    given_a_healthy_cluster();
+    checkup_take_events(checkup, events, 7, 60 * MINUTE_MS);
+    ck_assert_uint_eq(checkup->leader_changes, 2);
+    nothing_is_found();
+    given_a_healthy_cluster();
+    for (size_t i = 3; i < 7; i++) {
+        events[i].at_ms = (50 + i) * MINUTE_MS;
+    }
+    checkup_take_events(checkup, events, 7, 60 * MINUTE_MS);
+    const struct checkup_finding *finding = found("leader_changes", CHECKUP_WARNING, 0);
+    says(finding->problem, "4 times within 15 minutes");
+    says(finding->evidence, "node 1 saw it at 01:39:40, 01:40:40, 01:41:40, 01:42:40 UTC");
+    given_a_healthy_cluster();
+    events[6].term = events[5].term; /* It was lost from sight, and found again. */
+    checkup_take_events(checkup, events, 7, 60 * MINUTE_MS);
+    nothing_is_found();
+    end();
+}
+END_TEST
+
+static void take_told_events(const char *text) {
+    cJSON *told = replied_read(text, strlen(text));
+    checkup_take_told_events(checkup, told);
+    cJSON_Delete(told);
+}
+
+START_TEST(a_leader_that_hands_over_is_no_unrest_unless_a_disk_stalled) {
+    struct event events[10] = {{.kind = EVENT_STARTED}};
+    for (size_t i = 1; i < 9; i++) { /* Three of the changes came by themselves. */
+        events[i] = (struct event){.at_ms = i, .kind = EVENT_FOLLOWS, .handed_over = i > 4, .term = i, .subject = 1};
+    }
+    given_a_healthy_cluster();
+    checkup_take_events(checkup, events, 9, 1000);
+    nothing_is_found();
+    take_told_events("{\"id\":2}"); /* Whatever others make of the question. */
+    take_told_events("[]");
+    take_told_events("{\"id\":2,\"events\":[7,{\"kind\":\"disk_stalled\"},{\"age_ms\":5,\"kind\":\"disk_full\"},"
+                     "{\"age_ms\":900000,\"kind\":\"disk_stalled\"}]}");
+    nothing_is_found();
+    take_told_events("{\"id\":2,\"events\":[{\"age_ms\":899999,\"kind\":\"disk_stalled\",\"term\":1,\"subject\":0}]}");
+    says(found("leader_changes", CHECKUP_WARNING, 0)->problem, "7 times");
+    given_a_healthy_cluster();
+    events[9] = (struct event){.at_ms = 9, .kind = EVENT_DISK_STALLED, .term = 8}; /* Its own. */
+    checkup_take_events(checkup, events, 10, 1000);
+    found("leader_changes", CHECKUP_WARNING, 0);
+    given_a_healthy_cluster();
+    events[5].handed_over = false;
+    checkup_take_events(checkup, events, 9, 1000);
+    found("leader_changes", CHECKUP_WARNING, 0);
+    end();
+}
+END_TEST
+
+static void with_voters(size_t count) {
+    given_a_healthy_cluster();
+    for (size_t i = count; i < 3; i++) {
+        checkup->nodes[i].voter = false;
+        strcpy(checkup->nodes[i].role, "learner");
+    }
+}
+
+START_TEST(one_voter_and_an_even_number_of_them_are_warned_of) {
+    with_voters(1);
+    says(found("one_voter", CHECKUP_WARNING, 0)->command, "--join http://node1.test:8001"); /* Not where clients go. */
+    ck_assert_ptr_null(strstr(findings->list[0].command, "--advertise"));
+    for (size_t i = 0; i < 3; i++) {
+        strcpy(checkup->nodes[i].url, "http://127.0.0.1:8001");
+    }
+    says(found("one_voter", CHECKUP_WARNING, 0)->command, "first start this node with --listen and --advertise");
+    with_voters(2);
+    says(found("even_voters", CHECKUP_WARNING, 0)->evidence,
+         "2 voters need a majority of 2: 0 may fail, the same as with 1");
+    with_voters(3);
+    nothing_is_found();
+    end();
+}
+END_TEST
+
+START_TEST(versions_that_differ_are_told_by_node) {
+    given_a_healthy_cluster();
+    strcpy(checkup->nodes[2].version, "1.1.0");
+    says(found("mixed_versions", CHECKUP_WARNING, 0)->evidence, "node 1 runs 1.0.0, node 2 runs 1.0.0, node 3 runs 1.1.0");
+    end();
+}
+END_TEST
+
+START_TEST(who_is_in_the_way_of_the_next_level_is_named) {
+    given_a_healthy_cluster();
+    checkup->nodes[0].level = checkup->nodes[2].level = 1;
+    says(found("level_too_low", CHECKUP_WARNING, 2)->command, "install the newest raftd on node 2");
+    strcpy(checkup->nodes[0].upgrade_adds, "faster batches");
+    says(found("level_too_low", CHECKUP_WARNING, 2)->problem, "the upgrade cannot be finished");
+    checkup->nodes[1].level = 1;
+    says(found("upgrade_unfinished", CHECKUP_HINT, 0)->problem, "that adds faster batches");
+    checkup->nodes[0].upgrade_adds[0] = '\0'; /* It is finished, or has nothing for this machine. */
+    nothing_is_found();
+    end();
+}
+END_TEST
+
+START_TEST(somebody_else_at_a_members_address_is_told_and_not_judged) {
+    given_a_healthy_cluster();
+    strcpy(checkup->nodes[1].cluster_id, "ffffffffffffffffffffffffffffffff");
+    checkup->nodes[1].full = true;
+    strcpy(checkup->nodes[1].version, "9");
+    says(found("other_cluster", CHECKUP_PROBLEM, 2)->evidence, "ffffffffffffffffffffffffffffffff");
+    given_a_healthy_cluster();
+    checkup->nodes[1].said_id = 7;
+    says(found("other_cluster", CHECKUP_PROBLEM, 2)->evidence, "answers as node 7");
+    says(findings->list[0].command, "or the --id of the node there");
+    checkup->nodes[1].said_id = 3; /* As identical nodes do that lose a disk. */
+    says(found("other_cluster", CHECKUP_PROBLEM, 2)->problem, "node 2 came back as node 3");
+    ck_assert_ptr_null(strstr(findings->list[0].command, "DELETE")); /* The leader hears it, somewhere. */
+    checkup->peers[1][0].last_contact_ms = 42000;
+    says(found("other_cluster", CHECKUP_PROBLEM, 2)->command, "DELETE http://client1.test:8001/v1/members/2");
+    end();
+}
+END_TEST
+
+START_TEST(who_has_been_left_behind_by_a_recovered_cluster_is_not_recovered_too) {
+    nobody_leads(0);
+    for (size_t i = 1; i < 3; i++) {
+        strcpy(checkup->nodes[i].cluster_id, "ffffffffffffffffffffffffffffffff");
+    }
+    checkup_judge(checkup, findings);
+    ck_assert_uint_eq(findings->count, 3);
+    ck_assert_str_eq(findings->list[0].code, "no_leader");
+    says(findings->list[0].command, "move the data directory of node 1 away, and start it with --replace");
+    says(findings->list[1].command, "raftd doctor http://node2.test:8001");
+    given_a_healthy_cluster(); /* The other way round: asked of the cluster that is in use. */
+    strcpy(checkup->nodes[2].cluster_id, "ffffffffffffffffffffffffffffffff");
+    says(found("other_cluster", CHECKUP_PROBLEM, 3)->command, "do not move any data"); /* The leader hears it, elsewhere. */
+    checkup->peers[1][1].last_contact_ms = 42000;
+    says(found("other_cluster", CHECKUP_PROBLEM, 3)->command, "mv DIR DIR.old; raftd --id 3 --replace ...");
+    end();
+}
+END_TEST
+
+START_TEST(two_clusters_that_both_serve_are_told_and_neither_is_given_up) {
+    given_a_healthy_cluster(); /* Node 3 was recovered; the others are alive after all. */
+    strcpy(checkup->nodes[2].cluster_id, "ffffffffffffffffffffffffffffffff");
+    strcpy(checkup->nodes[2].role, "leader");
+    checkup->nodes[2].said_leader = 3;
+    checkup->peers[1][1].last_contact_ms = 42000;
+    const struct checkup_finding *finding = found("other_cluster", CHECKUP_PROBLEM, 3);
+    says(finding->problem, "two clusters are serving");
+    says(finding->evidence, "ffffffffffffffffffffffffffffffff, led by node 3; this is cluster " CLUSTER ", led by node 1");
+    says(finding->command, "raftd doctor http://node3.test:8001   # decide which one is in use");
+    ck_assert_ptr_null(strstr(finding->command, "--replace"));
+    end();
+}
+END_TEST
+
+START_TEST(a_dead_member_is_told_with_who_asked_and_when_it_was_heard) {
+    given_a_healthy_cluster();
+    checkup->nodes[2].answered = false;
+    strcpy(checkup->nodes[2].why, "connection refused");
+    checkup->reach[0][2] = checkup->reach[1][2] = CHECKUP_NOT_REACHED;
+    checkup->reach[2][0] = checkup->reach[2][1] = CHECKUP_NOT_TRIED;
+    checkup->peers[1][1].last_contact_ms = 42000;
+    const struct checkup_finding *finding = found("member_silent", CHECKUP_PROBLEM, 3);
+    says(finding->evidence, "connection refused (asked by node 1, node 2); the leader last had contact with it 42 s ago");
+    says(finding->command, "systemctl restart raftd"); /* One that hangs is active: `start` leaves it as it is. */
+    says(finding->command, "curl -X DELETE http://client1.test:8001/v1/members/3");
+    checkup->nodes[1].answered = false; /* The majority is gone, and the leader has not noticed yet. */
+    strcpy(checkup->nodes[1].why, "connection refused");
+    checkup->reach[0][1] = CHECKUP_NOT_REACHED;
+    checkup->reach[1][0] = checkup->reach[1][2] = CHECKUP_NOT_TRIED;
+    checkup_judge(checkup, findings);
+    ck_assert_uint_eq(2, findings->count);
+    ck_assert_uint_eq(3, findings->list[1].node);
+    ck_assert_ptr_null(strstr(findings->list[1].command, "DELETE"));
+    end();
+}
+END_TEST
+
+/* Node `to` does not answer node 1, which is asked, and says why. */
+static void not_answered(size_t to, const char *why) {
+    struct checkup_node *node = &checkup->nodes[to - 1];
+    node->answered = false;
+    strcpy(node->why, why);
+    checkup->reach[0][to - 1] = checkup_why_not(node->url, why);
+    for (size_t i = 0; i < 3; i++) {
+        checkup->reach[to - 1][i] = CHECKUP_NOT_TRIED;
+    }
+}
+
+START_TEST(whom_the_leader_hears_is_not_to_be_removed_or_restarted) {
+    given_a_healthy_cluster();
+    not_answered(3, "connection refused");
+    checkup->reach[1][2] = CHECKUP_NOT_REACHED;
+    const struct checkup_finding *finding = found("member_silent", CHECKUP_PROBLEM, 3);
+    says(finding->evidence, "the leader last had contact with it 0 s ago");
+    says(finding->command, "raftd doctor http://client1.test:8001   # again");
+    ck_assert_ptr_null(strstr(finding->command, "DELETE"));
+    ck_assert_ptr_null(strstr(finding->command, "systemctl"));
+    checkup->peer_count[0] = 0; /* The leader is a new one, and has yet to hear anybody. */
+    says(found("member_silent", CHECKUP_PROBLEM, 3)->command, "systemctl status raftd");
+    end();
+}
+END_TEST
+
+START_TEST(who_is_not_found_or_not_reached_may_run) {
+    given_a_healthy_cluster();
+    checkup->peers[1][1].last_contact_ms = 42000;
+    not_answered(3, "name not resolved");
+    checkup->reach[1][2] = CHECKUP_NOT_REACHED;
+    const struct checkup_finding *finding = found("member_silent", CHECKUP_PROBLEM, 3);
+    says(finding->command, "on node 1, node 2: fix DNS or /etc/hosts");
+    ck_assert_ptr_null(strstr(finding->command, "systemctl"));
+    ck_assert_ptr_null(strstr(finding->command, "DELETE"));
+    static const char *const reasons[] = {"timed out", "host not reachable"};
+    for (size_t i = 0; i < 2; i++) {
+        strcpy(checkup->nodes[2].why, reasons[i]);
+        says(found("member_silent", CHECKUP_PROBLEM, 3)->command, "firewall and route");
+    }
+    nobody_leads(2);
+    strcpy(checkup->nodes[1].why, "timed out");
+    checkup_judge(checkup, findings);
+    says(findings->list[0].command, "a firewall or a route that cuts them off; otherwise start 1 more");
+    strcpy(checkup->nodes[2].why, "name not resolved");
+    checkup_judge(checkup, findings);
+    says(findings->list[0].command, "fix DNS or /etc/hosts");
+    says(findings->list[0].command, "do not recover anything");
+    end();
+}
+END_TEST
+
+static void is_refusal(const char *problem, const char *command) {
+    const struct checkup_finding *finding = found("refused", CHECKUP_PROBLEM, 3);
+    says(finding->problem, problem);
+    says(finding->command, command);
+    ck_assert_ptr_null(strstr(finding->command, "systemctl"));
+    ck_assert_ptr_null(strstr(finding->command, "DELETE"));
+}
+
+START_TEST(who_refuses_a_token_or_a_certificate_is_not_dead) {
+    given_a_healthy_cluster();
+    not_answered(3, "answers 401 without a status");
+    is_refusal("node 3 runs, but rejects the token of node 1", "the same --token-file");
+    checkup->reach[1][2] = CHECKUP_TOKEN_REFUSED;
+    is_refusal("rejects the token of node 1, node 2", "the same --token-file");
+    given_a_healthy_cluster();
+    strcpy(checkup->nodes[2].url, "https://node3.test:8001");
+    not_answered(3, "answers 403 without a status");
+    is_refusal("node 3 runs, but rejects the certificate of node 1", "--tls-key of node 1");
+    not_answered(3, "SSL peer certificate or SSH remote key was not OK");
+    is_refusal("node 3 runs, but its certificate is rejected by node 1", "--tls-key of node 3");
+    given_a_healthy_cluster(); /* The other way round: the asked node takes what node 2 does not. */
+    take_reach(1, "{\"id\":2,\"reach\":[{\"id\":3,\"reachable\":false,\"why\":\"answers 401\"}]}");
+    is_refusal("node 3 runs, but rejects the token of node 2", "the same --token-file");
+    end();
+}
+END_TEST
+
+START_TEST(who_refuses_is_no_voter_to_be_started) {
+    nobody_leads(2);
+    not_answered(2, "answers 401 without a status");
+    not_answered(3, "answers 401 without a status");
+    checkup_judge(checkup, findings);
+    ck_assert_uint_eq(findings->count, 3);
+    says(findings->list[0].problem, "node 1 knows no leader");
+    says(findings->list[0].evidence, "1 of 3 voters answer it; 2 are running, but");
+    says(findings->list[0].command, "fix the rejected tokens or certificates");
+    ck_assert_str_eq(findings->list[1].code, "refused");
+    ck_assert_str_eq(findings->list[2].code, "refused");
+    end();
+}
+END_TEST
+
+START_TEST(an_address_that_nobody_reaches_is_told_of_who_serves) {
+    given_a_healthy_cluster();
+    checkup->reach[1][0] = checkup->reach[2][0] = CHECKUP_NOT_REACHED;
+    strcpy(checkup->reach_why[0], "could not resolve host");
+    const struct checkup_finding *finding = found("advertise_unreachable", CHECKUP_PROBLEM, 1);
+    says(finding->evidence, "node 2, node 3 does not reach it at http://node1.test:8001: could not resolve host");
+    says(finding->command, "--advertise");
+    end();
+}
+END_TEST
+
+START_TEST(a_member_that_some_do_not_reach_is_told_with_who) {
+    given_a_healthy_cluster();
+    checkup->reach[1][2] = CHECKUP_NOT_REACHED;
+    says(found("partly_unreachable", CHECKUP_PROBLEM, 3)->evidence, "node 2 does not reach it");
+    given_a_healthy_cluster();
+    checkup->nodes[2].answered = false; /* The asked node itself does not reach it. */
+    checkup->reach[0][2] = CHECKUP_NOT_REACHED;
+    says(found("partly_unreachable", CHECKUP_PROBLEM, 3)->evidence, "node 1 does not reach it");
+    end();
+}
+END_TEST
+
+START_TEST(a_member_that_does_not_answer_the_leader_is_without_contact) {
+    given_a_healthy_cluster();
+    checkup->peers[1][0].last_contact_ms = CHECKUP_SILENT_MS - 1;
+    nothing_is_found();
+    checkup->peers[1][0].last_contact_ms = CHECKUP_SILENT_MS;
+    found("member_without_contact", CHECKUP_PROBLEM, 2);
+    end();
+}
+END_TEST
+
+START_TEST(a_lost_disk_is_told_with_its_cure) {
+    given_a_healthy_cluster();
+    struct checkup_node *node = &checkup->nodes[2];
+    strcpy(node->said_incarnation, "ffffffffffffffffffffffffffffffff");
+    strcpy(node->role, "waiting");
+    node->cluster_id[0] = '\0';
+    checkup->peers[1][1].last_contact_ms = 42000;
+    checkup->peers[0][1].match_index = checkup->peers[1][1].match_index = 7;
+    const char *cure = found("lost_disk", CHECKUP_PROBLEM, 3)->command;
+    says(cure, "--replace");
+    ck_assert_ptr_null(strstr(cure, "mv "));
+    strcpy(node->role, "follower"); /* An old directory, which --replace leaves alone. */
+    strcpy(node->cluster_id, CLUSTER);
+    says(found("lost_disk", CHECKUP_PROBLEM, 3)->command, "mv DIR DIR.old; raftd --id 3 --replace");
+    checkup->peers[1][1].last_contact_ms = 20; /* It was replaced, and the node that is asked has an old configuration. */
+    checkup->peers[0][1].match_index = checkup->peers[1][1].match_index = 40;
+    nothing_is_found();
+    end();
+}
+END_TEST
+
+/* Node 3, and before it others, were started with blank directories; `silent` do not answer. */
+static void disks_are_lost(size_t lost, size_t silent) {
+    nobody_leads(0);
+    for (size_t i = 3 - lost; i < 3; i++) {
+        strcpy(checkup->nodes[i].said_incarnation, "ffffffffffffffffffffffffffffffff");
+        strcpy(checkup->nodes[i].role, "waiting");
+        checkup->nodes[i].cluster_id[0] = '\0';
+    }
+    for (size_t i = 1; i <= silent; i++) {
+        checkup->nodes[i].answered = false;
+    }
+    checkup_judge(checkup, findings);
+    ck_assert_str_eq(findings->list[0].code, "no_leader");
+}
+
+static const struct checkup_finding *finding_of(const char *code) {
+    for (size_t i = 0; i < findings->count; i++) {
+        if (strcmp(findings->list[i].code, code) == 0) {
+            return &findings->list[i];
+        }
+    }
+    ck_abort_msg("%s is not found", code);
+}
+
+START_TEST(who_has_lost_its_disk_is_no_voter_that_answers) {
+    disks_are_lost(1, 1);
+    says(findings->list[0].evidence, "1 of 3 voters answer");
+    says(findings->list[0].command, "start 1 more of the voters with their data");
+    says(finding_of("lost_disk")->command, "bring its old data directory back");
+    disks_are_lost(2, 0);
+    says(findings->list[0].evidence, "1 of 3 voters answer");
+    says(findings->list[0].command, "only if they are lost for good: raftd recover");
+    disks_are_lost(1, 0);
+    says(findings->list[0].command, "/readyz");
+    says(finding_of("lost_disk")->command, "--replace ...");
+    disks_are_lost(2, 0);
+    for (size_t i = 1; i < 3; i++) { /* They were replaced, and it is this node that has an old directory. */
+        strcpy(checkup->nodes[i].cluster_id, CLUSTER);
+        strcpy(checkup->nodes[i].role, "follower");
+    }
+    says(found("no_leader", CHECKUP_PROBLEM, 0)->command, "/readyz");
+    end();
+}
+END_TEST
+
+START_TEST(a_node_outside_any_cluster_tells_whom_it_waits_for) {
+    given_a_healthy_cluster();
+    checkup->count = 1;
+    struct checkup_node *node = &checkup->nodes[0];
+    checkup->leader = 0;
+    checkup->cluster_id[0] = node->cluster_id[0] = '\0';
+    node->member = node->voter = false;
+    node->incarnation[0] = '\0';
+    strcpy(node->role, "waiting");
+    strcpy(node->waits_for, "node 3: connection refused");
+    says(found("waiting", CHECKUP_PROBLEM, 1)->evidence, "node 3: connection refused");
+    ck_assert_ptr_null(strstr(findings->list[0].command, "--replace")); /* It knows itself when that helps. */
+    end();
+}
+END_TEST
+
+START_TEST(a_restored_cluster_names_the_listed_nodes_that_are_missing) {
+    with_voters(2);
+    checkup->leader = 2;
+    strcpy(checkup->nodes[0].waits_for, "node 2: is to join this cluster; node 3: is to join this cluster");
+    const struct checkup_finding *finding = found("waiting", CHECKUP_PROBLEM, 1);
+    says(finding->evidence, "node 3: is to join");
+    says(finding->command, "the same --cluster list");
+    end();
+}
+END_TEST
+
+START_TEST(a_removed_node_that_runs_is_warned_of) {
+    given_a_healthy_cluster();
+    checkup->self = 4;
+    checkup->nodes[checkup->count] = checkup->nodes[1];
+    struct checkup_node *node = &checkup->nodes[checkup->count++];
+    node->id = node->said_id = 4;
+    node->member = node->voter = false;
+    node->incarnation[0] = '\0';
+    strcpy(node->role, "removed");
+    strcpy(node->url, "http://node4.test:8001");
+    checkup->leader = 0; /* Nobody tells it any more. */
+    says(found("removed", CHECKUP_WARNING, 4)->command, "--join http://node1.test:8001");
+    strcpy(checkup->nodes[0].role, "follower");
+    strcpy(checkup->nodes[2].role, "leader");
+    says(found("removed", CHECKUP_WARNING, 4)->command, "--join http://node3.test:8001");
+    for (size_t i = 0; i < 3; i++) {
+        checkup->nodes[i].answered = false;
+    }
+    const struct checkup_finding *finding = found("removed", CHECKUP_WARNING, 4);
+    says(finding->command, "it may be the last copy");
+    ck_assert_ptr_null(strstr(finding->command, "an empty data directory"));
+    end();
+}
+END_TEST
+
+START_TEST(disks_are_judged_by_speed_and_room) {
+    given_a_healthy_cluster();
+    checkup->nodes[1].write_p99_ms = CHECKUP_SLOW_WRITE_MS;
+    nothing_is_found();
+    checkup->nodes[1].write_p99_ms = CHECKUP_SLOW_WRITE_MS + 1;
+    says(found("disk_slow", CHECKUP_WARNING, 2)->evidence, "5000 writes since it started");
+    checkup->nodes[1].write_count = CHECKUP_WRITES_MIN;
+    found("disk_slow", CHECKUP_WARNING, 2);
+    checkup->nodes[1].write_count = 99; /* It may be a single one that was slow. */
+    nothing_is_found();
+    checkup->nodes[1].stalled = true;
+    found("disk_stalled", CHECKUP_PROBLEM, 2);
+    given_a_healthy_cluster();
+    checkup->nodes[1].free_bytes = CHECKUP_FREE_BYTES;
+    nothing_is_found();
+    checkup->nodes[1].free_bytes = CHECKUP_FREE_BYTES - 1;
+    says(found("disk_nearly_full", CHECKUP_WARNING, 2)->evidence, "255 MiB are free");
+    checkup->nodes[1].free_bytes = (uint64_t)10 << 30;
+    checkup->nodes[1].storage_bytes = (uint64_t)11 << 30;
+    found("disk_nearly_full", CHECKUP_WARNING, 2);
+    checkup->nodes[1].full = true;
+    checkup->nodes[1].free_bytes = 12 << 20;
+    says(found("disk_full", CHECKUP_PROBLEM, 2)->evidence, "12 MiB are free, 96 MiB are enough");
+    checkup->nodes[1].full = false;
+    checkup->nodes[1].free_bytes = UINT64_MAX; /* Not known. */
+    nothing_is_found();
+    checkup->nodes[1].files_deleted = true;
+    says(found("files_deleted", CHECKUP_PROBLEM, 2)->command, "snapshot save FILE");
+    end();
+}
+END_TEST
+
+START_TEST(states_that_differ_are_problems) {
+    given_a_healthy_cluster();
+    checkup->nodes[1].diverged_since = 64;
+    says(found("diverged", CHECKUP_PROBLEM, 2)->evidence, "64");
+    given_a_healthy_cluster();
+    checkup->nodes[0].divergence_alarm = true;
+    found("divergence_alarm", CHECKUP_PROBLEM, 0);
+    end();
+}
+END_TEST
+
+START_TEST(certificates_are_told_of_in_time) {
+    given_a_healthy_cluster();
+    uint64_t *expires_s = &checkup->nodes[1].certificate_expires_s;
+    *expires_s = checkup->now_s + CHECKUP_EXPIRES_SOON_S;
+    nothing_is_found();
+    *expires_s -= 1;
+    says(found("certificate_expires", CHECKUP_WARNING, 2)->evidence, "335 hours");
+    *expires_s = checkup->now_s + CHECKUP_EXPIRES_NOW_S - 1;
+    says(found("certificate_expires", CHECKUP_PROBLEM, 2)->problem, "expires soon");
+    *expires_s = checkup->now_s - 5;
+    says(found("certificate_expires", CHECKUP_PROBLEM, 2)->problem, "has expired");
+    end();
+}
+END_TEST
+
+START_TEST(who_lags_and_does_not_move_is_stuck) {
+    given_a_healthy_cluster();
+    checkup->nodes[2].voter = false;
+    checkup->nodes[2].promote = true;
+    strcpy(checkup->nodes[2].role, "learner");
+    checkup->nodes[1].voter = false; /* One voter is told of; it comes after. */
+    strcpy(checkup->nodes[1].role, "learner");
+    checkup->peers[0][1].match_index = checkup->peers[1][1].match_index = 39;
+    checkup_judge(checkup, findings);
+    ck_assert_uint_eq(findings->count, 2);
+    ck_assert_str_eq(findings->list[1].code, "learner_stuck");
+    says(findings->list[1].evidence, "up to 39 of 40");
+    says(findings->list[1].problem, "not promoted to voter");
+    given_a_healthy_cluster();
+    checkup->peers[0][1].match_index = checkup->peers[1][1].match_index = 39;
+    says(found("voter_stuck", CHECKUP_WARNING, 3)->command, "ping -M do -s 1472 HOST; to remove it: curl -X DELETE");
+    checkup->nodes[2].full = true; /* That is why. */
+    found("disk_full", CHECKUP_PROBLEM, 3);
+    checkup->nodes[2].full = false;
+    checkup->nodes[2].stalled = true;
+    found("disk_stalled", CHECKUP_PROBLEM, 3);
+    checkup->nodes[2].stalled = false;
+    checkup->peers[0][1].match_index = 38;
+    nothing_is_found();
+    checkup->peers[0][1].match_index = 39;
+    checkup->peers[1][1].snapshot_percent = 3;
+    nothing_is_found();
+    end();
+}
+END_TEST
+
+START_TEST(who_has_not_got_what_was_written_a_moment_ago_is_not_stuck) {
+    given_a_healthy_cluster();
+    const struct checkup_clock clock = checkup->nodes[0].clocks[0];
+    char status[256];
+    for (int time = 0; time < 2; time++) {
+        snprintf(
+            status, sizeof status,
+            "{\"id\":1,\"cluster_id\":\"" CLUSTER "\",\"role\":\"leader\",\"term\":3,\"last_index\":%d,\"peers\":"
+            "[{\"id\":2,\"match_index\":40,\"last_contact_ms\":2},{\"id\":3,\"match_index\":40,\"last_contact_ms\":2}]}",
+            40 + time);
+        take_status(0, (size_t)time, status, &clock, true);
+    }
+    ck_assert_uint_eq(checkup->nodes[0].last_index, 41);
+    nothing_is_found();
+    end();
+}
+END_TEST
+
+START_TEST(who_has_forgotten_what_it_acknowledged_is_told) {
+    given_a_healthy_cluster();
+    checkup->nodes[2].last_index = 30; /* The leader believes that it has all, so it does not lag. */
+    const struct checkup_finding *finding = found("forgot_entries", CHECKUP_PROBLEM, 3);
+    says(finding->evidence, "http://node3.test:8001: its log ends at 30, but in the same term it acknowledged up to 40");
+    says(finding->command, "mv DIR DIR.old; raftd --id 3 --replace");
+    ck_assert_ptr_eq(strstr(finding->command, "if two run"),
+                     finding->command); /* It may be the healthy one that is asked. */
+    checkup->peers[0][1].match_index = checkup->peers[1][1].match_index =
+        35; /* Nor is it stuck when others have written. */
+    found("forgot_entries", CHECKUP_PROBLEM, 3);
+    checkup->nodes[2].term = 4; /* In another term an end that nobody committed may have gone. */
+    checkup->peers[1][1].match_index = 40;
+    nothing_is_found();
+    given_a_healthy_cluster(); /* Under load: what was acknowledged after the first look proves nothing. */
+    checkup->nodes[2].last_index = 60;
+    checkup->peers[1][1].match_index = 70;
+    nothing_is_found();
+    given_a_healthy_cluster(); /* It was replaced between the looks. */
+    checkup->nodes[2].last_index = 5;
+    checkup->peers[1][1].match_index = 5;
+    nothing_is_found();
+    given_a_healthy_cluster();
+    checkup->nodes[1].answered = false;
+    checkup->nodes[2].last_index = 30;
+    checkup_judge(checkup, findings);
+    says(finding_of("forgot_entries")->command, "needs a majority of the other voters");
+    end();
+}
+END_TEST
+
+/* Node 2's clock runs at `rate` between the two looks. */
+static void with_rate(double rate) {
+    given_a_healthy_cluster();
+    struct checkup_clock *clocks = checkup->nodes[1].clocks;
+    clocks[1].elapsed_us = clocks[0].elapsed_us + (uint64_t)(1000000 * rate);
+}
+
+START_TEST(clocks_that_run_at_another_rate_are_told_when_it_is_certain) {
+    with_rate(1.010); /* The answer may have been under way for 2 ms: 8 in a thousand are certain. */
+    nothing_is_found();
+    with_rate(1.014);
+    says(found("clock_drift", CHECKUP_WARNING, 2)->problem, "too fast");
+    with_rate(0.986);
+    says(found("clock_drift", CHECKUP_WARNING, 2)->problem, "too slow");
+    with_rate(1.054);
+    says(found("clock_drift", CHECKUP_PROBLEM, 2)->problem, "lease reads may be wrong");
+    with_rate(0.5);
+    found("clock_drift", CHECKUP_PROBLEM, 2);
+    with_rate(2);
+    checkup->nodes[1].clocks[0].known = false;
+    nothing_is_found();
+    with_rate(1);
+    checkup->nodes[1].clocks[1].elapsed_us = 5; /* Its machine was started anew. */
+    nothing_is_found();
+    with_rate(3);
+    checkup->nodes[1].clocks[0].got_us += 1500000; /* The first answer took so long. */
+    nothing_is_found();
+    end();
+}
+END_TEST
+
+START_TEST(another_time_of_day_is_a_hint) {
+    given_a_healthy_cluster();
+    struct checkup_clock *clock = &checkup->nodes[2].clocks[1];
+    clock->wall_ms = clock->got_wall_ms + CHECKUP_WALL_APART_MS;
+    nothing_is_found();
+    clock->wall_ms = clock->got_wall_ms + CHECKUP_WALL_APART_MS + 1000;
+    says(found("wall_clock", CHECKUP_HINT, 3)->evidence, "6 s ahead of");
+    clock->wall_ms = clock->got_wall_ms - CHECKUP_WALL_APART_MS - 1000;
+    says(found("wall_clock", CHECKUP_HINT, 3)->evidence, "6 s behind");
+    end();
+}
+END_TEST
+
+START_TEST(the_worst_comes_first) {
+    with_voters(2);
+    checkup->nodes[2].clocks[1].wall_ms += 60000;
+    checkup->nodes[1].full = true;
+    checkup_judge(checkup, findings);
+    ck_assert_uint_eq(findings->count, 3);
+    ck_assert_str_eq(findings->list[0].code, "disk_full");
+    ck_assert_str_eq(findings->list[1].code, "even_voters");
+    ck_assert_str_eq(findings->list[2].code, "wall_clock");
+    end();
+}
+END_TEST
+
+START_TEST(too_many_findings_are_cut_off) {
+    given_a_healthy_cluster();
+    findings->count = 0;
+    for (size_t i = 0; i < CHECKUP_FINDINGS_MAX + 5; i++) {
+        checkup_add(findings, CHECKUP_HINT, "some", 1);
+    }
+    ck_assert_uint_eq(findings->count, CHECKUP_FINDINGS_MAX);
+    end();
+}
+END_TEST
+
+static const char status_text[] =
+    "{\"id\":2,\"cluster_id\":\"" CLUSTER "\",\"incarnation\":\"abc\",\"version\":\"2.0\\u001b[31m\",\"role\":\"follower\","
+    "\"term\":8,\"leader\":{\"id\":3,\"url\":null},\"last_index\":41,\"peers\":[],\"storage_bytes\":5,\"disk_write_ms\":{\"p50\":0.25,\"p99\":250.5,\"count\":7},"
+    "\"disk\":{\"oldest_write_ms\":12,\"stalled\":true,\"free_bytes\":77,\"full\":true,\"files_deleted\":true},\"diverged\":{\"since_index\":64},"
+    "\"divergence_alarm\":true,\"clock\":{\"elapsed_us\":99,\"wall_ms\":98},\"certificate_expires\":97,\"without_token\":96,\"without_tls\":95,"
+    "\"waiting_for\":[{\"id\":3,\"url\":\"u\",\"why\":\"connection refused\"},{\"id\":0,\"url\":\"http://b:1\",\"why\":\"time-out\"}]}";
+
+START_TEST(a_status_is_read) {
+    given_a_healthy_cluster();
+    struct checkup_node *node = &checkup->nodes[1];
+    node->answered = false;
+    const struct checkup_clock clock = {.sent_us = 1, .got_us = 2, .got_wall_ms = 3};
+    take_status(1, 1, status_text, &clock, true);
+    ck_assert(node->answered && node->stalled && node->full && node->files_deleted && node->divergence_alarm);
+    ck_assert_str_eq(node->said_incarnation, "abc");
+    ck_assert_str_eq(node->version, "2.0?[31m");
+    ck_assert_str_eq(node->waits_for, "node 3: connection refused; http://b:1: time-out");
+    ck_assert_uint_eq(node->said_leader, 3);
+    ck_assert_uint_eq(node->term, 8);
+    ck_assert_uint_eq(node->last_index, 41);
+    ck_assert_uint_eq(node->storage_bytes, 5);
+    ck_assert(node->write_p99_ms > 250.4 && node->write_p99_ms < 250.6);
+    ck_assert_uint_eq(node->write_count, 7);
+    ck_assert_uint_eq(node->free_bytes, 77);
+    ck_assert_uint_eq(node->diverged_since, 64);
+    ck_assert_uint_eq(node->certificate_expires_s, 97);
+    ck_assert(node->tokens_optional);
+    ck_assert_uint_eq(node->without_token, 96);
+    ck_assert(node->tls_optional);
+    ck_assert_uint_eq(node->without_tls, 95);
+    ck_assert(node->clocks[1].known);
+    ck_assert_uint_eq(node->clocks[1].elapsed_us, 99);
+    ck_assert_uint_eq(node->clocks[1].wall_ms, 98);
+    ck_assert_uint_eq(node->clocks[1].got_us, 2);
+    ck_assert_uint_eq(checkup->peer_count[1], 2);
+    end();
+}
+END_TEST
+
+START_TEST(of_an_older_node_what_it_does_not_say_is_no_evidence) {
+    given_a_healthy_cluster();
+    const struct checkup_clock clock = {.sent_us = 1, .got_us = 2};
+    take_status(1, 0, "{\"id\":2,\"version\":\"1.0.0\"}", &clock, true);
+    take_status(1, 1, "{\"id\":2,\"version\":\"1.0.0\"}", &clock, true);
+    ck_assert(!checkup->nodes[1].clocks[1].known);
+    checkup_judge(checkup, findings);
+    nothing_is_found();
+    take_status(1, 1, "{\"role\":\"leader\"}", &clock, false);
+    take_status(1, 1, "[1]", &clock, false);
+    end();
+}
+END_TEST
+
+START_TEST(only_from_the_leader_is_it_known_who_follows) {
+    given_a_healthy_cluster();
+    const struct checkup_clock clock = {0};
+    const char peers[] = "{\"id\":1,\"role\":\"leader\",\"peers\":[{\"id\":3,\"match_index\":5,\"last_contact_ms\":6,"
+                         "\"snapshot_percent\":7},{\"id\":2},{\"id\":2,\"match_index\":1,\"last_contact_ms\":2,"
+                         "\"snapshot_percent\":null}]}";
+    take_status(0, 1, peers, &clock, true);
+    ck_assert_uint_eq(checkup->peer_count[1], 2);
+    ck_assert_uint_eq(checkup->peers[1][0].snapshot_percent, 7);
+    ck_assert_uint_eq(checkup->peers[1][1].last_contact_ms, 2);
+    checkup->leader = 2;
+    checkup->peer_count[1] = 0;
+    take_status(0, 1, peers, &clock, true);
+    ck_assert_uint_eq(checkup->peer_count[1], 0);
+    end();
+}
+END_TEST
+
+START_TEST(whom_a_node_reaches_is_read_and_strangers_are_passed_over) {
+    given_a_healthy_cluster();
+    take_reach(1, "{\"id\":2,\"reach\":[{\"id\":1,\"reachable\":false,\"why\":\"refused\"},{\"id\":2,\"reachable\":false},"
+                  "{\"id\":9,\"reachable\":false},5,{\"id\":3,\"reachable\":true}]}");
+    ck_assert_int_eq(checkup->reach[1][0], CHECKUP_NOT_REACHED);
+    ck_assert_int_eq(checkup->reach[1][1], CHECKUP_NOT_TRIED);
+    ck_assert_int_eq(checkup->reach[1][2], CHECKUP_REACHED);
+    ck_assert_str_eq(checkup->reach_why[0], "refused");
+    take_reach(2, "{\"id\":2,\"reach\":[{\"id\":1,\"reachable\":false}]}"); /* It is node 3. */
+    ck_assert_int_eq(checkup->reach[2][0], CHECKUP_REACHED);
+    take_reach(2, "[]");
+    end();
+}
+END_TEST
+
+static void add_tests(TCase *tcase) {
+    tcase_add_test(tcase, a_healthy_cluster_has_nothing);
+    tcase_add_test(tcase, a_command_with_an_ipv6_address_can_be_pasted);
+    tcase_add_test(tcase, nobody_who_leads_is_a_problem_with_its_reason);
+    tcase_add_test(tcase, no_change_of_the_members_is_advised_while_nobody_leads);
+    tcase_add_test(tcase, a_leader_that_changes_again_and_again_is_told_with_the_times);
+    tcase_add_test(tcase, a_leader_that_hands_over_is_no_unrest_unless_a_disk_stalled);
+    tcase_add_test(tcase, one_voter_and_an_even_number_of_them_are_warned_of);
+    tcase_add_test(tcase, versions_that_differ_are_told_by_node);
+    tcase_add_test(tcase, who_is_in_the_way_of_the_next_level_is_named);
+    tcase_add_test(tcase, somebody_else_at_a_members_address_is_told_and_not_judged);
+    tcase_add_test(tcase, who_has_been_left_behind_by_a_recovered_cluster_is_not_recovered_too);
+    tcase_add_test(tcase, two_clusters_that_both_serve_are_told_and_neither_is_given_up);
+    tcase_add_test(tcase, a_dead_member_is_told_with_who_asked_and_when_it_was_heard);
+    tcase_add_test(tcase, whom_the_leader_hears_is_not_to_be_removed_or_restarted);
+    tcase_add_test(tcase, who_is_not_found_or_not_reached_may_run);
+    tcase_add_test(tcase, who_refuses_a_token_or_a_certificate_is_not_dead);
+    tcase_add_test(tcase, who_refuses_is_no_voter_to_be_started);
+    tcase_add_test(tcase, an_address_that_nobody_reaches_is_told_of_who_serves);
+    tcase_add_test(tcase, a_member_that_some_do_not_reach_is_told_with_who);
+    tcase_add_test(tcase, a_member_that_does_not_answer_the_leader_is_without_contact);
+    tcase_add_test(tcase, a_lost_disk_is_told_with_its_cure);
+    tcase_add_test(tcase, who_has_lost_its_disk_is_no_voter_that_answers);
+    tcase_add_test(tcase, a_node_outside_any_cluster_tells_whom_it_waits_for);
+    tcase_add_test(tcase, a_restored_cluster_names_the_listed_nodes_that_are_missing);
+    tcase_add_test(tcase, a_removed_node_that_runs_is_warned_of);
+    tcase_add_test(tcase, disks_are_judged_by_speed_and_room);
+    tcase_add_test(tcase, states_that_differ_are_problems);
+    tcase_add_test(tcase, certificates_are_told_of_in_time);
+    tcase_add_test(tcase, who_lags_and_does_not_move_is_stuck);
+    tcase_add_test(tcase, who_has_not_got_what_was_written_a_moment_ago_is_not_stuck);
+    tcase_add_test(tcase, who_has_forgotten_what_it_acknowledged_is_told);
+    tcase_add_test(tcase, clocks_that_run_at_another_rate_are_told_when_it_is_certain);
+    tcase_add_test(tcase, another_time_of_day_is_a_hint);
+    tcase_add_test(tcase, the_worst_comes_first);
+    tcase_add_test(tcase, too_many_findings_are_cut_off);
+    tcase_add_test(tcase, a_status_is_read);
+    tcase_add_test(tcase, of_an_older_node_what_it_does_not_say_is_no_evidence);
+    tcase_add_test(tcase, only_from_the_leader_is_it_known_who_follows);
+    tcase_add_test(tcase, whom_a_node_reaches_is_read_and_strangers_are_passed_over);
+}
+
+CHECK_MAIN(add_tests)

@@ -1,0 +1,44 @@
+#include "server/json/json.h"
+
+#include "tests/support/check_main.h"
+
+#include <string.h>
+
+static void assert_reason(const char *text, const char *expected) {
+    struct json_span value;
+    size_t offset;
+    ck_assert(!json_scan(text, strlen(text), &value, &offset));
+    ck_assert_msg(strstr(json_reason(text, strlen(text), offset), expected) != NULL, "%s: %s", text,
+                  json_reason(text, strlen(text), offset));
+    ck_assert(expected[0] != '\0' || json_reason(text, strlen(text), offset)[0] == '\0');
+}
+
+START_TEST(what_people_do_not_see_is_told) {
+    assert_reason("\"K\xF6ln\"", "not UTF-8"); /* Windows-1252, */
+    assert_reason("\"st\xE4"
+                  "dte\"",
+                  "not UTF-8");                     /* where it could have begun a character, */
+    assert_reason("\"\xC3\xA4\xE4\"", "not UTF-8"); /* behind a good one, */
+    assert_reason("\"\xE2\x82", "not UTF-8");       /* and one that was cut off. */
+    assert_reason("{\"a\":1", "");
+    assert_reason("", "");
+    assert_reason("{'a':1}", "single quote");
+    assert_reason("{\xE2\x80\x9C"
+                  "a\xE2\x80\x9D:1}",
+                  "typographic quote");
+    assert_reason("{a:1}", "");
+    assert_reason("SELECT 1", "{\"sql\":\"...\"}");
+    assert_reason("\ninsert\tinto a VALUES (1)", "where SQL begins");
+    assert_reason("selected", "");
+    assert_reason("select", "");
+    assert_reason("{\"a\":select 1}", "");
+    assert_reason("\"\xC3\xA4\n\"", "");
+    assert_reason("\"\xC3\xA4\" x", "");
+}
+END_TEST
+
+static void add_tests(TCase *tcase) {
+    tcase_add_test(tcase, what_people_do_not_see_is_told);
+}
+
+CHECK_MAIN(add_tests)

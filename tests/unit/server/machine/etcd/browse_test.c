@@ -1,0 +1,48 @@
+#include "tests/unit/server/machine/etcd/etcd.h"
+
+#define BROWSE(rest) "{\"browse\":{" rest "}}"
+
+/* a/1, a/2, and a key of one byte that ends every order: ff. */
+static const struct {
+    const char *query;
+    const char *answer;
+} pages[] = {
+    {BROWSE("\"folders\":\"Lw==\""),
+     "{" HEADER(
+         "4") ",\"entries\":[{\"folder\":\"YS8=\",\"count\":\"2\"},{\"key\":\"/w==\",\"mod_revision\":\"4\"}],\"count\":\"3\"}"},
+    {BROWSE("\"folders\":\"Lw==\",\"limit\":1"),
+     "{" HEADER(
+         "4") ",\"entries\":[{\"folder\":\"YS8=\",\"count\":\"2\"}],\"more\":true,\"after\":\"YS8=\",\"count\":\"3\"}"},
+    {BROWSE("\"folders\":\"Lw==\",\"after\":\"YS8=\",\"prefix\":\"/w==\""),
+     "{" HEADER("4") ",\"entries\":[{\"key\":\"/w==\",\"mod_revision\":\"4\"}],\"count\":\"1\"}"},
+    {BROWSE("\"prefix\":\"YS8=\",\"longest\":2"),
+     "{" HEADER("4") ",\"entries\":[{\"key\":\"YS8x\",\"mod_revision\":\"2\",\"value\":\"MTI=\"},"
+                     "{\"key\":\"YS8y\",\"mod_revision\":\"3\",\"bytes\":\"3\"}],\"count\":\"2\"}"},
+    {BROWSE("\"contains\":\"Mg==\""),
+     "{" HEADER("4") ",\"entries\":[{\"key\":\"YS8y\",\"mod_revision\":\"3\",\"value\":\"MTIz\"}],\"count\":\"3\"}"},
+};
+
+START_TEST(folders_are_told_with_the_keys_in_them) {
+    struct driver etcd = etcd_driver();
+    driver_apply(&etcd, PUT("YS8x", "MTI="));
+    driver_apply(&etcd, PUT("YS8y", "MTIz"));
+    driver_apply(&etcd, PUT("/w==", ""));
+    ck_assert_str_eq(driver_query(&etcd, pages[_i].query), pages[_i].answer);
+    driver_destroy(&etcd);
+}
+END_TEST
+
+START_TEST(browsing_is_no_command) {
+    struct driver etcd = etcd_driver();
+    ck_assert_str_eq(driver_refusal(&etcd, BROWSE("")), "this only reads: it is a query");
+    ck_assert_str_eq(driver_query_refusal(&etcd, BROWSE("\"limit\":1001")), "\"limit\" must be 1 to 1000");
+    driver_destroy(&etcd);
+}
+END_TEST
+
+static void add_tests(TCase *tcase) {
+    tcase_add_loop_test(tcase, folders_are_told_with_the_keys_in_them, 0, sizeof pages / sizeof pages[0]);
+    tcase_add_test(tcase, browsing_is_no_command);
+}
+
+CHECK_MAIN(add_tests)

@@ -1,0 +1,110 @@
+#include "tests/unit/server/machine/etcd/etcd.h"
+
+#include "server/machine/etcd/listing.h"
+
+static const struct json_span zero = {.data = "", .size = 1}; /* As the end: all keys from there on. */
+
+static struct driver three_keys(void) {
+    struct driver etcd = etcd_driver();
+    driver_apply(&etcd, PUT("YQ==", "Mw=="));
+    driver_apply(&etcd, PUT("Yg==", "MQ=="));
+    driver_apply(&etcd, PUT("Yw==", "Mg=="));
+    return etcd;
+}
+
+/* The keys that are told, each one letter long. */
+static const char *told(struct etcd_listing *listing) {
+    static char keys[8];
+    size_t count = 0;
+    for (const struct pair *pair; (pair = etcd_listing_next(listing)) != NULL;) {
+        ck_assert_uint_lt(count, sizeof keys - 1);
+        keys[count++] = kv_key(pair).data[0];
+    }
+    keys[count] = '\0';
+    return keys;
+}
+
+static const struct {
+    struct etcd_range request; /* Of all keys, unless it says otherwise. */
+    const char *keys;
+    struct etcd_listing_head head;
+} listings[] = {
+    {{.limit = 0}, "abc", {.revision = 4, .count = 3}},
+    {{.limit = 2}, "ab", {.revision = 4, .count = 3, .more = true}},
+    {{.limit = 3}, "abc", {.revision = 4, .count = 3}},
+    {{.limit = -1}, "abc", {.revision = 4, .count = 3}},
+    {{.count_only = true, .limit = 1}, "", {.revision = 4, .count = 3}},
+    {{.key = {"b", 1}, .range_end = {"c", 1}}, "b", {.revision = 4, .count = 1}},
+    {{.key = {"c", 1}, .range_end = {"b", 1}}, "", {.revision = 4}},
+    {{.revision = 3}, "ab", {.revision = 4, .count = 2}},
+    {{.sort_order = ETCD_DESCEND, .limit = 2}, "cb", {.revision = 4, .count = 3, .more = true}},
+    {{.sort_order = ETCD_ASCEND, .sort_target = ETCD_BY_VALUE}, "bca", {.revision = 4, .count = 3}},
+    {{.min_mod_revision = 3, .limit = 1}, "b", {.revision = 4, .count = 3, .more = true}},
+    {{.max_create_revision = 3, .limit = 2}, "ab", {.revision = 4, .count = 3}},
+    {{.min_mod_revision = 9}, "", {.revision = 4, .count = 3}},
+};
+
+START_TEST(a_listing_tells_what_was_asked_for_as_often_as_one_likes) {
+    struct driver etcd = three_keys();
+    struct etcd_range request = listings[_i].request;
+    if (request.key.size == 0) {
+        request.key = zero;
+        request.range_end = zero;
+    }
+    struct etcd_listing *listing;
+    struct etcd_listing_head head;
+    ck_assert_ptr_null(etcd_listing_open(etcd.state, &request, &listing, &head));
+    ck_assert_int_eq(head.revision, listings[_i].head.revision);
+    ck_assert_int_eq(head.count, listings[_i].head.count);
+    ck_assert_int_eq(head.more, listings[_i].head.more);
+    ck_assert_str_eq(told(listing), listings[_i].keys);
+    ck_assert_str_eq(told(listing), listings[_i].keys);
+    etcd_listing_close(listing);
+    driver_destroy(&etcd);
+}
+END_TEST
+
+START_TEST(a_listing_keeps_what_is_changed_deleted_and_compacted_meanwhile) {
+    struct driver etcd = three_keys();
+    struct etcd_range request = {.key = zero, .range_end = zero};
+    struct etcd_listing *listing;
+    struct etcd_listing_head head;
+    ck_assert_ptr_null(etcd_listing_open(etcd.state, &request, &listing, &head));
+    ck_assert_int_eq(kv_key(etcd_listing_next(listing)).data[0], 'a');
+    driver_apply(&etcd, PUT("Yg==", "eA=="));
+    driver_apply(&etcd, DELETE(ALL));
+    driver_apply(&etcd, PUT("YmI=", ""));
+    driver_apply(&etcd, "{\"compaction\":{\"revision\":\"7\"}}");
+    const struct pair *pair = etcd_listing_next(listing);
+    ck_assert_int_eq(key_compare(kv_key(pair), json_span_of("b")), 0);
+    ck_assert_int_eq(key_compare(kv_of(pair).value, json_span_of("1")), 0);
+    ck_assert_str_eq(told(listing), "c");
+    ck_assert_str_eq(told(listing), "abc");
+    etcd_listing_close(listing);
+    driver_destroy(&etcd);
+}
+END_TEST
+
+START_TEST(what_cannot_be_read_opens_no_listing) {
+    struct driver etcd = three_keys();
+    struct etcd_range request = {.key = zero, .range_end = zero, .revision = 5};
+    struct etcd_listing *listing = NULL;
+    struct etcd_listing_head head;
+    ck_assert_ptr_eq(etcd_listing_open(etcd.state, &request, &listing, &head), &fault_future);
+    driver_apply(&etcd, "{\"compaction\":{\"revision\":\"3\"}}");
+    request.revision = 2;
+    ck_assert_ptr_eq(etcd_listing_open(etcd.state, &request, &listing, &head), &fault_compacted);
+    ck_assert_ptr_null(listing);
+    etcd_listing_close(listing);
+    driver_destroy(&etcd);
+}
+END_TEST
+
+static void add_tests(TCase *tcase) {
+    tcase_add_loop_test(tcase, a_listing_tells_what_was_asked_for_as_often_as_one_likes, 0,
+                        (int)(sizeof listings / sizeof listings[0]));
+    tcase_add_test(tcase, a_listing_keeps_what_is_changed_deleted_and_compacted_meanwhile);
+    tcase_add_test(tcase, what_cannot_be_read_opens_no_listing);
+}
+
+CHECK_MAIN(add_tests)

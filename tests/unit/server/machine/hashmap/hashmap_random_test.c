@@ -1,0 +1,236 @@
+/* Random commands at level 1 beside a naive map: keys with a time to live, conditions, transactions, expiry entries at any
+ * time, and now and then a state that goes on from a snapshot. */
+
+#include "tests/support/check_main.h"
+#include "tests/unit/server/machine/driver.h"
+
+#include <inttypes.h>
+#include <stdarg.h>
+#include <stdio.h>
+
+enum { KEYS = 40, VALUES = 5, STEPS = 4000, TEXT_SIZE = 4000 };
+
+struct model_key {
+    int value; /* -1: there is none. */
+    uint64_t modified;
+    uint64_t expires_ms; /* 0: never. */
+};
+
+struct model {
+    struct model_key keys[KEYS];
+    uint64_t index;
+    uint64_t time_ms;
+};
+
+/* Text that grows. */
+struct text {
+    char bytes[TEXT_SIZE];
+    size_t size;
+};
+
+static void add(struct text *text, const char *format, ...) __attribute__((format(printf, 2, 3)));
+static void add(struct text *text, const char *format, ...) {
+    va_list arguments;
+    va_start(arguments, format);
+    int size = vsnprintf(text->bytes + text->size, sizeof text->bytes - text->size, format, arguments);
+    va_end(arguments);
+    ck_assert(size >= 0 && (size_t)size < sizeof text->bytes - text->size);
+    text->size += (size_t)size;
+}
+
+/* -- Conditions: written, and judged by the model -- */
+
+static bool draw_condition(const struct model_key *key, uint64_t *seed, struct text *command) {
+    int value = (int)(draw(seed) % VALUES);
+    uint64_t modified = draw(seed) % 2 == 0 ? key->modified : draw(seed) % 100;
+    switch (draw(seed) % 3) {
+    case 0:
+        add(command, "\"equals\":%d", value);
+        return key->value == value;
+    case 1:
+        add(command, "\"absent\":true");
+        return key->value == -1;
+    default:
+        add(command, "\"modified\":%" PRIu64, modified);
+        return key->value != -1 && key->modified == modified;
+    }
+}
+
+/* -- Commands: each writes itself and what it is to answer, and changes the model -- */
+
+static void store(struct model *model, struct model_key *key, int value, uint64_t ttl_ms) {
+    *key = (struct model_key){value, model->index, ttl_ms > 0 ? model->time_ms + ttl_ms : 0};
+}
+
+static void draw_put(struct model *model, unsigned number, uint64_t *seed, struct text *command, struct text *answer) {
+    struct model_key *key = &model->keys[number];
+    int value = (int)(draw(seed) % VALUES);
+    add(command, "{\"op\":\"put\",\"key\":\"%u\",\"value\":%d}", number, value);
+    add(answer, key->value == -1 ? "{}" : "{\"previous\":%d}", key->value);
+    store(model, key, value, 0);
+}
+
+static void draw_set(struct model *model, unsigned number, uint64_t *seed, struct text *command, struct text *answer) {
+    struct model_key *key = &model->keys[number];
+    int value = (int)(draw(seed) % VALUES);
+    uint64_t ttl_ms = draw(seed) % 3 == 0 ? 0 : 1 + draw(seed) % 50;
+    bool holds = true;
+    add(command, "{\"op\":\"set\",\"key\":\"%u\",\"value\":%d", number, value);
+    if (ttl_ms > 0) {
+        add(command, ",\"ttl_ms\":%" PRIu64, ttl_ms);
+    }
+    if (draw(seed) % 2 == 0) {
+        add(command, ",\"if\":{");
+        holds = draw_condition(key, seed, command);
+        add(command, "}");
+    }
+    add(command, "}");
+    if (holds) {
+        add(answer, "{\"done\":true}");
+        store(model, key, value, ttl_ms);
+    } else if (key->value == -1) {
+        add(answer, "{\"done\":false}");
+    } else {
+        add(answer, "{\"done\":false,\"current\":%d,\"modified\":%" PRIu64 "}", key->value, key->modified);
+    }
+}
+
+static void draw_touch(struct model *model, unsigned number, uint64_t *seed, struct text *command, struct text *answer) {
+    struct model_key *key = &model->keys[number];
+    uint64_t ttl_ms = 1 + draw(seed) % 50;
+    add(command, "{\"op\":\"touch\",\"key\":\"%u\",\"ttl_ms\":%" PRIu64 "}", number, ttl_ms);
+    add(answer, "{\"found\":%s}", key->value == -1 ? "false" : "true");
+    if (key->value != -1) {
+        key->expires_ms = model->time_ms + ttl_ms;
+    }
+}
+
+static void draw_delete(struct model *model, unsigned number, uint64_t *seed, struct text *command, struct text *answer) {
+    struct model_key *key = &model->keys[number];
+    (void)seed;
+    add(command, "{\"op\":\"delete\",\"key\":\"%u\"}", number);
+    add(answer, key->value == -1 ? "{\"deleted\":false}" : "{\"deleted\":true,\"previous\":%d}", key->value);
+    *key = (struct model_key){.value = -1};
+}
+
+static void draw_single(struct model *model, uint64_t *seed, struct text *command, struct text *answer) {
+    static void (*const kinds[])(struct model *, unsigned, uint64_t *, struct text *,
+                                 struct text *) = {draw_put, draw_set, draw_set, draw_touch, draw_delete};
+    kinds[draw(seed) % 5](model, (unsigned)(draw(seed) % KEYS), seed, command, answer);
+}
+
+/* What the branch that is not taken says does not matter, so it is the other one's beginning that would show. */
+static void draw_txn(struct model *model, uint64_t *seed, struct text *command, struct text *answer) {
+    bool holds = true;
+    add(command, "{\"op\":\"txn\",\"if\":[");
+    for (uint64_t i = draw(seed) % 3; i > 0; i--) {
+        unsigned number = (unsigned)(draw(seed) % KEYS);
+        add(command, "{\"key\":\"%u\",", number);
+        holds = draw_condition(&model->keys[number], seed, command) && holds;
+        add(command, i == 1 ? "}" : "},");
+    }
+    add(command, "],\"%s\":[{\"op\":\"delete\",\"key\":\"1\"}],\"%s\":[", holds ? "else" : "then", holds ? "then" : "else");
+    add(answer, "{\"succeeded\":%s,\"results\":[", holds ? "true" : "false");
+    for (uint64_t i = draw(seed) % 5; i > 0; i--) {
+        draw_single(model, seed, command, answer);
+        add(command, i == 1 ? "" : ",");
+        add(answer, i == 1 ? "" : ",");
+    }
+    add(command, "]}");
+    add(answer, "]}");
+}
+
+/* -- Time -- */
+
+static struct model_key *next_due(struct model *model) {
+    struct model_key *first = NULL;
+    for (unsigned i = 0; i < KEYS; i++) {
+        struct model_key *key = &model->keys[i];
+        if (key->value != -1 && key->expires_ms > 0 && (first == NULL || key->expires_ms < first->expires_ms)) {
+            first = key;
+        }
+    }
+    return first;
+}
+
+static void expire(struct driver *map, struct model *model) {
+    for (struct model_key *key; (key = next_due(model)) != NULL && key->expires_ms <= model->time_ms;) {
+        *key = (struct model_key){.value = -1};
+    }
+    driver_expire(map);
+    model->index = map->index;
+}
+
+/* -- Comparing -- */
+
+/* Of each key the answer to a get, but for the time. */
+static void look_at_keys(struct driver *map, const struct model *model, const struct model *before) {
+    for (unsigned i = 0; i < KEYS; i++) {
+        const struct model_key *key = &model->keys[i];
+        struct text query = {.size = 0}, expected = {.size = 0};
+        add(&query, "{\"op\":\"get\",\"key\":\"%u\",\"meta\":true}", i);
+        if (key->value == -1) {
+            add(&expected, "{\"found\":false");
+        } else {
+            add(&expected, "{\"found\":true,\"value\":%d,\"modified\":%" PRIu64, key->value, key->modified);
+        }
+        if (key->value != -1 && key->expires_ms > 0) {
+            add(&expected, ",\"expires_ms\":%" PRIu64, key->expires_ms);
+        }
+        add(&expected, ",\"now_ms\":%" PRIu64 "}", model->time_ms);
+        ck_assert_str_eq(driver_query(map, query.bytes), expected.bytes);
+        const struct model_key *old = &before->keys[i];
+        if (key->value != old->value || key->modified != old->modified || key->expires_ms != old->expires_ms) {
+            ck_assert(map->machine->may_have_changed(map->state, query.bytes, query.size, before->index));
+        }
+    }
+    const struct model_key *first = next_due((struct model *)(uintptr_t)model);
+    ck_assert_uint_eq(map->machine->due(map->state), first == NULL ? UINT64_MAX : first->expires_ms);
+}
+
+/* The state goes on from its own snapshot. */
+static void restart(struct driver *map) {
+    struct bytes snapshot = driver_snapshot(map);
+    map->machine->destroy(map->state);
+    map->state = map->machine->create();
+    ck_assert(driver_restore(map, snapshot.data, snapshot.size, SIZE_MAX));
+    bytes_free(&snapshot);
+}
+
+START_TEST(random_commands_agree_with_a_naive_map) {
+    struct driver map = driver_create(machine_hashmap());
+    struct model model = {.time_ms = 0};
+    uint64_t seed = 1000 + (uint64_t)_i;
+    for (unsigned i = 0; i < KEYS; i++) {
+        model.keys[i].value = -1;
+    }
+    driver_raise(&map);
+    for (int step = 0; step < STEPS; step++) {
+        struct model before = model;
+        before.index = map.index;
+        model.time_ms += draw(&seed) % 4;
+        driver_advance(&map, model.time_ms);
+        uint64_t kind = draw(&seed) % 20;
+        if (kind < 4) {
+            expire(&map, &model);
+        } else {
+            struct text command = {.size = 0}, answer = {.size = 0};
+            model.index = map.index + 1;
+            (kind < 8 ? draw_txn : draw_single)(&model, &seed, &command, &answer);
+            ck_assert_msg(strcmp(driver_apply(&map, command.bytes), answer.bytes) == 0, "%s\n%s\n%s", command.bytes,
+                          map.result.data, answer.bytes);
+        }
+        if (kind == 19) {
+            restart(&map);
+        }
+        look_at_keys(&map, &model, &before);
+    }
+    driver_destroy(&map);
+}
+END_TEST
+
+static void add_tests(TCase *tcase) {
+    tcase_add_loop_test(tcase, random_commands_agree_with_a_naive_map, 0, 8);
+}
+
+CHECK_MAIN(add_tests)

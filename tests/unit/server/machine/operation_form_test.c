@@ -1,0 +1,160 @@
+/* Members that a command or query would ignore, and the table of commands of `hashmap`. */
+#include "server/machine/hashmap/hashmap.h"
+
+#include "tests/support/check_main.h"
+#include "tests/unit/server/machine/driver.h"
+
+#include <stdio.h>
+
+#define PUT    "{\"op\":\"put\",\"key\":\"k\",\"value\":1,\"%s\":1}"
+#define SET    "{\"op\":\"set\",\"key\":\"k\",\"value\":1,\"%s\":1}"
+#define DELETE "{\"op\":\"delete\",\"key\":\"k\",\"%s\":1}"
+#define TXN    "{\"op\":\"txn\",\"then\":[],\"%s\":1}"
+
+static const char notes[] = "comment note notes id request_id user reason ts trace by source timestamp time at created_at "
+                            "modified_by modified_at modifier metadata meta batch patch owner holder container tls tag "
+                            "type name message least client seq author division extra example notice text data";
+
+/* `text` has a %s for the name. The error for each of the `rejected` names contains `hint`. */
+static const struct {
+    const struct machine *(*machine)(void);
+    bool is_query;
+    const char *text;
+    const char *rejected;
+    const char *hint;
+} cases[] = {
+    {machine_hashmap, false, PUT,
+     "expected Expected EXPECTED expect expcted expceted xpected equal equals absent modified If nx NX xx cas version "
+     "mod_revision modRevision ModifyIndex prevValue if_absent ifNotExists if-match expected_value old_value conditions "
+     "acquire exp\\u0065cted",
+     "\"if\":{\"equals\":1}"},
+    {machine_hashmap, false, PUT,
+     "ttl TTL ttlMs ttl-ms ttl_ms ttl_s ttlSeconds ttls tll_ms tlt ex PX keepttl lease expires_in expireAt expiry_ms "
+     "exprie_seconds seconds milliseconds refresh expires_ms time_to_live",
+     "\"ttl_ms\":60000"},
+    {machine_hashmap, false, PUT, "prefix limit keys values Key vlaue", "{\"op\":\"put\","},
+    {machine_hashmap, false, "{\"op\":\"cas\",\"key\":\"k\",\"value\":1,\"%s\":1}", "Expected expect old_value",
+     "\"expected\":1"},
+    {machine_hashmap, false, SET, "absent expected ttl ttlMs iff nx", "\"if\":{\"absent\":true}"},
+    {machine_hashmap, false, DELETE, "expected value equals cas", "{\"op\":\"txn\",\"if\""},
+    {machine_hashmap, false, DELETE, "prefix recurse range_end end", "{\"op\":\"list\","},
+    {machine_hashmap, false, "{\"op\":\"touch\",\"key\":\"k\",\"ttl_ms\":1,\"%s\":1}", "value ttl absent",
+     "\"op\":\"touch\""},
+    {machine_hashmap, false, TXN, "compare success failure ifs esle key ttl_ms", "{\"op\":\"txn\",\"if\""},
+    {machine_hashmap, false, "{\"op\":\"txn\",\"then\":[" DELETE "]}", "expected prefix", "number 1 of \"then\": delete"},
+    {machine_hashmap, false, "{\"op\":\"txn\",\"else\":[" SET "]}", "absent", "number 1 of \"else\": set"},
+    {machine_hashmap, false, "{\"op\":\"txn\",\"then\":[],\"if\":[{\"key\":\"k\",\"absent\":false,\"%s\":1}]}",
+     "value expected equal version result target range_end prefix op", "number 1 of \"if\": a condition"},
+    {machine_hashmap, false,
+     "{\"op\":\"txn\",\"then\":[{\"op\":\"set\",\"key\":\"k\",\"value\":1,\"if\":{\"absent\":false,\"%s\":1}}]}",
+     "key value Equals ttl_ms", "For other keys, use txn"},
+    {machine_hashmap, true, "{\"op\":\"get\",\"key\":\"k\",\"%s\":1}", "prefix recurse revision ttl", "{\"op\":\""},
+    {machine_hashmap, true, "{\"op\":\"list\",\"%s\":1}",
+     "key Prefix prefx limt folder start from cursor count match begin starts_with", "{\"op\":\"list\",\"prefix\""},
+    {machine_hashmap, true, "{\"op\":\"count\",\"%s\":1}", "prefix key contains", "\"folders\":\"\""},
+    {machine_register, false, "{\"op\":\"write\",\"value\":1,\"%s\":1}", "expected if ttl key", "{\"op\":\"cas\","},
+    {machine_register, false, "{\"op\":\"cas\",\"value\":1,\"%s\":1}", "Expected equals ttl_ms", "{\"op\":\"cas\","},
+    {machine_register, true, "{\"op\":\"read\",\"%s\":1}", "key prefix", "{\"op\":\"read\"}"},
+};
+
+/* Returns the verdict for the text of a case with one name. `driver->why` has the error. */
+static enum machine_verdict check_name(struct driver *driver, int row, const char *name) {
+    char text[512];
+    const char *place = strstr(cases[row].text, "%s");
+    snprintf(text, sizeof text, "%.*s%s%s", (int)(place - cases[row].text), cases[row].text, name, place + 2);
+    const struct json_span span = driver_scan(text);
+    const struct machine *machine = driver->machine;
+    driver->why.size = 0;
+    if (cases[row].is_query) {
+        return machine->query(driver->state, span.data, span.size, bytes_output(&driver->why));
+    }
+    /* An earlier version may have appended it to the log. */
+    ck_assert_int_eq(machine->apply(driver->state, ++driver->index, span.data, span.size, operation_nowhere()),
+                     MACHINE_DONE);
+    return machine->check(span.data, span.size, bytes_output(&driver->why));
+}
+
+START_TEST(ignored_members_are_rejected_and_notes_accepted) {
+    struct driver driver = driver_create(cases[_i].machine());
+    if (driver.machine->raise != NULL) {
+        driver_raise(&driver);
+    }
+    char name[64];
+    int size;
+    for (const char *list = cases[_i].rejected; sscanf(list, "%63s%n", name, &size) == 1; list += size) {
+        ck_assert_msg(check_name(&driver, _i, name) == MACHINE_REFUSED, "%s was accepted", name);
+        ck_assert_msg(strstr(driver.why.data, name) != NULL && strstr(driver.why.data, cases[_i].hint) != NULL, "%s",
+                      driver.why.data);
+        ck_assert_uint_lt(driver.why.size, 256); /* The detail of a problem is cut there. */
+    }
+    for (const char *list = notes; sscanf(list, "%63s%n", name, &size) == 1; list += size) {
+        bool is_own = cases[_i].is_query && strcmp(name, "meta") == 0;
+        ck_assert_msg(is_own || check_name(&driver, _i, name) == MACHINE_DONE, "%s", driver.why.data);
+    }
+    driver_destroy(&driver);
+}
+END_TEST
+
+START_TEST(the_hint_for_count_counts_a_prefix) {
+    struct driver map = driver_create(machine_hashmap());
+    driver_apply(&map, "{\"op\":\"put\",\"key\":\"p1\",\"value\":1}");
+    driver_apply(&map, "{\"op\":\"put\",\"key\":\"p2\",\"value\":1}");
+    driver_apply(&map, "{\"op\":\"put\",\"key\":\"q\",\"value\":1}");
+    char hint[256];
+    snprintf(hint, sizeof hint, "%s", strrchr(driver_query_refusal(&map, "{\"op\":\"count\",\"prefix\":\"p\"}"), '{'));
+    ck_assert(strstr(driver_query(&map, hint), "\"count\":2") != NULL);
+    driver_destroy(&map);
+}
+END_TEST
+
+/* Never change these lines: released nodes apply exactly these commands, with these members. */
+START_TEST(released_levels_keep_their_commands) {
+    static const char *const members[] = {"op", "key", "value", "expected", "ttl_ms", "if", "then", "else"};
+    static const char *const released[] = {
+        "put op key value; cas op key value expected; delete op key; ",
+        "set op key value ttl_ms if; touch op key ttl_ms; txn op if then else; ",
+        "",
+    };
+    char text[512] = "";
+    for (const struct hashmap_kind *kind = hashmap_kinds; kind->form.name != NULL; kind++) {
+        if (kind->level != (uint32_t)_i) {
+            continue;
+        }
+        uint32_t left = kind->form.members;
+        strcat(text, kind->form.name);
+        for (size_t i = 0; i < sizeof members / sizeof members[0]; i++) {
+            char literal[16];
+            snprintf(literal, sizeof literal, "\"%s\"", members[i]);
+            uint32_t bit = UINT32_C(1) << operation_find_member(json_span_of(literal));
+            if ((left & bit) != 0) {
+                strcat(strcat(text, " "), members[i]);
+            }
+            left &= ~bit;
+        }
+        ck_assert_uint_eq(left, 0);
+        strcat(text, "; ");
+    }
+    ck_assert_str_eq(text, released[_i]);
+}
+END_TEST
+
+START_TEST(a_txn_needs_the_highest_level_of_its_commands) {
+    const struct hashmap_kind kinds[] = {{.form.name = "put", .run = hashmap_run},
+                                         {.form.name = "new", .level = 7, .run = hashmap_run},
+                                         {.form.name = "txn", .level = 1},
+                                         {.form.name = NULL}};
+    ck_assert_uint_eq(hashmap_level(kinds, driver_scan("{\"op\":\"txn\",\"then\":[{\"op\":\"put\"},3],\"else\":1}")), 1);
+    ck_assert_uint_eq(hashmap_level(kinds, driver_scan("{\"op\":\"txn\",\"then\":[{\"op\":\"new\"},{\"op\":\"put\"}]}")),
+                      7);
+    ck_assert_uint_eq(hashmap_level(kinds, driver_scan("{\"op\":\"txn\",\"then\":[],\"else\":[{\"op\":\"new\"}]}")), 7);
+}
+END_TEST
+
+static void add_tests(TCase *tcase) {
+    tcase_add_loop_test(tcase, ignored_members_are_rejected_and_notes_accepted, 0, sizeof cases / sizeof cases[0]);
+    tcase_add_test(tcase, the_hint_for_count_counts_a_prefix);
+    tcase_add_loop_test(tcase, released_levels_keep_their_commands, 0, 3);
+    tcase_add_test(tcase, a_txn_needs_the_highest_level_of_its_commands);
+}
+
+CHECK_MAIN(add_tests)

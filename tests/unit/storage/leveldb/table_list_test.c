@@ -1,0 +1,45 @@
+#include "storage/leveldb/table_list.h"
+
+#include "tests/support/check_main.h"
+
+#include <stdlib.h>
+
+#define KEY(last_bytes) "'e\\x00\\x00\\x00\\x00" last_bytes "' @ 7 : 1"
+#define INDEX(hex)      KEY("\\x00\\x00\\x00\\x" hex)
+
+START_TEST(parses_tables_that_begin_at_or_below_the_base) {
+    static const char text[] = "--- level 0 ---\n"
+                               " 9:1234[" INDEX("01") " .. 'w' @ 9 : 1]\n"
+                                                      " 8:99['h' @ 3 : 1 .. 'w' @ 9 : 1]\n"
+                                                      "--- level 1 ---\n"
+                                                      " 7:50[" KEY("\\x00\\x00':") " .. " KEY(
+                                                          "\\x1f") "]\n"
+                                                                   " 6:60[" KEY("\\x00\\x00';") " .. 'w' @ 9 : 1]\n"
+                                                                                                " 5:70['e\\x00";
+    struct table_list list = table_list_parse(text, 0x273A);
+    ck_assert_uint_eq(list.count, 2);
+    ck_assert_uint_eq(list.tables[0].bytes, 1234);
+    ck_assert_uint_eq(list.tables[0].first, 1);
+    ck_assert_uint_eq(list.tables[0].last, TABLE_AFTER_ENTRIES);
+    ck_assert_uint_eq(list.tables[1].first, 0x273A);
+    ck_assert_uint_eq(list.tables[1].last, 0x5C783166); /* Four bytes that look like an escape. */
+    free(list.tables);
+}
+END_TEST
+
+START_TEST(tables_overlap_only_if_they_share_a_gap) {
+    struct table_span tables[] = {
+        {.first = 5, .last = 9}, {.first = 1, .last = 5}, {.first = 7, .last = 7}, {.first = 8, .last = 20}};
+    raft_index index = 0;
+    ck_assert(!table_list_find_overlap(&(struct table_list){tables, 3}, &index));
+    ck_assert(table_list_find_overlap(&(struct table_list){tables, 4}, &index));
+    ck_assert_uint_eq(index, 8);
+}
+END_TEST
+
+static void add_tests(TCase *tcase) {
+    tcase_add_test(tcase, parses_tables_that_begin_at_or_below_the_base);
+    tcase_add_test(tcase, tables_overlap_only_if_they_share_a_gap);
+}
+
+CHECK_MAIN(add_tests)
