@@ -133,7 +133,7 @@ static bool read_value(const struct option *option, const struct given *given, s
 /* -- What belongs together -- */
 
 static const struct given *given_for(const struct given *given, const char *name) {
-    for (size_t i = 0; i < OPTION_COUNT; i++) {
+    for (size_t i = 0; i < options_count; i++) {
         if (strcmp(options_table[i].name, name) == 0) {
             return &given[i];
         }
@@ -358,8 +358,8 @@ static enum options_end gather_arguments(const char *const *arguments, struct gi
             return OPTIONS_VERSION;
         }
         const char *value;
-        size_t row = command_line_find(*at, options_table, sizeof *options_table, OPTION_COUNT, &value);
-        if (row == OPTION_COUNT) {
+        size_t row = command_line_find(*at, options_table, sizeof *options_table, options_count, &value);
+        if (row == options_count) {
             fail(out_message, "%s '%.200s'; see raftd --help", (*at)[0] == '-' ? "unknown option" : "unexpected argument",
                  *at);
             return OPTIONS_WRONG;
@@ -380,7 +380,7 @@ static enum options_end gather_arguments(const char *const *arguments, struct gi
 }
 
 static void gather_environment(const char *const *environment, struct given *given) {
-    for (size_t i = 0; i < OPTION_COUNT; i++) {
+    for (size_t i = 0; i < options_count; i++) {
         char name[COMMAND_LINE_VARIABLE_SIZE];
         command_line_variable("RAFTD", options_table[i].name, name);
         const char *value = command_line_environment(environment, name);
@@ -391,7 +391,7 @@ static void gather_environment(const char *const *environment, struct given *giv
 }
 
 static bool read_all(const struct given *given, struct options *options, struct options_message *out_message) {
-    for (size_t i = 0; i < OPTION_COUNT; i++) {
+    for (size_t i = 0; i < options_count; i++) {
         struct given value = given[i];
         if (value.text == NULL) {
             value.text = (char *)options_table[i].initial;
@@ -409,7 +409,7 @@ static bool read_all(const struct given *given, struct options *options, struct 
 
 enum options_end options_read(const char *const *arguments, const char *const *environment, struct options *out_options,
                               struct options_message *out_message) {
-    struct given given[OPTION_COUNT] = {0};
+    struct given given[OPTIONS_MAX] = {0};
     enum options_end end = gather_arguments(arguments, given, out_message);
     if (end == OPTIONS_RUN) {
         gather_environment(environment, given);
@@ -421,7 +421,7 @@ enum options_end options_read(const char *const *arguments, const char *const *e
             end = OPTIONS_WRONG;
         }
     }
-    for (size_t i = 0; i < OPTION_COUNT; i++) {
+    for (size_t i = 0; i < options_count; i++) {
         free(given[i].text);
     }
     return end;

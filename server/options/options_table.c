@@ -3,7 +3,7 @@
 #define FIELD(name) offsetof(struct options, name)
 #define GIB         (UINT64_C(1) << 30)
 
-const struct option options_table[OPTION_COUNT] = {
+const struct option options_table[] = {
     {"id", "N", "1", OPTION_NUMBER, FIELD(id), 1, RAFT_NUMBER_MAX,
      "the id of this node: a number that is unique in the cluster"},
     {"listen", "HOST:PORT", "127.0.0.1:8001", OPTION_ADDRESS, FIELD(listen), 0, 0,
@@ -85,6 +85,9 @@ const struct option options_table[OPTION_COUNT] = {
      "recent log entries kept in memory; four times this while a follower is slightly behind"},
 };
 
+const size_t options_count = sizeof options_table / sizeof *options_table;
+_Static_assert(sizeof options_table / sizeof *options_table <= OPTIONS_MAX, "raise OPTIONS_MAX");
+
 void options_print_help(FILE *file) {
     fputs(
         "raftd: a node of a Raft cluster, with replicated state machines that you can curl.\n\n"
@@ -94,7 +97,7 @@ void options_print_help(FILE *file) {
         "  raftd inspect [--data-dir FOLDER] [--json]   check the data of a stopped node and summarize it; changes nothing\n"
         "  raftd recover [--data-dir FOLDER] [--yes]    after a majority was lost: make a stopped node a new cluster; says first what may be lost\n\n",
         file);
-    for (size_t i = 0; i < OPTION_COUNT; i++) {
+    for (size_t i = 0; i < options_count; i++) {
         char left[64];
         const char *value_name = options_table[i].value_name == NULL ? "" : options_table[i].value_name;
         snprintf(left, sizeof left, "--%s %s", options_table[i].name, value_name);

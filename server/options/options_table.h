@@ -33,8 +33,9 @@ struct option {
     const char *help;
 };
 
-enum { OPTION_COUNT = 39 };
+enum { OPTIONS_MAX = 128 }; /* Upper bound of options_count, checked at compile time. */
 
-extern const struct option options_table[OPTION_COUNT];
+extern const struct option options_table[];
+extern const size_t options_count;
 
 #endif
