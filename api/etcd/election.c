@@ -1,5 +1,6 @@
 #include "api/etcd/election.h"
 
+#include "server/base/list.h"
 #include "server/base/memory.h"
 #include "server/machine/etcd/etcd.h"
 #include "server/machine/etcd/service_request.h"
@@ -93,10 +94,7 @@ static void leave(struct gateway_candidate *candidate) {
     }
     candidate->waits = false;
     etcd_interests_remove(&gateway->elections, &candidate->interest);
-    *(candidate->previous != NULL ? &candidate->previous->next : &gateway->candidates) = candidate->next;
-    if (candidate->next != NULL) {
-        candidate->next->previous = candidate->previous;
-    }
+    LIST_UNLINK(gateway->candidates, candidate);
 }
 
 static void release(void *state) {
@@ -108,12 +106,7 @@ static void wait(struct gateway_candidate *candidate, const struct store *store)
     struct gateway *gateway = candidate->call->api->other_api;
     if (!candidate->waits) {
         candidate->waits = true;
-        candidate->previous = NULL;
-        candidate->next = gateway->candidates;
-        if (candidate->next != NULL) {
-            candidate->next->previous = candidate;
-        }
-        gateway->candidates = candidate;
+        LIST_PUSH(gateway->candidates, candidate);
     }
     if (candidate->interest.place == ETCD_INTEREST_IDLE) {
         etcd_interests_add(&gateway->elections, store, &candidate->interest, store->revision + 1);

@@ -1,6 +1,7 @@
 /* Lease/LeaseKeepAlive: a stream of messages, each of which renews a lease and is answered by itself. */
 #include "api/etcd/internal.h"
 
+#include "server/base/list.h"
 #include "server/base/memory.h"
 #include "server/machine/etcd/codec/protobuf.h"
 
@@ -26,10 +27,7 @@ struct renewals {
 
 static void forget(struct renewal *renewal) {
     struct renewals *renewals = renewal->rpc->state;
-    *(renewal->previous != NULL ? &renewal->previous->next : &renewals->first) = renewal->next;
-    if (renewal->next != NULL) {
-        renewal->next->previous = renewal->previous;
-    }
+    LIST_UNLINK(renewals->first, renewal);
     renewals->count--;
     free(renewal);
 }
@@ -109,13 +107,10 @@ void gateway_keepalive_begin(struct grpc_call *rpc) {
 static void renew(struct grpc_call *rpc, const struct etcd_lease_request *lease) {
     struct renewals *renewals = rpc->state;
     struct renewal *renewal = memory_alloc(sizeof *renewal);
-    *renewal = (struct renewal){.next = renewals->first, .rpc = rpc, .lease = *lease, .begun_us = propose_latency_now_us()};
+    *renewal = (struct renewal){.rpc = rpc, .lease = *lease, .begun_us = propose_latency_now_us()};
     renewal->adoption = (struct gateway_adoption){
         .api = rpc->api, .wait = {gateway_rpc_timeout_ms(rpc), true}, .context = renewal, .done = propose};
-    if (renewal->next != NULL) {
-        renewal->next->previous = renewal;
-    }
-    renewals->first = renewal;
+    LIST_PUSH(renewals->first, renewal);
     renewals->count++;
     gateway_adopt(&renewal->adoption, false);
 }

@@ -1,5 +1,6 @@
 #include "api/etcd/watch.h"
 
+#include "server/base/list.h"
 #include "server/base/memory.h"
 #include "server/machine/etcd/etcd.h"
 #include "server/machine/etcd/events.h"
@@ -75,10 +76,7 @@ static void free_watch(struct gateway_watch *watch) {
         node_withdraw(api_of(watch)->node, watch->adoption.ticket);
     }
     etcd_interests_remove(&stream->gateway->interests, &watch->interest);
-    *(watch->previous != NULL ? &watch->previous->next : &stream->watches) = watch->next;
-    if (watch->next != NULL) {
-        watch->next->previous = watch->previous;
-    }
+    LIST_UNLINK(stream->watches, watch);
     stream->count--;
     api_of(watch)->watches--;
     free(watch);
@@ -217,11 +215,7 @@ static void join(struct gateway_stream *stream) {
     if (gateway->streams == stream || stream->previous != NULL) {
         return;
     }
-    stream->next = gateway->streams;
-    if (stream->next != NULL) {
-        stream->next->previous = stream;
-    }
-    gateway->streams = stream;
+    LIST_PUSH(gateway->streams, stream);
 }
 
 static struct gateway_watch *find(const struct gateway_stream *stream, int64_t id) {
@@ -278,11 +272,7 @@ void gateway_stream_watch(struct gateway_stream *stream, const struct etcd_watch
     watch->from = create->start_revision > 0 ? (uint64_t)create->start_revision : 0;
     watch->create = *create;
     take_keys(watch, create);
-    watch->next = stream->watches;
-    if (watch->next != NULL) {
-        watch->next->previous = watch;
-    }
-    stream->watches = watch;
+    LIST_PUSH(stream->watches, watch);
     stream->count++;
     api_of(watch)->watches++;
     join(stream);
@@ -321,11 +311,7 @@ void gateway_stream_clear(struct gateway_stream *stream) {
         free_watch(watch);
     }
     if (gateway->streams == stream || stream->previous != NULL) {
-        *(stream->previous != NULL ? &stream->previous->next : &gateway->streams) = stream->next;
-        if (stream->next != NULL) {
-            stream->next->previous = stream->previous;
-        }
-        stream->next = stream->previous = NULL;
+        LIST_UNLINK(gateway->streams, stream);
     }
 }
 

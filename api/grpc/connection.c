@@ -4,6 +4,7 @@
 #include "api/http/connections.h"
 
 #include "server/base/fatal_message.h"
+#include "server/base/list.h"
 #include "server/base/memory.h"
 
 #include <stdlib.h>
@@ -17,10 +18,7 @@ void grpc_connection_destroy(struct grpc_connection *connection) {
     }
     grpc_connection_rest(connection);
     nghttp2_session_del(connection->session);
-    *(connection->previous != NULL ? &connection->previous->next : &grpc->connections) = connection->next;
-    if (connection->next != NULL) {
-        connection->next->previous = connection->previous;
-    }
+    LIST_UNLINK(grpc->connections, connection);
     grpc->api->grpc_connections--;
     certified_clear(&connection->certified);
     grpc_channel_close(&connection->channel);
@@ -228,11 +226,7 @@ struct grpc_connection *grpc_connection_create(struct grpc *grpc, int descriptor
     }
     connection->grpc = grpc;
     connection->begun_ms = connection->heard_ms = grpc->api->now_ms;
-    connection->next = grpc->connections;
-    if (connection->next != NULL) {
-        connection->next->previous = connection;
-    }
-    grpc->connections = connection;
+    LIST_PUSH(grpc->connections, connection);
     grpc->api->grpc_connections++;
     return connection;
 }

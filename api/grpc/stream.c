@@ -6,6 +6,7 @@
 
 #include "api/http/connections.h"
 
+#include "server/base/list.h"
 #include "server/base/memory.h"
 
 #include <stdio.h>
@@ -22,12 +23,8 @@ struct grpc_stream *grpc_stream_create(struct grpc_connection *connection, int32
         .id = id,
         .message_ms = UINT64_MAX,
         .deadline_ms = UINT64_MAX,
-        .next = connection->streams,
     };
-    if (stream->next != NULL) {
-        stream->next->previous = stream;
-    }
-    connection->streams = stream;
+    LIST_PUSH(connection->streams, stream);
     connection->stream_count++;
     connection->grpc->stream_count++;
     grpc_anonymous_add(stream);
@@ -65,10 +62,7 @@ void grpc_stream_destroy(struct grpc_stream *stream) {
     grpc_stream_drop(stream);
     grpc_incoming_clear(&stream->incoming, grpc_stream_budget(stream, &connection->grpc->api->bodies));
     grpc_anonymous_remove(stream);
-    *(stream->previous != NULL ? &stream->previous->next : &connection->streams) = stream->next;
-    if (stream->next != NULL) {
-        stream->next->previous = stream->previous;
-    }
+    LIST_UNLINK(connection->streams, stream);
     connection->stream_count--;
     connection->grpc->stream_count--;
     free(stream->text);

@@ -2,6 +2,7 @@
 
 #include "api/http/connections.h"
 
+#include "server/base/list.h"
 #include "server/base/memory.h"
 
 #include <assert.h>
@@ -54,8 +55,7 @@ struct door *door_open(const struct door_options *options) {
 }
 
 static void forget(struct door *door, struct waiting *waiting) {
-    *(waiting != door->first ? &waiting->previous->next : &door->first) = waiting->next;
-    *(waiting != door->last ? &waiting->next->previous : &door->last) = waiting->previous;
+    QUEUE_UNLINK(door->first, door->last, waiting);
     door->count--;
     free(waiting);
 }
@@ -93,9 +93,8 @@ static bool look(const struct door_guest *guest, enum greeting *out_greeting) {
 /* Edge-triggered: each time more has come, and not all the time because what was looked at is still there. */
 static void let_wait(struct door *door, const struct door_guest *guest, uint64_t now_ms) {
     struct waiting *waiting = memory_zalloc(sizeof *waiting);
-    *waiting = (struct waiting){.guest = *guest, .until_ms = now_ms + CONNECTIONS_HEAD_MS, .previous = door->last};
-    *(door->last != NULL ? &door->last->next : &door->first) = waiting;
-    door->last = waiting;
+    *waiting = (struct waiting){.guest = *guest, .until_ms = now_ms + CONNECTIONS_HEAD_MS};
+    QUEUE_APPEND(door->first, door->last, waiting);
     door->count++;
     struct epoll_event event = {.events = EPOLLIN | EPOLLRDHUP | EPOLLET, .data.ptr = waiting};
     if (epoll_ctl(door->events, EPOLL_CTL_ADD, guest->descriptor, &event) != 0) {
