@@ -20,7 +20,7 @@ static void adopt(struct gateway_adoption *adoption, const char *cluster_id) {
     struct buffer *body = buffer_take(text, size);
     const struct json_span command = {.data = text, .size = size};
     const struct node_proposal proposal = {.body = body, .commands = &command, .count = 1};
-    adoption->ticket = node_propose(adoption->api->node, &proposal, adoption->wait, adopted, adoption);
+    adoption->pending->ticket = node_propose(adoption->api->node, &proposal, adoption->pending->wait, adopted, adoption);
     buffer_release(body);
 }
 
@@ -41,8 +41,8 @@ static void looked(void *context, const struct node_query_answer *answer) {
 static void look_again(struct gateway_adoption *adoption) {
     static const char text[] = "{\"range\":{\"key\":\"AA==\",\"count_only\":true}}";
     struct buffer *body = buffer_take(memory_text(text, sizeof text - 1), sizeof text - 1);
-    const struct node_query query = {.body = body, .query = {body->data, body->size}, .wait = adoption->wait};
-    adoption->ticket = node_query(adoption->api->node, &query, looked, adoption);
+    const struct node_query query = {.body = body, .query = {body->data, body->size}, .wait = adoption->pending->wait};
+    adoption->pending->ticket = node_query(adoption->api->node, &query, looked, adoption);
     buffer_release(body);
 }
 
@@ -61,4 +61,10 @@ void gateway_adopt(struct gateway_adoption *adoption, bool reads) {
     } else {
         adopt(adoption, brief.cluster_id);
     }
+}
+
+void gateway_call_adopt(struct gateway_call *call, bool reads,
+                        void (*done)(void *context, const struct problem *problem, raft_index min_index)) {
+    call->adoption = (struct gateway_adoption){.api = call->api, .pending = &call->pending, .context = call, .done = done};
+    gateway_adopt(&call->adoption, reads);
 }

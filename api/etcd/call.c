@@ -29,7 +29,7 @@ void gateway_call_end(struct gateway_call *call) {
 }
 
 void gateway_withdraw(struct gateway_call *call) {
-    if (call->adoption.ticket != 0 && !node_withdraw(call->api->node, call->adoption.ticket)) {
+    if (call->pending.ticket != 0 && !node_withdraw(call->api->node, call->pending.ticket)) {
         call->may_take_effect = true;
     }
 }

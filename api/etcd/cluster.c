@@ -98,8 +98,7 @@ static void change(struct gateway_call *call, uint64_t id, enum change_kind kind
     wanted->kind = kind;
     wanted->members.count = 1;
     wanted->members.list[0].id = id;
-    call->adoption.ticket =
-        node_change(call->api->node, wanted, (struct node_wait){CHANGE_TIMEOUT_MS, true}, changed, call);
+    call->pending.ticket = node_change(call->api->node, wanted, (struct node_wait){CHANGE_TIMEOUT_MS, true}, changed, call);
     free(wanted);
 }
 

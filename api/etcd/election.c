@@ -55,7 +55,7 @@ static void propose(struct gateway_call *call, const struct etcd_request *reques
     const struct json_span commands[] = {{text, first}, {text + first, size - first}};
     const struct node_proposal proposal = {
         .body = body, .commands = adopts ? commands : commands + 1, .count = adopts ? 2 : 1};
-    call->adoption.ticket = node_propose(node, &proposal, call->adoption.wait, done, context);
+    call->pending.ticket = node_propose(node, &proposal, call->pending.wait, done, context);
     buffer_release(body);
 }
 
@@ -225,8 +225,8 @@ static void stood(void *context, const struct message_outcome *outcomes, size_t 
         const struct node_query query = {.consistency = NODE_STALE,
                                          .catch_up = NODE_CATCH_UP_NONE,
                                          .min_index = outcomes[count - 1].id.index,
-                                         .wait = call->adoption.wait};
-        call->adoption.ticket = node_query(call->api->node, &query, known_here, candidate);
+                                         .wait = call->pending.wait};
+        call->pending.ticket = node_query(call->api->node, &query, known_here, candidate);
     }
 }
 
@@ -357,7 +357,7 @@ static void found(void *context, const struct node_query_answer *answer) {
     struct gateway_candidate *candidate = context;
     struct gateway_call *call = candidate->call;
     const struct pair *first = find_first(node_machine_state(call->api->node), candidate);
-    call->adoption.ticket = 0;
+    call->pending.ticket = 0;
     if (answer->problem.code != PROBLEM_NONE) {
         gateway_fail_problem(call, &answer->problem);
     } else if (call->method->streams) {
@@ -374,15 +374,14 @@ static void find(void *context, const struct problem *problem, raft_index min_in
     if (problem->code != PROBLEM_NONE) {
         gateway_fail_problem(call, problem);
     } else {
-        const struct node_query query = {.min_index = min_index, .wait = call->adoption.wait};
-        call->adoption.ticket = node_query(call->api->node, &query, found, call->state);
+        const struct node_query query = {.min_index = min_index, .wait = call->pending.wait};
+        call->pending.ticket = node_query(call->api->node, &query, found, call->state);
     }
 }
 
 void gateway_leader(struct gateway_call *call, const void *message) {
     (void)create(call, message);
-    call->adoption.done = find;
-    gateway_adopt(&call->adoption, true);
+    gateway_call_adopt(call, true, find);
 }
 
 static void watch_on(struct gateway_call *call) {

@@ -59,11 +59,16 @@ struct gateway_way {
     void (*end)(struct gateway_call *call);
 };
 
+/* The request that a call, a watch or a lease renewal has submitted to the node. Each has at most one at a time. */
+struct gateway_pending {
+    struct node_wait wait; /* Applies to each request. */
+    uint64_t ticket;       /* Identifies the latest request for node_withdraw; 0 if there is none. */
+};
+
 /* Something that waits until the machine's state is this cluster's. */
 struct gateway_adoption {
     struct api *api;
-    struct node_wait wait;
-    uint64_t ticket; /* Of what is under way, here or in what follows; 0: nothing is. */
+    struct gateway_pending *pending; /* Borrowed from the owner, which withdraws the request if its client disconnects. */
     void *context;
     /* The log index that a query must have applied. A problem: the state cannot be had. */
     void (*done)(void *context, const struct problem *problem, raft_index min_index);
@@ -79,6 +84,7 @@ struct gateway_call {
     struct access_who who;
     struct json_span sent; /* The JSON that `message` was read from, for as long as the handler runs; else empty. */
     uint64_t begun_us;
+    struct gateway_pending pending;
     struct gateway_adoption adoption;
     void *state;                              /* The handler's own. */
     void (*release)(void *state);             /* Of it, when the call ends; NULL: nothing to do. */
@@ -167,6 +173,9 @@ struct gateway_error gateway_error_of(const struct problem *problem, const struc
 /* Calls `done` when the machine's state is this cluster's, perhaps at once. Who only `reads` leaves a state alone to which
  * nothing was ever written: the log has no entry of them. */
 void gateway_adopt(struct gateway_adoption *adoption, bool reads);
+/* Like gateway_adopt, with the call's own adoption and pending request. The context of `done` is the call. */
+void gateway_call_adopt(struct gateway_call *call, bool reads,
+                        void (*done)(void *context, const struct problem *problem, raft_index min_index));
 
 /* -- machine.c -- */
 

@@ -137,7 +137,7 @@ static struct gateway_call *create(struct request *request) {
     call->request = request;
     call->who = request->who;
     call->begun_us = request->begun_us;
-    call->adoption = (struct gateway_adoption){.api = request->api, .wait = {GATEWAY_TIMEOUT_MS, true}, .context = call};
+    call->pending = (struct gateway_pending){.wait = {GATEWAY_TIMEOUT_MS, true}};
     return call;
 }
 

@@ -13,6 +13,7 @@ enum { LINE_BYTES = 320 /* An answer, at most. */ };
 _Static_assert(API_NDJSON_LINES_MAX == 100000, "the sentence below names the limit");
 
 struct renewals {
+    struct gateway_pending pending;
     struct gateway_adoption adoption;
     struct request *request;
     struct json_writer text;    /* The commands, one after the other. */
@@ -95,14 +96,14 @@ static void propose(void *context, const struct problem *problem, raft_index min
     }
     request_wait(request, withdraw, NULL);
     const struct node_proposal proposal = {.body = body, .commands = renewals->commands, .count = renewals->count};
-    request->ticket = node_propose(request->api->node, &proposal, renewals->adoption.wait, renewed, request);
+    request->ticket = node_propose(request->api->node, &proposal, renewals->pending.wait, renewed, request);
     buffer_release(body);
     release(renewals);
 }
 
 static void undo(struct request *request) {
     struct renewals *renewals = request->state;
-    node_withdraw(request->api->node, renewals->adoption.ticket);
+    node_withdraw(request->api->node, renewals->pending.ticket);
     release(renewals);
 }
 
@@ -178,8 +179,9 @@ void gateway_keepalive(struct request *request) {
         return;
     }
     renewals->request = request;
-    renewals->adoption = (struct gateway_adoption){
-        .api = request->api, .wait = {GATEWAY_TIMEOUT_MS, true}, .context = renewals, .done = propose};
+    renewals->pending = (struct gateway_pending){.wait = {GATEWAY_TIMEOUT_MS, true}};
+    renewals->adoption =
+        (struct gateway_adoption){.api = request->api, .pending = &renewals->pending, .context = renewals, .done = propose};
     request_wait(request, undo, renewals);
     gateway_adopt(&renewals->adoption, false);
 }

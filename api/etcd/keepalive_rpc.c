@@ -14,6 +14,7 @@ struct renewal {
     struct renewal *next; /* On its stream. */
     struct renewal *previous;
     struct grpc_call *rpc;
+    struct gateway_pending pending;
     struct gateway_adoption adoption;
     struct etcd_lease_request lease;
     uint64_t begun_us;
@@ -36,7 +37,7 @@ static void forget_all(struct grpc_call *rpc) {
     struct renewals *renewals = rpc->state;
     for (struct renewal *next, *renewal = renewals->first; renewal != NULL; renewal = next) {
         next = renewal->next;
-        if (!node_withdraw(rpc->api->node, renewal->adoption.ticket)) {
+        if (!node_withdraw(rpc->api->node, renewal->pending.ticket)) {
             rpc->may_take_effect = true;
         }
         free(renewal);
@@ -94,7 +95,7 @@ static void propose(void *context, const struct problem *problem, raft_index min
     struct buffer *body = buffer_take(text, size);
     const struct json_span command = {text, size};
     const struct node_proposal proposal = {.body = body, .commands = &command, .count = 1};
-    renewal->adoption.ticket = node_propose(renewal->rpc->api->node, &proposal, renewal->adoption.wait, renewed, renewal);
+    renewal->pending.ticket = node_propose(renewal->rpc->api->node, &proposal, renewal->pending.wait, renewed, renewal);
     buffer_release(body);
 }
 
@@ -108,8 +109,9 @@ static void renew(struct grpc_call *rpc, const struct etcd_lease_request *lease)
     struct renewals *renewals = rpc->state;
     struct renewal *renewal = memory_alloc(sizeof *renewal);
     *renewal = (struct renewal){.rpc = rpc, .lease = *lease, .begun_us = propose_latency_now_us()};
-    renewal->adoption = (struct gateway_adoption){
-        .api = rpc->api, .wait = {gateway_rpc_timeout_ms(rpc), true}, .context = renewal, .done = propose};
+    renewal->pending = (struct gateway_pending){.wait = {gateway_rpc_timeout_ms(rpc), true}};
+    renewal->adoption =
+        (struct gateway_adoption){.api = rpc->api, .pending = &renewal->pending, .context = renewal, .done = propose};
     LIST_PUSH(renewals->first, renewal);
     renewals->count++;
     gateway_adopt(&renewal->adoption, false);

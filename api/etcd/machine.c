@@ -81,11 +81,11 @@ static void go_on(void *context, const struct problem *problem, raft_index min_i
     const struct json_span text = {.data = question->body->data, .size = question->body->size};
     if (question->reads) {
         const struct node_query query = {
-            .body = question->body, .query = text, .min_index = min_index, .wait = call->adoption.wait};
-        call->adoption.ticket = node_query(node, &query, found, call);
+            .body = question->body, .query = text, .min_index = min_index, .wait = call->pending.wait};
+        call->pending.ticket = node_query(node, &query, found, call);
     } else { /* What the state waits for stands in the log before this. */
         const struct node_proposal proposal = {.body = question->body, .commands = &text, .count = 1};
-        call->adoption.ticket = node_propose(node, &proposal, call->adoption.wait, applied, call);
+        call->pending.ticket = node_propose(node, &proposal, call->pending.wait, applied, call);
     }
 }
 
@@ -127,6 +127,5 @@ void gateway_ask_machine(struct gateway_call *call, const void *message) {
     *question = (struct question){.body = write_question(call, &request), .reads = reads};
     call->state = question;
     call->release = release;
-    call->adoption.done = go_on;
-    gateway_adopt(&call->adoption, reads);
+    gateway_call_adopt(call, reads, go_on);
 }

@@ -35,7 +35,7 @@ static void taken(void *context, const struct node_snapshot_answer *answer) {
 
 void gateway_defragment(struct gateway_call *call, const void *message) {
     (void)message;
-    call->adoption.ticket = node_snapshot(call->api->node, false, 0, taken, call);
+    call->pending.ticket = node_snapshot(call->api->node, false, 0, taken, call);
 }
 
 /* -- The leader -- */
@@ -57,7 +57,7 @@ void gateway_move_leader(struct gateway_call *call, const void *message) {
     bool good = target != NULL && target->voter;
     free(status);
     if (good) {
-        call->adoption.ticket = node_transfer(call->api->node, request->target_id, call->adoption.wait, moved, call);
+        call->pending.ticket = node_transfer(call->api->node, request->target_id, call->pending.wait, moved, call);
     } else {
         gateway_fail(call, GRPC_FAILED_PRECONDITION, "etcdserver: bad leader transferee");
     }
@@ -124,8 +124,8 @@ static const struct fault *open(struct gateway_call *call, struct hashing *hashi
 static void hash_on(void *context, const struct node_query_answer *answer);
 
 static void come_back(struct gateway_call *call, enum node_catch_up catch_up) {
-    const struct node_query query = {.consistency = NODE_STALE, .catch_up = catch_up, .wait = call->adoption.wait};
-    call->adoption.ticket = node_query(call->api->node, &query, hash_on, call);
+    const struct node_query query = {.consistency = NODE_STALE, .catch_up = catch_up, .wait = call->pending.wait};
+    call->pending.ticket = node_query(call->api->node, &query, hash_on, call);
 }
 
 static void hash_on(void *context, const struct node_query_answer *answer) {

@@ -49,8 +49,8 @@ static void go_on(void *context, const struct problem *problem, raft_index min_i
     const struct node_query query = {.consistency = consistency_of(call->state),
                                      .catch_up = NODE_CATCH_UP_REQUIRED,
                                      .min_index = min_index,
-                                     .wait = call->adoption.wait};
-    call->adoption.ticket = node_query(call->api->node, &query, found, call);
+                                     .wait = call->pending.wait};
+    call->pending.ticket = node_query(call->api->node, &query, found, call);
 }
 
 void gateway_range(struct gateway_call *call, const void *message) {
@@ -67,6 +67,5 @@ void gateway_range(struct gateway_call *call, const void *message) {
     wanted->range.range_end = copy(range->range_end, wanted->bytes + range->key.size);
     call->state = wanted;
     call->release = free;
-    call->adoption.done = go_on;
-    gateway_adopt(&call->adoption, true);
+    gateway_call_adopt(call, true, go_on);
 }

@@ -216,7 +216,7 @@ static struct gateway_call *create(struct grpc_call *rpc) {
         .rpc = rpc,
         .who = rpc->who,
         .begun_us = rpc->begun_us,
-        .adoption = {.api = rpc->api, .wait = {gateway_rpc_timeout_ms(rpc), true}, .context = call},
+        .pending = {.wait = {gateway_rpc_timeout_ms(rpc), true}},
     };
     return call;
 }

@@ -100,7 +100,7 @@ static void piece_read(void *context, bool read) {
 static void opened(void *context, const struct node_snapshot_answer *answer) {
     struct gateway_call *call = context;
     struct api *api = call->api;
-    call->adoption.ticket = 0;
+    call->pending.ticket = 0;
     if (answer->problem.code != PROBLEM_NONE) {
         gateway_fail_problem(call, &answer->problem);
         return;
@@ -127,5 +127,5 @@ static void opened(void *context, const struct node_snapshot_answer *answer) {
 void gateway_snapshot(struct gateway_call *call, const void *message) {
     (void)message;
     call->go_on = go_on;
-    call->adoption.ticket = node_snapshot(call->api->node, true, 0, opened, call);
+    call->pending.ticket = node_snapshot(call->api->node, true, 0, opened, call);
 }

@@ -14,7 +14,8 @@ struct gateway_watch {
     struct gateway_watch *next; /* On its stream. */
     struct gateway_watch *previous;
     struct gateway_stream *stream;
-    struct gateway_adoption adoption; /* Its ticket is that of every question. */
+    struct gateway_pending pending;
+    struct gateway_adoption adoption;
     struct etcd_interest interest;
     struct etcd_watch_create create; /* Its keys lie in `bytes`. */
     int64_t id;
@@ -73,7 +74,7 @@ static void send_changes(struct gateway_watch *watch, const struct etcd_changes 
 static void free_watch(struct gateway_watch *watch) {
     struct gateway_stream *stream = watch->stream;
     if (watch->asking) {
-        node_withdraw(api_of(watch)->node, watch->adoption.ticket);
+        node_withdraw(api_of(watch)->node, watch->pending.ticket);
     }
     etcd_interests_remove(&stream->gateway->interests, &watch->interest);
     LIST_UNLINK(stream->watches, watch);
@@ -180,8 +181,8 @@ static void ask(struct gateway_watch *watch, raft_index min_index) {
     const struct node_query query = {.consistency = NODE_STALE,
                                      .catch_up = watch->begun ? NODE_CATCH_UP_NONE : NODE_CATCH_UP_REQUIRED,
                                      .min_index = min_index,
-                                     .wait = watch->adoption.wait};
-    watch->adoption.ticket = node_query(api_of(watch)->node, &query, told, watch);
+                                     .wait = watch->pending.wait};
+    watch->pending.ticket = node_query(api_of(watch)->node, &query, told, watch);
 }
 
 /* Asks while there is more, and room for it. */
@@ -277,8 +278,9 @@ void gateway_stream_watch(struct gateway_stream *stream, const struct etcd_watch
     api_of(watch)->watches++;
     join(stream);
     watch->asking = true;
-    watch->adoption = (struct gateway_adoption){
-        .api = api_of(watch), .wait = {stream->timeout_ms, true}, .context = watch, .done = go_on};
+    watch->pending = (struct gateway_pending){.wait = {stream->timeout_ms, true}};
+    watch->adoption =
+        (struct gateway_adoption){.api = api_of(watch), .pending = &watch->pending, .context = watch, .done = go_on};
     gateway_adopt(&watch->adoption, true);
 }
 
