@@ -66,6 +66,10 @@ include server/make/install.mk
 # An image is built without the tests.
 -include tests/tests.mk
 
+.PHONY: compile_commands.json
+compile_commands.json: $(BUILD)/include/raftd/machine.h ## write the compilation database, for clangd and other tools
+	@$(UNLESS_DRY) $(MAKE) --no-print-directory -n -B V=1 objects preloads | server/make/compile-commands '$(CC)' >$@
+
 .PHONY: clean format check-format help
 clean: ## remove everything that was built
 	rm -rf build
@@ -79,6 +83,6 @@ check-format: ## check the layout of C files
 	$(CLANG_FORMAT) --dry-run -Werror $(C_FILES)
 
 help: ## show this list
-	@sed -n 's/^\([a-z0-9-]*\):[^#]*## /\1\t/p' $(filter Makefile %.mk,$(MAKEFILE_LIST)) | sort | awk -F '\t' '{ printf "  make %-17s %s\n", $$1, $$2 }'
+	@sed -n 's/^\([a-z0-9_.-]*\):[^#]*## /\1\t/p' $(filter Makefile %.mk,$(MAKEFILE_LIST)) | sort | awk -F '\t' '{ printf "  make %-21s %s\n", $$1, $$2 }'
 	@echo
 	@echo '  V=1  CC=clang  SANITIZE=address,undefined|thread  WERROR=1  BUILD=folder  PREFIX= DESTDIR=  FUZZ_SECONDS=60'

@@ -99,6 +99,8 @@ $(BUILD)/simulate: $(simulation_objects) $(LIB)/liblinear.a $(uses_server:%=$(LI
 $(BUILD)/tests/support/client/hammer: $(BUILD)/tests/support/client/hammer.o $(uses_client:%=$(LIB)/lib%.a)
 	$(call say,link)$(CC) $(ALL_LDFLAGS) -o $@ $^ -lcurl
 
+include tests/fuzz/fuzz.mk tests/bench/bench.mk
+
 # These run threads beside each other: ThreadSanitizer watches them.
 THREAD_TESTS := $(foreach test,$(foreach r,$(ARCHIVES),$(call unit_sources,$(r),*_test.c)),$(if $(or $(findstring thread,$(notdir $(test))), \
     $(filter backups_test.c disk_test.c disk_jobs_test.c doctor_test.c health_test.c peers_test.c peers_exchange_test.c,$(notdir $(filter tests/unit/server/%,$(test))))),$(test)))
@@ -118,6 +120,11 @@ $(BUILD)/tests/cluster/%.so: tests/cluster/%.c $(BUILD)/flags | $(SETUP)-test
 preloads: $(PRELOADS) $(BUILD)/tests/crash/calls.so $(BUILD)/tests/support/client/hammer $(TEST_MACHINES)
 cluster-tests: all preloads linear ## run the tests that start real processes: CLUSTER_TESTS='tls failover' runs some
 	@tests/run-cluster-tests $(BUILD)/raftd $(BUILD)/tests/cluster $(CLUSTER_TESTS)
+
+# Every program that `make test` runs.
+.PHONY: test-programs
+test-programs: all libraries preloads linear simulate-program $(BUILD)/scenarios $(FUZZERS:%=$(BUILD)/tests/fuzz/%_replay) \
+    $(foreach a,$(ARCHIVES),$($(a)_tests)) $(thesis_tests) $(crash_tests) $(linear_tests)
 
 .PHONY: test sanitized-tests soak test-all
 test: ## run all tests except the long ones
@@ -193,8 +200,6 @@ coverage: ## show what the tests run of each file: build/coverage/index.html
 	@tests/run-cluster-tests $(COVERAGE)/objects/raftd $(COVERAGE)/objects/tests/cluster >>$(COVERAGE).log 2>&1 || \
 	    echo "some tests of real processes failed; they are judged by make test, with programs that are as quick as they are to be"
 	@.ci/coverage $(COVERAGE)/objects $(COVERAGE)
-
-include tests/fuzz/fuzz.mk tests/bench/bench.mk
 
 # All that there is in C, for its warnings: tests are not linked.
 test_objects := $(foreach r,$(ARCHIVES),$($(r)_tests:=.o) $($(r)_helpers)) $(thesis_tests:=.o) $(thesis_helpers) $(story_objects) \

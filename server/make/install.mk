@@ -50,11 +50,12 @@ uninstall: uninstall-libraries ## remove what install installed
 	rm -f $(BIN_DIR)/raftctl $(MAN_DIR)/man1/raftctl.1 $(COMPLETION_DIR)/raftctl
 	rm -rf $(INCLUDE_DIR) $(DOC_DIR)
 
-# In a folder of its own, so that what else the tree was built with (BUILD, CFLAGS, SANITIZE) makes no difference to it.
+# The package has its own build directory, so that it leaves other builds unchanged. DEB_BUILD=build reuses the objects of `make`.
+DEB_BUILD ?= build/deb
 deb: ## build a Debian package, build/raftd_VERSION_ARCHITECTURE.deb
 	@.ci/setup $(or $(FOREIGN),deb)
 	rm -rf build/deb/root
-	$(MAKE) --no-print-directory BUILD=build/deb SANITIZE= DESTDIR=$(CURDIR)/build/deb/root PREFIX=/usr install >/dev/null
+	$(MAKE) --no-print-directory BUILD=$(DEB_BUILD) SANITIZE= DESTDIR=$(CURDIR)/build/deb/root PREFIX=/usr install >/dev/null
 	@SOURCE_DATE_EPOCH=$(SOURCE_DATE_EPOCH) CROSS_COMPILE=$(CROSS_COMPILE) server/package/debian/deb.sh $(CURDIR)/build/deb/root $(VERSION) build
 
 .PHONY: image

@@ -20,12 +20,13 @@ fail() {
 # -- Built twice --
 SOURCE_DATE_EPOCH=$(git log -1 --format=%ct 2>/dev/null || stat -c %Y VERSION)
 export SOURCE_DATE_EPOCH
-for place in here somewhere/further/away; do
-    mkdir -p "$work/$place"
-    git ls-files -z | xargs -0 cp --parents --target-directory "$work/$place"
-    make -C "$work/$place" deb >"$work/log" 2>&1 || { cat "$work/log"; fail "the package cannot be made"; }
-done
-package=$(cd "$work/here/build" && echo raftd_*.deb)
+mkdir -p "$work/here/build" "$work/somewhere/further/away"
+git ls-files -z | xargs -0 cp --parents --target-directory "$work/somewhere/further/away"
+# The first build reuses this tree's objects. Man pages are generated again, since they contain the date of the last commit.
+rm -rf build/man3 build/raftd.8 build/raftctl.1
+{ make deb DEB_BUILD=build && make -C "$work/somewhere/further/away" deb; } >"$work/log" 2>&1 || { cat "$work/log"; fail "the package cannot be made"; }
+package=$(cd "$work/somewhere/further/away/build" && echo raftd_*.deb)
+cp "build/$package" "$work/here/build"
 cmp "$work/here/build/$package" "$work/somewhere/further/away/build/$package" || fail "two builds differ"
 check "two builds in two places are the same $(stat -c %s "$work/here/build/$package") bytes"
 
@@ -35,13 +36,13 @@ dpkg-deb -x "$work/here/build/$package" "$root"
 raftd=$root/usr/bin/raftd
 raftctl=$root/usr/bin/raftctl
 for program in "$raftd" "$raftctl"; do
-    ! grep -qa "$work" "$program" || fail "$program names the place where it was built"
+    ! grep -qaF "$PWD/" "$program" || fail "$program names the place where it was built"
 done
 check "the binary does not say where it was built"
 for library in libraft libraftclient libraftd; do
     dpkg-deb -I "$work/here/build/$package" shlibs | grep -qx "$library 1 raftd (>= .*)" || fail "who is linked against $library does not get the package"
     [ -s "$root/usr/lib/$library.so" ] || fail "$library.so leads nowhere"
-    ! grep -qa "$work" "$root/usr/lib/$library.a" || fail "$library.a names the place where it was built"
+    ! grep -qaF "$PWD/" "$root/usr/lib/$library.a" || fail "$library.a names the place where it was built"
 done
 check "its libraries can be linked and run"
 
