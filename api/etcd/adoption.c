@@ -1,4 +1,4 @@
-/* Whose state it is: see gateway.h. */
+/* Adopts a state that is new or comes from another cluster; see gateway.h. */
 #include "api/etcd/internal.h"
 
 #include "server/base/memory.h"
@@ -6,13 +6,13 @@
 
 #include <assert.h>
 
-static void adopted(void *context, const struct message_outcome *outcomes, size_t count) {
+static void on_adopted(void *context, const struct message_outcome *outcomes, size_t count) {
     struct gateway_adoption *adoption = context;
     assert(count == 1);
     adoption->done(adoption->context, &outcomes[0].problem, outcomes[0].id.index);
 }
 
-static void adopt(struct gateway_adoption *adoption, const char *cluster_id) {
+static void propose_adoption(struct gateway_adoption *adoption, const char *cluster_id) {
     struct json_writer writer = {0};
     etcd_write_adoption(cluster_id, &writer);
     size_t size;
@@ -20,29 +20,29 @@ static void adopt(struct gateway_adoption *adoption, const char *cluster_id) {
     struct buffer *body = buffer_take(text, size);
     const struct json_span command = {.data = text, .size = size};
     const struct node_proposal proposal = {.body = body, .commands = &command, .count = 1};
-    adoption->pending->ticket = node_propose(adoption->api->node, &proposal, adoption->pending->wait, adopted, adoption);
+    adoption->pending->ticket = node_propose(adoption->api->node, &proposal, adoption->pending->wait, on_adopted, adoption);
     buffer_release(body);
 }
 
-static void looked(void *context, const struct node_query_answer *answer) {
+static void on_caught_up(void *context, const struct node_query_answer *response) {
     struct gateway_adoption *adoption = context;
     struct node *node = adoption->api->node;
     struct node_brief brief;
     node_brief(node, &brief);
     const void *state = node_machine_state(node);
-    if (answer->problem.code != PROBLEM_NONE || etcd_is_new(state) || etcd_belongs(state, brief.cluster_id)) {
-        adoption->done(adoption->context, &answer->problem, answer->index);
+    if (response->problem.code != PROBLEM_NONE || etcd_is_new(state) || etcd_belongs(state, brief.cluster_id)) {
+        adoption->done(adoption->context, &response->problem, response->index);
     } else {
-        adopt(adoption, brief.cluster_id);
+        propose_adoption(adoption, brief.cluster_id);
     }
 }
 
-/* A node that has just started may know less than the cluster: it looks again when it has all that is committed. */
-static void look_again(struct gateway_adoption *adoption) {
+/* Checks the state again after a linearizable read, because a node that has just started may lag behind the cluster. */
+static void recheck_state(struct gateway_adoption *adoption) {
     static const char text[] = "{\"range\":{\"key\":\"AA==\",\"count_only\":true}}";
     struct buffer *body = buffer_take(memory_text(text, sizeof text - 1), sizeof text - 1);
     const struct node_query query = {.body = body, .query = {body->data, body->size}, .wait = adoption->pending->wait};
-    adoption->pending->ticket = node_query(adoption->api->node, &query, looked, adoption);
+    adoption->pending->ticket = node_query(adoption->api->node, &query, on_caught_up, adoption);
     buffer_release(body);
 }
 
@@ -57,9 +57,9 @@ void gateway_adopt(struct gateway_adoption *adoption, bool reads) {
     } else if (etcd_belongs(node_machine_state(node), brief.cluster_id)) {
         adoption->done(adoption->context, &problem, 0);
     } else if (reads && etcd_is_new(node_machine_state(node))) {
-        look_again(adoption);
+        recheck_state(adoption);
     } else {
-        adopt(adoption, brief.cluster_id);
+        propose_adoption(adoption, brief.cluster_id);
     }
 }
 

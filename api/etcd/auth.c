@@ -1,13 +1,13 @@
-/* Auth. The name and the token of a line of --token-file are a name and its password; the token is also what is shown
- * later. */
+/* etcd's Auth service. The name and the token on a line of --token-file serve as user name and password. Authenticate
+ * returns that same token for later requests. */
 #include "api/etcd/internal.h"
 
 #include "server/machine/etcd/service_request.h"
 
 #include <string.h>
 
-/* Copies a text that a name or token could be. False: it is none. */
-static bool copy(struct json_span text, char *out, size_t capacity) {
+/* Copies a name or token as a C string. Returns false if it is empty, too long or contains a NUL. */
+static bool copy_string(struct json_span text, char *out, size_t capacity) {
     if (text.size == 0 || text.size >= capacity || memchr(text.data, '\0', text.size) != NULL) {
         return false;
     }
@@ -16,36 +16,37 @@ static bool copy(struct json_span text, char *out, size_t capacity) {
     return true;
 }
 
-static bool is_known(const struct tokens *tokens, const struct etcd_user_request *user, char token[TOKENS_TOKEN_MAX + 1]) {
+static bool check_password(const struct tokens *tokens, const struct etcd_user_request *user,
+                           char token[TOKENS_TOKEN_MAX + 1]) {
     char name[TOKENS_NAME_MAX + 1];
-    char held_by[TOKENS_NAME_MAX + 1];
-    return copy(user->name, name, sizeof name) && copy(user->password, token, TOKENS_TOKEN_MAX + 1) &&
-           tokens_role(tokens, token, strlen(token), held_by) != TOKENS_NOBODY && strcmp(name, held_by) == 0;
+    char token_owner[TOKENS_NAME_MAX + 1];
+    return copy_string(user->name, name, sizeof name) && copy_string(user->password, token, TOKENS_TOKEN_MAX + 1) &&
+           tokens_role(tokens, token, strlen(token), token_owner) != TOKENS_NOBODY && strcmp(name, token_owner) == 0;
 }
 
-/* -- What only etcd's own users and roles have -- */
+/* -- Users and roles, which raftd does not manage through this API -- */
 
-static const struct gateway_error in_the_file = {
+static const struct gateway_error use_token_file = {
     .code = GRPC_UNIMPLEMENTED, .text = "etcdserver: who may do what stands in raftd's --token-file: change it there"};
 
-void gateway_refuse_auth(struct gateway_call *call, const void *message) {
+void gateway_reject_auth(struct gateway_call *call, const void *message) {
     (void)message;
-    call->way->fail(call, call->api->options.tokens != NULL ? &in_the_file : &call->method->refusal);
+    call->transport->fail(call, call->api->options.tokens != NULL ? &use_token_file : &call->method->rejection);
 }
 
-void gateway_answer_auth(struct gateway_call *call, const void *message) {
+void gateway_respond_empty_auth(struct gateway_call *call, const void *message) {
     (void)message;
     if (call->api->options.tokens != NULL) {
-        call->way->fail(call, &in_the_file);
+        call->transport->fail(call, &use_token_file);
     } else {
-        gateway_answer(call, gateway_revision(call->api), &(struct etcd_names_response){.header = NULL});
+        gateway_respond(call, gateway_revision(call->api), &(struct etcd_names_response){.header = NULL});
     }
 }
 
 void gateway_auth_status(struct gateway_call *call, const void *message) {
     (void)message;
     struct etcd_auth_status_response response = {.enabled = call->api->options.tokens != NULL};
-    gateway_answer(call, gateway_revision(call->api), &response);
+    gateway_respond(call, gateway_revision(call->api), &response);
 }
 
 /* -- Authenticate -- */
@@ -55,13 +56,13 @@ void gateway_authenticate(struct gateway_call *call, const void *message) {
     char token[TOKENS_TOKEN_MAX + 1];
     if (tokens == NULL) {
         gateway_fail(call, GRPC_FAILED_PRECONDITION, "etcdserver: authentication is not enabled");
-    } else if (!is_known(tokens, message, token)) {
-        call->way->fail(call,
-                        &(struct gateway_error){.code = GRPC_INVALID_ARGUMENT,
-                                                .text = "etcdserver: authentication failed, invalid user ID or password",
-                                                .name = problem_name(PROBLEM_UNAUTHORIZED)});
+    } else if (!check_password(tokens, message, token)) {
+        call->transport->fail(
+            call, &(struct gateway_error){.code = GRPC_INVALID_ARGUMENT,
+                                          .text = "etcdserver: authentication failed, invalid user ID or password",
+                                          .name = problem_name(PROBLEM_UNAUTHORIZED)});
     } else {
         struct etcd_authenticate_response response = {.token = {token, strlen(token)}};
-        gateway_answer(call, gateway_revision(call->api), &response);
+        gateway_respond(call, gateway_revision(call->api), &response);
     }
 }

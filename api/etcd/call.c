@@ -4,7 +4,7 @@
 
 #include <stdlib.h>
 
-/* -- From beginning to end -- */
+/* -- Life cycle -- */
 
 bool gateway_call_begin(struct gateway_call *call, const void *message) {
     call->handling = true;
@@ -19,7 +19,7 @@ bool gateway_call_begin(struct gateway_call *call, const void *message) {
 
 void gateway_call_end(struct gateway_call *call) {
     call->ended = true;
-    if (call->handling) { /* Whoever began it ends it. */
+    if (call->handling) { /* gateway_call_begin frees it when the handler returns. */
         return;
     }
     if (call->release != NULL) {
@@ -34,9 +34,9 @@ void gateway_withdraw(struct gateway_call *call) {
     }
 }
 
-void gateway_call_undo(struct gateway_call *call) {
-    if (call->undo != NULL) {
-        call->undo(call);
+void gateway_call_cancel(struct gateway_call *call) {
+    if (call->on_cancel != NULL) {
+        call->on_cancel(call);
     } else {
         gateway_withdraw(call);
     }
@@ -46,22 +46,23 @@ void gateway_call_undo(struct gateway_call *call) {
     gateway_call_end(call);
 }
 
-/* -- Answers -- */
+/* -- Responses -- */
 
-bool gateway_is_lost(const struct api *api) {
+bool gateway_is_isolated(const struct api *api) {
     const struct gateway *gateway = api->other_api;
     struct node_brief brief;
     node_brief(api->node, &brief);
-    return brief.removed || (gateway->leaderless_ms != 0 && api->now_ms - gateway->leaderless_ms >=
-                                                                GATEWAY_LOST_ELECTIONS * api->options.election_timeout_ms);
+    return brief.removed ||
+           (gateway->leaderless_since_ms != 0 &&
+            api->now_ms - gateway->leaderless_since_ms >= GATEWAY_ISOLATED_ELECTIONS * api->options.election_timeout_ms);
 }
 
-bool gateway_leaves_to_others(const struct api *api, const struct problem *problem) {
+bool gateway_should_disconnect(const struct api *api, const struct problem *problem) {
     bool unavailable = problem_status(problem->code) == 503 || problem->code == PROBLEM_TIMEOUT;
-    return unavailable && !problem->outcome_unknown && gateway_is_lost(api);
+    return unavailable && !problem->outcome_unknown && gateway_is_isolated(api);
 }
 
-/* The first half of the cluster's name, which is drawn at random, as a number. */
+/* Returns the first half of the random cluster ID as a number. */
 static uint64_t cluster_number(const struct node_brief *brief) {
     uint64_t number = 0;
     for (const char *at = brief->cluster_id; *at != '\0' && at < brief->cluster_id + STORAGE_CLUSTER_ID_SIZE / 2; at++) {
@@ -99,15 +100,15 @@ uint64_t gateway_revision(const struct api *api) {
     return node_is_behind(api->node) && gateway->served_revision > revision ? gateway->served_revision : revision;
 }
 
-void gateway_answer(struct gateway_call *call, uint64_t revision, void *message) {
+void gateway_respond(struct gateway_call *call, uint64_t revision, void *message) {
     struct etcd_header header = gateway_header(call->api, revision);
-    *(struct etcd_header **)message = &header; /* Every answer begins with it. */
-    call->way->answer(call, call->method->response, message);
+    *(struct etcd_header **)message = &header; /* The header is the first member of every response. */
+    call->transport->respond(call, call->method->response, message);
 }
 
 void gateway_fail_error(struct gateway_call *call, const struct gateway_error *error) {
     struct gateway_error sent = call->may_take_effect ? gateway_leave_outcome_open(*error) : *error;
-    call->way->fail(call, &sent);
+    call->transport->fail(call, &sent);
 }
 
 void gateway_fail(struct gateway_call *call, unsigned code, const char *text) {
@@ -116,23 +117,24 @@ void gateway_fail(struct gateway_call *call, unsigned code, const char *text) {
 
 void gateway_fail_problem(struct gateway_call *call, const struct problem *problem) {
     call->may_take_effect = call->may_take_effect || problem->outcome_unknown;
-    if (call->request != NULL && call->out == NULL && !call->may_take_effect &&
-        gateway_leaves_to_others(call->api, problem)) {
+    if (call->request != NULL && call->json_stream == NULL && !call->may_take_effect &&
+        gateway_should_disconnect(call->api, problem)) {
         request_close(call->request);
         gateway_call_end(call);
         return;
     }
-    struct gateway_error error = gateway_error_of(problem, &call->who, true);
+    struct gateway_error error = gateway_error_of(problem, &call->principal, true);
     if (problem->code == PROBLEM_NO_LEADER) {
-        error.text = call->way->leaderless;
+        error.text = call->transport->no_leader_text;
     }
     gateway_fail_error(call, &error);
 }
 
 void gateway_fail_invalid(struct gateway_call *call, const char *text) {
     call->api->http_metrics.commands[HTTP_METRICS_INVALID] += call->method->route.changing ? 1 : 0;
-    call->way->fail(call, &(struct gateway_error){
-                              .code = GRPC_INVALID_ARGUMENT, .text = text, .name = problem_name(PROBLEM_INVALID_COMMAND)});
+    call->transport->fail(call, &(struct gateway_error){.code = GRPC_INVALID_ARGUMENT,
+                                                        .text = text,
+                                                        .name = problem_name(PROBLEM_INVALID_COMMAND)});
 }
 
 bool gateway_token_is_expected(const struct api *api, bool has_token) {

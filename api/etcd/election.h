@@ -1,7 +1,7 @@
-/* Locks and elections, as etcd has them: who wants one puts a key below its name, under a lease, and has it once no key
- * there is older. They are the same but for what they answer. */
-#ifndef RAFTD_API_GATEWAY_ELECTION_H
-#define RAFTD_API_GATEWAY_ELECTION_H
+/* etcd's Lock and Election services. A candidate puts a key with a lease under the name of the lock or election, and wins
+ * once its key is the oldest there. The two services differ only in their responses. */
+#ifndef RAFTD_API_ETCD_ELECTION_H
+#define RAFTD_API_ETCD_ELECTION_H
 
 #include "api/etcd/internal.h"
 
@@ -11,10 +11,10 @@ void gateway_campaign(struct gateway_call *call, const void *message);
 void gateway_proclaim(struct gateway_call *call, const void *message);
 void gateway_resign(struct gateway_call *call, const void *message);
 void gateway_leader(struct gateway_call *call, const void *message);
-/* A stream of who leads. */
+/* Streams the changes of an election's leader. */
 void gateway_observe(struct gateway_call *call, const void *message);
 
-/* Looks whose turn it is. `end`: all who wait are told so; NULL: they may wait. */
+/* Checks the candidates and observers whose keys have changed. If `end` is not NULL, fails all of them with it instead. */
 void gateway_elections_turn(struct gateway *gateway, const struct gateway_error *end);
 
 #endif

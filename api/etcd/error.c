@@ -1,20 +1,20 @@
-/* Errors with the codes of gRPC and the texts that clients of etcd look for. */
+/* Maps errors to the gRPC codes and the messages that etcd's clients match on. */
 #include "api/etcd/internal.h"
 
 #include <string.h>
 
-const struct gateway_error gateway_no_room = {.code = GRPC_UNKNOWN, .text = GRPC_RESPONSE_DROPPED};
+const struct gateway_error gateway_response_dropped = {.code = GRPC_UNKNOWN, .text = GRPC_RESPONSE_DROPPED};
 
 bool gateway_read_error(struct json_span result, char text[PROBLEM_DETAIL_SIZE], struct gateway_error *out_error) {
-    static const char begin[] = "{\"error\":";
-    struct json_span sentence;
+    static const char prefix[] = "{\"error\":";
+    struct json_span message;
     uint64_t code;
-    if (result.size < sizeof begin || memcmp(result.data, begin, sizeof begin - 1) != 0 ||
-        !json_member(result, "error", &sentence) || sentence.size >= PROBLEM_DETAIL_SIZE ||
+    if (result.size < sizeof prefix || memcmp(result.data, prefix, sizeof prefix - 1) != 0 ||
+        !json_member(result, "error", &message) || message.size >= PROBLEM_DETAIL_SIZE ||
         !json_member_uint64(result, "code", 16, &code)) {
         return false;
     }
-    text[json_string_decode(sentence, text)] = '\0';
+    text[json_string_decode(message, text)] = '\0';
     *out_error = (struct gateway_error){.code = (unsigned)code, .text = text};
     return true;
 }
@@ -24,7 +24,7 @@ struct gateway_error gateway_leave_outcome_open(struct gateway_error error) {
     return (struct gateway_error){status.code, status.text, error.name};
 }
 
-struct gateway_error gateway_error_of(const struct problem *problem, const struct access_who *who, bool has_token) {
+struct gateway_error gateway_error_of(const struct problem *problem, const struct access_who *principal, bool has_token) {
     struct gateway_error error = {.code = GRPC_INVALID_ARGUMENT, .text = problem->detail};
     switch (problem->code) {
     case PROBLEM_UNAUTHORIZED:
@@ -33,7 +33,7 @@ struct gateway_error gateway_error_of(const struct problem *problem, const struc
         break;
     case PROBLEM_FORBIDDEN:
         error.code = GRPC_PERMISSION_DENIED;
-        error.text = who->role != TOKENS_NOBODY ? "etcdserver: permission denied" : problem->detail;
+        error.text = principal->role != TOKENS_NOBODY ? "etcdserver: permission denied" : problem->detail;
         break;
     case PROBLEM_NO_LEADER:
     case PROBLEM_NOT_LEADER:

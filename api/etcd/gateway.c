@@ -6,38 +6,40 @@
 #include <assert.h>
 #include <stdlib.h>
 
-static void *create(struct api *api) {
+static void *create_gateway(struct api *api) {
     struct gateway *gateway = memory_zalloc(sizeof *gateway);
     gateway->api = api;
     return gateway;
 }
 
-static void destroy(void *state) {
+static void destroy_gateway(void *state) {
     struct gateway *gateway = state;
     assert(gateway->streams == NULL);
     free(state);
 }
 
-/* What streams and all who wait are told when their node cannot know of what is new. */
-static bool is_over(const struct gateway *gateway, bool removed, struct gateway_error *out_error) {
+/* Returns true if watches and waiting calls must end, because this node can no longer learn of changes. `out_error`
+ * receives the error to send them. */
+static bool must_end_streams(const struct gateway *gateway, bool removed, struct gateway_error *out_error) {
     const struct api *api = gateway->api;
-    bool lost = gateway->leaderless_ms != 0 && api->now_ms - gateway->leaderless_ms >= GATEWAY_LEADERLESS_MS;
+    bool leaderless =
+        gateway->leaderless_since_ms != 0 && api->now_ms - gateway->leaderless_since_ms >= GATEWAY_LEADERLESS_MS;
     *out_error = (struct gateway_error){.code = GRPC_UNAVAILABLE,
                                         .text = api->stopping ? "etcdserver: server stopped" : "etcdserver: no leader"};
-    return api->stopping || removed || lost;
+    return api->stopping || removed || leaderless;
 }
 
-static void turn(void *state) {
+static void run_turn(void *state) {
     struct gateway *gateway = state;
     struct node_brief brief;
     node_brief(gateway->api->node, &brief);
     if (brief.leader != 0) {
-        gateway->leaderless_ms = 0;
-    } else if (gateway->leaderless_ms == 0) {
-        gateway->leaderless_ms = gateway->api->now_ms;
+        gateway->leaderless_since_ms = 0;
+    } else if (gateway->leaderless_since_ms == 0) {
+        gateway->leaderless_since_ms = gateway->api->now_ms;
     }
     struct gateway_error error;
-    bool ends = is_over(gateway, brief.removed, &error);
+    bool ends = must_end_streams(gateway, brief.removed, &error);
     gateway_watches_turn(gateway, ends ? &error : NULL);
     gateway_elections_turn(gateway, ends ? &error : NULL);
 }
@@ -47,7 +49,7 @@ const struct other_api gateway_api = {
     .find = gateway_find_route,
     .find_method = gateway_find_method,
     .answer_problem = gateway_json_problem,
-    .create = create,
-    .destroy = destroy,
-    .turn = turn,
+    .create = create_gateway,
+    .destroy = destroy_gateway,
+    .turn = run_turn,
 };

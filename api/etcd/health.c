@@ -1,25 +1,25 @@
-/* grpc.health.v1: what probes and load balancers ask. As with etcd a node that answers is SERVING: whoever restarts those
- * that are not would end a cluster that waits for its leader. Whether it can serve is told by /health. */
+/* grpc.health.v1, for probes and load balancers. As in etcd, any node that responds is SERVING: a supervisor that restarts
+ * the other nodes would kill a cluster that is only waiting for a leader. /health reports whether the node is ready. */
 #include "api/etcd/internal.h"
 
 #include "server/base/memory.h"
 #include "server/machine/etcd/codec/message_table.h"
 #include "server/machine/etcd/codec/protobuf.h"
 
-enum { SERVING = 1, SERVICE_UNKNOWN = 3, ANSWER_BYTES = 2 };
+enum { SERVING = 1, SERVICE_UNKNOWN = 3, RESPONSE_BYTES = 2 };
 
 struct health_request {
-    struct json_span service; /* Empty: the node. */
+    struct json_span service; /* Empty for the node as a whole. */
 };
 static const struct etcd_field fields[] = {ETCD_FIELD(1, health_request, service, ETCD_TEXT)};
-static const struct etcd_message shape = ETCD_MESSAGE_OF(health_request, fields);
+static const struct etcd_message schema = ETCD_MESSAGE_OF(health_request, fields);
 
-/* False: it is no message, and the call has ended. */
+/* Parses the request. If it is malformed, ends the call and returns false. */
 static bool read_service(struct grpc_call *call, struct json_span message, bool *out_known) {
     struct etcd_arena arena = {0};
     struct etcd_why why;
     struct health_request request;
-    bool read = protobuf_read(&shape, message, &request, &arena, &why);
+    bool read = protobuf_read(&schema, message, &request, &arena, &why);
     *out_known = read && request.service.size == 0;
     etcd_arena_free(&arena);
     if (!read) {
@@ -28,9 +28,9 @@ static bool read_service(struct grpc_call *call, struct json_span message, bool 
     return read;
 }
 
-static void say(struct grpc_call *call, char status) {
-    const char answer[ANSWER_BYTES] = {1 << 3, status}; /* Field 1, a number. */
-    grpc_send(call, memory_copy(answer, sizeof answer), sizeof answer);
+static void send_status(struct grpc_call *call, char status) {
+    const char response[RESPONSE_BYTES] = {1 << 3, status}; /* Field 1, a varint. */
+    grpc_send(call, memory_copy(response, sizeof response), sizeof response);
 }
 
 void gateway_health_check(struct grpc_call *call, const char *bytes, size_t size) {
@@ -39,15 +39,15 @@ void gateway_health_check(struct grpc_call *call, const char *bytes, size_t size
         return;
     }
     if (known) {
-        say(call, SERVING);
+        send_status(call, SERVING);
     }
     grpc_end(call, known ? GRPC_OK : GRPC_NOT_FOUND, known ? NULL : "unknown service");
 }
 
-/* It never changes, so the call stays open until either side ends it. */
+/* The status never changes, so the call stays open until either side ends it. */
 void gateway_health_watch(struct grpc_call *call, const char *bytes, size_t size) {
     bool known;
     if (read_service(call, (struct json_span){bytes, size}, &known)) {
-        say(call, known ? SERVING : SERVICE_UNKNOWN);
+        send_status(call, known ? SERVING : SERVICE_UNKNOWN);
     }
 }

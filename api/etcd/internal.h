@@ -1,12 +1,11 @@
-/* What the files of this room share.
+/* Declarations that the files of this module share.
  *
- *     json.c, rpc.c            a call as it came, and its answer as it goes: JSON over HTTP/1, protobuf over gRPC
- *     machine.c, about.c, ...  what it means
+ *     json.c, rpc.c             the transports: JSON over HTTP/1, protobuf over gRPC
+ *     machine.c, status.c, ...  the handlers
  *
- * What a call means does not depend on how it came: it is decided on the messages of server/machine/etcd, and answered with
- * such a message. */
-#ifndef RAFTD_API_GATEWAY_INSIDE_H
-#define RAFTD_API_GATEWAY_INSIDE_H
+ * A handler does not depend on the transport: its request and its response are messages of server/machine/etcd. */
+#ifndef RAFTD_API_ETCD_INTERNAL_H
+#define RAFTD_API_ETCD_INTERNAL_H
 
 #include "api/etcd/gateway.h"
 #include "api/grpc/outcome.h"
@@ -19,43 +18,45 @@ struct gateway_call;
 struct gateway_candidate;
 struct gateway_json_stream;
 
-/* An error as gRPC has it. */
+/* A gRPC status code and its message. */
 struct gateway_error {
     unsigned code;
     const char *text; /* Borrowed. */
-    const char *name; /* What the audit log calls it; NULL: nothing. */
+    const char *name; /* The error's name in the audit log; may be NULL. */
 };
 
-/* One row of the table: an RPC of etcd. */
+/* One RPC of etcd: a row of the table in methods.c. */
 struct gateway_method {
-    struct route route;                 /* Its path is the one below /v3. */
-    struct grpc_method rpc;             /* The same by gRPC. */
-    const struct etcd_message *request; /* NULL: as the machine has it. */
+    struct route route;                 /* The JSON route; its path is relative to /v3. */
+    struct grpc_method rpc;             /* The gRPC method. */
+    const struct etcd_message *request; /* If NULL, the schema of `machine_call`. */
     const struct etcd_message *response;
-    /* Ends the call, at once or later. `message`: a struct of the table `request`, for as long as this runs. */
+    /* Handles the call and ends it, at once or later. `message` is a struct of the request schema, and is valid only until
+     * the handler returns. */
     void (*handle)(struct gateway_call *call, const void *message);
-    enum etcd_call asks;          /* Of gateway_ask_machine. */
-    enum tokens_role writer;      /* Likewise: where it is no query, it needs this role. */
-    struct gateway_error refusal; /* Of gateway_refuse. */
-    bool free;                    /* Who shows a token though nobody is asked for one is answered all the same. */
-    bool streams;                 /* In JSON its answers are messages of a stream, {"result":...}, and so are its errors. */
-    bool waits;                   /* Its one response may come after any time. */
+    enum etcd_call machine_call;    /* The state machine call that serves this method. */
+    enum tokens_role write_role;    /* The role that gateway_call_machine requires for a command. */
+    struct gateway_error rejection; /* The error that gateway_reject sends. */
+    bool ignores_token;             /* Accepts a request with a token even if authentication is off. */
+    bool streams;                   /* The response is a stream; JSON wraps its messages and errors. */
+    bool blocks;                    /* The single response may take arbitrarily long. */
 };
 
-/* How a call came, and how it ends: each of these does that. */
-struct gateway_way {
-    const char *leaderless; /* What is said when no leader was there for as long as the cluster may take. */
-    void (*answer)(struct gateway_call *call, const struct etcd_message *shape, const void *message);
-    /* A result of the machine, whose header has the revision alone. */
-    void (*answer_result)(struct gateway_call *call, struct json_span result);
-    /* Takes the listing over. */
-    void (*answer_listing)(struct gateway_call *call, struct etcd_listing *listing, const struct etcd_listing_head *head,
-                           bool keys_only);
+/* The operations of a transport. All but `send` and `has_space` end the call. */
+struct gateway_transport {
+    const char *no_leader_text; /* The error message for a timeout without a leader. */
+    void (*respond)(struct gateway_call *call, const struct etcd_message *schema, const void *message);
+    /* Responds with a result of the state machine, whose header contains only the revision. */
+    void (*respond_result)(struct gateway_call *call, struct json_span result);
+    /* Responds to a range request. Takes ownership of the listing. */
+    void (*respond_listing)(struct gateway_call *call, struct etcd_listing *listing, const struct etcd_listing_head *head,
+                            bool keys_only);
     void (*fail)(struct gateway_call *call, const struct gateway_error *error);
-    /* Of a method whose answer is a stream: one more message, which has its header, and whether there is room for it. */
-    void (*tell)(struct gateway_call *call, const struct etcd_message *shape, const void *message);
-    bool (*has_room)(struct gateway_call *call);
-    /* The stream has said all. */
+    /* Streams only: sends one message, whose header the caller has set. */
+    void (*send)(struct gateway_call *call, const struct etcd_message *schema, const void *message);
+    /* Streams only: returns true if the send buffer has space for another message. */
+    bool (*has_space)(struct gateway_call *call);
+    /* Streams only: ends the stream without an error. */
     void (*end)(struct gateway_call *call);
 };
 
@@ -65,70 +66,70 @@ struct gateway_pending {
     uint64_t ticket;       /* Identifies the latest request for node_withdraw; 0 if there is none. */
 };
 
-/* Something that waits until the machine's state is this cluster's. */
+/* A wait until this cluster has adopted the state (gateway.h). */
 struct gateway_adoption {
     struct api *api;
     struct gateway_pending *pending; /* Borrowed from the owner, which withdraws the request if its client disconnects. */
     void *context;
-    /* The log index that a query must have applied. A problem: the state cannot be had. */
+    /* Receives either a problem, or the log index that must be applied before a query runs. */
     void (*done)(void *context, const struct problem *problem, raft_index min_index);
 };
 
+/* One call in progress, over either transport. */
 struct gateway_call {
     struct api *api;
     const struct gateway_method *method;
-    const struct gateway_way *way;
-    struct request *request;         /* Borrowed; NULL: it came by gRPC, */
-    struct grpc_call *rpc;           /* as this. */
-    struct gateway_json_stream *out; /* Of a stream in JSON. */
-    struct access_who who;
-    struct json_span sent; /* The JSON that `message` was read from, for as long as the handler runs; else empty. */
+    const struct gateway_transport *transport;
+    struct request *request;                 /* Borrowed; NULL for a gRPC call. */
+    struct grpc_call *rpc;                   /* Borrowed; NULL for a JSON call. */
+    struct gateway_json_stream *json_stream; /* NULL unless the response is a JSON stream. */
+    struct access_who principal;
+    struct json_span request_json; /* The request's text while the handler runs; empty for gRPC. */
     uint64_t begun_us;
     struct gateway_pending pending;
     struct gateway_adoption adoption;
-    void *state;                              /* The handler's own. */
-    void (*release)(void *state);             /* Of it, when the call ends; NULL: nothing to do. */
-    void (*go_on)(struct gateway_call *call); /* A stream has room again. */
-    void (*undo)(struct gateway_call *call);  /* The client is gone; NULL: what has not left this node is withdrawn. */
-    bool may_take_effect;                     /* A command of the call has taken effect, or still may. */
-    bool handling;                            /* The handler runs. */
-    bool ended;                               /* It was answered meanwhile. */
+    void *state;                                   /* Private to the handler. */
+    void (*release)(void *state);                  /* Frees `state` when the call ends; may be NULL. */
+    void (*on_drained)(struct gateway_call *call); /* Called when a stream has space again. */
+    void (*on_cancel)(struct gateway_call *call);  /* Called on disconnect; defaults to gateway_withdraw. */
+    bool may_take_effect;                          /* A command of the call has taken effect, or still may. */
+    bool handling;                                 /* The handler is running. */
+    bool ended;                                    /* The call ended while its handler was running. */
 };
 
-/* Kept for the api's life. */
+/* The state of this module; lives as long as the api. */
 struct gateway {
     struct api *api;
-    struct gateway_stream *streams;  /* Of watches; each belongs to its request or call. */
-    struct etcd_interests interests; /* What they wait for. */
-    struct gateway_candidate
-        *candidates;                 /* Calls that wait for a lock or an office, or watch who has it; each has its own, */
-    struct etcd_interests elections; /* and waits here. */
-    uint64_t next_progress_ms;       /* Watches that are quiet are looked at again then. */
-    uint64_t leaderless_ms;          /* Since when no leader is known; 0: one is. */
-    uint64_t served_revision;        /* The highest revision in a response. */
-    bool progress_deferred;          /* Some stream's progress request waits for the state to catch up. */
+    struct gateway_stream *streams;       /* Watch streams; each is owned by its request or call. */
+    struct etcd_interests watchers;       /* The key ranges that watches wait on. */
+    struct gateway_candidate *candidates; /* Waiting candidates and observers; each is owned by its call. */
+    struct etcd_interests elections;      /* The key ranges that candidates and observers wait on. */
+    uint64_t next_progress_ms;            /* When idle watches are next checked for progress notifications. */
+    uint64_t leaderless_since_ms;         /* When the leader was lost; 0 while one is known. */
+    uint64_t served_revision;             /* The highest revision in a response. */
+    bool progress_deferred;               /* Some stream's progress request waits for the state to catch up. */
 };
 
-/* -- gateway.c -- */
+/* -- Methods -- */
 
 static inline const struct gateway_method *gateway_method_of(const struct route *route) {
-    return (const struct gateway_method *)(const void *)route; /* It comes first. */
+    return (const struct gateway_method *)(const void *)route; /* `route` is the first member. */
 }
 
 static inline const struct gateway_method *gateway_method_of_rpc(const struct grpc_method *rpc) {
     return (const struct gateway_method *)(const void *)((const char *)rpc - offsetof(struct gateway_method, rpc));
 }
-static inline const struct etcd_message *gateway_request_shape(const struct gateway_method *method) {
-    return method->request != NULL ? method->request : etcd_request_shape(method->asks);
+static inline const struct etcd_message *gateway_request_schema(const struct gateway_method *method) {
+    return method->request != NULL ? method->request : etcd_request_shape(method->machine_call);
 }
 
-/* -- call.c: what all calls have -- */
+/* -- call.c: common to all calls -- */
 
-/* Calls the handler. False: the call goes on, and ends later. */
+/* Runs the handler. Returns true if the call has ended and is freed, false if it ends later. */
 bool gateway_call_begin(struct gateway_call *call, const void *message);
-/* The client is gone. */
-void gateway_call_undo(struct gateway_call *call);
-/* Of the ways: the call is answered, and nothing of it is left. */
+/* Ends a call whose client has disconnected. */
+void gateway_call_cancel(struct gateway_call *call);
+/* Frees the call, or defers that until its handler returns. Transports call this after they have responded. */
 void gateway_call_end(struct gateway_call *call);
 
 /* Ends the call with the error, unless that would promise "no effect" of a call that may take effect. */
@@ -137,41 +138,44 @@ void gateway_fail_error(struct gateway_call *call, const struct gateway_error *e
 void gateway_withdraw(struct gateway_call *call);
 void gateway_fail(struct gateway_call *call, unsigned code, const char *text);
 void gateway_fail_problem(struct gateway_call *call, const struct problem *problem);
-/* The message says what cannot be done, whatever the state is. */
+/* Rejects a request that is invalid in any state. */
 void gateway_fail_invalid(struct gateway_call *call, const char *text);
-/* The answer starts with the header, which has this revision; 0: none. */
-void gateway_answer(struct gateway_call *call, uint64_t revision, void *message);
+/* Responds with `message` after setting its first member, the header. A `revision` of 0 is omitted. */
+void gateway_respond(struct gateway_call *call, uint64_t revision, void *message);
 
-/* This node cannot tell what the cluster knows, and will not soon: it was removed, or has known no leader for so long that
- * another node is the better choice. Over HTTP it closes the connection, so that clients go on to another one: many repeat
- * a request at the node that has answered it with an error. */
-bool gateway_is_lost(const struct api *api);
-/* Likewise for a request that was waiting when the node got lost, and ends with this problem: it will never take effect. */
-bool gateway_leaves_to_others(const struct api *api, const struct problem *problem);
+/* Returns true if this node was removed, or has had no leader for so long that another node is the better choice. The JSON
+ * transport then closes the connection to make the client fail over: after an error response, many clients retry at the
+ * same node. */
+bool gateway_is_isolated(const struct api *api);
+/* Returns true if the connection of a waiting request should be closed for that reason: the node is isolated now, and
+ * `problem` is an unavailability after which the request can never take effect. */
+bool gateway_should_disconnect(const struct api *api, const struct problem *problem);
 
-/* What the header of a machine's result says. */
+/* Returns the revision in the header of a state machine result, or 0. */
 uint64_t gateway_result_revision(struct json_span result);
 /* Returns the header of a response, and records its revision as served. */
 struct etcd_header gateway_header(const struct api *api, uint64_t revision);
 /* Returns the revision of the state here, or of a newer write that this node has responded to. */
 uint64_t gateway_revision(const struct api *api);
-/* False: a token is shown, and this node knows none. etcd refuses that, and its clients begin anew without. */
+/* Returns false if the request has a token although authentication is off. etcd rejects such a request, and its clients
+ * then retry without the token. */
 bool gateway_token_is_expected(const struct api *api, bool has_token);
 
 /* -- error.c -- */
 
-extern const struct gateway_error gateway_no_room;
-/* The machine's {"error":TEXT,"code":N}. False: it is no error. `text` is for the decoded sentence. */
+extern const struct gateway_error gateway_response_dropped;
+/* Parses the state machine's {"error":TEXT,"code":N}. Returns false if `result` is not an error. `text` receives the
+ * decoded message, which `out_error` borrows. */
 bool gateway_read_error(struct json_span result, char text[PROBLEM_DETAIL_SIZE], struct gateway_error *out_error);
 /* Returns the error for a request that has taken effect, or still may (api/grpc/outcome.h). */
 struct gateway_error gateway_leave_outcome_open(struct gateway_error error);
-/* The same of a problem. `who` asked; `has_token`: showed one. */
-struct gateway_error gateway_error_of(const struct problem *problem, const struct access_who *who, bool has_token);
+/* Returns the etcd error for a problem. `has_token` is true if the client sent a token. */
+struct gateway_error gateway_error_of(const struct problem *problem, const struct access_who *principal, bool has_token);
 
 /* -- adoption.c -- */
 
-/* Calls `done` when the machine's state is this cluster's, perhaps at once. Who only `reads` leaves a state alone to which
- * nothing was ever written: the log has no entry of them. */
+/* Calls `done` once this cluster has adopted the state, possibly before returning. If `reads` is true and the state was
+ * never written, skips the adoption, so that reads add no log entry. */
 void gateway_adopt(struct gateway_adoption *adoption, bool reads);
 /* Like gateway_adopt, with the call's own adoption and pending request. The context of `done` is the call. */
 void gateway_call_adopt(struct gateway_call *call, bool reads,
@@ -179,10 +183,10 @@ void gateway_call_adopt(struct gateway_call *call, bool reads,
 
 /* -- machine.c -- */
 
-/* Calls that the machine answers. */
-void gateway_ask_machine(struct gateway_call *call, const void *message);
-/* Counts the ends of commands that were asked for then, and how long it took when the first one is done. */
-void gateway_count(struct api *api, uint64_t begun_us, const struct message_outcome *outcomes, size_t count);
+/* Handles a call by passing it to the state machine. */
+void gateway_call_machine(struct gateway_call *call, const void *message);
+/* Counts the outcomes of commands in the metrics. If the first one succeeded, records the latency since `begun_us`. */
+void gateway_count_commands(struct api *api, uint64_t begun_us, const struct message_outcome *outcomes, size_t count);
 
 /* -- range.c -- */
 
@@ -190,13 +194,14 @@ void gateway_range(struct gateway_call *call, const void *message);
 
 /* -- rpc.c -- */
 
-/* Of most methods. */
+/* The gRPC callbacks of most methods. */
 void gateway_rpc_message(struct grpc_call *rpc, const char *bytes, size_t size);
 void gateway_rpc_cancel(struct grpc_call *rpc);
 void gateway_rpc_drained(struct grpc_call *rpc);
+/* Returns how long the call may wait for the cluster: the client's timeout, up to a limit. */
 uint32_t gateway_rpc_timeout_ms(const struct grpc_call *rpc);
-void gateway_rpc_send(struct grpc_call *rpc, const struct etcd_message *shape, const void *message);
-void gateway_rpc_send_result(struct grpc_call *rpc, enum etcd_call asked, struct json_span result);
+void gateway_rpc_send(struct grpc_call *rpc, const struct etcd_message *schema, const void *message);
+void gateway_rpc_send_result(struct grpc_call *rpc, enum etcd_call machine_call, struct json_span result);
 
 /* -- json_error.c -- */
 
@@ -208,18 +213,18 @@ void gateway_json_stream_error(const struct gateway_error *error, struct json_wr
 
 /* The handler of most routes. */
 void gateway_json_handle(struct request *request);
-/* A result of the machine, with its header made whole. */
+/* Writes a result of the state machine with a complete header. */
 void gateway_json_result(const struct api *api, struct json_span result, struct json_writer *writer);
-/* A body of JSON; empties the writer. */
-void gateway_json_answer(struct request *request, struct json_writer *writer);
+/* Responds with the JSON in `writer`, and empties it. */
+void gateway_json_respond(struct request *request, struct json_writer *writer);
 
-/* -- text.c -- */
+/* -- json_syntax.c -- */
 
-/* The first JSON value in the text, as etcd reads one: what follows it does not count. `*out_size` is how far it goes; with
- * nothing but white space the value is `{}` and the size 0. False: the text stops being JSON; `why` says where, in the
- * words of Go's encoding/json. */
-bool gateway_scan(const char *text, size_t size, struct json_span *out_value, size_t *out_size,
-                  char why[PROBLEM_DETAIL_SIZE]);
+/* Finds the first JSON value in `text` and, like etcd, ignores what follows it. `*out_size` is the number of bytes
+ * consumed. Text with only white space yields `{}` and size 0. Returns false on a syntax error, which `why` describes in
+ * the words of Go's encoding/json. */
+bool gateway_scan_json(const char *text, size_t size, struct json_span *out_value, size_t *out_size,
+                       char why[PROBLEM_DETAIL_SIZE]);
 
 /* -- Streams -- */
 
@@ -234,7 +239,7 @@ void gateway_watch_begin(struct grpc_call *call);
 void gateway_watch_message(struct grpc_call *call, const char *bytes, size_t size);
 void gateway_watch_drained(struct grpc_call *call);
 void gateway_watch_cancel(struct grpc_call *call);
-/* `end`: all watches are told so; NULL: they go on. */
+/* Advances the watches whose keys have changed. If `end` is not NULL, ends all watch streams with it instead. */
 void gateway_watches_turn(struct gateway *gateway, const struct gateway_error *end);
 
 /* -- health.c -- */
@@ -242,13 +247,13 @@ void gateway_watches_turn(struct gateway *gateway, const struct gateway_error *e
 void gateway_health_check(struct grpc_call *call, const char *bytes, size_t size);
 void gateway_health_watch(struct grpc_call *call, const char *bytes, size_t size);
 
-/* -- about.c: what is told without the machine -- */
+/* -- status.c: calls that do not need the state machine -- */
 
 void gateway_version(struct request *request);
 void gateway_health(struct request *request);
 void gateway_status(struct gateway_call *call, const void *message);
-/* What raftd does not have. */
-void gateway_refuse(struct gateway_call *call, const void *message);
+/* Rejects a call that raftd does not support, with the method's `rejection`. */
+void gateway_reject(struct gateway_call *call, const void *message);
 
 /* -- cluster.c -- */
 
@@ -269,12 +274,12 @@ void gateway_hash_kv(struct gateway_call *call, const void *message);
 
 void gateway_snapshot(struct gateway_call *call, const void *message);
 
-/* -- auth.c: who has which token -- */
+/* -- auth.c -- */
 
 void gateway_authenticate(struct gateway_call *call, const void *message);
 void gateway_auth_status(struct gateway_call *call, const void *message);
-/* Lists that are empty, and changes to nothing, where nobody is asked for a token; the others are refused. */
-void gateway_answer_auth(struct gateway_call *call, const void *message);
-void gateway_refuse_auth(struct gateway_call *call, const void *message);
+/* Sends an empty response (no users, no roles, nothing to disable) if authentication is off; otherwise rejects the call. */
+void gateway_respond_empty_auth(struct gateway_call *call, const void *message);
+void gateway_reject_auth(struct gateway_call *call, const void *message);
 
 #endif

@@ -1,4 +1,4 @@
-/* Calls as JSON over HTTP, in the form of etcd's gateway. */
+/* The JSON transport: calls over HTTP, in the format of etcd's gateway. */
 #include "api/etcd/json_stream.h"
 
 #include "api/http/revocation.h"
@@ -10,193 +10,194 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum { HEADER_BYTES = 160 /* Of a whole header, about. */ };
+enum { HEADER_BYTES = 160 /* Approximate size of a complete header. */ };
 
-/* -- Answers -- */
+/* -- Responses -- */
 
-void gateway_json_answer(struct request *request, struct json_writer *writer) {
+void gateway_json_respond(struct request *request, struct json_writer *writer) {
     answer_written(request, &(struct answer){.status = 200, .content_type = ANSWER_JSON}, writer);
 }
 
-/* The machine writes the header first, and in it the revision alone. */
+/* Relies on the state machine writing the header as the first member, with only the revision in it. */
 void gateway_json_result(const struct api *api, struct json_span result, struct json_writer *writer) {
     struct json_cursor cursor = json_open(result);
     struct json_span name;
     struct json_span header = {0};
     (void)json_next_member(&cursor, &name, &header);
-    struct etcd_header whole = gateway_header(api, gateway_result_revision(result));
+    struct etcd_header full_header = gateway_header(api, gateway_result_revision(result));
     json_writer_reserve(writer, result.size + HEADER_BYTES);
     json_write_object_begin(writer);
     json_write_name(writer, "header");
-    etcd_message_write(&etcd_header_shape, &whole, writer);
+    etcd_message_write(&etcd_header_shape, &full_header, writer);
     const char *rest = header.data + header.size;
     json_write_bytes(writer, rest, (size_t)(result.data + result.size - 1 - rest));
     json_write_object_end(writer);
 }
 
-static void answer(struct gateway_call *call, const struct etcd_message *shape, const void *message) {
+static void respond(struct gateway_call *call, const struct etcd_message *schema, const void *message) {
     struct json_writer writer = {0};
-    etcd_message_write(shape, message, &writer);
-    gateway_json_answer(call->request, &writer);
+    etcd_message_write(schema, message, &writer);
+    gateway_json_respond(call->request, &writer);
     gateway_call_end(call);
 }
 
-static void answer_result(struct gateway_call *call, struct json_span result) {
+static void respond_result(struct gateway_call *call, struct json_span result) {
     if (!answer_has_room(call->request, result.size)) {
-        call->way->fail(call, &gateway_no_room);
+        call->transport->fail(call, &gateway_response_dropped);
         return;
     }
     struct json_writer writer = {0};
     gateway_json_result(call->api, result, &writer);
-    gateway_json_answer(call->request, &writer);
+    gateway_json_respond(call->request, &writer);
     gateway_call_end(call);
 }
 
-static void answer_listing(struct gateway_call *call, struct etcd_listing *listing, const struct etcd_listing_head *head,
-                           bool keys_only) {
+static void respond_listing(struct gateway_call *call, struct etcd_listing *listing, const struct etcd_listing_head *head,
+                            bool keys_only) {
     struct json_writer writer = {0};
-    const struct fault *fault = etcd_listing_write(listing, head, keys_only, &writer);
+    const struct fault *error = etcd_listing_write(listing, head, keys_only, &writer);
     etcd_listing_close(listing);
-    if (fault != NULL) {
-        gateway_fail(call, fault->code, fault->text);
+    if (error != NULL) {
+        gateway_fail(call, error->code, error->text);
     } else {
-        answer_result(call, (struct json_span){writer.data, writer.size});
+        respond_result(call, (struct json_span){writer.data, writer.size});
     }
     json_writer_discard(&writer);
 }
 
-static void fail(struct gateway_call *call, const struct gateway_error *error) {
+static void fail_call(struct gateway_call *call, const struct gateway_error *error) {
     gateway_json_fail(call->request, error);
     gateway_call_end(call);
 }
 
-static const struct gateway_way json_way = {
-    .leaderless = "etcdserver: no leader",
-    .answer = answer,
-    .answer_result = answer_result,
-    .answer_listing = answer_listing,
-    .fail = fail,
+static const struct gateway_transport json_transport = {
+    .no_leader_text = "etcdserver: no leader",
+    .respond = respond,
+    .respond_result = respond_result,
+    .respond_listing = respond_listing,
+    .fail = fail_call,
 };
 
 /* -- Streams -- */
 
-static void tell(struct gateway_call *call, const struct etcd_message *shape, const void *message) {
-    gateway_json_stream_send(call->out, shape, message);
+static void send_message(struct gateway_call *call, const struct etcd_message *schema, const void *message) {
+    gateway_json_stream_send(call->json_stream, schema, message);
 }
 
-static bool has_room(struct gateway_call *call) {
-    return gateway_json_stream_has_room(call->out);
+static bool has_space(struct gateway_call *call) {
+    return gateway_json_stream_has_space(call->json_stream);
 }
 
 static void end_stream(struct gateway_call *call) {
-    gateway_json_stream_end(call->out, NULL);
+    gateway_json_stream_end(call->json_stream, NULL);
     gateway_call_end(call);
 }
 
 static void fail_stream(struct gateway_call *call, const struct gateway_error *error) {
-    gateway_json_stream_end(call->out, error);
+    gateway_json_stream_end(call->json_stream, error);
     gateway_call_end(call);
 }
 
-static const struct gateway_way json_stream_way = {
-    .leaderless = "etcdserver: no leader",
+static const struct gateway_transport json_stream_transport = {
+    .no_leader_text = "etcdserver: no leader",
     .fail = fail_stream,
-    .tell = tell,
-    .has_room = has_room,
+    .send = send_message,
+    .has_space = has_space,
     .end = end_stream,
 };
 
-static void go_on(void *context) {
+static void on_drained(void *context) {
     struct gateway_call *call = context;
-    call->go_on(call);
+    call->on_drained(call);
 }
 
-static void leave(void *context) {
-    gateway_call_undo(context);
+static void on_closed(void *context) {
+    gateway_call_cancel(context);
 }
 
-/* False: there is no room for one more, and the request is answered. */
+/* Returns false if too many streams are open; the error response has then been sent. */
 static bool open_stream(struct gateway_call *call) {
-    const struct gateway_json_owner owner = {.context = call, .go_on = go_on, .gone = leave};
-    call->way = &json_stream_way;
-    call->out = gateway_json_stream_open(call->request, &owner);
-    return call->out != NULL;
+    const struct gateway_json_owner owner = {.context = call, .on_drained = on_drained, .on_closed = on_closed};
+    call->transport = &json_stream_transport;
+    call->json_stream = gateway_json_stream_open(call->request, &owner);
+    return call->json_stream != NULL;
 }
 
 /* -- Requests -- */
 
-static void undo(struct request *request) {
-    gateway_call_undo(request->state);
+static void on_disconnect(struct request *request) {
+    gateway_call_cancel(request->state);
 }
 
-static struct gateway_call *create(struct request *request) {
+static struct gateway_call *create_call(struct request *request) {
     struct gateway_call *call = memory_zalloc(sizeof *call);
     call->api = request->api;
     call->method = gateway_method_of(request->route);
-    call->way = &json_way;
+    call->transport = &json_transport;
     call->request = request;
-    call->who = request->who;
+    call->principal = request->who;
     call->begun_us = request->begun_us;
     call->pending = (struct gateway_pending){.wait = {GATEWAY_TIMEOUT_MS, true}};
     return call;
 }
 
-/* What this node can tell without the others. */
-static bool is_known_here(const struct gateway_call *call, const void *message) {
+/* Returns true if this node can serve the call without the other nodes. */
+static bool is_local_call(const struct gateway_call *call, const void *message) {
     const struct etcd_range *range = message;
     struct node_brief brief;
     node_brief(call->api->node, &brief);
     return call->method->handle == gateway_status ||
-           (!brief.removed && call->method->asks == ETCD_CALL_RANGE && range->serializable);
+           (!brief.removed && call->method->machine_call == ETCD_CALL_RANGE && range->serializable);
 }
 
-/* Reads the message and hands it on. False: `why` says what is wrong. */
-static bool handle(struct request *request, const struct buffer *sent, struct gateway_call *call,
-                   struct etcd_why *out_why) {
-    const struct etcd_message *shape = gateway_request_shape(call->method);
+/* Parses the request and starts the call. Returns false, with the reason in `out_why`, if the request is malformed. */
+static bool dispatch_call(struct request *request, const struct buffer *body, struct gateway_call *call,
+                          struct etcd_why *out_why) {
+    const struct etcd_message *schema = gateway_request_schema(call->method);
     struct etcd_arena arena = {0};
     char why[PROBLEM_DETAIL_SIZE];
     size_t size;
-    bool good = gateway_scan(sent->data, sent->size, &call->sent, &size, why);
-    if (!good) {
+    bool valid = gateway_scan_json(body->data, body->size, &call->request_json, &size, why);
+    if (!valid) {
         snprintf(out_why->text, sizeof out_why->text, "%.150s", why);
         return false;
     }
-    void *message = etcd_arena_take(&arena, shape->size);
-    good = etcd_message_read(shape, call->sent, message, &arena, out_why);
-    if (good && gateway_is_lost(call->api) && !is_known_here(call, message)) {
+    void *message = etcd_arena_take(&arena, schema->size);
+    valid = etcd_message_read(schema, call->request_json, message, &arena, out_why);
+    if (valid && gateway_is_isolated(call->api) && !is_local_call(call, message)) {
         request_close(request);
         gateway_call_end(call);
-    } else if (good && call->method->streams) {
+    } else if (valid && call->method->streams) {
         if (open_stream(call)) {
             (void)gateway_call_begin(call, message);
         } else {
             gateway_call_end(call);
         }
-    } else if (good && !gateway_call_begin(call, message)) {
-        request_wait(request, undo, call);
-        request->revoke = call->method->waits ? revocation_abort : NULL;
-        call->sent = (struct json_span){0};
+    } else if (valid && !gateway_call_begin(call, message)) {
+        request_wait(request, on_disconnect, call);
+        request->revoke = call->method->blocks ? revocation_abort : NULL;
+        call->request_json = (struct json_span){0};
     }
     etcd_arena_free(&arena);
-    return good;
+    return valid;
 }
 
 void gateway_json_handle(struct request *request) {
     const struct gateway_method *method = gateway_method_of(request->route);
-    if (!method->free && !gateway_token_is_expected(request->api, request->head.authorization.count > 0)) {
+    if (!method->ignores_token && !gateway_token_is_expected(request->api, request->head.authorization.count > 0)) {
         struct problem problem;
         problem_set(&problem, PROBLEM_UNAUTHORIZED, false, "this node knows no tokens");
         gateway_json_problem(request, &problem);
         return;
     }
-    struct buffer *sent = request_take_body(request);
-    struct gateway_call *call = create(request);
+    struct buffer *body = request_take_body(request);
+    struct gateway_call *call = create_call(request);
     struct etcd_why why;
-    if (!handle(request, sent, call, &why)) {
+    if (!dispatch_call(request, body, call, &why)) {
         request->api->http_metrics.commands[HTTP_METRICS_INVALID] += method->route.changing ? 1 : 0;
-        fail(call, &(struct gateway_error){
-                       .code = GRPC_INVALID_ARGUMENT, .text = why.text, .name = problem_name(PROBLEM_INVALID_COMMAND)});
+        fail_call(call, &(struct gateway_error){.code = GRPC_INVALID_ARGUMENT,
+                                                .text = why.text,
+                                                .name = problem_name(PROBLEM_INVALID_COMMAND)});
     }
-    buffer_release(sent);
+    buffer_release(body);
 }

@@ -1,4 +1,4 @@
-/* Errors as etcd's gateway tells them over HTTP. */
+/* Formats errors as etcd's JSON gateway does. */
 #include "api/etcd/internal.h"
 
 #include <string.h>
@@ -36,7 +36,7 @@ void gateway_json_stream_error(const struct gateway_error *error, struct json_wr
     json_write_name(writer, "error");
     json_write_object_begin(writer);
     json_write_member_uint64(writer, "grpc_code", error->code);
-    json_write_member_uint64(writer, "code", error->code); /* As etcd 3.6 calls it. */
+    json_write_member_uint64(writer, "code", error->code); /* The member's name in etcd 3.6. */
     json_write_member_uint64(writer, "http_code", status);
     json_write_member_text(writer, "message", error->text);
     json_write_member_text(writer, "http_status", phrase_of(status));
@@ -44,13 +44,13 @@ void gateway_json_stream_error(const struct gateway_error *error, struct json_wr
     json_write_object_end(writer);
 }
 
-static bool streams(const struct request *request) {
+static bool is_streaming(const struct request *request) {
     return request->route != NULL && gateway_method_of(request->route)->streams && request->stage == REQUEST_WAITING;
 }
 
 void gateway_json_fail(struct request *request, const struct gateway_error *error) {
     struct json_writer writer = {0};
-    if (streams(request)) {
+    if (is_streaming(request)) {
         gateway_json_stream_error(error, &writer);
     } else {
         json_write_object_begin(&writer);
@@ -67,7 +67,7 @@ void gateway_json_fail(struct request *request, const struct gateway_error *erro
                    &writer);
 }
 
-static void answer_text(struct request *request, unsigned status, const char *text) {
+static void respond_text(struct request *request, unsigned status, const char *text) {
     answer_send(request, &(struct answer){.status = status,
                                           .content_type = "text/plain; charset=utf-8",
                                           .fixed_body = text,
@@ -77,9 +77,9 @@ static void answer_text(struct request *request, unsigned status, const char *te
 
 void gateway_json_problem(struct request *request, const struct problem *problem) {
     if (request->stage != REQUEST_BODY && problem->code == PROBLEM_NOT_FOUND) {
-        answer_text(request, 404, "Not Found\n");
+        respond_text(request, 404, "Not Found\n");
     } else if (request->stage != REQUEST_BODY && problem->code == PROBLEM_METHOD_NOT_ALLOWED) {
-        answer_text(request, 405, "Method Not Allowed\n");
+        respond_text(request, 405, "Method Not Allowed\n");
     } else {
         struct gateway_error error = gateway_error_of(problem, &request->who, request->head.authorization.count > 0);
         char text[GRPC_UNAUTHORIZED_TEXT_SIZE];

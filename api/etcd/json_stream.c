@@ -10,55 +10,55 @@
 #include <string.h>
 
 struct gateway_json_stream {
-    struct request *request; /* Borrowed; it holds this as its state. */
+    struct request *request; /* Borrowed; its `state` points to this stream. */
     struct gateway_json_owner owner;
     struct json_writer out;
-    bool begun;    /* The head of the answer is out. */
-    bool ended;    /* Nothing follows on what is in `out`. */
-    size_t sent;   /* Of it, with the HTTP library. */
-    size_t unsent; /* With the system, at the last look. */
-    uint64_t moved_ms;
+    bool begun;           /* The response headers have been sent. */
+    bool ended;           /* No message will be added to `out`. */
+    size_t sent;          /* Bytes of `out` passed to the HTTP library. */
+    size_t unsent;        /* Bytes in the socket's send buffer at the last check. */
+    uint64_t progress_ms; /* When the client last made progress, or had nothing to read. */
 };
 
-static size_t pending(const struct gateway_json_stream *stream) {
+static size_t pending_bytes(const struct gateway_json_stream *stream) {
     return stream->out.size - stream->sent;
 }
 
-static void forget(struct gateway_json_stream *stream) {
+static void free_stream(struct gateway_json_stream *stream) {
     http_release_stream(stream->request->api->http);
     stream->request->revoke = NULL;
     json_writer_discard(&stream->out);
     free(stream);
 }
 
-static void undo(struct request *request) {
+static void on_disconnect(struct request *request) {
     struct gateway_json_stream *stream = request->state;
     request->state = NULL;
     if (!stream->ended) {
-        stream->owner.gone(stream->owner.context);
+        stream->owner.on_closed(stream->owner.context);
     }
-    forget(stream);
+    free_stream(stream);
 }
 
-static void due(struct request *request) {
+static void on_stall_check(struct request *request) {
     struct gateway_json_stream *stream = request->state;
     uint64_t now_ms = request->api->now_ms;
     size_t unsent = http_unsent(request);
-    if (unsent != stream->unsent || (unsent == 0 && pending(stream) == 0)) {
+    if (unsent != stream->unsent || (unsent == 0 && pending_bytes(stream) == 0)) {
         stream->unsent = unsent;
-        stream->moved_ms = now_ms;
+        stream->progress_ms = now_ms;
     }
-    if (now_ms - stream->moved_ms >= EVENT_STREAM_STALLED_MS) {
+    if (now_ms - stream->progress_ms >= EVENT_STREAM_STALLED_MS) {
         http_cut(request);
         return;
     }
     http_set_due(request, EVENT_STREAM_CHECK_MS);
 }
 
-/* What the HTTP library calls for more. */
-static ssize_t read_on(struct request *request, char *buffer, size_t capacity) {
+/* Copies the next output into the HTTP library's buffer. Returns the number of bytes, or HTTP_STREAM_END. */
+static ssize_t read_output(struct request *request, char *buffer, size_t capacity) {
     struct gateway_json_stream *stream = request->state;
-    size_t size = pending(stream);
+    size_t size = pending_bytes(stream);
     if (size == 0) {
         return stream->ended ? HTTP_STREAM_END : 0;
     }
@@ -69,12 +69,12 @@ static ssize_t read_on(struct request *request, char *buffer, size_t capacity) {
     size = size < capacity ? size : capacity;
     memcpy(buffer, at, size);
     stream->sent += size;
-    stream->moved_ms = request->api->now_ms;
-    if (pending(stream) == 0) {
+    stream->progress_ms = request->api->now_ms;
+    if (pending_bytes(stream) == 0) {
         stream->sent = 0;
         json_writer_discard(&stream->out);
         if (!stream->ended) {
-            stream->owner.go_on(stream->owner.context);
+            stream->owner.on_drained(stream->owner.context);
         }
     }
     return (ssize_t)size;
@@ -84,7 +84,7 @@ static void on_revoked(struct request *request, const struct problem *problem) {
     struct gateway_json_stream *stream = request->state;
     if (!stream->ended) {
         struct gateway_error error = gateway_error_of(problem, &request->who, request->who.token_id != 0);
-        stream->owner.gone(stream->owner.context);
+        stream->owner.on_closed(stream->owner.context);
         gateway_json_stream_end(stream, &error);
     }
 }
@@ -98,7 +98,7 @@ struct gateway_json_stream *gateway_json_stream_open(struct request *request, co
     struct gateway_json_stream *stream = memory_zalloc(sizeof *stream);
     stream->request = request;
     stream->owner = *owner;
-    request_wait(request, undo, stream);
+    request_wait(request, on_disconnect, stream);
     request->revoke = on_revoked;
     return stream;
 }
@@ -107,14 +107,14 @@ static void begin_message(struct gateway_json_stream *stream) {
     struct request *request = stream->request;
     if (!stream->begun) {
         stream->begun = true;
-        http_stream(request, read_on);
+        http_stream(request, read_output);
         answer_send(request, &(struct answer){.status = 200, .content_type = ANSWER_JSON, .fixed_body = ""});
-        request_stream(request, undo, due);
+        request_stream(request, on_disconnect, on_stall_check);
         request->state = stream;
         http_set_due(request, EVENT_STREAM_CHECK_MS);
     }
-    if (pending(stream) == 0) {
-        stream->moved_ms = request->api->now_ms;
+    if (pending_bytes(stream) == 0) {
+        stream->progress_ms = request->api->now_ms;
     }
 }
 
@@ -124,24 +124,24 @@ static void end_message(struct gateway_json_stream *stream) {
     http_resume(stream->request);
 }
 
-void gateway_json_stream_send(struct gateway_json_stream *stream, const struct etcd_message *shape, const void *message) {
+void gateway_json_stream_send(struct gateway_json_stream *stream, const struct etcd_message *schema, const void *message) {
     begin_message(stream);
     json_write_object_begin(&stream->out);
     json_write_name(&stream->out, "result");
-    etcd_message_write(shape, message, &stream->out);
+    etcd_message_write(schema, message, &stream->out);
     json_write_object_end(&stream->out);
     end_message(stream);
 }
 
-bool gateway_json_stream_has_room(const struct gateway_json_stream *stream) {
-    return pending(stream) < EVENT_STREAM_PENDING_MAX;
+bool gateway_json_stream_has_space(const struct gateway_json_stream *stream) {
+    return pending_bytes(stream) < EVENT_STREAM_PENDING_MAX;
 }
 
 void gateway_json_stream_end(struct gateway_json_stream *stream, const struct gateway_error *error) {
     stream->ended = true;
     if (!stream->begun && error != NULL) {
         gateway_json_fail(stream->request, error);
-        forget(stream);
+        free_stream(stream);
         return;
     }
     if (error != NULL) {

@@ -1,10 +1,9 @@
-/* An answer of JSON that never ends, or late: messages of a stream as etcd's gateway writes them, {"result":...} and a
- * newline each.
+/* A streaming JSON response in the format of etcd's gateway: each message is {"result":...} and a newline.
  *
- * A message goes out in one chunk with its newline (up to what one holds, some 47 KiB): some clients take each chunk for a
- * document of its own. A reader that takes nothing for EVENT_STREAM_STALLED_MS is cut off. */
-#ifndef RAFTD_API_GATEWAY_JSON_STREAM_H
-#define RAFTD_API_GATEWAY_JSON_STREAM_H
+ * A message and its newline are sent as one HTTP chunk (up to the chunk size of about 47 KiB), because some clients parse
+ * each chunk as a separate document. A client that reads nothing for EVENT_STREAM_STALLED_MS is disconnected. */
+#ifndef RAFTD_API_ETCD_JSON_STREAM_H
+#define RAFTD_API_ETCD_JSON_STREAM_H
 
 #include "api/etcd/internal.h"
 
@@ -12,17 +11,18 @@ struct gateway_json_stream;
 
 struct gateway_json_owner {
     void *context;
-    void (*go_on)(void *context); /* All was read: there is room for more. */
-    void (*gone)(void *context);  /* The client is, or it has read the end: so is the stream. */
+    void (*on_drained)(void *context); /* All output was consumed; the owner may send more. */
+    void (*on_closed)(void *context);  /* The client disconnected or lost access; the stream must not be used again. */
 };
 
-/* The request waits from now on; its head is sent with the first message. NULL: too many are open, and it is answered. */
+/* Suspends the request; the response headers are sent with the first message. If too many streams are open, responds with
+ * an error and returns NULL. */
 struct gateway_json_stream *gateway_json_stream_open(struct request *request, const struct gateway_json_owner *owner);
 
-void gateway_json_stream_send(struct gateway_json_stream *stream, const struct etcd_message *shape, const void *message);
-bool gateway_json_stream_has_room(const struct gateway_json_stream *stream);
+void gateway_json_stream_send(struct gateway_json_stream *stream, const struct etcd_message *schema, const void *message);
+bool gateway_json_stream_has_space(const struct gateway_json_stream *stream);
 
-/* Nothing follows on what was sent, but for an error (NULL: none). The owner hears no more of it. */
+/* Ends the stream after the queued messages and `error`, which may be NULL. The owner receives no further callbacks. */
 void gateway_json_stream_end(struct gateway_json_stream *stream, const struct gateway_error *error);
 
 #endif

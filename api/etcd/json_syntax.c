@@ -1,6 +1,6 @@
-/* Where a text stops being JSON, in the words of Go's encoding/json: clients and their authors know them from etcd. The
- * scanner has said at which byte; here the text before it, which is the beginning of some JSON, is gone through again for
- * what was expected there. */
+/* Describes JSON syntax errors in the words of Go's encoding/json, which clients and their authors know from etcd.
+ * json_scan reports only the offset of the error. This file rescans the valid prefix before it to find what was expected
+ * there. */
 #include "api/etcd/internal.h"
 
 #include "server/base/memory.h"
@@ -9,134 +9,134 @@
 #include <stdlib.h>
 #include <string.h>
 
-struct place {
+struct scanner {
     const char *at;
-    const char *end; /* The byte that is wrong. */
-    char *open;      /* The brackets that are. */
+    const char *end; /* The invalid byte. */
+    char *open;      /* Stack of the open brackets. */
     size_t depth;
     const char *expected;
-    char word[48]; /* For an `expected` that names one. */
+    char word[48]; /* Storage for an `expected` that names a literal. */
 };
 
-static bool is_white(char byte) {
+static bool is_whitespace(char byte) {
     return byte == ' ' || byte == '\n' || byte == '\r' || byte == '\t';
 }
 
-/* Each of these passes over one token, and is false when the end is in the middle of it. */
+/* Each skip function advances over one token, and returns false if `end` lies inside it. */
 
-static bool pass_string(struct place *place) {
-    for (place->at++; place->at < place->end; place->at++) {
-        if (*place->at == '"') {
-            place->at++;
+static bool skip_string(struct scanner *scanner) {
+    for (scanner->at++; scanner->at < scanner->end; scanner->at++) {
+        if (*scanner->at == '"') {
+            scanner->at++;
             return true;
         }
-        if (*place->at == '\\') {
-            place->at++;
-            if (place->at == place->end) {
-                place->expected = "in string escape code";
+        if (*scanner->at == '\\') {
+            scanner->at++;
+            if (scanner->at == scanner->end) {
+                scanner->expected = "in string escape code";
                 return false;
             }
-            if (*place->at == 'u' && place->end - place->at < 5) {
-                place->expected = "in \\u hexadecimal character escape";
+            if (*scanner->at == 'u' && scanner->end - scanner->at < 5) {
+                scanner->expected = "in \\u hexadecimal character escape";
                 return false;
             }
         }
     }
-    place->expected = "in string literal";
+    scanner->expected = "in string literal";
     return false;
 }
 
-static bool pass_word(struct place *place, const char *word) {
+static bool skip_literal(struct scanner *scanner, const char *word) {
     size_t size = strlen(word);
-    size_t there = (size_t)(place->end - place->at);
-    if (there >= size) {
-        place->at += size;
+    size_t available = (size_t)(scanner->end - scanner->at);
+    if (available >= size) {
+        scanner->at += size;
         return true;
     }
-    snprintf(place->word, sizeof place->word, "in literal %s (expecting '%c')", word, word[there]);
-    place->expected = place->word;
+    snprintf(scanner->word, sizeof scanner->word, "in literal %s (expecting '%c')", word, word[available]);
+    scanner->expected = scanner->word;
     return false;
 }
 
-static bool pass_number(struct place *place) {
-    const char *begin = place->at;
-    while (place->at < place->end && strchr("+-.0123456789eE", *place->at) != NULL) {
-        place->at++;
+static bool skip_number(struct scanner *scanner) {
+    const char *begin = scanner->at;
+    while (scanner->at < scanner->end && strchr("+-.0123456789eE", *scanner->at) != NULL) {
+        scanner->at++;
     }
-    if (place->at < place->end) {
+    if (scanner->at < scanner->end) {
         return true;
     }
-    char last = place->at[-1];
+    char last = scanner->at[-1];
     if (last == '.') {
-        place->expected = "after decimal point in numeric literal";
-    } else if (last == 'e' || last == 'E' || ((last == '+' || last == '-') && place->at - begin > 1)) {
-        place->expected = "in exponent of numeric literal";
+        scanner->expected = "after decimal point in numeric literal";
+    } else if (last == 'e' || last == 'E' || ((last == '+' || last == '-') && scanner->at - begin > 1)) {
+        scanner->expected = "in exponent of numeric literal";
     } else if (last == '-') {
-        place->expected = "in numeric literal";
+        scanner->expected = "in numeric literal";
     } else {
         return true;
     }
     return false;
 }
 
-static bool pass_value(struct place *place) {
-    switch (*place->at) {
+static bool skip_value(struct scanner *scanner) {
+    switch (*scanner->at) {
     case '"':
-        return pass_string(place);
+        return skip_string(scanner);
     case 't':
-        return pass_word(place, "true");
+        return skip_literal(scanner, "true");
     case 'f':
-        return pass_word(place, "false");
+        return skip_literal(scanner, "false");
     case 'n':
-        return pass_word(place, "null");
+        return skip_literal(scanner, "null");
     default:
-        return pass_number(place);
+        return skip_number(scanner);
     }
 }
 
-static const char *after_value(const struct place *place) {
-    if (place->depth == 0) {
+static const char *after_value(const struct scanner *scanner) {
+    if (scanner->depth == 0) {
         return "after top-level value";
     }
-    return place->open[place->depth - 1] == '{' ? "after object key:value pair" : "after array element";
+    return scanner->open[scanner->depth - 1] == '{' ? "after object key:value pair" : "after array element";
 }
 
-static void find_expected(struct place *place) {
+static void find_expected(struct scanner *scanner) {
     static const char value[] = "looking for beginning of value";
     static const char key[] = "looking for beginning of object key string";
     static const char colon[] = "after object key";
-    place->expected = value;
-    while (place->at < place->end) {
-        char byte = *place->at;
-        if (is_white(byte)) {
-            place->at++;
+    scanner->expected = value;
+    while (scanner->at < scanner->end) {
+        char byte = *scanner->at;
+        if (is_whitespace(byte)) {
+            scanner->at++;
         } else if (byte == '{' || byte == '[') {
-            place->open[place->depth++] = byte;
-            place->expected = byte == '{' ? key : value;
-            place->at++;
+            scanner->open[scanner->depth++] = byte;
+            scanner->expected = byte == '{' ? key : value;
+            scanner->at++;
         } else if (byte == '}' || byte == ']') {
-            place->depth--;
-            place->expected = after_value(place);
-            place->at++;
+            scanner->depth--;
+            scanner->expected = after_value(scanner);
+            scanner->at++;
         } else if (byte == ',') {
-            place->expected = place->open[place->depth - 1] == '{' ? key : value;
-            place->at++;
+            scanner->expected = scanner->open[scanner->depth - 1] == '{' ? key : value;
+            scanner->at++;
         } else if (byte == ':') {
-            place->expected = value;
-            place->at++;
+            scanner->expected = value;
+            scanner->at++;
         } else {
-            bool is_key = place->expected == key;
-            if (!pass_value(place)) {
+            bool is_key = scanner->expected == key;
+            if (!skip_value(scanner)) {
                 return;
             }
-            place->expected = is_key ? colon : after_value(place);
+            scanner->expected = is_key ? colon : after_value(scanner);
         }
     }
 }
 
-static void tell(const char *text, size_t offset, char why[PROBLEM_DETAIL_SIZE]) {
-    struct place place = {.at = text, .end = text + offset, .open = memory_alloc(offset)};
-    find_expected(&place);
+static void format_syntax_error(const char *text, size_t offset, char why[PROBLEM_DETAIL_SIZE]) {
+    struct scanner scanner = {.at = text, .end = text + offset, .open = memory_alloc(offset)};
+    find_expected(&scanner);
     unsigned char byte = (unsigned char)text[offset];
     char shown[8];
     if (byte == '\'' || byte == '\\') {
@@ -148,19 +148,19 @@ static void tell(const char *text, size_t offset, char why[PROBLEM_DETAIL_SIZE])
     } else {
         snprintf(shown, sizeof shown, "\\x%02x", byte);
     }
-    snprintf(why, PROBLEM_DETAIL_SIZE, "invalid character '%s' %s", shown, place.expected);
-    free(place.open);
+    snprintf(why, PROBLEM_DETAIL_SIZE, "invalid character '%s' %s", shown, scanner.expected);
+    free(scanner.open);
 }
 
-bool gateway_scan(const char *text, size_t size, struct json_span *out_value, size_t *out_size,
-                  char why[PROBLEM_DETAIL_SIZE]) {
+bool gateway_scan_json(const char *text, size_t size, struct json_span *out_value, size_t *out_size,
+                       char why[PROBLEM_DETAIL_SIZE]) {
     size_t offset;
     *out_size = size;
     if (json_scan(text, size, out_value, &offset)) {
         return true;
     }
     size_t begin = 0;
-    while (begin < size && is_white(text[begin])) {
+    while (begin < size && is_whitespace(text[begin])) {
         begin++;
     }
     if (begin == size) {
@@ -176,7 +176,7 @@ bool gateway_scan(const char *text, size_t size, struct json_span *out_value, si
     if (offset == size) {
         snprintf(why, PROBLEM_DETAIL_SIZE, "unexpected EOF");
     } else {
-        tell(text, offset, why);
+        format_syntax_error(text, offset, why);
     }
     return false;
 }

@@ -1,7 +1,7 @@
-/* POST /v3/lease/keepalive: a stream of messages, each of which renews a lease, and a line in answer to each. As in etcd,
- * the stream ends without a word at a message that is wrong, unless that is the first.
+/* POST /v3/lease/keepalive: each message in the body renews a lease and gets one line in the response. As in etcd, a
+ * malformed message ends the stream silently, unless it is the first.
  *
- * They are proposed together, so that many leases cost one write to the disk. */
+ * All renewals are proposed together, so that many leases cost one disk write. */
 #include "api/etcd/internal.h"
 
 #include "server/base/memory.h"
@@ -9,27 +9,27 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum { LINE_BYTES = 320 /* An answer, at most. */ };
+enum { LINE_BYTES = 320 /* Upper bound of one response line. */ };
 _Static_assert(API_NDJSON_LINES_MAX == 100000, "the sentence below names the limit");
 
 struct renewals {
     struct gateway_pending pending;
     struct gateway_adoption adoption;
     struct request *request;
-    struct json_writer text;    /* The commands, one after the other. */
-    struct json_span *commands; /* Owned array; where they lie is known when the text is whole. */
+    struct json_writer text;    /* The commands, concatenated. */
+    struct json_span *commands; /* Owned array; the pointers are set once `text` is complete. */
     size_t count;
     size_t capacity;
 };
 
-static void release(void *state) {
+static void free_renewals(void *state) {
     struct renewals *renewals = state;
     json_writer_discard(&renewals->text);
     free(renewals->commands);
     free(renewals);
 }
 
-/* -- Answers -- */
+/* -- Responses -- */
 
 static void write_line(const struct request *request, const struct message_outcome *outcome, struct json_writer *writer) {
     json_write_object_begin(writer);
@@ -40,23 +40,23 @@ static void write_line(const struct request *request, const struct message_outco
     writer->need_comma = false;
 }
 
-static void fail(struct request *request, const struct problem *problem) {
-    if (gateway_leaves_to_others(request->api, problem)) {
+static void fail_request(struct request *request, const struct problem *problem) {
+    if (gateway_should_disconnect(request->api, problem)) {
         request_close(request);
     } else {
         gateway_json_problem(request, problem);
     }
 }
 
-static void renewed(void *context, const struct message_outcome *outcomes, size_t count) {
+static void on_renewed(void *context, const struct message_outcome *outcomes, size_t count) {
     struct request *request = context;
-    gateway_count(request->api, request->begun_us, outcomes, count);
+    gateway_count_commands(request->api, request->begun_us, outcomes, count);
     if (outcomes[0].problem.code != PROBLEM_NONE) {
-        fail(request, &outcomes[0].problem);
+        fail_request(request, &outcomes[0].problem);
         return;
     }
     if (outcomes[0].omitted) {
-        gateway_json_fail(request, &gateway_no_room);
+        gateway_json_fail(request, &gateway_response_dropped);
         return;
     }
     struct json_writer writer = {0};
@@ -65,26 +65,27 @@ static void renewed(void *context, const struct message_outcome *outcomes, size_
         write_line(request, &outcomes[done++], &writer);
     }
     if (done < count) {
-        struct gateway_error error =
-            outcomes[done].omitted ? gateway_no_room : gateway_error_of(&outcomes[done].problem, &request->who, true);
+        struct gateway_error error = outcomes[done].omitted
+                                         ? gateway_response_dropped
+                                         : gateway_error_of(&outcomes[done].problem, &request->who, true);
         gateway_json_stream_error(&error, &writer);
     }
-    gateway_json_answer(request, &writer);
+    gateway_json_respond(request, &writer);
 }
 
 /* -- The request -- */
 
-static void withdraw(struct request *request) {
+static void withdraw_renewals(struct request *request) {
     node_withdraw(request->api->node, request->ticket);
 }
 
-static void propose(void *context, const struct problem *problem, raft_index min_index) {
-    (void)min_index; /* What the state waits for stands in the log before this. */
+static void on_adopted(void *context, const struct problem *problem, raft_index min_index) {
+    (void)min_index; /* The adoption precedes this proposal in the log. */
     struct renewals *renewals = context;
     struct request *request = renewals->request;
     if (problem->code != PROBLEM_NONE) {
-        fail(request, problem);
-        release(renewals);
+        fail_request(request, problem);
+        free_renewals(renewals);
         return;
     }
     size_t size;
@@ -94,22 +95,23 @@ static void propose(void *context, const struct problem *problem, raft_index min
         renewals->commands[i].data = text;
         text += renewals->commands[i].size;
     }
-    request_wait(request, withdraw, NULL);
+    request_wait(request, withdraw_renewals, NULL);
     const struct node_proposal proposal = {.body = body, .commands = renewals->commands, .count = renewals->count};
-    request->ticket = node_propose(request->api->node, &proposal, renewals->pending.wait, renewed, request);
+    request->ticket = node_propose(request->api->node, &proposal, renewals->pending.wait, on_renewed, request);
     buffer_release(body);
-    release(renewals);
+    free_renewals(renewals);
 }
 
-static void undo(struct request *request) {
+static void cancel_adoption(struct request *request) {
     struct renewals *renewals = request->state;
     node_withdraw(request->api->node, renewals->pending.ticket);
-    release(renewals);
+    free_renewals(renewals);
 }
 
-/* False: the machine would refuse it, `why` says why. */
-static bool take(struct request *request, struct json_span message, struct renewals *renewals,
-                 char why[PROBLEM_DETAIL_SIZE]) {
+/* Adds the message's command to `renewals`. Returns false, with the reason in `why`, if the state machine would reject
+ * it. */
+static bool add_renewal(struct request *request, struct json_span message, struct renewals *renewals,
+                        char why[PROBLEM_DETAIL_SIZE]) {
     struct json_writer *text = &renewals->text;
     size_t begin = text->size;
     json_write_object_begin(text);
@@ -131,19 +133,20 @@ static bool take(struct request *request, struct json_span message, struct renew
     return true;
 }
 
-/* Reads messages up to the end, or to one that is wrong: false, and `why` says why. */
-static bool read_messages(struct request *request, const struct buffer *sent, struct renewals *renewals,
+/* Adds the messages of the body to `renewals`. Stops at the first malformed one and returns false, with the reason in
+ * `why`. */
+static bool read_messages(struct request *request, const struct buffer *input, struct renewals *renewals,
                           char why[PROBLEM_DETAIL_SIZE]) {
     struct json_span message;
     size_t size;
     for (size_t at = 0; renewals->count <= API_NDJSON_LINES_MAX; at += size) {
-        if (!gateway_scan(sent->data + at, sent->size - at, &message, &size, why)) {
+        if (!gateway_scan_json(input->data + at, input->size - at, &message, &size, why)) {
             return false;
         }
         if (size == 0) {
             return true;
         }
-        if (!take(request, message, renewals, why)) {
+        if (!add_renewal(request, message, renewals, why)) {
             return false;
         }
     }
@@ -151,22 +154,22 @@ static bool read_messages(struct request *request, const struct buffer *sent, st
 }
 
 void gateway_keepalive(struct request *request) {
-    if (gateway_is_lost(request->api)) {
+    if (gateway_is_isolated(request->api)) {
         request_close(request);
         return;
     }
-    struct buffer *sent = request_take_body(request);
+    struct buffer *input = request_take_body(request);
     struct renewals *renewals = memory_zalloc(sizeof *renewals);
     char why[PROBLEM_DETAIL_SIZE];
-    bool whole = read_messages(request, sent, renewals, why);
-    buffer_release(sent);
+    bool all_valid = read_messages(request, input, renewals, why);
+    buffer_release(input);
     struct gateway_error error = {.code = 0};
-    if (renewals->count == 0 && whole) { /* Nothing asked, nothing answered. */
+    if (renewals->count == 0 && all_valid) { /* An empty request gets an empty response. */
         answer_send(request, &(struct answer){.status = 200, .content_type = ANSWER_JSON});
-        release(renewals);
+        free_renewals(renewals);
         return;
     }
-    if (renewals->count == 0) { /* Streams of etcd do not know what kind of error it is. */
+    if (renewals->count == 0) { /* etcd's streams report such errors as Unknown. */
         error = (struct gateway_error){.code = 2, .text = why};
     } else if (renewals->count > API_NDJSON_LINES_MAX) {
         error = (struct gateway_error){.code = 3, .text = "etcdserver: one request may renew at most 100000 leases"};
@@ -175,13 +178,13 @@ void gateway_keepalive(struct request *request) {
     }
     if (error.code != 0) {
         gateway_json_fail(request, &error);
-        release(renewals);
+        free_renewals(renewals);
         return;
     }
     renewals->request = request;
     renewals->pending = (struct gateway_pending){.wait = {GATEWAY_TIMEOUT_MS, true}};
-    renewals->adoption =
-        (struct gateway_adoption){.api = request->api, .pending = &renewals->pending, .context = renewals, .done = propose};
-    request_wait(request, undo, renewals);
+    renewals->adoption = (struct gateway_adoption){
+        .api = request->api, .pending = &renewals->pending, .context = renewals, .done = on_adopted};
+    request_wait(request, cancel_adoption, renewals);
     gateway_adopt(&renewals->adoption, false);
 }

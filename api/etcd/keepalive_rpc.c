@@ -1,4 +1,4 @@
-/* Lease/LeaseKeepAlive: a stream of messages, each of which renews a lease and is answered by itself. */
+/* Lease/LeaseKeepAlive over gRPC: each message on the stream renews a lease and gets its own response. */
 #include "api/etcd/internal.h"
 
 #include "server/base/list.h"
@@ -8,10 +8,10 @@
 #include <assert.h>
 #include <stdlib.h>
 
-enum { WAITING_MAX = 100000 /* Renewals of one stream that have no answer yet. */ };
+enum { WAITING_MAX = 100000 /* Pending renewals per stream. */ };
 
 struct renewal {
-    struct renewal *next; /* On its stream. */
+    struct renewal *next; /* In its stream's list. */
     struct renewal *previous;
     struct grpc_call *rpc;
     struct gateway_pending pending;
@@ -23,17 +23,17 @@ struct renewal {
 struct renewals {
     struct renewal *first; /* Owned. */
     size_t count;
-    bool half_closed; /* The client says no more: the last answer ends the call. */
+    bool half_closed; /* The client has finished sending; the last response ends the call. */
 };
 
-static void forget(struct renewal *renewal) {
+static void free_renewal(struct renewal *renewal) {
     struct renewals *renewals = renewal->rpc->state;
     LIST_UNLINK(renewals->first, renewal);
     renewals->count--;
     free(renewal);
 }
 
-static void forget_all(struct grpc_call *rpc) {
+static void free_renewals(struct grpc_call *rpc) {
     struct renewals *renewals = rpc->state;
     for (struct renewal *next, *renewal = renewals->first; renewal != NULL; renewal = next) {
         next = renewal->next;
@@ -45,31 +45,31 @@ static void forget_all(struct grpc_call *rpc) {
     free(renewals);
 }
 
-static void fail(struct grpc_call *rpc, const struct gateway_error *error) {
-    forget_all(rpc);
+static void fail_stream(struct grpc_call *rpc, const struct gateway_error *error) {
+    free_renewals(rpc);
     grpc_end(rpc, (enum grpc_code)error->code, error->text);
 }
 
 static void fail_problem(struct renewal *renewal, const struct problem *problem) {
     struct grpc_call *rpc = renewal->rpc;
     struct gateway_error error = gateway_error_of(problem, &rpc->who, true);
-    forget(renewal); /* It has no ticket any more. */
-    fail(rpc, &error);
+    free_renewal(renewal); /* Its request is complete, and must not be withdrawn. */
+    fail_stream(rpc, &error);
 }
 
-static void end_if_all_is_said(struct grpc_call *rpc) {
+static void end_if_finished(struct grpc_call *rpc) {
     const struct renewals *renewals = rpc->state;
     if (renewals->half_closed && renewals->count == 0) {
-        forget_all(rpc);
+        free_renewals(rpc);
         grpc_end(rpc, GRPC_OK, NULL);
     }
 }
 
-static void renewed(void *context, const struct message_outcome *outcomes, size_t count) {
+static void on_renewed(void *context, const struct message_outcome *outcomes, size_t count) {
     struct renewal *renewal = context;
     struct grpc_call *rpc = renewal->rpc;
     assert(count == 1);
-    gateway_count(rpc->api, renewal->begun_us, outcomes, count);
+    gateway_count_commands(rpc->api, renewal->begun_us, outcomes, count);
     if (outcomes[0].problem.code != PROBLEM_NONE) {
         fail_problem(renewal, &outcomes[0].problem);
         return;
@@ -77,12 +77,12 @@ static void renewed(void *context, const struct message_outcome *outcomes, size_
     if (!outcomes[0].omitted) {
         gateway_rpc_send_result(rpc, ETCD_CALL_KEEPALIVE, outcomes[0].result);
     }
-    forget(renewal);
-    end_if_all_is_said(rpc);
+    free_renewal(renewal);
+    end_if_finished(rpc);
 }
 
-static void propose(void *context, const struct problem *problem, raft_index min_index) {
-    (void)min_index; /* What the state waits for stands in the log before this. */
+static void on_adopted(void *context, const struct problem *problem, raft_index min_index) {
+    (void)min_index; /* The adoption precedes this proposal in the log. */
     struct renewal *renewal = context;
     if (problem->code != PROBLEM_NONE) {
         fail_problem(renewal, problem);
@@ -95,7 +95,7 @@ static void propose(void *context, const struct problem *problem, raft_index min
     struct buffer *body = buffer_take(text, size);
     const struct json_span command = {text, size};
     const struct node_proposal proposal = {.body = body, .commands = &command, .count = 1};
-    renewal->pending.ticket = node_propose(renewal->rpc->api->node, &proposal, renewal->pending.wait, renewed, renewal);
+    renewal->pending.ticket = node_propose(renewal->rpc->api->node, &proposal, renewal->pending.wait, on_renewed, renewal);
     buffer_release(body);
 }
 
@@ -105,13 +105,13 @@ void gateway_keepalive_begin(struct grpc_call *rpc) {
     rpc->state = memory_zalloc(sizeof(struct renewals));
 }
 
-static void renew(struct grpc_call *rpc, const struct etcd_lease_request *lease) {
+static void start_renewal(struct grpc_call *rpc, const struct etcd_lease_request *lease) {
     struct renewals *renewals = rpc->state;
     struct renewal *renewal = memory_alloc(sizeof *renewal);
     *renewal = (struct renewal){.rpc = rpc, .lease = *lease, .begun_us = propose_latency_now_us()};
     renewal->pending = (struct gateway_pending){.wait = {gateway_rpc_timeout_ms(rpc), true}};
     renewal->adoption =
-        (struct gateway_adoption){.api = rpc->api, .pending = &renewal->pending, .context = renewal, .done = propose};
+        (struct gateway_adoption){.api = rpc->api, .pending = &renewal->pending, .context = renewal, .done = on_adopted};
     LIST_PUSH(renewals->first, renewal);
     renewals->count++;
     gateway_adopt(&renewal->adoption, false);
@@ -123,11 +123,11 @@ void gateway_keepalive_message(struct grpc_call *rpc, const char *bytes, size_t 
     struct etcd_why why;
     struct etcd_lease_request lease;
     if (!protobuf_read(etcd_request_shape(ETCD_CALL_KEEPALIVE), (struct json_span){bytes, size}, &lease, &arena, &why)) {
-        fail(rpc, &(struct gateway_error){.code = GRPC_INTERNAL, .text = why.text});
+        fail_stream(rpc, &(struct gateway_error){.code = GRPC_INTERNAL, .text = why.text});
     } else if (renewals->count == WAITING_MAX) {
-        fail(rpc, &(struct gateway_error){.code = GRPC_RESOURCE_EXHAUSTED, .text = "etcdserver: too many requests"});
+        fail_stream(rpc, &(struct gateway_error){.code = GRPC_RESOURCE_EXHAUSTED, .text = "etcdserver: too many requests"});
     } else {
-        renew(rpc, &lease);
+        start_renewal(rpc, &lease);
     }
     etcd_arena_free(&arena);
 }
@@ -135,9 +135,9 @@ void gateway_keepalive_message(struct grpc_call *rpc, const char *bytes, size_t 
 void gateway_keepalive_half_closed(struct grpc_call *rpc) {
     struct renewals *renewals = rpc->state;
     renewals->half_closed = true;
-    end_if_all_is_said(rpc);
+    end_if_finished(rpc);
 }
 
 void gateway_keepalive_cancel(struct grpc_call *rpc) {
-    forget_all(rpc);
+    free_renewals(rpc);
 }

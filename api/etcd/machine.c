@@ -1,4 +1,4 @@
-/* Calls that the machine answers: the request goes to it as JSON, under the name of what is asked. */
+/* Calls that the state machine serves. It receives the request as JSON, wrapped in an object under the name of the call. */
 #include "api/etcd/internal.h"
 
 #include "server/base/memory.h"
@@ -8,96 +8,96 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* What goes to the machine. */
-struct question {
+/* The command or query for the state machine. */
+struct encoded_request {
     struct buffer *body; /* One reference. */
     bool reads;
 };
 
-static void release(void *state) {
-    struct question *question = state;
-    buffer_release(question->body);
-    free(question);
+static void free_input(void *state) {
+    struct encoded_request *input = state;
+    buffer_release(input->body);
+    free(input);
 }
 
-static void answer_result(struct gateway_call *call, struct json_span result) {
+static void respond_result(struct gateway_call *call, struct json_span result) {
     char text[PROBLEM_DETAIL_SIZE];
     struct gateway_error error;
     if (gateway_read_error(result, text, &error)) {
-        call->way->fail(call, &error);
+        call->transport->fail(call, &error);
     } else {
-        call->way->answer_result(call, result);
+        call->transport->respond_result(call, result);
     }
 }
 
 /* -- Commands -- */
 
-void gateway_count(struct api *api, uint64_t begun_us, const struct message_outcome *outcomes, size_t count) {
+void gateway_count_commands(struct api *api, uint64_t begun_us, const struct message_outcome *outcomes, size_t count) {
     for (size_t i = 0; i < count; i++) {
         api->http_metrics.commands[http_metrics_outcome(&outcomes[i].problem, false)]++;
     }
     if (outcomes[0].problem.code == PROBLEM_NONE) {
-        uint64_t taken_us = propose_latency_now_us() - begun_us;
-        propose_latency_add(&api->propose_latency, api->now_ms, taken_us);
-        histogram_add(&api->http_metrics.propose, taken_us);
+        uint64_t elapsed_us = propose_latency_now_us() - begun_us;
+        propose_latency_add(&api->propose_latency, api->now_ms, elapsed_us);
+        histogram_add(&api->http_metrics.propose, elapsed_us);
     }
 }
 
-static void applied(void *context, const struct message_outcome *outcomes, size_t count) {
+static void on_applied(void *context, const struct message_outcome *outcomes, size_t count) {
     struct gateway_call *call = context;
     assert(count == 1);
-    gateway_count(call->api, call->begun_us, outcomes, count);
+    gateway_count_commands(call->api, call->begun_us, outcomes, count);
     if (outcomes[0].problem.code != PROBLEM_NONE) {
         gateway_fail_problem(call, &outcomes[0].problem);
     } else if (outcomes[0].omitted) {
-        call->way->fail(call, &gateway_no_room);
+        call->transport->fail(call, &gateway_response_dropped);
     } else {
-        answer_result(call, outcomes[0].result);
+        respond_result(call, outcomes[0].result);
     }
 }
 
 /* -- Queries -- */
 
-static void found(void *context, const struct node_query_answer *answer) {
+static void on_query_done(void *context, const struct node_query_answer *response) {
     struct gateway_call *call = context;
-    if (answer->problem.code != PROBLEM_NONE) {
-        gateway_fail_problem(call, &answer->problem);
+    if (response->problem.code != PROBLEM_NONE) {
+        gateway_fail_problem(call, &response->problem);
         return;
     }
     histogram_add(&call->api->http_metrics.query[NODE_LINEARIZABLE], propose_latency_now_us() - call->begun_us);
-    answer_result(call, answer->result);
+    respond_result(call, response->result);
 }
 
 /* -- The request -- */
 
-static void go_on(void *context, const struct problem *problem, raft_index min_index) {
+static void on_adopted(void *context, const struct problem *problem, raft_index min_index) {
     struct gateway_call *call = context;
-    const struct question *question = call->state;
+    const struct encoded_request *input = call->state;
     struct node *node = call->api->node;
     if (problem->code != PROBLEM_NONE) {
         gateway_fail_problem(call, problem);
         return;
     }
-    const struct json_span text = {.data = question->body->data, .size = question->body->size};
-    if (question->reads) {
+    const struct json_span text = {.data = input->body->data, .size = input->body->size};
+    if (input->reads) {
         const struct node_query query = {
-            .body = question->body, .query = text, .min_index = min_index, .wait = call->pending.wait};
-        call->pending.ticket = node_query(node, &query, found, call);
-    } else { /* What the state waits for stands in the log before this. */
-        const struct node_proposal proposal = {.body = question->body, .commands = &text, .count = 1};
-        call->pending.ticket = node_propose(node, &proposal, call->pending.wait, applied, call);
+            .body = input->body, .query = text, .min_index = min_index, .wait = call->pending.wait};
+        call->pending.ticket = node_query(node, &query, on_query_done, call);
+    } else { /* The adoption precedes this proposal in the log. */
+        const struct node_proposal proposal = {.body = input->body, .commands = &text, .count = 1};
+        call->pending.ticket = node_propose(node, &proposal, call->pending.wait, on_applied, call);
     }
 }
 
-/* As it was sent where that was JSON: members that nobody knows stay in the log. */
-static struct buffer *write_question(const struct gateway_call *call, const struct etcd_request *request) {
+/* Encodes the request for the state machine. A JSON request is copied verbatim, so unknown members stay in the log. */
+static struct buffer *encode_request(const struct gateway_call *call, const struct etcd_request *request) {
     struct json_writer writer = {0};
-    if (call->sent.size > 0) {
+    if (call->request_json.size > 0) {
         const char *name = etcd_call_name(request->call);
-        json_writer_reserve(&writer, strlen(name) + call->sent.size + sizeof "{\"\":}");
+        json_writer_reserve(&writer, strlen(name) + call->request_json.size + sizeof "{\"\":}");
         json_write_object_begin(&writer);
         json_write_name(&writer, name);
-        json_write_value(&writer, call->sent);
+        json_write_value(&writer, call->request_json);
         json_write_object_end(&writer);
     } else {
         etcd_request_write(request, &writer);
@@ -107,25 +107,25 @@ static struct buffer *write_question(const struct gateway_call *call, const stru
     return buffer_take(text, size);
 }
 
-void gateway_ask_machine(struct gateway_call *call, const void *message) {
+void gateway_call_machine(struct gateway_call *call, const void *message) {
     const struct gateway_method *method = call->method;
-    const struct etcd_message *shape = etcd_request_shape(method->asks);
-    struct etcd_request request = {.call = method->asks};
+    const struct etcd_message *schema = etcd_request_shape(method->machine_call);
+    struct etcd_request request = {.call = method->machine_call};
     struct problem problem;
-    memcpy(&request.range, message, shape->size);
-    const char *fault = etcd_request_fault(&request);
+    memcpy(&request.range, message, schema->size);
+    const char *error = etcd_request_fault(&request);
     bool reads = etcd_reads(node_machine_state(call->api->node), &request);
-    if (fault != NULL) { /* What the machine would refuse by itself is not worth an entry. */
-        gateway_fail_invalid(call, fault);
+    if (error != NULL) { /* An invalid request is not worth a log entry. */
+        gateway_fail_invalid(call, error);
         return;
     }
-    if (!reads && !access_check_role(call->api->options.tokens, &call->who, method->writer, &problem)) {
+    if (!reads && !access_check_role(call->api->options.tokens, &call->principal, method->write_role, &problem)) {
         gateway_fail_problem(call, &problem);
         return;
     }
-    struct question *question = memory_alloc(sizeof *question);
-    *question = (struct question){.body = write_question(call, &request), .reads = reads};
-    call->state = question;
-    call->release = release;
-    gateway_call_adopt(call, reads, go_on);
+    struct encoded_request *input = memory_alloc(sizeof *input);
+    *input = (struct encoded_request){.body = encode_request(call, &request), .reads = reads};
+    call->state = input;
+    call->release = free_input;
+    gateway_call_adopt(call, reads, on_adopted);
 }

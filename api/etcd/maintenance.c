@@ -1,4 +1,4 @@
-/* What operators ask: alarms, defragmenting, who leads, and hashes. */
+/* etcd's Maintenance service: alarms, defragmentation, leadership transfer and hashes. */
 #include "api/etcd/internal.h"
 
 #include "server/base/memory.h"
@@ -6,7 +6,7 @@
 
 #include <stdlib.h>
 
-/* -- Alarms: they come and go with what they tell of -- */
+/* -- Alarms: raised and cleared automatically with their cause -- */
 
 void gateway_alarm(struct gateway_call *call, const void *message) {
     const struct etcd_alarm_request *request = message;
@@ -19,33 +19,34 @@ void gateway_alarm(struct gateway_call *call, const void *message) {
     struct etcd_alarm full = {.member_id = status->id, .alarm = ETCD_ALARM_NOSPACE};
     struct etcd_alarm_response response = {.alarms = {.items = &full, .count = status->disk.full ? 1 : 0}};
     free(status);
-    call->way->answer(call, call->method->response, &response); /* Without a header, as etcd does. */
+    call->transport->respond(call, call->method->response, &response); /* Without a header, as etcd does. */
 }
 
-/* -- Defragmenting: what the log no longer needs is given back to the disk after a snapshot -- */
+/* -- Defragment: takes a snapshot, after which the log releases disk space -- */
 
-static void taken(void *context, const struct node_snapshot_answer *answer) {
+static void on_snapshot_taken(void *context, const struct node_snapshot_answer *result) {
     struct gateway_call *call = context;
-    if (answer->problem.code != PROBLEM_NONE) {
-        gateway_fail_problem(call, &answer->problem);
+    if (result->problem.code != PROBLEM_NONE) {
+        gateway_fail_problem(call, &result->problem);
     } else {
-        call->way->answer(call, &etcd_header_response, &(struct etcd_response){.header = NULL}); /* As etcd does. */
+        call->transport->respond(call, &etcd_header_response,
+                                 &(struct etcd_response){.header = NULL}); /* No header, as in etcd. */
     }
 }
 
 void gateway_defragment(struct gateway_call *call, const void *message) {
     (void)message;
-    call->pending.ticket = node_snapshot(call->api->node, false, 0, taken, call);
+    call->pending.ticket = node_snapshot(call->api->node, false, 0, on_snapshot_taken, call);
 }
 
-/* -- The leader -- */
+/* -- MoveLeader -- */
 
-static void moved(void *context, const struct node_transfer_answer *answer) {
+static void on_transferred(void *context, const struct node_transfer_answer *result) {
     struct gateway_call *call = context;
-    if (answer->problem.code != PROBLEM_NONE) {
-        gateway_fail_problem(call, &answer->problem);
+    if (result->problem.code != PROBLEM_NONE) {
+        gateway_fail_problem(call, &result->problem);
     } else {
-        gateway_answer(call, gateway_revision(call->api), &(struct etcd_response){.header = NULL});
+        gateway_respond(call, gateway_revision(call->api), &(struct etcd_response){.header = NULL});
     }
 }
 
@@ -54,10 +55,10 @@ void gateway_move_leader(struct gateway_call *call, const void *message) {
     struct node_status *status = memory_alloc(sizeof *status);
     node_status(call->api->node, status);
     const struct members_member *target = members_find(&status->members, request->target_id);
-    bool good = target != NULL && target->voter;
+    bool is_voter = target != NULL && target->voter;
     free(status);
-    if (good) {
-        call->pending.ticket = node_transfer(call->api->node, request->target_id, call->pending.wait, moved, call);
+    if (is_voter) {
+        call->pending.ticket = node_transfer(call->api->node, request->target_id, call->pending.wait, on_transferred, call);
     } else {
         gateway_fail(call, GRPC_FAILED_PRECONDITION, "etcdserver: bad leader transferee");
     }
@@ -65,18 +66,18 @@ void gateway_move_leader(struct gateway_call *call, const void *message) {
 
 /* -- Hashes of the keys at a revision: the same on every node -- */
 
-enum { PAIRS_AT_ONCE = 5000 /* Between two turns of the loop. */ };
+enum { PAIRS_PER_TURN = 5000 /* Pairs hashed in one turn of the event loop. */ };
 
 struct hashing {
     struct etcd_listing *listing;
     struct node_state_hold *hold;
     struct etcd_listing_head head;
-    int64_t revision;  /* Asked for; 0: the newest. */
-    int64_t compacted; /* When it was opened; 0: nobody wants to know. */
+    int64_t revision;  /* The requested revision; 0 for the latest. */
+    int64_t compacted; /* The compact revision when the listing was opened; 0 unless the call is HashKV. */
     uint64_t hash;
 };
 
-static void release(void *state) {
+static void free_hashing(void *state) {
     struct hashing *hashing = state;
     etcd_listing_close(hashing->listing);
     node_release_state(hashing->hold);
@@ -84,7 +85,7 @@ static void release(void *state) {
 }
 
 /* FNV-1a. */
-static uint64_t mix(uint64_t hash, const void *bytes, size_t size) {
+static uint64_t mix_bytes(uint64_t hash, const void *bytes, size_t size) {
     const unsigned char *at = bytes;
     for (size_t i = 0; i < size; i++) {
         hash = (hash ^ at[i]) * 0x100000001B3U;
@@ -107,11 +108,11 @@ static uint64_t mix_pair(uint64_t hash, const struct pair *pair) {
     hash = mix_number(hash, (uint64_t)kv.lease);
     hash = mix_number(hash, kv.key.size);
     hash = mix_number(hash, kv.value.size);
-    hash = mix(hash, kv.key.data, kv.key.size);
-    return mix(hash, kv.value.data, kv.value.size);
+    hash = mix_bytes(hash, kv.key.data, kv.key.size);
+    return mix_bytes(hash, kv.value.data, kv.value.size);
 }
 
-static const struct fault *open(struct gateway_call *call, struct hashing *hashing) {
+static const struct fault *open_listing(struct gateway_call *call, struct hashing *hashing) {
     static const struct json_span all = {.data = "", .size = 1};
     const struct etcd_range range = {.key = all, .range_end = all, .revision = hashing->revision};
     const struct store *store = node_machine_state(call->api->node);
@@ -121,36 +122,36 @@ static const struct fault *open(struct gateway_call *call, struct hashing *hashi
     return etcd_listing_open(store, &range, &hashing->listing, &hashing->head);
 }
 
-static void hash_on(void *context, const struct node_query_answer *answer);
+static void hash_next_batch(void *context, const struct node_query_answer *result);
 
-static void come_back(struct gateway_call *call, enum node_catch_up catch_up) {
+static void schedule_batch(struct gateway_call *call, enum node_catch_up catch_up) {
     const struct node_query query = {.consistency = NODE_STALE, .catch_up = catch_up, .wait = call->pending.wait};
-    call->pending.ticket = node_query(call->api->node, &query, hash_on, call);
+    call->pending.ticket = node_query(call->api->node, &query, hash_next_batch, call);
 }
 
-static void hash_on(void *context, const struct node_query_answer *answer) {
+static void hash_next_batch(void *context, const struct node_query_answer *result) {
     struct gateway_call *call = context;
     struct hashing *hashing = call->state;
-    const struct fault *fault = NULL;
-    if (answer->problem.code != PROBLEM_NONE) {
-        gateway_fail_problem(call, &answer->problem);
+    const struct fault *error = NULL;
+    if (result->problem.code != PROBLEM_NONE) {
+        gateway_fail_problem(call, &result->problem);
         return;
     }
-    if (hashing->listing == NULL && (fault = open(call, hashing)) != NULL) {
-        gateway_fail(call, fault->code, fault->text);
+    if (hashing->listing == NULL && (error = open_listing(call, hashing)) != NULL) {
+        gateway_fail(call, error->code, error->text);
         return;
     }
-    for (int i = 0; i < PAIRS_AT_ONCE; i++) {
+    for (int i = 0; i < PAIRS_PER_TURN; i++) {
         const struct pair *pair = etcd_listing_next(hashing->listing);
         if (pair == NULL) {
             struct etcd_hash_response response = {.hash = (uint32_t)(hashing->hash ^ hashing->hash >> 32),
                                                   .compact_revision = hashing->compacted};
-            gateway_answer(call, (uint64_t)hashing->head.revision, &response);
+            gateway_respond(call, (uint64_t)hashing->head.revision, &response);
             return;
         }
         hashing->hash = mix_pair(hashing->hash, pair);
     }
-    come_back(call, NODE_CATCH_UP_NONE);
+    schedule_batch(call, NODE_CATCH_UP_NONE);
 }
 
 void gateway_hash(struct gateway_call *call, const void *message) {
@@ -163,6 +164,6 @@ void gateway_hash_kv(struct gateway_call *call, const void *message) {
     struct hashing *hashing = memory_zalloc(sizeof *hashing);
     hashing->revision = request->revision;
     call->state = hashing;
-    call->release = release;
-    come_back(call, NODE_CATCH_UP_REQUIRED);
+    call->release = free_hashing;
+    schedule_batch(call, NODE_CATCH_UP_REQUIRED);
 }

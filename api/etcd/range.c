@@ -1,4 +1,4 @@
-/* Ranges: the state is read here, when it is known to be new enough. */
+/* Range requests. The handler reads the state directly, once the node has confirmed that it is recent enough. */
 #include "api/etcd/internal.h"
 
 #include "server/base/memory.h"
@@ -6,41 +6,41 @@
 #include <stdlib.h>
 #include <string.h>
 
-struct wanted {
-    struct etcd_range range; /* Its keys lie in `bytes`. */
+struct range_query {
+    struct etcd_range range; /* Its keys point into `bytes`. */
     char bytes[];
 };
 
-static struct json_span copy(struct json_span bytes, char *to) {
+static struct json_span copy_span(struct json_span bytes, char *to) {
     if (bytes.size > 0) {
         memcpy(to, bytes.data, bytes.size);
     }
     return (struct json_span){to, bytes.size};
 }
 
-static enum node_consistency consistency_of(const struct wanted *wanted) {
-    return wanted->range.serializable ? NODE_STALE : NODE_LINEARIZABLE;
+static enum node_consistency consistency_of(const struct range_query *saved) {
+    return saved->range.serializable ? NODE_STALE : NODE_LINEARIZABLE;
 }
 
-static void found(void *context, const struct node_query_answer *answer) {
+static void on_readable(void *context, const struct node_query_answer *response) {
     struct gateway_call *call = context;
-    const struct wanted *wanted = call->state;
-    if (answer->problem.code != PROBLEM_NONE) {
-        gateway_fail_problem(call, &answer->problem);
+    const struct range_query *saved = call->state;
+    if (response->problem.code != PROBLEM_NONE) {
+        gateway_fail_problem(call, &response->problem);
         return;
     }
-    histogram_add(&call->api->http_metrics.query[consistency_of(wanted)], propose_latency_now_us() - call->begun_us);
+    histogram_add(&call->api->http_metrics.query[consistency_of(saved)], propose_latency_now_us() - call->begun_us);
     struct etcd_listing *listing;
     struct etcd_listing_head head;
-    const struct fault *fault = etcd_listing_open(node_machine_state(call->api->node), &wanted->range, &listing, &head);
-    if (fault != NULL) {
-        gateway_fail(call, fault->code, fault->text);
+    const struct fault *error = etcd_listing_open(node_machine_state(call->api->node), &saved->range, &listing, &head);
+    if (error != NULL) {
+        gateway_fail(call, error->code, error->text);
     } else {
-        call->way->answer_listing(call, listing, &head, wanted->range.keys_only);
+        call->transport->respond_listing(call, listing, &head, saved->range.keys_only);
     }
 }
 
-static void go_on(void *context, const struct problem *problem, raft_index min_index) {
+static void on_adopted(void *context, const struct problem *problem, raft_index min_index) {
     struct gateway_call *call = context;
     if (problem->code != PROBLEM_NONE) {
         gateway_fail_problem(call, problem);
@@ -50,22 +50,22 @@ static void go_on(void *context, const struct problem *problem, raft_index min_i
                                      .catch_up = NODE_CATCH_UP_REQUIRED,
                                      .min_index = min_index,
                                      .wait = call->pending.wait};
-    call->pending.ticket = node_query(call->api->node, &query, found, call);
+    call->pending.ticket = node_query(call->api->node, &query, on_readable, call);
 }
 
 void gateway_range(struct gateway_call *call, const void *message) {
     const struct etcd_range *range = message;
     const struct etcd_request request = {.call = ETCD_CALL_RANGE, .range = *range};
-    const char *fault = etcd_request_fault(&request);
-    if (fault != NULL) {
-        gateway_fail_invalid(call, fault);
+    const char *error = etcd_request_fault(&request);
+    if (error != NULL) {
+        gateway_fail_invalid(call, error);
         return;
     }
-    struct wanted *wanted = memory_alloc(sizeof *wanted + range->key.size + range->range_end.size);
-    wanted->range = *range;
-    wanted->range.key = copy(range->key, wanted->bytes);
-    wanted->range.range_end = copy(range->range_end, wanted->bytes + range->key.size);
-    call->state = wanted;
+    struct range_query *saved = memory_alloc(sizeof *saved + range->key.size + range->range_end.size);
+    saved->range = *range;
+    saved->range.key = copy_span(range->key, saved->bytes);
+    saved->range.range_end = copy_span(range->range_end, saved->bytes + range->key.size);
+    call->state = saved;
     call->release = free;
-    gateway_call_adopt(call, true, go_on);
+    gateway_call_adopt(call, true, on_adopted);
 }

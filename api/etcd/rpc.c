@@ -1,4 +1,4 @@
-/* Calls as protobuf over gRPC. */
+/* The gRPC transport: calls as protobuf messages. */
 #include "api/etcd/internal.h"
 
 #include "server/base/memory.h"
@@ -8,72 +8,72 @@
 #include <stdlib.h>
 
 enum {
-    TIMEOUT_MS = 7000,               /* etcd's clients know it: then they are told that it is over, and why. */
-    WRITTEN_BYTES_MAX = 1536 * 1024, /* What etcd takes for a write without an option. */
-    UNSENT_BYTES_MAX = 64 * 1024,    /* Streams wait until less waits to be sent. */
-    FEW = 4,                         /* A list of so few pairs is written at once, */
-    FEW_BYTES_MAX = 64 * 1024        /* unless they are larger. */
+    TIMEOUT_MS = 7000,             /* etcd's request timeout, after which its clients expect an error. */
+    WRITE_BYTES_MAX = 1536 * 1024, /* etcd's default limit for the size of a write. */
+    UNSENT_BYTES_MAX = 64 * 1024,  /* A stream pauses while this much is unsent. */
+    SMALL_RANGE_PAIRS = 4,         /* A range with at most this many pairs is encoded at once. */
+    SMALL_RANGE_BYTES = 64 * 1024  /* A range with more bytes is encoded in chunks, however few its pairs. */
 };
 
-/* -- Answers -- */
+/* -- Responses -- */
 
-void gateway_rpc_send(struct grpc_call *rpc, const struct etcd_message *shape, const void *message) {
+void gateway_rpc_send(struct grpc_call *rpc, const struct etcd_message *schema, const void *message) {
     struct protobuf_writer writer = {0};
-    protobuf_write(shape, message, &writer);
+    protobuf_write(schema, message, &writer);
     size_t size;
     char *bytes = protobuf_take(&writer, &size);
     grpc_send(rpc, bytes, size);
 }
 
-static void end(struct gateway_call *call, enum grpc_code code, const char *text) {
+static void end_call(struct gateway_call *call, enum grpc_code code, const char *text) {
     grpc_end(call->rpc, code, text);
     gateway_call_end(call);
 }
 
-static void answer(struct gateway_call *call, const struct etcd_message *shape, const void *message) {
-    gateway_rpc_send(call->rpc, shape, message);
-    end(call, GRPC_OK, NULL);
+static void respond(struct gateway_call *call, const struct etcd_message *schema, const void *message) {
+    gateway_rpc_send(call->rpc, schema, message);
+    end_call(call, GRPC_OK, NULL);
 }
 
-/* The machine's JSON, read by the same table that writes it. */
-void gateway_rpc_send_result(struct grpc_call *rpc, enum etcd_call asked, struct json_span result) {
-    const struct etcd_message *shape = etcd_response_shape(asked);
+/* Converts the state machine's JSON to protobuf, by parsing it with the schema that wrote it. */
+void gateway_rpc_send_result(struct grpc_call *rpc, enum etcd_call machine_call, struct json_span result) {
+    const struct etcd_message *schema = etcd_response_shape(machine_call);
     struct etcd_arena arena = {0};
     struct etcd_why why;
-    void *message = etcd_arena_take(&arena, shape->size);
-    bool good = etcd_message_read(shape, result, message, &arena, &why);
-    assert(good);
-    (void)good;
-    struct etcd_header **header = message; /* Every answer begins with it. */
-    struct etcd_header whole = gateway_header(rpc->api, *header != NULL ? (uint64_t)(*header)->revision : 0);
-    *header = &whole;
-    gateway_rpc_send(rpc, shape, message);
+    void *message = etcd_arena_take(&arena, schema->size);
+    bool parsed = etcd_message_read(schema, result, message, &arena, &why);
+    assert(parsed);
+    (void)parsed;
+    struct etcd_header **header = message; /* The header is the first member of every response. */
+    struct etcd_header full_header = gateway_header(rpc->api, *header != NULL ? (uint64_t)(*header)->revision : 0);
+    *header = &full_header;
+    gateway_rpc_send(rpc, schema, message);
     etcd_arena_free(&arena);
 }
 
-static void answer_result(struct gateway_call *call, struct json_span result) {
-    gateway_rpc_send_result(call->rpc, call->method->asks, result);
-    end(call, GRPC_OK, NULL);
+static void respond_result(struct gateway_call *call, struct json_span result) {
+    gateway_rpc_send_result(call->rpc, call->method->machine_call, result);
+    end_call(call, GRPC_OK, NULL);
 }
 
-static void fail(struct gateway_call *call, const struct gateway_error *error) {
+static void fail_call(struct gateway_call *call, const struct gateway_error *error) {
     call->rpc->problem = error->name;
-    end(call, (enum grpc_code)error->code, error->text);
+    end_call(call, (enum grpc_code)error->code, error->text);
 }
 
-/* -- Ranges, which may be large: written while they are sent -- */
+/* -- Ranges, which may be large and are encoded while they are sent -- */
 
-struct pieces {
+struct range_source {
     struct etcd_listing *listing;
     struct node_state_hold *hold;
     bool keys_only;
-    struct etcd_range_response last; /* What follows the pairs. */
+    struct etcd_range_response last; /* The fields that follow the pairs. */
     bool ended;
-    struct protobuf_writer writer; /* Written, */
-    size_t taken;                  /* and sent so far. */
+    struct protobuf_writer writer; /* The current chunk. */
+    size_t sent;                   /* Bytes of the current chunk that have been sent. */
 };
 
-static struct etcd_key_value told_of(const struct pair *pair, bool keys_only) {
+static struct etcd_key_value key_value_of(const struct pair *pair, bool keys_only) {
     struct kv kv = kv_of(pair);
     return (struct etcd_key_value){
         .key = kv.key,
@@ -86,55 +86,55 @@ static struct etcd_key_value told_of(const struct pair *pair, bool keys_only) {
 }
 
 static void write_pair(const struct pair *pair, bool keys_only, struct protobuf_writer *writer) {
-    struct etcd_key_value told = told_of(pair, keys_only);
-    const struct etcd_range_response one = {.kvs = {.items = &told, .count = 1}};
+    struct etcd_key_value key_value = key_value_of(pair, keys_only);
+    const struct etcd_range_response one = {.kvs = {.items = &key_value, .count = 1}};
     protobuf_write(&etcd_range_response_shape, &one, writer);
 }
 
-/* A message may come in parts, one after the other, each with some of its fields. */
-static void write_next(struct pieces *pieces) {
-    pieces->writer.size = 0;
-    pieces->taken = 0;
-    const struct pair *pair = etcd_listing_next(pieces->listing);
+/* Encodes the next pair, or the final fields. Protobuf merges concatenated encodings into one message. */
+static void write_next_chunk(struct range_source *source) {
+    source->writer.size = 0;
+    source->sent = 0;
+    const struct pair *pair = etcd_listing_next(source->listing);
     if (pair != NULL) {
-        write_pair(pair, pieces->keys_only, &pieces->writer);
+        write_pair(pair, source->keys_only, &source->writer);
     } else {
-        protobuf_write(&etcd_range_response_shape, &pieces->last, &pieces->writer);
-        pieces->ended = true;
+        protobuf_write(&etcd_range_response_shape, &source->last, &source->writer);
+        source->ended = true;
     }
 }
 
-static size_t read_pieces(void *context, char *bytes, size_t capacity) {
-    struct pieces *pieces = context;
-    struct protobuf_writer *writer = &pieces->writer;
+static size_t read_range_source(void *context, char *bytes, size_t capacity) {
+    struct range_source *source = context;
+    struct protobuf_writer *writer = &source->writer;
     size_t size = 0;
     while (size < capacity) {
-        if (pieces->taken == writer->size) {
-            if (pieces->ended) {
+        if (source->sent == writer->size) {
+            if (source->ended) {
                 break;
             }
-            write_next(pieces);
+            write_next_chunk(source);
         }
-        size_t left = writer->size - pieces->taken;
+        size_t left = writer->size - source->sent;
         size_t part = left < capacity - size ? left : capacity - size;
         if (part > 0) {
             memcpy(bytes + size, writer->data + writer->capacity - left, part);
         }
-        pieces->taken += part;
+        source->sent += part;
         size += part;
     }
     return size;
 }
 
-static void close_pieces(void *context) {
-    struct pieces *pieces = context;
-    etcd_listing_close(pieces->listing);
-    node_release_state(pieces->hold);
-    free(pieces->writer.data);
-    free(pieces);
+static void close_range_source(void *context) {
+    struct range_source *source = context;
+    etcd_listing_close(source->listing);
+    node_release_state(source->hold);
+    free(source->writer.data);
+    free(source);
 }
 
-static size_t size_of(struct etcd_listing *listing, bool keys_only) {
+static size_t encoded_size(struct etcd_listing *listing, bool keys_only) {
     struct protobuf_writer writer = {.counts = true};
     const struct pair *pair;
     while ((pair = etcd_listing_next(listing)) != NULL) {
@@ -143,61 +143,62 @@ static size_t size_of(struct etcd_listing *listing, bool keys_only) {
     return writer.size;
 }
 
-static void send_pieces(struct gateway_call *call, struct etcd_listing *listing, const struct etcd_range_response *whole,
-                        bool keys_only) {
-    struct pieces *pieces = memory_alloc(sizeof *pieces);
-    *pieces =
-        (struct pieces){.listing = listing, .keys_only = keys_only, .last = {.more = whole->more, .count = whole->count}};
-    pieces->hold = node_hold_state(call->api->node);
-    const struct etcd_range_response first = {.header = whole->header};
-    protobuf_write(&etcd_range_response_shape, &first, &pieces->writer);
+static void send_range_in_chunks(struct gateway_call *call, struct etcd_listing *listing,
+                                 const struct etcd_range_response *response, bool keys_only) {
+    struct range_source *source = memory_alloc(sizeof *source);
+    *source = (struct range_source){
+        .listing = listing, .keys_only = keys_only, .last = {.more = response->more, .count = response->count}};
+    source->hold = node_hold_state(call->api->node);
+    const struct etcd_range_response first = {.header = response->header};
+    protobuf_write(&etcd_range_response_shape, &first, &source->writer);
     struct protobuf_writer last = {.counts = true};
-    protobuf_write(&etcd_range_response_shape, &pieces->last, &last);
-    size_t size = pieces->writer.size + size_of(listing, keys_only) + last.size;
-    const struct grpc_source source = {.context = pieces, .read = read_pieces, .close = close_pieces};
-    grpc_send_source(call->rpc, size, &source);
+    protobuf_write(&etcd_range_response_shape, &source->last, &last);
+    size_t size = source->writer.size + encoded_size(listing, keys_only) + last.size;
+    const struct grpc_source reader = {.context = source, .read = read_range_source, .close = close_range_source};
+    grpc_send_source(call->rpc, size, &reader);
 }
 
-static void answer_listing(struct gateway_call *call, struct etcd_listing *listing, const struct etcd_listing_head *head,
-                           bool keys_only) {
+static void respond_listing(struct gateway_call *call, struct etcd_listing *listing, const struct etcd_listing_head *head,
+                            bool keys_only) {
     struct etcd_header header = gateway_header(call->api, (uint64_t)head->revision);
-    struct etcd_key_value told[FEW];
-    struct etcd_range_response whole = {.header = &header, .kvs.items = told, .more = head->more, .count = head->count};
+    struct etcd_key_value key_values[SMALL_RANGE_PAIRS];
+    struct etcd_range_response response = {
+        .header = &header, .kvs.items = key_values, .more = head->more, .count = head->count};
     size_t size = 0;
     const struct pair *pair;
-    while (head->count <= FEW && (pair = etcd_listing_next(listing)) != NULL) {
-        told[whole.kvs.count++] = told_of(pair, keys_only);
+    while (head->count <= SMALL_RANGE_PAIRS && (pair = etcd_listing_next(listing)) != NULL) {
+        key_values[response.kvs.count++] = key_value_of(pair, keys_only);
         size += kv_size(pair);
     }
-    if (head->count <= FEW && size <= FEW_BYTES_MAX) {
-        gateway_rpc_send(call->rpc, &etcd_range_response_shape, &whole);
+    if (head->count <= SMALL_RANGE_PAIRS && size <= SMALL_RANGE_BYTES) {
+        gateway_rpc_send(call->rpc, &etcd_range_response_shape, &response);
         etcd_listing_close(listing);
     } else {
-        send_pieces(call, listing, &whole, keys_only);
+        send_range_in_chunks(call, listing, &response, keys_only);
     }
-    end(call, GRPC_OK, NULL);
+    end_call(call, GRPC_OK, NULL);
 }
 
-static void tell(struct gateway_call *call, const struct etcd_message *shape, const void *message) {
-    gateway_rpc_send(call->rpc, shape, message);
+static void send_message(struct gateway_call *call, const struct etcd_message *schema, const void *message) {
+    gateway_rpc_send(call->rpc, schema, message);
 }
 
-static bool has_room(struct gateway_call *call) {
+static bool has_space(struct gateway_call *call) {
     return grpc_unsent(call->rpc) < UNSENT_BYTES_MAX;
 }
 
 static void end_stream(struct gateway_call *call) {
-    end(call, GRPC_OK, NULL);
+    end_call(call, GRPC_OK, NULL);
 }
 
-static const struct gateway_way rpc_way = {
-    .leaderless = "etcdserver: request timed out",
-    .answer = answer,
-    .answer_result = answer_result,
-    .answer_listing = answer_listing,
-    .fail = fail,
-    .tell = tell,
-    .has_room = has_room,
+static const struct gateway_transport rpc_transport = {
+    .no_leader_text = "etcdserver: request timed out",
+    .respond = respond,
+    .respond_result = respond_result,
+    .respond_listing = respond_listing,
+    .fail = fail_call,
+    .send = send_message,
+    .has_space = has_space,
     .end = end_stream,
 };
 
@@ -207,49 +208,49 @@ uint32_t gateway_rpc_timeout_ms(const struct grpc_call *rpc) {
     return rpc->timeout_ms > 0 && rpc->timeout_ms < TIMEOUT_MS ? (uint32_t)rpc->timeout_ms : TIMEOUT_MS;
 }
 
-static struct gateway_call *create(struct grpc_call *rpc) {
+static struct gateway_call *create_call(struct grpc_call *rpc) {
     struct gateway_call *call = memory_alloc(sizeof *call);
     *call = (struct gateway_call){
         .api = rpc->api,
         .method = gateway_method_of_rpc(rpc->method),
-        .way = &rpc_way,
+        .transport = &rpc_transport,
         .rpc = rpc,
-        .who = rpc->who,
+        .principal = rpc->who,
         .begun_us = rpc->begun_us,
         .pending = {.wait = {gateway_rpc_timeout_ms(rpc), true}},
     };
     return call;
 }
 
-/* NULL: it may be read. */
-static const char *find_fault(const struct gateway_method *method, const struct grpc_call *rpc, size_t size,
-                              enum grpc_code *out_code) {
-    if (!method->free && !gateway_token_is_expected(rpc->api, rpc->has_token)) {
+/* Returns the error message and sets `out_code` if the request must be rejected before parsing; otherwise returns NULL. */
+static const char *check_request(const struct gateway_method *method, const struct grpc_call *rpc, size_t size,
+                                 enum grpc_code *out_code) {
+    if (!method->ignores_token && !gateway_token_is_expected(rpc->api, rpc->has_token)) {
         *out_code = GRPC_UNAUTHENTICATED;
         return "etcdserver: invalid auth token";
     }
     *out_code = GRPC_INVALID_ARGUMENT;
-    return method->route.changing && size > WRITTEN_BYTES_MAX ? "etcdserver: request is too large" : NULL;
+    return method->route.changing && size > WRITE_BYTES_MAX ? "etcdserver: request is too large" : NULL;
 }
 
 void gateway_rpc_message(struct grpc_call *rpc, const char *bytes, size_t size) {
     const struct gateway_method *method = gateway_method_of_rpc(rpc->method);
     enum grpc_code code;
-    const char *fault = find_fault(method, rpc, size, &code);
-    if (fault != NULL) {
-        grpc_end(rpc, code, fault);
+    const char *error = check_request(method, rpc, size, &code);
+    if (error != NULL) {
+        grpc_end(rpc, code, error);
         return;
     }
     struct etcd_arena arena = {0};
     struct etcd_why why;
-    const struct etcd_message *shape = gateway_request_shape(method);
-    void *message = etcd_arena_take(&arena, shape->size);
-    if (!protobuf_read(shape, (struct json_span){bytes, size}, message, &arena, &why)) {
+    const struct etcd_message *schema = gateway_request_schema(method);
+    void *message = etcd_arena_take(&arena, schema->size);
+    if (!protobuf_read(schema, (struct json_span){bytes, size}, message, &arena, &why)) {
         grpc_end(rpc, GRPC_INTERNAL, why.text);
     } else {
-        struct gateway_call *call = create(rpc);
+        struct gateway_call *call = create_call(rpc);
         rpc->state = call;
-        rpc->long_lived = method->streams || method->waits;
+        rpc->long_lived = method->streams || method->blocks;
         (void)gateway_call_begin(call, message);
     }
     etcd_arena_free(&arena);
@@ -257,13 +258,13 @@ void gateway_rpc_message(struct grpc_call *rpc, const char *bytes, size_t size) 
 
 void gateway_rpc_drained(struct grpc_call *rpc) {
     struct gateway_call *call = rpc->state;
-    if (call != NULL && call->go_on != NULL) {
-        call->go_on(call);
+    if (call != NULL && call->on_drained != NULL) {
+        call->on_drained(call);
     }
 }
 
 void gateway_rpc_cancel(struct grpc_call *rpc) {
     if (rpc->state != NULL) {
-        gateway_call_undo(rpc->state);
+        gateway_call_cancel(rpc->state);
     }
 }

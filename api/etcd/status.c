@@ -1,4 +1,4 @@
-/* What is told without asking the machine: versions, health, status. */
+/* Calls that do not need the state machine: version, health and status. */
 #include "api/etcd/internal.h"
 
 #include "server/base/memory.h"
@@ -6,24 +6,24 @@
 #include <stdlib.h>
 #include <string.h>
 
-static void answer_fixed(struct request *request, unsigned status, const char *text) {
+static void respond_fixed(struct request *request, unsigned status, const char *text) {
     answer_send(request,
                 &(struct answer){.status = status, .content_type = ANSWER_JSON, .fixed_body = text, .size = strlen(text)});
 }
 
 void gateway_version(struct request *request) {
-    answer_fixed(request, 200, "{\"etcdserver\":\"" GATEWAY_VERSION "\",\"etcdcluster\":\"" GATEWAY_VERSION "\"}");
+    respond_fixed(request, 200, "{\"etcdserver\":\"" GATEWAY_VERSION "\",\"etcdcluster\":\"" GATEWAY_VERSION "\"}");
 }
 
 void gateway_health(struct request *request) {
     char why[PROBLEM_DETAIL_SIZE];
     bool ready = node_ready(request->api->node, why, sizeof why);
-    answer_fixed(request, ready ? 200 : 503, ready ? "{\"health\":\"true\"}" : "{\"health\":\"false\"}");
+    respond_fixed(request, ready ? 200 : 503, ready ? "{\"health\":\"true\"}" : "{\"health\":\"false\"}");
 }
 
-void gateway_refuse(struct gateway_call *call, const void *message) {
+void gateway_reject(struct gateway_call *call, const void *message) {
     (void)message;
-    call->way->fail(call, &call->method->refusal);
+    call->transport->fail(call, &call->method->rejection);
 }
 
 /* -- Status -- */
@@ -45,7 +45,7 @@ static void send_status(struct gateway_call *call) {
         .db_size_in_use = bytes,
     };
     free(status);
-    gateway_answer(call, gateway_revision(api), &response);
+    gateway_respond(call, gateway_revision(api), &response);
 }
 
 /* Responds even if the wait failed: operators need the status of a node that is cut off. */

@@ -11,20 +11,20 @@
 enum { NO_WATCH = -1, PROGRESS_CHECK_MS = 1000 };
 
 struct gateway_watch {
-    struct gateway_watch *next; /* On its stream. */
+    struct gateway_watch *next; /* In its stream's list. */
     struct gateway_watch *previous;
     struct gateway_stream *stream;
     struct gateway_pending pending;
     struct gateway_adoption adoption;
-    struct etcd_interest interest;
-    struct etcd_watch_create create; /* Its keys lie in `bytes`. */
+    struct etcd_interest watcher;
+    struct etcd_watch_create create; /* Its keys point into `bytes`. */
     int64_t id;
-    const char *refusal; /* Why it never begins, a literal; NULL: it does. */
-    uint64_t from;       /* The next revision to be told; 0: what comes after the first answer. */
-    bool asking;         /* The cluster or the machine. */
-    bool begun;          /* Its first message is out. */
-    bool caught_up;      /* Since when each revision has a message of its own. */
-    uint64_t told_ms;
+    const char *rejection; /* Why the watch is rejected (a literal), or NULL. */
+    uint64_t from;         /* The next revision to send; 0 to start after the current one. */
+    bool querying;         /* An adoption or a query is pending. */
+    bool begun;            /* The `created` response has been sent. */
+    bool caught_up;        /* History is sent; each revision now gets its own message. */
+    uint64_t sent_ms;
     char bytes[];
 };
 
@@ -34,31 +34,31 @@ static struct api *api_of(const struct gateway_watch *watch) {
 
 /* -- Messages -- */
 
-static void say(struct gateway_watch *watch, uint64_t revision, struct etcd_watch_response *response) {
+static void send_response(struct gateway_watch *watch, uint64_t revision, struct etcd_watch_response *response) {
     struct etcd_header header = gateway_header(api_of(watch), revision);
     response->header = &header;
     response->watch_id = watch->id;
-    watch->told_ms = api_of(watch)->now_ms;
-    watch->stream->way->send(watch->stream, response, watch->create.fragment);
+    watch->sent_ms = api_of(watch)->now_ms;
+    watch->stream->transport->send(watch->stream, response, watch->create.fragment);
 }
 
-/* The events of so many revisions, in one message. */
-static void send_events(struct gateway_watch *watch, uint64_t revision, const struct etcd_news *news, size_t count,
+/* Sends the events of `count` revisions in one message. */
+static void send_events(struct gateway_watch *watch, uint64_t revision, const struct etcd_news *revisions, size_t count,
                         struct etcd_arena *arena) {
     size_t total = 0;
     for (size_t i = 0; i < count; i++) {
-        total += news[i].events.count;
+        total += revisions[i].events.count;
     }
     struct etcd_event *events = etcd_arena_take(arena, total * sizeof *events);
     struct etcd_watch_response response = {.events = {.items = events, .count = total}};
     for (size_t i = 0; i < count; i++) {
-        memcpy(events, news[i].events.items, news[i].events.count * sizeof *events);
-        events += news[i].events.count;
+        memcpy(events, revisions[i].events.items, revisions[i].events.count * sizeof *events);
+        events += revisions[i].events.count;
     }
-    say(watch, revision, &response);
+    send_response(watch, revision, &response);
 }
 
-/* What was there before is told together, what comes later revision by revision. */
+/* Sends history in one message, and later changes in one message per revision. */
 static void send_changes(struct gateway_watch *watch, const struct etcd_changes *changes, struct etcd_arena *arena) {
     if (!watch->caught_up && changes->count > 0) {
         send_events(watch, (uint64_t)changes->revision, changes->list, changes->count, arena);
@@ -69,75 +69,76 @@ static void send_changes(struct gateway_watch *watch, const struct etcd_changes 
     }
 }
 
-/* -- Up to date -- */
+/* -- Progress -- */
 
 static void free_watch(struct gateway_watch *watch) {
     struct gateway_stream *stream = watch->stream;
-    if (watch->asking) {
+    if (watch->querying) {
         node_withdraw(api_of(watch)->node, watch->pending.ticket);
     }
-    etcd_interests_remove(&stream->gateway->interests, &watch->interest);
+    etcd_interests_remove(&stream->gateway->watchers, &watch->watcher);
     LIST_UNLINK(stream->watches, watch);
     stream->count--;
     api_of(watch)->watches--;
     free(watch);
 }
 
-/* All that is known of the state has been told to all watches of the stream: they wait for more. */
+/* Returns true if the stream has watches, all of them have sent every event and wait for more, and none starts beyond the
+ * revision after `revision`. */
 static bool is_up_to_date(const struct gateway_stream *stream, uint64_t revision) {
     for (const struct gateway_watch *watch = stream->watches; watch != NULL; watch = watch->next) {
-        if (watch->interest.place != ETCD_INTEREST_WAITS || watch->from > revision + 1) {
+        if (watch->watcher.place != ETCD_INTEREST_WAITS || watch->from > revision + 1) {
             return false;
         }
     }
     return stream->watches != NULL;
 }
 
-/* Under a number that no watch has: it is true of all. */
-static void tell_progress(struct gateway_stream *stream) {
-    uint64_t revision = (uint64_t)stream->gateway->interests.revision;
-    if (stream->progress > 0 && revision < stream->progress_revision) {
+/* Responds to the pending progress requests if the stream is up to date. The ID NO_WATCH addresses all of its watches. */
+static void send_progress(struct gateway_stream *stream) {
+    uint64_t revision = (uint64_t)stream->gateway->watchers.revision;
+    if (stream->progress_requests > 0 && revision < stream->progress_revision) {
         stream->gateway->progress_deferred = true;
         return;
     }
-    if (stream->progress == 0 || !is_up_to_date(stream, revision)) {
+    if (stream->progress_requests == 0 || !is_up_to_date(stream, revision)) {
         return;
     }
     struct etcd_header header = gateway_header(stream->gateway->api, revision);
     struct etcd_watch_response response = {.header = &header, .watch_id = NO_WATCH};
-    for (; stream->progress > 0 && stream->way->has_room(stream); stream->progress--) {
-        stream->way->send(stream, &response, false);
+    for (; stream->progress_requests > 0 && stream->transport->has_space(stream); stream->progress_requests--) {
+        stream->transport->send(stream, &response, false);
     }
 }
 
-/* -- The machine -- */
+/* -- Reading events -- */
 
-static void ask_on(struct gateway_watch *watch);
+static void advance_watch(struct gateway_watch *watch);
 
-static void begin(struct gateway_watch *watch, uint64_t revision) {
+static void send_created(struct gateway_watch *watch, uint64_t revision) {
     watch->begun = true;
     struct etcd_watch_response response = {.created = true};
-    if (watch->refusal != NULL) {
+    if (watch->rejection != NULL) {
         watch->id = NO_WATCH;
         response.canceled = true;
-        response.cancel_reason = json_span_of(watch->refusal);
+        response.cancel_reason = json_span_of(watch->rejection);
     }
-    say(watch, revision, &response);
+    send_response(watch, revision, &response);
 }
 
-/* False: the watch has ended. */
-static bool take_changes(struct gateway_watch *watch, const struct etcd_changes *changes, struct etcd_arena *arena) {
+/* Sends the changes, or the reason why the watch is cancelled. Returns false if the watch has ended and is freed. */
+static bool process_changes(struct gateway_watch *watch, const struct etcd_changes *changes, struct etcd_arena *arena) {
     uint64_t revision = (uint64_t)changes->revision;
     if (!watch->begun) {
-        begin(watch, revision);
+        send_created(watch, revision);
     }
-    if (watch->refusal != NULL) {
+    if (watch->rejection != NULL) {
         free_watch(watch);
         return false;
     }
     if (changes->compact_revision != 0) {
         struct etcd_watch_response response = {.canceled = true, .compact_revision = changes->compact_revision};
-        say(watch, 0, &response);
+        send_response(watch, 0, &response);
         free_watch(watch);
         return false;
     }
@@ -147,71 +148,71 @@ static bool take_changes(struct gateway_watch *watch, const struct etcd_changes 
     return true;
 }
 
-static void fail(struct gateway_watch *watch, const struct problem *problem) {
+static void fail_stream(struct gateway_watch *watch, const struct problem *problem) {
     struct gateway_stream *stream = watch->stream;
-    struct gateway_error error = gateway_error_of(problem, stream->who, stream->has_token);
-    stream->way->end(stream, &error);
+    struct gateway_error error = gateway_error_of(problem, stream->principal, stream->has_token);
+    stream->transport->end(stream, &error);
 }
 
-static void told(void *context, const struct node_query_answer *answer) {
+static void on_readable(void *context, const struct node_query_answer *result) {
     struct gateway_watch *watch = context;
     struct gateway_stream *stream = watch->stream;
-    watch->asking = false;
-    if (answer->problem.code != PROBLEM_NONE) {
-        fail(watch, &answer->problem);
+    watch->querying = false;
+    if (result->problem.code != PROBLEM_NONE) {
+        fail_stream(watch, &result->problem);
         return;
     }
     struct etcd_arena arena = {0};
-    const struct etcd_watch wanted = {.create_request = &watch->create, .from = (int64_t)watch->from};
-    struct etcd_changes changes = etcd_events_read(node_machine_state(api_of(watch)->node), &wanted, &arena);
-    bool goes_on = take_changes(watch, &changes, &arena);
+    const struct etcd_watch request = {.create_request = &watch->create, .from = (int64_t)watch->from};
+    struct etcd_changes changes = etcd_events_read(node_machine_state(api_of(watch)->node), &request, &arena);
+    bool active = process_changes(watch, &changes, &arena);
     etcd_arena_free(&arena);
-    if (!goes_on && stream->way->single) {
-        stream->way->end(stream, NULL);
+    if (!active && stream->transport->single_watch) {
+        stream->transport->end(stream, NULL);
         return;
     }
-    if (goes_on) {
-        ask_on(watch);
+    if (active) {
+        advance_watch(watch);
     }
-    tell_progress(stream);
+    send_progress(stream);
 }
 
-static void ask(struct gateway_watch *watch, raft_index min_index) {
-    watch->asking = true;
+static void query_events(struct gateway_watch *watch, raft_index min_index) {
+    watch->querying = true;
     const struct node_query query = {.consistency = NODE_STALE,
                                      .catch_up = watch->begun ? NODE_CATCH_UP_NONE : NODE_CATCH_UP_REQUIRED,
                                      .min_index = min_index,
                                      .wait = watch->pending.wait};
-    watch->pending.ticket = node_query(api_of(watch)->node, &query, told, watch);
+    watch->pending.ticket = node_query(api_of(watch)->node, &query, on_readable, watch);
 }
 
-/* Asks while there is more, and room for it. */
-static void ask_on(struct gateway_watch *watch) {
+/* Queries the next events if there are any and the stream has space. A watch that has caught up waits in the index. */
+static void advance_watch(struct gateway_watch *watch) {
     struct gateway_stream *stream = watch->stream;
     const void *state = node_machine_state(api_of(watch)->node);
-    if (!watch->begun || watch->asking || watch->interest.place != ETCD_INTEREST_IDLE) {
+    if (!watch->begun || watch->querying || watch->watcher.place != ETCD_INTEREST_IDLE) {
         return;
     }
     if (etcd_revision(state) < watch->from) {
-        etcd_interests_add(&stream->gateway->interests, state, &watch->interest, (int64_t)watch->from);
-    } else if (stream->way->has_room(stream)) {
-        ask(watch, 0);
+        etcd_interests_add(&stream->gateway->watchers, state, &watch->watcher, (int64_t)watch->from);
+    } else if (stream->transport->has_space(stream)) {
+        query_events(watch, 0);
     }
 }
 
-static void go_on(void *context, const struct problem *problem, raft_index min_index) {
+static void on_adopted(void *context, const struct problem *problem, raft_index min_index) {
     struct gateway_watch *watch = context;
-    watch->asking = false;
+    watch->querying = false;
     if (problem->code != PROBLEM_NONE) {
-        fail(watch, problem);
+        fail_stream(watch, problem);
     } else {
-        ask(watch, min_index);
+        query_events(watch, min_index);
     }
 }
 
 /* -- Streams -- */
 
-static void join(struct gateway_stream *stream) {
+static void register_stream(struct gateway_stream *stream) {
     struct gateway *gateway = stream->gateway;
     if (gateway->streams == stream || stream->previous != NULL) {
         return;
@@ -219,7 +220,7 @@ static void join(struct gateway_stream *stream) {
     LIST_PUSH(gateway->streams, stream);
 }
 
-static struct gateway_watch *find(const struct gateway_stream *stream, int64_t id) {
+static struct gateway_watch *find_watch(const struct gateway_stream *stream, int64_t id) {
     struct gateway_watch *watch = stream->watches;
     while (watch != NULL && watch->id != id) {
         watch = watch->next;
@@ -227,19 +228,19 @@ static struct gateway_watch *find(const struct gateway_stream *stream, int64_t i
     return watch;
 }
 
-/* 0: the next one that is free. */
-static int64_t choose_id(struct gateway_stream *stream, int64_t wanted) {
-    stream->named = stream->named || wanted != 0;
-    if (wanted != 0) {
-        return wanted;
+/* Returns `requested`, or the next free ID if it is 0. */
+static int64_t choose_id(struct gateway_stream *stream, int64_t requested) {
+    stream->has_client_ids = stream->has_client_ids || requested != 0;
+    if (requested != 0) {
+        return requested;
     }
-    while (stream->named && find(stream, stream->next_id) != NULL) {
+    while (stream->has_client_ids && find_watch(stream, stream->next_id) != NULL) {
         stream->next_id++;
     }
     return stream->next_id++;
 }
 
-static const char *find_refusal(const struct gateway_stream *stream, const struct etcd_watch_create *create) {
+static const char *check_create_request(const struct gateway_stream *stream, const struct etcd_watch_create *create) {
     struct key_range range = key_range_of(create->key, create->range_end);
     if (!gateway_token_is_expected(stream->gateway->api, stream->has_token)) {
         return "rpc error: code = Unauthenticated desc = etcdserver: invalid auth token";
@@ -247,12 +248,12 @@ static const char *find_refusal(const struct gateway_stream *stream, const struc
     if (range.kind == KEY_RANGE_UP_TO && key_compare(range.begin, range.end) >= 0) {
         return "mvcc: watcher range is empty";
     }
-    bool taken = create->watch_id != 0 && find(stream, create->watch_id) != NULL;
-    return taken ? "mvcc: duplicate watch ID provided on the WatchStream" : NULL;
+    bool duplicate = create->watch_id != 0 && find_watch(stream, create->watch_id) != NULL;
+    return duplicate ? "mvcc: duplicate watch ID provided on the WatchStream" : NULL;
 }
 
-/* No key is the smallest one there can be. */
-static void take_keys(struct gateway_watch *watch, const struct etcd_watch_create *create) {
+/* Copies the request's keys into the watch. An empty key stands for the smallest key, "\0". */
+static void copy_keys(struct gateway_watch *watch, const struct etcd_watch_create *create) {
     struct json_span key = create->key.size > 0 ? create->key : (struct json_span){"", 1};
     memcpy(watch->bytes, key.data, key.size);
     if (create->range_end.size > 0) {
@@ -260,50 +261,50 @@ static void take_keys(struct gateway_watch *watch, const struct etcd_watch_creat
     }
     watch->create.key = (struct json_span){watch->bytes, key.size};
     watch->create.range_end = (struct json_span){watch->bytes + key.size, create->range_end.size};
-    watch->interest.range = key_range_of(watch->create.key, watch->create.range_end);
-    watch->interest.owner = watch;
+    watch->watcher.range = key_range_of(watch->create.key, watch->create.range_end);
+    watch->watcher.owner = watch;
 }
 
-void gateway_stream_watch(struct gateway_stream *stream, const struct etcd_watch_create *create) {
-    const char *refusal = find_refusal(stream, create);
+void gateway_stream_create_watch(struct gateway_stream *stream, const struct etcd_watch_create *create) {
+    const char *rejection = check_create_request(stream, create);
     struct gateway_watch *watch = memory_zalloc(sizeof *watch + create->key.size + create->range_end.size + 1);
     watch->stream = stream;
-    watch->refusal = refusal;
-    watch->id = refusal != NULL ? NO_WATCH : choose_id(stream, create->watch_id);
+    watch->rejection = rejection;
+    watch->id = rejection != NULL ? NO_WATCH : choose_id(stream, create->watch_id);
     watch->from = create->start_revision > 0 ? (uint64_t)create->start_revision : 0;
     watch->create = *create;
-    take_keys(watch, create);
+    copy_keys(watch, create);
     LIST_PUSH(stream->watches, watch);
     stream->count++;
     api_of(watch)->watches++;
-    join(stream);
-    watch->asking = true;
+    register_stream(stream);
+    watch->querying = true;
     watch->pending = (struct gateway_pending){.wait = {stream->timeout_ms, true}};
     watch->adoption =
-        (struct gateway_adoption){.api = api_of(watch), .pending = &watch->pending, .context = watch, .done = go_on};
+        (struct gateway_adoption){.api = api_of(watch), .pending = &watch->pending, .context = watch, .done = on_adopted};
     gateway_adopt(&watch->adoption, true);
 }
 
-void gateway_stream_cancel(struct gateway_stream *stream, int64_t id) {
-    struct gateway_watch *watch = find(stream, id);
+void gateway_stream_cancel_watch(struct gateway_stream *stream, int64_t id) {
+    struct gateway_watch *watch = find_watch(stream, id);
     if (watch != NULL) {
         struct etcd_watch_response response = {.canceled = true};
-        say(watch, gateway_revision(api_of(watch)), &response);
+        send_response(watch, gateway_revision(api_of(watch)), &response);
         free_watch(watch);
     }
 }
 
-void gateway_stream_want_progress(struct gateway_stream *stream) {
-    stream->progress = stream->watches != NULL ? stream->progress + 1 : 0;
+void gateway_stream_request_progress(struct gateway_stream *stream) {
+    stream->progress_requests = stream->watches != NULL ? stream->progress_requests + 1 : 0;
     stream->progress_revision = gateway_revision(stream->gateway->api);
-    tell_progress(stream);
+    send_progress(stream);
 }
 
-void gateway_stream_go_on(struct gateway_stream *stream) {
+void gateway_stream_resume(struct gateway_stream *stream) {
     for (struct gateway_watch *watch = stream->watches; watch != NULL; watch = watch->next) {
-        ask_on(watch);
+        advance_watch(watch);
     }
-    tell_progress(stream);
+    send_progress(stream);
 }
 
 void gateway_stream_clear(struct gateway_stream *stream) {
@@ -317,11 +318,11 @@ void gateway_stream_clear(struct gateway_stream *stream) {
     }
 }
 
-/* -- A turn of the loop -- */
+/* -- The event loop -- */
 
-/* Who wants to hear of progress now and then, and has heard nothing for a while. When its connection breaks, it goes on
- * from there: the revision of its last event may have been compacted. */
-static void tell_quiet_ones(struct gateway *gateway) {
+/* Sends a progress notification to each idle watch that requested them. After a broken connection the client resumes from
+ * that revision; the revision of its last event may have been compacted. */
+static void notify_idle_watches(struct gateway *gateway) {
     uint64_t now_ms = gateway->api->now_ms;
     if (now_ms < gateway->next_progress_ms) {
         return;
@@ -329,10 +330,10 @@ static void tell_quiet_ones(struct gateway *gateway) {
     gateway->next_progress_ms = now_ms + PROGRESS_CHECK_MS;
     for (struct gateway_stream *stream = gateway->streams; stream != NULL; stream = stream->next) {
         for (struct gateway_watch *watch = stream->watches; watch != NULL; watch = watch->next) {
-            if (watch->create.progress_notify && watch->interest.place == ETCD_INTEREST_WAITS &&
-                now_ms - watch->told_ms >= GATEWAY_PROGRESS_MS && stream->way->has_room(stream)) {
+            if (watch->create.progress_notify && watch->watcher.place == ETCD_INTEREST_WAITS &&
+                now_ms - watch->sent_ms >= GATEWAY_PROGRESS_MS && stream->transport->has_space(stream)) {
                 struct etcd_watch_response response = {.created = false};
-                say(watch, (uint64_t)etcd_interest_revision(&gateway->interests, &watch->interest), &response);
+                send_response(watch, (uint64_t)etcd_interest_revision(&gateway->watchers, &watch->watcher), &response);
             }
         }
     }
@@ -342,34 +343,34 @@ static void send_deferred_progress(struct gateway *gateway) {
     if (gateway->progress_deferred) {
         gateway->progress_deferred = false;
         for (struct gateway_stream *stream = gateway->streams; stream != NULL; stream = stream->next) {
-            tell_progress(stream);
+            send_progress(stream);
         }
     }
 }
 
-static void end_all(struct gateway *gateway, const struct gateway_error *error) {
+static void end_all_streams(struct gateway *gateway, const struct gateway_error *error) {
     struct gateway_stream *following;
     for (struct gateway_stream *stream = gateway->streams; stream != NULL; stream = following) {
         following = stream->next;
-        stream->way->end(stream, error);
+        stream->transport->end(stream, error);
     }
 }
 
 void gateway_watches_turn(struct gateway *gateway, const struct gateway_error *end) {
     if (end != NULL) {
-        end_all(gateway, end);
+        end_all_streams(gateway, end);
         return;
     }
     if (gateway->streams == NULL) {
         return;
     }
-    struct etcd_interest *interest;
-    etcd_interests_update(&gateway->interests, node_machine_state(gateway->api->node));
-    while ((interest = etcd_interests_next(&gateway->interests)) != NULL) {
-        struct gateway_watch *watch = interest->owner;
-        watch->from = (uint64_t)interest->from;
-        ask_on(watch);
+    struct etcd_interest *watcher;
+    etcd_interests_update(&gateway->watchers, node_machine_state(gateway->api->node));
+    while ((watcher = etcd_interests_next(&gateway->watchers)) != NULL) {
+        struct gateway_watch *watch = watcher->owner;
+        watch->from = (uint64_t)watcher->from;
+        advance_watch(watch);
     }
     send_deferred_progress(gateway);
-    tell_quiet_ones(gateway);
+    notify_idle_watches(gateway);
 }

@@ -1,55 +1,55 @@
-/* Watches: what changes in a range, one message after the other, for as long as the reader likes.
+/* Watches: streams of the changes to a key range.
  *
- *     watch_json.c, watch_rpc.c   a stream: how its client asks, and how messages go to it
- *     watch.c                     what each of its watches says, and when
+ *     watch_json.c, watch_rpc.c   the transports: parse a stream's requests and send its messages
+ *     watch.c                     decides what each watch sends, and when
  *
- * The machine keeps what was changed lately; a watch asks it for what came after the last revision it has told of. So
- * nothing is kept for a reader who is slow, and any node can go on where another one ended. One that has caught up waits in
- * an index of ranges (server/machine/etcd/watcher_index.h), and asks nothing until something in its range has changed. */
-#ifndef RAFTD_API_GATEWAY_WATCH_H
-#define RAFTD_API_GATEWAY_WATCH_H
+ * The state machine keeps the recent history, and a watch reads the events after the last revision that it sent. So no
+ * events are buffered for a slow client, and any node can resume a watch of another. A watch that has caught up waits in an
+ * index of ranges (server/machine/etcd/watcher_index.h), and reads nothing until a key in its range changes. */
+#ifndef RAFTD_API_ETCD_WATCH_H
+#define RAFTD_API_ETCD_WATCH_H
 
 #include "api/etcd/internal.h"
 
 struct gateway_stream;
 struct gateway_watch;
 
-struct gateway_stream_way {
-    /* `in_parts`: where the message is large, its client takes it in several. */
-    void (*send)(struct gateway_stream *stream, const struct etcd_watch_response *response, bool in_parts);
-    /* False: nothing is asked until gateway_stream_go_on. */
-    bool (*has_room)(const struct gateway_stream *stream);
-    /* Ends the stream, which is gone then. `error` NULL: it has said all. */
+struct gateway_stream_transport {
+    /* Sends a response. If `may_fragment` is true, the client accepts a large response in fragments. */
+    void (*send)(struct gateway_stream *stream, const struct etcd_watch_response *response, bool may_fragment);
+    /* Returns false if the send buffer is full. Watches then pause until gateway_stream_resume. */
+    bool (*has_space)(const struct gateway_stream *stream);
+    /* Ends the stream and frees it. `error` is NULL for a normal end. */
     void (*end)(struct gateway_stream *stream, const struct gateway_error *error);
-    bool single; /* It ends with its watch. */
+    bool single_watch; /* The stream has one watch, and ends with it. */
 };
 
-/* Zero-initialise to begin, and fill in the first part. */
+/* A stream of watches. The transport zero-initialises it and sets the first group of members. */
 struct gateway_stream {
     struct gateway *gateway;
-    const struct gateway_stream_way *way;
-    const struct access_who *who; /* Borrowed. */
+    const struct gateway_stream_transport *transport;
+    const struct access_who *principal; /* Borrowed. */
     bool has_token;
-    uint32_t timeout_ms; /* For a cluster without a leader, when a watch begins. */
+    uint32_t timeout_ms; /* How long a new watch waits for a leader. */
 
     struct gateway_stream *next; /* In the gateway's list, once it has a watch. */
     struct gateway_stream *previous;
     struct gateway_watch *watches; /* Owned. */
-    size_t count;                  /* Of them. */
+    size_t count;                  /* The number of watches. */
     int64_t next_id;
-    bool named;                 /* Its client has chosen a number itself. */
-    unsigned progress;          /* So many messages about it are wanted as soon as all watches are up to date. */
+    bool has_client_ids;        /* The client has chosen a watch ID itself. */
+    unsigned progress_requests; /* Progress requests to serve once all watches are up to date. */
     uint64_t progress_revision; /* Responses to progress requests wait for this revision. */
 };
 
-/* May end in way->end at once. */
-void gateway_stream_watch(struct gateway_stream *stream, const struct etcd_watch_create *create);
-/* Cancels one of its watches; one that there is not is passed over. */
-void gateway_stream_cancel(struct gateway_stream *stream, int64_t id);
-void gateway_stream_want_progress(struct gateway_stream *stream);
-/* There is room again. */
-void gateway_stream_go_on(struct gateway_stream *stream);
-/* Its watches are gone, and nobody knows it any more. */
+/* Creates a watch. May call transport->end before it returns. */
+void gateway_stream_create_watch(struct gateway_stream *stream, const struct etcd_watch_create *create);
+/* Cancels a watch. Ignores an unknown ID. */
+void gateway_stream_cancel_watch(struct gateway_stream *stream, int64_t id);
+void gateway_stream_request_progress(struct gateway_stream *stream);
+/* Resumes the watches after the send buffer has drained. */
+void gateway_stream_resume(struct gateway_stream *stream);
+/* Frees the stream's watches and removes it from the gateway's list. */
 void gateway_stream_clear(struct gateway_stream *stream);
 
 #endif

@@ -1,4 +1,4 @@
-/* POST /v3/watch: one watch, for which the answer never ends. One that is cancelled is closed. */
+/* POST /v3/watch: one watch with an endless response. The response ends if the watch is cancelled. */
 #include "api/etcd/json_stream.h"
 #include "api/etcd/watch.h"
 
@@ -8,51 +8,53 @@
 #include <stdlib.h>
 
 struct json_watch {
-    struct gateway_stream stream; /* First: a stream is this. */
+    struct gateway_stream stream; /* Must be first: the callbacks cast it to this struct. */
     struct gateway_json_stream *out;
 };
 
-static void go_on(void *context) {
+static void on_drained(void *context) {
     struct json_watch *json = context;
-    gateway_stream_go_on(&json->stream);
+    gateway_stream_resume(&json->stream);
 }
 
-static void forget(void *context) {
+static void free_stream(void *context) {
     struct json_watch *json = context;
     gateway_stream_clear(&json->stream);
     free(json);
 }
 
-static void send_json(struct gateway_stream *stream, const struct etcd_watch_response *response, bool in_parts) {
-    (void)in_parts;
+static void send_json(struct gateway_stream *stream, const struct etcd_watch_response *response, bool may_fragment) {
+    (void)may_fragment;
     struct json_watch *json = (struct json_watch *)(void *)stream;
     gateway_json_stream_send(json->out, &etcd_watch_response_shape, response);
 }
 
-static bool has_room(const struct gateway_stream *stream) {
-    return gateway_json_stream_has_room(((const struct json_watch *)(const void *)stream)->out);
+static bool has_space(const struct gateway_stream *stream) {
+    return gateway_json_stream_has_space(((const struct json_watch *)(const void *)stream)->out);
 }
 
-static void end(struct gateway_stream *stream, const struct gateway_error *error) {
+static void end_stream(struct gateway_stream *stream, const struct gateway_error *error) {
     struct json_watch *json = (struct json_watch *)(void *)stream;
     gateway_json_stream_end(json->out, error);
-    forget(json);
+    free_stream(json);
 }
 
-static const struct gateway_stream_way json_way = {.send = send_json, .has_room = has_room, .end = end, .single = true};
+static const struct gateway_stream_transport json_transport = {
+    .send = send_json, .has_space = has_space, .end = end_stream, .single_watch = true};
 
 /* -- The request -- */
 
-/* Reads all messages of the body: what is watched, and requests for progress. `out_wanted`: how many watches. */
-static bool read_messages(const struct buffer *sent, struct etcd_arena *arena, struct etcd_watch_create *out_create,
-                          unsigned *out_wanted, unsigned *out_progress, struct etcd_why *out_why) {
+/* Parses all messages of the body. Counts the create requests in `out_creates` and the progress requests in `out_progress`,
+ * and stores the last create request in `out_create`. Returns false if a message is malformed. */
+static bool read_messages(const struct buffer *body, struct etcd_arena *arena, struct etcd_watch_create *out_create,
+                          unsigned *out_creates, unsigned *out_progress, struct etcd_why *out_why) {
     size_t at = 0;
     size_t size = 1;
     char why[PROBLEM_DETAIL_SIZE];
     struct json_span value;
-    while (at < sent->size && size > 0) {
+    while (at < body->size && size > 0) {
         struct etcd_watch_message message;
-        if (!gateway_scan(sent->data + at, sent->size - at, &value, &size, why)) {
+        if (!gateway_scan_json(body->data + at, body->size - at, &value, &size, why)) {
             snprintf(out_why->text, sizeof out_why->text, "%.150s", why);
             return false;
         }
@@ -62,7 +64,7 @@ static bool read_messages(const struct buffer *sent, struct etcd_arena *arena, s
         at += size;
         if (message.create_request != NULL) {
             *out_create = *message.create_request;
-            (*out_wanted)++;
+            (*out_creates)++;
         } else if (message.progress_request != NULL) {
             (*out_progress)++;
         }
@@ -70,47 +72,47 @@ static bool read_messages(const struct buffer *sent, struct etcd_arena *arena, s
     return true;
 }
 
-static void open(struct request *request, const struct etcd_watch_create *create, unsigned progress) {
+static void open_stream(struct request *request, const struct etcd_watch_create *create, unsigned progress) {
     struct json_watch *json = memory_zalloc(sizeof *json);
-    json->out =
-        gateway_json_stream_open(request, &(struct gateway_json_owner){.context = json, .go_on = go_on, .gone = forget});
+    json->out = gateway_json_stream_open(
+        request, &(struct gateway_json_owner){.context = json, .on_drained = on_drained, .on_closed = free_stream});
     if (json->out == NULL) {
         free(json);
         return;
     }
     json->stream.gateway = request->api->other_api;
-    json->stream.way = &json_way;
-    json->stream.who = &request->who;
+    json->stream.transport = &json_transport;
+    json->stream.principal = &request->who;
     json->stream.has_token = request->head.authorization.count > 0;
     json->stream.timeout_ms = GATEWAY_TIMEOUT_MS;
-    json->stream.progress = progress;
-    gateway_stream_watch(&json->stream, create);
+    json->stream.progress_requests = progress;
+    gateway_stream_create_watch(&json->stream, create);
 }
 
 void gateway_watch(struct request *request) {
-    if (gateway_is_lost(request->api)) {
+    if (gateway_is_isolated(request->api)) {
         request_close(request);
         return;
     }
-    struct buffer *sent = request_take_body(request);
+    struct buffer *body = request_take_body(request);
     struct etcd_arena arena = {0};
     struct etcd_watch_create create;
     struct etcd_why why;
-    unsigned wanted = 0;
+    unsigned creates = 0;
     unsigned progress = 0;
     struct gateway_error error = {.code = 0};
-    if (!read_messages(sent, &arena, &create, &wanted, &progress, &why)) { /* Streams do not know what kind it is. */
+    if (!read_messages(body, &arena, &create, &creates, &progress, &why)) { /* As in etcd, the code is Unknown. */
         error = (struct gateway_error){.code = GRPC_UNKNOWN, .text = why.text};
-    } else if (wanted != 1) { /* etcd never answers when there is none. */
+    } else if (creates != 1) { /* Without a create request, etcd never responds. */
         error = (struct gateway_error){.code = GRPC_INVALID_ARGUMENT,
-                                       .text = wanted == 0 ? "a watch begins with {\"create_request\":{\"key\":...}}"
-                                                           : "raftd takes one create_request in each request"};
+                                       .text = creates == 0 ? "a watch begins with {\"create_request\":{\"key\":...}}"
+                                                            : "raftd takes one create_request in each request"};
     }
     if (error.code != 0) {
         gateway_json_fail(request, &error);
     } else {
-        open(request, &create, progress);
+        open_stream(request, &create, progress);
     }
-    buffer_release(sent);
+    buffer_release(body);
     etcd_arena_free(&arena);
 }
