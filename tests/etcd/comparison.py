@@ -1,5 +1,5 @@
-"""Debian's etcd beside a raftd with the machine `etcd`: the same requests go to both, and the answers must be the same but for what names
-cluster, member and term, and the numbers of leases that nobody chose."""
+"""Runs Debian's etcd next to a raftd with the state machine `etcd`, and sends the same requests to both. The responses must be equal,
+except for cluster ID, member ID, term and server-chosen lease IDs."""
 
 import json
 import os
@@ -12,11 +12,11 @@ import threading
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "cluster"))
 from harness import Client, Node, free_ports, wait_for  # noqa: E402
 
-NAMES_OF_ITS_OWN = {"cluster_id", "member_id", "raft_term"}
+SERVER_SPECIFIC_FIELDS = {"cluster_id", "member_id", "raft_term"}
 
 
 class Etcd(Node):
-    """One etcd that does not wait for its disk."""
+    """A single etcd member, without fsync."""
 
     def __init__(self, directory):
         port, peers = free_ports(2)
@@ -31,19 +31,19 @@ class Etcd(Node):
         return self.ask("GET", "/health", timeout=2.0).status == 200
 
 
-def same(value):
-    """An answer without what may differ."""
+def strip_ids(value):
+    """Returns a response without the fields that may differ."""
     if isinstance(value, dict):
-        return {name: same(member) for name, member in value.items() if name not in NAMES_OF_ITS_OWN}
+        return {name: strip_ids(member) for name, member in value.items() if name not in SERVER_SPECIFIC_FIELDS}
     if isinstance(value, list):
-        return [same(element) for element in value]
+        return [strip_ids(element) for element in value]
     return value
 
 
-class Both:
-    """The two of them."""
+class Comparison:
+    """One raftd and one etcd, in this order."""
 
-    tidy = staticmethod(same)
+    normalize = staticmethod(strip_ids)
 
     def __init__(self):
         self.directory = tempfile.mkdtemp(prefix="raftd-gateway-")
@@ -66,21 +66,21 @@ class Both:
                 node.kill()
         shutil.rmtree(self.directory, ignore_errors=True)
 
-    def ask_each(self, path, body, method="POST"):
+    def request_each(self, path, body, method="POST"):
         text = body if isinstance(body, str) or body is None else json.dumps(body)
         self.log.append((path, text))
-        answers = [client.ask(method, path, text) for client in self.clients]
+        responses = [client.ask(method, path, text) for client in self.clients]
         found = []
-        for answer in answers:
+        for response in responses:
             try:
-                found.append((answer.status, answer.json()))
+                found.append((response.status, response.json()))
             except ValueError:
-                found.append((answer.status, answer.body.decode()))
+                found.append((response.status, response.body.decode()))
         return found
 
-    def ask(self, path, body, method="POST", tidy=same):
-        """Asks both and answers what both said."""
-        ours, theirs = ((status, tidy(answer)) for status, answer in self.ask_each(path, body, method))
+    def request(self, path, body, method="POST", normalize=strip_ids):
+        """Sends a request to both servers, asserts that the responses are equal, and returns the body."""
+        ours, theirs = ((status, normalize(response)) for status, response in self.request_each(path, body, method))
         if ours != theirs:
             raise AssertionError(f"{method} {path} {self.log[-1][1]}\nraftd: {ours}\netcd:  {theirs}\nbefore it: {self.log[-12:-1]}")
         return ours[1]
@@ -114,7 +114,7 @@ class Watch(threading.Thread):
         try:
             self.socket.shutdown(socket.SHUT_RDWR)
         except OSError:
-            pass  # The other end was first.
+            pass  # The server has already closed the connection.
         self.join()
         self.response.close()
         self.client.close()

@@ -1,4 +1,4 @@
-"""Every call of Debian's python3-etcd3gw, as it comes, to the server on the port that is given. Runs with Debian's own Python."""
+"""Makes every call of Debian's unmodified python3-etcd3gw to the server on the given port. Runs with Debian's own Python."""
 
 import sys
 import threading

@@ -1,4 +1,4 @@
-"""python3-etcd3gw, as Debian has it, on three raftd."""
+"""Debian's python3-etcd3gw against three raftd nodes."""
 
 import os
 import subprocess

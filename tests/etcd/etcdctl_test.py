@@ -1,4 +1,4 @@
-"""Debian's etcdctl on etcd and on raftd: the same commands must say the same, but for ids, revisions of the state, terms, sizes, hashes and
+"""Runs Debian's etcdctl against etcd and raftd. The output must be equal, except for IDs, log indexes, terms, sizes, hashes and
 versions."""
 
 import os
@@ -8,14 +8,14 @@ import subprocess
 import tempfile
 import unittest
 
-from comparison import Both, wait_for
+from comparison import Comparison, wait_for
 from harness import RAFTD
 
 TXN_BOTH = 'mod("a") > "0"\ncreate("nobody") = "0"\n\nput a "from txn"\nget a\ndel b\n\nput never x\n\n'
 TXN_ELSE = 'value("a") = "other"\n\nput never x\n\nget a\nput c "with \\"quotes\\""\n\n'
 TXN_TWICE = "\n\nput a 1\nput a 2\n\n\n"
 
-# In this order. A tuple is a command and what it reads; {lease} and {first} are the leases granted last and first.
+# Run in this order. A tuple is a command and its stdin; {lease} is the lease granted last.
 COMMANDS = [
     "put a 1", "put a 2", "get a", "get a --print-value-only", "get a -w json", "get a -w fields", "get a --hex", "put a 3 --prev-kv",
     "put b first -w json", "put b/1 x", "put b/2 y", "put b/3 z", ("put from-stdin", "a value of\ntwo lines"), "get from-stdin",
@@ -41,8 +41,8 @@ COMMANDS = [
     "--user a:b get a", "nonsense", "make-mirror", "check datascale --load=s", "get --prefix /etcdctl-check-datascale/",
 ]
 
-SAME = [
-    (r'^\{"level".*\n', ""),                                                            # What the client's library logs.
+REPLACEMENTS = [
+    (r'^\{"level".*\n', ""),                                                            # Log lines of the client library.
     (r'"(cluster_id|member_id|ID|memberID|leader|raft_term|raftTerm|raftIndex|raftAppliedIndex|dbSize|dbSizeInUse|hash)":-?\d+', r'"\1":N'),
     (r'"(ClusterID|MemberID|RaftTerm)" : \d+', r'"\1" : N'), (r'"lease":\d{9,}', '"lease":N'), (r'"version":"[\d.]+"', '"version":V'),
     (r"http://(127\.0\.0\.1|localhost):\d+", "URL"), (r"127\.0\.0\.1:\d+", "HOST"), (r"\b[0-9a-f]{15,16}\b", "ID"),
@@ -53,21 +53,21 @@ SAME = [
 ]
 
 
-def tidy(text):
-    for pattern, same in SAME:
-        text = re.sub(pattern, same, text, flags=re.MULTILINE)
+def normalize(text):
+    for pattern, replacement in REPLACEMENTS:
+        text = re.sub(pattern, replacement, text, flags=re.MULTILINE)
     return text
 
 
 class Shell:
-    """One of the two, with what its commands have left."""
+    """Runs etcdctl against one server, and remembers the lease granted last."""
 
     def __init__(self, node, directory):
         self.port, self.lease = node.port, "0"
         self.file = os.path.join(directory, f"{node.port}.db")
 
     def start(self, command):
-        """A watch has no end of its own: it is given a moment, and so is what it reads."""
+        """Starts a command. A watch never ends by itself, so it runs for two seconds with its stdin open."""
         words, text = command if isinstance(command, tuple) else (command, "")
         words = shlex.split(words) if isinstance(words, str) else words
         words = [word.format(lease=self.lease, file=self.file) for word in words]
@@ -81,29 +81,29 @@ class Shell:
         out, errors = process.communicate()
         granted = re.match(r"lease ([0-9a-f]+) granted", out)
         self.lease = granted.group(1) if granted else self.lease
-        return process.returncode, tidy(out), tidy(errors)
+        return process.returncode, normalize(out), normalize(errors)
 
 
 class EtcdctlTest(unittest.TestCase):
     def test_commands_in_order(self):
-        both = Both()
-        self.addCleanup(both.close)
+        comparison = Comparison()
+        self.addCleanup(comparison.close)
         with tempfile.TemporaryDirectory() as directory:
-            shells = [Shell(node, directory) for node in both.nodes]
+            shells = [Shell(node, directory) for node in comparison.nodes]
             for command in COMMANDS:
                 with self.subTest(command=command):
                     ours, theirs = [shell.end(process) for shell, process in [(shell, shell.start(command)) for shell in shells]]
                     self.assertEqual(ours, theirs)
             raftctl = os.path.join(os.path.dirname(RAFTD), "raftctl")
-            saved = next(shell.file for shell in shells if shell.port == both.nodes[0].port)
+            saved = next(shell.file for shell in shells if shell.port == comparison.nodes[0].port)
             verified = subprocess.run([raftctl, "snapshot", "restore", saved], capture_output=True, text=True, check=False)
             self.assertEqual((verified.returncode, verified.stderr), (0, ""))
             self.assertIn("is complete", verified.stdout)
 
-    def test_an_etcd_moves_by_make_mirror(self):
-        both = Both()
-        self.addCleanup(both.close)
-        ours, theirs = (f"127.0.0.1:{node.port}" for node in both.nodes)
+    def test_make_mirror_migrates_from_etcd(self):
+        comparison = Comparison()
+        self.addCleanup(comparison.close)
+        ours, theirs = (f"127.0.0.1:{node.port}" for node in comparison.nodes)
 
         def run(endpoint, *words):
             return subprocess.run(["etcdctl", f"--endpoints={endpoint}", *words], check=True, capture_output=True, text=True).stdout

@@ -1,4 +1,4 @@
-"""What clients of the gateway see when nodes stop, pause, begin with a snapshot, or belong to a restored cluster."""
+"""etcd's JSON API when nodes stop, pause, start from a snapshot, or belong to a restored cluster."""
 
 import http.client
 import json
@@ -13,34 +13,34 @@ from harness import ClusterTest, wait_for
 ALL = {"key": "AA==", "range_end": "AA=="}
 
 
-def ask(node, path, body, timeout=20.0):
-    answer = node.ask("POST", "/v3" + path, json.dumps(body), timeout=timeout)
-    return answer.status, answer.json()
+def post(node, path, body, timeout=20.0):
+    response = node.ask("POST", "/v3" + path, json.dumps(body), timeout=timeout)
+    return response.status, response.json()
 
 
-def revision(answer):
-    return int(answer[1]["header"]["revision"])
+def revision(response):
+    return int(response[1]["header"]["revision"])
 
 
 class Renewals(threading.Thread):
-    """Keeps a lease alive through one node, as long as that answers."""
+    """Keeps a lease alive through one node, and counts the responses that report it expired."""
 
     def __init__(self, node, lease):
         super().__init__(daemon=True)
-        self.node, self.lease, self.gone, self.over = node, lease, 0, threading.Event()
+        self.node, self.lease, self.expired, self.stopping = node, lease, 0, threading.Event()
         self.start()
 
     def run(self):
-        while not self.over.wait(0.3):
+        while not self.stopping.wait(0.3):
             try:
-                status, answer = ask(self.node, "/lease/keepalive", {"ID": self.lease}, 3.3)
+                status, response = post(self.node, "/lease/keepalive", {"ID": self.lease}, 3.3)
             except OSError:
                 continue
-            if status == 200 and "TTL" not in answer["result"]:
-                self.gone += 1
+            if status == 200 and "TTL" not in response["result"]:
+                self.expired += 1
 
     def stop(self):
-        self.over.set()
+        self.stopping.set()
         self.join()
 
 
@@ -50,8 +50,8 @@ class FaultsTest(ClusterTest):
 
     def test_a_renewed_lease_outlives_leaders_that_pause_or_die(self):
         cluster = self.gateway()
-        ask(cluster.nodes[0], "/lease/grant", {"TTL": 4, "ID": 7})
-        ask(cluster.nodes[0], "/kv/put", {"key": "YQ==", "lease": 7})
+        post(cluster.nodes[0], "/lease/grant", {"TTL": 4, "ID": 7})
+        post(cluster.nodes[0], "/kv/put", {"key": "YQ==", "lease": 7})
         renewals = [Renewals(node, 7) for node in cluster.nodes]
         for _ in range(2):
             leader = cluster.leader()
@@ -66,49 +66,49 @@ class FaultsTest(ClusterTest):
         cluster.wait_ready()
         for each in renewals:
             each.stop()
-        self.assertEqual([each.gone for each in renewals], [0, 0, 0])
-        self.assertEqual(ask(cluster.nodes[0], "/kv/range", {"key": "YQ=="})[1]["count"], "1")
-        wait_for(lambda: "count" not in ask(cluster.nodes[0], "/kv/range", {"key": "YQ=="})[1], "without renewals it ends")
+        self.assertEqual([each.expired for each in renewals], [0, 0, 0])
+        self.assertEqual(post(cluster.nodes[0], "/kv/range", {"key": "YQ=="})[1]["count"], "1")
+        wait_for(lambda: "count" not in post(cluster.nodes[0], "/kv/range", {"key": "YQ=="})[1], "without renewals it ends")
 
-    def test_without_a_majority_requests_surely_do_nothing(self):
+    def test_requests_without_a_majority_have_no_effect(self):
         cluster = self.gateway()
-        ask(cluster.nodes[0], "/kv/put", {"key": "YQ=="})
+        post(cluster.nodes[0], "/kv/put", {"key": "YQ=="})
         cluster.wait_equal()
         alone, *others = cluster.nodes
         for node in others:
             node.kill()
         wait_for(lambda: alone.status()["leader"] is None, "it knows no leader")
         wait_for(lambda: self.is_closed(alone), "it leaves its clients to other nodes")
-        self.assertEqual(ask(alone, "/kv/range", {**ALL, "serializable": True})[1]["count"], "1")
+        self.assertEqual(post(alone, "/kv/range", {**ALL, "serializable": True})[1]["count"], "1")
         self.assertEqual(alone.ask("GET", "/health").status, 503)
         for node in others:
             node.start()
         cluster.wait_ready()
-        self.assertEqual(ask(alone, "/kv/range", ALL)[1]["count"], "1")
+        self.assertEqual(post(alone, "/kv/range", ALL)[1]["count"], "1")
 
     def is_closed(self, node):
         try:
-            status, answer = ask(node, "/kv/put", {"key": "Yg=="})
+            status, response = post(node, "/kv/put", {"key": "Yg=="})
         except http.client.RemoteDisconnected:
             return True
-        self.assertEqual((status, answer["code"], answer["error"]), (503, 14, "etcdserver: no leader"))
+        self.assertEqual((status, response["code"], response["error"]), (503, 14, "etcdserver: no leader"))
         return False
 
-    def test_a_node_that_began_with_a_snapshot_knows_the_same_past(self):
+    def test_node_started_from_a_snapshot_has_the_same_history(self):
         cluster = self.gateway(extra=["--snapshot-entries", "50"])
-        away = cluster.followers()[0]
-        away.kill()
-        left = [node for node in cluster.nodes if node is not away]
+        lagging = cluster.followers()[0]
+        lagging.kill()
+        left = [node for node in cluster.nodes if node is not lagging]
         for number in range(300):
-            ask(left[number % 2], "/kv/put", {"key": "YQ==" if number % 3 else "Yg==", "value": "MTIz"})
+            post(left[number % 2], "/kv/put", {"key": "YQ==" if number % 3 else "Yg==", "value": "MTIz"})
         wait_for(lambda: all(node.status()["first_index"] > 100 for node in left), "the log is cut")
-        away.start()
+        lagging.start()
         cluster.wait_ready()
         cluster.wait_equal()
         for old in (2, 100, 250):
-            answers = [ask(node, "/kv/range", {**ALL, "revision": old, "serializable": True})[1]["kvs"] for node in cluster.nodes]
-            self.assertEqual(answers[0], answers[1])
-            self.assertEqual(answers[0], answers[2])
+            responses = [post(node, "/kv/range", {**ALL, "revision": old, "serializable": True})[1]["kvs"] for node in cluster.nodes]
+            self.assertEqual(responses[0], responses[1])
+            self.assertEqual(responses[0], responses[2])
         watches = [Watch(node, {"create_request": {**ALL, "start_revision": 2, "prev_kv": True}}) for node in cluster.nodes]
         wait_for(lambda: all(len(watch.events()) == 300 for watch in watches), "all tell all events")
         self.assertEqual(watches[0].events(), watches[1].events())
@@ -116,18 +116,18 @@ class FaultsTest(ClusterTest):
         for watch in watches:
             watch.close()
 
-    def test_a_restored_cluster_goes_on_far_above_the_old_revisions(self):
+    def test_restored_cluster_continues_far_above_the_old_revisions(self):
         old = self.gateway(1)
-        before = revision(ask(old.nodes[0], "/kv/put", {"key": "YQ=="}))
+        before = revision(post(old.nodes[0], "/kv/put", {"key": "YQ=="}))
         path = os.path.join(old.directory, "backup")
         with open(path, "wb") as file:
             file.write(old.nodes[0].ask("GET", "/v1/snapshot").body)
         old.nodes[0].kill()
         restored = self.cluster(1, extra=["--machine", "etcd", "--restore", path]).start().nodes[0]
-        told = revision(ask(restored, "/maintenance/status", {}))  # Some clients read at this revision, and watch from the next.
-        answer = ask(restored, "/kv/range", {**ALL, "serializable": True, "revision": told})
-        self.assertEqual((revision(answer), told), (before + 10 ** 9, before + 10 ** 9))
-        self.assertEqual(answer[1]["kvs"][0]["mod_revision"], str(before))
+        reported = revision(post(restored, "/maintenance/status", {}))  # Some clients read at this revision, and watch from the next.
+        response = post(restored, "/kv/range", {**ALL, "serializable": True, "revision": reported})
+        self.assertEqual((revision(response), reported), (before + 10 ** 9, before + 10 ** 9))
+        self.assertEqual(response[1]["kvs"][0]["mod_revision"], str(before))
         watch = Watch(restored, {"create_request": {**ALL, "start_revision": before + 1}})
         wait_for(lambda: watch.ended, "the watch is closed")
         self.assertEqual(watch.messages[1]["result"]["compact_revision"], str(before + 10 ** 9))

@@ -1,4 +1,4 @@
-"""Two PostgreSQL servers that Patroni keeps available, with their places in raftd; a writer, and a watchman who counts primaries."""
+"""Two PostgreSQL servers under Patroni with raftd as its DCS, a writer, and a monitor that counts primaries."""
 
 import glob
 import http.client
@@ -12,7 +12,7 @@ import time
 
 from harness import free_ports, wait_for
 
-TTL = 20  # The least that Patroni takes.
+TTL = 20  # The minimum that Patroni accepts.
 LOOP = 3
 PATRONI = os.environ.get("PATRONI", "/usr/bin/patroni")  # Another version can be tried.
 
@@ -43,7 +43,7 @@ watchdog: {{mode: off}}
 
 
 def programs():
-    """The folder of PostgreSQL's programs."""
+    """Returns the directory of PostgreSQL's programs."""
     return sorted(glob.glob("/usr/lib/postgresql/*/bin"))[-1]
 
 
@@ -66,15 +66,15 @@ class Server:
             os.chown(self.directory, self.user.pw_uid, self.user.pw_gid)
 
     def start(self):
-        who = {} if self.user is None else {"user": self.user.pw_uid, "group": self.user.pw_gid, "extra_groups": []}
+        run_as = {} if self.user is None else {"user": self.user.pw_uid, "group": self.user.pw_gid, "extra_groups": []}
         with open(self.log_path, "ab") as log:
             self.process = subprocess.Popen([PATRONI, os.path.join(self.directory, "patroni.yml")], stdin=subprocess.DEVNULL,
                                             stdout=log, stderr=log, cwd=self.directory, start_new_session=True,
-                                            env={"PATH": "/usr/bin:/bin", "HOME": self.directory, "LC_ALL": "C.UTF-8"}, **who)
+                                            env={"PATH": "/usr/bin:/bin", "HOME": self.directory, "LC_ALL": "C.UTF-8"}, **run_as)
         return self
 
     def kill(self):
-        """Patroni and PostgreSQL die at once, as with their machine."""
+        """Kills Patroni and PostgreSQL at once, as a host failure would."""
         with open(os.path.join(self.directory, "data", "postmaster.pid"), encoding="ascii") as file:
             postmaster = int(file.readline())
         os.kill(self.process.pid, signal.SIGKILL)
@@ -91,23 +91,23 @@ class Server:
                 self.kill()
             self.process = None
 
-    def look(self, path, method="GET", body=None):
+    def request(self, path, method="GET", body=None):
         connection = http.client.HTTPConnection("127.0.0.1", self.rest, timeout=10)
         try:
             connection.request(method, path, body)
-            answer = connection.getresponse()
-            return answer.status, answer.read()
+            response = connection.getresponse()
+            return response.status, response.read()
         finally:
             connection.close()
 
     def is_primary(self):
         try:
-            return self.look("/primary")[0] == 200
+            return self.request("/primary")[0] == 200
         except (OSError, http.client.HTTPException):
             return False
 
     def status(self):
-        return json.loads(self.look("/patroni")[1])
+        return json.loads(self.request("/patroni")[1])
 
     def log(self):
         with open(self.log_path, encoding="utf-8", errors="replace") as file:
@@ -115,7 +115,7 @@ class Server:
 
 
 def sql(servers, text, seconds=10):
-    """Runs it on whichever is the primary; answers what it prints, None when it fails."""
+    """Runs a statement on the primary. Returns its output, or None if it fails."""
     where = f"host={','.join('127.0.0.1' for _ in servers)} port={','.join(str(server.port) for server in servers)} " \
             "user=postgres dbname=postgres target_session_attrs=read-write connect_timeout=2"
     try:
@@ -131,47 +131,47 @@ class Writer(threading.Thread):
 
     def __init__(self, servers):
         super().__init__(daemon=True)
-        self.servers, self.acknowledged, self.over = servers, [], threading.Event()
+        self.servers, self.acknowledged, self.stopping = servers, [], threading.Event()
         self.start()
 
     def run(self):
         number = 0
-        while not self.over.is_set():
+        while not self.stopping.is_set():
             number += 1
             if sql(self.servers, f"insert into rows values ({number})") is not None:
                 self.acknowledged.append(number)
             time.sleep(0.05)
 
     def stop(self):
-        self.over.set()
+        self.stopping.set()
         self.join()
 
 
-class Watchman(threading.Thread):
-    """Looks again and again who is the primary, and whether there are two."""
+class PrimaryMonitor(threading.Thread):
+    """Polls both servers. Records each change of the primary, and each moment with two primaries."""
 
     def __init__(self, servers):
         super().__init__(daemon=True)
-        self.servers, self.seen, self.two, self.over = servers, [], [], threading.Event()
+        self.servers, self.seen, self.overlaps, self.stopping = servers, [], [], threading.Event()
         self.start()
 
     def run(self):
-        while not self.over.is_set():
+        while not self.stopping.is_set():
             first, second = (server.is_primary() for server in self.servers)
-            if first and second and self.servers[0].is_primary():  # Still: so they were at the same time.
-                self.two.append(time.monotonic())
+            if first and second and self.servers[0].is_primary():  # Checked again, to prove an overlap.
+                self.overlaps.append(time.monotonic())
             name = self.servers[0].name if first else self.servers[1].name if second else None
             if not self.seen or self.seen[-1] != name:
                 self.seen.append(name)
             time.sleep(0.1)
 
     def stop(self):
-        self.over.set()
+        self.stopping.set()
         self.join()
 
 
 def primary(servers, seconds=60):
-    """The one that leads, when one does."""
+    """Waits until exactly one server is the primary, and returns it."""
     def find():
         leaders = [server for server in servers if server.process is not None and server.is_primary()]
         return leaders[0] if len(leaders) == 1 else None
@@ -179,5 +179,5 @@ def primary(servers, seconds=60):
 
 
 def wait_synchronous(replica, seconds=60):
-    """It has all there is, and all agree that it may take over."""
-    wait_for(lambda: replica.look("/synchronous")[0] == 200, f"{replica.name} is the synchronous replica", seconds)
+    """Waits until the replica is the synchronous standby, and so may take over."""
+    wait_for(lambda: replica.request("/synchronous")[0] == 200, f"{replica.name} is the synchronous replica", seconds)

@@ -11,11 +11,11 @@ import unittest
 import comparison  # noqa: F401  (finds the harness)
 import harness
 from harness import ROOT, ClusterTest, wait_for
-from pair import LOOP, TTL, Server, Watchman, Writer, primary, sql, wait_synchronous
+from pair import LOOP, TTL, Server, PrimaryMonitor, Writer, primary, sql, wait_synchronous
 
 
 class Load(harness.Writer):
-    """Others who use the same raftd, as fast as it answers."""
+    """Background load on the same raftd, at full speed."""
 
     def command(self, key, number):
         return {"put": {"key": "bG9hZA==", "value": "MTIzNDU2Nzg="}}
@@ -43,12 +43,12 @@ class PatroniTest(ClusterTest):
         two.start()
         wait_synchronous(two)
         self.assertIsNotNone(sql(self.servers, "create table rows (number integer primary key)"))
-        watchman, writer = Watchman(self.servers), Writer(self.servers)
+        monitor, writer = PrimaryMonitor(self.servers), Writer(self.servers)
 
         self.restart_all_nodes(cluster)
-        self.assertEqual(watchman.seen, ["one"], "one stayed the primary all the time")
+        self.assertEqual(monitor.seen, ["one"], "one stayed the primary all the time")
 
-        status, text = one.look("/switchover", "POST", json.dumps({"leader": "one", "candidate": "two"}))
+        status, text = one.request("/switchover", "POST", json.dumps({"leader": "one", "candidate": "two"}))
         self.assertEqual(status, 200, text)
         wait_for(two.is_primary, "two is the primary")
         wait_synchronous(one)
@@ -61,12 +61,12 @@ class PatroniTest(ClusterTest):
         wait_synchronous(two)
 
         writer.stop()
-        watchman.stop()
-        self.assertEqual(watchman.two, [], "never were there two primaries")
-        self.assertEqual([name for name in watchman.seen if name], ["one", "two", "one"])
-        there = {int(line) for line in wait_for(lambda: sql(self.servers, "select number from rows"), "rows are read").split()}
+        monitor.stop()
+        self.assertEqual(monitor.overlaps, [], "never were there two primaries")
+        self.assertEqual([name for name in monitor.seen if name], ["one", "two", "one"])
+        stored = {int(line) for line in wait_for(lambda: sql(self.servers, "select number from rows"), "rows are read").split()}
         self.assertGreater(len(writer.acknowledged), 50)
-        self.assertEqual([number for number in writer.acknowledged if number not in there], [], "what was acknowledged is there")
+        self.assertEqual([number for number in writer.acknowledged if number not in stored], [], "what was acknowledged is there")
 
     def test_with_certificates_and_a_password(self):
         cluster = self.cluster(1, extra=["--machine", "etcd"], urls=lambda ports: [f"https://localhost:{ports[0]}"])
@@ -88,16 +88,16 @@ class PatroniTest(ClusterTest):
         cluster = self.cluster(3, heartbeat="100ms", election="1s", extra=["--machine", "etcd"]).start()
         self.servers = [Server("one", cluster.directory, [f"127.0.0.1:{node.port}" for node in cluster.nodes]).start()]
         primary(self.servers)
-        first = self.asked_next(cluster.nodes)
+        first = self.wait_for_renewal(cluster.nodes)
         others = [node for node in cluster.nodes if node is not first]
         self.assertEqual(others[0].ask("DELETE", f"/v1/members/{first.number}").status, 200)
         for _ in range(3):
-            self.asked_next(others)
+            self.wait_for_renewal(others)
             self.assertTrue(self.servers[0].is_primary())
         self.assertNotIn("demot", self.servers[0].log())
 
-    def asked_next(self, nodes):
-        """The node that renews Patroni's lease next."""
+    def wait_for_renewal(self, nodes):
+        """Waits for Patroni's next lease renewal, and returns the node that served it."""
         def renewals(node):
             return re.search(r'requests_total{route="propose",status="2xx"} (\d+)', node.ask("GET", "/metrics").body.decode())[1]
         before = [renewals(node) for node in nodes]
@@ -105,7 +105,7 @@ class PatroniTest(ClusterTest):
                         "Patroni renews its lease", 2 * LOOP + 10)
 
     def restart_all_nodes(self, cluster):
-        """Under load raftd's leader dies, then each node is restarted in turn."""
+        """Kills raftd's leader and then restarts each node in turn, all under load."""
         load = [Load(node, "load") for node in cluster.nodes]
         for each in load:
             each.start()

@@ -1,4 +1,4 @@
-"""CoreDNS, Traefik and Vault on three raftd by gRPC, unmodified. What they follow and keep stays when the leader is killed."""
+"""Unmodified CoreDNS, Traefik and Vault against three raftd nodes over gRPC. Their watches and data survive the leader's death."""
 
 import base64
 import json
@@ -12,7 +12,7 @@ import comparison  # noqa: F401  (finds the harness)
 from harness import ROOT, ClusterTest, Node, free_ports, wait_for
 
 PACKAGES = ["coredns=1.8", "traefik=3.7", "vault=2.0"]
-FOLDER = ""  # Where they are.
+FOLDER = ""  # The directory of the fetched programs.
 
 
 def setUpModule():
@@ -23,18 +23,18 @@ def setUpModule():
     FOLDER = found.stdout.strip()
 
 
-def look_up(port, name):
-    """The address that a DNS server has for a name, or None."""
-    question = b"".join(bytes([len(part)]) + part.encode() for part in name.split(".")) + b"\0" + struct.pack(">2H", 1, 1)
+def resolve(port, name):
+    """Returns the address of `name` from the DNS server on `port`, or None."""
+    query = b"".join(bytes([len(part)]) + part.encode() for part in name.split(".")) + b"\0" + struct.pack(">2H", 1, 1)
     with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as client:
         client.settimeout(5)
         client.connect(("127.0.0.1", port))
         try:
-            client.send(struct.pack(">6H", 7, 0, 1, 0, 0, 0) + question)
-            answer = client.recv(512)
+            client.send(struct.pack(">6H", 7, 0, 1, 0, 0, 0) + query)
+            response = client.recv(512)
         except OSError:
             return None  # It does not listen yet.
-    return socket.inet_ntoa(answer[-4:]) if struct.unpack(">H", answer[6:8])[0] else None
+    return socket.inet_ntoa(response[-4:]) if struct.unpack(">H", response[6:8])[0] else None
 
 
 class ProgramsTest(ClusterTest):
@@ -52,8 +52,8 @@ class ProgramsTest(ClusterTest):
                 program.kill()
         super().end(cluster)
 
-    def begin(self, name, *arguments, **settings):
-        """A program of theirs, whose files are beside those of the nodes."""
+    def start_program(self, name, *arguments, **settings):
+        """Starts a program. Its configuration files are written to the cluster's directory."""
         for file, text in settings.items():
             with open(os.path.join(self.nodes.directory, file), "w", encoding="utf-8") as out:
                 out.write(text)
@@ -69,7 +69,7 @@ class ProgramsTest(ClusterTest):
     def test_coredns_serves_names(self):
         port = free_ports(1)[0]
         self.put("/skydns/local/site/shop", '{"host":"10.0.0.1"}')
-        self.begin("coredns", "-conf", "Corefile", Corefile=f"""
+        self.start_program("coredns", "-conf", "Corefile", Corefile=f"""
             site.local:{port} {{
                 bind 127.0.0.1
                 etcd {{
@@ -77,10 +77,10 @@ class ProgramsTest(ClusterTest):
                     endpoint {' '.join(f'http://{host}' for host in self.endpoints)}
                 }}
             }}""")
-        wait_for(lambda: look_up(port, "shop.site.local") == "10.0.0.1", "CoreDNS knows the name")
+        wait_for(lambda: resolve(port, "shop.site.local") == "10.0.0.1", "CoreDNS knows the name")
         self.nodes.leader().kill()
         self.put("/skydns/local/site/shop", '{"host":"10.0.0.2"}')
-        wait_for(lambda: look_up(port, "shop.site.local") == "10.0.0.2", "CoreDNS knows the new address")
+        wait_for(lambda: resolve(port, "shop.site.local") == "10.0.0.2", "CoreDNS knows the new address")
 
     def test_traefik_follows_its_routes(self):
         port = free_ports(1)[0]
@@ -94,7 +94,7 @@ class ProgramsTest(ClusterTest):
         self.put("traefik/http/routers/health/rule", "Path(`/healthz`)")
         self.put("traefik/http/routers/health/service", "raftd")
         self.put("traefik/http/services/raftd/loadbalancer/servers/0/url", f"http://127.0.0.1:{self.nodes.followers()[0].port}")
-        self.begin("traefik", "--configFile=traefik.json", **{"traefik.json": json.dumps({
+        self.start_program("traefik", "--configFile=traefik.json", **{"traefik.json": json.dumps({
             "global": {"checkNewVersion": False, "sendAnonymousUsage": False}, "entryPoints": {"web": {"address": f"127.0.0.1:{port}"}},
             "providers": {"etcd": {"endpoints": self.endpoints}}})})
         wait_for(lambda: status("/healthz") == 200, "Traefik has the route")
@@ -104,7 +104,7 @@ class ProgramsTest(ClusterTest):
 
     def test_vault_keeps_secrets_and_its_leadership(self):
         def vault(port, cluster_port):
-            program = self.begin("vault", "server", f"-config={port}.json", **{f"{port}.json": json.dumps({
+            program = self.start_program("vault", "server", f"-config={port}.json", **{f"{port}.json": json.dumps({
                 "storage": {"etcd": {"address": ",".join(f"http://{host}" for host in self.endpoints), "ha_enabled": "true"}},
                 "listener": {"tcp": {"address": f"127.0.0.1:{port}", "tls_disable": True}},
                 "disable_mlock": True, "api_addr": f"http://127.0.0.1:{port}", "cluster_addr": f"http://127.0.0.1:{cluster_port}"})})
@@ -113,7 +113,7 @@ class ProgramsTest(ClusterTest):
             return program
 
         def health(program):
-            """429: it waits to take over; 501: it is empty; 503: it is sealed."""
+            """Returns Vault's health status: 429 for standby, 501 if uninitialised, 503 if sealed."""
             try:
                 return program.ask("GET", "/v1/sys/health").status
             except OSError:

@@ -1,4 +1,4 @@
-"""Random requests, drawn from a seed, to etcd and to raftd: GATEWAY_SEEDS=N of them, GATEWAY_SEED the first."""
+"""Sends random requests to etcd and raftd. GATEWAY_SEEDS is the number of seeds, and GATEWAY_SEED the first one."""
 
 import base64
 import json
@@ -6,7 +6,7 @@ import os
 import random
 import unittest
 
-from comparison import Both, Watch, wait_for
+from comparison import Comparison, Watch, wait_for
 
 KEYS = [b"a", b"a\x00", b"aa", b"ab", b"b", b"ba", b"c", b"\x00", b"\xff", b"\xff\xff", b"k/1", b"k/2", b"k/3", b"k0"]
 ENDS = [b"", b"\x00", b"b", b"a", b"c", b"k0", b"k/2", b"\xff", b"aa"]
@@ -19,8 +19,8 @@ def text(data):
     return base64.b64encode(data).decode()
 
 
-class Draw:
-    """Requests of one seed. Names and numbers are written in all the ways that are allowed."""
+class RequestGenerator:
+    """Generates the requests of one seed, with names and numbers in every allowed spelling."""
 
     def __init__(self, seed):
         self.random = random.Random(seed)
@@ -33,10 +33,11 @@ class Draw:
         return value if self.maybe(0.5) else str(value)
 
     def near(self):
+        """Returns a revision close to the current one."""
         return self.number(max(0, self.revision + self.random.randint(-8, 2)))
 
     def spell(self, body):
-        """Some members in camelCase."""
+        """Sometimes converts the member names to camelCase."""
         if not self.maybe(0.2):
             return body
         return {name.split("_")[0] + "".join(part.capitalize() for part in name.split("_")[1:]): value for name, value in body.items()}
@@ -114,8 +115,8 @@ class Draw:
                 body[branch] = [self.operation(depth) for _ in range(self.random.choice([0, 1, 1, 2, 3, 4]))]
         return body
 
-    def survivable(self):
-        """A transaction that does not end etcd: one that deletes all keys from one on, and then wants to keep the value of one, does."""
+    def safe_txn(self):
+        """Returns a transaction that does not crash etcd, as an open-ended delete followed by a put with ignore_value does."""
         while True:
             body = self.txn()
             written = json.dumps(body)
@@ -125,45 +126,45 @@ class Draw:
     def request(self):
         lease = {"ID": self.number(self.random.choice(LEASES))}
         return self.random.choices([
-            ("/v3/kv/range", self.range()), ("/v3/kv/put", self.put()), ("/v3/kv/deleterange", self.delete()), ("/v3/kv/txn", self.survivable()),
+            ("/v3/kv/range", self.range()), ("/v3/kv/put", self.put()), ("/v3/kv/deleterange", self.delete()), ("/v3/kv/txn", self.safe_txn()),
             ("/v3/lease/grant", {"TTL": self.number(self.random.randint(600, 900)), **lease}),
             (self.random.choice(["/v3/lease/revoke", "/v3/kv/lease/revoke"]), lease), ("/v3/lease/keepalive", lease),
             (self.random.choice(["/v3/lease/timetolive", "/v3/kv/lease/timetolive"]), {**lease, "keys": True}),
             ("/v3/kv/compaction", {"revision": self.near()})], [20, 25, 8, 30, 6, 2, 2, 3, 0.7])[0]
 
 
-def tidy(answer):
-    """Beside names: seconds that may have passed, and the order of a lease's keys, which etcd draws."""
-    if isinstance(answer, dict):
-        answer = {name: tidy(member) for name, member in answer.items() if name not in ("cluster_id", "member_id", "raft_term")}
-        if "grantedTTL" in answer:
-            answer.pop("TTL", None)
-            answer["keys"] = sorted(answer.get("keys", []))
-    elif isinstance(answer, list):
-        answer = [tidy(element) for element in answer]
-    return answer
+def normalize(response):
+    """Removes what may differ: IDs, the remaining TTL, and the order of a lease's keys, which is random in etcd."""
+    if isinstance(response, dict):
+        response = {name: normalize(member) for name, member in response.items() if name not in ("cluster_id", "member_id", "raft_term")}
+        if "grantedTTL" in response:
+            response.pop("TTL", None)
+            response["keys"] = sorted(response.get("keys", []))
+    elif isinstance(response, list):
+        response = [normalize(element) for element in response]
+    return response
 
 
 class RandomTest(unittest.TestCase):
-    def test_random_requests_get_the_same_answers(self):
+    def test_random_requests_get_the_same_responses(self):
         first, count = int(os.environ.get("GATEWAY_SEED", "1")), int(os.environ.get("GATEWAY_SEEDS", "4"))
         for seed in range(first, first + count):
             with self.subTest(seed=seed):
-                both = Both()
+                comparison = Comparison()
                 try:
-                    self.run_seed(both, seed, int(os.environ.get("GATEWAY_REQUESTS", "1500")))
+                    self.run_seed(comparison, seed, int(os.environ.get("GATEWAY_REQUESTS", "1500")))
                 finally:
-                    both.close()
+                    comparison.close()
 
-    def run_seed(self, both, seed, count):
-        draw = Draw(seed)
+    def run_seed(self, comparison, seed, count):
+        generator = RequestGenerator(seed)
         watched = {"create_request": {"key": text(b"\x00"), "range_end": text(b"\x00"), "prev_kv": True}}
         narrow = {"create_request": {"key": text(b"a"), "range_end": text(b"b"), "filters": ["NOPUT"]}}
-        watches = [[Watch(node, body) for node in both.nodes] for body in (watched, narrow)]
+        watches = [[Watch(node, body) for node in comparison.nodes] for body in (watched, narrow)]
         for _ in range(count):
-            answer = both.ask(*draw.request(), tidy=tidy)
-            header = answer.get("header") or answer.get("result", {}).get("header") or {}
-            draw.revision = int(header.get("revision", draw.revision))
+            response = comparison.request(*generator.request(), normalize=normalize)
+            header = response.get("header") or response.get("result", {}).get("header") or {}
+            generator.revision = int(header.get("revision", generator.revision))
         for ours, theirs in watches:
             try:
                 wait_for(lambda a=ours, b=theirs: len(a.events()) == len(b.events()), "as many events", 5)

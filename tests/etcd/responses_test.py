@@ -1,10 +1,10 @@
-"""Chosen requests to etcd and to raftd: all that clients send, spelled in the ways that are allowed, and what is wrong in every way."""
+"""Sends hand-picked requests to etcd and raftd: everything that clients send, in every allowed spelling, and invalid requests."""
 
 import json
 import time
 import unittest
 
-from comparison import Both, Watch, wait_for
+from comparison import Comparison, Watch, wait_for
 
 A, B, C, D, NONE = "YQ==", "Yg==", "Yw==", "ZA==", "bm9uZQ=="
 ALL = {"key": "AA==", "range_end": "AA=="}
@@ -60,41 +60,41 @@ REQUESTS = [
 ]
 
 
-class AnswersTest(unittest.TestCase):
+class ResponsesTest(unittest.TestCase):
     def setUp(self):
-        self.both = Both()
-        self.addCleanup(self.both.close)
+        self.comparison = Comparison()
+        self.addCleanup(self.comparison.close)
 
     def test_requests_in_order(self):
         for path, body in REQUESTS:
             with self.subTest(path=path, body=body):
-                self.both.ask(path, body)
+                self.comparison.request(path, body)
 
     def test_methods(self):
         for path in ("/v3/kv/range", "/v3/cluster/member/list"):
-            self.both.ask(path, None, "GET")
-        self.both.ask("/health", None, "GET")
-        version = self.both.nodes[0].ask("GET", "/version", "{}").json()
+            self.comparison.request(path, None, "GET")
+        self.comparison.request("/health", None, "GET")
+        version = self.comparison.nodes[0].ask("GET", "/version", "{}").json()
         self.assertEqual(version, {"etcdserver": "3.5.24", "etcdcluster": "3.5.24"})
 
     def test_one_body_renews_several_leases(self):
         for number in (31, 32):
-            self.both.ask("/v3/lease/grant", {"TTL": 60, "ID": number})
+            self.comparison.request("/v3/lease/grant", {"TTL": 60, "ID": number})
         for body, count in [('{"ID":31}{"ID":"32"}', 2), ('{"ID":31}\n{"ID":999}\n{"ID":32}\n', 3), ('{"ID":31}{"ID":"x"}{"ID":32}', 1)]:
-            answers = [client.ask("POST", "/v3/lease/keepalive", body).body.splitlines() for client in self.both.clients]
-            self.assertEqual(*(self.both.tidy([json.loads(line) for line in lines]) for lines in answers))
-            self.assertEqual(len(answers[0]), count)
+            responses = [client.ask("POST", "/v3/lease/keepalive", body).body.splitlines() for client in self.comparison.clients]
+            self.assertEqual(*(self.comparison.normalize([json.loads(line) for line in lines]) for lines in responses))
+            self.assertEqual(len(responses[0]), count)
 
     def messages(self, body, then=(), count=1):
-        """What a watch is told by both, while these requests are made."""
-        watches = [Watch(node, body) for node in self.both.nodes]
+        """Opens a watch on both servers, sends the requests in `then`, and asserts equal messages. Returns the watches."""
+        watches = [Watch(node, body) for node in self.comparison.nodes]
         for watch in watches:
             wait_for(lambda watch=watch: watch.messages, "the watch has begun")
         for path, request in then:
-            self.both.ask(path, request)
+            self.comparison.request(path, request)
         for watch in watches:
             wait_for(lambda watch=watch: len(watch.messages) >= count, f"{count} messages")
-        found = [self.both.tidy(watch.messages) for watch in watches]
+        found = [self.comparison.normalize(watch.messages) for watch in watches]
         self.assertEqual(*found)
         return watches
 
@@ -112,9 +112,9 @@ class AnswersTest(unittest.TestCase):
         self.end(self.messages({"create_request": {**scope, "filters": ["NOPUT"]}}, put, 2))
         self.end(self.messages({"createRequest": {**scope, "filters": [1]}}, put, 4))
         self.end(self.messages({"create_request": {**scope, "start_revision": "99999"}}, put))
-        revision = int(self.both.ask("/v3/kv/range", ALL)["header"]["revision"])
+        revision = int(self.comparison.request("/v3/kv/range", ALL)["header"]["revision"])
         self.end(self.messages({"create_request": {**scope, "start_revision": str(revision - 4)}}, (), 2))
-        self.both.ask("/v3/kv/compaction", {"revision": revision})
+        self.comparison.request("/v3/kv/compaction", {"revision": revision})
         self.end(self.messages({"create_request": {**scope, "start_revision": revision}}, (), 2))
         self.end(self.messages({"create_request": {"key": B, "range_end": A}}))
         watches = self.messages({"create_request": {**scope, "start_revision": revision - 1}}, (), 2)
@@ -123,11 +123,11 @@ class AnswersTest(unittest.TestCase):
 
     def test_a_lease_ends_for_watches_too(self):
         began = time.monotonic()
-        self.both.ask("/v3/lease/grant", {"TTL": 2, "ID": 21})
-        self.both.ask("/v3/kv/put", {"key": "bGVhc2U=", "lease": 21})
+        self.comparison.request("/v3/lease/grant", {"TTL": 2, "ID": 21})
+        self.comparison.request("/v3/kv/put", {"key": "bGVhc2U=", "lease": 21})
         self.end(self.messages({"create_request": {"key": "bGVhc2U="}}, (), 2))
         self.assertGreater(time.monotonic() - began, 1.9)
-        self.both.ask("/v3/lease/keepalive", {"ID": 21})
+        self.comparison.request("/v3/lease/keepalive", {"ID": 21})
 
 
 if __name__ == "__main__":

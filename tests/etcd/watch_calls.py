@@ -1,5 +1,5 @@
-"""Watches by gRPC, drawn from a seed, to two servers that must say the same: watch_calls.py SEED STEPS PORT PORT. Runs with Debian's own Python,
-whose grpcio is neither Go's HTTP/2 nor ours."""
+"""Sends random gRPC watches to two servers, which must respond alike: watch_calls.py SEED STEPS PORT PORT. Runs with Debian's own
+Python, whose grpcio has an HTTP/2 implementation that is independent of Go's and raftd's."""
 
 import queue
 import random
@@ -12,10 +12,10 @@ import grpc
 KEYS = [b"a", b"ab", b"b", b"c", b"d/1"]
 STREAMS = 2
 COMPACTED = 5
-SECONDS = 10  # etcd looks every 100 ms for watches that begin in the past.
+SECONDS = 10  # etcd serves watches that start in the past only every 100 ms.
 
 
-def number(value):
+def varint(value):
     out = bytearray()
     while value > 127:
         out.append(value & 127 | 128)
@@ -23,15 +23,15 @@ def number(value):
     return bytes([*out, value])
 
 
-def field(place, value):
-    """Of a message: a number, or bytes. What is 0 or empty is left out."""
+def field(field_number, value):
+    """Encodes a protobuf field: a varint or bytes. Omits a zero or empty value."""
     if isinstance(value, int):
-        return number(place << 3) + number(value) if value else b""
-    return number(place << 3 | 2) + number(len(value)) + value if value else b""
+        return varint(field_number << 3) + varint(value) if value else b""
+    return varint(field_number << 3 | 2) + varint(len(value)) + value if value else b""
 
 
 def fields(message):
-    """(place, number or bytes) of each."""
+    """Decodes a protobuf message into a list of (field number, integer or bytes)."""
     found, at = [], 0
 
     def read():
@@ -45,13 +45,13 @@ def fields(message):
                 return value
 
     while at < len(message):
-        place, kind = divmod(read(), 8)
+        field_number, kind = divmod(read(), 8)
         if kind == 0:
-            found.append((place, read()))
+            found.append((field_number, read()))
         else:
             size = read()
             at += size
-            found.append((place, message[at - size:at]))
+            found.append((field_number, message[at - size:at]))
     return found
 
 
@@ -63,12 +63,12 @@ def wait_until(condition, missing):
 
 
 class Stream(threading.Thread):
-    """What its watches were told: {id: [...]}; messages of several revisions count as one each."""
+    """One watch stream. `received` maps each watch ID to its notices and events, regardless of how they were batched."""
 
     def __init__(self, channel):
         super().__init__(daemon=True)
-        self.requests, self.told, self.live, self.end, self.created = queue.Queue(), {}, set(), None, 0
-        self.answers = channel.stream_stream("/etcdserverpb.Watch/Watch")(iter(self.requests.get, None))
+        self.requests, self.received, self.live, self.end, self.created = queue.Queue(), {}, set(), None, 0
+        self.responses = channel.stream_stream("/etcdserverpb.Watch/Watch")(iter(self.requests.get, None))
         self.start()
 
     def create(self, watch):
@@ -78,21 +78,21 @@ class Stream(threading.Thread):
 
     def run(self):
         try:
-            for answer in self.answers:
-                self.hear(fields(answer))
+            for response in self.responses:
+                self.record(fields(response))
             self.end = "ended"
         except grpc.RpcError as error:
             self.end = str(error.code())
 
-    def hear(self, answer):
-        message = dict(answer)
-        watch = self.told.setdefault(message.get(2, 0), [])
+    def record(self, response):
+        message = dict(response)
+        watch = self.received.setdefault(message.get(2, 0), [])
         if 3 in message and 4 not in message:
             self.live.add(message.get(2, 0))
         elif 4 in message:
             self.live.discard(message.get(2, 0))
-        watch += [("told", place, value) for place, value in answer if place in (3, 4, 5, 6)]
-        events = [fields(event) for place, event in answer if place == 11]
+        watch += [("told", field_number, value) for field_number, value in response if field_number in (3, 4, 5, 6)]
+        events = [fields(event) for field_number, event in response if field_number == 11]
         watch += [tuple(value if isinstance(value, int) else tuple(fields(value)) for _, value in event) for event in events]
         self.created += 3 in message
 
@@ -103,7 +103,7 @@ class Server:
         self.streams = [Stream(self.channel) for _ in range(STREAMS)]
 
     def call(self, method, message):
-        """The code, and the revision."""
+        """Calls a KV method. Returns the status code and the revision."""
         try:
             return "OK", dict(fields(dict(fields(self.channel.unary_unary("/etcdserverpb.KV/" + method)(message, timeout=SECONDS)))[1]))[3]
         except grpc.RpcError as error:
@@ -113,14 +113,14 @@ class Server:
 def draw_watch(draw, stream, revision):
     begin = draw.choice([0, 0, 0, COMPACTED - 1, revision, revision + 1, max(COMPACTED, revision - 3)])
     wanted = draw.choice([0, 0, 0, 1, 2, 50])
-    if begin == COMPACTED - 1 or wanted not in stream.live and wanted in stream.told:
-        wanted = 0  # What becomes of the number of a watch that is told so differs between versions of etcd.
+    if begin == COMPACTED - 1 or wanted not in stream.live and wanted in stream.received:
+        wanted = 0  # Versions of etcd differ in whether the ID of a cancelled watch can be reused.
     return (field(1, draw.choice([*KEYS, b"\0"])) + field(2, draw.choice([b"", b"", b"\0", b"a", b"c"])) + field(3, begin)
             + field(5, draw.choice([0, 0, 1])) + field(6, draw.choice([0, 1])) + field(7, wanted) + field(8, draw.choice([0, 1])))
 
 
 def step(draw, servers, revision):
-    """The next revision."""
+    """Performs one random step on both servers. Returns the revision after it."""
     kind = draw.choice(["Put"] * 6 + ["DeleteRange", "DeleteRange", "Txn"] + ["create"] * 3)
     messages = {
         "Put": lambda: field(1, draw.choice(KEYS)) + field(2, b"%d" % revision),
@@ -139,11 +139,11 @@ def step(draw, servers, revision):
     return revision
 
 
-def await_the_same(servers, after):
+def wait_until_equal(servers, after):
     for one, other in zip(*(server.streams for server in servers)):
-        wait_until(lambda: (one.told, one.end) == (other.told, other.end), lambda: f"after {after}: {one.end}, {other.end}: " + str(
-            [(watch, stream.told.get(watch, [])[-3:]) for watch in {*one.told, *other.told} for stream in (one, other)
-             if one.told.get(watch) != other.told.get(watch)]))
+        wait_until(lambda: (one.received, one.end) == (other.received, other.end), lambda: f"after {after}: {one.end}, {other.end}: " + str(
+            [(watch, stream.received.get(watch, [])[-3:]) for watch in {*one.received, *other.received} for stream in (one, other)
+             if one.received.get(watch) != other.received.get(watch)]))
 
 
 def main():
@@ -157,14 +157,14 @@ def main():
     revision += len(KEYS)
     for number_of_step in range(steps):
         revision = step(draw, servers, revision)
-        await_the_same(servers, f"step {number_of_step}")
-    for server in servers:  # Whoever has said all still hears.
+        wait_until_equal(servers, f"step {number_of_step}")
+    for server in servers:  # A half-closed stream still receives events.
         stream = server.streams[0]
         stream.create(field(1, b"last"))
         stream.requests.put(None)
         server.call("Put", field(1, b"last"))
-        wait_until(lambda: "b'last'" in str(stream.told), lambda: f"the last watch heard nothing: {stream.end}")
-    await_the_same(servers, "the last change")
+        wait_until(lambda: "b'last'" in str(stream.received), lambda: f"the last watch heard nothing: {stream.end}")
+    wait_until_equal(servers, "the last change")
     print("both said the same")
 
 

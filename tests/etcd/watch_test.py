@@ -1,23 +1,23 @@
-"""Random watches by gRPC to etcd and to raftd: GATEWAY_SEEDS=N of them, GATEWAY_SEED the first."""
+"""Sends random gRPC watches to etcd and raftd. GATEWAY_SEEDS is the number of seeds, and GATEWAY_SEED the first one."""
 
 import os
 import subprocess
 import unittest
 
-from comparison import Both
+from comparison import Comparison
 
 STEPS = 300
 
 
 class WatchTest(unittest.TestCase):
-    def test_watches_hear_the_same(self):
+    def test_watches_receive_the_same_events(self):
         first = int(os.environ.get("GATEWAY_SEED", "1"))
         for seed in range(first, first + int(os.environ.get("GATEWAY_SEEDS", "3"))):
             with self.subTest(seed=seed):
-                both = Both()
-                self.addCleanup(both.close)
+                comparison = Comparison()
+                self.addCleanup(comparison.close)
                 calls = os.path.join(os.path.dirname(os.path.abspath(__file__)), "watch_calls.py")
-                ports = [str(node.port) for node in both.nodes]
+                ports = [str(node.port) for node in comparison.nodes]
                 done = subprocess.run(["/usr/bin/python3", "-B", calls, str(seed), str(STEPS), *ports], capture_output=True, text=True, timeout=200,
                                       check=False)
                 self.assertEqual((done.returncode, done.stdout), (0, "both said the same\n"), done.stderr)

@@ -1,14 +1,14 @@
-/* The server before a fake node that runs the machine `etcd`. Every answer's header is HEADER(revision). */
-#ifndef RAFTD_TESTS_GATEWAY_H
-#define RAFTD_TESTS_GATEWAY_H
+/* Runs the API on a fake node with the state machine `etcd`. Every response has the header HEADER(revision). */
+#ifndef RAFTD_TESTS_ETCD_GATEWAY_H
+#define RAFTD_TESTS_ETCD_GATEWAY_H
 
 #include "api/etcd/gateway.h"
 #include "server/machine/registry.h"
 #include "tests/support/check_main.h"
 #include "tests/unit/api/harness.h"
 
-#define NAMES            "\"cluster_id\":\"4822678189205111\",\"member_id\":\"1\""
-#define HEADER(revision) "\"header\":{" NAMES ",\"revision\":\"" revision "\",\"raft_term\":\"7\"}"
+#define HEADER_IDS       "\"cluster_id\":\"4822678189205111\",\"member_id\":\"1\""
+#define HEADER(revision) "\"header\":{" HEADER_IDS ",\"revision\":\"" revision "\",\"raft_term\":\"7\"}"
 
 static inline struct harness *gateway_create(void) {
     struct harness *harness = harness_create();
@@ -32,9 +32,9 @@ static inline void gateway_end(struct harness *harness) {
 }
 
 static inline void check_post(struct harness *harness, const char *path, const char *body, unsigned status,
-                              const char *answer) {
+                              const char *expected) {
     struct reply reply = post(harness, path, body);
-    check_reply(&reply, status, answer);
+    check_reply(&reply, status, expected);
 }
 
 #endif

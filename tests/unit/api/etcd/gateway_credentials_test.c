@@ -334,7 +334,7 @@ START_TEST(small_unread_responses_count_with_their_memory) {
 }
 END_TEST
 
-/* Each of these 2-byte requests would add a response that nobody reads. */
+/* Each of these 2-byte requests would add a response that the client never reads. */
 START_TEST(progress_responses_wait_for_the_reader) {
     int client = open_raw();
     send_headers(client, 1, WATCH, "stays");

@@ -4,7 +4,7 @@
 
 #include <string.h>
 
-/* What etcd says of the same texts. */
+/* etcd's error messages for the same texts. */
 static const struct {
     const char *text;
     const char *why;
@@ -35,11 +35,11 @@ static const struct {
     {"[{\"a\":[{}]} 1]", "invalid character '1' after array element"},
 };
 
-START_TEST(where_a_text_stops_being_json_is_told_in_the_words_of_go) {
+START_TEST(syntax_errors_match_go_messages) {
     struct json_span value;
     size_t size;
     char why[PROBLEM_DETAIL_SIZE];
-    ck_assert(!gateway_scan(bad[_i].text, strlen(bad[_i].text), &value, &size, why));
+    ck_assert(!gateway_scan_json(bad[_i].text, strlen(bad[_i].text), &value, &size, why));
     ck_assert_str_eq(why, bad[_i].why);
 }
 END_TEST
@@ -53,11 +53,11 @@ static const struct {
     {"null", "null", 4},
 };
 
-START_TEST(the_first_value_counts) {
+START_TEST(only_the_first_value_is_parsed) {
     struct json_span value;
     size_t size;
     char why[PROBLEM_DETAIL_SIZE];
-    ck_assert(gateway_scan(good[_i].text, strlen(good[_i].text), &value, &size, why));
+    ck_assert(gateway_scan_json(good[_i].text, strlen(good[_i].text), &value, &size, why));
     ck_assert_uint_eq(value.size, strlen(good[_i].value));
     ck_assert_mem_eq(value.data, good[_i].value, value.size);
     ck_assert_uint_eq(size, good[_i].size);
@@ -65,9 +65,8 @@ START_TEST(the_first_value_counts) {
 END_TEST
 
 static void add_tests(TCase *tcase) {
-    tcase_add_loop_test(tcase, where_a_text_stops_being_json_is_told_in_the_words_of_go, 0,
-                        (int)(sizeof bad / sizeof bad[0]));
-    tcase_add_loop_test(tcase, the_first_value_counts, 0, (int)(sizeof good / sizeof good[0]));
+    tcase_add_loop_test(tcase, syntax_errors_match_go_messages, 0, (int)(sizeof bad / sizeof bad[0]));
+    tcase_add_loop_test(tcase, only_the_first_value_is_parsed, 0, (int)(sizeof good / sizeof good[0]));
 }
 
 CHECK_MAIN(add_tests)

@@ -7,8 +7,8 @@
 #define LINE(members)     "{\"result\":{" HEADER("1") members "}}\n"
 #define ERROR(text, code) "{\"error\":\"" text "\",\"message\":\"" text "\",\"code\":" code "}"
 
-static void keep_alive(struct harness *harness, const char *body, unsigned status, const char *answer) {
-    check_post(harness, "/v3/lease/keepalive", body, status, answer);
+static void keep_alive(struct harness *harness, const char *body, unsigned status, const char *expected) {
+    check_post(harness, "/v3/lease/keepalive", body, status, expected);
 }
 
 START_TEST(each_message_is_a_command_and_all_are_proposed_together) {
@@ -28,7 +28,7 @@ END_TEST
 static const struct {
     const char *body;
     unsigned status;
-    const char *answer;
+    const char *expected;
 } endings[] = {
     {"", 200, ""},
     {" \n", 200, ""},
@@ -39,9 +39,9 @@ static const struct {
     {"{\"ID\":8}{\"ID\"", 200, LINE(",\"ID\":\"8\"")},
 };
 
-START_TEST(the_stream_ends_at_what_is_wrong) {
+START_TEST(stream_ends_at_a_malformed_message) {
     struct harness *harness = gateway_begin();
-    keep_alive(harness, endings[_i].body, endings[_i].status, endings[_i].answer);
+    keep_alive(harness, endings[_i].body, endings[_i].status, endings[_i].expected);
     gateway_end(harness);
 }
 END_TEST
@@ -50,7 +50,7 @@ END_TEST
     "{\"error\":{\"grpc_code\":" code ",\"code\":" code ",\"http_code\":" http ",\"message\":\"etcdserver: " text          \
     "\",\"http_status\":\"" phrase "\"}}"
 
-START_TEST(what_was_not_renewed_is_told_behind_what_was) {
+START_TEST(failed_renewal_is_reported_after_the_successful_ones) {
     struct harness *harness = gateway_begin();
     keep_alive(harness, "{\"ID\":8}", 200, LINE(",\"ID\":\"8\""));
     harness->node->result = "{\"header\":{\"revision\":\"1\"},\"ID\":\"8\"}";
@@ -68,7 +68,7 @@ START_TEST(what_was_not_renewed_is_told_behind_what_was) {
 }
 END_TEST
 
-START_TEST(there_may_be_many_but_not_any_number) {
+START_TEST(renewals_per_request_are_limited) {
     struct harness *harness = gateway_create();
     harness->options.command_bytes_max = 3 * API_NDJSON_LINES_MAX;
     harness_start(harness);
@@ -89,9 +89,9 @@ END_TEST
 
 static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, each_message_is_a_command_and_all_are_proposed_together);
-    tcase_add_loop_test(tcase, the_stream_ends_at_what_is_wrong, 0, (int)(sizeof endings / sizeof endings[0]));
-    tcase_add_test(tcase, what_was_not_renewed_is_told_behind_what_was);
-    tcase_add_test(tcase, there_may_be_many_but_not_any_number);
+    tcase_add_loop_test(tcase, stream_ends_at_a_malformed_message, 0, (int)(sizeof endings / sizeof endings[0]));
+    tcase_add_test(tcase, failed_renewal_is_reported_after_the_successful_ones);
+    tcase_add_test(tcase, renewals_per_request_are_limited);
 }
 
 CHECK_MAIN(add_tests)

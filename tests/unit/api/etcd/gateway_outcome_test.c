@@ -5,7 +5,7 @@
 
 static const struct {
     const char *path;
-    const struct etcd_message *shape; /* NULL: that of `call`. */
+    const struct etcd_message *schema; /* If NULL, the request schema of `call`. */
     enum etcd_call call;
     const char *text;
 } writes[] = {
@@ -41,8 +41,8 @@ static struct call_reply *begin_write(struct caller *caller, size_t row, const c
     const struct node *node = caller->harness->node;
     size_t wanted = node->call_count + requests;
     size_t size;
-    const struct etcd_message *shape = writes[row].shape;
-    char *message = encode(shape != NULL ? shape : etcd_request_shape(writes[row].call), writes[row].text, &size);
+    const struct etcd_message *schema = writes[row].schema;
+    char *message = encode(schema != NULL ? schema : etcd_request_shape(writes[row].call), writes[row].text, &size);
     struct call_reply *reply = caller_begin(caller, writes[row].path, message, size, false, "hasleader", hasleader);
     free(message);
     for (int i = 0; i < 1000 && node->call_count < wanted; i++) {

@@ -1,5 +1,4 @@
-/* etcd's services by gRPC, on loopback sockets. Messages are written here as JSON: the tables of the messages turn them
- * into protobuf, and the answers back. */
+/* etcd's services over gRPC, on loopback sockets. Messages are written as JSON, and converted by rpc.h. */
 #include "tests/unit/api/etcd/rpc.h"
 
 #include "server/machine/etcd/service_request.h"
@@ -9,20 +8,20 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* A whole call of the machine's, and its answer. */
+/* Makes a unary call to the state machine and checks its response. */
 static void check_machine(struct caller *caller, const char *path, enum etcd_call call, const char *text,
-                          const char *answer) {
+                          const char *expected) {
     struct call_reply *reply = begin_call(caller, path, etcd_request_shape(call), text, true);
     size_t at = 0;
     caller_await(caller, reply);
     ck_assert_str_eq(reply->status, "0");
-    check_message(reply, &at, etcd_response_shape(call), answer);
+    check_message(reply, &at, etcd_response_shape(call), expected);
     ck_assert_uint_eq(at, reply->size);
 }
 
-static void check_failure(struct caller *caller, const char *path, const struct etcd_message *shape, const char *text,
+static void check_failure(struct caller *caller, const char *path, const struct etcd_message *schema, const char *text,
                           const char *code, const char *why) {
-    struct call_reply *reply = begin_call(caller, path, shape, text, true);
+    struct call_reply *reply = begin_call(caller, path, schema, text, true);
     caller_await(caller, reply);
     ck_assert_str_eq(reply->status, code);
     ck_assert_str_eq(reply->text, why);
@@ -37,8 +36,8 @@ static void put(struct caller *caller, const char *text) {
 
 /* -- Calls -- */
 
-START_TEST(a_recorded_connection_is_answered) {
-    /* What etcdctl 3.4 sends for `put a 1`: the preface, SETTINGS and their ACK, HEADERS, DATA, and the ACK of a PING. */
+START_TEST(recorded_etcdctl_connection_is_served) {
+    /* Recorded from etcdctl 3.4's `put a 1`: the preface, SETTINGS and their ACK, HEADERS, DATA, and a PING ACK. */
     static const char begin[] = "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n";
     static const unsigned char sent[] = {
         0x00, 0x00, 0x00, 0x04, 0x00, 0x00, 0x00, 0x00, 0x00, 0x00, 0x00, 0x00, 0x04, 0x01, 0x00, 0x00, 0x00, 0x00, 0x00,
@@ -54,7 +53,7 @@ START_TEST(a_recorded_connection_is_answered) {
     struct caller *caller = caller_open(harness);
     ck_assert(caller_send(caller, begin, sizeof begin - 1));
     ck_assert(caller_send(caller, sent, sizeof sent));
-    /* The answer is read by nghttp2, which must believe that it has asked. */
+    /* nghttp2 parses the response, so it must believe that it sent the request. */
     const uint8_t *own;
     struct call_reply *reply = caller_begin(caller, "/etcdserverpb.KV/Put", "", 0, true, NULL, NULL);
     while (nghttp2_session_mem_send(caller->session, &own) > 0) {
@@ -98,13 +97,13 @@ START_TEST(keys_and_leases_mean_the_same_as_in_json) {
 }
 END_TEST
 
-START_TEST(a_large_value_is_taken_and_a_larger_one_refused_in_etcds_words) {
+START_TEST(write_size_limit_and_its_error_match_etcd) {
     struct harness *harness = gateway_begin();
     struct caller *caller = caller_open(harness);
-    enum { MOST = 1536 * 1024 };
+    enum { WRITE_BYTES_MAX = 1536 * 1024 };
     struct etcd_put request = {.key = {"a", 1}};
-    char *value = memory_zalloc(MOST + 1);
-    for (size_t size = MOST - 8; size <= MOST + 1; size += 9) {
+    char *value = memory_zalloc(WRITE_BYTES_MAX + 1);
+    for (size_t size = WRITE_BYTES_MAX - 8; size <= WRITE_BYTES_MAX + 1; size += 9) {
         struct protobuf_writer writer = {0};
         request.value = (struct json_span){value, size};
         protobuf_write(etcd_request_shape(ETCD_CALL_PUT), &request, &writer);
@@ -113,16 +112,16 @@ START_TEST(a_large_value_is_taken_and_a_larger_one_refused_in_etcds_words) {
         struct call_reply *reply = caller_begin(caller, "/etcdserverpb.KV/Put", message, all, true, NULL, NULL);
         free(message);
         caller_await(caller, reply);
-        ck_assert_str_eq(reply->status, size < MOST ? "0" : "3");
-        ck_assert_str_eq(reply->text, size < MOST ? "" : "etcdserver: request is too large");
+        ck_assert_str_eq(reply->status, size < WRITE_BYTES_MAX ? "0" : "3");
+        ck_assert_str_eq(reply->text, size < WRITE_BYTES_MAX ? "" : "etcdserver: request is too large");
     }
     harness->node->status.applied_index = harness->node->highest_index;
     struct call_reply *range =
         begin_call(caller, "/etcdserverpb.KV/Range", etcd_request_shape(ETCD_CALL_RANGE), "{\"key\":\"YQ==\"}", true);
     caller_await(caller, range);
     ck_assert_str_eq(range->status, "0");
-    ck_assert_uint_gt(range->size, MOST - 8);
-    ck_assert_uint_lt(range->size, MOST + 100);
+    ck_assert_uint_gt(range->size, WRITE_BYTES_MAX - 8);
+    ck_assert_uint_lt(range->size, WRITE_BYTES_MAX + 100);
     ck_assert_uint_eq(harness->node->state_holds_taken, 1); /* The response outlives the turn. */
     free(value);
     caller_close(caller);
@@ -130,8 +129,8 @@ START_TEST(a_large_value_is_taken_and_a_larger_one_refused_in_etcds_words) {
 }
 END_TEST
 
-/* Written while it is sent: the bytes are those of one message, whatever is changed meanwhile. */
-START_TEST(a_long_list_is_of_one_revision) {
+/* The response is encoded while it is sent. Concurrent writes must not change it. */
+START_TEST(large_range_is_read_at_one_revision) {
     struct harness *harness = gateway_begin();
     struct caller *caller = caller_open(harness);
     char *value = memory_zalloc(40000 + 1);
@@ -183,20 +182,20 @@ START_TEST(one_stream_has_several_watches) {
     struct call_reply *reply = begin_call(caller, "/etcdserverpb.Watch/Watch", request,
                                           "{\"create_request\":{\"key\":\"Yg==\",\"start_revision\":2}}", false);
     next_message(caller, reply, &at, response, "{" HEADER("2") ",\"created\":true}");
-    say(caller, reply, request, all);
+    send_request(caller, reply, request, all);
     next_message(caller, reply, &at, response, "{" HEADER("2") ",\"watch_id\":\"1\",\"created\":true}");
     put(caller, "{\"key\":\"Yw==\"}");
     next_message(caller, reply, &at, response, "{" HEADER("3") ",\"watch_id\":\"1\",\"events\":[{" KV("Yw==", "3") "}]}");
-    say(caller, reply, request, "{\"progress_request\":{}}");
+    send_request(caller, reply, request, "{\"progress_request\":{}}");
     next_message(caller, reply, &at, response, "{" HEADER("3") ",\"watch_id\":\"-1\"}");
-    say(caller, reply, request, "{\"cancel_request\":{\"watch_id\":1}}");
+    send_request(caller, reply, request, "{\"cancel_request\":{\"watch_id\":1}}");
     next_message(caller, reply, &at, response, "{" HEADER("3") ",\"watch_id\":\"1\",\"canceled\":true}");
     put(caller, "{\"key\":\"Yw==\"}");
     put(caller, "{\"key\":\"Yg==\"}");
     next_message(caller, reply, &at, response, "{" HEADER("5") ",\"events\":[{" KV("Yg==", "5") "}]}");
-    say(caller, reply, request, "{\"create_request\":{\"key\":\"Yg==\",\"watch_id\":7}}");
+    send_request(caller, reply, request, "{\"create_request\":{\"key\":\"Yg==\",\"watch_id\":7}}");
     next_message(caller, reply, &at, response, "{" HEADER("5") ",\"watch_id\":\"7\",\"created\":true}");
-    say(caller, reply, request, "{\"create_request\":{\"key\":\"Yg==\",\"watch_id\":7}}");
+    send_request(caller, reply, request, "{\"create_request\":{\"key\":\"Yg==\",\"watch_id\":7}}");
     next_message(caller, reply, &at, response,
                  "{" HEADER("5") ",\"watch_id\":\"-1\",\"created\":true,\"canceled\":true,\"cancel_reason\":"
                                  "\"mvcc: duplicate watch ID provided on the WatchStream\"}");
@@ -206,8 +205,8 @@ START_TEST(one_stream_has_several_watches) {
 }
 END_TEST
 
-/* As grpcurl does, and whoever has only one thing to ask. */
-START_TEST(who_has_said_all_still_hears) {
+/* grpcurl half-closes the stream, as do other clients with a single request. */
+START_TEST(half_closed_watch_still_receives_events) {
     const struct etcd_message *response = &etcd_watch_response_shape;
     struct harness *harness = gateway_begin();
     struct caller *caller = caller_open(harness);
@@ -223,8 +222,8 @@ START_TEST(who_has_said_all_still_hears) {
 }
 END_TEST
 
-/* Beyond what an answer of the machine may have, as when a lease ends that has much. */
-START_TEST(a_large_deletion_comes_in_parts_to_who_wants_them) {
+/* The events exceed the size limit of a state machine result, as when a lease with many keys expires. */
+START_TEST(large_deletion_is_fragmented_on_request) {
     enum { KEYS = 16, VALUE = 1400000 };
     struct harness *harness = gateway_begin();
     struct caller *caller = caller_open(harness);
@@ -267,7 +266,7 @@ START_TEST(a_large_deletion_comes_in_parts_to_who_wants_them) {
 }
 END_TEST
 
-/* Nobody may hear of a revision before its events. */
+/* A progress response must not precede the events of its revision. */
 START_TEST(progress_waits_for_all_watches) {
     const struct etcd_message *response = &etcd_watch_response_shape;
     struct harness *harness = gateway_begin();
@@ -279,8 +278,8 @@ START_TEST(progress_waits_for_all_watches) {
     next_message(caller, reply, &at, response, "{" HEADER("2") ",\"created\":true}");
     struct caller *other = caller_open(harness);
     put(other, "{\"key\":\"Yg==\"}");
-    harness->node->hold = true; /* The watch asks what came, and has no answer. */
-    say(caller, reply, &etcd_watch_message_shape, "{\"progress_request\":{}}");
+    harness->node->hold = true; /* The watch's query for events stays pending. */
+    send_request(caller, reply, &etcd_watch_message_shape, "{\"progress_request\":{}}");
     for (int i = 0; i < 20; i++) {
         caller_turn(caller);
     }
@@ -293,7 +292,7 @@ START_TEST(progress_waits_for_all_watches) {
 }
 END_TEST
 
-START_TEST(a_stream_renews_leases_until_its_client_has_said_all) {
+START_TEST(keepalive_stream_renews_leases_until_half_close) {
     const struct etcd_message *request = etcd_request_shape(ETCD_CALL_KEEPALIVE);
     const struct etcd_message *response = etcd_response_shape(ETCD_CALL_KEEPALIVE);
     struct harness *harness = gateway_begin();
@@ -302,7 +301,7 @@ START_TEST(a_stream_renews_leases_until_its_client_has_said_all) {
     size_t at = 0;
     struct call_reply *reply = begin_call(caller, "/etcdserverpb.Lease/LeaseKeepAlive", request, "{\"ID\":9}", false);
     next_message(caller, reply, &at, response, "{" HEADER("1") ",\"ID\":\"9\",\"TTL\":\"60\"}");
-    say(caller, reply, request, "{\"ID\":8}"); /* Gone: it has no TTL. */
+    send_request(caller, reply, request, "{\"ID\":8}"); /* An unknown lease: the response has no TTL. */
     next_message(caller, reply, &at, response, "{" HEADER("1") ",\"ID\":\"8\"}");
     at = 0;
     reply = begin_call(caller, "/etcdserverpb.Lease/LeaseKeepAlive", request, "{\"ID\":9}", true);
@@ -324,7 +323,7 @@ static void await_revision(struct caller *caller, int64_t revision) {
     ck_assert_int_eq(store->revision, revision);
 }
 
-/* Its key is the machine's once `revision` is. */
+/* Grants a lease and starts a Lock call. Returns once the lock's key is stored at `revision`. */
 static struct call_reply *lock(struct caller *caller, int lease, int64_t revision) {
     char text[100];
     snprintf(text, sizeof text, "{\"TTL\":60,\"ID\":%d}", lease);
@@ -335,7 +334,7 @@ static struct call_reply *lock(struct caller *caller, int lease, int64_t revisio
     return reply;
 }
 
-START_TEST(a_lock_goes_to_the_next_who_still_waits) {
+START_TEST(lock_passes_to_the_next_connected_waiter) {
     struct harness *harness = gateway_begin();
     struct caller *first = caller_open(harness);
     struct caller *second = caller_open(harness);
@@ -344,25 +343,25 @@ START_TEST(a_lock_goes_to_the_next_who_still_waits) {
     caller_await(first, held);
     ck_assert_str_eq(held->status, "0");
     ck_assert(!lock(second, 2, 3)->closed);
-    struct call_reply *waits = lock(third, 3, 4);
-    ck_assert(!waits->closed);
-    caller_close(second); /* Its place goes with it. */
+    struct call_reply *waiter = lock(third, 3, 4);
+    ck_assert(!waiter->closed);
+    caller_close(second); /* This deletes its key. */
     await_revision(third, 5);
     struct call_reply *reply =
         begin_call(first, "/v3lockpb.Lock/Unlock", &etcd_unlock_request_shape, "{\"key\":\"YS8x\"}", true);
     caller_await(first, reply);
     ck_assert_str_eq(reply->status, "0");
-    caller_await(third, waits);
+    caller_await(third, waiter);
     size_t at = 0;
-    ck_assert_str_eq(waits->status, "0");
-    check_message(waits, &at, &etcd_lock_response_shape, "{" HEADER("6") ",\"key\":\"YS8z\"}");
+    ck_assert_str_eq(waiter->status, "0");
+    check_message(waiter, &at, &etcd_lock_response_shape, "{" HEADER("6") ",\"key\":\"YS8z\"}");
     caller_close(third);
     caller_close(first);
     gateway_end(harness);
 }
 END_TEST
 
-START_TEST(who_calls_by_a_members_host_is_told_member_urls) {
+START_TEST(member_list_via_a_member_host_returns_member_urls) {
     static const char *const authorities[] = {"localhost:8001", "node1.test:8001", "http://node1.test:8001"};
     struct harness *harness = gateway_begin();
     harness->node->status.members.count = 1;
@@ -379,11 +378,11 @@ START_TEST(who_calls_by_a_members_host_is_told_member_urls) {
 }
 END_TEST
 
-/* -- Whoever is gone, or says nothing sensible -- */
+/* -- Disconnects, malformed messages and failures -- */
 
 static const struct {
     const char *path;
-    const struct etcd_message *shape; /* NULL: the call's. */
+    const struct etcd_message *schema; /* If NULL, the request schema of `call`. */
     enum etcd_call call;
     const char *text;
 } calls[] = {
@@ -400,17 +399,17 @@ static const struct {
     {"/v3electionpb.Election/Observe", &etcd_lock_request_shape, 0, "{\"name\":\"YQ==\"}"},
 };
 
-/* `belongs`: the state is this cluster's already, and what is asked first is the call itself. */
-static void hang_up(size_t which, bool belongs) {
+/* Disconnects during a call. If `adopted` is true, the pending request is the call's own; otherwise the adoption's. */
+static void check_disconnect(size_t which, bool adopted) {
     struct harness *harness = gateway_begin();
     struct caller *caller = caller_open(harness);
-    if (belongs) {
+    if (adopted) {
         put(caller, "{\"key\":\"YQ==\"}");
     }
     size_t before = harness->node->call_count;
-    const struct etcd_message *shape = calls[which].shape;
+    const struct etcd_message *schema = calls[which].schema;
     harness->node->hold = true;
-    (void)begin_call(caller, calls[which].path, shape != NULL ? shape : etcd_request_shape(calls[which].call),
+    (void)begin_call(caller, calls[which].path, schema != NULL ? schema : etcd_request_shape(calls[which].call),
                      calls[which].text, false);
     for (int i = 0; i < 1000 && harness->node->call_count == before; i++) {
         caller_turn(caller);
@@ -425,20 +424,20 @@ static void hang_up(size_t which, bool belongs) {
     gateway_end(harness);
 }
 
-START_TEST(who_hangs_up_is_cancelled) {
-    hang_up((size_t)_i, true);
-    hang_up((size_t)_i, false);
+START_TEST(disconnect_cancels_the_pending_request) {
+    check_disconnect((size_t)_i, true);
+    check_disconnect((size_t)_i, false);
 }
 END_TEST
 
-START_TEST(what_is_no_message_ends_the_call) {
+START_TEST(malformed_message_ends_the_call) {
     struct harness *harness = gateway_begin();
     struct caller *caller = caller_open(harness);
     struct call_reply *reply = caller_begin(caller, calls[_i].path,
                                             "\x0a\x05"
                                             "a",
                                             3, false, NULL, NULL);
-    if (calls[_i].shape != &etcd_empty_request) {
+    if (calls[_i].schema != &etcd_empty_request) {
         caller_await(caller, reply);
         ck_assert_str_eq(reply->status, "13");
         ck_assert_str_ne(reply->text, "");
@@ -448,7 +447,7 @@ START_TEST(what_is_no_message_ends_the_call) {
 }
 END_TEST
 
-START_TEST(a_node_that_answers_is_serving) {
+START_TEST(health_check_reports_serving_without_a_leader) {
     struct harness *harness = gateway_begin();
     struct caller *caller = caller_open(harness);
     problem_set(&harness->node->problem, PROBLEM_NO_LEADER, false, "nobody leads");
@@ -467,14 +466,14 @@ START_TEST(a_node_that_answers_is_serving) {
 }
 END_TEST
 
-START_TEST(what_the_cluster_cannot_do_ends_the_call) {
+START_TEST(call_without_a_leader_ends_as_unavailable) {
     struct harness *harness = gateway_begin();
     struct caller *caller = caller_open(harness);
     put(caller, "{\"key\":\"YQ==\"}");
     problem_set(&harness->node->problem, PROBLEM_NO_LEADER, false, "nobody leads");
-    const struct etcd_message *shape = calls[_i].shape;
+    const struct etcd_message *schema = calls[_i].schema;
     struct call_reply *reply = begin_call(
-        caller, calls[_i].path, shape != NULL ? shape : etcd_request_shape(calls[_i].call), calls[_i].text, false);
+        caller, calls[_i].path, schema != NULL ? schema : etcd_request_shape(calls[_i].call), calls[_i].text, false);
     caller_await(caller, reply);
     ck_assert_str_eq(reply->status, "14");
     caller_close(caller);
@@ -483,21 +482,21 @@ START_TEST(what_the_cluster_cannot_do_ends_the_call) {
 END_TEST
 
 static void add_tests(TCase *tcase) {
-    tcase_add_test(tcase, a_recorded_connection_is_answered);
+    tcase_add_test(tcase, recorded_etcdctl_connection_is_served);
     tcase_add_test(tcase, keys_and_leases_mean_the_same_as_in_json);
-    tcase_add_test(tcase, a_large_value_is_taken_and_a_larger_one_refused_in_etcds_words);
-    tcase_add_test(tcase, a_long_list_is_of_one_revision);
+    tcase_add_test(tcase, write_size_limit_and_its_error_match_etcd);
+    tcase_add_test(tcase, large_range_is_read_at_one_revision);
     tcase_add_test(tcase, one_stream_has_several_watches);
-    tcase_add_test(tcase, a_node_that_answers_is_serving);
-    tcase_add_test(tcase, who_has_said_all_still_hears);
-    tcase_add_test(tcase, a_large_deletion_comes_in_parts_to_who_wants_them);
+    tcase_add_test(tcase, health_check_reports_serving_without_a_leader);
+    tcase_add_test(tcase, half_closed_watch_still_receives_events);
+    tcase_add_test(tcase, large_deletion_is_fragmented_on_request);
     tcase_add_test(tcase, progress_waits_for_all_watches);
-    tcase_add_test(tcase, a_stream_renews_leases_until_its_client_has_said_all);
-    tcase_add_test(tcase, a_lock_goes_to_the_next_who_still_waits);
-    tcase_add_test(tcase, who_calls_by_a_members_host_is_told_member_urls);
-    tcase_add_loop_test(tcase, who_hangs_up_is_cancelled, 0, (int)(sizeof calls / sizeof calls[0]));
-    tcase_add_loop_test(tcase, what_is_no_message_ends_the_call, 0, (int)(sizeof calls / sizeof calls[0]));
-    tcase_add_loop_test(tcase, what_the_cluster_cannot_do_ends_the_call, 0, (int)(sizeof calls / sizeof calls[0]));
+    tcase_add_test(tcase, keepalive_stream_renews_leases_until_half_close);
+    tcase_add_test(tcase, lock_passes_to_the_next_connected_waiter);
+    tcase_add_test(tcase, member_list_via_a_member_host_returns_member_urls);
+    tcase_add_loop_test(tcase, disconnect_cancels_the_pending_request, 0, (int)(sizeof calls / sizeof calls[0]));
+    tcase_add_loop_test(tcase, malformed_message_ends_the_call, 0, (int)(sizeof calls / sizeof calls[0]));
+    tcase_add_loop_test(tcase, call_without_a_leader_ends_as_unavailable, 0, (int)(sizeof calls / sizeof calls[0]));
 }
 
 CHECK_MAIN(add_tests)

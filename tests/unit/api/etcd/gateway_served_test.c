@@ -55,7 +55,7 @@ START_TEST(a_progress_request_waits_for_the_acknowledged_revision) {
                                           "{\"create_request\":{\"key\":\"Yg==\"}}", false);
     next_message(caller, reply, &at, &etcd_watch_response_shape, "{" HEADER("2") ",\"created\":true}");
     put_unapplied(harness);
-    say(caller, reply, &etcd_watch_message_shape, "{\"progress_request\":{}}");
+    send_request(caller, reply, &etcd_watch_message_shape, "{\"progress_request\":{}}");
     for (int i = 0; i < 20; i++) {
         caller_turn(caller);
     }

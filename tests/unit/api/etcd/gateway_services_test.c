@@ -1,4 +1,4 @@
-/* What etcd's smaller services say: members, maintenance, users, locks and elections. */
+/* etcd's smaller services: members, maintenance, users, locks and elections. */
 #include "tests/unit/api/etcd/gateway.h"
 
 #include "server/members/change.h"
@@ -9,7 +9,7 @@
 
 #define ERROR(text, code) "{\"error\":\"" text "\",\"message\":\"" text "\",\"code\":" code "}"
 #define MEMBERS                                                                                                            \
-    "{\"header\":{" NAMES ",\"raft_term\":\"7\"},\"members\":[{\"ID\":\"1\",\"name\":\"node1\",\"peerURLs\":["             \
+    "{\"header\":{" HEADER_IDS ",\"raft_term\":\"7\"},\"members\":[{\"ID\":\"1\",\"name\":\"node1\",\"peerURLs\":["        \
     "\"http://node1.test:8001\"],\"clientURLs\":[\"http://client1.test:8001\"]}]}"
 #define IN_FILE "etcdserver: raftd's users are the lines of its --token-file"
 
@@ -17,8 +17,8 @@ static const struct {
     const char *path;
     const char *body;
     unsigned status;
-    const char *answer;
-} answers[] = {
+    const char *expected;
+} cases[] = {
     {"/v3/cluster/member/remove", "{\"ID\":77}", 404, ERROR("etcdserver: member not found", "5")},
     {"/v3/cluster/member/remove", "{\"ID\":1}", 200, MEMBERS},
     {"/v3/cluster/member/promote", "{\"ID\":77}", 404, ERROR("etcdserver: member not found", "5")},
@@ -42,10 +42,10 @@ static const struct {
     {"/v3/auth/user/add", "{\"name\":\"a\"}", 501, ERROR(IN_FILE, "12")},
 };
 
-START_TEST(each_call_has_its_answer) {
+START_TEST(each_call_returns_the_expected_response) {
     struct harness *harness = gateway_begin();
     harness->node->status.members.count = 1;
-    check_post(harness, answers[_i].path, answers[_i].body, answers[_i].status, answers[_i].answer);
+    check_post(harness, cases[_i].path, cases[_i].body, cases[_i].status, cases[_i].expected);
     gateway_end(harness);
 }
 END_TEST
@@ -55,7 +55,8 @@ START_TEST(a_learner_is_promoted_and_a_member_removed) {
     harness->node->status.members.count = 1;
     harness->node->status.members.list[0].voter = false;
     check_post(harness, "/v3/cluster/member/promote", "{\"ID\":\"1\"}", 200,
-               "{\"header\":{" NAMES ",\"raft_term\":\"7\"},\"members\":[{\"ID\":\"1\",\"name\":\"node1\",\"peerURLs\":["
+               "{\"header\":{" HEADER_IDS
+               ",\"raft_term\":\"7\"},\"members\":[{\"ID\":\"1\",\"name\":\"node1\",\"peerURLs\":["
                "\"http://node1.test:8001\"],\"clientURLs\":[\"http://client1.test:8001\"],\"isLearner\":true}]}");
     ck_assert_int_eq(fake_node_last(harness->node)->change.kind, CHANGE_PROMOTE);
     ck_assert_uint_eq(change_subject(&fake_node_last(harness->node)->change)->id, 1);
@@ -67,8 +68,8 @@ START_TEST(a_learner_is_promoted_and_a_member_removed) {
 }
 END_TEST
 
-/* What the node says against it reaches the client. */
-START_TEST(what_cannot_be_done_is_told) {
+/* A problem that the node reports reaches the client. */
+START_TEST(node_timeout_reaches_the_client) {
     static const char *const bodies[][2] = {
         {"/v3/cluster/member/remove", "{\"ID\":1}"},    {"/v3/maintenance/transfer-leadership", "{\"targetID\":1}"},
         {"/v3/maintenance/defragment", "{}"},           {"/v3/maintenance/hash", "{}"},
@@ -76,7 +77,7 @@ START_TEST(what_cannot_be_done_is_told) {
         {"/v3/lock/lock", "{\"name\":\"YQ==\"}"},
     };
     struct harness *harness = gateway_begin();
-    struct reply reply = post(harness, "/v3/kv/put", "{\"key\":\"YQ==\"}"); /* The state is this cluster's. */
+    struct reply reply = post(harness, "/v3/kv/put", "{\"key\":\"YQ==\"}"); /* Adopts the state. */
     reply_free(&reply);
     problem_set(&harness->node->problem, PROBLEM_TIMEOUT, false, "too late");
     for (size_t i = 0; i < sizeof bodies / sizeof bodies[0]; i++) {
@@ -86,7 +87,7 @@ START_TEST(what_cannot_be_done_is_told) {
 }
 END_TEST
 
-static char *ask_hash(struct harness *harness, const char *path, const char *body) {
+static char *fetch_hash(struct harness *harness, const char *path, const char *body) {
     struct reply reply = post(harness, path, body);
     ck_assert_uint_eq(reply.status, 200);
     const char *hash = strstr(reply.body, "\"hash\":");
@@ -96,16 +97,16 @@ static char *ask_hash(struct harness *harness, const char *path, const char *bod
     return text;
 }
 
-START_TEST(a_hash_is_that_of_the_keys_at_a_revision) {
+START_TEST(hash_covers_the_keys_at_a_revision) {
     struct harness *harness = gateway_begin();
     struct reply reply = post(harness, "/v3/kv/put", "{\"key\":\"YQ==\",\"value\":\"MQ==\"}");
     reply_free(&reply);
-    char *first = ask_hash(harness, "/v3/maintenance/hashkv", "{}");
+    char *first = fetch_hash(harness, "/v3/maintenance/hashkv", "{}");
     reply = post(harness, "/v3/kv/put", "{\"key\":\"YQ==\",\"value\":\"Mg==\"}");
     reply_free(&reply);
-    char *second = ask_hash(harness, "/v3/maintenance/hashkv", "{}");
-    char *old = ask_hash(harness, "/v3/maintenance/hashkv", "{\"revision\":2}");
-    char *all = ask_hash(harness, "/v3/maintenance/hash", "{}");
+    char *second = fetch_hash(harness, "/v3/maintenance/hashkv", "{}");
+    char *old = fetch_hash(harness, "/v3/maintenance/hashkv", "{\"revision\":2}");
+    char *all = fetch_hash(harness, "/v3/maintenance/hash", "{}");
     ck_assert_uint_eq(harness->node->state_holds_taken, 4);
     ck_assert_str_ne(first, second);
     ck_assert_str_eq(first, old);
@@ -131,7 +132,7 @@ START_TEST(an_election_goes_from_campaign_to_resignation) {
     check_post(harness, "/v3/election/campaign", "{\"name\":\"YQ==\",\"lease\":9,\"value\":\"MQ==\"}", 200,
                "{" HEADER("2") "," KEY "}");
     check_post(harness, "/v3/election/leader", "{\"name\":\"YQ==\"}", 200, "{" HEADER("2") "," LEADER("MQ==", "2", "1"));
-    /* Once more with another value proclaims it. */
+    /* A second campaign with another value updates the value. */
     check_post(harness, "/v3/election/campaign", "{\"name\":\"YQ==\",\"lease\":9,\"value\":\"Mg==\"}", 200,
                "{" HEADER("3") "," KEY "}");
     check_post(harness, "/v3/election/proclaim", "{" KEY ",\"value\":\"Mw==\"}", 200, "{" HEADER("4") "}");
@@ -146,7 +147,7 @@ START_TEST(an_election_goes_from_campaign_to_resignation) {
 }
 END_TEST
 
-START_TEST(who_brings_no_lease_gets_one) {
+START_TEST(lock_without_a_lease_is_granted_one) {
     struct harness *harness = gateway_begin();
     struct reply reply = post(harness, "/v3/lock/lock", "{\"name\":\"YQ==\"}");
     ck_assert_uint_eq(reply.status, 200);
@@ -159,7 +160,7 @@ START_TEST(who_brings_no_lease_gets_one) {
 }
 END_TEST
 
-/* Restored from another cluster's backup: revisions go on far above before anything else is done. */
+/* After a restore from another cluster's backup, the revision must jump before any other command runs. */
 START_TEST(an_unlock_adopts_the_state_first) {
     struct harness *harness = gateway_begin();
     struct reply reply = post(harness, "/v1/propose", "{\"adopt\":{\"cluster\":\"YQ==\"}}");
@@ -173,12 +174,12 @@ START_TEST(an_unlock_adopts_the_state_first) {
 END_TEST
 
 static void add_tests(TCase *tcase) {
-    tcase_add_loop_test(tcase, each_call_has_its_answer, 0, (int)(sizeof answers / sizeof answers[0]));
+    tcase_add_loop_test(tcase, each_call_returns_the_expected_response, 0, (int)(sizeof cases / sizeof cases[0]));
     tcase_add_test(tcase, a_learner_is_promoted_and_a_member_removed);
-    tcase_add_test(tcase, what_cannot_be_done_is_told);
-    tcase_add_test(tcase, a_hash_is_that_of_the_keys_at_a_revision);
+    tcase_add_test(tcase, node_timeout_reaches_the_client);
+    tcase_add_test(tcase, hash_covers_the_keys_at_a_revision);
     tcase_add_test(tcase, an_election_goes_from_campaign_to_resignation);
-    tcase_add_test(tcase, who_brings_no_lease_gets_one);
+    tcase_add_test(tcase, lock_without_a_lease_is_granted_one);
     tcase_add_test(tcase, an_unlock_adopts_the_state_first);
 }
 

@@ -1,4 +1,4 @@
-/* Answers that are streams, by gRPC and as JSON: backups, and who leads. */
+/* Streaming responses over gRPC and as JSON: backups and election observers. */
 #include "tests/unit/api/etcd/rpc.h"
 
 #include "server/machine/etcd/service_request.h"
@@ -27,7 +27,7 @@ static void make_snapshot(struct harness *harness, size_t size) {
     ck_assert_int_eq(snapshot_file_finish(writer, &harness->node->status.snapshot, &message), STORAGE_OK);
 }
 
-/* Each message's blob, one after the other, as etcdctl writes them to a file. */
+/* Concatenates the blobs of all messages, as etcdctl does when it saves them. */
 static char *join_blobs(const struct call_reply *reply, size_t *out_size) {
     char *all = memory_alloc(reply->size);
     size_t size = 0;
@@ -51,7 +51,7 @@ static char *join_blobs(const struct call_reply *reply, size_t *out_size) {
 
 static const size_t state_sizes[] = {1, 300, 32 * 1024, 500000};
 
-START_TEST(a_backup_is_a_file_that_etcdctl_takes_and_raftd_restores) {
+START_TEST(backup_is_valid_for_etcdctl_and_for_restore) {
     struct harness *harness = gateway_begin();
     make_snapshot(harness, state_sizes[_i]);
     struct caller *caller = caller_open(harness);
@@ -107,7 +107,7 @@ struct text {
     size_t size;
 };
 
-static bool is_whole(void *context) {
+static bool is_complete(void *context) {
     struct text *text = context;
     ssize_t got = recv(text->client, text->bytes + text->size, sizeof text->bytes - 1 - text->size, MSG_DONTWAIT);
     text->size += got > 0 ? (size_t)got : 0;
@@ -121,7 +121,7 @@ START_TEST(a_backup_in_json_is_a_stream_too) {
     struct text text = {.client = client_open(harness)};
     client_send_text(harness, text.client,
                      "POST /v3/maintenance/snapshot HTTP/1.1\r\nHost: localhost\r\nContent-Length: 2\r\n\r\n{}");
-    harness_until(harness, is_whole, &text);
+    harness_until(harness, is_complete, &text);
     const char *first = strstr(text.bytes, "{\"result\":{\"blob\":\"cmFmdHNuYX"); /* The file's first bytes. */
     ck_assert_ptr_nonnull(first);
     ck_assert_ptr_nonnull(strstr(first + 1, "{\"result\":{\"blob\":\""));
@@ -136,9 +136,9 @@ START_TEST(a_backup_in_json_is_a_stream_too) {
 }
 END_TEST
 
-/* -- Who leads -- */
+/* -- Observe -- */
 
-static void ask_quietly(struct harness *harness, const char *path, const char *body) {
+static void post_and_apply(struct harness *harness, const char *path, const char *body) {
     struct reply reply = post(harness, path, body);
     ck_assert_uint_eq(reply.status, 200);
     reply_free(&reply);
@@ -149,7 +149,7 @@ static void ask_quietly(struct harness *harness, const char *path, const char *b
     "{" HEADER(revision) ",\"kv\":{\"key\":\"YS85\",\"create_revision\":\"2\",\"mod_revision\":\"" revision                \
                          "\",\"version\":\"" version "\",\"value\":\"" value "\",\"lease\":\"9\"}}"
 
-START_TEST(who_observes_an_election_hears_of_each_leader) {
+START_TEST(observer_receives_each_leader_value) {
     const struct etcd_message *response = &etcd_leader_response_shape;
     struct harness *harness = gateway_begin();
     struct caller *caller = caller_open(harness);
@@ -160,10 +160,10 @@ START_TEST(who_observes_an_election_hears_of_each_leader) {
         caller_turn(caller);
     }
     ck_assert_uint_eq(reply->size, 0);
-    ask_quietly(harness, "/v3/lease/grant", "{\"ID\":9,\"TTL\":60}");
-    ask_quietly(harness, "/v3/election/campaign", "{\"name\":\"YQ==\",\"lease\":9,\"value\":\"MQ==\"}");
+    post_and_apply(harness, "/v3/lease/grant", "{\"ID\":9,\"TTL\":60}");
+    post_and_apply(harness, "/v3/election/campaign", "{\"name\":\"YQ==\",\"lease\":9,\"value\":\"MQ==\"}");
     next_message(caller, reply, &at, response, LEADS("MQ==", "2", "1"));
-    ask_quietly(harness, "/v3/election/campaign", "{\"name\":\"YQ==\",\"lease\":9,\"value\":\"Mg==\"}");
+    post_and_apply(harness, "/v3/election/campaign", "{\"name\":\"YQ==\",\"lease\":9,\"value\":\"Mg==\"}");
     next_message(caller, reply, &at, response, LEADS("Mg==", "3", "2"));
     api_stop_accepting(harness->api);
     caller_await(caller, reply);
@@ -175,11 +175,11 @@ START_TEST(who_observes_an_election_hears_of_each_leader) {
 END_TEST
 
 static void add_tests(TCase *tcase) {
-    tcase_add_loop_test(tcase, a_backup_is_a_file_that_etcdctl_takes_and_raftd_restores, 0,
+    tcase_add_loop_test(tcase, backup_is_valid_for_etcdctl_and_for_restore, 0,
                         (int)(sizeof state_sizes / sizeof state_sizes[0]));
     tcase_add_test(tcase, a_backup_ends_with_its_client);
     tcase_add_test(tcase, a_backup_in_json_is_a_stream_too);
-    tcase_add_test(tcase, who_observes_an_election_hears_of_each_leader);
+    tcase_add_test(tcase, observer_receives_each_leader_value);
 }
 
 CHECK_MAIN(add_tests)

@@ -7,7 +7,7 @@
 
 #define ERROR(text, code) "{\"error\":\"" text "\",\"message\":\"" text "\",\"code\":" code "}"
 
-START_TEST(the_machine_answers_and_the_header_is_made_whole) {
+START_TEST(machine_result_gets_a_complete_header) {
     struct harness *harness = gateway_begin();
     check_post(harness, "/v3/kv/put", "{\"key\":\"YQ==\",\"value\":\"MQ==\"}", 200, "{" HEADER("2") "}");
     struct fake_call *call = fake_node_last(harness->node);
@@ -25,14 +25,14 @@ START_TEST(the_machine_answers_and_the_header_is_made_whole) {
 }
 END_TEST
 
-/* Restored or recovered: nothing is answered before the state goes on far above its revisions. */
+/* After a restore or recovery, no request is served until the revision has jumped far above the old ones. */
 START_TEST(another_clusters_state_is_adopted_first) {
     struct harness *harness = gateway_create();
     static const char other[] = "{\"adopt\":{\"cluster\":\"YQ==\"}}";
     harness_start(harness);
     struct reply reply = post(harness, "/v1/propose", other);
     reply_free(&reply);
-    reply = post(harness, "/v3/maintenance/status", "{}"); /* Nor does it tell a revision that would be refused. */
+    reply = post(harness, "/v3/maintenance/status", "{}"); /* Status already reports the new revision. */
     ck_assert_ptr_nonnull(strstr(reply.body, "{" HEADER("1000000001")));
     reply_free(&reply);
     check_post(harness, "/v3/kv/range", "{\"key\":\"YQ==\",\"serializable\":true}", 200, "{" HEADER("1000000001") "}");
@@ -49,8 +49,8 @@ static const struct {
     const char *path;
     const char *body;
     unsigned status;
-    const char *answer;
-} refusals[] = {
+    const char *expected;
+} rejections[] = {
     {"/v3/kv/put", "{\"value\":\"\"}", 400, ERROR("etcdserver: key is not provided", "3")},
     {"/v3/kv/put", "{\"key\":\"YQ==\",\"lease\":9}", 404, ERROR("etcdserver: requested lease not found", "5")},
     {"/v3/kv/range", "{\"key\":\"YQ==\",\"revision\":9}", 400,
@@ -72,9 +72,9 @@ static const struct {
     {"/v3/watch", "{}", 400, ERROR("a watch begins with {\\\"create_request\\\":{\\\"key\\\":...}}", "3")},
 };
 
-START_TEST(errors_are_told_as_etcd_does) {
+START_TEST(errors_match_etcd) {
     struct harness *harness = gateway_begin();
-    check_post(harness, refusals[_i].path, refusals[_i].body, refusals[_i].status, refusals[_i].answer);
+    check_post(harness, rejections[_i].path, rejections[_i].body, rejections[_i].status, rejections[_i].expected);
     gateway_end(harness);
 }
 END_TEST
@@ -82,7 +82,7 @@ END_TEST
 static const struct {
     enum problem_code code;
     unsigned status;
-    const char *answer;
+    const char *expected;
 } problems[] = {
     {PROBLEM_NO_LEADER, 503, ERROR("etcdserver: no leader", "14")},
     {PROBLEM_TIMEOUT, 503, ERROR("etcdserver: request timed out", "14")},
@@ -92,11 +92,11 @@ static const struct {
     {PROBLEM_STORAGE_FULL, 429, ERROR("etcdserver: mvcc: database space exceeded", "8")},
 };
 
-START_TEST(what_the_cluster_cannot_do_has_the_code_that_clients_repeat) {
+START_TEST(cluster_problems_map_to_retryable_codes) {
     struct harness *harness = gateway_begin();
     check_post(harness, "/v3/kv/put", "{\"key\":\"YQ==\"}", 200, "{" HEADER("2") "}");
     problem_set(&harness->node->problem, problems[_i].code, false, "so it is");
-    check_post(harness, "/v3/kv/put", "{\"key\":\"YQ==\"}", problems[_i].status, problems[_i].answer);
+    check_post(harness, "/v3/kv/put", "{\"key\":\"YQ==\"}", problems[_i].status, problems[_i].expected);
     if (problems[_i].code == PROBLEM_NO_LEADER) {
         check_post(harness, "/v3/lease/keepalive", "{\"ID\":1}", 503,
                    "{\"error\":{\"grpc_code\":14,\"code\":14,\"http_code\":503,\"message\":\"etcdserver: no leader\","
@@ -106,8 +106,8 @@ START_TEST(what_the_cluster_cannot_do_has_the_code_that_clients_repeat) {
 }
 END_TEST
 
-/* Before the state is known to be this cluster's. */
-START_TEST(a_node_that_cannot_adopt_its_state_answers_nothing) {
+/* The node has not yet confirmed that the state belongs to this cluster. */
+START_TEST(reads_fail_until_the_state_is_adopted) {
     struct harness *harness = gateway_begin();
     problem_set(&harness->node->problem, PROBLEM_NO_LEADER, false, "so it is");
     check_post(harness, "/v3/kv/range", "{\"key\":\"YQ==\"}", 503, ERROR("etcdserver: no leader", "14"));
@@ -117,7 +117,7 @@ START_TEST(a_node_that_cannot_adopt_its_state_answers_nothing) {
 }
 END_TEST
 
-START_TEST(what_is_too_large_is_told) {
+START_TEST(oversized_request_and_dropped_response_are_reported) {
     struct harness *harness = gateway_begin();
     char body[1200] = "{\"key\":\"YQ==\",\"value\":\"";
     size_t begin = strlen(body);
@@ -132,13 +132,13 @@ START_TEST(what_is_too_large_is_told) {
 }
 END_TEST
 
-/* Members whose client URL nobody has told are listed with the one that peers use. */
-START_TEST(all_members_are_listed_whoever_answers) {
+/* A member whose client URL is unknown is listed with its peer URL. */
+START_TEST(unreachable_members_are_listed) {
     struct harness *harness = gateway_begin();
     struct node_status *status = &harness->node->status;
     status->members.count = 2;
     status->members.list[1].voter = false;
-    strcpy(status->members.list[1].url, "http://127.0.0.1:1"); /* Nobody listens there. */
+    strcpy(status->members.list[1].url, "http://127.0.0.1:1"); /* A closed port. */
     struct reply reply = post(harness, "/v3/cluster/member/list", "{}");
     ck_assert_uint_eq(reply.status, 200);
     ck_assert_ptr_nonnull(strstr(reply.body, "\"clientURLs\":[\"http://127.0.0.1:1\"],\"isLearner\":true}"));
@@ -155,18 +155,18 @@ static bool is_withdrawn(void *context) {
     return fake_node_last(context)->withdrawn;
 }
 
-/* Proposed late, it could overwrite what came meanwhile. */
-START_TEST(who_hangs_up_takes_the_command_back) {
+/* If the command were proposed later, it could overwrite newer writes. */
+START_TEST(disconnect_withdraws_the_command) {
     struct harness *harness = gateway_begin();
     harness->node->hold = true;
-    for (size_t i = 0; i < 2; i++) { /* First while the state is adopted. */
+    for (size_t i = 0; i < 2; i++) { /* The first round disconnects during the adoption. */
         int client = client_open(harness);
         size_t calls = harness->node->call_count;
         client_send_text(harness, client,
                          "POST /v3/kv/put HTTP/1.1\r\nHost: localhost\r\nContent-Length: 14\r\n\r\n{\"key\":\"YQ==\"}");
         harness_until_calls(harness, calls + 1);
         close(client);
-        harness_until(harness, is_withdrawn, harness->node); /* At once: no time passes here. */
+        harness_until(harness, is_withdrawn, harness->node); /* Immediately: the clock does not advance. */
         harness->node->hold = false;
         check_post(harness, "/v3/kv/range", "{\"key\":\"YQ==\"}", 200, "{" HEADER("1") "}");
         harness->node->hold = true;
@@ -175,7 +175,7 @@ START_TEST(who_hangs_up_takes_the_command_back) {
 }
 END_TEST
 
-START_TEST(version_members_and_status_are_told_without_the_machine) {
+START_TEST(version_members_and_status_need_no_state_machine) {
     struct harness *harness = gateway_begin();
     struct reply reply = ask(harness, "GET", "/version", "", "{}"); /* As Patroni does. */
     check_reply(&reply, 200, "{\"etcdserver\":\"3.5.24\",\"etcdcluster\":\"3.5.24\"}");
@@ -186,7 +186,8 @@ START_TEST(version_members_and_status_are_told_without_the_machine) {
     check_reply(&reply, 503, "{\"health\":\"false\"}");
     harness->node->status.members.count = 1;
     check_post(harness, "/v3/cluster/member/list", "{}", 200,
-               "{\"header\":{" NAMES ",\"raft_term\":\"7\"},\"members\":[{\"ID\":\"1\",\"name\":\"node1\",\"peerURLs\":["
+               "{\"header\":{" HEADER_IDS
+               ",\"raft_term\":\"7\"},\"members\":[{\"ID\":\"1\",\"name\":\"node1\",\"peerURLs\":["
                "\"http://node1.test:8001\"],\"clientURLs\":[\"http://client1.test:8001\"]}]}");
     check_post(harness, "/v3/maintenance/status", "{}", 200,
                "{" HEADER("1") ",\"version\":\"3.5.24\",\"dbSize\":\"102400\",\"leader\":\"2\",\"raftIndex\":\"41\","
@@ -197,8 +198,8 @@ START_TEST(version_members_and_status_are_told_without_the_machine) {
 }
 END_TEST
 
-/* Its clients ask for none then. */
-START_TEST(a_token_that_nobody_knows_is_refused) {
+/* etcd's clients then retry without a token. */
+START_TEST(token_is_rejected_if_authentication_is_off) {
     struct harness *harness = gateway_begin();
     struct reply reply = ask(harness, "POST", "/v3/kv/range", "Authorization: a\r\n", "{\"key\":\"YQ==\"}");
     check_reply(&reply, 401, ERROR("etcdserver: invalid auth token", "16"));
@@ -208,7 +209,7 @@ START_TEST(a_token_that_nobody_knows_is_refused) {
 }
 END_TEST
 
-START_TEST(another_machine_has_none_of_it) {
+START_TEST(other_state_machines_have_no_etcd_routes) {
     struct harness *harness = harness_begin();
     struct reply reply = get(harness, "/version");
     check_problem(&reply, 404, "not_found", NULL);
@@ -233,7 +234,7 @@ static struct tokens *make_tokens(void) {
 
 #define WRONG ERROR("etcdserver: authentication failed, invalid user ID or password", "3")
 
-/* All lines of the audit log have this text. */
+/* Checks that the audit log has `count` lines, and that each contains `text`. */
 static void check_lines(const char *path, unsigned count, const char *text) {
     char line[1024];
     FILE *file = fopen(path, "r");
@@ -245,7 +246,7 @@ static void check_lines(const char *path, unsigned count, const char *text) {
     ck_assert_uint_eq(count, 0);
 }
 
-START_TEST(names_and_tokens_are_names_and_passwords) {
+START_TEST(token_names_and_tokens_serve_as_users_and_passwords) {
     struct tokens *tokens = make_tokens();
     struct harness *harness = gateway_create();
     char path[] = "/tmp/raftd-gateway-XXXXXX";
@@ -263,7 +264,7 @@ START_TEST(names_and_tokens_are_names_and_passwords) {
     check_post(harness, "/v3/kv/range", "{\"key\":\"YQ==\"}", 400, ERROR("etcdserver: user name is empty", "3"));
     check_post(harness, "/v3/auth/authenticate", "{\"name\":\"patroni\",\"password\":\"r-token\"}", 400, WRONG);
     check_post(harness, "/v3/auth/authenticate", "{\"name\":\"patroni\"}", 400, WRONG);
-    ck_assert(audit_drain(harness->options.audit, 10000)); /* Though the status says nothing of it. */
+    ck_assert(audit_drain(harness->options.audit, 10000)); /* Audited as unauthorized despite status 400. */
     check_lines(path, 3, "\"status\":400,\"code\":\"unauthorized\"");
     check_post(harness, "/v3/auth/authenticate", "{\"name\":\"patroni\",\"password\":\"w-token\"}", 200,
                "{" HEADER("1") ",\"token\":\"w-token\"}");
@@ -273,7 +274,7 @@ START_TEST(names_and_tokens_are_names_and_passwords) {
     check_reply(&reply, 403, ERROR("etcdserver: permission denied", "7"));
     reply = ask(harness, "POST", "/v3/kv/put", "Authorization: x-token\r\n", "{\"key\":\"YQ==\"}");
     check_reply(&reply, 401, ERROR("etcdserver: invalid auth token", "16"));
-    reply = ask(harness, "POST", "/v1/query", "Authorization: w-token\r\n", "1"); /* Elsewhere it needs its scheme. */
+    reply = ask(harness, "POST", "/v1/query", "Authorization: w-token\r\n", "1"); /* Other paths require "Bearer". */
     check_problem(&reply, 401, "unauthorized", NULL);
     gateway_end(harness);
     tokens_close(tokens);
@@ -290,8 +291,8 @@ static const struct {
     const char *path;
     const char *body;
     unsigned status;
-    bool logged; /* There is an entry of it. */
-} rights[] = {
+    bool logged; /* The request adds a log entry. */
+} permissions[] = {
     {"r-token", "/v3/kv/range", "{\"key\":\"YQ==\"}", 200, false},
     {"r-token", "/v3/kv/range", "{\"key\":\"YQ==\",\"serializable\":true}", 200, false},
     {"r-token", "/v3/kv/txn", RANGES, 200, false},
@@ -308,25 +309,25 @@ static const struct {
     {"w-token", "/v3/kv/txn", "{\"success\":[{\"request_put\":{\"key\":\"YQ==\"}}]}", 200, true},
 };
 
-START_TEST(who_reads_needs_the_role_for_that_and_leaves_the_log_alone) {
+START_TEST(reads_need_only_the_read_role_and_add_no_log_entry) {
     struct tokens *tokens = make_tokens();
     struct harness *harness = gateway_create();
     harness->options.tokens = tokens;
     harness_start(harness);
     raft_index before = harness->node->highest_index;
     char head[64];
-    snprintf(head, sizeof head, "Authorization: %s\r\n", rights[_i].token);
-    struct reply reply = ask(harness, "POST", rights[_i].path, head, rights[_i].body);
-    ck_assert_uint_eq(reply.status, rights[_i].status);
+    snprintf(head, sizeof head, "Authorization: %s\r\n", permissions[_i].token);
+    struct reply reply = ask(harness, "POST", permissions[_i].path, head, permissions[_i].body);
+    ck_assert_uint_eq(reply.status, permissions[_i].status);
     reply_free(&reply);
-    ck_assert(rights[_i].logged == (harness->node->highest_index > before));
+    ck_assert(permissions[_i].logged == (harness->node->highest_index > before));
     gateway_end(harness);
     tokens_close(tokens);
 }
 END_TEST
 
-/* A node that has just started knows nothing yet, and must not answer that. */
-START_TEST(a_state_to_which_nothing_was_written_is_looked_at_twice) {
+/* A node that has just started may lag behind, and must not respond from its empty state. */
+START_TEST(empty_state_is_rechecked_after_a_linearizable_read) {
     struct harness *harness = gateway_begin();
     check_post(harness, "/v3/kv/range", "{\"key\":\"YQ==\",\"serializable\":true}", 200, "{" HEADER("1") "}");
     ck_assert_uint_eq(harness->node->call_count, 2);
@@ -337,19 +338,19 @@ START_TEST(a_state_to_which_nothing_was_written_is_looked_at_twice) {
 }
 END_TEST
 
-/* Its clients go on to another node then. */
+/* Checks that the connection is closed without a response, which makes clients fail over. */
 static void check_closed(struct harness *harness, const char *path, const char *body) {
     struct reply reply = post(harness, path, body);
     ck_assert_uint_eq(reply.status, 0);
     reply_free(&reply);
 }
 
-START_TEST(a_node_without_a_leader_leaves_clients_to_the_others) {
+START_TEST(isolated_node_closes_connections) {
     struct harness *harness = gateway_begin();
     check_post(harness, "/v3/kv/put", "{\"key\":\"YQ==\"}", 200, "{" HEADER("2") "}");
     harness->node->leader = 0;
     problem_set(&harness->node->problem, PROBLEM_NO_LEADER, false, "so it is");
-    check_post(harness, "/v3/kv/put", "{\"key\":\"YQ==\"}", 503, ERROR("etcdserver: no leader", "14")); /* Not at once. */
+    check_post(harness, "/v3/kv/put", "{\"key\":\"YQ==\"}", 503, ERROR("etcdserver: no leader", "14")); /* Still open. */
     harness->now_ms += 1999;
     check_post(harness, "/v3/kv/put", "{\"key\":\"YQ==\"}", 503, ERROR("etcdserver: no leader", "14"));
     harness->now_ms += 1;
@@ -383,7 +384,7 @@ static const char *const waiting[] = {
     "POST /v3/lease/keepalive HTTP/1.1\r\nHost: localhost\r\nContent-Length: 8\r\n\r\n{\"ID\":1}",
 };
 
-START_TEST(who_waits_while_the_node_gets_lost_is_left_to_the_others_unless_it_may_take_effect) {
+START_TEST(isolation_closes_a_waiting_request_unless_it_may_take_effect) {
     struct harness *harness = gateway_begin();
     check_post(harness, "/v3/kv/put", "{\"key\":\"YQ==\"}", 200, "{" HEADER("2") "}");
     for (int unknown = 0; unknown <= 1; unknown++) {
@@ -409,25 +410,24 @@ START_TEST(who_waits_while_the_node_gets_lost_is_left_to_the_others_unless_it_ma
 END_TEST
 
 static void add_tests(TCase *tcase) {
-    tcase_add_test(tcase, the_machine_answers_and_the_header_is_made_whole);
+    tcase_add_test(tcase, machine_result_gets_a_complete_header);
     tcase_add_test(tcase, another_clusters_state_is_adopted_first);
-    tcase_add_loop_test(tcase, errors_are_told_as_etcd_does, 0, (int)(sizeof refusals / sizeof refusals[0]));
-    tcase_add_loop_test(tcase, what_the_cluster_cannot_do_has_the_code_that_clients_repeat, 0,
-                        (int)(sizeof problems / sizeof problems[0]));
-    tcase_add_test(tcase, a_node_that_cannot_adopt_its_state_answers_nothing);
-    tcase_add_test(tcase, what_is_too_large_is_told);
-    tcase_add_test(tcase, all_members_are_listed_whoever_answers);
-    tcase_add_test(tcase, who_hangs_up_takes_the_command_back);
-    tcase_add_test(tcase, version_members_and_status_are_told_without_the_machine);
-    tcase_add_test(tcase, a_token_that_nobody_knows_is_refused);
-    tcase_add_test(tcase, another_machine_has_none_of_it);
-    tcase_add_test(tcase, names_and_tokens_are_names_and_passwords);
-    tcase_add_test(tcase, a_node_without_a_leader_leaves_clients_to_the_others);
-    tcase_add_loop_test(tcase, who_waits_while_the_node_gets_lost_is_left_to_the_others_unless_it_may_take_effect, 0,
+    tcase_add_loop_test(tcase, errors_match_etcd, 0, (int)(sizeof rejections / sizeof rejections[0]));
+    tcase_add_loop_test(tcase, cluster_problems_map_to_retryable_codes, 0, (int)(sizeof problems / sizeof problems[0]));
+    tcase_add_test(tcase, reads_fail_until_the_state_is_adopted);
+    tcase_add_test(tcase, oversized_request_and_dropped_response_are_reported);
+    tcase_add_test(tcase, unreachable_members_are_listed);
+    tcase_add_test(tcase, disconnect_withdraws_the_command);
+    tcase_add_test(tcase, version_members_and_status_need_no_state_machine);
+    tcase_add_test(tcase, token_is_rejected_if_authentication_is_off);
+    tcase_add_test(tcase, other_state_machines_have_no_etcd_routes);
+    tcase_add_test(tcase, token_names_and_tokens_serve_as_users_and_passwords);
+    tcase_add_test(tcase, isolated_node_closes_connections);
+    tcase_add_loop_test(tcase, isolation_closes_a_waiting_request_unless_it_may_take_effect, 0,
                         (int)(sizeof waiting / sizeof waiting[0]));
-    tcase_add_loop_test(tcase, who_reads_needs_the_role_for_that_and_leaves_the_log_alone, 0,
-                        (int)(sizeof rights / sizeof rights[0]));
-    tcase_add_test(tcase, a_state_to_which_nothing_was_written_is_looked_at_twice);
+    tcase_add_loop_test(tcase, reads_need_only_the_read_role_and_add_no_log_entry, 0,
+                        (int)(sizeof permissions / sizeof permissions[0]));
+    tcase_add_test(tcase, empty_state_is_rechecked_after_a_linearizable_read);
 }
 
 CHECK_MAIN(add_tests)

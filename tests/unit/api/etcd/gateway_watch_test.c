@@ -18,7 +18,7 @@ static bool has_chunk(void *context) {
     return end != stream->bytes + stream->at && stream->size >= begin + size + 2;
 }
 
-/* The next chunk is exactly this. */
+/* Checks that the next chunk equals `text`. */
 static void expect(struct stream *stream, const char *text) {
     harness_until(stream->harness, has_chunk, stream);
     char *end;
@@ -52,8 +52,8 @@ static bool append(void *context, const void *bytes, size_t size) {
     return true;
 }
 
-/* Another key is put past the server. */
-static void put_quietly(struct harness *harness) {
+/* Applies a put directly to the state machine, bypassing the API. */
+static void put_directly(struct harness *harness) {
     static const char command[] = "{\"put\":{\"key\":\"Yw==\"}}";
     struct json_writer ignored = {0};
     const struct machine_output output = {.append = append, .context = &ignored};
@@ -85,7 +85,7 @@ START_TEST(each_message_is_one_chunk_and_each_revision_one_message) {
 }
 END_TEST
 
-START_TEST(a_watch_of_what_is_forgotten_is_cancelled_and_closed) {
+START_TEST(watch_of_a_compacted_revision_is_cancelled_and_closed) {
     struct harness *harness = gateway_begin();
     put(harness, "YQ==");
     put(harness, "Yg==");
@@ -93,7 +93,7 @@ START_TEST(a_watch_of_what_is_forgotten_is_cancelled_and_closed) {
     reply_free(&reply);
     struct stream stream = begin(harness, "{\"create_request\":{" ALL ",\"start_revision\":2,\"watch_id\":7}}");
     expect(&stream, "{\"result\":{" HEADER("3") ",\"watch_id\":\"7\",\"created\":true}}\n");
-    expect(&stream, "{\"result\":{\"header\":{" NAMES ",\"raft_term\":\"7\"},\"watch_id\":\"7\",\"canceled\":true,"
+    expect(&stream, "{\"result\":{\"header\":{" HEADER_IDS ",\"raft_term\":\"7\"},\"watch_id\":\"7\",\"canceled\":true,"
                     "\"compact_revision\":\"3\"}}\n");
     expect(&stream, "");
     ck_assert(client_sees_end(harness, stream.client));
@@ -102,7 +102,7 @@ START_TEST(a_watch_of_what_is_forgotten_is_cancelled_and_closed) {
 }
 END_TEST
 
-START_TEST(a_watch_of_nothing_is_refused_in_its_first_message) {
+START_TEST(watch_of_an_empty_range_is_rejected_in_its_first_message) {
     struct harness *harness = gateway_begin();
     struct stream stream = begin(harness, "{\"create_request\":{\"key\":\"Yg==\",\"range_end\":\"YQ==\"}}");
     expect(&stream, "{\"result\":{" HEADER("1") ",\"watch_id\":\"-1\",\"created\":true,\"canceled\":true,"
@@ -113,14 +113,14 @@ START_TEST(a_watch_of_nothing_is_refused_in_its_first_message) {
 }
 END_TEST
 
-START_TEST(progress_is_told_to_who_asks) {
+START_TEST(progress_is_sent_on_request_and_periodically) {
     struct harness *harness = gateway_begin();
     put(harness, "YQ==");
     struct stream stream =
         begin(harness, "{\"create_request\":{" ALL ",\"progress_notify\":true}}\n{\"progress_request\":{}}");
     expect(&stream, CREATED("2"));
     expect(&stream, "{\"result\":{" HEADER("2") ",\"watch_id\":\"-1\"}}\n");
-    for (int i = 0; i <= 5; i++) { /* Much sooner than anybody compacts. */
+    for (int i = 0; i <= 5; i++) { /* Far shorter than any compaction interval. */
         harness->now_ms += 1000;
         harness_turn(harness);
         harness_turn(harness);
@@ -156,7 +156,7 @@ static void expect_watches(struct harness *harness, unsigned count) {
     reply_free(&reply);
 }
 
-START_TEST(a_watch_goes_when_its_reader_does) {
+START_TEST(disconnect_frees_the_watch) {
     struct harness *harness = gateway_begin();
     put(harness, "YQ==");
     struct stream first = begin(harness, "{\"create_request\":{" ALL "}}");
@@ -164,7 +164,7 @@ START_TEST(a_watch_goes_when_its_reader_does) {
     expect(&first, CREATED("2"));
     expect(&second, CREATED("2"));
     expect_watches(harness, 2);
-    harness->node->hold = true; /* Gone in the middle of a question. */
+    harness->node->hold = true; /* The client disconnects during a query. */
     harness->node->status.applied_index++;
     harness_turn(harness);
     stream_close(&first);
@@ -180,8 +180,8 @@ START_TEST(a_watch_goes_when_its_reader_does) {
 }
 END_TEST
 
-/* Whichever of several goes, the others are told on. */
-START_TEST(watches_come_and_go) {
+/* If any one of several watches disconnects, the others still receive events. */
+START_TEST(other_watches_survive_a_disconnect) {
     struct harness *harness = gateway_begin();
     put(harness, "YQ==");
     for (size_t gone = 0; gone < 3; gone++) {
@@ -189,7 +189,7 @@ START_TEST(watches_come_and_go) {
         raft_index revision = gone + 2;
         char created[200];
         snprintf(created, sizeof created,
-                 "{\"result\":{\"header\":{" NAMES ",\"revision\":\"%d\",\"raft_term\":\"7\"},"
+                 "{\"result\":{\"header\":{" HEADER_IDS ",\"revision\":\"%d\",\"raft_term\":\"7\"},"
                  "\"created\":true}}\n",
                  (int)revision);
         for (size_t i = 0; i < 3; i++) {
@@ -215,7 +215,7 @@ END_TEST
     "{\"error\":{\"grpc_code\":14,\"code\":14,\"http_code\":503,\"message\":\"" text                                       \
     "\",\"http_status\":\"Service Unavailable\"}}\n"
 
-START_TEST(a_watch_is_told_why_it_ends) {
+START_TEST(ended_watch_reports_the_reason) {
     struct harness *harness = gateway_begin();
     put(harness, "YQ==");
     struct stream first = begin(harness, "{\"create_request\":{" ALL "}}");
@@ -223,7 +223,7 @@ START_TEST(a_watch_is_told_why_it_ends) {
     put(harness, "Yg==");
     expect(&first, "{\"result\":{" HEADER("3") ",\"events\":[" EVENT("Yg==", "3") "]}}\n");
     harness->node->hold = true;
-    put_quietly(harness);
+    put_directly(harness);
     harness_turn(harness);
     problem_set(&harness->node->problem, PROBLEM_NOT_READY, false, "so it is");
     harness->node->hold = false;
@@ -243,13 +243,13 @@ END_TEST
 
 static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, each_message_is_one_chunk_and_each_revision_one_message);
-    tcase_add_test(tcase, a_watch_of_what_is_forgotten_is_cancelled_and_closed);
-    tcase_add_test(tcase, a_watch_of_nothing_is_refused_in_its_first_message);
-    tcase_add_test(tcase, progress_is_told_to_who_asks);
+    tcase_add_test(tcase, watch_of_a_compacted_revision_is_cancelled_and_closed);
+    tcase_add_test(tcase, watch_of_an_empty_range_is_rejected_in_its_first_message);
+    tcase_add_test(tcase, progress_is_sent_on_request_and_periodically);
     tcase_add_test(tcase, a_node_without_a_leader_ends_its_watches);
-    tcase_add_test(tcase, a_watch_goes_when_its_reader_does);
-    tcase_add_test(tcase, watches_come_and_go);
-    tcase_add_test(tcase, a_watch_is_told_why_it_ends);
+    tcase_add_test(tcase, disconnect_frees_the_watch);
+    tcase_add_test(tcase, other_watches_survive_a_disconnect);
+    tcase_add_test(tcase, ended_watch_reports_the_reason);
 }
 
 CHECK_MAIN(add_tests)

@@ -1,7 +1,7 @@
-/* A client of etcd's services by gRPC. Messages are written as JSON: their tables turn them into protobuf, and the answers
- * back. */
-#ifndef RAFTD_TESTS_GATEWAY_RPC_H
-#define RAFTD_TESTS_GATEWAY_RPC_H
+/* A gRPC client for etcd's services. Tests write messages as JSON; the schemas convert requests to protobuf, and responses
+ * back to JSON. */
+#ifndef RAFTD_TESTS_ETCD_RPC_H
+#define RAFTD_TESTS_ETCD_RPC_H
 
 #include "server/base/memory.h"
 #include "server/machine/etcd/codec/protobuf.h"
@@ -14,19 +14,19 @@
 
 enum { PREFIX = 5 };
 
-static inline char *encode(const struct etcd_message *shape, const char *text, size_t *out_size) {
+static inline char *encode(const struct etcd_message *schema, const char *text, size_t *out_size) {
     struct etcd_arena arena = {0};
     struct etcd_why why;
     struct protobuf_writer writer = {0};
-    void *message = etcd_arena_take(&arena, shape->size);
-    ck_assert_msg(etcd_message_read(shape, json_span_of(text), message, &arena, &why), "%s", why.text);
-    protobuf_write(shape, message, &writer);
+    void *message = etcd_arena_take(&arena, schema->size);
+    ck_assert_msg(etcd_message_read(schema, json_span_of(text), message, &arena, &why), "%s", why.text);
+    protobuf_write(schema, message, &writer);
     etcd_arena_free(&arena);
     return protobuf_take(&writer, out_size);
 }
 
-/* The message that begins at `*inout_at` of what came. */
-static inline void check_message(const struct call_reply *reply, size_t *inout_at, const struct etcd_message *shape,
+/* Checks the received message at offset `*inout_at` against `text`, unless that is NULL, and advances the offset. */
+static inline void check_message(const struct call_reply *reply, size_t *inout_at, const struct etcd_message *schema,
                                  const char *text) {
     const unsigned char *prefix = (const unsigned char *)reply->bytes + *inout_at;
     ck_assert_uint_ge(reply->size, *inout_at + PREFIX);
@@ -35,10 +35,10 @@ static inline void check_message(const struct call_reply *reply, size_t *inout_a
     struct etcd_arena arena = {0};
     struct etcd_why why;
     struct json_writer writer = {0};
-    void *message = etcd_arena_take(&arena, shape->size);
+    void *message = etcd_arena_take(&arena, schema->size);
     struct json_span bytes = {reply->bytes + *inout_at + PREFIX, size};
-    ck_assert_msg(protobuf_read(shape, bytes, message, &arena, &why), "%s", why.text);
-    etcd_message_write(shape, message, &writer);
+    ck_assert_msg(protobuf_read(schema, bytes, message, &arena, &why), "%s", why.text);
+    etcd_message_write(schema, message, &writer);
     char *written = json_writer_take(&writer, &size);
     if (text != NULL) {
         ck_assert_str_eq(written, text);
@@ -48,29 +48,29 @@ static inline void check_message(const struct call_reply *reply, size_t *inout_a
     *inout_at += PREFIX + bytes.size;
 }
 
-static inline struct call_reply *begin_call(struct caller *caller, const char *path, const struct etcd_message *shape,
+static inline struct call_reply *begin_call(struct caller *caller, const char *path, const struct etcd_message *schema,
                                             const char *text, bool ends) {
     size_t size;
-    char *message = encode(shape, text, &size);
+    char *message = encode(schema, text, &size);
     struct call_reply *reply = caller_begin(caller, path, message, size, ends, NULL, NULL);
     free(message);
     return reply;
 }
 
-static inline void say(struct caller *caller, struct call_reply *reply, const struct etcd_message *shape,
-                       const char *text) {
+static inline void send_request(struct caller *caller, struct call_reply *reply, const struct etcd_message *schema,
+                                const char *text) {
     size_t size;
-    char *message = encode(shape, text, &size);
+    char *message = encode(schema, text, &size);
     caller_say(caller, reply, message, size);
     free(message);
 }
 
 static inline void next_message(struct caller *caller, const struct call_reply *reply, size_t *inout_at,
-                                const struct etcd_message *shape, const char *text) {
+                                const struct etcd_message *schema, const char *text) {
     for (int i = 0; i < 1000 && reply->size == *inout_at; i++) {
         caller_turn(caller);
     }
-    check_message(reply, inout_at, shape, text);
+    check_message(reply, inout_at, schema, text);
 }
 
 #endif
