@@ -83,12 +83,12 @@ const struct route route_table[] = {
     CHANGE("DELETE", "/v1/members/{id}", member_change_handle_remove, ADMIN, ADMIN, PATIENT, NO_BODY),
     GET("/v1/log", log_page_handle, STATUS, READ, PARAMETER_FROM | PARAMETER_LIMIT),
     GET("/v1/watch", watch_handle, WATCH, READ, PARAMETER_FROM),
-    GET("/healthz", health_handle_healthz, MONITOR, NOBODY, 0),
-    GET("/readyz", health_handle_readyz, MONITOR, NOBODY, 0),
+    GET("/healthz", health_handle_healthz, MONITOR, NO_ROLE, 0),
+    GET("/readyz", health_handle_readyz, MONITOR, NO_ROLE, 0),
     GET("/metrics", metrics_handle, MONITOR, READ, 0),
-    GET("/openapi.json", page_handle, PAGE, NOBODY, 0),
-    GET("/", page_handle, PAGE, NOBODY, 0),
-    GET("/{file}", page_handle, PAGE, NOBODY, 0),
+    GET("/openapi.json", page_handle, PAGE, NO_ROLE, 0),
+    GET("/", page_handle, PAGE, NO_ROLE, 0),
+    GET("/{file}", page_handle, PAGE, NO_ROLE, 0),
 };
 const size_t route_count = sizeof route_table / sizeof route_table[0];
 

@@ -130,7 +130,7 @@ static void end_unreadable(int number) {
         "raftd: a mapped file cannot be read (SIGBUS): check the data directory with `raftd inspect`, and the "
         "kernel's log (dmesg) for disk errors\n";
     (void)number;
-    last_words_text(line);
+    fatal_message_write(line);
     _exit(RAFTD_UNUSABLE);
 }
 

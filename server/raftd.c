@@ -274,7 +274,7 @@ static enum raftd_end build(struct raftd *node, const sigset_t *signals) {
                       "version %s, node %llu%s%s, listening on %s port %u as %s, data in %s, machine %s", RAFTD_VERSION,
                       (unsigned long long)options->id, how, whom, options->listen.host, options->listen.port,
                       options->advertise_url, options->data_dir, options->machine->name);
-    local_node_leave_word(options);
+    local_node_record_url(options);
     if (passed_over != NULL) {
         warn_of_own_cluster(node, passed_over);
     }

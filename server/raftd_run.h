@@ -1,4 +1,4 @@
-/* raftd_run for the program raftd, whose process has no other use for a signal. */
+/* A variant of raftd_run for the raftd program, which has no other use for signals. */
 #ifndef RAFTD_RAFTD_RUN_H
 #define RAFTD_RAFTD_RUN_H
 
@@ -6,7 +6,7 @@
 
 #include <signal.h>
 
-/* Reads `signals`: SIGTERM and SIGINT, which end the node, and SIGHUP, with which it reads certificates and tokens anew. */
+/* Runs a node and consumes `signals`: SIGTERM and SIGINT stop it, and SIGHUP reloads its certificates and tokens. */
 enum raftd_end raftd_run_with(const struct raftd_options *options, sigset_t signals, char *message, size_t message_size);
 
 #endif

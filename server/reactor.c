@@ -208,7 +208,7 @@ static void hang_up(struct reactor *reactor) {
     bool any = false;
     for (size_t i = 0; i < REACTOR_FILES; i++) {
         if (reactor->files[i] != NULL) {
-            file_watch_ask(reactor->files[i]);
+            file_watch_request_reload(reactor->files[i]);
             any = true;
         }
     }

@@ -58,7 +58,7 @@ static void fill_random(void *context, void *bytes, size_t size) {
     while (size > 0) {
         ssize_t got = getrandom(at, size, 0);
         if (got < 0 && errno != EINTR) {
-            last_words("raftd: no random bytes: %s\n", strerror(errno));
+            fatal_message_print("raftd: no random bytes: %s\n", strerror(errno));
             abort();
         }
         if (got > 0) {

@@ -19,7 +19,7 @@ static void fill_with_random(unsigned char *bytes, size_t size) {
     while (filled < size) {
         ssize_t count = getrandom(bytes + filled, size - filled, 0);
         if (count < 0 && errno != EINTR) {
-            last_words("raftd: the system gives no random bytes: %s\n", strerror(errno));
+            fatal_message_print("raftd: the system gives no random bytes: %s\n", strerror(errno));
             abort();
         }
         filled += count < 0 ? 0 : (size_t)count;

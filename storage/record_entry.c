@@ -6,18 +6,18 @@
 #include <string.h>
 
 enum {
-    ENTRY_VERSION = 2,   /* 1, before entries had an origin, is still read. */
-    CLUSTER_VERSION = 3, /* An entry of the cluster's own; the rest is as in 2. Older programs are to say that a newer one
-                            wrote it: a type that they do not know would be damage to them. */
+    ENTRY_VERSION = 2,   /* Version 1, whose entries have no origin, is still read. */
+    CLUSTER_VERSION = 3, /* A cluster entry; otherwise like 2. With its own version, older programs report a newer format.
+                            An unknown type would look like corruption to them. */
     CLUSTER_TYPE = 5,
-    RUN_VERSION = 4,   /* Several entries, each as in 2 or 3. */
+    RUN_VERSION = 4,   /* Several entries, each in version 2 or 3. */
     ENTRY_HEAD_1 = 10, /* Version, type, term. */
     ENTRY_HEAD = 11,   /* Version, type, flags, term. */
     RUN_HEAD = 5,      /* Version, count. */
-    RUN_SIZE_WIDTH = 4 /* In front of each entry. */
+    RUN_SIZE_WIDTH = 4 /* Width of the size that precedes each entry. */
 };
 
-/* What stands between an entry's head and its bytes, in this order. A field that is 0 is left out. */
+/* Flags for the optional fields between an entry's head and its data, in this order. A field that is 0 is omitted. */
 enum {
     ENTRY_TIME = 1,
     ENTRY_SESSION = 2,
@@ -61,13 +61,13 @@ static char *put_key(char *at, const struct raft_entry *entry) {
     return at + ENTRY_KEY_WIDTH + entry->key_size;
 }
 
-/* What opens or closes a session has no bytes. */
+/* The entries that open or close a session have no data. */
 static bool is_cluster_entry(const struct raft_entry *entry) {
     return entry->type == RAFT_SESSION && entry->size > 0;
 }
 
-/* All but the checksum. */
-static size_t encode(const struct raft_entry *entry, char *out_bytes) {
+/* Encodes an entry without the checksum. Returns the size. */
+static size_t encode_entry(const struct raft_entry *entry, char *out_bytes) {
     assert(entry->type >= RAFT_COMMAND && entry->type <= RAFT_SESSION);
     assert(entry->id.index >= 1 && entry->id.index <= RAFT_NUMBER_MAX && entry->id.term <= RAFT_NUMBER_MAX);
     out_bytes[0] = is_cluster_entry(entry) ? CLUSTER_VERSION : ENTRY_VERSION;
@@ -86,14 +86,14 @@ static size_t encode(const struct raft_entry *entry, char *out_bytes) {
 }
 
 size_t record_encode_entry(const struct raft_entry *entry, char *out_bytes) {
-    return record_seal(record_entry_key(entry->id.index), out_bytes, encode(entry, out_bytes));
+    return record_seal(record_entry_key(entry->id.index), out_bytes, encode_entry(entry, out_bytes));
 }
 
-/* The fields of an entry that are still to be read. */
+/* The unparsed remainder of an entry. */
 struct entry_rest {
     const char *at;
     size_t size;
-    bool bad; /* One was outside its range, or cut. */
+    bool bad; /* A field was out of range or truncated. */
 };
 
 static uint64_t take_number(struct entry_rest *rest, bool present) {
@@ -102,7 +102,7 @@ static uint64_t take_number(struct entry_rest *rest, bool present) {
     }
     uint64_t number = rest->size < 8 ? 0 : bytes_get_u64(rest->at);
     if (number == 0 || number > RAFT_NUMBER_MAX) {
-        rest->bad = true; /* 0 is written by leaving the field out: an entry has one spelling. */
+        rest->bad = true; /* 0 is encoded by omitting the field, so that an entry has only one encoding. */
         return 0;
     }
     rest->at += 8;
@@ -125,7 +125,7 @@ static void take_key(struct entry_rest *rest, bool present, struct raft_entry *e
     rest->size -= ENTRY_KEY_WIDTH + size;
 }
 
-/* 0: there is no such type in that version. */
+/* Returns the entry type, or 0 if `type` is invalid in that version. */
 static unsigned read_type(char version, char type) {
     if (version == CLUSTER_VERSION) {
         return type == CLUSTER_TYPE ? RAFT_SESSION : 0;
@@ -133,8 +133,8 @@ static unsigned read_type(char version, char type) {
     return type >= RAFT_COMMAND && type <= RAFT_SESSION ? (unsigned)type : 0;
 }
 
-/* All but the checksum, of versions up to CLUSTER_VERSION. */
-static enum record_error decode(raft_index index, const char *bytes, size_t size, struct raft_entry *out_entry) {
+/* Decodes an entry without the checksum, of a version up to CLUSTER_VERSION. */
+static enum record_error decode_entry(raft_index index, const char *bytes, size_t size, struct raft_entry *out_entry) {
     bool first_version = size > 0 && bytes[0] == RECORD_VERSION_1;
     size_t head = first_version ? ENTRY_HEAD_1 : ENTRY_HEAD;
     if (size < head) {
@@ -157,7 +157,7 @@ static enum record_error decode(raft_index index, const char *bytes, size_t size
     found.size = (uint32_t)rest.size;
     found.data = rest.size == 0 ? NULL : rest.at;
     if (bytes[0] == CLUSTER_VERSION && found.size == 0) {
-        return RECORD_VALUE; /* It would be one that opens a session. */
+        return RECORD_VALUE; /* It would be read as an entry that opens a session. */
     }
     *out_entry = found;
     return RECORD_OK;
@@ -165,10 +165,10 @@ static enum record_error decode(raft_index index, const char *bytes, size_t size
 
 enum record_error record_decode_entry(raft_index index, const char *bytes, size_t size, struct raft_entry *out_entry) {
     enum record_error error = record_unseal(record_entry_key(index), bytes, size, CLUSTER_VERSION, ENTRY_HEAD_1, false);
-    return error == RECORD_OK ? decode(index, bytes, size - RECORD_CHECKSUM_SIZE, out_entry) : error;
+    return error == RECORD_OK ? decode_entry(index, bytes, size - RECORD_CHECKSUM_SIZE, out_entry) : error;
 }
 
-/* -- Several in one record -- */
+/* -- Several entries in one record -- */
 
 size_t record_run_room(const struct raft_entry *entry) {
     return RUN_HEAD + RUN_SIZE_WIDTH + record_entry_size(entry);
@@ -181,7 +181,7 @@ size_t record_run_add(char *bytes, size_t size, const struct raft_entry *entry) 
         size = RUN_HEAD;
     }
     bytes_put_u32(bytes + 1, bytes_get_u32(bytes + 1) + 1);
-    size_t entry_size = encode(entry, bytes + size + RUN_SIZE_WIDTH);
+    size_t entry_size = encode_entry(entry, bytes + size + RUN_SIZE_WIDTH);
     assert(entry_size <= UINT32_MAX);
     bytes_put_u32(bytes + size, (uint32_t)entry_size);
     return size + RUN_SIZE_WIDTH + entry_size;
@@ -227,7 +227,7 @@ enum record_error record_next_entry(struct record_entries *entries, struct raft_
             return RECORD_VALUE;
         }
     }
-    enum record_error error = decode(entries->next, entries->at, size, out_entry);
+    enum record_error error = decode_entry(entries->next, entries->at, size, out_entry);
     entries->next++;
     entries->at += size;
     entries->size -= size;

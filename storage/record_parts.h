@@ -1,4 +1,4 @@
-/* What the records of entries and those of single facts share (record.h). */
+/* Checksum helpers shared by the records of entries and all other records (record.h). */
 #ifndef RAFTD_RECORD_PARTS_H
 #define RAFTD_RECORD_PARTS_H
 
@@ -6,10 +6,10 @@
 
 enum { RECORD_VERSION_1 = 1, RECORD_CHECKSUM_SIZE = 4 };
 
-/* Ends a value of `size` bytes so far with its checksum, and answers its whole size. */
+/* Appends the checksum to a value of `size` bytes. Returns the total size. */
 size_t record_seal(struct record_key key, char *bytes, size_t size);
-/* Is this a whole value of a version up to `newest`, with at least `fields` bytes before the checksum (exactly so many when
- * `exact`)? */
+/* Checks that a value is intact, has a version up to `newest`, and has at least `fields` bytes before the checksum, or
+ * exactly that many if `exact`. */
 enum record_error record_unseal(struct record_key key, const char *bytes, size_t size, char newest, size_t fields,
                                 bool exact);
 

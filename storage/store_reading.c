@@ -6,7 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-static void copy(struct store_reading *reading, const char *bytes, size_t size) {
+static void append_bytes(struct store_reading *reading, const char *bytes, size_t size) {
     if (size > 0) {
         memcpy(reading->bytes + reading->size, bytes, size);
         reading->size += size;
@@ -24,8 +24,8 @@ bool store_reading_add(struct store_reading *reading, const struct raft_entry *e
     reading->entries[reading->count++] = *entry;
     if (size > 0) {
         reading->bytes = memory_grow(reading->bytes, &reading->byte_capacity, reading->size + size, 1);
-        copy(reading, entry->data, entry->size);
-        copy(reading, entry->key, entry->key_size);
+        append_bytes(reading, entry->data, entry->size);
+        append_bytes(reading, entry->key, entry->key_size);
     }
     return true;
 }
@@ -33,7 +33,7 @@ bool store_reading_add(struct store_reading *reading, const struct raft_entry *e
 void store_reading_finish(struct store_reading *reading, struct raft_entry **out_entries, size_t *out_count,
                           struct buffer **out_buffer) {
     struct buffer *buffer = reading->count == 0 ? NULL : buffer_take(reading->bytes, reading->size);
-    /* Only now is the block where it stays. */
+    /* The block no longer moves, so entries can now point into it. */
     size_t offset = 0;
     for (size_t i = 0; i < reading->count; i++) {
         struct raft_entry *entry = &reading->entries[i];

@@ -21,7 +21,7 @@ static bool check_password(const struct tokens *tokens, const struct etcd_user_r
     char name[TOKENS_NAME_MAX + 1];
     char token_owner[TOKENS_NAME_MAX + 1];
     return copy_string(user->name, name, sizeof name) && copy_string(user->password, token, TOKENS_TOKEN_MAX + 1) &&
-           tokens_role(tokens, token, strlen(token), token_owner) != TOKENS_NOBODY && strcmp(name, token_owner) == 0;
+           tokens_role(tokens, token, strlen(token), token_owner) != TOKENS_NO_ROLE && strcmp(name, token_owner) == 0;
 }
 
 /* -- Users and roles, which raftd does not manage through this API -- */

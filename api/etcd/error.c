@@ -33,7 +33,7 @@ struct gateway_error gateway_error_of(const struct problem *problem, const struc
         break;
     case PROBLEM_FORBIDDEN:
         error.code = GRPC_PERMISSION_DENIED;
-        error.text = principal->role != TOKENS_NOBODY ? "etcdserver: permission denied" : problem->detail;
+        error.text = principal->role != TOKENS_NO_ROLE ? "etcdserver: permission denied" : problem->detail;
         break;
     case PROBLEM_NO_LEADER:
     case PROBLEM_NOT_LEADER:

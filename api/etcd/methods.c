@@ -108,7 +108,7 @@ static const struct gateway_method methods[] = {
     {MACHINE_CALL("/lease/leases", "etcdserverpb.Lease/LeaseLeases", TOKENS_READ, ROUTE_CLASS_QUERY, ETCD_CALL_LEASES),
      .ignores_token = true},
 
-    {HANDLED("/cluster/member/list", "etcdserverpb.Cluster/MemberList", TOKENS_NOBODY, gateway_members, etcd_empty_request,
+    {HANDLED("/cluster/member/list", "etcdserverpb.Cluster/MemberList", TOKENS_NO_ROLE, gateway_members, etcd_empty_request,
              etcd_members_response_shape)},
     {ADMIN("/cluster/member/remove", "etcdserverpb.Cluster/MemberRemove", gateway_remove_member, etcd_member_request_shape,
            etcd_members_response_shape)},
@@ -137,7 +137,7 @@ static const struct gateway_method methods[] = {
            etcd_snapshot_response_shape),
      .streams = true},
 
-    {HANDLED("/auth/authenticate", "etcdserverpb.Auth/Authenticate", TOKENS_NOBODY, gateway_authenticate,
+    {HANDLED("/auth/authenticate", "etcdserverpb.Auth/Authenticate", TOKENS_NO_ROLE, gateway_authenticate,
              etcd_user_request_shape, etcd_authenticate_response_shape)},
     {HANDLED("/auth/status", "etcdserverpb.Auth/AuthStatus", TOKENS_READ, gateway_auth_status, etcd_empty_request,
              etcd_auth_status_response_shape)},

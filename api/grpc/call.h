@@ -45,7 +45,7 @@ struct grpc_source {
 /* Functions may be NULL, but for `message`. */
 struct grpc_method {
     const char *path;      /* "/etcdserverpb.KV/Range" */
-    enum tokens_role role; /* Who may call it, where tokens are asked for. TOKENS_NOBODY: everybody. */
+    enum tokens_role role; /* Who may call it, where tokens are asked for. TOKENS_NO_ROLE: everybody. */
     enum route_class class;
     bool streams; /* The client may send many messages. Otherwise there is exactly one, and `message` is called when it is
                      whole. */

@@ -20,7 +20,7 @@ void grpc_connection_destroy(struct grpc_connection *connection) {
     nghttp2_session_del(connection->session);
     LIST_UNLINK(grpc->connections, connection);
     grpc->api->grpc_connections--;
-    certified_clear(&connection->certified);
+    certificate_identity_clear(&connection->certified);
     grpc_channel_close(&connection->channel);
     free(connection->rest);
     free(connection);
@@ -221,7 +221,7 @@ struct grpc_connection *grpc_connection_create(struct grpc *grpc, int descriptor
         nghttp2_submit_settings(connection->session, NGHTTP2_FLAG_NONE, settings, 2) != 0 ||
         nghttp2_session_set_local_window_size(connection->session, NGHTTP2_FLAG_NONE, 0, GRPC_WINDOW_BYTES) != 0 ||
         !grpc_channel_open(&connection->channel, descriptor, secured ? &grpc->identity : NULL)) {
-        last_words("raftd: out of memory for a connection\n");
+        fatal_message_print("raftd: out of memory for a connection\n");
         abort();
     }
     connection->grpc = grpc;

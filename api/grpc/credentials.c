@@ -6,18 +6,18 @@
 #include <stdio.h>
 
 /* Returns NULL if the call has a token, or if no certificate could count. */
-static const struct certified *find_certificate(struct grpc_stream *stream) {
+static const struct certificate_identity *find_certificate(struct grpc_stream *stream) {
     struct grpc_connection *connection = stream->connection;
     const struct api *api = stream->call.api;
     if (api->options.tokens == NULL || stream->call.has_token || connection->channel.session == NULL) {
         return NULL;
     }
-    certified_look(&connection->certified, api->options.tls, connection->channel.session, api->now_ms);
+    certificate_identity_verify(&connection->certified, api->options.tls, connection->channel.session, api->now_ms);
     return &connection->certified;
 }
 
 static bool needs_role(const struct grpc_method *method) {
-    return method != NULL && method->role != TOKENS_NOBODY;
+    return method != NULL && method->role != TOKENS_NO_ROLE;
 }
 
 /* A method that needs no role still checks for the lowest one: it decides whether the call is anonymous. */
@@ -41,7 +41,7 @@ bool grpc_stream_authenticate(struct grpc_stream *stream, const struct grpc_meth
     call->has_token = head.authorization.count > 0;
     bool allowed =
         access_check(call->api->options.tokens, find_certificate(stream), &route, &head, &call->who, out_problem);
-    if (allowed && (needs_role(method) || (call->who.role != TOKENS_NOBODY && !call->who.missing))) {
+    if (allowed && (needs_role(method) || (call->who.role != TOKENS_NO_ROLE && !call->who.missing))) {
         grpc_anonymous_remove(stream);
         connection->authenticated = true;
     }

@@ -76,7 +76,7 @@ struct grpc_connection {
     struct grpc_stream *drained; /* Their methods are to hear of it. */
     size_t stream_count;
     struct grpc_head head; /* Of the header that is coming. */
-    struct certified certified;
+    struct certificate_identity certified;
     struct grpc_anonymous_use anonymous;
     bool authenticated; /* It has had a call that was not anonymous. */
     bool greeted;       /* Its first frame has come. */

@@ -48,32 +48,32 @@ bool access_check_role(const struct tokens *tokens, const struct access_who *who
     return tokens == NULL || has_role(who->role, "token", needed, out_problem);
 }
 
-const char *access_certificate_reason(const struct certified *certified) {
+const char *access_certificate_reason(const struct certificate_identity *certified) {
     return certified->verified ? "the presented certificate is not listed in the token file" : certified->why;
 }
 
 /* Appends the names of the certificate, as many as fit. */
-static void append_names(const struct certified *certified, struct problem *problem) {
+static void append_names(const struct certificate_identity *certified, struct problem *problem) {
     static const char label[] = "; its names: ";
     enum { NAMES_MIN = 16 };
     size_t size = strlen(problem->detail);
     if (certified->presented && size + sizeof label + NAMES_MIN <= sizeof problem->detail) {
         memcpy(problem->detail + size, label, sizeof label);
         size += strlen(label);
-        certified_format_names(certified, problem->detail + size, sizeof problem->detail - size);
+        certificate_identity_format_names(certified, problem->detail + size, sizeof problem->detail - size);
     }
 }
 
 /* Nodes show a token in any case. */
-static bool check_certificate(const struct tokens *tokens, const struct certified *certified, enum tokens_role needed,
+static bool check_certificate(const struct tokens *tokens, const struct certificate_identity *certified, enum tokens_role needed,
                               struct access_who *out_who, struct problem *out_problem) {
     bool usable = certified != NULL && needed != TOKENS_PEER;
     bool counts = usable && tokens_has_certificates(tokens);
     bool presented = usable && certified->presented;
     const char *role = tokens_role_name(needed);
-    *out_who = (struct access_who){.role = TOKENS_NOBODY};
-    out_who->role = counts ? certified_role(certified, tokens, out_who->name) : TOKENS_NOBODY;
-    if (out_who->role != TOKENS_NOBODY) {
+    *out_who = (struct access_who){.role = TOKENS_NO_ROLE};
+    out_who->role = counts ? certificate_identity_role(certified, tokens, out_who->name) : TOKENS_NO_ROLE;
+    if (out_who->role != TOKENS_NO_ROLE) {
         return has_role(out_who->role, "certificate", needed, out_problem);
     }
     if (tokens_are_optional(tokens)) {
@@ -98,7 +98,7 @@ static bool check_token(const struct tokens *tokens, enum tokens_role needed, co
                         struct access_who *who, struct problem *out_problem) {
     char name[TOKENS_NAME_MAX + 1];
     who->role = tokens_role_by_id(tokens, who->token_id, name);
-    if (who->role == TOKENS_NOBODY) { /* A removed token keeps its name, for the audit log. */
+    if (who->role == TOKENS_NO_ROLE) { /* A removed token keeps its name, for the audit log. */
         problem_set(out_problem, PROBLEM_UNAUTHORIZED, false, "%s", if_unknown);
         return false;
     }
@@ -106,10 +106,10 @@ static bool check_token(const struct tokens *tokens, enum tokens_role needed, co
     return has_role(who->role, "token", needed, out_problem);
 }
 
-bool access_check(const struct tokens *tokens, const struct certified *certified, const struct route *route,
+bool access_check(const struct tokens *tokens, const struct certificate_identity *certified, const struct route *route,
                   const struct head *head, struct access_who *out_who, struct problem *out_problem) {
-    *out_who = (struct access_who){.role = TOKENS_NOBODY};
-    if (tokens == NULL || route->role == TOKENS_NOBODY) {
+    *out_who = (struct access_who){.role = TOKENS_NO_ROLE};
+    if (tokens == NULL || route->role == TOKENS_NO_ROLE) {
         return true;
     }
     const char *text;
@@ -126,9 +126,9 @@ bool access_check(const struct tokens *tokens, const struct certified *certified
     return check_token(tokens, route->role, "the token is unknown", out_who, out_problem);
 }
 
-bool access_recheck(const struct tokens *tokens, const struct certified *certified, enum tokens_role needed,
+bool access_recheck(const struct tokens *tokens, const struct certificate_identity *certified, enum tokens_role needed,
                     struct access_who *who, struct problem *out_problem) {
-    if (tokens == NULL || needed == TOKENS_NOBODY) {
+    if (tokens == NULL || needed == TOKENS_NO_ROLE) {
         return true;
     }
     return who->token_id != 0 ? check_token(tokens, needed, "the token was removed from the token file", who, out_problem)
@@ -142,8 +142,8 @@ bool access_check_node(struct request *request, uint64_t id, struct problem *out
         return true;
     }
     const char *why;
-    const struct certified *certified = http_certified(request);
-    uint64_t node = certified_node(certified, &why);
+    const struct certificate_identity *certified = http_certified(request);
+    uint64_t node = certificate_identity_node(certified, &why);
     if (node != 0 && (id == 0 || id == node)) {
         return true;
     }
@@ -181,12 +181,12 @@ static void read_address(int descriptor, char *out_text, size_t size) {
     }
 }
 
-void access_log_certificate(struct api *api, int descriptor, const struct certified *certified, const char *why) {
+void access_log_certificate(struct api *api, int descriptor, const struct certificate_identity *certified, const char *why) {
     char address[INET6_ADDRSTRLEN + IF_NAMESIZE];
     char names[512];
     char line[900];
     read_address(descriptor, address, sizeof address);
-    certified_format_names(certified, names, sizeof names);
+    certificate_identity_format_names(certified, names, sizeof names);
     snprintf(line, sizeof line, "a certificate from %s is not accepted: %s; its names: %s", address, why, names);
     if (log_limit_allow(&api->certificate_log, line, api->now_ms)) {
         diagnostics_write(api->options.diagnostics, DIAGNOSTICS_WARNING, "tls", "%s", line);

@@ -15,7 +15,7 @@ struct request;
 
 /* Whose token or certificate it is. */
 struct access_who {
-    enum tokens_role role;           /* TOKENS_NOBODY: nobody's, or nobody is asked. */
+    enum tokens_role role;           /* TOKENS_NO_ROLE: nobody's, or nobody is asked. */
     char name[TOKENS_TOKEN_MAX + 1]; /* The token's, or the one by which the certificate is known. Empty: it has none. */
     bool missing;                    /* There is neither, and tokens are optional: the role was given for nothing. */
     bool certificate_rejected;       /* The client has a certificate and no token, and the certificate has no role. */
@@ -29,18 +29,18 @@ static inline const char *access_role_name(const struct access_who *who) {
 /* True: go on. False: `out_problem` is `unauthorized` (no token, or none of ours) or `forbidden` (too small a role). With
  * `tokens` NULL nobody is asked. `certified` counts for who shows no token; NULL: there is no TLS. `out_who` is filled in
  * either way. */
-bool access_check(const struct tokens *tokens, const struct certified *certified, const struct route *route,
+bool access_check(const struct tokens *tokens, const struct certificate_identity *certified, const struct route *route,
                   const struct head *head, struct access_who *out_who, struct problem *out_problem);
 
 /* Checks a request that access_check has accepted against the present token file, and updates its role. Returns false as
  * access_check does. */
-bool access_recheck(const struct tokens *tokens, const struct certified *certified, enum tokens_role needed,
+bool access_recheck(const struct tokens *tokens, const struct certificate_identity *certified, enum tokens_role needed,
                     struct access_who *who, struct problem *out_problem);
 
 /* Logs why the certificate on this socket was not accepted, and its names. The rate is limited. */
-void access_log_certificate(struct api *api, int descriptor, const struct certified *certified, const char *why);
+void access_log_certificate(struct api *api, int descriptor, const struct certificate_identity *certified, const char *why);
 /* Returns why a certificate has no role. */
-const char *access_certificate_reason(const struct certified *certified);
+const char *access_certificate_reason(const struct certificate_identity *certified);
 
 /* For what needs a larger role than its route, which the body tells. False: `out_problem` is `forbidden`. */
 bool access_check_role(const struct tokens *tokens, const struct access_who *who, enum tokens_role needed,

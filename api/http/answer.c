@@ -107,7 +107,7 @@ static void write_past(struct request *request, const struct answer *answer, con
 }
 
 static void out_of_memory(void) {
-    last_words("raftd: out of memory for an answer\n");
+    fatal_message_print("raftd: out of memory for an answer\n");
     abort();
 }
 

@@ -102,7 +102,7 @@ static bool is_served(const struct connection *connection) {
     bool vain = request->stage == REQUEST_BODY && request->body.drop;
     /* Nor while a client that needs no token is slow to send its body, or to read the response. */
     bool anonymous = (request->stage == REQUEST_BODY || request->stage == REQUEST_ANSWERED) &&
-                     (request->refused || request->route == NULL || request->route->role == TOKENS_NOBODY);
+                     (request->refused || request->route == NULL || request->route->role == TOKENS_NO_ROLE);
     return connection->busy && request->stage != REQUEST_TARGET && !vain && !anonymous;
 }
 
@@ -175,7 +175,7 @@ void connections_remove(struct connection *connection) {
     end_draining(connection);
     connections->closing -= connection->closing ? 1 : 0;
     kept_answer_clear(&connection->kept_answer);
-    certified_clear(&connection->certified);
+    certificate_identity_clear(&connection->certified);
     free(connection);
 }
 

@@ -86,11 +86,11 @@ bool http_is_secured(const struct request *request) {
     return connections_session(request->connection) != NULL;
 }
 
-const struct certified *http_certified(struct request *request) {
+const struct certificate_identity *http_certified(struct request *request) {
     struct connection *connection = request->connection;
     const struct api *api = connection->all->api;
     gnutls_session_t session = connections_session(connection);
-    certified_look(&connection->certified, session != NULL ? api->options.tls : NULL, session, api->now_ms);
+    certificate_identity_verify(&connection->certified, session != NULL ? api->options.tls : NULL, session, api->now_ms);
     return &connection->certified;
 }
 
@@ -154,7 +154,7 @@ static struct MHD_Response *make_stream(struct connection *connection, struct MH
     struct MHD_Response *stream =
         MHD_create_response_from_callback(MHD_SIZE_UNKNOWN, STREAM_BLOCK_BYTES, on_stream, connection, NULL);
     if (stream == NULL) {
-        last_words("raftd: out of memory for an answer\n");
+        fatal_message_print("raftd: out of memory for an answer\n");
         abort();
     }
     if (strcmp(connection->request.method, "HEAD") == 0) {

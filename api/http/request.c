@@ -112,8 +112,8 @@ static void judge_access(struct request *request) {
         return;
     }
     const struct tokens *tokens = request->api->options.tokens;
-    bool by_certificate = tokens != NULL && route->role != TOKENS_NOBODY && request->head.authorization.count == 0;
-    const struct certified *certified = by_certificate ? http_certified(request) : NULL;
+    bool by_certificate = tokens != NULL && route->role != TOKENS_NO_ROLE && request->head.authorization.count == 0;
+    const struct certificate_identity *certified = by_certificate ? http_certified(request) : NULL;
     if (!access_check(tokens, certified, route, &request->head, &request->who, &request->problem) ||
         (route->role == TOKENS_PEER && !access_check_node(request, 0, &request->problem))) {
         request->refused = true;
@@ -160,7 +160,7 @@ static size_t body_limit(const struct request *request) {
     case ROUTE_COMMAND:
         return head_is_ndjson(&request->head) ? options->ndjson_bytes_max : options->command_bytes_max;
     case ROUTE_MESSAGE:
-        return request->route->role == TOKENS_NOBODY ? API_ANONYMOUS_BODY_MAX : options->command_bytes_max;
+        return request->route->role == TOKENS_NO_ROLE ? API_ANONYMOUS_BODY_MAX : options->command_bytes_max;
     case ROUTE_QUERY:
     case ROUTE_WISH:
         return options->query_bytes_max;
@@ -231,7 +231,7 @@ void request_head(struct request *request, struct MHD_Connection *mhd, const cha
     request->stage = REQUEST_HEAD;
     request->method = method;
     request->refused = false;
-    request->who = (struct access_who){.role = TOKENS_NOBODY};
+    request->who = (struct access_who){.role = TOKENS_NO_ROLE};
     head_read(mhd, method, &request->head);
     judge_target(request, version);
     judge_sender(request);
@@ -314,7 +314,7 @@ static bool is_utf_8(struct request *request) {
         answer_problem_with(request, &problem, "offset", 0);
         return false;
     }
-    const char *foreign = saved_text_foreign(body->data, body->size);
+    const char *foreign = text_encoding_detect_wide(body->data, body->size);
     if (foreign != NULL) {
         bool marked = body->data[0] == '\0' || (body->data[0] & 0x80) != 0;
         struct problem problem;
@@ -322,7 +322,7 @@ static bool is_utf_8(struct request *request) {
         answer_problem_with(request, &problem, "offset", marked ? 0 : 1);
         return false;
     }
-    memset(body->data, ' ', saved_text_mark(body->data, body->size)); /* Offsets stay those of what was sent. */
+    memset(body->data, ' ', text_encoding_bom_size(body->data, body->size)); /* Offsets stay those of what was sent. */
     return true;
 }
 

@@ -10,7 +10,7 @@ void revocation_check(struct request *request) {
         return;
     }
     struct problem problem;
-    const struct certified *certified = request->who.token_id == 0 ? http_certified(request) : NULL;
+    const struct certificate_identity *certified = request->who.token_id == 0 ? http_certified(request) : NULL;
     if (access_recheck(request->api->options.tokens, certified, request->route->role, &request->who, &problem)) {
         return;
     }

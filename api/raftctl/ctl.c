@@ -34,12 +34,12 @@ static bool read_token(struct ctl *ctl, const char *path) {
     if (failed || got == 0) {
         return false;
     }
-    const char *foreign = saved_text_foreign(ctl->token, got);
+    const char *foreign = text_encoding_detect_wide(ctl->token, got);
     if (foreign != NULL) {
         ctl_wrong("--token-file: %s is %s text; save it as UTF-8", path, foreign);
         return false;
     }
-    size_t begin = saved_text_mark(ctl->token, got);
+    size_t begin = text_encoding_bom_size(ctl->token, got);
     begin += strspn(ctl->token + begin, " \t");
     size_t size = strcspn(ctl->token + begin, " \t\r\n");
     memmove(ctl->token, ctl->token + begin, size);

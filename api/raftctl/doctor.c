@@ -28,7 +28,7 @@ int doctor_run(struct ctl *ctl) {
     if (!ctl->options->json) {
         printf("as seen from node %" PRIu64 ", %s:\n", answer->node, answer->node_url);
     }
-    cJSON *value = replied_read(answer->body, answer->body_size);
+    cJSON *value = response_json_parse(answer->body, answer->body_size);
     bool shown = findings_show(value, ctl->options->json ? NULL : stdout, &healthy);
     cJSON_Delete(value);
     if (!shown) {

@@ -26,11 +26,11 @@ bool lines_next(struct lines *lines, const char **out_line, size_t *out_size) {
         const char *line = lines->line, *end = line + got;
         lines->number++;
         lines->read += (uint64_t)got;
-        lines->foreign = lines->number == 1 ? saved_text_foreign(line, (size_t)got) : NULL;
+        lines->foreign = lines->number == 1 ? text_encoding_detect_wide(line, (size_t)got) : NULL;
         if (lines->foreign != NULL) {
             return false;
         }
-        line += saved_text_mark(line, (size_t)got);
+        line += text_encoding_bom_size(line, (size_t)got);
         while (line < end && is_white(*line)) {
             line++;
         }

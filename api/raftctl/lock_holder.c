@@ -114,7 +114,7 @@ static int keep(void *context, const struct apart *apart) {
                   pthread_create(&keeper->thread, NULL, renew, keeper) == 0;
     bool held = look_after(keeper, apart, &child); /* If nothing is renewed, for as long as it is held. */
     if (!held) {                                   /* Not before: whoever reads this may stand still, as a pager does. */
-        last_words("raftctl: the lock %.300s is lost, so the command was ended\n", keeper->lease->key);
+        fatal_message_print("raftctl: the lock %.300s is lost, so the command was ended\n", keeper->lease->key);
     }
     if (renews) {
         close(keeper->ending[1]);

@@ -16,11 +16,11 @@ enum { CHANGE_TIMEOUT_MS = 60000, PATH_SIZE = 64 };
 static void add_rows(struct table *table, const cJSON *configuration, const char *list_name, const char *role) {
     const cJSON *member;
     uint64_t id;
-    cJSON_ArrayForEach(member, replied_array(configuration, list_name)) {
-        if (replied_number(member, "id", &id)) {
+    cJSON_ArrayForEach(member, response_json_array(configuration, list_name)) {
+        if (response_json_number(member, "id", &id)) {
             table_cell(table, "%" PRIu64, id);
-            table_cell(table, "%s%s", role, replied_true(member, "promote") ? ", becoming a voter" : "");
-            table_cell(table, "%s", replied_text(member, "url"));
+            table_cell(table, "%s%s", role, response_json_is_true(member, "promote") ? ", becoming a voter" : "");
+            table_cell(table, "%s", response_json_text(member, "url"));
         }
     }
 }
@@ -29,7 +29,7 @@ static int show(const struct ctl *ctl, const struct raftclient_answer *answer) {
     if (ctl->options->json) {
         return ctl_line(answer->body, answer->body_size) ? CTL_DONE : CTL_FAILED;
     }
-    cJSON *configuration = replied_read(answer->body, answer->body_size);
+    cJSON *configuration = response_json_parse(answer->body, answer->body_size);
     if (configuration == NULL) {
         fprintf(stderr, "raftctl: the answer of %s is not a configuration\n", answer->node_url);
         return CTL_FAILED;
@@ -45,8 +45,8 @@ static int show(const struct ctl *ctl, const struct raftclient_answer *answer) {
 }
 
 static bool is_unchanged(const struct raftclient_answer *answer) {
-    cJSON *configuration = replied_read(answer->body, answer->body_size);
-    bool unchanged = replied_true(configuration, "unchanged");
+    cJSON *configuration = response_json_parse(answer->body, answer->body_size);
+    bool unchanged = response_json_is_true(configuration, "unchanged");
     cJSON_Delete(configuration);
     return unchanged;
 }
@@ -118,9 +118,9 @@ int members_run(struct ctl *ctl) {
 /* -- Which of them leads -- */
 
 static int show_leader(const struct ctl *ctl, const struct raftclient_answer *answer) {
-    cJSON *object = ctl->options->json ? NULL : replied_read(answer->body, answer->body_size);
+    cJSON *object = ctl->options->json ? NULL : response_json_parse(answer->body, answer->body_size);
     uint64_t leader, term;
-    bool known = replied_number(object, "leader", &leader) && replied_number(object, "term", &term);
+    bool known = response_json_number(object, "leader", &leader) && response_json_number(object, "term", &term);
     cJSON_Delete(object);
     if (!known) {
         return ctl_line(answer->body, answer->body_size) ? CTL_DONE : CTL_FAILED;

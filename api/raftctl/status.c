@@ -62,7 +62,7 @@ static void show_upgrade(const struct view *view) {
     }
     if (adds[0] != '\0') {
         printf("the upgrade can be finished: raftctl upgrade adds ");
-        replied_print(adds, stdout);
+        response_json_print(adds, stdout);
         printf("; no node can go back afterwards\n");
     }
 }

@@ -6,27 +6,27 @@
 
 static uint64_t number(const cJSON *object, const char *name) {
     uint64_t found = 0;
-    replied_number(object, name, &found);
+    response_json_number(object, name, &found);
     return found;
 }
 
 static void read_status(const cJSON *status, struct view_node *node) {
-    const cJSON *disk = replied_object(status, "disk");
-    snprintf(node->role, sizeof node->role, "%s", replied_text(status, "role"));
-    snprintf(node->version, sizeof node->version, "%s", replied_text(status, "version"));
+    const cJSON *disk = response_json_object(status, "disk");
+    snprintf(node->role, sizeof node->role, "%s", response_json_text(status, "role"));
+    snprintf(node->version, sizeof node->version, "%s", response_json_text(status, "version"));
     node->term = number(status, "term");
     node->last_index = number(status, "last_index");
     node->commit_index = number(status, "commit_index");
     node->applied_index = number(status, "applied_index");
     node->uptime_seconds = number(status, "uptime_seconds");
     node->storage_bytes = number(status, "storage_bytes");
-    node->level = number(replied_object(status, "level"), "known");
+    node->level = number(response_json_object(status, "level"), "known");
     snprintf(node->upgrade_adds, sizeof node->upgrade_adds, "%s",
-             replied_text(replied_object(status, "level"), "upgrade_adds"));
-    node->diverged = replied_object(status, "diverged") != NULL;
-    node->divergence_alarm = replied_true(status, "divergence_alarm");
-    node->disk_stalled = replied_true(disk, "stalled");
-    node->disk_full = replied_true(disk, "full");
+             response_json_text(response_json_object(status, "level"), "upgrade_adds"));
+    node->diverged = response_json_object(status, "diverged") != NULL;
+    node->divergence_alarm = response_json_is_true(status, "divergence_alarm");
+    node->disk_stalled = response_json_is_true(disk, "stalled");
+    node->disk_full = response_json_is_true(disk, "full");
 }
 
 /* Nobody tells a node that was removed who leads. A leader of an earlier term may lead no more. */
@@ -41,8 +41,8 @@ static void find_leader(struct view *view) {
 }
 
 bool view_read(const char *body, size_t size, struct view *out_view) {
-    cJSON *cluster = replied_read(body, size);
-    const cJSON *list = replied_array(cluster, "nodes"), *element;
+    cJSON *cluster = response_json_parse(body, size);
+    const cJSON *list = response_json_array(cluster, "nodes"), *element;
     out_view->leader = number(cluster, "leader");
     out_view->term = number(cluster, "term");
     out_view->count = out_view->newest_level = 0;
@@ -51,14 +51,14 @@ bool view_read(const char *body, size_t size, struct view *out_view) {
             break;
         }
         struct view_node *node = &out_view->nodes[out_view->count++];
-        const cJSON *status = replied_object(element, "status");
+        const cJSON *status = response_json_object(element, "status");
         *node = (struct view_node){.id = number(element, "id")};
-        node->reachable = replied_true(element, "reachable") && status != NULL;
+        node->reachable = response_json_is_true(element, "reachable") && status != NULL;
         if (node->reachable) {
             read_status(status, node);
             out_view->newest_level = node->level > out_view->newest_level ? node->level : out_view->newest_level;
         }
-        snprintf(node->client_url, sizeof node->client_url, "%s", replied_text(element, "client_url"));
+        snprintf(node->client_url, sizeof node->client_url, "%s", response_json_text(element, "client_url"));
     }
     find_leader(out_view);
     bool read = list != NULL;

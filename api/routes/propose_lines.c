@@ -83,7 +83,7 @@ static size_t command_size(const char *line, size_t size) {
 static struct verdict judge(const struct request *request, const char *line, size_t size, struct json_span *out_command) {
     struct verdict verdict = {PROBLEM_NONE, 0, "", NULL};
     struct problem problem;
-    size_t mark = saved_text_mark(line, size); /* Of a file that was put behind another one. */
+    size_t mark = text_encoding_bom_size(line, size); /* Of a file that was put behind another one. */
     if (command_size(line, size) > request->api->options.command_bytes_max) {
         verdict.code = PROBLEM_TOO_LARGE;
     } else if (!json_scan(line + mark, size - mark, out_command, &verdict.offset)) {

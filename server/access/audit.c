@@ -72,7 +72,7 @@ static bool write_line(void *context, const char *line, size_t size) {
         if (was_moved(file)) {
             reopen(file);
         }
-    } else if (!line_writer_to(file->descriptor, line, size)) {
+    } else if (!line_writer_write_blocking(file->descriptor, line, size)) {
         note_failure(file, errno);
     }
     return true; /* What is lost is counted here, and told by audit_refresh. */
@@ -109,7 +109,7 @@ struct audit *audit_open(const char *path, uint64_t node_id, struct audit_messag
     file->path = standard ? NULL : memory_text(path, strlen(path));
     file->descriptor = descriptor;
     const struct line_writer_sink sink = {
-        .context = file, .write = write_line, .tell_lost = tell_nobody, .release = close_file};
+        .context = file, .write = write_line, .report_lost = tell_nobody, .release = close_file};
     struct line_writer *writer = line_writer_open(&sink);
     if (writer == NULL) {
         fail(out_message, "cannot start a thread for %.300s", path);

@@ -15,19 +15,19 @@ enum {
 
 /* -- Reading the names -- */
 
-/* Skips a name that cannot be in a token file. */
-static void add_name(struct certified *certified, const char *name, size_t size) {
+/* Adds a name, unless it cannot appear in a token file. */
+static void add_name(struct certificate_identity *identity, const char *name, size_t size) {
     if (size == 0 || size > TOKENS_TOKEN_MAX || memchr(name, '\0', size) != NULL) {
         return;
     }
-    certified->names = memory_realloc(certified->names, certified->names_size + size + 1);
-    memcpy(certified->names + certified->names_size, name, size);
-    certified->names_size += size;
-    certified->names[certified->names_size++] = '\0';
+    identity->names = memory_realloc(identity->names, identity->names_size + size + 1);
+    memcpy(identity->names + identity->names_size, name, size);
+    identity->names_size += size;
+    identity->names[identity->names_size++] = '\0';
 }
 
 /* GnuTLS returns the name with a backslash before a comma, a plus sign and the like, and with \00 for a NUL. */
-static void read_common_name(struct certified *certified, gnutls_x509_crt_t certificate) {
+static void read_common_name(struct certificate_identity *identity, gnutls_x509_crt_t certificate) {
     char escaped[2 * TOKENS_TOKEN_MAX + 1];
     char name[sizeof escaped];
     size_t escaped_size = sizeof escaped;
@@ -42,98 +42,99 @@ static void read_common_name(struct certified *certified, gnutls_x509_crt_t cert
         }
         name[size++] = escaped[i];
     }
-    add_name(certified, name, size);
+    add_name(identity, name, size);
     if (size != escaped_size) {
-        certified->escaped_name = memory_text(escaped, escaped_size);
+        identity->escaped_name = memory_text(escaped, escaped_size);
     }
 }
 
 /* Adds an address in its usual form: 10.0.0.7 or 2001:db8::7. */
-static void add_address(struct certified *certified, const char *bytes, size_t size) {
+static void add_address(struct certificate_identity *identity, const char *bytes, size_t size) {
     char text[INET6_ADDRSTRLEN];
     if ((size == 4 || size == 16) && inet_ntop(size == 4 ? AF_INET : AF_INET6, bytes, text, sizeof text) != NULL) {
-        add_name(certified, text, strlen(text));
+        add_name(identity, text, strlen(text));
     }
 }
 
-static void read_sans(struct certified *certified, gnutls_x509_crt_t certificate) {
-    unsigned limit = certified->verified ? SANS_MAX : UNVERIFIED_SANS_MAX;
+static void read_sans(struct certificate_identity *identity, gnutls_x509_crt_t certificate) {
+    unsigned limit = identity->verified ? SANS_MAX : UNVERIFIED_SANS_MAX;
     int type = 0;
     for (unsigned i = 0; i < limit && type != GNUTLS_E_REQUESTED_DATA_NOT_AVAILABLE; i++) {
         char bytes[TOKENS_TOKEN_MAX + 1];
         size_t size = sizeof bytes;
         type = gnutls_x509_crt_get_subject_alt_name(certificate, i, bytes, &size, NULL);
         if (type == GNUTLS_SAN_DNSNAME || type == GNUTLS_SAN_URI || type == GNUTLS_SAN_RFC822NAME) {
-            add_name(certified, bytes, size);
+            add_name(identity, bytes, size);
         } else if (type == GNUTLS_SAN_IPADDRESS) {
-            add_address(certified, bytes, size);
+            add_address(identity, bytes, size);
         }
     }
 }
 
 /* -- The connection -- */
 
-void certified_clear(struct certified *certified) {
-    free(certified->names);
-    free(certified->escaped_name);
-    *certified = (struct certified){0};
+void certificate_identity_clear(struct certificate_identity *identity) {
+    free(identity->names);
+    free(identity->escaped_name);
+    *identity = (struct certificate_identity){0};
 }
 
-void certified_look(struct certified *certified, const struct tls *tls, gnutls_session_t session, uint64_t now_ms) {
-    if (certified->verified && now_ms < certified->checked_ms + TLS_CHECKED_MS) {
+void certificate_identity_verify(struct certificate_identity *identity, const struct tls *tls, gnutls_session_t session,
+                                 uint64_t now_ms) {
+    if (identity->verified && now_ms < identity->checked_ms + TLS_CHECKED_MS) {
         return;
     }
-    certified_clear(certified);
-    certified->why = "no certificate was presented";
-    certified->checked_ms = now_ms;
-    gnutls_x509_crt_t certificate = tls != NULL ? tls_client(tls, session, &certified->why) : NULL;
+    certificate_identity_clear(identity);
+    identity->why = "no certificate was presented";
+    identity->checked_ms = now_ms;
+    gnutls_x509_crt_t certificate = tls != NULL ? tls_client(tls, session, &identity->why) : NULL;
     if (certificate == NULL) {
         return;
     }
-    certified->presented = true;
-    certified->verified = certified->why == NULL;
-    certified->node = certified->verified ? tls_node(certificate) : 0;
-    read_common_name(certified, certificate);
-    read_sans(certified, certificate);
+    identity->presented = true;
+    identity->verified = identity->why == NULL;
+    identity->node = identity->verified ? tls_node(certificate) : 0;
+    read_common_name(identity, certificate);
+    read_sans(identity, certificate);
     gnutls_x509_crt_deinit(certificate);
 }
 
-uint64_t certified_node(const struct certified *certified, const char **out_why) {
-    *out_why = certified->verified ? "the certificate names no node (URI:raftd://node/ID)" : certified->why;
-    return certified->node;
+uint64_t certificate_identity_node(const struct certificate_identity *identity, const char **out_why) {
+    *out_why = identity->verified ? "the certificate names no node (URI:raftd://node/ID)" : identity->why;
+    return identity->node;
 }
 
 static enum tokens_role find_role(const struct tokens *tokens, const char *name, char out_name[TOKENS_TOKEN_MAX + 1]) {
     enum tokens_role role = tokens_certificate_role(tokens, name, strlen(name));
-    if (role != TOKENS_NOBODY) {
+    if (role != TOKENS_NO_ROLE) {
         snprintf(out_name, TOKENS_TOKEN_MAX + 1, "%s", name);
     }
     return role;
 }
 
-enum tokens_role certified_role(const struct certified *certified, const struct tokens *tokens,
-                                char out_name[TOKENS_TOKEN_MAX + 1]) {
-    enum tokens_role role = TOKENS_NOBODY;
+enum tokens_role certificate_identity_role(const struct certificate_identity *identity, const struct tokens *tokens,
+                                           char out_name[TOKENS_TOKEN_MAX + 1]) {
+    enum tokens_role role = TOKENS_NO_ROLE;
     out_name[0] = '\0';
-    if (!certified->verified) {
+    if (!identity->verified) {
         return role;
     }
-    for (size_t at = 0; role == TOKENS_NOBODY && at < certified->names_size; at += strlen(certified->names + at) + 1) {
-        role = find_role(tokens, certified->names + at, out_name);
+    for (size_t at = 0; role == TOKENS_NO_ROLE && at < identity->names_size; at += strlen(identity->names + at) + 1) {
+        role = find_role(tokens, identity->names + at, out_name);
         /* Version 0.2.0 matched only the escaped common name, so token files may have that. */
-        if (role == TOKENS_NOBODY && at == 0 && certified->escaped_name != NULL) {
-            role = find_role(tokens, certified->escaped_name, out_name);
+        if (role == TOKENS_NO_ROLE && at == 0 && identity->escaped_name != NULL) {
+            role = find_role(tokens, identity->escaped_name, out_name);
         }
     }
     return role;
 }
 
-void certified_format_names(const struct certified *certified, char *out_text, size_t capacity) {
+void certificate_identity_format_names(const struct certificate_identity *identity, char *out_text, size_t capacity) {
     enum { STEP_MAX = sizeof "\\xFF..." };
     assert(capacity > STEP_MAX);
-    size_t size = (size_t)snprintf(out_text, capacity, "%s", certified->names_size > 0 ? "\"" : "none");
-    for (size_t i = 0; i < certified->names_size; i++) {
-        unsigned char byte = (unsigned char)certified->names[i];
+    size_t size = (size_t)snprintf(out_text, capacity, "%s", identity->names_size > 0 ? "\"" : "none");
+    for (size_t i = 0; i < identity->names_size; i++) {
+        unsigned char byte = (unsigned char)identity->names[i];
         char *end = out_text + size;
         size_t left = capacity - size;
         if (left < STEP_MAX) {
@@ -141,7 +142,7 @@ void certified_format_names(const struct certified *certified, char *out_text, s
             return;
         }
         if (byte == '\0') {
-            size += (size_t)snprintf(end, left, "%s", i + 1 < certified->names_size ? "\", \"" : "\"");
+            size += (size_t)snprintf(end, left, "%s", i + 1 < identity->names_size ? "\", \"" : "\"");
         } else if (byte < ' ' || byte > '~' || byte == '"' || byte == '\\') {
             size += (size_t)snprintf(end, left, "\\x%02X", byte);
         } else {

@@ -1,17 +1,17 @@
-/* Who is at the other end of a TLS connection, by the certificate that was shown there: another node, or a client that a
- * line of the token file names (docs/tokens.md). It counts when an authority in --tls-ca has issued it, and it is valid
- * today. Threads: one. */
-#ifndef RAFTD_CERTIFIED_H
-#define RAFTD_CERTIFIED_H
+/* The identity of the other end of a TLS connection, taken from its certificate: another node, or a client that the token
+ * file lists (docs/tokens.md). A certificate counts only if an authority in --tls-ca issued it and it is currently valid.
+ * Not thread-safe. */
+#ifndef RAFTD_CERTIFICATE_IDENTITY_H
+#define RAFTD_CERTIFICATE_IDENTITY_H
 
 #include "server/access/tls.h"
 #include "server/access/tokens.h"
 
-/* One for each connection; all zeros: nobody has looked yet. */
-struct certified {
+/* One for each connection. Zero-initialise to begin. */
+struct certificate_identity {
     bool presented;  /* The client has sent a readable certificate. */
     bool verified;   /* An authority in --tls-ca has issued it for clients, and it is valid. */
-    const char *why; /* The reason if it is not verified, a literal. */
+    const char *why; /* Why the certificate is not verified; a string literal. */
     uint64_t node;   /* The node that a verified certificate names; 0: none. */
     char *names;     /* Owned; the common name and the SANs, each followed by a NUL. */
     size_t names_size;
@@ -19,19 +19,20 @@ struct certified {
     uint64_t checked_ms;
 };
 
-/* To be called before the others, for each request: it looks only when that was not done for TLS_CHECKED_MS. Without `tls`
- * there is no certificate. */
-void certified_look(struct certified *certified, const struct tls *tls, gnutls_session_t session, uint64_t now_ms);
-/* The connection ends. */
-void certified_clear(struct certified *certified);
+/* Verifies the session's certificate, unless it was verified within the last TLS_CHECKED_MS. Call it for each request,
+ * before the functions below. If `tls` is NULL, there is no certificate. */
+void certificate_identity_verify(struct certificate_identity *identity, const struct tls *tls, gnutls_session_t session,
+                                 uint64_t now_ms);
+/* Frees the names and resets `identity`. Call it when the connection closes. */
+void certificate_identity_clear(struct certificate_identity *identity);
 
-/* 0: it names no node, `out_why` says why, a literal. */
-uint64_t certified_node(const struct certified *certified, const char **out_why);
-/* The role of the first of its names, the common name and then its SANs, that is in the token file, and that name. Never
- * TOKENS_PEER. */
-enum tokens_role certified_role(const struct certified *certified, const struct tokens *tokens,
-                                char out_name[TOKENS_TOKEN_MAX + 1]);
+/* Returns the ID of the node that the certificate names, or 0 with the reason, a string literal, in `out_why`. */
+uint64_t certificate_identity_node(const struct certificate_identity *identity, const char **out_why);
+/* Finds the first name that the token file lists, trying the common name and then the SANs. Copies it to `out_name` and
+ * returns its role, which is never TOKENS_PEER. Returns TOKENS_NO_ROLE if there is none. */
+enum tokens_role certificate_identity_role(const struct certificate_identity *identity, const struct tokens *tokens,
+                                           char out_name[TOKENS_TOKEN_MAX + 1]);
 /* Formats the names for an error or the log: in quotes, as printable ASCII, and cut with "..." to fit. */
-void certified_format_names(const struct certified *certified, char *out_text, size_t capacity);
+void certificate_identity_format_names(const struct certificate_identity *identity, char *out_text, size_t capacity);
 
 #endif

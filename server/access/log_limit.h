@@ -13,7 +13,7 @@ enum { LOG_LIMIT_LINES = 10, LOG_LIMIT_WINDOW_MS = 60000 };
 struct log_limit {
     uint64_t window_end_ms;
     size_t count;
-    uint64_t hashes[LOG_LIMIT_LINES]; /* Of the lines in this window. */
+    uint64_t hashes[LOG_LIMIT_LINES]; /* Hashes of the lines logged in this window. */
 };
 
 /* Returns true if the caller may log this line now. */

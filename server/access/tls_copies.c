@@ -32,7 +32,7 @@ void tls_copies_put(struct tls_copies *copies, const struct file_watch_files *fi
         int descriptor = copies->descriptors[i];
         if (descriptor >= 0 &&
             (ftruncate(descriptor, 0) != 0 || pwrite(descriptor, file->bytes, file->size, 0) != (ssize_t)file->size)) {
-            last_words("raftd: out of memory (a copy of a certificate)\n");
+            fatal_message_print("raftd: out of memory (a copy of a certificate)\n");
             abort();
         }
     }

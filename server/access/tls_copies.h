@@ -1,5 +1,6 @@
-/* The files of --tls-cert, --tls-key and --tls-ca in memory, for libcurl, which takes them by name only and reads them for
- * each new connection: their disk may stand still, and while one of them is replaced they do not belong together. */
+/* In-memory copies of the files of --tls-cert, --tls-key and --tls-ca. libcurl takes only paths, and reads the files for
+ * each new connection. The originals are not safe for that: their disk may stall, and they do not match while one of them
+ * is being replaced. */
 #ifndef RAFTD_TLS_COPIES_H
 #define RAFTD_TLS_COPIES_H
 
@@ -14,9 +15,9 @@ struct tls_copies {
 
 void tls_copies_open(struct tls_copies *copies);
 void tls_copies_close(struct tls_copies *copies);
-/* Whoever opens them from here on reads this. */
+/* Replaces the contents of the copies with `files`. */
 void tls_copies_put(struct tls_copies *copies, const struct file_watch_files *files);
-/* The copy's name, or `path` where there is none, or where names of descriptors lead nowhere (no /proc). */
+/* Returns the path of copy number `at`. Returns `path` if that is NULL or there is no copy, as without /proc. */
 const char *tls_copies_path(const struct tls_copies *copies, size_t at, const char *path);
 
 #endif

@@ -7,28 +7,28 @@
 #include <string.h>
 #include <strings.h>
 
-/* A secret that is no longer needed shall not lie about in freed memory. */
-static void wipe(void *bytes, size_t size) {
+/* Zeroes a secret, so that it does not remain in freed memory. */
+static void wipe_secret(void *bytes, size_t size) {
     if (size > 0) {
         explicit_bzero(bytes, size);
     }
 }
 
-static void clear(struct token_list *list) {
-    wipe(list->tokens, list->capacity * sizeof *list->tokens);
+static void clear_list(struct token_list *list) {
+    wipe_secret(list->tokens, list->capacity * sizeof *list->tokens);
     free(list->tokens);
     *list = (struct token_list){0};
 }
 
-/* memory_grow would leave the tokens in the block that it frees. */
-static struct token *add(struct token_list *list) {
+/* Appends a token. Does not use memory_grow, which would leave secrets in the block that it frees. */
+static struct token *append_token(struct token_list *list) {
     if (list->count == list->capacity) {
         size_t capacity = list->capacity == 0 ? 8 : 2 * list->capacity;
         struct token_list grown = {memory_zalloc(capacity * sizeof *grown.tokens), list->count, capacity};
         if (list->count > 0) {
             memcpy(grown.tokens, list->tokens, list->count * sizeof *grown.tokens);
         }
-        clear(list);
+        clear_list(list);
         *list = grown;
     }
     return &list->tokens[list->count++];
@@ -43,7 +43,7 @@ static bool is_blank(char byte) {
     return byte == ' ' || byte == '\t' || byte == '\r';
 }
 
-/* The next word of what is left of a line, which it is taken off. */
+/* Removes the first word from `line` and returns it. */
 static struct word take_word(struct word *line) {
     size_t begin = 0;
     while (begin < line->size && is_blank(line->text[begin])) {
@@ -58,7 +58,7 @@ static struct word take_word(struct word *line) {
     return word;
 }
 
-static struct word trimmed(struct word word) {
+static struct word trim_blanks(struct word word) {
     while (word.size > 0 && is_blank(word.text[0])) {
         word = (struct word){word.text + 1, word.size - 1};
     }
@@ -76,9 +76,9 @@ static bool equals_ignoring_case(struct word word, const char *text) {
     return strlen(text) == word.size && strncasecmp(text, word.text, word.size) == 0;
 }
 
-static bool is_printable(struct word word, char least) {
+static bool is_printable(struct word word, char lowest) {
     for (size_t i = 0; i < word.size; i++) {
-        if (word.text[i] < least || word.text[i] > '~') {
+        if (word.text[i] < lowest || word.text[i] > '~') {
             return false;
         }
     }
@@ -87,11 +87,11 @@ static bool is_printable(struct word word, char least) {
 
 /* -- Characters that an editor shows as a space, or not at all -- */
 
-static const char *name_lookalike(struct word text) {
+static const char *find_lookalike(struct word text) {
     static const struct {
         const char *bytes;
         const char *name;
-    } all[] = {
+    } lookalikes[] = {
         {"\xC2\xA0", "a no-break space"},
         {"\xE2\x80\xAF", "a narrow no-break space"},
         {"\xE3\x80\x80", "an ideographic space"},
@@ -101,16 +101,16 @@ static const char *name_lookalike(struct word text) {
         {"\xC2\xAD", "an invisible soft hyphen"},
         {"\xA0", "a no-break space in Latin-1"},
     };
-    for (size_t i = 0; i < sizeof all / sizeof all[0]; i++) {
-        size_t length = strlen(all[i].bytes);
-        if (length <= text.size && memcmp(text.text, all[i].bytes, length) == 0) {
-            return all[i].name;
+    for (size_t i = 0; i < sizeof lookalikes / sizeof lookalikes[0]; i++) {
+        size_t length = strlen(lookalikes[i].bytes);
+        if (length <= text.size && memcmp(text.text, lookalikes[i].bytes, length) == 0) {
+            return lookalikes[i].name;
         }
     }
     return NULL;
 }
 
-/* The bytes of the character of UTF-8 at the beginning. */
+/* Returns the size in bytes of the first UTF-8 character of `text`. */
 static size_t character_size(struct word text) {
     size_t size = 1;
     while ((unsigned char)text.text[0] >= 0xC0 && size < text.size && ((unsigned char)text.text[size] & 0xC0) == 0x80) {
@@ -119,9 +119,9 @@ static size_t character_size(struct word text) {
     return size;
 }
 
-static bool is_what_it_looks_like(struct word line, const char *path, unsigned number, struct tokens_message *out_message) {
+static bool check_no_lookalikes(struct word line, const char *path, unsigned number, struct tokens_message *out_message) {
     for (unsigned column = 1; line.size > 0; column++) {
-        const char *name = name_lookalike(line);
+        const char *name = find_lookalike(line);
         if (name != NULL) {
             return fail(out_message, "%s, line %u: character %u is %s; only ordinary spaces and tabs may separate words",
                         path, number, column, name);
@@ -136,13 +136,13 @@ static bool is_what_it_looks_like(struct word line, const char *path, unsigned n
 
 static enum tokens_role read_role(struct word word) {
     enum tokens_role role = TOKENS_PEER;
-    while (role != TOKENS_NOBODY && !equals(word, tokens_role_name(role))) {
+    while (role != TOKENS_NO_ROLE && !equals(word, tokens_role_name(role))) {
         role--;
     }
     return role;
 }
 
-static struct token *find(const struct token_list *list, struct word text) {
+static struct token *find_token(const struct token_list *list, struct word text) {
     for (size_t i = 0; i < list->count; i++) {
         if (list->tokens[i].size == text.size && memcmp(list->tokens[i].text, text.text, text.size) == 0) {
             return &list->tokens[i];
@@ -151,18 +151,18 @@ static struct token *find(const struct token_list *list, struct word text) {
     return NULL;
 }
 
-/* NULL: it must not be added. */
-static struct token *add_new(struct token_list *list, const char *what, struct word text, enum tokens_role role,
-                             const char *path, unsigned number, struct tokens_message *out_message) {
+/* Appends a token and returns it. Returns NULL with a message if the list is full or already has it. */
+static struct token *add_unique_token(struct token_list *list, const char *noun, struct word text, enum tokens_role role,
+                                      const char *path, unsigned number, struct tokens_message *out_message) {
     if (list->count == TOKENS_MAX) {
-        fail(out_message, "%s, line %u: there may be at most %d %ss", path, number, TOKENS_MAX, what);
+        fail(out_message, "%s, line %u: there may be at most %d %ss", path, number, TOKENS_MAX, noun);
         return NULL;
     }
-    if (find(list, text) != NULL) {
-        fail(out_message, "%s, line %u: this %s is in the file already, and can have one role only", path, number, what);
+    if (find_token(list, text) != NULL) {
+        fail(out_message, "%s, line %u: this %s is in the file already, and can have one role only", path, number, noun);
         return NULL;
     }
-    struct token *token = add(list);
+    struct token *token = append_token(list);
     token->role = role;
     token->line = number;
     token->size = text.size;
@@ -170,12 +170,12 @@ static struct token *add_new(struct token_list *list, const char *what, struct w
     return token;
 }
 
-/* certificate ROLE NAME. The name goes to the end of the line. */
+/* Parses the rest of `certificate ROLE NAME`. The name extends to the end of the line. */
 static bool read_certificate(struct token_list *list, struct word line, const char *path, unsigned number,
                              struct tokens_message *out_message) {
     enum tokens_role role = read_role(take_word(&line));
-    struct word text = trimmed(line);
-    if (role == TOKENS_NOBODY || role == TOKENS_PEER) {
+    struct word text = trim_blanks(line);
+    if (role == TOKENS_NO_ROLE || role == TOKENS_PEER) {
         return fail(out_message, "%s, line %u: \"certificate\" must be followed by a role: read, write or admin", path,
                     number);
     }
@@ -183,7 +183,7 @@ static bool read_certificate(struct token_list *list, struct word line, const ch
         return fail(out_message, "%s, line %u: the role must be followed by a name from the certificate, of 1 to %d bytes",
                     path, number, TOKENS_TOKEN_MAX);
     }
-    return add_new(list, "certificate", text, role, path, number, out_message) != NULL;
+    return add_unique_token(list, "certificate", text, role, path, number, out_message) != NULL;
 }
 
 /* Rejects a token that is a word of the grammar: after a slip such as `write certificate shop`, it is easy to guess. */
@@ -205,13 +205,13 @@ static bool check_not_keyword(struct word token, const char *path, unsigned numb
     return true;
 }
 
-/* ROLE TOKEN [NAME]. Words of the line are not repeated in messages: any of them may be a secret in the wrong place. */
+/* Parses `ROLE TOKEN [NAME]`. Messages never quote the line: any word may be a secret in the wrong place. */
 static bool read_secret(struct token_list *list, struct word line, const char *path, unsigned number,
                         struct tokens_message *out_message) {
     enum tokens_role role = read_role(take_word(&line));
     struct word text = take_word(&line);
-    struct word name = trimmed(line);
-    if (role == TOKENS_NOBODY) {
+    struct word name = trim_blanks(line);
+    if (role == TOKENS_NO_ROLE) {
         return fail(out_message, "%s, line %u: it must begin with a role: read, write, admin or peer", path, number);
     }
     if (text.size == 0 || text.size > TOKENS_TOKEN_MAX || !is_printable(text, '!')) {
@@ -225,7 +225,7 @@ static bool read_secret(struct token_list *list, struct word line, const char *p
         return fail(out_message, "%s, line %u: the token's name may have up to %d ASCII characters", path, number,
                     TOKENS_NAME_MAX);
     }
-    struct token *token = add_new(list, "token", text, role, path, number, out_message);
+    struct token *token = add_unique_token(list, "token", text, role, path, number, out_message);
     if (token != NULL) {
         memcpy(token->name, name.text, name.size);
     }
@@ -235,7 +235,7 @@ static bool read_secret(struct token_list *list, struct word line, const char *p
 static bool read_line(struct token_lines *lines, struct word line, const char *path, unsigned number,
                       struct tokens_message *out_message) {
     struct word rest = line;
-    if (!is_what_it_looks_like(line, path, number, out_message)) {
+    if (!check_no_lookalikes(line, path, number, out_message)) {
         return false;
     }
     if (equals(take_word(&rest), "certificate")) {
@@ -251,7 +251,7 @@ bool token_lines_read(struct token_lines *out_lines, const char *bytes, size_t s
     for (size_t begin = 0; begin < size; number++) {
         const char *end = memchr(bytes + begin, '\n', size - begin);
         size_t length = end != NULL ? (size_t)(end - bytes) - begin : size - begin;
-        struct word line = trimmed((struct word){bytes + begin, length});
+        struct word line = trim_blanks((struct word){bytes + begin, length});
         if (line.size > 0 && line.text[0] != '#' && !read_line(out_lines, line, path, number, out_message)) {
             return false;
         }
@@ -262,6 +262,6 @@ bool token_lines_read(struct token_lines *out_lines, const char *bytes, size_t s
 }
 
 void token_lines_clear(struct token_lines *lines) {
-    clear(&lines->secrets);
-    clear(&lines->certificates);
+    clear_list(&lines->secrets);
+    clear_list(&lines->certificates);
 }

@@ -1,4 +1,4 @@
-/* The lines of a token file. What they mean is in tokens.h. */
+/* The parser of token files. tokens.h describes the format. */
 #ifndef RAFTD_TOKEN_LINES_H
 #define RAFTD_TOKEN_LINES_H
 
@@ -6,10 +6,10 @@
 
 struct token {
     enum tokens_role role;
-    uint64_t id;   /* Of a secret; see tokens_find. */
-    unsigned line; /* In the file, from 1. */
+    uint64_t id;   /* Set for secrets only; see tokens_find. */
+    unsigned line; /* Line number in the file, from 1. */
     size_t size;
-    char text[TOKENS_TOKEN_MAX + 1]; /* The secret, or the certificate's name. Zeros to the end. */
+    char text[TOKENS_TOKEN_MAX + 1]; /* The secret, or the certificate's name. Padded with zeros. */
     char name[TOKENS_NAME_MAX + 1];
 };
 
@@ -24,7 +24,8 @@ struct token_lines {
     struct token_list certificates;
 };
 
-/* False: `out_message` names the file, as `path`, and the line. `out_lines` is to be cleared either way. */
+/* Parses a token file. Returns false with a message that names `path` and the line. The caller must clear `out_lines` in
+ * both cases. */
 bool token_lines_read(struct token_lines *out_lines, const char *bytes, size_t size, const char *path,
                       struct tokens_message *out_message);
 void token_lines_clear(struct token_lines *lines);

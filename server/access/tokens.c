@@ -17,9 +17,9 @@ struct tokens {
     uint64_t generation;
     uint64_t last_id;
     bool optional;
-    uint64_t missing;      /* Requests without a token, */
-    uint64_t told_missing; /* as many were reported, */
-    uint64_t told_ms;      /* then. */
+    uint64_t missing;          /* Number of requests without a token. */
+    uint64_t reported_missing; /* Value of `missing` at the last reminder. */
+    uint64_t reported_ms;      /* Time of the last reminder; 0: none yet. */
     char last_missing[160];
 };
 
@@ -45,7 +45,7 @@ static void install_lines(struct tokens *tokens, struct token_lines *lines) {
     }
 }
 
-/* -- Life -- */
+/* -- Opening and reloading -- */
 
 struct tokens *tokens_open(const char *path, struct tokens_message *out_message) {
     struct tokens *tokens = memory_zalloc(sizeof *tokens);
@@ -54,10 +54,10 @@ struct tokens *tokens_open(const char *path, struct tokens_message *out_message)
     tokens->watch = file_watch_open(&path, 1);
     file_watch_take(tokens->watch, &files);
     struct token_lines lines = {0};
-    bool good = read_tokens(&lines, &files, path, out_message);
+    bool ok = read_tokens(&lines, &files, path, out_message);
     install_lines(tokens, &lines);
     file_watch_clear(&files);
-    if (!good) {
+    if (!ok) {
         tokens_close(tokens);
         return NULL;
     }
@@ -84,9 +84,9 @@ enum refreshed tokens_refresh(struct tokens *tokens, const struct diagnostics *d
     }
     struct token_lines lines = {0};
     struct tokens_message message;
-    bool good = read_tokens(&lines, &files, tokens->path, &message);
+    bool ok = read_tokens(&lines, &files, tokens->path, &message);
     file_watch_clear(&files);
-    if (!good) {
+    if (!ok) {
         diagnostics_write(diagnostics, DIAGNOSTICS_ERROR, "tokens", "%s; this node keeps its old tokens", message.text);
         token_lines_clear(&lines);
         return REFRESHED_IN_VAIN;
@@ -140,11 +140,11 @@ uint64_t tokens_missing(const struct tokens *tokens) {
 }
 
 void tokens_remind(struct tokens *tokens, uint64_t now_ms, const struct diagnostics *diagnostics) {
-    if (!tokens->optional || (tokens->told_ms != 0 && now_ms < tokens->told_ms + TOKENS_REMIND_MS)) {
+    if (!tokens->optional || (tokens->reported_ms != 0 && now_ms < tokens->reported_ms + TOKENS_REMIND_MS)) {
         return;
     }
-    uint64_t count = tokens->missing - tokens->told_missing;
-    if (tokens->told_ms == 0) {
+    uint64_t count = tokens->missing - tokens->reported_missing;
+    if (tokens->reported_ms == 0) {
         diagnostics_write(diagnostics, DIAGNOSTICS_WARNING, "tokens",
                           "--tokens-optional: requests without a token have full access");
     } else if (count == 0) {
@@ -155,14 +155,14 @@ void tokens_remind(struct tokens *tokens, uint64_t now_ms, const struct diagnost
                           "--tokens-optional: %" PRIu64 " requests in the last minute had no token; the last was %s", count,
                           tokens->last_missing);
     }
-    tokens->told_missing = tokens->missing;
-    tokens->told_ms = now_ms;
+    tokens->reported_missing = tokens->missing;
+    tokens->reported_ms = now_ms;
 }
 
-/* -- Asking -- */
+/* -- Lookups -- */
 
-/* Every token is looked at whole, so that the time tells nothing of how much of one was right. */
-static bool equals(const struct token *token, const char padded[TOKENS_TOKEN_MAX], size_t size) {
+/* Compares in constant time, so that timing does not reveal how much of a token was right. */
+static bool equals_constant_time(const struct token *token, const char padded[TOKENS_TOKEN_MAX], size_t size) {
     unsigned difference = (unsigned)(token->size ^ size);
     for (size_t i = 0; i < TOKENS_TOKEN_MAX; i++) {
         difference |= (unsigned char)token->text[i] ^ (unsigned char)padded[i];
@@ -178,7 +178,7 @@ uint64_t tokens_find(const struct tokens *tokens, const char *text, size_t size)
     }
     for (size_t i = 0; i < tokens->lines.secrets.count; i++) {
         const struct token *token = &tokens->lines.secrets.tokens[i];
-        id = equals(token, padded, size) ? token->id : id;
+        id = equals_constant_time(token, padded, size) ? token->id : id;
     }
     return id;
 }
@@ -192,7 +192,7 @@ enum tokens_role tokens_role_by_id(const struct tokens *tokens, uint64_t id, cha
     if (out_name != NULL) {
         snprintf(out_name, TOKENS_NAME_MAX + 1, "%s", found != NULL ? found->name : "");
     }
-    return found != NULL ? found->role : TOKENS_NOBODY;
+    return found != NULL ? found->role : TOKENS_NO_ROLE;
 }
 
 enum tokens_role tokens_role(const struct tokens *tokens, const char *text, size_t size,
@@ -211,10 +211,10 @@ enum tokens_role tokens_certificate_role(const struct tokens *tokens, const char
             return token->role;
         }
     }
-    return TOKENS_NOBODY;
+    return TOKENS_NO_ROLE;
 }
 
-const char *tokens_reader(const struct tokens *tokens) {
+const char *tokens_for_reading(const struct tokens *tokens) {
     const struct token *found = NULL;
     for (size_t i = 0; i < tokens->lines.secrets.count; i++) {
         const struct token *token = &tokens->lines.secrets.tokens[i];

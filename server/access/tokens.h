@@ -1,5 +1,5 @@
-/* Who may do what: the tokens of --token-file (docs/tokens.md). Whoever holds a token has its role; without the file nobody
- * is asked.
+/* Access control by the tokens of --token-file (docs/tokens.md). A client has the role of the token that it presents.
+ * Without the file, authentication is off.
  *
  *     # role token [name]
  *     read   s3cret-of-dashboards  grafana
@@ -8,16 +8,16 @@
  *     peer   s3cret-of-nodes
  *     certificate write kube-apiserver-etcd-client
  *
- * A line is a role, a token (1 to TOKENS_TOKEN_MAX visible ASCII characters) and, to the end of the line, a name for it in
- * logs; empty lines and those that begin with # are passed over. Nodes use the first `peer` token to call each other and
- * take any: so one is changed by adding the new one below, moving it up, and removing the old one, on all nodes each time.
+ * A line has a role, a token (1 to TOKENS_TOKEN_MAX visible ASCII characters) and an optional name for logs, which extends
+ * to the end of the line. Empty lines and lines that begin with # are skipped. Nodes send the first `peer` token and accept
+ * any. To rotate it, add the new one below, move it up, and remove the old one; do each step on all nodes.
  *
- * A line that begins with the word certificate names a client's certificate instead (certified.h). That word is no role, so
- * that versions which know no certificates refuse the line, and do not take the name for a token.
+ * A line that begins with `certificate` names a client certificate instead (certificate_identity.h). That word is not a
+ * role, so versions without certificate support reject the line instead of taking the name for a token.
  *
- * The file is read again when it changes; one that is wrong then changes nothing. No token is ever printed.
+ * The file is reloaded when it changes. An invalid file leaves the old tokens in effect. No token is ever printed.
  *
- * Threads: one. Units: bytes. */
+ * Not thread-safe. Sizes are in bytes. */
 #ifndef RAFTD_TOKENS_H
 #define RAFTD_TOKENS_H
 
@@ -30,12 +30,12 @@
 #include <stddef.h>
 #include <stdint.h>
 
-/* Each of the first three may do what those before it may. */
-enum tokens_role { TOKENS_NOBODY, TOKENS_READ, TOKENS_WRITE, TOKENS_ADMIN, TOKENS_PEER };
+/* Among read, write and admin, each role includes the ones before it. */
+enum tokens_role { TOKENS_NO_ROLE, TOKENS_READ, TOKENS_WRITE, TOKENS_ADMIN, TOKENS_PEER };
 
 enum {
-    TOKENS_MAX = 1000,      /* In a file: each request is compared with all. */
-    TOKENS_TOKEN_MAX = 256, /* A name in a certificate, too. */
+    TOKENS_MAX = 1000,      /* Per file. Each request is compared with all of them. */
+    TOKENS_TOKEN_MAX = 256, /* Also limits a name in a certificate. */
     TOKENS_NAME_MAX = 64,
     TOKENS_MESSAGE_SIZE = 512,
     TOKENS_REMIND_MS = 60000
@@ -47,17 +47,15 @@ struct tokens_message {
     char text[TOKENS_MESSAGE_SIZE];
 };
 
-/* NULL with a sentence that names the file, and the line, in `out_message`. */
+/* Loads a token file. Returns NULL with a message that names the file and the line. */
 struct tokens *tokens_open(const char *path, struct tokens_message *out_message);
 /* NULL is a no-op. */
 void tokens_close(struct tokens *tokens);
 
-/* Looks at the file, which may be left to a thread; borrowed. */
+/* Returns the watch of the file, so that the caller can move its checks to a thread. Borrowed. */
 struct file_watch *tokens_watch(struct tokens *tokens);
 
-/* Takes the file as it is now if it is another one than the last time. What is wrong with it is reported, once for each
- * file.
- */
+/* Reloads the file if it has changed. Logs an invalid file once for each version of it. */
 enum refreshed tokens_refresh(struct tokens *tokens, const struct diagnostics *diagnostics);
 
 /* Returns how often the file was reloaded. */
@@ -74,39 +72,39 @@ uint64_t tokens_find(const struct tokens *tokens, const char *text, size_t size)
 /* Returns the present role of the token with this ID, as tokens_role does. */
 enum tokens_role tokens_role_by_id(const struct tokens *tokens, uint64_t id, char out_name[TOKENS_NAME_MAX + 1]);
 
-/* The role of `text`, TOKENS_NOBODY for one that is not in the file. Takes as long for a wrong one as for a right one. A
- * name, or "" when it has none, is put into `out_name` (may be NULL). */
+/* Returns the role of the token `text` in constant time, or TOKENS_NO_ROLE if the file does not have it. Copies the token's
+ * name, or "", to `out_name`, which may be NULL. */
 enum tokens_role tokens_role(const struct tokens *tokens, const char *text, size_t size,
                              char out_name[TOKENS_NAME_MAX + 1]);
-/* --tokens-optional, while a running cluster gets tokens: who shows none may do everything, who shows a wrong one nothing.
- */
+/* Enables --tokens-optional, for introducing tokens in a running cluster: a request without a token has full access, and
+ * one with a wrong token has none. */
 void tokens_make_optional(struct tokens *tokens);
 bool tokens_are_optional(const struct tokens *tokens);
-/* A request without a token was let in: `method` and `path` of its route, and the address it came from. */
+/* Counts a request that was accepted without a token. `method` and `path` are its route's, `address` is the client's. */
 void tokens_count_missing(struct tokens *tokens, const char *method, const char *path, const char *address);
-/* So many were. */
+/* Returns the number of requests that were accepted without a token. */
 uint64_t tokens_missing(const struct tokens *tokens);
-/* Reports them, once in TOKENS_REMIND_MS. `now_ms` is monotonic. */
+/* Logs a warning about --tokens-optional and those requests, once per TOKENS_REMIND_MS. `now_ms` is monotonic. */
 void tokens_remind(struct tokens *tokens, uint64_t now_ms, const struct diagnostics *diagnostics);
 
-/* What this node calls others with; NULL when the file has none. Borrowed until the next refresh. */
+/* Returns the token that this node sends to other nodes, or NULL if the file has none. Borrowed until the next refresh. */
 const char *tokens_peer(const struct tokens *tokens);
 
-/* Some lines name certificates. */
+/* Returns true if the file has `certificate` lines. */
 bool tokens_has_certificates(const struct tokens *tokens);
-/* The role of the line with this name. */
+/* Returns the role of the `certificate` line with this name, or TOKENS_NO_ROLE. */
 enum tokens_role tokens_certificate_role(const struct tokens *tokens, const char *name, size_t size);
 
-/* The first of the smallest role that may read; NULL when there is none. Borrowed until the next refresh. */
-const char *tokens_reader(const struct tokens *tokens);
+/* Returns the first token of the least privileged role that may read, or NULL. Borrowed until the next refresh. */
+const char *tokens_for_reading(const struct tokens *tokens);
 
-/* May who has the role `held` do what needs `needed`? */
+/* Returns true if the role `held` permits a request that needs the role `needed`. */
 static inline bool tokens_allow(enum tokens_role held, enum tokens_role needed) {
-    bool same = needed == TOKENS_NOBODY || held == needed;
+    bool same = needed == TOKENS_NO_ROLE || held == needed;
     return same || (needed != TOKENS_PEER && held != TOKENS_PEER && held > needed);
 }
 
-/* "read", "write", "admin", "peer"; "" for nobody. */
+/* Returns "read", "write", "admin" or "peer", and "" for TOKENS_NO_ROLE. */
 static inline const char *tokens_role_name(enum tokens_role role) {
     static const char *const names[] = {"", "read", "write", "admin", "peer"};
     return names[role];

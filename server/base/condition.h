@@ -1,4 +1,4 @@
-/* A condition whose pthread_cond_timedwait goes by CLOCK_MONOTONIC, as now_and does. */
+/* Condition variables whose pthread_cond_timedwait uses CLOCK_MONOTONIC, as now_and does. */
 #ifndef RAFTD_CONDITION_H
 #define RAFTD_CONDITION_H
 

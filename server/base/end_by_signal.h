@@ -1,8 +1,8 @@
-/* Ending by a signal, so that whoever started the process sees why: after Ctrl-C a shell script stops only when the program
- * that it ran did not exit, but was ended by SIGINT.
+/* Terminates the process by a signal, so that its parent sees the cause. After Ctrl-C, a shell script stops only if the
+ * program that it ran was killed by SIGINT, not if it exited.
  *
- * Process 1 of a container is an exception of the kernel's: it does not get signals that it has no handler for. It exits
- * with 128 and the signal instead. */
+ * The kernel delivers no signal to process 1 of a container unless it has a handler. That process exits with 128 plus the
+ * signal's number instead. */
 #ifndef RAFTD_END_BY_SIGNAL_H
 #define RAFTD_END_BY_SIGNAL_H
 
@@ -11,12 +11,12 @@
 #include <sys/prctl.h>
 #include <unistd.h>
 
-/* Safe in a signal handler. */
+/* Terminates the process by the signal `number`. Safe in a signal handler. */
 static inline _Noreturn void end_by_signal(int number) {
     sigset_t only;
     sigemptyset(&only);
     sigaddset(&only, number);
-    prctl(PR_SET_DUMPABLE, 0); /* That something else has crashed is no reason for an image of this process. */
+    prctl(PR_SET_DUMPABLE, 0); /* A crash of another process is no reason for a core dump of this one. */
     signal(number, SIG_DFL);
     sigprocmask(SIG_UNBLOCK, &only, NULL);
     raise(number);
@@ -26,14 +26,14 @@ static inline _Noreturn void end_by_signal(int number) {
 static const int end_by_signal_usual[] = {SIGTERM, SIGINT, SIGHUP, SIGQUIT};
 enum { END_BY_SIGNAL_USUAL = sizeof end_by_signal_usual / sizeof end_by_signal_usual[0] };
 
-/* For main: from here on process 1 ends as any other when it is told to. */
+/* Makes the usual signals terminate process 1 like any other process. Call it from main. */
 static inline void end_by_signal_as_first_process(void) {
     for (size_t i = 0; getpid() == 1 && i < END_BY_SIGNAL_USUAL; i++) {
         signal(end_by_signal_usual[i], end_by_signal);
     }
 }
 
-/* The usual signals go to `handler`, but for those that the process was started to ignore, as with nohup. */
+/* Installs `handler` for the usual signals, except those that are ignored, as under nohup. */
 static inline void end_by_signal_handle(void (*handler)(int)) {
     for (size_t i = 0; i < END_BY_SIGNAL_USUAL; i++) {
         struct sigaction now;

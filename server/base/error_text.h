@@ -1,4 +1,4 @@
-/* What an errno means, in a few words. */
+/* Formats an errno for messages. */
 #ifndef RAFTD_ERROR_TEXT_H
 #define RAFTD_ERROR_TEXT_H
 
@@ -9,7 +9,8 @@
 
 enum { ERROR_TEXT_SIZE = 160 };
 
-/* Whoever is to give a permission has to know to whom: in a container, or as a service, that is not the one who asks. */
+/* Formats `error` into `out` and returns `out`. For a permission error, adds the user and group that need the permission:
+ * in a container or a service, they are not the operator's. */
 static inline const char *error_text(int error, char out[ERROR_TEXT_SIZE]) {
     if (error == EACCES || error == EPERM) {
         snprintf(out, ERROR_TEXT_SIZE, "%s: this process runs as user %u and group %u", strerror(error),

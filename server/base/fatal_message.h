@@ -1,7 +1,7 @@
-/* What a process says on standard error before it ends at once. Whoever reads that may stand still: then it ends without a
- * word, instead of never. */
-#ifndef RAFTD_LAST_WORDS_H
-#define RAFTD_LAST_WORDS_H
+/* Writes a message to standard error just before the process terminates. If the reader is stalled, the message is dropped,
+ * so that the process still terminates. */
+#ifndef RAFTD_FATAL_MESSAGE_H
+#define RAFTD_FATAL_MESSAGE_H
 
 #include <poll.h>
 #include <stdarg.h>
@@ -9,25 +9,25 @@
 #include <string.h>
 #include <unistd.h>
 
-enum { LAST_WORDS_MAX = 2048, LAST_WORDS_PATIENCE_MS = 1000 };
+enum { FATAL_MESSAGE_MAX = 2048, FATAL_MESSAGE_TIMEOUT_MS = 1000 };
 
-/* Safe in a signal handler. */
-static inline void last_words_text(const char *line) {
+/* Writes `line` unformatted. Safe in a signal handler. */
+static inline void fatal_message_write(const char *line) {
     struct pollfd out = {.fd = STDERR_FILENO, .events = POLLOUT};
-    if (poll(&out, 1, LAST_WORDS_PATIENCE_MS) == 1 && (out.revents & POLLOUT) != 0) {
+    if (poll(&out, 1, FATAL_MESSAGE_TIMEOUT_MS) == 1 && (out.revents & POLLOUT) != 0) {
         ssize_t ignored = write(STDERR_FILENO, line, strlen(line));
         (void)ignored;
     }
 }
 
-static inline void last_words(const char *format, ...) __attribute__((format(printf, 1, 2)));
-static inline void last_words(const char *format, ...) {
-    char line[LAST_WORDS_MAX];
+static inline void fatal_message_print(const char *format, ...) __attribute__((format(printf, 1, 2)));
+static inline void fatal_message_print(const char *format, ...) {
+    char line[FATAL_MESSAGE_MAX];
     va_list arguments;
     va_start(arguments, format);
     vsnprintf(line, sizeof line, format, arguments);
     va_end(arguments);
-    last_words_text(line);
+    fatal_message_write(line);
 }
 
 #endif

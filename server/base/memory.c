@@ -8,7 +8,7 @@
 
 static void *checked(void *memory, size_t size) {
     if (memory == NULL) {
-        last_words("raftd: out of memory (%zu bytes asked for)\n", size);
+        fatal_message_print("raftd: out of memory (%zu bytes asked for)\n", size);
         abort();
     }
     return memory;

@@ -1,4 +1,4 @@
-/* A text as one word of a command that somebody pastes into a shell. */
+/* Quotes a string as one word of a command that a user pastes into a shell. */
 #ifndef RAFTD_SHELL_WORD_H
 #define RAFTD_SHELL_WORD_H
 
@@ -6,10 +6,10 @@
 #include <stddef.h>
 #include <string.h>
 
-/* Room for a text of so many characters. */
+/* Buffer size for quoting a string of this many characters. */
 #define SHELL_WORD_SIZE(characters) (4 * (characters) + 3)
 
-/* In single quotes, where nothing is special but the quote itself. */
+/* Writes `text` in single quotes, inside which only the quote itself is special. */
 static inline void shell_word_quoted(const char *text, char *out, size_t size) {
     assert(size >= SHELL_WORD_SIZE(strlen(text)));
     *out++ = '\'';
@@ -23,7 +23,7 @@ static inline void shell_word_quoted(const char *text, char *out, size_t size) {
     memcpy(out, "'", 2);
 }
 
-/* In quotes only where something is special to a shell. */
+/* Writes `text`, quoted only if it is empty or has a character that is special to a shell. */
 static inline void shell_word(const char *text, char *out, size_t size) {
     static const char plain[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789_./:@%+=,-";
     if (text[0] == '\0' || text[strspn(text, plain)] != '\0') {

@@ -1,19 +1,19 @@
-/* Text as people's editors save it: some put a byte order mark in front, some write two or four bytes for a character. */
-#ifndef RAFTD_SAVED_TEXT_H
-#define RAFTD_SAVED_TEXT_H
+/* Detects how an editor has saved a text: some add a byte order mark, and some write UTF-16 or UTF-32. */
+#ifndef RAFTD_TEXT_ENCODING_H
+#define RAFTD_TEXT_ENCODING_H
 
 #include <stdbool.h>
 #include <stddef.h>
 #include <string.h>
 
-/* How many bytes the mark of UTF-8 takes at the beginning; 0: there is none. */
-static inline size_t saved_text_mark(const char *bytes, size_t size) {
+/* Returns the size of the UTF-8 byte order mark at the start of `bytes`, or 0 if there is none. */
+static inline size_t text_encoding_bom_size(const char *bytes, size_t size) {
     return size >= 3 && memcmp(bytes, "\xEF\xBB\xBF", 3) == 0 ? 3 : 0;
 }
 
-/* What it is written in when that is not UTF-8, by its mark or its first character, which is taken to be ASCII; else NULL.
- */
-static inline const char *saved_text_foreign(const char *bytes, size_t size) {
+/* Returns "UTF-16" or "UTF-32" if the text has that encoding, or else NULL. Decides by the byte order mark, or by the first
+ * character, which it assumes to be ASCII. */
+static inline const char *text_encoding_detect_wide(const char *bytes, size_t size) {
     if (size >= 4 && (memcmp(bytes, "\xFF\xFE\0", 4) == 0 || memcmp(bytes, "\0\0\xFE\xFF", 4) == 0 ||
                       memcmp(bytes, "\0\0", 3) == 0 || memcmp(bytes + 1, "\0\0", 3) == 0)) {
         return "UTF-32";

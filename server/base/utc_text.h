@@ -1,4 +1,4 @@
-/* The time of day for logs and answers: 2026-01-31T12:00:00.000Z */
+/* Formats timestamps for logs and responses: 2026-01-31T12:00:00.000Z */
 #ifndef RAFTD_UTC_TEXT_H
 #define RAFTD_UTC_TEXT_H
 
@@ -8,7 +8,7 @@
 
 enum { UTC_TEXT_SIZE = 32 };
 
-/* `wall_ms`: since 1970. */
+/* `wall_ms` is in milliseconds since 1970. */
 static inline void utc_text(uint64_t wall_ms, char out[UTC_TEXT_SIZE]) {
     const time_t seconds = (time_t)(wall_ms / 1000);
     struct tm parts;

@@ -1,13 +1,13 @@
-/* Whether any node of --cluster belongs to a cluster already: asked by one that is about to found another
- * (server/bootstrap/restore.h), before the node itself runs. The question is formation's (/raft/v1/probe).
+/* Checks whether any node of --cluster already belongs to a cluster. A node does this before it starts, if it is about to
+ * found a new one (server/bootstrap/restore.h). It sends the same probe as cluster formation (/raft/v1/probe).
  *
- * Who answers is done with. Who does not is asked again until CLUSTER_PROBE_MS are over: it may be starting, too. It may
- * even be about to found the same cluster as this node. So that only one of them does, each gives those with a smaller id
- * the time for it: `founding_ms` more for each that is silent. Founding takes a while, so all are asked once more at its
- * end: with `founding_ms` 0, each once.
+ * A node that responds is not probed again. A silent node may still be starting, so it is retried for CLUSTER_PROBE_MS. It
+ * may even be about to found the same cluster. So that only one node does, each waits `founding_ms` longer for every silent
+ * node with a smaller ID. Founding takes time, so the caller probes again when it ends, with `founding_ms` 0: then each
+ * node gets one attempt.
  *
- * A node that is gone cannot hold a restore up for longer, and nobody can tell it from one that is cut off: what that one
- * belongs to stays unknown. Blocks; threads: the caller's only. */
+ * A dead node cannot delay a restore beyond that. It is indistinguishable from a partitioned node, whose cluster therefore
+ * stays unknown. Blocks, and uses only the caller's thread. */
 #ifndef RAFTD_CLUSTER_PROBE_H
 #define RAFTD_CLUSTER_PROBE_H
 
@@ -20,23 +20,22 @@ enum { CLUSTER_PROBE_MS = 5000, CLUSTER_PROBE_TEXT_SIZE = 512 };
 struct cluster_probe_request {
     const struct members *list; /* --cluster. */
     const struct storage_identity *self;
-    const char *machine;         /* Its name. */
+    const char *machine;         /* Name of the state machine. */
     const struct tls_files *tls; /* NULL: http. */
-    const char *token;           /* For peers; NULL: none. */
-    uint64_t founding_ms;        /* What it takes to found a cluster, and be there to say so; 0: nobody is waited for. */
+    const char *token;           /* The peer token; NULL: none. */
+    uint64_t founding_ms;        /* Time that a node needs to found a cluster and start responding; 0: no retries. */
 };
 
-enum cluster_probe_end {
-    CLUSTER_PROBE_NO_CLUSTER, /* Nobody who answered belongs to one. `out_text` names who did not answer; empty: all did. */
-    CLUSTER_PROBE_CLUSTER,    /* `out_text` says who belongs to which. */
-    CLUSTER_PROBE_RESTORED,   /* The same, and it was founded on a backup or a survivor and takes the listed blank nodes in.
-                               */
-    CLUSTER_PROBE_CUT_SHORT   /* The process has been told to end (SIGTERM or SIGINT is pending). */
+enum cluster_probe_result {
+    CLUSTER_PROBE_NO_CLUSTER, /* No responder is in a cluster. `out_text` lists the silent nodes, if any. */
+    CLUSTER_PROBE_CLUSTER,    /* `out_text` names a node and its cluster. */
+    CLUSTER_PROBE_RESTORED,   /* Likewise; it was restored or recovered, and admits the listed blank nodes. */
+    CLUSTER_PROBE_INTERRUPTED /* SIGTERM or SIGINT is pending. */
 };
 
-/* How long it takes when nobody answers. */
+/* Returns how long cluster_probe_run takes at most, when no node responds. */
 uint64_t cluster_probe_longest_ms(const struct cluster_probe_request *request);
-enum cluster_probe_end cluster_probe_take(const struct cluster_probe_request *request,
-                                          char out_text[CLUSTER_PROBE_TEXT_SIZE]);
+enum cluster_probe_result cluster_probe_run(const struct cluster_probe_request *request,
+                                            char out_text[CLUSTER_PROBE_TEXT_SIZE]);
 
 #endif

@@ -20,9 +20,9 @@ static int open_directory(const char *path) {
 
 bool marks_has(const char *directory, enum mark mark) {
     int descriptor = open_directory(directory);
-    bool is_there = descriptor >= 0 && faccessat(descriptor, names[mark], F_OK, 0) == 0;
+    bool exists = descriptor >= 0 && faccessat(descriptor, names[mark], F_OK, 0) == 0;
     file_close(descriptor);
-    return is_there;
+    return exists;
 }
 
 bool marks_set(const char *directory, enum mark mark, struct storage_message *out_message) {
@@ -49,16 +49,16 @@ void marks_remove(const char *directory, enum mark mark, const struct diagnostic
     }
 }
 
-/* Who is recovered while it is being restored waits for nobody. */
+/* `recovered` takes precedence: a node that is recovered during a restore does not wait for other nodes. */
 enum node_founding marks_founding(const char *directory) {
     return marks_has(directory, MARK_RECOVERED)   ? NODE_FOUNDING_RECOVERED
            : marks_has(directory, MARK_RESTORING) ? NODE_FOUNDING_RESTORED
                                                   : NODE_FOUNDING_NONE;
 }
 
-/* -- The machine -- */
+/* -- The state machine's name -- */
 
-/* The name; "" when there is none. */
+/* Reads the name from the file `machine`, or "" if there is none. */
 static void read_machine(int directory, char out_name[NAME_MAX_BYTES + 1]) {
     char *line;
     size_t size;

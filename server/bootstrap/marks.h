@@ -1,34 +1,34 @@
-/* What a data directory keeps in mind beside its store, each in a small file of its own. Names and contents stay: older and
- * newer programs read them. `directory` is that of the store; NULL (in memory): nothing is kept in mind there. Threads:
- * any, one at a time. */
+/* Marker files: small files in the data directory, beside the store. Their names and contents must not change, because
+ * older and newer versions read them. `directory` is the store's; a store in memory has NULL, and no markers. Any thread
+ * may call these functions, one at a time. */
 #ifndef RAFTD_MARKS_H
 #define RAFTD_MARKS_H
 
 #include "server/common/diagnostics.h"
 #include "server/node/node.h"
 
-/* Empty files: that one is there is all it says. */
+/* Empty files: only their presence matters. */
 enum mark {
-    MARK_RENUMBER,  /* `renumber`: the log is still to be moved ahead (server/bootstrap/renumber.h). */
-    MARK_RECOVERED, /* `recovered`: the blank nodes of --cluster are still to be taken in
-                       (server/node/membership/admission.h), */
-    MARK_RESTORING  /* `restoring`: and so they are. */
+    MARK_RENUMBER,  /* `renumber`: the log has yet to be moved ahead (server/bootstrap/renumber.h). */
+    MARK_RECOVERED, /* `recovered`: blank nodes of --cluster await admission (server/node/membership/admission.h). */
+    MARK_RESTORING  /* `restoring`: like `recovered`, after --restore. */
 };
 
 bool marks_has(const char *directory, enum mark mark);
-/* The file and its name are synced. False with a sentence. */
+/* Creates the marker and syncs the directory. Returns false with a message. */
 bool marks_set(const char *directory, enum mark mark, struct storage_message *out_message);
-/* None there is fine. One that cannot be removed is a warning, and is looked at again at the next start. */
+/* Removes the marker if it exists. A failure only logs a warning: the next start finds the marker again. */
 void marks_remove(const char *directory, enum mark mark, const struct diagnostics *diagnostics);
 
-/* Who is to be taken in, by the two marks for that. */
+/* Returns how the cluster was founded, according to MARK_RECOVERED and MARK_RESTORING. */
 enum node_founding marks_founding(const char *directory);
 
-/* Which state machine the log is for: the file `machine` has its name in a line. Another machine would apply commands that
- * are none of its own, each node of a cluster perhaps another one. Snapshots name theirs too, but a young log has none.
+/* Checks that the log belongs to the state machine `machine`, by the name in the file `machine`. Another state machine
+ * would apply commands that are not its own, and the nodes could diverge. Snapshots also name their state machine, but a
+ * new log has no snapshot.
  *
- * False with a sentence: the log is another machine's. Where there is no log yet, or no mark (an older raftd made it), the
- * name is written down; one that cannot be is a warning. */
+ * Returns false with a message if the log belongs to another state machine. Writes the file if there is no log yet, or if
+ * it is missing, as with data of an older raftd. A failure to write it only logs a warning. */
 bool marks_check_machine(const char *directory, bool has_log, const char *machine, const struct diagnostics *diagnostics,
                          struct storage_message *out_message);
 

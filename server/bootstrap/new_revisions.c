@@ -15,7 +15,7 @@ static bool write_state(void *writer, const void *bytes, size_t size) {
     return snapshot_file_write(writer, SNAPSHOT_STATE, bytes, size);
 }
 
-static void adopt(void *state, uint64_t index, const char *cluster_id) {
+static void apply_adoption(void *state, uint64_t index, const char *cluster_id) {
     struct json_writer command = {0};
     struct json_writer result = {0};
     etcd_write_adoption(cluster_id, &command);
@@ -36,9 +36,9 @@ bool new_revisions_write(struct snapshot_file *from, const char *cluster_id, str
     if (valid) {
         /* Revisions jump only when the owner changes, so a state without an owner first gets a placeholder. */
         if (!etcd_belongs(state, cluster_id) && etcd_revision_in(state, cluster_id) == etcd_revision(state)) {
-            adopt(state, index + 1, "previous");
+            apply_adoption(state, index + 1, "previous");
         }
-        adopt(state, index + 2, cluster_id);
+        apply_adoption(state, index + 2, cluster_id);
         void *frozen = machine->freeze(state);
         (void)machine->write(frozen, (struct machine_output){write_state, to});
         machine->release(state, frozen);

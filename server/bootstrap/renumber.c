@@ -14,31 +14,31 @@ struct renumbering {
     struct snapshot_taken taken;
 };
 
-static void keep_job(void *context, enum disk_lane lane, const struct disk_job *job) {
+static void capture_job(void *context, enum disk_lane lane, const struct disk_job *job) {
     (void)lane;
     ((struct renumbering *)context)->job = *job;
 }
 
-static void keep_taken(struct node *node, const struct snapshot_taken *taken) {
+static void on_snapshot_taken(struct node *node, const struct snapshot_taken *taken) {
     ((struct renumbering *)node->io.disk.context)->taken = *taken;
 }
 
-/* All that the log holds, in a snapshot of its last index. */
+/* Applies the whole log and takes a snapshot at its last index. */
 static bool take_snapshot(const struct node_options *options, const struct node_io *io, struct storage *storage,
                           struct storage_snapshot *out_snapshot, struct members *out_members,
                           struct storage_message *out_message) {
     struct renumbering renumbering = {0};
-    struct node_options alone = *options;
-    struct node_io quiet = *io;
-    alone.sole_voter = true;
-    quiet.disk = (struct disk){.context = &renumbering, .run = keep_job};
-    quiet.clock_us = NULL; /* However long it takes. */
-    struct node *node = node_create(&alone, &quiet, storage, 1, out_message);
+    struct node_options sole_options = *options;
+    struct node_io offline_io = *io;
+    sole_options.sole_voter = true;
+    offline_io.disk = (struct disk){.context = &renumbering, .run = capture_job};
+    offline_io.clock_us = NULL; /* No time limit for applying. */
+    struct node *node = node_create(&sole_options, &offline_io, storage, 1, out_message);
     if (node == NULL) {
         return false;
     }
     *out_members = members_history_current(&node->members_history)->members;
-    snapshot_taking_begin(node, keep_taken);
+    snapshot_taking_begin(node, on_snapshot_taken);
     renumbering.job.work(renumbering.job.context);
     renumbering.job.done(renumbering.job.context, true);
     node_destroy(node);
@@ -47,12 +47,13 @@ static bool take_snapshot(const struct node_options *options, const struct node_
     return out_snapshot->length > 0;
 }
 
-/* Else `raftd recover` was ended before it had recovered anything, or others have come in since. */
-static bool is_alone(const struct members *members, raft_node_id id) {
+/* Returns true if `id` is the only member, and a voter. If not, `raftd recover` was interrupted before it changed anything,
+ * or other nodes have joined since. */
+static bool is_sole_member(const struct members *members, raft_node_id id) {
     return members->count == 1 && members->list[0].id == id && members->list[0].voter;
 }
 
-/* *out_index stays 0 where nothing is to be done. */
+/* Replaces the log with a snapshot at a higher index. Leaves *out_index unchanged if there is nothing to do. */
 static bool move_ahead(const struct node_options *options, const struct node_io *io, struct storage *storage,
                        raft_index *out_index, struct storage_message *out_message) {
     struct storage_snapshot whole;
@@ -63,7 +64,7 @@ static bool move_ahead(const struct node_options *options, const struct node_io 
     if (!take_snapshot(options, io, storage, &whole, &members, out_message)) {
         return false;
     }
-    if (!is_alone(&members, options->id)) {
+    if (!is_sole_member(&members, options->id)) {
         snapshot_directory_clean(io->snapshots, &state.snapshot);
         return true;
     }
@@ -92,7 +93,7 @@ bool renumber_run(const struct node_options *options, const struct node_io *io, 
     if (!move_ahead(options, io, storage, &index, out_message)) {
         return false;
     }
-    marks_remove(storage_directory(storage), MARK_RENUMBER, io->diagnostics); /* Else the log moves once more. */
+    marks_remove(storage_directory(storage), MARK_RENUMBER, io->diagnostics); /* Or the next start renumbers again. */
     if (index != 0 && io->diagnostics != NULL) {
         diagnostics_write(io->diagnostics, DIAGNOSTICS_INFO, "recover",
                           "the log continues after index %" PRIu64 ", so that no index of a lost entry is used again",

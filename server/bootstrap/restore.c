@@ -140,7 +140,7 @@ static enum restore_end ask_others(const struct restore_request *request, const 
                           " s",
                           cluster_probe_longest_ms(&question) / 1000);
     }
-    switch (cluster_probe_take(&question, text)) {
+    switch (cluster_probe_run(&question, text)) {
     case CLUSTER_PROBE_CLUSTER:
         diagnostics_write(diagnostics, DIAGNOSTICS_WARNING, "restore",
                           "--restore %s is ignored: %s, and its data is newer than any backup of it. To let this "
@@ -153,7 +153,7 @@ static enum restore_end ask_others(const struct restore_request *request, const 
                           "--restore %s is ignored: %s, which was restored and adds the empty nodes of its --cluster list",
                           request->file, text);
         return RESTORE_LEFT;
-    case CLUSTER_PROBE_CUT_SHORT:
+    case CLUSTER_PROBE_INTERRUPTED:
         return RESTORE_CUT_SHORT;
     case CLUSTER_PROBE_NO_CLUSTER:
         break;

@@ -51,7 +51,7 @@ static void hand_on(const struct diagnostics *diagnostics, const char *line, siz
     if (diagnostics->writer != NULL) {
         line_writer_put(diagnostics->writer, line, size);
     } else {
-        (void)line_writer_to(diagnostics->descriptor, line, size);
+        (void)line_writer_write_blocking(diagnostics->descriptor, line, size);
     }
 }
 
@@ -157,7 +157,7 @@ void diagnostics_write(const struct diagnostics *diagnostics, enum diagnostics_l
 
 static bool write_line(void *context, const char *line, size_t size) {
     const struct diagnostics *own = context;
-    return line_writer_to(own->descriptor, line, size);
+    return line_writer_write_blocking(own->descriptor, line, size);
 }
 
 static bool tell_lost(void *context, uint64_t count) {
@@ -173,7 +173,7 @@ static bool tell_lost(void *context, uint64_t count) {
 
 void diagnostics_open(struct diagnostics *diagnostics) {
     struct diagnostics *own = memory_copy(diagnostics, sizeof *diagnostics);
-    const struct line_writer_sink sink = {.context = own, .write = write_line, .tell_lost = tell_lost, .release = free};
+    const struct line_writer_sink sink = {.context = own, .write = write_line, .report_lost = tell_lost, .release = free};
     diagnostics->writer = line_writer_open(&sink);
 }
 

@@ -15,25 +15,25 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-enum { LOOK_MS = 900 }; /* The owner comes once a second. */
+enum { CHECK_INTERVAL_MS = 900 }; /* Just under a second: the owner calls file_watch_take once a second. */
 
-/* One look at all of them: a thread's, and when that has run the owner's. */
-struct look {
+/* One check of all files. It belongs to its thread while that runs, and then to the owner. */
+struct check {
     char *paths[FILE_WATCH_FILES];      /* Owned. */
-    struct stat seen[FILE_WATCH_FILES]; /* What was read last, well or not. */
-    bool has_read;                      /* There was a last time. */
-    bool asked;                         /* They are to be read, changed or not. */
-    bool changed;                       /* `files` are to be taken. */
+    struct stat seen[FILE_WATCH_FILES]; /* Status of the files at the last check, even if reading failed. */
+    bool has_read;                      /* This is not the first check. */
+    bool reload_requested;              /* Read the files even if they have not changed. */
+    bool changed;                       /* `files` has new contents for the owner. */
     struct file_watch_files files;
 };
 
 struct file_watch {
-    struct look last;      /* What the next look begins with. */
-    struct look *look;     /* The one that `work` has. */
-    struct detached *work; /* NULL: none is under way. */
-    uint64_t next_us;      /* When the next one begins, unless it is asked for. */
+    struct check last;     /* Initial state of the next check. */
+    struct check *check;   /* The check that `work` runs. */
+    struct detached *work; /* NULL: no check is in progress. */
+    uint64_t next_us;      /* When the next check starts, unless a reload is requested. */
     bool stopped;
-    void (*wake)(void *context); /* NULL: the owner looks itself. */
+    void (*wake)(void *context); /* NULL: checks run on the owner's thread. */
     void *wake_context;
 };
 
@@ -49,7 +49,7 @@ void file_watch_clear(struct file_watch_files *files) {
     *files = (struct file_watch_files){.why = ""};
 }
 
-/* Up to one byte more than may be there. False with errno. */
+/* Reads up to one byte more than the limit, to detect a file that is too large. Returns false with errno set. */
 static bool read_bytes(int descriptor, char *bytes, size_t *out_size) {
     ssize_t got = 1;
     *out_size = 0;
@@ -66,28 +66,28 @@ static bool read_bytes(int descriptor, char *bytes, size_t *out_size) {
 static bool read_file(const char *path, struct file_watch_files *files, struct file_watch_file *file) {
     int descriptor = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
     file->bytes = memory_alloc(FILE_WATCH_BYTES_MAX + 2);
-    bool good = descriptor >= 0 && read_bytes(descriptor, file->bytes, &file->size);
+    bool ok = descriptor >= 0 && read_bytes(descriptor, file->bytes, &file->size);
     char why[ERROR_TEXT_SIZE];
-    if (!good) {
+    if (!ok) {
         fail_text(files->why, sizeof files->why, "%.200s cannot be read: %s", path, error_text(errno, why));
     } else if (file->size > FILE_WATCH_BYTES_MAX) {
-        good = fail_text(files->why, sizeof files->why, "%.300s is larger than %d bytes", path, FILE_WATCH_BYTES_MAX);
+        ok = fail_text(files->why, sizeof files->why, "%.300s is larger than %d bytes", path, FILE_WATCH_BYTES_MAX);
     }
-    const char *foreign = good ? saved_text_foreign(file->bytes, file->size) : NULL;
-    if (foreign != NULL) {
-        good = fail_text(files->why, sizeof files->why, "%.300s is written in %s: save it as UTF-8", path, foreign);
+    const char *encoding = ok ? text_encoding_detect_wide(file->bytes, file->size) : NULL;
+    if (encoding != NULL) {
+        ok = fail_text(files->why, sizeof files->why, "%.300s is written in %s: save it as UTF-8", path, encoding);
     }
-    size_t mark = saved_text_mark(file->bytes, file->size);
-    file->size -= mark;
-    memmove(file->bytes, file->bytes + mark, file->size);
+    size_t bom_size = text_encoding_bom_size(file->bytes, file->size);
+    file->size -= bom_size;
+    memmove(file->bytes, file->bytes + bom_size, file->size);
     file->bytes[file->size] = '\0';
     if (descriptor >= 0) {
         close(descriptor);
     }
-    return good;
+    return ok;
 }
 
-/* -- Looking -- */
+/* -- Checking for changes -- */
 
 static bool is_same_file(const struct stat *left, const struct stat *right) {
     return left->st_dev == right->st_dev && left->st_ino == right->st_ino && left->st_size == right->st_size &&
@@ -95,9 +95,9 @@ static bool is_same_file(const struct stat *left, const struct stat *right) {
            left->st_ctim.tv_sec == right->st_ctim.tv_sec && left->st_ctim.tv_nsec == right->st_ctim.tv_nsec;
 }
 
-/* A container may have the file itself mounted. Who puts another one under its name outside does not change the one in
- * here, which has no name any more from then on. */
-static bool is_still_named(const char *path, const struct stat *seen, struct file_watch_files *files) {
+/* Returns false with a message if the file has been unlinked. That happens if a container mounts the file itself and the
+ * host replaces it: the container still sees the old file. */
+static bool check_still_linked(const char *path, const struct stat *seen, struct file_watch_files *files) {
     return seen->st_nlink > 0 || seen->st_ino == 0 ||
            fail_text(files->why, sizeof files->why,
                      "%.200s was replaced, and this process still sees the old file: mount the folder that it is in, not "
@@ -105,41 +105,42 @@ static bool is_still_named(const char *path, const struct stat *seen, struct fil
                      path);
 }
 
-static void run(void *context) {
-    struct look *look = context;
-    struct stat now[FILE_WATCH_FILES] = {0}; /* Zeros for those that are not there. */
-    look->changed = look->asked;
-    for (int i = 0; i < FILE_WATCH_FILES; i++) { /* First: what changes from here on is seen the next time. */
-        if (look->paths[i] != NULL && stat(look->paths[i], &now[i]) != 0) {
+static void run_check(void *context) {
+    struct check *check = context;
+    struct stat now[FILE_WATCH_FILES] = {0}; /* Zeros for a missing file. */
+    check->changed = check->reload_requested;
+    for (int i = 0; i < FILE_WATCH_FILES; i++) { /* Stat before reading, so that the next check sees any later change. */
+        if (check->paths[i] != NULL && stat(check->paths[i], &now[i]) != 0) {
             now[i] = (struct stat){0};
         }
-        look->changed = look->changed || !is_same_file(&now[i], &look->seen[i]);
+        check->changed = check->changed || !is_same_file(&now[i], &check->seen[i]);
     }
-    memcpy(look->seen, now, sizeof now);
-    for (int i = 0; i < FILE_WATCH_FILES && look->changed; i++) {
-        if (look->paths[i] != NULL && (!read_file(look->paths[i], &look->files, &look->files.files[i]) ||
-                                       (look->has_read && !is_still_named(look->paths[i], &now[i], &look->files)))) {
+    memcpy(check->seen, now, sizeof now);
+    for (int i = 0; i < FILE_WATCH_FILES && check->changed; i++) {
+        if (check->paths[i] != NULL &&
+            (!read_file(check->paths[i], &check->files, &check->files.files[i]) ||
+             (check->has_read && !check_still_linked(check->paths[i], &now[i], &check->files)))) {
             break;
         }
     }
-    look->has_read = true;
-    look->asked = false;
+    check->has_read = true;
+    check->reload_requested = false;
 }
 
 /* -- The owner's side -- */
 
-static void let_go(void *context) {
-    struct look *look = context;
+static void free_check(void *context) {
+    struct check *check = context;
     for (int i = 0; i < FILE_WATCH_FILES; i++) {
-        free(look->paths[i]);
+        free(check->paths[i]);
     }
-    file_watch_clear(&look->files);
-    free(look);
+    file_watch_clear(&check->files);
+    free(check);
 }
 
-static void copy_paths(struct look *look, const char *const *paths, size_t count) {
+static void copy_paths(struct check *check, const char *const *paths, size_t count) {
     for (size_t i = 0; i < count; i++) {
-        look->paths[i] = paths[i] == NULL ? NULL : memory_text(paths[i], strlen(paths[i]));
+        check->paths[i] = paths[i] == NULL ? NULL : memory_text(paths[i], strlen(paths[i]));
     }
 }
 
@@ -147,7 +148,7 @@ struct file_watch *file_watch_open(const char *const *paths, size_t count) {
     struct file_watch *watch = memory_zalloc(sizeof *watch);
     assert(count <= FILE_WATCH_FILES);
     copy_paths(&watch->last, paths, count);
-    watch->last.asked = true;
+    watch->last.reload_requested = true;
     return watch;
 }
 
@@ -172,25 +173,28 @@ void file_watch_close(struct file_watch *watch) {
     }
 }
 
-void file_watch_ask(struct file_watch *watch) {
-    watch->last.asked = true;
+void file_watch_request_reload(struct file_watch *watch) {
+    watch->last.reload_requested = true;
 }
 
-static bool hand_over(struct look *look, struct file_watch_files *out_files) {
-    if (look->changed) {
-        *out_files = look->files;
-        look->files = (struct file_watch_files){.why = ""};
+static bool take_files(struct check *check, struct file_watch_files *out_files) {
+    if (check->changed) {
+        *out_files = check->files;
+        check->files = (struct file_watch_files){.why = ""};
     }
-    return look->changed;
+    return check->changed;
 }
 
-static void begin(struct file_watch *watch) {
-    watch->look = memory_copy(&watch->last, sizeof watch->last);
-    copy_paths(watch->look, (const char *const *)watch->last.paths, FILE_WATCH_FILES);
-    watch->work = detached_begin(&(struct detached_work){
-        .context = watch->look, .run = run, .release = let_go, .wake = watch->wake, .wake_context = watch->wake_context});
-    watch->last.asked = watch->last.asked && watch->work == NULL;
-    watch->next_us = now_us(CLOCK_MONOTONIC) + UINT64_C(1000) * LOOK_MS;
+static void start_check(struct file_watch *watch) {
+    watch->check = memory_copy(&watch->last, sizeof watch->last);
+    copy_paths(watch->check, (const char *const *)watch->last.paths, FILE_WATCH_FILES);
+    watch->work = detached_begin(&(struct detached_work){.context = watch->check,
+                                                         .run = run_check,
+                                                         .release = free_check,
+                                                         .wake = watch->wake,
+                                                         .wake_context = watch->wake_context});
+    watch->last.reload_requested = watch->last.reload_requested && watch->work == NULL;
+    watch->next_us = now_us(CLOCK_MONOTONIC) + UINT64_C(1000) * CHECK_INTERVAL_MS;
 }
 
 bool file_watch_take(struct file_watch *watch, struct file_watch_files *out_files) {
@@ -199,17 +203,17 @@ bool file_watch_take(struct file_watch *watch, struct file_watch_files *out_file
         return false;
     }
     if (watch->wake == NULL) {
-        run(&watch->last);
-        return hand_over(&watch->last, out_files);
+        run_check(&watch->last);
+        return take_files(&watch->last, out_files);
     }
     if (watch->work != NULL && detached_wait(watch->work, 0)) {
-        changed = hand_over(watch->look, out_files);
-        memcpy(watch->last.seen, watch->look->seen, sizeof watch->last.seen);
+        changed = take_files(watch->check, out_files);
+        memcpy(watch->last.seen, watch->check->seen, sizeof watch->last.seen);
         detached_leave(watch->work);
         watch->work = NULL;
     }
-    if (watch->work == NULL && (watch->last.asked || now_us(CLOCK_MONOTONIC) >= watch->next_us)) {
-        begin(watch);
+    if (watch->work == NULL && (watch->last.reload_requested || now_us(CLOCK_MONOTONIC) >= watch->next_us)) {
+        start_check(watch);
     }
     return changed;
 }

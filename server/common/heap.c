@@ -11,29 +11,28 @@
 enum {
     TRIM_THRESHOLD_BYTES = 128 << 20,
     TOP_PAD_BYTES = 512 << 10,
-    MMAP_THRESHOLD_BYTES = 32 << 20, /* The most that malloc takes. */
-    MMAPS_MAX = 65536,               /* As malloc has it. */
-    EXPECTED_BYTES_MIN = 8 << 20,    /* Less is quick either way. */
-    EXPECTED_BYTES_MAX = 1 << 30,    /* What is beyond comes in small pages. */
-    LARGE_PAGE_BYTES = 2 << 20,
-    LOOK_BYTES = 128 << 10,
-    TRIM_PART = 16, /* Of a small limit: what may stay free at the heap's end. */
-    MMAP_PART = 512 /* Of a small limit: a piece of this size goes back to the system when it is freed. */
+    MMAP_THRESHOLD_BYTES = 32 << 20, /* The largest value that malloc accepts. */
+    MMAPS_MAX = 65536,               /* malloc's default. */
+    EXPECTED_BYTES_MIN = 8 << 20,    /* Below this, huge pages save little time. */
+    EXPECTED_BYTES_MAX = 1 << 30,    /* Memory beyond this uses normal pages. */
+    HUGE_PAGE_BYTES = 2 << 20,
+    TRIM_TRIGGER_BYTES = 128 << 10,
+    TRIM_DIVISOR = 16, /* Under a small limit, 1/16 of it may stay free at the top of the heap. */
+    MMAP_DIVISOR = 512 /* Under a small limit, a block of 1/512 of it returns to the system when freed. */
 };
 
-static bool is_own; /* False also where another malloc takes the place of the C library's, as in sanitized builds. */
+static bool owns_heap; /* Also false if another malloc replaces the C library's, as in sanitized builds. */
 static bool is_expecting;
 static int trim_bytes = TRIM_THRESHOLD_BYTES;
-static uint64_t rest_ms; /* When heap_rest looks again. */
+static uint64_t next_trim_ms; /* When heap_rest trims next. */
 
 void heap_own(void) {
-    /* One arena for the reactor, which allocates nearly everything, and one for all other threads: more would only keep
-     * memory from being used again. */
-    is_own = mallopt(M_ARENA_MAX, 2) == 1;
-    /* Batches, long lists and imports take up to some ten megabytes and give them back: that much stays with the process,
-     * since having it from the system again, page by page, takes ten times longer than what is done with it. heap_rest
-     * gives back what nobody wants again. Nor are small pieces put aside unmerged, to be merged in the middle of the next
-     * large one's end. */
+    /* One arena for the reactor, which allocates nearly everything, and one for all other threads. More arenas would only
+     * prevent the reuse of memory. */
+    owns_heap = mallopt(M_ARENA_MAX, 2) == 1;
+    /* Batches, long lists and imports allocate and free tens of megabytes. The process keeps that memory, because faulting
+     * it in again takes ten times longer than the work done with it. heap_rest releases what stays unused. Fast bins are
+     * off: their small blocks would all be merged when the next large block is freed. */
     mallopt(M_TRIM_THRESHOLD, trim_bytes);
     mallopt(M_TOP_PAD, TOP_PAD_BYTES);
     mallopt(M_MMAP_THRESHOLD, MMAP_THRESHOLD_BYTES);
@@ -41,28 +40,28 @@ void heap_own(void) {
 }
 
 void heap_fit(uint64_t limit_bytes) {
-    if (is_own && limit_bytes / TRIM_PART < TRIM_THRESHOLD_BYTES) {
-        trim_bytes = (int)(limit_bytes / TRIM_PART);
+    if (owns_heap && limit_bytes / TRIM_DIVISOR < TRIM_THRESHOLD_BYTES) {
+        trim_bytes = (int)(limit_bytes / TRIM_DIVISOR);
         mallopt(M_TRIM_THRESHOLD, trim_bytes);
-        mallopt(M_MMAP_THRESHOLD, (int)(limit_bytes / MMAP_PART));
+        mallopt(M_MMAP_THRESHOLD, (int)(limit_bytes / MMAP_DIVISOR));
     }
 }
 
 void heap_expect(size_t bytes) {
-    if (!is_own || bytes < EXPECTED_BYTES_MIN) {
+    if (!owns_heap || bytes < EXPECTED_BYTES_MIN) {
         return;
     }
     bytes = bytes < EXPECTED_BYTES_MAX ? bytes : EXPECTED_BYTES_MAX;
     is_expecting = true;
     mallopt(M_TRIM_THRESHOLD, INT_MAX);
-    mallopt(M_MMAP_MAX, 0); /* So that it comes from the heap's end, and is the heap's end once it is free again. */
-    char *room = malloc(bytes);
+    mallopt(M_MMAP_MAX, 0); /* Allocate from the top of the heap, where the block returns when freed. */
+    char *block = malloc(bytes);
     mallopt(M_MMAP_MAX, MMAPS_MAX);
-    if (room != NULL) {
-        size_t before = LARGE_PAGE_BYTES - (uintptr_t)room % LARGE_PAGE_BYTES;
-        madvise(room + before, (bytes - before) / LARGE_PAGE_BYTES * LARGE_PAGE_BYTES, MADV_HUGEPAGE);
+    if (block != NULL) {
+        size_t before = HUGE_PAGE_BYTES - (uintptr_t)block % HUGE_PAGE_BYTES;
+        madvise(block + before, (bytes - before) / HUGE_PAGE_BYTES * HUGE_PAGE_BYTES, MADV_HUGEPAGE);
     }
-    free(room);
+    free(block);
 }
 
 void heap_settle(void) {
@@ -74,18 +73,18 @@ void heap_settle(void) {
 }
 
 void heap_rest(uint64_t now_ms) {
-    if (!is_own || now_ms < rest_ms) {
+    if (!owns_heap || now_ms < next_trim_ms) {
         return;
     }
-    rest_ms = now_ms + HEAP_REST_MS;
-    /* malloc_trim would go through all that is free between the pieces of the state, which can take a second. When a piece
-     * of some size is freed, only the heap's end is looked at. */
+    next_trim_ms = now_ms + HEAP_REST_MS;
+    /* malloc_trim would visit every free block between those of the state, which can take a second. Freeing a large block
+     * trims only the top of the heap. */
     mallopt(M_TRIM_THRESHOLD, TOP_PAD_BYTES);
-    char *volatile piece = malloc(LOOK_BYTES);
-    free(piece);
+    char *volatile block = malloc(TRIM_TRIGGER_BYTES);
+    free(block);
     mallopt(M_TRIM_THRESHOLD, trim_bytes);
 }
-#else /* Other C libraries have nothing to set. */
+#else /* Other C libraries have no such settings. */
 void heap_own(void) {}
 
 void heap_fit(uint64_t limit_bytes) {

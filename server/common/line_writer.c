@@ -20,25 +20,25 @@ struct line {
 
 struct line_writer {
     struct line_writer_sink sink;
-    struct detached *thread; /* The owner's. */
+    struct detached *thread; /* Used only by the owner. */
     pthread_mutex_t mutex;   /* Guards everything below. */
-    pthread_cond_t wanted;
+    pthread_cond_t has_work;
     pthread_cond_t written;
     struct line *first;
     struct line **end;
-    size_t waiting_bytes; /* Those being written included. */
-    uint64_t dropped;     /* After all that wait. */
+    size_t queued_bytes; /* Includes the lines being written. */
+    uint64_t dropped;    /* Lines dropped after the last queued one. */
     bool busy;
     bool closed;
 };
 
 /* -- The thread -- */
 
-/* Hands on what was taken, and counts in `lost` what has to be told. */
+/* Writes and frees a list of lines. `inout_lost` counts the lost lines that have not been reported yet. */
 static void write_lines(const struct line_writer_sink *sink, struct line *line, uint64_t *inout_lost) {
     while (line != NULL) {
         struct line *next = line->next;
-        if (*inout_lost > 0 && sink->tell_lost(sink->context, *inout_lost)) {
+        if (*inout_lost > 0 && sink->report_lost(sink->context, *inout_lost)) {
             *inout_lost = 0;
         }
         *inout_lost += sink->write(sink->context, line->bytes, line->size) ? 0 : 1;
@@ -47,7 +47,7 @@ static void write_lines(const struct line_writer_sink *sink, struct line *line, 
     }
 }
 
-static void run(void *context) {
+static void run_writer(void *context) {
     struct line_writer *writer = context;
     uint64_t lost = 0;
     pthread_mutex_lock(&writer->mutex);
@@ -55,14 +55,14 @@ static void run(void *context) {
         while (writer->first == NULL && writer->dropped == 0 && !writer->closed) {
             writer->busy = false;
             pthread_cond_broadcast(&writer->written);
-            pthread_cond_wait(&writer->wanted, &writer->mutex);
+            pthread_cond_wait(&writer->has_work, &writer->mutex);
         }
         if (writer->first == NULL && writer->dropped == 0) {
             break;
         }
         struct line *lines = writer->first;
         uint64_t dropped = writer->dropped;
-        size_t bytes = writer->waiting_bytes;
+        size_t bytes = writer->queued_bytes;
         writer->first = NULL;
         writer->end = &writer->first;
         writer->dropped = 0;
@@ -70,16 +70,16 @@ static void run(void *context) {
         pthread_mutex_unlock(&writer->mutex);
         write_lines(&writer->sink, lines, &lost);
         lost += dropped;
-        if (lost > 0 && writer->sink.tell_lost(writer->sink.context, lost)) {
+        if (lost > 0 && writer->sink.report_lost(writer->sink.context, lost)) {
             lost = 0;
         }
         pthread_mutex_lock(&writer->mutex);
-        writer->waiting_bytes -= bytes;
+        writer->queued_bytes -= bytes;
     }
     pthread_mutex_unlock(&writer->mutex);
 }
 
-static void release(void *context) {
+static void free_writer(void *context) {
     struct line_writer *writer = context;
     while (writer->first != NULL) {
         struct line *next = writer->first->next;
@@ -88,21 +88,22 @@ static void release(void *context) {
     }
     writer->sink.release(writer->sink.context);
     pthread_cond_destroy(&writer->written);
-    pthread_cond_destroy(&writer->wanted);
+    pthread_cond_destroy(&writer->has_work);
     pthread_mutex_destroy(&writer->mutex);
     free(writer);
 }
 
-/* -- Everybody else -- */
+/* -- Other threads -- */
 
 struct line_writer *line_writer_open(const struct line_writer_sink *sink) {
     struct line_writer *writer = memory_zalloc(sizeof *writer);
     writer->sink = *sink;
     writer->end = &writer->first;
     pthread_mutex_init(&writer->mutex, NULL);
-    pthread_cond_init(&writer->wanted, NULL);
+    pthread_cond_init(&writer->has_work, NULL);
     condition_init(&writer->written);
-    struct detached *thread = detached_begin(&(struct detached_work){.context = writer, .run = run, .release = release});
+    struct detached *thread =
+        detached_begin(&(struct detached_work){.context = writer, .run = run_writer, .release = free_writer});
     if (thread == NULL) {
         return NULL;
     }
@@ -117,9 +118,9 @@ void line_writer_close(struct line_writer *writer) {
     struct detached *thread = writer->thread;
     pthread_mutex_lock(&writer->mutex);
     writer->closed = true;
-    pthread_cond_signal(&writer->wanted);
+    pthread_cond_signal(&writer->has_work);
     pthread_mutex_unlock(&writer->mutex);
-    detached_wait(thread, LINE_WRITER_PATIENCE_MS);
+    detached_wait(thread, LINE_WRITER_CLOSE_TIMEOUT_MS);
     detached_leave(thread);
 }
 
@@ -132,16 +133,16 @@ bool line_writer_put(struct line_writer *writer, const char *text, size_t size) 
         memcpy(line->bytes, text, size);
     }
     pthread_mutex_lock(&writer->mutex);
-    /* Once one is dropped all are until there is room for many: the count stands where they are missing. */
-    bool fits = writer->dropped == 0 && writer->waiting_bytes + bytes <= LINE_WRITER_BYTES_MAX;
+    /* After one drop, all lines are dropped until the thread takes the queue, so that the count marks a single gap. */
+    bool fits = writer->dropped == 0 && writer->queued_bytes + bytes <= LINE_WRITER_BYTES_MAX;
     if (fits) {
         *writer->end = line;
         writer->end = &line->next;
-        writer->waiting_bytes += bytes;
+        writer->queued_bytes += bytes;
     } else if (size > 0) {
         writer->dropped++;
     }
-    pthread_cond_signal(&writer->wanted);
+    pthread_cond_signal(&writer->has_work);
     pthread_mutex_unlock(&writer->mutex);
     if (!fits) {
         free(line);
@@ -161,12 +162,12 @@ bool line_writer_drain(struct line_writer *writer, uint32_t wait_ms) {
     return drained;
 }
 
-/* Somebody else may have made it one that does not block: then it is waited for here. */
-bool line_writer_to(int descriptor, const char *line, size_t size) {
+/* Another process may have made the descriptor non-blocking, so this polls on EAGAIN. */
+bool line_writer_write_blocking(int descriptor, const char *line, size_t size) {
     ssize_t written;
     while ((written = write(descriptor, line, size)) < 0 && (errno == EINTR || errno == EAGAIN)) {
         poll(&(struct pollfd){.fd = descriptor, .events = POLLOUT}, 1, -1);
     }
-    errno = written < 0 ? errno : ENOSPC; /* Of a write that is cut short. */
+    errno = written < 0 ? errno : ENOSPC; /* A short write counts as ENOSPC. */
     return written == (ssize_t)size;
 }

@@ -1,8 +1,7 @@
-/* Lines that leave the process by a thread of their own, since whoever takes them may stand still: a pipe that nobody
- * reads, a terminal that was stopped, a disk that hangs. Nobody else waits for that. While too much waits, further lines
- * are dropped and counted.
+/* Writes lines on a background thread, because their destination may stall: an unread pipe, a stopped terminal, a hung
+ * disk. No other thread waits for it. While the queue is full, further lines are dropped and counted.
  *
- * Threads: line_writer_put on any, the rest on the owner's. */
+ * Any thread may call line_writer_put. Only the owner's thread may call the other functions on a writer. */
 #ifndef RAFTD_LINE_WRITER_H
 #define RAFTD_LINE_WRITER_H
 
@@ -11,33 +10,33 @@
 #include <stdint.h>
 
 enum {
-    LINE_WRITER_BYTES_MAX = 256 * 1024, /* What may wait. */
-    LINE_WRITER_PATIENCE_MS = 1000      /* For what waits at the end. */
+    LINE_WRITER_BYTES_MAX = 256 * 1024, /* Capacity of the queue. */
+    LINE_WRITER_CLOSE_TIMEOUT_MS = 1000 /* How long line_writer_close waits for queued lines. */
 };
 
 struct line_writer;
 
-/* The context is the writer's own, until `release`. */
+/* The destination of the lines. The writer owns `context` until it calls `release`. */
 struct line_writer_sink {
     void *context;
-    /* On the thread: hands on one line, with its newline. False: it is lost. */
+    /* Writes one line, including its newline. Returns false if the line is lost. Called on the writer's thread. */
     bool (*write)(void *context, const char *line, size_t size);
-    /* On the thread, before the next line that gets through, or after the last one: so many were lost here. False: that
-     * cannot be said yet either. */
-    bool (*tell_lost)(void *context, uint64_t count);
-    void (*release)(void *context); /* On either thread, once. */
+    /* Reports that `count` lines were lost at this point. Returns false if that fails too; the writer then retries later.
+     * Called on the writer's thread, before the next line or after the last one. */
+    bool (*report_lost)(void *context, uint64_t count);
+    void (*release)(void *context); /* Called once, on either thread. */
 };
 
-/* NULL: there is no thread to be had, and the context is released. */
+/* Starts a writer. If no thread can be created, releases the sink's context and returns NULL. */
 struct line_writer *line_writer_open(const struct line_writer_sink *sink);
-/* Waits a moment for what is left, which is lost then. NULL is a no-op. */
+/* Waits up to LINE_WRITER_CLOSE_TIMEOUT_MS for queued lines; the rest may be lost. NULL is a no-op. */
 void line_writer_close(struct line_writer *writer);
-/* A line, copied; or nothing (size 0), for which `write` is called as well. False: dropped. */
+/* Queues a copy of the line. `write` is also called for an empty one (size 0). Returns false if it was dropped. */
 bool line_writer_put(struct line_writer *writer, const char *line, size_t size);
-/* Waits until all is written that was put; false: not within that time. */
+/* Waits until all queued lines are written. Returns false if that takes longer than `wait_ms`. */
 bool line_writer_drain(struct line_writer *writer, uint32_t wait_ms);
 
-/* For a sink: one line in one write(2), however long that takes. False: it failed. */
-bool line_writer_to(int descriptor, const char *line, size_t size);
+/* Writes a line with a single write(2), however long that blocks. Returns false if it fails. For use in sinks. */
+bool line_writer_write_blocking(int descriptor, const char *line, size_t size);
 
 #endif

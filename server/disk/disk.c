@@ -65,7 +65,7 @@ struct disk_threads {
  * once, without the orderly shutdown that would write again. A failed read is no better: an entry that was promised cannot
  * be had. */
 _Noreturn static void end_process(const char *what, const struct storage_message *message) {
-    last_words("raftd: %s the data directory failed, so this node stops: %s\n", what, message->text);
+    fatal_message_print("raftd: %s the data directory failed, so this node stops: %s\n", what, message->text);
     _exit(1);
 }
 
@@ -277,7 +277,7 @@ struct disk_threads *disk_threads_create(struct storage *storage, uint32_t step_
     threads->batches = (struct disk_batches){.storage = storage,
                                              .step_ms = step_ms,
                                              .step_bytes = DISK_BATCH_BYTES_FIRST,
-                                             .stepped = note_step,
+                                             .on_step = note_step,
                                              .context = threads};
     threads->writes_end = &threads->writes;
     threads->written_end = &threads->written;

@@ -7,8 +7,8 @@
 #include <string.h>
 #include <time.h>
 
-/* Within a batch this comes before all entries, so whatever does it starts a batch of its own. */
-static bool cuts_the_log(const struct storage_write *write) {
+/* Returns true if the write removes entries. A batch does that before it appends, so such a write must start a new one. */
+static bool removes_entries(const struct storage_write *write) {
     return write->truncate_from != 0 || write->compact_through != 0 || write->replaced_by.index != 0;
 }
 
@@ -17,7 +17,7 @@ size_t disk_batch_length(const struct disk_batches *batches, const struct disk_w
     size_t bytes = first->bytes;
     for (const struct disk_write *write = first->next; write != NULL; write = write->next) {
         bytes += write->bytes;
-        if (cuts_the_log(&write->write) || bytes > batches->step_bytes) {
+        if (removes_entries(&write->write) || bytes > batches->step_bytes) {
             break;
         }
         length++;
@@ -25,9 +25,9 @@ size_t disk_batch_length(const struct disk_batches *batches, const struct disk_w
     return length;
 }
 
-/* Joins `length` writes: entries one after the other in an array from malloc, the latest of all else.
- * The links are not followed beyond the batch, because the reactor appends to the list meanwhile. */
-static struct storage_write join(const struct disk_write *first, size_t length, struct raft_entry **out_entries) {
+/* Merges `length` writes: concatenates their entries in an array that the caller frees, and keeps the latest value of every
+ * other field. Does not read the last write's `next`, because the reactor appends to the list concurrently. */
+static struct storage_write merge_writes(const struct disk_write *first, size_t length, struct raft_entry **out_entries) {
     struct storage_write batch = first->write;
     struct raft_entry *entries = NULL;
     size_t capacity = 0;
@@ -65,7 +65,7 @@ static struct storage_write join(const struct disk_write *first, size_t length, 
 
 /* -- Steps -- */
 
-/* How many entries from `at` on go into the next one: at least one, if there is any. */
+/* Returns how many entries from `at` on go into the next step: at least one, if any are left. */
 static size_t step_length(const struct disk_batches *batches, const struct storage_write *whole, size_t at,
                           size_t *out_bytes) {
     size_t length = 0;
@@ -77,8 +77,8 @@ static size_t step_length(const struct disk_batches *batches, const struct stora
     return length;
 }
 
-/* Whatever a step leaves behind is a store that could have been: the old end is cut off and the term known before entries
- * come, and what is said of all of them comes with the last. */
+/* Builds one step, such that the store is consistent after each. The first step truncates the log and writes the term,
+ * which must precede the entries. The last step has the fields that refer to all entries. */
 static struct storage_write make_step(const struct storage_write *whole, size_t at, size_t length) {
     bool is_first = at == 0;
     bool is_last = at + length == whole->entry_count;
@@ -104,7 +104,7 @@ static struct storage_write make_step(const struct storage_write *whole, size_t 
     return step;
 }
 
-static void learn_pace(struct disk_batches *batches, size_t bytes, uint64_t took_ms) {
+static void adapt_step_size(struct disk_batches *batches, size_t bytes, uint64_t took_ms) {
     if (took_ms > batches->step_ms && batches->step_bytes > DISK_BATCH_BYTES_MIN) {
         batches->step_bytes /= 2;
     } else if (took_ms <= batches->step_ms / 2 && bytes >= batches->step_bytes &&
@@ -123,10 +123,10 @@ static enum storage_error write_steps(struct disk_batches *batches, const struct
         const struct storage_write step = make_step(whole, at, length);
         uint64_t begin_us = now_us(CLOCK_MONOTONIC);
         error = storage_write(batches->storage, &step, out_message);
-        learn_pace(batches, bytes, (now_us(CLOCK_MONOTONIC) - begin_us) / 1000);
+        adapt_step_size(batches, bytes, (now_us(CLOCK_MONOTONIC) - begin_us) / 1000);
         at += length;
         if (error == STORAGE_OK && at < whole->entry_count) {
-            batches->stepped(batches->context);
+            batches->on_step(batches->context);
         }
     } while (error == STORAGE_OK && at < whole->entry_count);
     return error;
@@ -135,7 +135,7 @@ static enum storage_error write_steps(struct disk_batches *batches, const struct
 enum storage_error disk_batch_write(struct disk_batches *batches, const struct disk_write *first, size_t length,
                                     struct storage_message *out_message) {
     struct raft_entry *entries = NULL;
-    const struct storage_write whole = length == 1 ? first->write : join(first, length, &entries);
+    const struct storage_write whole = length == 1 ? first->write : merge_writes(first, length, &entries);
     enum storage_error error = write_steps(batches, &whole, out_message);
     free(entries);
     return error;

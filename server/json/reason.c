@@ -5,8 +5,8 @@
 #include <string.h>
 #include <strings.h>
 
-/* Does a character that is not whole, or is none, end there? It begins up to three bytes before. */
-static bool is_broken(const char *data, size_t size, size_t offset) {
+/* Returns true if a truncated or invalid UTF-8 sequence ends at `offset`. It may begin up to three bytes earlier. */
+static bool is_invalid_utf8(const char *data, size_t size, size_t offset) {
     for (size_t begin = offset < 3 ? 0 : offset - 3; begin <= offset && begin < size; begin++) {
         if (((unsigned char)data[begin] & 0x80) == 0) {
             continue;
@@ -20,11 +20,11 @@ static bool is_broken(const char *data, size_t size, size_t offset) {
     return false;
 }
 
-static bool has(const char *data, size_t size, size_t offset, const char *text) {
+static bool has_text_at(const char *data, size_t size, size_t offset, const char *text) {
     return size - offset >= strlen(text) && memcmp(data + offset, text, strlen(text)) == 0;
 }
 
-/* The text is no value, but a statement. */
+/* Returns true if the text is an SQL statement that begins at `offset`. */
 static bool is_sql(const char *data, size_t size, size_t offset) {
     static const char *const words[] = {"select", "insert", "update", "delete",  "create", "replace", "drop",
                                         "alter",  "with",   "values", "explain", "begin",  "pragma"};
@@ -44,7 +44,7 @@ static bool is_sql(const char *data, size_t size, size_t offset) {
 }
 
 const char *json_reason(const char *data, size_t size, size_t offset) {
-    if (is_broken(data, size, offset)) {
+    if (is_invalid_utf8(data, size, offset)) {
         return ", where it is not UTF-8";
     }
     if (offset == size) {
@@ -56,6 +56,6 @@ const char *json_reason(const char *data, size_t size, size_t offset) {
     if (is_sql(data, size, offset)) {
         return ", where SQL begins; a state machine that takes SQL expects it as {\"sql\":\"...\"}";
     }
-    bool typographic = has(data, size, offset, "\xE2\x80\x9C") || has(data, size, offset, "\xE2\x80\x9D");
+    bool typographic = has_text_at(data, size, offset, "\xE2\x80\x9C") || has_text_at(data, size, offset, "\xE2\x80\x9D");
     return typographic ? ", a typographic quote where a plain one must be" : "";
 }

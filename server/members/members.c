@@ -30,13 +30,14 @@ bool members_add(struct members *members, const struct members_member *member) {
     return true;
 }
 
-static bool is_in(const struct members *members, raft_node_id id, const char *incarnation) {
+static bool has_incarnation(const struct members *members, raft_node_id id, const char *incarnation) {
     const struct members_member *member = members_find(members, id);
     return member != NULL && strcmp(member->incarnation, incarnation) == 0;
 }
 
 void members_add_removed(struct members *members, raft_node_id id, const char *incarnation) {
-    if (incarnation[0] == '\0' || is_in(members, id, incarnation) || members_was_removed(members, id, incarnation)) {
+    if (incarnation[0] == '\0' || has_incarnation(members, id, incarnation) ||
+        members_was_removed(members, id, incarnation)) {
         return;
     }
     if (members->removed_count == MEMBERS_REMOVED_MAX) {
@@ -87,7 +88,7 @@ bool members_same_list(const struct members *left, const struct members *right) 
     return true;
 }
 
-/* -- The consensus module's form -- */
+/* -- Conversion to and from struct raft_configuration -- */
 
 static void put_id(raft_node_id *list, size_t *count, bool wanted, raft_node_id id) {
     if (wanted) {
@@ -157,9 +158,9 @@ bool members_of_configuration(const struct raft_configuration *configuration, co
     return true;
 }
 
-/* -- URLs and lists of them -- */
+/* -- URLs and member lists -- */
 
-/* Answers where a host name, an IPv4 or a bracketed IPv6 address ends; NULL when there is none. */
+/* Returns the end of a host name, an IPv4 address or a bracketed IPv6 address, or NULL if there is none. */
 static const char *skip_host(const char *at, const char *end) {
     if (at < end && *at == '[') {
         const char *closer = memchr(at, ']', (size_t)(end - at));
@@ -208,7 +209,7 @@ bool members_url_read(const char *text, size_t size, char out_url[MEMBERS_URL_SI
     return true;
 }
 
-/* One `id=url` of `size` bytes. */
+/* Parses one `id=url` of `size` bytes and adds it to `members`. */
 static bool parse_item(const char *item, size_t size, struct members *members, char *out_why, size_t why_size) {
     int shown = size > 300 ? 300 : (int)size;
     const char *equals = memchr(item, '=', size);

@@ -44,7 +44,7 @@ void members_history_truncate(struct members_history *history, raft_index index)
     }
 }
 
-/* How many of the list are at or before `index`; always one at least. */
+/* Returns the number of configurations at or before `index`; at least 1. */
 static size_t count_until(const struct members_history *history, raft_index index) {
     size_t count = 1;
     while (count < history->count && history->list[count].index <= index) {
@@ -82,7 +82,7 @@ bool members_history_is_committed(const struct members_history *history, const s
     if (current->index > raft_commit_index(raft)) {
         return false;
     }
-    raft_term now = raft_term_at(raft, current->index); /* 0: compacted away. */
+    raft_term now = raft_term_at(raft, current->index); /* 0: compacted. */
     return current->term == 0 || now == 0 || now == current->term;
 }
 
@@ -107,8 +107,8 @@ const struct members_member *members_history_self(const struct members_history *
     return find_incarnation(members_history_current(history), id, incarnation);
 }
 
-bool members_history_ever(const struct members_history *history, raft_node_id id, const char *incarnation,
-                          raft_index through) {
+bool members_history_was_member(const struct members_history *history, raft_node_id id, const char *incarnation,
+                                raft_index through) {
     for (size_t i = 0; i < history->count && history->list[i].index <= through; i++) {
         const struct members_member *member = find_incarnation(&history->list[i], id, incarnation);
         if (member != NULL && !member->joining) {

@@ -10,7 +10,7 @@ bool own_membership_was_member(const struct node *node) {
     /* Who was taken in in this life is no member before that is committed: the entry may die with its leader. */
     raft_index through = node->own_membership.came_in && node->core != NULL ? raft_commit_index(node->core) : UINT64_MAX;
     return node->own_membership.was_member ||
-           members_history_ever(&node->members_history, node->options.id, node->identity.incarnation, through);
+           members_history_was_member(&node->members_history, node->options.id, node->identity.incarnation, through);
 }
 
 bool own_membership_is_removed(const struct node *node) {

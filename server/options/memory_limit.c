@@ -5,16 +5,16 @@
 #include <stdio.h>
 #include <string.h>
 
-/* The first version of control groups has no word for "none", but a number near 2^63. */
-static const uint64_t NONE_FROM = UINT64_C(1) << 60;
+/* cgroup v1 reports "no limit" as a number near 2^63. */
+static const uint64_t UNLIMITED_MIN = UINT64_C(1) << 60;
 
-static uint64_t read_limit(const char *root, const char *folder, const char *group, const char *name) {
+static uint64_t read_limit(const char *root, const char *hierarchy, const char *group, const char *name) {
     char path[PATH_MAX];
     uint64_t limit = UINT64_MAX;
-    int size = snprintf(path, sizeof path, "%s/sys/fs/cgroup%s%s/%s", root, folder, group, name);
+    int size = snprintf(path, sizeof path, "%s/sys/fs/cgroup%s%s/%s", root, hierarchy, group, name);
     FILE *file = size > 0 && (size_t)size < sizeof path ? fopen(path, "re") : NULL;
     if (file != NULL) {
-        if (fscanf(file, "%" SCNu64, &limit) != 1 || limit >= NONE_FROM) { /* It may be "max". */
+        if (fscanf(file, "%" SCNu64, &limit) != 1 || limit >= UNLIMITED_MIN) { /* It may be "max". */
             limit = UINT64_MAX;
         }
         fclose(file);
@@ -22,22 +22,23 @@ static uint64_t read_limit(const char *root, const char *folder, const char *gro
     return limit;
 }
 
-/* Inside of a container the group's path may be that of the host. Its own group is then what is seen as the root. */
-static uint64_t least_of(const char *root, const char *folder, char *group, const char *name) {
-    uint64_t least = read_limit(root, folder, "", name);
+/* Returns the lowest limit of `group` and its ancestors; modifies `group`. In a container the path may be the host's, and
+ * the container's own group then appears as the root. */
+static uint64_t find_lowest_limit(const char *root, const char *hierarchy, char *group, const char *name) {
+    uint64_t lowest = read_limit(root, hierarchy, "", name);
     for (char *slash = strrchr(group, '/'); slash != NULL && group[0] != '\0'; slash = strrchr(group, '/')) {
-        uint64_t limit = read_limit(root, folder, group, name);
-        least = limit < least ? limit : least;
+        uint64_t limit = read_limit(root, hierarchy, group, name);
+        lowest = limit < lowest ? limit : lowest;
         *slash = '\0';
     }
-    return least;
+    return lowest;
 }
 
 uint64_t memory_limit_bytes(const char *root) {
     char path[PATH_MAX], line[PATH_MAX];
     snprintf(path, sizeof path, "%s/proc/self/cgroup", root);
     FILE *file = fopen(path, "re");
-    uint64_t least = UINT64_MAX;
+    uint64_t lowest = UINT64_MAX;
     while (file != NULL && fgets(line, sizeof line, file) != NULL) {
         line[strcspn(line, "\n")] = '\0';
         char *group = strstr(line, ":/");
@@ -46,14 +47,14 @@ uint64_t memory_limit_bytes(const char *root) {
         }
         uint64_t limit = UINT64_MAX;
         if (strncmp(line, "0::", 3) == 0) {
-            limit = least_of(root, "", group + 1, "memory.max");
+            limit = find_lowest_limit(root, "", group + 1, "memory.max");
         } else if (strstr(line, ":memory:") != NULL) {
-            limit = least_of(root, "/memory", group + 1, "memory.limit_in_bytes");
+            limit = find_lowest_limit(root, "/memory", group + 1, "memory.limit_in_bytes");
         }
-        least = limit < least ? limit : least;
+        lowest = limit < lowest ? limit : lowest;
     }
     if (file != NULL) {
         fclose(file);
     }
-    return least;
+    return lowest;
 }

@@ -1,11 +1,11 @@
-/* How much memory this process may have: of a container, or of a service with MemoryMax. */
+/* Finds the memory limit of this process, as set for a container or by a service's MemoryMax. */
 #ifndef RAFTD_MEMORY_LIMIT_H
 #define RAFTD_MEMORY_LIMIT_H
 
 #include <stdint.h>
 
-/* The least that its control group and those above it allow; UINT64_MAX: there is no limit. `root` is where the system's
- * files are, "" but for tests. */
+/* Returns the lowest limit of the process's cgroup and its ancestors, or UINT64_MAX if there is none. `root` is a prefix
+ * for the paths in /proc and /sys: "", except in tests. */
 uint64_t memory_limit_bytes(const char *root);
 
 #endif

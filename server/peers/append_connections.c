@@ -14,46 +14,46 @@
 #include <unistd.h>
 
 enum {
-    CONNECTIONS_EACH = 8,                    /* To one node: as many AppendEntries as are under way at most. */
+    CONNECTIONS_PER_NODE = 8,                /* Per node: the maximum number of AppendEntries in flight. */
     IDLE_MS_MAX = 30000,                     /* A peer closes a connection that was idle for a minute. */
-    ANSWER_ROOM = 2048,                      /* Read at least so much at a time. */
-    HEAD_SIZE = 1024 + PEERS_URL_SIZE + 4096 /* Of a request, with a token. */
+    READ_BYTES_MIN = 2048,                   /* Minimum free buffer space for each read. */
+    HEAD_SIZE = 1024 + PEERS_URL_SIZE + 4096 /* Size of a request's head, including a token. */
 };
 
 struct append_connection {
     struct append_connection *next;
-    char site[MEMBERS_URL_SIZE]; /* http://host:port */
-    int descriptor;              /* Owned. -1: it is over, or (foreign) there shall be none to that site. */
-    bool foreign;                /* Answers there are not as nodes write them: a proxy stands between. */
+    char origin[MEMBERS_URL_SIZE]; /* http://host:port */
+    int descriptor;                /* Owned. -1: closed. */
+    bool unsupported;              /* A proxy or the like responds at this origin, so make no more connections to it. */
     bool busy;
-    bool ready;      /* Something has come, or may leave. */
-    uint64_t due_ms; /* When the answer is late; when free: when it is no longer used. */
+    bool ready;      /* The socket is readable, writable or broken. */
+    uint64_t due_ms; /* If busy, when the request times out; if idle, when the connection is closed. */
 
-    struct peers_post post; /* Of a busy one; owned. */
+    struct peers_post post; /* The request in flight, if busy; owned. */
     char head[HEAD_SIZE];
     size_t head_size;
-    size_t sent;  /* Of head and body. */
-    char *answer; /* Owned; kept for the next one. */
-    size_t answer_size;
-    size_t answer_capacity;
+    size_t sent;    /* Bytes of head and body sent so far. */
+    char *response; /* Owned; reused for the next response. */
+    size_t response_size;
+    size_t response_capacity;
 };
 
 static uint64_t clock_ms(void) {
     return now_us(CLOCK_MONOTONIC) / 1000;
 }
 
-/* Of http://host:port/path?query: what stands before the path. */
-static size_t site_size(const char *url) {
+/* Returns the length of the part of http://host:port/path?query that precedes the path. */
+static size_t origin_size(const char *url) {
     return 7 + strcspn(url + 7, "/");
 }
 
-static bool is_to(const struct append_connection *connection, const char *url, size_t size) {
-    return strncmp(connection->site, url, size) == 0 && connection->site[size] == '\0';
+static bool has_origin(const struct append_connection *connection, const char *url, size_t size) {
+    return strncmp(connection->origin, url, size) == 0 && connection->origin[size] == '\0';
 }
 
-/* -- Life -- */
+/* -- Opening and closing -- */
 
-static void end(struct append_connection *connection) {
+static void close_connection(struct append_connection *connection) {
     if (connection->descriptor >= 0) {
         close(connection->descriptor);
         connection->descriptor = -1;
@@ -61,12 +61,12 @@ static void end(struct append_connection *connection) {
     connection->busy = false;
 }
 
-static void destroy(struct append_connection *connection) {
+static void free_connection(struct append_connection *connection) {
     if (connection->busy) {
         buffer_release(connection->post.body);
     }
-    end(connection);
-    free(connection->answer);
+    close_connection(connection);
+    free(connection->response);
     free(connection);
 }
 
@@ -74,19 +74,19 @@ void append_connections_clear(struct append_connections *connections) {
     while (connections->first != NULL) {
         struct append_connection *connection = connections->first;
         connections->first = connection->next;
-        destroy(connection);
+        free_connection(connection);
     }
     connections->count = 0;
 }
 
-/* Those that are over, and those that were free for long. */
-static void drop_ended(struct append_connections *connections, uint64_t now_ms) {
+/* Frees the connections that are closed or have been idle for too long. */
+static void drop_unused(struct append_connections *connections, uint64_t now_ms) {
     for (struct append_connection **at = &connections->first; *at != NULL;) {
         struct append_connection *connection = *at;
-        if (!connection->foreign && !connection->busy && (connection->descriptor < 0 || connection->due_ms <= now_ms)) {
+        if (!connection->unsupported && !connection->busy && (connection->descriptor < 0 || connection->due_ms <= now_ms)) {
             *at = connection->next;
             connections->count--;
-            destroy(connection);
+            free_connection(connection);
         } else {
             at = &connection->next;
         }
@@ -94,22 +94,22 @@ static void drop_ended(struct append_connections *connections, uint64_t now_ms) 
 }
 
 bool append_connections_wanted(const struct append_connections *connections, const char *url) {
-    size_t size = site_size(url);
+    size_t size = origin_size(url);
     size_t count = 0;
     for (const struct append_connection *connection = connections->first; connection != NULL;
          connection = connection->next) {
-        if (is_to(connection, url, size)) {
-            count += connection->foreign ? CONNECTIONS_EACH : 1;
+        if (has_origin(connection, url, size)) {
+            count += connection->unsupported ? CONNECTIONS_PER_NODE : 1;
         }
     }
-    return count < CONNECTIONS_EACH;
+    return count < CONNECTIONS_PER_NODE;
 }
 
 void append_connections_add(struct append_connections *connections, const char *url, int descriptor) {
-    size_t size = site_size(url);
+    size_t size = origin_size(url);
     assert(size < MEMBERS_URL_SIZE && descriptor >= 0);
     struct append_connection *connection = memory_zalloc(sizeof *connection);
-    memcpy(connection->site, url, size);
+    memcpy(connection->origin, url, size);
     connection->descriptor = descriptor;
     connection->due_ms = clock_ms() + IDLE_MS_MAX;
     connection->next = connections->first;
@@ -119,10 +119,10 @@ void append_connections_add(struct append_connections *connections, const char *
 
 /* -- Sending -- */
 
-/* What the socket takes of the rest. False: the connection is broken. */
+/* Sends as much of the remaining request as the socket accepts. Returns false if the connection is broken. */
 static bool send_rest(struct append_connection *connection) {
-    size_t whole = connection->head_size + connection->post.body->size;
-    while (connection->sent < whole) {
+    size_t total = connection->head_size + connection->post.body->size;
+    while (connection->sent < total) {
         size_t head_left = connection->sent < connection->head_size ? connection->head_size - connection->sent : 0;
         size_t body_sent = connection->sent > connection->head_size ? connection->sent - connection->head_size : 0;
         struct iovec parts[] = {{connection->head + connection->head_size - head_left, head_left},
@@ -138,9 +138,10 @@ static bool send_rest(struct append_connection *connection) {
 }
 
 bool append_connections_send(struct append_connections *connections, const struct peers_post *post, const char *token) {
-    size_t size = site_size(post->url);
+    size_t size = origin_size(post->url);
     struct append_connection *connection = connections->first;
-    while (connection != NULL && (connection->busy || connection->descriptor < 0 || !is_to(connection, post->url, size))) {
+    while (connection != NULL &&
+           (connection->busy || connection->descriptor < 0 || !has_origin(connection, post->url, size))) {
         connection = connection->next;
     }
     if (connection == NULL) {
@@ -149,7 +150,7 @@ bool append_connections_send(struct append_connections *connections, const struc
     int head_size =
         snprintf(connection->head, sizeof connection->head,
                  "POST %s HTTP/1.1\r\nHost: %s\r\nContent-Type: application/json\r\nContent-Length: %zu\r\n%s%s%s\r\n",
-                 post->url + size, connection->site + 7, post->body->size, token != NULL ? "Authorization: Bearer " : "",
+                 post->url + size, connection->origin + 7, post->body->size, token != NULL ? "Authorization: Bearer " : "",
                  token != NULL ? token : "", token != NULL ? "\r\n" : "");
     if (head_size < 0 || (size_t)head_size >= sizeof connection->head) {
         return false;
@@ -159,80 +160,82 @@ bool append_connections_send(struct append_connections *connections, const struc
     connection->busy = true;
     connection->due_ms = clock_ms() + post->timeout_ms;
     connection->sent = 0;
-    connection->answer_size = 0;
-    connection->ready = !send_rest(connection); /* What is broken is found when it is read. */
+    connection->response_size = 0;
+    connection->ready = !send_rest(connection); /* run_connection handles the failure. */
     return true;
 }
 
 /* -- Receiving -- */
 
-enum heard { HEARD_PART, HEARD_ANSWER, HEARD_END, HEARD_FOREIGN };
+enum receive_result { RECEIVE_PARTIAL, RECEIVE_COMPLETE, RECEIVE_CLOSED, RECEIVE_UNSUPPORTED };
 
-static enum heard receive(struct append_connection *connection, size_t answer_bytes_max, struct answer_head *out_head) {
+static enum receive_result receive_response(struct append_connection *connection, size_t response_bytes_max,
+                                            struct response_head *out_head) {
     for (;;) {
-        connection->answer =
-            memory_grow(connection->answer, &connection->answer_capacity, connection->answer_size + ANSWER_ROOM, 1);
-        size_t room = connection->answer_capacity - connection->answer_size;
-        ssize_t got = recv(connection->descriptor, connection->answer + connection->answer_size, room, MSG_DONTWAIT);
+        connection->response = memory_grow(connection->response, &connection->response_capacity,
+                                           connection->response_size + READ_BYTES_MIN, 1);
+        size_t space = connection->response_capacity - connection->response_size;
+        ssize_t got = recv(connection->descriptor, connection->response + connection->response_size, space, MSG_DONTWAIT);
         if (got <= 0) {
-            return got < 0 && (errno == EAGAIN || errno == EINTR) ? HEARD_PART : HEARD_END;
+            return got < 0 && (errno == EAGAIN || errno == EINTR) ? RECEIVE_PARTIAL : RECEIVE_CLOSED;
         }
-        connection->answer_size += (size_t)got;
-        enum answer_head_state state = answer_head_read(connection->answer, connection->answer_size, out_head);
-        size_t whole = state == ANSWER_HEAD_WHOLE ? out_head->size + out_head->body_size : 0;
-        if (state == ANSWER_HEAD_OTHER ||
-            (whole > 0 && (out_head->body_size > answer_bytes_max || connection->answer_size > whole))) {
-            return HEARD_FOREIGN;
+        connection->response_size += (size_t)got;
+        enum response_head_state state = response_head_parse(connection->response, connection->response_size, out_head);
+        size_t total = state == RESPONSE_HEAD_COMPLETE ? out_head->size + out_head->body_size : 0;
+        if (state == RESPONSE_HEAD_OTHER ||
+            (total > 0 && (out_head->body_size > response_bytes_max || connection->response_size > total))) {
+            return RECEIVE_UNSUPPORTED;
         }
-        if (whole > 0 && connection->answer_size == whole) {
-            return HEARD_ANSWER;
+        if (total > 0 && connection->response_size == total) {
+            return RECEIVE_COMPLETE;
         }
-        if ((size_t)got < room) {
-            return HEARD_PART;
+        if ((size_t)got < space) {
+            return RECEIVE_PARTIAL;
         }
     }
 }
 
 static void run_connection(const struct append_connections *connections, struct append_connection *connection,
-                           uint64_t now_ms, const struct append_connections_ends *ends) {
-    struct answer_head head;
-    enum heard heard = HEARD_PART;
-    if (connection->ready || connection->due_ms <= now_ms) { /* After a long turn it may lie here unread. */
+                           uint64_t now_ms, const struct append_connections_callbacks *callbacks) {
+    struct response_head head;
+    enum receive_result result = RECEIVE_PARTIAL;
+    if (connection->ready || connection->due_ms <= now_ms) { /* After a long turn, the response may be waiting unread. */
         connection->ready = false;
-        heard = send_rest(connection) ? receive(connection, connections->answer_bytes_max, &head) : HEARD_END;
+        result =
+            send_rest(connection) ? receive_response(connection, connections->response_bytes_max, &head) : RECEIVE_CLOSED;
     }
     const struct peers_post post = connection->post;
-    if (heard == HEARD_ANSWER) {
-        char *answer = memory_copy(connection->answer + head.size, head.body_size);
+    if (result == RECEIVE_COMPLETE) {
+        char *response = memory_copy(connection->response + head.size, head.body_size);
         connection->busy = false;
         connection->due_ms = now_ms + IDLE_MS_MAX;
         if (head.closes || connection->sent < connection->head_size + post.body->size) {
-            end(connection);
+            close_connection(connection);
         }
-        ends->answered(ends->context, &post, head.status, answer, head.body_size);
+        callbacks->on_response(callbacks->context, &post, head.status, response, head.body_size);
         buffer_release(post.body);
-    } else if (heard != HEARD_PART) {
-        connection->foreign = heard == HEARD_FOREIGN;
-        end(connection);
-        ends->broke(ends->context, &post);
+    } else if (result != RECEIVE_PARTIAL) {
+        connection->unsupported = result == RECEIVE_UNSUPPORTED;
+        close_connection(connection);
+        callbacks->on_broken(callbacks->context, &post);
     } else if (connection->due_ms <= now_ms) {
-        end(connection);
-        ends->timed_out(ends->context, &post);
+        close_connection(connection);
+        callbacks->on_timeout(callbacks->context, &post);
         buffer_release(post.body);
     }
 }
 
-void append_connections_run(struct append_connections *connections, const struct append_connections_ends *ends) {
+void append_connections_run(struct append_connections *connections, const struct append_connections_callbacks *callbacks) {
     if (connections->first == NULL) {
         return;
     }
     uint64_t now_ms = clock_ms();
     for (struct append_connection *connection = connections->first; connection != NULL; connection = connection->next) {
         if (connection->busy) {
-            run_connection(connections, connection, now_ms, ends);
+            run_connection(connections, connection, now_ms, callbacks);
         }
     }
-    drop_ended(connections, now_ms);
+    drop_unused(connections, now_ms);
 }
 
 /* -- Waiting -- */
@@ -244,10 +247,10 @@ unsigned append_connections_prepare(const struct append_connections *connections
     for (const struct append_connection *connection = connections->first; connection != NULL;
          connection = connection->next) {
         uint64_t left = connection->due_ms > now_ms ? connection->due_ms - now_ms : 0;
-        if (!connection->foreign && left < (uint64_t)*timeout_ms) {
+        if (!connection->unsupported && left < (uint64_t)*timeout_ms) {
             *timeout_ms = (int)left;
         }
-        if (connection->ready) { /* Broken while it was sent. */
+        if (connection->ready) { /* The connection broke during a send. */
             *timeout_ms = 0;
         }
         bool sends = connection->busy && connection->sent < connection->head_size + connection->post.body->size;
@@ -257,7 +260,7 @@ unsigned append_connections_prepare(const struct append_connections *connections
     return count;
 }
 
-void append_connections_waited(struct append_connections *connections, const struct curl_waitfd *waits) {
+void append_connections_mark_ready(struct append_connections *connections, const struct curl_waitfd *waits) {
     for (struct append_connection *connection = connections->first; connection != NULL; connection = connection->next) {
         connection->ready = connection->ready || waits->revents != 0;
         waits++;

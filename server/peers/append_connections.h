@@ -1,19 +1,19 @@
-/* Plain connections that carry AppendEntries only, one request after the other. libcurl makes them; what goes over them is
- * written and read here, in a tenth of the time that libcurl takes for a request.
+/* A fast path for AppendEntries: unencrypted connections that carry one request at a time. libcurl establishes them, but
+ * this module writes and reads them, in a tenth of the time that libcurl needs for a request.
  *
- * They know the one kind of answer that nodes give. Whenever something else comes, or a connection breaks, the caller sends
- * the message again through libcurl, whose word counts: AppendEntries may arrive twice. So nothing depends on there being
- * such a connection.
+ * It parses only the form of response that nodes send. After any other response, or if a connection breaks, the caller
+ * resends the message through libcurl and uses that result; a duplicate AppendEntries is harmless. So correctness never
+ * depends on these connections.
  *
- * Threads: the reactor's only. */
+ * Only the reactor's thread may use it. */
 #ifndef RAFTD_APPEND_CONNECTIONS_H
 #define RAFTD_APPEND_CONNECTIONS_H
 
 #include "server/peers/peers.h"
 
-/* A message in JSON, as it is posted. */
+/* A JSON message to be sent by POST. */
 struct peers_post {
-    char url[PEERS_URL_SIZE]; /* Whole. */
+    char url[PEERS_URL_SIZE]; /* The full URL, with the path. */
     enum message_kind kind;
     uint64_t to;
     uint64_t token;
@@ -24,38 +24,37 @@ struct peers_post {
 struct append_connection;
 
 struct append_connections {
-    size_t answer_bytes_max;
+    size_t response_bytes_max;
     struct append_connection *first; /* Owned, linked. */
     size_t count;
 };
 
-/* How a post ended, told once for each that was sent, and only inside append_connections_run. Whoever is told may send. */
-struct append_connections_ends {
+/* One of these is called for each request sent, and only from append_connections_run. A callback may send. */
+struct append_connections_callbacks {
     void *context;
-    void (*answered)(void *context, const struct peers_post *post, unsigned status, char *answer,
-                     size_t size); /* Takes over the answer. */
-    void (*timed_out)(void *context, const struct peers_post *post);
-    void (*broke)(void *context, const struct peers_post *post); /* To be sent again; takes over the body. */
+    void (*on_response)(void *context, const struct peers_post *post, unsigned status, char *response,
+                        size_t size); /* Takes ownership of `response`. */
+    void (*on_timeout)(void *context, const struct peers_post *post);
+    void (*on_broken)(void *context, const struct peers_post *post); /* Must resend; takes ownership of the body. */
 };
 
 void append_connections_clear(struct append_connections *connections);
 
-/* Whether another connection to the node at `url` (whole) would be used. */
+/* Returns true if another connection to the node at `url`, a full URL, would be used. */
 bool append_connections_wanted(const struct append_connections *connections, const char *url);
-/* Takes over a connected socket that does not block. */
+/* Takes ownership of a connected, non-blocking socket. */
 void append_connections_add(struct append_connections *connections, const char *url, int descriptor);
 
-/* Sends a message over a connection that is free, with `token` (NULL: none), and takes over its body. False: there is no
- * such connection, and nothing has happened. */
+/* Sends a message on an idle connection, with the bearer `token` (NULL: none), and takes ownership of its body. Returns
+ * false, and does nothing, if it cannot, as when no connection is idle. */
 bool append_connections_send(struct append_connections *connections, const struct peers_post *post, const char *token);
 
-/* What to wait for: fills `out_waits`, with room for `count` of them, and shortens `timeout_ms`. Answers how many there
- * are.
- */
+/* Fills `out_waits`, which needs space for `connections->count` elements, and lowers `timeout_ms` to the next deadline.
+ * Returns the number of elements. */
 unsigned append_connections_prepare(const struct append_connections *connections, struct curl_waitfd *out_waits,
                                     int *timeout_ms);
-/* What came of it, in the same order. */
-void append_connections_waited(struct append_connections *connections, const struct curl_waitfd *waits);
-void append_connections_run(struct append_connections *connections, const struct append_connections_ends *ends);
+/* Records the results of the wait. `waits` is the array that append_connections_prepare filled. */
+void append_connections_mark_ready(struct append_connections *connections, const struct curl_waitfd *waits);
+void append_connections_run(struct append_connections *connections, const struct append_connections_callbacks *callbacks);
 
 #endif

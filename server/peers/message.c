@@ -27,8 +27,8 @@ void message_write_text(struct json_writer *writer, const char *name, const char
     }
 }
 
-/* Which writes of a request are traced (server/node/traces.h). It stands in the query string: an older follower refuses an
- * AppendEntries for one member that it does not know. */
+/* Lists the traced writes of a request (server/node/traces.h). This goes in the query string, because an older follower
+ * rejects an AppendEntries with an unknown JSON member. */
 static const char traced[] = "traced=";
 enum { TRACED_SIZE = sizeof traced - 1 };
 

@@ -39,7 +39,7 @@ struct peers {
 /* What can fail here fails for want of memory, or because this file breaks libcurl's rules. */
 static void check(CURLMcode result) {
     if (result != CURLM_OK) {
-        last_words("raftd: libcurl failed: %s\n", curl_multi_strerror(result));
+        fatal_message_print("raftd: libcurl failed: %s\n", curl_multi_strerror(result));
         abort();
     }
 }
@@ -62,7 +62,7 @@ struct peers *peers_create(const struct peers_options *options) {
     }
     struct peers *peers = memory_zalloc(sizeof *peers);
     peers->options = *options;
-    peers->appends.answer_bytes_max = options->answer_bytes_max;
+    peers->appends.response_bytes_max = options->answer_bytes_max;
     peers->multi = curl_multi_init();
     if (peers->multi == NULL) {
         check(CURLM_OUT_OF_MEMORY);
@@ -331,7 +331,7 @@ void peers_wait(struct peers *peers, struct curl_waitfd *extra, unsigned extra_c
     }
     int ready = 0;
     check(curl_multi_poll(peers->multi, waits, count + extra_count, timeout_ms, &ready));
-    append_connections_waited(&peers->appends, waits);
+    append_connections_mark_ready(&peers->appends, waits);
     if (extra_count > 0) {
         memcpy(extra, waits + count, extra_count * sizeof *extra);
     }
@@ -377,8 +377,8 @@ static void run_exchanges(struct peers *peers) {
 void peers_run(struct peers *peers) {
     assert(!peers->running);
     peers->running = true;
-    const struct append_connections_ends ends = {
-        .context = peers, .answered = append_answered, .timed_out = append_timed_out, .broke = append_broke};
+    const struct append_connections_callbacks ends = {
+        .context = peers, .on_response = append_answered, .on_timeout = append_timed_out, .on_broken = append_broke};
     append_connections_run(&peers->appends, &ends);
     if (peers->due) {
         peers->due = false;

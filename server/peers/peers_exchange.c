@@ -17,7 +17,7 @@ enum { IDLE_SECONDS_MAX = 30 };
 /* With constant options, setting fails only for want of memory. */
 static void check(CURLcode result) {
     if (result != CURLE_OK) {
-        last_words("raftd: libcurl refused an option: %s\n", curl_easy_strerror(result));
+        fatal_message_print("raftd: libcurl refused an option: %s\n", curl_easy_strerror(result));
         abort();
     }
 }

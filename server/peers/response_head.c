@@ -5,7 +5,7 @@
 
 enum { HEAD_MAX = 4096, STATUS_SIZE = 12 /* "HTTP/1.1 200" */, DIGITS_MAX = 9 };
 
-/* Nine digits at most; false: anything else. */
+/* Parses one to nine digits. Returns false for anything else. */
 static bool read_number(const char *text, size_t size, size_t *out) {
     size_t number = 0;
     for (size_t i = 0; i < size; i++) {
@@ -18,12 +18,12 @@ static bool read_number(const char *text, size_t size, size_t *out) {
     return size > 0 && size <= DIGITS_MAX;
 }
 
-static bool is(const char *text, size_t size, const char *word) {
+static bool equals_ignoring_case(const char *text, size_t size, const char *word) {
     return size == strlen(word) && strncasecmp(text, word, size) == 0;
 }
 
-/* One field; false when it makes the answer another kind. */
-static bool read_field(const char *line, size_t size, struct answer_head *head, bool *has_size) {
+/* Parses one header field. Returns false if it makes the response unsupported. */
+static bool read_field(const char *line, size_t size, struct response_head *head, bool *has_size) {
     const char *colon = memchr(line, ':', size);
     if (colon == NULL) {
         return false;
@@ -35,27 +35,27 @@ static bool read_field(const char *line, size_t size, struct answer_head *head, 
         value++;
     }
     size_t value_size = (size_t)(end - value);
-    if (is(line, name_size, "Content-Length")) {
+    if (equals_ignoring_case(line, name_size, "Content-Length")) {
         bool first = !*has_size;
         *has_size = true;
         return first && read_number(value, value_size, &head->body_size);
     }
-    if (is(line, name_size, "Connection")) {
-        head->closes = !is(value, value_size, "keep-alive");
+    if (equals_ignoring_case(line, name_size, "Connection")) {
+        head->closes = !equals_ignoring_case(value, value_size, "keep-alive");
     }
-    return !is(line, name_size, "Transfer-Encoding");
+    return !equals_ignoring_case(line, name_size, "Transfer-Encoding");
 }
 
-enum answer_head_state answer_head_read(const char *text, size_t size, struct answer_head *out) {
+enum response_head_state response_head_parse(const char *text, size_t size, struct response_head *out) {
     const char *end = memmem(text, size < HEAD_MAX ? size : HEAD_MAX, "\r\n\r\n", 4);
     if (end == NULL) {
-        return size < HEAD_MAX ? ANSWER_HEAD_INCOMPLETE : ANSWER_HEAD_OTHER;
+        return size < HEAD_MAX ? RESPONSE_HEAD_INCOMPLETE : RESPONSE_HEAD_OTHER;
     }
-    struct answer_head head = {.size = (size_t)(end - text) + 4};
+    struct response_head head = {.size = (size_t)(end - text) + 4};
     size_t status = 0;
     if (head.size < STATUS_SIZE + 4 || memcmp(text, "HTTP/1.1 ", 9) != 0 || !read_number(text + 9, 3, &status) ||
         status < 200) {
-        return ANSWER_HEAD_OTHER;
+        return RESPONSE_HEAD_OTHER;
     }
     head.status = (unsigned)status;
     bool has_size = false;
@@ -64,13 +64,13 @@ enum answer_head_state answer_head_read(const char *text, size_t size, struct an
         line += 2;
         const char *line_end = memmem(line, head.size - (size_t)(line - text), "\r\n", 2);
         if (!read_field(line, (size_t)(line_end - line), &head, &has_size)) {
-            return ANSWER_HEAD_OTHER;
+            return RESPONSE_HEAD_OTHER;
         }
         line = line_end;
     }
     if (!has_size) {
-        return ANSWER_HEAD_OTHER;
+        return RESPONSE_HEAD_OTHER;
     }
     *out = head;
-    return ANSWER_HEAD_WHOLE;
+    return RESPONSE_HEAD_COMPLETE;
 }

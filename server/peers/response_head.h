@@ -1,21 +1,21 @@
-/* The head of an HTTP answer, as nodes write it: a status, how long the body is, and whether the connection ends. Whatever
- * else HTTP allows is OTHER, and left to libcurl. */
-#ifndef RAFTD_ANSWER_HEAD_H
-#define RAFTD_ANSWER_HEAD_H
+/* Parses the head of an HTTP response in the form that nodes send: the status, the body's length, and whether the
+ * connection closes. Any other form is RESPONSE_HEAD_OTHER, and is left to libcurl. */
+#ifndef RAFTD_RESPONSE_HEAD_H
+#define RAFTD_RESPONSE_HEAD_H
 
 #include <stdbool.h>
 #include <stddef.h>
 
-enum answer_head_state { ANSWER_HEAD_INCOMPLETE, ANSWER_HEAD_WHOLE, ANSWER_HEAD_OTHER };
+enum response_head_state { RESPONSE_HEAD_INCOMPLETE, RESPONSE_HEAD_COMPLETE, RESPONSE_HEAD_OTHER };
 
-struct answer_head {
+struct response_head {
     unsigned status;
-    size_t size;      /* With the empty line: the body begins there. */
+    size_t size;      /* Includes the empty line, so it is the offset of the body. */
     size_t body_size; /* Below 1 GB. */
     bool closes;
 };
 
-/* `out` is only set when it is whole. */
-enum answer_head_state answer_head_read(const char *text, size_t size, struct answer_head *out);
+/* Sets `out` only if it returns RESPONSE_HEAD_COMPLETE. */
+enum response_head_state response_head_parse(const char *text, size_t size, struct response_head *out);
 
 #endif

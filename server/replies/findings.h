@@ -1,11 +1,11 @@
-/* What GET /v1/doctor answers, told to people: by `raftd doctor` and `raftctl doctor`. */
+/* Prints the response of GET /v1/doctor for `raftd doctor` and `raftctl doctor`. */
 #ifndef RAFTD_FINDINGS_H
 #define RAFTD_FINDINGS_H
 
 #include "server/replies/response_json.h"
 
-/* Tells each finding with its evidence and what to do (`out` NULL: nobody). False: that is not what /v1/doctor answers, and
- * nothing was told. */
-bool findings_show(const cJSON *answer, FILE *out, bool *out_healthy);
+/* Prints each finding with its evidence and remedy, unless `out` is NULL. Returns false, and prints nothing, if `response`
+ * is not a response of /v1/doctor. */
+bool findings_show(const cJSON *response, FILE *out, bool *out_healthy);
 
 #endif

@@ -2,10 +2,10 @@
 
 #include <string.h>
 
-/* From there on a double no longer has every whole number. */
+/* 2^53: beyond it, a double cannot represent every integer. */
 #define NUMBER_END 9007199254740992.0
 
-cJSON *replied_read(const char *body, size_t size) {
+cJSON *response_json_parse(const char *body, size_t size) {
     const char *end = NULL;
     cJSON *value = cJSON_ParseWithLengthOpts(body, size, &end, false);
     while (value != NULL && end < body + size && strchr(" \t\r\n", *end) != NULL && *end != '\0') {
@@ -18,7 +18,7 @@ cJSON *replied_read(const char *body, size_t size) {
     return value;
 }
 
-bool replied_number(const cJSON *object, const char *name, uint64_t *out_number) {
+bool response_json_number(const cJSON *object, const char *name, uint64_t *out_number) {
     const cJSON *member = cJSON_GetObjectItemCaseSensitive(object, name);
     if (!cJSON_IsNumber(member) || !(member->valuedouble >= 0 && member->valuedouble < NUMBER_END)) {
         return false;
@@ -31,29 +31,29 @@ bool replied_number(const cJSON *object, const char *name, uint64_t *out_number)
     return true;
 }
 
-bool replied_true(const cJSON *object, const char *name) {
+bool response_json_is_true(const cJSON *object, const char *name) {
     return cJSON_IsTrue(cJSON_GetObjectItemCaseSensitive(object, name));
 }
 
-const char *replied_text(const cJSON *object, const char *name) {
+const char *response_json_text(const cJSON *object, const char *name) {
     const char *text = cJSON_GetStringValue(cJSON_GetObjectItemCaseSensitive(object, name));
     return text != NULL ? text : "";
 }
 
-const cJSON *replied_object(const cJSON *object, const char *name) {
+const cJSON *response_json_object(const cJSON *object, const char *name) {
     const cJSON *member = cJSON_GetObjectItemCaseSensitive(object, name);
     return cJSON_IsObject(member) ? member : NULL;
 }
 
-const cJSON *replied_array(const cJSON *object, const char *name) {
+const cJSON *response_json_array(const cJSON *object, const char *name) {
     const cJSON *member = cJSON_GetObjectItemCaseSensitive(object, name);
     return cJSON_IsArray(member) ? member : NULL;
 }
 
-void replied_print(const char *text, FILE *out) {
+void response_json_print(const char *text, FILE *out) {
     for (const unsigned char *at = (const unsigned char *)text; *at != '\0'; at++) {
-        bool second_set = at[0] == 0xC2 && at[1] >= 0x80 && at[1] < 0xA0; /* U+0080 to U+009F, as UTF-8. */
-        at += second_set ? 1 : 0;
-        fputc(second_set || *at < ' ' || *at == 0x7F ? ' ' : *at, out);
+        bool is_c1_control = at[0] == 0xC2 && at[1] >= 0x80 && at[1] < 0xA0; /* U+0080 to U+009F, as UTF-8. */
+        at += is_c1_control ? 1 : 0;
+        fputc(is_c1_control || *at < ' ' || *at == 0x7F ? ' ' : *at, out);
     }
 }

@@ -1,11 +1,11 @@
-/* What our own nodes answered, read with cJSON: for `raftd doctor`, GET /v1/doctor and raftctl.
+/* Reads the responses of raftd nodes with cJSON, for `raftd doctor`, GET /v1/doctor and raftctl.
  *
- * Not for what clients send: cJSON lets through what is not JSON. Not for commands either, which stay byte for byte as they
- * came, nor for writing numbers: cJSON rounds them. server/json is for all of these.
+ * Use server/json instead for client input, because cJSON accepts invalid JSON; for commands, which must stay byte for byte
+ * as received; and for writing numbers, which cJSON rounds.
  *
- * Every function takes what is missing or of another type (`object` NULL, too) for nothing said. */
-#ifndef RAFTD_REPLIED_H
-#define RAFTD_REPLIED_H
+ * The getters treat a member of another type, or a NULL `object`, like a missing member. */
+#ifndef RAFTD_RESPONSE_JSON_H
+#define RAFTD_RESPONSE_JSON_H
 
 #include <cjson/cJSON.h>
 
@@ -14,19 +14,20 @@
 #include <stdint.h>
 #include <stdio.h>
 
-/* The object that an answer is; free it with cJSON_Delete. NULL: it is something else, or more than that. */
-cJSON *replied_read(const char *body, size_t size);
+/* Parses a body that is exactly one JSON object, or else returns NULL. Free the result with cJSON_Delete. */
+cJSON *response_json_parse(const char *body, size_t size);
 
-/* A whole number up to 2^53-1, as ids and indexes are. False: there is none, and *out_number stays as it is. */
-bool replied_number(const cJSON *object, const char *name, uint64_t *out_number);
-bool replied_true(const cJSON *object, const char *name);
-/* "" when there is none. Borrowed from `object`. */
-const char *replied_text(const cJSON *object, const char *name);
-/* NULL when there is none. Borrowed from `object`. */
-const cJSON *replied_object(const cJSON *object, const char *name);
-const cJSON *replied_array(const cJSON *object, const char *name);
+/* Reads an integer from 0 to 2^53-1, such as an ID or index. Returns false, leaving *out_number unchanged, if there is
+ * none. */
+bool response_json_number(const cJSON *object, const char *name, uint64_t *out_number);
+bool response_json_is_true(const cJSON *object, const char *name);
+/* Returns the string, or "" if there is none. Borrowed from `object`. */
+const char *response_json_text(const cJSON *object, const char *name);
+/* Return the object or array, or NULL if there is none. Borrowed from `object`. */
+const cJSON *response_json_object(const cJSON *object, const char *name);
+const cJSON *response_json_array(const cJSON *object, const char *name);
 
-/* Another's words on a terminal, which would obey control characters: they become blanks. */
-void replied_print(const char *text, FILE *out);
+/* Prints untrusted text. Replaces control characters with spaces, because a terminal would interpret them. */
+void response_json_print(const char *text, FILE *out);
 
 #endif

@@ -8,7 +8,7 @@ struct row {
     const char *text;
 };
 
-/* Texts of the format: none ever changes. */
+/* These texts are part of the log's format, and must never change. */
 static const struct row rows[] = {
     {{CLUSTER_ENTRY_TIME, 0}, "{\"time\":true}"},
     {{CLUSTER_ENTRY_LEVEL, 1}, "{\"level\":1}"},

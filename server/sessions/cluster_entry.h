@@ -1,12 +1,11 @@
-/* Entries that are the cluster's own business, beside commands and sessions: the level is raised, or cluster time has come
- * so far. Nodes come to the same state because they do it at the same index.
+/* Log entries that the cluster writes for itself, beside commands and sessions: one raises the feature level, the other
+ * advances cluster time. All nodes apply them at the same index, and so reach the same state.
  *
- * To the consensus module they are entries for the host (RAFT_SESSION) that have bytes, which those that open or close a
- * session never have. The bytes are one of the few texts here. A program that does not know a text was overtaken by a newer
- * one: it must not go on as if the entry were nothing.
+ * To the consensus module they are RAFT_SESSION entries with data; the entries that open or close a session have none. The
+ * data is one of a few fixed texts. An unknown text comes from a newer version, and a node must not skip it.
  *
- * Levels. What the cluster stores and computes is what its level says: 0 is raftd before there were levels, and each later
- * one adds entries, commands and formats (docs/architecture.md has the rules for the next). */
+ * The feature level determines what the cluster stores and computes. Level 0 is raftd before levels existed, and each later
+ * one adds entries, commands and formats. docs/architecture.md has the rules for adding a level. */
 #ifndef RAFTD_CLUSTER_ENTRY_H
 #define RAFTD_CLUSTER_ENTRY_H
 
@@ -18,27 +17,27 @@
 #include <stdint.h>
 
 enum {
-    CLUSTER_LEVEL_TIME = MACHINE_LEVEL_TIME, /* The first level that an entry raises to. */
-    CLUSTER_LEVEL_RECORDS = 1,               /* Entries share records on the disk. */
-    CLUSTER_LEVEL_FOUNDING = 2, /* Who knows it founds a cluster with a level (server/node/membership/founding_log.h). */
+    CLUSTER_LEVEL_TIME = MACHINE_LEVEL_TIME, /* The lowest level that an entry can set. */
+    CLUSTER_LEVEL_RECORDS = 1,               /* Several entries may share a record on disk. */
+    CLUSTER_LEVEL_FOUNDING = 2, /* A new cluster can start at this level (server/node/membership/founding_log.h). */
     CLUSTER_LEVEL_NEWEST = MACHINE_LEVEL_EVENTS
 };
 
 enum cluster_entry_kind {
-    CLUSTER_ENTRY_LEVEL, /* From here on the cluster has `level`. */
-    CLUSTER_ENTRY_TIME   /* It is as late as the entry's stamp says: the machine ends what is due. */
+    CLUSTER_ENTRY_LEVEL, /* The cluster has `level` from this entry on. */
+    CLUSTER_ENTRY_TIME   /* Cluster time reaches the entry's timestamp, and the state machine expires what is due. */
 };
 
 struct cluster_entry {
     enum cluster_entry_kind kind;
-    uint32_t level; /* Of CLUSTER_ENTRY_LEVEL: 1 to CLUSTER_LEVEL_NEWEST. */
+    uint32_t level; /* For CLUSTER_ENTRY_LEVEL: 1 to CLUSTER_LEVEL_NEWEST. */
 };
 
-/* Is it one of these, known or not? */
+/* Returns true if `entry` is a cluster entry, even an unknown one. */
 bool cluster_entry_is(const struct raft_entry *entry);
-/* The entry's bytes, one JSON value; they last as long as the process. */
+/* Returns the entry's data, one JSON value in static storage. */
 struct json_span cluster_entry_text(const struct cluster_entry *entry);
-/* False: a newer raftd wrote that. */
+/* Parses an entry's data. Returns false if it is unknown, which means that a newer raftd wrote it. */
 bool cluster_entry_read(struct json_span text, struct cluster_entry *out_entry);
 
 #endif

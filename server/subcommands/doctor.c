@@ -16,9 +16,9 @@ enum options_end doctor_read(const char *const *arguments, const char *const *en
     struct doctor_request request = {.token = command_line_environment(environment, "RAFTD_TOKEN"),
                                      .token_file = command_line_environment(environment, "RAFTD_TOKEN_FILE")};
     const char *token_file = NULL;
-    const struct command_line_option few[] = {{"json", NULL, &request.json}, {"token-file", &token_file, NULL}};
+    const struct command_line_option options[] = {{"json", NULL, &request.json}, {"token-file", &token_file, NULL}};
     enum options_end end =
-        options_read_few("doctor [--json] [--token-file FILE] [URL]", arguments, few, 2, &url, out_message);
+        options_read_few("doctor [--json] [--token-file FILE] [URL]", arguments, options, 2, &url, out_message);
     if (end != OPTIONS_RUN) {
         return end;
     }
@@ -33,9 +33,10 @@ enum options_end doctor_read(const char *const *arguments, const char *const *en
     return OPTIONS_RUN;
 }
 
-/* -- Asking -- */
+/* -- The request -- */
 
-/* The smallest token of the file that may read; whoever listens there gets to see it. */
+/* Copies the given token, or else the file's least privileged token that may read: any process that listens at the URL sees
+ * it. Returns false if the file cannot be loaded. */
 static bool find_token(const struct doctor_request *request, char out_token[TOKENS_TOKEN_MAX + 1], FILE *errors) {
     struct tokens_message message;
     out_token[0] = '\0';
@@ -48,31 +49,31 @@ static bool find_token(const struct doctor_request *request, char out_token[TOKE
         fprintf(errors, "raftd: doctor: %s\n", message.text);
         return false;
     }
-    const char *token = tokens_reader(tokens);
+    const char *token = tokens_for_reading(tokens);
     snprintf(out_token, TOKENS_TOKEN_MAX + 1, "%s", token != NULL ? token : "");
     tokens_close(tokens);
     return true;
 }
 
-static int tell(const struct doctor_request *request, const struct local_node_answer *answer, const char *url, FILE *out,
-                FILE *errors) {
+static int print_response(const struct doctor_request *request, const struct local_node_response *response, const char *url,
+                          FILE *out, FILE *errors) {
     bool healthy = false;
     int code = DOCTOR_NO_ANSWER;
-    if (answer->status == 0) {
-        fprintf(errors, "raftd: doctor: %s: %s\n", url, answer->error);
+    if (response->status == 0) {
+        fprintf(errors, "raftd: doctor: %s: %s\n", url, response->error);
         return code;
     }
-    cJSON *value = answer->cut ? NULL : replied_read(answer->body, answer->size);
-    if (answer->status != 200 || value == NULL) {
-        fprintf(errors, "raftd: doctor: %s answered %ld%s", url, answer->status, value != NULL ? ": " : "");
-        replied_print(replied_text(value, "detail"), errors);
-        fputs(answer->status == 401 ? "; name the node's token file with --token-file, or set RAFTD_TOKEN\n" : "\n",
+    cJSON *value = response->truncated ? NULL : response_json_parse(response->body, response->size);
+    if (response->status != 200 || value == NULL) {
+        fprintf(errors, "raftd: doctor: %s answered %ld%s", url, response->status, value != NULL ? ": " : "");
+        response_json_print(response_json_text(value, "detail"), errors);
+        fputs(response->status == 401 ? "; name the node's token file with --token-file, or set RAFTD_TOKEN\n" : "\n",
               errors);
     } else if (!findings_show(value, request->json ? NULL : out, &healthy)) {
         fprintf(errors, "raftd: doctor: %s answered something else\n", url);
     } else {
         if (request->json) {
-            fprintf(out, "%.*s\n", (int)answer->size, answer->body);
+            fprintf(out, "%.*s\n", (int)response->size, response->body);
         }
         code = healthy ? DOCTOR_WELL : DOCTOR_ILL;
     }
@@ -86,10 +87,10 @@ int doctor_run(const struct doctor_request *request, FILE *out, FILE *errors) {
     if (!find_token(request, token, errors)) {
         return DOCTOR_NO_ANSWER;
     }
-    struct local_node_answer answer = {.body = memory_alloc(DOCTOR_BODY_MAX), .capacity = DOCTOR_BODY_MAX};
+    struct local_node_response response = {.body = memory_alloc(DOCTOR_BODY_MAX), .capacity = DOCTOR_BODY_MAX};
     snprintf(url, sizeof url, "%s/v1/doctor", request->local.base);
-    local_node_get(&request->local, url, token[0] != '\0' ? token : NULL, DOCTOR_TIMEOUT_MS, &answer);
-    int code = tell(request, &answer, url, out, errors);
-    free(answer.body);
+    local_node_get(&request->local, url, token[0] != '\0' ? token : NULL, DOCTOR_TIMEOUT_MS, &response);
+    int code = print_response(request, &response, url, out, errors);
+    free(response.body);
     return code;
 }

@@ -32,7 +32,7 @@ enum options_end health_read(const char *const *arguments, const char *const *en
 bool health_ask(const struct health_request *request, char *out_line, size_t line_size) {
     char body[512];
     const struct local_node local = {.own = request->own, .tls_ca = request->tls_ca};
-    struct local_node_answer answer = {.body = body, .capacity = sizeof body};
+    struct local_node_response answer = {.body = body, .capacity = sizeof body};
     local_node_get(&local, request->url, NULL, HEALTH_TIMEOUT_MS, &answer);
     for (char *at = body; *at != '\0'; at++) { /* It goes to a terminal, on one line. */
         *at = (unsigned char)*at >= 0x20 && *at != 0x7F ? *at : ' ';

@@ -11,7 +11,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-/* A container whose root is read-only has no place in /tmp, but one in /dev/shm. */
+/* Falls back to /dev/shm, because /tmp is not writable in a container with a read-only root. */
 static bool make_directory(struct scratch *scratch) {
     const char *given = getenv("TMPDIR");
     const char *const places[] = {given != NULL && given[0] != '\0' ? given : "/tmp", "/dev/shm"};
@@ -23,7 +23,7 @@ static bool make_directory(struct scratch *scratch) {
     return made;
 }
 
-static int remove_one(const char *path, const struct stat *status, int kind, struct FTW *place) {
+static int remove_entry(const char *path, const struct stat *status, int kind, struct FTW *place) {
     (void)status;
     (void)kind;
     (void)place;
@@ -31,19 +31,20 @@ static int remove_one(const char *path, const struct stat *status, int kind, str
     return 0;
 }
 
-/* No signal that is meant for the other process ends this one, and it keeps nothing open that others wait for. */
-_Noreturn static void clean(const char *path, int held_by_other) {
+/* Runs in the child: waits until the parent's end of the pipe closes, then removes the directory. Blocks the signals meant
+ * for the parent, and closes inherited descriptors that other processes may wait on. */
+_Noreturn static void run_cleaner(const char *path, int pipe_read_end) {
     sigset_t all;
     char ignored;
     sigfillset(&all);
     sigprocmask(SIG_SETMASK, &all, NULL);
     setsid();
     prctl(PR_SET_NAME, "inspect-cleaner");
-    dup2(held_by_other, STDIN_FILENO);
+    dup2(pipe_read_end, STDIN_FILENO);
     syscall(SYS_close_range, STDIN_FILENO + 1, ~0U, 0U);
     while (read(STDIN_FILENO, &ignored, 1) < 0 && errno == EINTR) {
     }
-    nftw(path, remove_one, 16, FTW_DEPTH | FTW_PHYS);
+    nftw(path, remove_entry, 16, FTW_DEPTH | FTW_PHYS);
     _exit(EXIT_SUCCESS);
 }
 
@@ -55,11 +56,11 @@ bool scratch_make(struct scratch *out_scratch) {
     bool made = make_directory(out_scratch);
     out_scratch->cleaner = made ? fork() : -1;
     if (out_scratch->cleaner == 0) {
-        clean(out_scratch->path, ends[0]);
+        run_cleaner(out_scratch->path, ends[0]);
     }
     int error = errno;
     close(ends[0]);
-    out_scratch->held = ends[1];
+    out_scratch->pipe_write_end = ends[1];
     if (out_scratch->cleaner < 0) {
         close(ends[1]);
         if (made) {
@@ -71,7 +72,7 @@ bool scratch_make(struct scratch *out_scratch) {
 }
 
 void scratch_remove(const struct scratch *scratch) {
-    close(scratch->held);
+    close(scratch->pipe_write_end);
     while (waitpid(scratch->cleaner, NULL, 0) < 0 && errno == EINTR) {
     }
 }

@@ -1,4 +1,4 @@
-/* A temporary directory that is gone when the process has ended, however it did: by Ctrl-C, SIGKILL or a crash, too. */
+/* A temporary directory that is removed however the process ends, even by Ctrl-C, SIGKILL or a crash. */
 #ifndef RAFTD_SCRATCH_H
 #define RAFTD_SCRATCH_H
 
@@ -7,13 +7,13 @@
 
 struct scratch {
     char path[4096];
-    int held;      /* The end of a pipe that nobody else has: */
-    pid_t cleaner; /* this process removes the directory when it is closed. */
+    int pipe_write_end; /* Write end of a pipe; only this process has it. */
+    pid_t cleaner;      /* The child that removes the directory when the pipe closes. */
 };
 
-/* False with an errno: there is none. Call it before any thread is started. */
+/* Creates the directory. Returns false with errno set. Call it before starting any thread. */
 bool scratch_make(struct scratch *out_scratch);
-/* Answers when it is gone. */
+/* Removes the directory, and waits until it is gone. */
 void scratch_remove(const struct scratch *scratch);
 
 #endif

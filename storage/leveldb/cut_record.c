@@ -13,23 +13,23 @@ enum storage_error cut_record_join(struct cut_record *cut, const struct database
                                    struct storage_message *out_message) {
     *cut = (struct cut_record){.write = *write};
     raft_index base = before->base.index;
-    /* With nothing left above the base there is nothing to keep. */
+    /* No entry above the base survives, or none is removed. */
     if (write->truncate_from <= base + 1 || write->truncate_from > before->last.index) {
         return STORAGE_OK;
     }
-    struct store_range stays = {.reading = {.max_bytes = SIZE_MAX}, .last = write->truncate_from - 1};
-    enum storage_error error = entries_shared(database, stays.last, &stays.first, out_message);
-    if (error != STORAGE_OK || stays.first == 0) {
+    struct store_range surviving = {.reading = {.max_bytes = SIZE_MAX}, .last = write->truncate_from - 1};
+    enum storage_error error = entries_shared(database, surviving.last, &surviving.first, out_message);
+    if (error != STORAGE_OK || surviving.first == 0) {
         return error;
     }
-    stays.first = stays.first > base ? stays.first : base + 1;
-    error = entries_visit(database, stays.first, store_range_add, &stays, out_message);
+    surviving.first = surviving.first > base ? surviving.first : base + 1;
+    error = entries_visit(database, surviving.first, store_range_add, &surviving, out_message);
     if (error != STORAGE_OK) {
-        store_reading_drop(&stays.reading);
+        store_reading_drop(&surviving.reading);
         return error;
     }
     size_t count = 0;
-    store_reading_finish(&stays.reading, &cut->entries, &count, &cut->buffer);
+    store_reading_finish(&surviving.reading, &cut->entries, &count, &cut->buffer);
     cut->entries = memory_realloc(cut->entries, (count + write->entry_count) * sizeof *cut->entries);
     if (write->entry_count > 0) {
         memcpy(cut->entries + count, write->entries, write->entry_count * sizeof *cut->entries);

@@ -5,15 +5,16 @@
 #include "storage/leveldb/database.h"
 #include "storage/storage.h"
 
-/* A truncation that goes through a record of several entries: what stays of it is written again, in front of the new
- * entries, and the record goes with the rest of the old end. */
+/* A write whose truncation point may lie inside a record. That record is deleted with the rest of the old tail, so its
+ * surviving entries are written again, before the new entries. */
 struct cut_record {
-    struct storage_write write; /* What is to be written. */
-    struct raft_entry *entries; /* Owned; NULL: those of the caller. */
-    struct buffer *buffer;      /* Owned; of those that stay. */
+    struct storage_write write; /* The write to perform. */
+    struct raft_entry *entries; /* Owned; NULL: `write` has the caller's entries. */
+    struct buffer *buffer;      /* Owned; holds the data of the surviving entries. */
 };
 
-/* What `write` comes to, after the state `before`. Its entries are borrowed until the end. */
+/* Sets `cut->write` to `write` with any surviving entries prepended. `before` is the state before the write. Borrows the
+ * entries of `write` until cut_record_end. */
 enum storage_error cut_record_join(struct cut_record *cut, const struct database *database,
                                    const struct storage_state *before, const struct storage_write *write,
                                    struct storage_message *out_message);

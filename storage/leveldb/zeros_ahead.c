@@ -18,15 +18,15 @@
 
 enum {
     PAGE_BYTES = 4096,
-    WRITES_COUNTED = 16,      /* In the average size. */
-    MEMORY_BLOCK_BYTES = 4096 /* In which LevelDB takes memory, and counts it. */
+    WRITES_COUNTED = 16,      /* Number of writes in the moving average of their size. */
+    MEMORY_BLOCK_BYTES = 4096 /* The unit in which LevelDB allocates and counts memory. */
 };
 
 void zeros_ahead_open(struct zeros_ahead *zeros, const char *directory) {
     *zeros = (struct zeros_ahead){.directory = open(directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC), .log = -1};
 }
 
-static void leave_log(struct zeros_ahead *zeros) {
+static void close_log(struct zeros_ahead *zeros) {
     if (zeros->log >= 0) {
         close(zeros->log);
     }
@@ -34,14 +34,14 @@ static void leave_log(struct zeros_ahead *zeros) {
 }
 
 void zeros_ahead_close(struct zeros_ahead *zeros) {
-    leave_log(zeros);
+    close_log(zeros);
     if (zeros->directory >= 0) {
         close(zeros->directory);
         zeros->directory = -1;
     }
 }
 
-/* btrfs and ZFS put each byte that is written elsewhere: zeros ahead are of no use there. */
+/* Returns false on btrfs and ZFS: they are copy-on-write, so preallocated zeros do not help. */
 static bool is_overwritten_in_place(int file) {
     enum { ZFS_MAGIC = 0x2fc12fc1 };
     struct statfs status;
@@ -60,8 +60,8 @@ static void open_log(struct zeros_ahead *zeros) {
     }
 }
 
-/* Moves zeros->end to the end of the log's last record. What is looked at was just written, so it is in memory. It is
- * read and not mapped: 9p without a cache maps no file that is open for writing. */
+/* Advances zeros->end to the end of the log's last record. The bytes were just written, so they are in the page cache. Uses
+ * read instead of mmap, because 9p without a cache cannot map a file that is open for writing. */
 static bool find_end(struct zeros_ahead *zeros, size_t *out_size) {
     struct stat status;
     if (fstat(zeros->log, &status) != 0) {
@@ -88,7 +88,7 @@ static bool find_end(struct zeros_ahead *zeros, size_t *out_size) {
     return ok;
 }
 
-/* Page by page: Linux keeps what is written at once together, and would count all of it as written with every sync. */
+/* Writes page by page: Linux caches one large write as a unit, and would count all of it as written at every sync. */
 static bool write_zeros(int log, size_t from, size_t end) {
     static const char zeros[PAGE_BYTES];
     bool ok = true;
@@ -102,7 +102,7 @@ static bool write_zeros(int log, size_t from, size_t end) {
 }
 
 void zeros_ahead_extend(struct zeros_ahead *zeros, uint64_t used_bytes) {
-    /* Less than before: the table of an earlier buffer is made. */
+    /* `used_bytes` drops when LevelDB has written an earlier buffer to a table. */
     uint64_t grown = used_bytes > zeros->used_bytes ? used_bytes - zeros->used_bytes : 0;
     size_t size = 0;
     zeros->used_bytes = used_bytes;
@@ -119,11 +119,11 @@ void zeros_ahead_extend(struct zeros_ahead *zeros, uint64_t used_bytes) {
     }
     bool ok = find_end(zeros, &size);
     if (ok && size - zeros->end < ZEROS_AHEAD_LEFT_BYTES) {
-        /* Only behind all that is there. */
+        /* Append only; never overwrite existing bytes. */
         ok = write_zeros(zeros->log, size, size + ZEROS_AHEAD_BYTES);
         size += ZEROS_AHEAD_BYTES;
     }
-    /* When there was no room, nothing more is reserved in this log. */
+    /* After a failure, as on a full disk, preallocate nothing more in this log. */
     zeros->fits_bytes = ok ? used_bytes + (size - zeros->end) - MEMORY_BLOCK_BYTES : UINT64_MAX;
 }
 
@@ -135,7 +135,7 @@ bool zeros_ahead_cut(struct zeros_ahead *zeros) {
     bool ok = find_end(zeros, &size) &&
               (zeros->end == size || (ftruncate(zeros->log, (off_t)zeros->end) == 0 && fdatasync(zeros->log) == 0));
     int error = errno;
-    leave_log(zeros);
+    close_log(zeros);
     errno = error;
     return ok;
 }

@@ -1,8 +1,8 @@
-/* Zeros written ahead into the .log that LevelDB appends to: a sync of small writes has only their bytes to put on the disk
- * then, and no change of the file's size or place. They must be gone before LevelDB begins another .log: only the newest
- * one may end in anything but a whole record (recovery.c).
+/* Preallocates LevelDB's current .log by writing zeros ahead of its end. A sync of small writes then only flushes their
+ * bytes, and changes neither the file's size nor its block allocation. The zeros must be removed before LevelDB starts
+ * another .log: only the newest one may end in anything but a complete record (recovery.c).
  *
- * Threads: one at a time, and not beside a write of LevelDB's. */
+ * Not thread-safe, and must not run concurrently with a LevelDB write. */
 #ifndef RAFTD_ZEROS_AHEAD_H
 #define RAFTD_ZEROS_AHEAD_H
 
@@ -11,29 +11,30 @@
 #include <stdint.h>
 
 enum {
-    ZEROS_AHEAD_BYTES = 128 << 10,      /* At a time. */
-    ZEROS_AHEAD_LEFT_BYTES = 32 << 10,  /* With less, more is written. */
-    ZEROS_AHEAD_WRITE_BYTES = 16 << 10, /* Of a write, on average; for larger ones it costs more than it saves. */
+    ZEROS_AHEAD_BYTES = 128 << 10,      /* Zeros written at a time. */
+    ZEROS_AHEAD_LEFT_BYTES = 32 << 10,  /* More zeros are written when fewer than this remain. */
+    ZEROS_AHEAD_WRITE_BYTES = 16 << 10, /* Above this average write size, zeros cost more than they save. */
 };
 
 struct zeros_ahead {
-    int directory;        /* LevelDB's; -1: it could not be opened, and nothing is ever reserved. */
-    int log;              /* Opened when something was to be reserved in it; -1: in none. */
-    size_t end;           /* Of one of its records; more may have come since. */
-    uint64_t used_bytes;  /* At the last call. */
-    uint64_t write_bytes; /* Of a write, on average of the last ones. */
-    uint64_t fits_bytes;  /* While no more is used, all that was written lies within what was reserved. */
+    int directory;        /* LevelDB's directory; -1: it could not be opened, so nothing is preallocated. */
+    int log;              /* The .log, opened on first use; -1: none. */
+    size_t end;           /* End of a known record; more records may follow. */
+    uint64_t used_bytes;  /* The argument of the last zeros_ahead_extend. */
+    uint64_t write_bytes; /* Moving average of the size of a write. */
+    uint64_t fits_bytes;  /* Up to this value of `used_bytes`, all writes fit in the preallocated space. */
 };
 
 void zeros_ahead_open(struct zeros_ahead *zeros, const char *directory);
-/* Leaves what is reserved. */
+/* Closes the descriptors, and leaves the zeros in the file. */
 void zeros_ahead_close(struct zeros_ahead *zeros);
 
-/* Before a write, which is taken to be as large as the last one. `used_bytes` grows as the log does, or faster. */
+/* Writes more zeros if needed. Call it before a write, which it assumes to be as large as the last one. `used_bytes` must
+ * grow at least as fast as the log. */
 void zeros_ahead_extend(struct zeros_ahead *zeros, uint64_t used_bytes);
 
-/* Ends the log, on disk, where its last record does. From then on nothing is reserved. False with errno: EBADMSG when more
- * than zeros follows. */
+/* Truncates the log after its last record and syncs it, so that no zeros remain. Returns false with errno set: EBADMSG if
+ * anything but zeros follows that record. */
 bool zeros_ahead_cut(struct zeros_ahead *zeros);
 
 #endif

@@ -1,5 +1,5 @@
-/* A snapshot file as etcdctl saves it: it wants the length to be a multiple of 512 and a SHA-256 of all that behind it. So
- * the file is followed by zeros, and by where it ends. */
+/* The envelope around a snapshot file that etcdctl saves. etcdctl requires a length that is a multiple of 512, followed by
+ * a SHA-256 of those bytes. So the file is padded with zeros and a trailer that records its length. */
 #ifndef RAFTD_SNAPSHOT_ENVELOPE_H
 #define RAFTD_SNAPSHOT_ENVELOPE_H
 
@@ -7,17 +7,17 @@
 #include <stdint.h>
 
 enum {
-    SNAPSHOT_ENVELOPE_MAX = 512 + 16, /* Bytes that follow the file, at most. */
-    SNAPSHOT_ENVELOPE_END = 16,       /* The last of them: a mark, and the file's length. */
+    SNAPSHOT_ENVELOPE_MAX = 512 + 16, /* Maximum size of padding and trailer. */
+    SNAPSHOT_ENVELOPE_END = 16,       /* Size of the trailer: a magic string and the file's length. */
     SNAPSHOT_ENVELOPE_HASH = 32
 };
 
-/* What follows a file of that length. Answers how many bytes. */
+/* Writes the padding and trailer for a file of `length` bytes. Returns their size. */
 size_t snapshot_envelope_write(uint64_t length, char out_bytes[SNAPSHOT_ENVELOPE_MAX]);
 
-/* Where the end would stand in a whole file of that size; 0: it is none of etcdctl's. */
+/* Returns the trailer's offset in a saved file of `size` bytes, or 0 if etcdctl cannot have saved a file of that size. */
 uint64_t snapshot_envelope_find(uint64_t size);
-/* The length that it tells; `size` itself where it is no such end. */
+/* Returns the length recorded in the trailer `end`, or `size` if that is not a valid trailer. */
 uint64_t snapshot_envelope_read(const char end[SNAPSHOT_ENVELOPE_END], uint64_t size);
 
 #endif

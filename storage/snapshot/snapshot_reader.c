@@ -94,7 +94,7 @@ const struct snapshot_head *snapshot_file_head(const struct snapshot_file *file)
 
 static void read_or_end(struct snapshot_file *file, uint64_t offset, void *bytes, size_t size) {
     if (!file->blob->operations->read(file->blob, offset, bytes, size)) {
-        last_words("raftd: reading a snapshot failed after it was checked: %s\n", strerror(errno));
+        fatal_message_print("raftd: reading a snapshot failed after it was checked: %s\n", strerror(errno));
         abort();
     }
 }
@@ -108,7 +108,7 @@ static bool next_frame(struct snapshot_file *file, struct cursor *cursor) {
     read_or_end(file, cursor->next, head, sizeof head);
     uint32_t size = bytes_get_u32(head);
     if (size > SNAPSHOT_FORMAT_FRAME_MAX) {
-        last_words("raftd: a snapshot changed after it was checked\n");
+        fatal_message_print("raftd: a snapshot changed after it was checked\n");
         abort();
     }
     *cursor = (struct cursor){.frame = cursor->next + SNAPSHOT_FORMAT_FRAME_HEAD, .size = size, .has_ended = size == 0};

@@ -158,8 +158,8 @@ static void check_authorization(const char *text, size_t size) {
 }
 
 static void check_answer_head(const char *text, size_t size) {
-    struct answer_head head;
-    if (answer_head_read(text, size, &head) == ANSWER_HEAD_WHOLE) {
+    struct response_head head;
+    if (response_head_parse(text, size, &head) == RESPONSE_HEAD_COMPLETE) {
         require(head.size <= size && memcmp(text + head.size - 4, "\r\n\r\n", 4) == 0, "a head that does not end there");
         require(head.status >= 200 && head.status <= 999, "a status out of range");
     }

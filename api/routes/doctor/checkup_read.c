@@ -10,7 +10,7 @@
 /* What is not there stays as it is, what is too long is cut, and what is not printable is a question mark: it goes to
  * terminals. */
 static void read_text(const cJSON *object, const char *name, char *out, size_t size) {
-    const char *text = replied_text(object, name);
+    const char *text = response_json_text(object, name);
     size_t length = 0;
     if (text[0] == '\0') {
         return;
@@ -24,22 +24,22 @@ static void read_text(const cJSON *object, const char *name, char *out, size_t s
 /* -- A status -- */
 
 static void read_disk(const cJSON *status, struct checkup_node *node) {
-    const cJSON *part = replied_object(status, "disk_write_ms");
-    replied_number(status, "storage_bytes", &node->storage_bytes);
+    const cJSON *part = response_json_object(status, "disk_write_ms");
+    response_json_number(status, "storage_bytes", &node->storage_bytes);
     if (part != NULL) {
         double p99_ms = cJSON_GetNumberValue(cJSON_GetObjectItemCaseSensitive(part, "p99"));
         node->write_p99_ms = p99_ms > 0 ? p99_ms : 0; /* No number: not a number. */
         node->write_count = 0;
-        replied_number(part, "count", &node->write_count);
+        response_json_number(part, "count", &node->write_count);
     }
     node->free_bytes = UINT64_MAX;
-    part = replied_object(status, "disk");
+    part = response_json_object(status, "disk");
     if (part != NULL) {
-        replied_number(part, "oldest_write_ms", &node->oldest_write_ms);
-        replied_number(part, "free_bytes", &node->free_bytes);
-        node->stalled = replied_true(part, "stalled");
-        node->full = replied_true(part, "full");
-        node->files_deleted = replied_true(part, "files_deleted");
+        response_json_number(part, "oldest_write_ms", &node->oldest_write_ms);
+        response_json_number(part, "free_bytes", &node->free_bytes);
+        node->stalled = response_json_is_true(part, "stalled");
+        node->full = response_json_is_true(part, "full");
+        node->files_deleted = response_json_is_true(part, "files_deleted");
     }
 }
 
@@ -47,14 +47,14 @@ static void read_waiting(const cJSON *status, struct checkup_node *node) {
     const cJSON *element;
     size_t size = 0;
     node->waits_for[0] = '\0';
-    cJSON_ArrayForEach(element, replied_array(status, "waiting_for")) {
+    cJSON_ArrayForEach(element, response_json_array(status, "waiting_for")) {
         if (size >= sizeof node->waits_for - 1) {
             return;
         }
         uint64_t id = 0;
         char why[PROBLEM_DETAIL_SIZE] = "";
         char name[MEMBERS_URL_SIZE] = "";
-        replied_number(element, "id", &id);
+        response_json_number(element, "id", &id);
         read_text(element, "why", why, sizeof why);
         if (id != 0) {
             snprintf(name, sizeof name, "node %llu", (unsigned long long)id);
@@ -70,31 +70,31 @@ static void read_waiting(const cJSON *status, struct checkup_node *node) {
 static void read_token_warnings(const cJSON *status, struct checkup_node *node) {
     for (enum token_warning_kind kind = 0; kind < TOKEN_WARNING_KINDS; kind++) {
         node->token_warnings[kind][0] = '\0';
-        read_text(replied_object(status, "token_warnings"), token_warning_code(kind), node->token_warnings[kind],
+        read_text(response_json_object(status, "token_warnings"), token_warning_code(kind), node->token_warnings[kind],
                   sizeof node->token_warnings[kind]);
     }
 }
 
 static void read_clock(const cJSON *status, struct checkup_clock *clock) {
-    const cJSON *told = replied_object(status, "clock");
-    clock->known = replied_number(told, "elapsed_us", &clock->elapsed_us);
+    const cJSON *told = response_json_object(status, "clock");
+    clock->known = response_json_number(told, "elapsed_us", &clock->elapsed_us);
     if (clock->known) {
-        replied_number(told, "wall_ms", &clock->wall_ms);
+        response_json_number(told, "wall_ms", &clock->wall_ms);
     }
 }
 
 static void read_peers(struct checkup *checkup, size_t time, const cJSON *status) {
-    const cJSON *peers = replied_array(status, "peers"), *element;
+    const cJSON *peers = response_json_array(status, "peers"), *element;
     size_t count = 0;
     if (peers == NULL) {
         return;
     }
     cJSON_ArrayForEach(element, peers) {
         struct checkup_peer peer = {0};
-        if (count < RAFT_MEMBERS_MAX && replied_number(element, "id", &peer.id) &&
-            replied_number(element, "match_index", &peer.match_index) &&
-            replied_number(element, "last_contact_ms", &peer.last_contact_ms)) {
-            replied_number(element, "snapshot_percent", &peer.snapshot_percent);
+        if (count < RAFT_MEMBERS_MAX && response_json_number(element, "id", &peer.id) &&
+            response_json_number(element, "match_index", &peer.match_index) &&
+            response_json_number(element, "last_contact_ms", &peer.last_contact_ms)) {
+            response_json_number(element, "snapshot_percent", &peer.snapshot_percent);
             checkup->peers[time][count++] = peer;
         }
     }
@@ -105,7 +105,7 @@ bool checkup_take_status(struct checkup *checkup, size_t place, size_t time, con
                          const struct checkup_clock *clock) {
     struct checkup_node *node = &checkup->nodes[place];
     uint64_t id = 0;
-    if (!replied_number(status, "id", &id)) {
+    if (!response_json_number(status, "id", &id)) {
         return false;
     }
     node->answered = true;
@@ -116,23 +116,23 @@ bool checkup_take_status(struct checkup *checkup, size_t place, size_t time, con
     read_text(status, "version", node->version, sizeof node->version);
     read_text(status, "role", node->role, sizeof node->role);
     node->level = 0;
-    replied_number(replied_object(status, "level"), "known", &node->level);
+    response_json_number(response_json_object(status, "level"), "known", &node->level);
     node->upgrade_adds[0] = '\0';
-    read_text(replied_object(status, "level"), "upgrade_adds", node->upgrade_adds, sizeof node->upgrade_adds);
+    read_text(response_json_object(status, "level"), "upgrade_adds", node->upgrade_adds, sizeof node->upgrade_adds);
     node->said_leader = 0;
-    replied_number(replied_object(status, "leader"), "id", &node->said_leader);
+    response_json_number(response_json_object(status, "leader"), "id", &node->said_leader);
     node->term = 0;
-    replied_number(status, "term", &node->term);
-    replied_number(status, "last_index", &node->last_index);
+    response_json_number(status, "term", &node->term);
+    response_json_number(status, "last_index", &node->last_index);
     read_disk(status, node);
     read_waiting(status, node);
     read_token_warnings(status, node);
     node->diverged_since = 0;
-    replied_number(replied_object(status, "diverged"), "since_index", &node->diverged_since);
-    node->divergence_alarm = replied_true(status, "divergence_alarm");
-    replied_number(status, "certificate_expires", &node->certificate_expires_s);
-    node->tokens_optional = replied_number(status, "without_token", &node->without_token);
-    node->tls_optional = replied_number(status, "without_tls", &node->without_tls);
+    response_json_number(response_json_object(status, "diverged"), "since_index", &node->diverged_since);
+    node->divergence_alarm = response_json_is_true(status, "divergence_alarm");
+    response_json_number(status, "certificate_expires", &node->certificate_expires_s);
+    node->tokens_optional = response_json_number(status, "without_token", &node->without_token);
+    node->tls_optional = response_json_number(status, "without_tls", &node->without_tls);
     node->clocks[time] = *clock;
     read_clock(status, &node->clocks[time]);
     if (id == checkup->leader && strcmp(node->role, "leader") == 0) {
@@ -159,16 +159,16 @@ enum checkup_reach checkup_why_not(const char *url, const char *why) {
 void checkup_take_reach(struct checkup *checkup, size_t place, const cJSON *reach) {
     const cJSON *element;
     uint64_t id = 0;
-    if (!replied_number(reach, "id", &id) || id != checkup->nodes[place].id) {
+    if (!response_json_number(reach, "id", &id) || id != checkup->nodes[place].id) {
         return;
     }
-    cJSON_ArrayForEach(element, replied_array(reach, "reach")) {
-        const struct checkup_node *other = replied_number(element, "id", &id) ? checkup_find(checkup, id) : NULL;
+    cJSON_ArrayForEach(element, response_json_array(reach, "reach")) {
+        const struct checkup_node *other = response_json_number(element, "id", &id) ? checkup_find(checkup, id) : NULL;
         if (other == NULL || id == checkup->nodes[place].id) {
             continue;
         }
         size_t to = (size_t)(other - checkup->nodes);
-        if (replied_true(element, "reachable")) {
+        if (response_json_is_true(element, "reachable")) {
             checkup->reach[place][to] = CHECKUP_REACHED;
         } else {
             checkup->reach_why[to][0] = '\0';
@@ -208,9 +208,9 @@ void checkup_take_events(struct checkup *checkup, const struct event *events, si
 
 void checkup_take_told_events(struct checkup *checkup, const cJSON *told) {
     const cJSON *element;
-    cJSON_ArrayForEach(element, replied_array(told, "events")) {
+    cJSON_ArrayForEach(element, response_json_array(told, "events")) {
         uint64_t ago_ms = 0;
-        checkup->disk_stalled |= strcmp(replied_text(element, "kind"), event_kind_name(EVENT_DISK_STALLED)) == 0 &&
-                                 replied_number(element, "age_ms", &ago_ms) && ago_ms < CHECKUP_LEADER_CHANGES_MS;
+        checkup->disk_stalled |= strcmp(response_json_text(element, "kind"), event_kind_name(EVENT_DISK_STALLED)) == 0 &&
+                                 response_json_number(element, "age_ms", &ago_ms) && ago_ms < CHECKUP_LEADER_CHANGES_MS;
     }
 }

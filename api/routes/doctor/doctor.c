@@ -153,7 +153,7 @@ static void take_status(struct visit *visit, const struct ask_nodes_one *one, co
 
 static void take(struct visit *visit, const struct ask_nodes_one *one) {
     struct checkup *checkup = &visit->checkup;
-    cJSON *value = one->body != NULL ? replied_read(one->body, one->size) : NULL;
+    cJSON *value = one->body != NULL ? response_json_parse(one->body, one->size) : NULL;
     if (strcmp(one->path, REACH) == 0) {
         checkup_take_reach(checkup, (size_t)(checkup_find(checkup, one->id) - checkup->nodes), value);
     } else if (strcmp(one->path, EVENTS) == 0) {
@@ -194,7 +194,7 @@ static void ask_self(struct visit *visit, size_t place) {
     node_status(api->node, status);
     status_write(api, status, &writer);
     free(status);
-    cJSON *value = replied_read(writer.data, writer.size);
+    cJSON *value = response_json_parse(writer.data, writer.size);
     clock.got_us = now_us(CLOCK_BOOTTIME);
     clock.got_wall_ms = now_us(CLOCK_REALTIME) / 1000;
     (void)checkup_take_status(&visit->checkup, place, visit->time, value, &clock);

@@ -113,7 +113,7 @@ static struct program *begin(const char *path, struct greeting *out_greeting, st
 /* Its state is lost, or unknown: see the header. Without the orderly end, which would take a snapshot of it. A program that
  * hangs does not see that its input has ended, so it is ended here. */
 _Noreturn static void end_node(const struct program *program, const char *doing, const char *what) {
-    last_words("raftd: the state machine %s%s, %s, %s, so this node stops; after a restart it continues from its "
+    fatal_message_print("raftd: the state machine %s%s, %s, %s, so this node stops; after a restart it continues from its "
                "snapshot and log\n",
                MACHINE_EXEC_PREFIX, program_path, doing, what);
     program_kill(program);

@@ -166,7 +166,7 @@ static bool write_snapshot(const void *frozen, struct machine_output snapshot) {
     struct watched_output watched = {.output = snapshot};
     bool written = inner->write(frozen, (struct machine_output){append_watched, &watched});
     if (!written && !watched.refused) {
-        last_words("raftd: the state machine %s failed to write its snapshot, although no write to the file failed\n",
+        fatal_message_print("raftd: the state machine %s failed to write its snapshot, although no write to the file failed\n",
                    inner->name);
         abort();
     }

@@ -308,7 +308,7 @@ static bool was_removed(const struct node *node, const struct change *change, st
     const struct members_member *member = change_subject(change);
     bool removed = members_find(current(node), member->id) == NULL &&
                    (members_was_removed(current(node), member->id, member->incarnation) ||
-                    members_history_ever(&node->members_history, member->id, member->incarnation, UINT64_MAX));
+                    members_history_was_member(&node->members_history, member->id, member->incarnation, UINT64_MAX));
     if (removed) {
         problem_set(out_problem, PROBLEM_CONFLICT, false,
                     "node %" PRIu64 " was removed from the cluster: POST /v1/members adds it again", member->id);

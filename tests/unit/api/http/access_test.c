@@ -142,7 +142,7 @@ START_TEST(optional_tokens_may_be_missing_but_not_wrong) {
         const struct route *route = &route_table[i];
         struct problem problem = {0};
         ck_assert(check(tokens, route, NULL, &problem));
-        ck_assert(check(tokens, route, "Bearer x-token", &problem) == (route->role == TOKENS_NOBODY));
+        ck_assert(check(tokens, route, "Bearer x-token", &problem) == (route->role == TOKENS_NO_ROLE));
         ck_assert(check(tokens, route, "Bearer r-token", &problem) == tokens_allow(TOKENS_READ, route->role));
     }
     tokens_close(tokens);
@@ -184,7 +184,7 @@ START_TEST(the_field_is_read_as_the_standard_says) {
     struct head twice = {.authorization = {"Bearer r-token", 14, 2}};
     struct access_who who;
     ck_assert(!access_check(tokens, NULL, route, &twice, &who, &problem));
-    ck_assert_int_eq(who.role, TOKENS_NOBODY);
+    ck_assert_int_eq(who.role, TOKENS_NO_ROLE);
     tokens_close(tokens);
 }
 END_TEST

@@ -1,4 +1,4 @@
-/* Whom a certificate names: a handshake in memory between a server that is ours and a client with some certificate. */
+/* Tests which identity a certificate yields, by an in-memory handshake between our server and a client. */
 #include "server/access/certificate_identity.h"
 #include "tests/support/expired.h"
 #include "tests/unit/server/access/certificates.h"
@@ -8,7 +8,7 @@
 struct side {
     gnutls_session_t session;
     struct side *other;
-    char bytes[65536]; /* For this side to read. */
+    char bytes[65536]; /* Input that this side has yet to read. */
     size_t size;
 };
 
@@ -49,8 +49,8 @@ static void set_up(struct side *side, struct side *other, unsigned flags, gnutls
     gnutls_transport_set_pull_timeout_function(side->session, wait_for);
 }
 
-/* What `tls` sees when a client shows the certificate and key of that name; NULL: none. */
-static struct certified look(const struct tls *tls, const char *name) {
+/* Returns the identity that `tls` finds when a client presents the certificate and key `name` (NULL: none). */
+static struct certificate_identity identify_client(const struct tls *tls, const char *name) {
     static struct side server;
     static struct side client;
     gnutls_certificate_credentials_t credentials[2];
@@ -72,37 +72,37 @@ static struct certified look(const struct tls *tls, const char *name) {
         ends[0] = ends[0] == GNUTLS_E_AGAIN ? gnutls_handshake(server.session) : ends[0];
     }
     ck_assert_msg(ends[0] == 0 && ends[1] == 0, "%s; %s", gnutls_strerror(ends[0]), gnutls_strerror(ends[1]));
-    struct certified certified = {0};
-    certified_look(&certified, tls, server.session, 1);
+    struct certificate_identity identity = {0};
+    certificate_identity_verify(&identity, tls, server.session, 1);
     gnutls_deinit(server.session);
     gnutls_deinit(client.session);
     gnutls_certificate_free_credentials(credentials[0]);
     gnutls_certificate_free_credentials(credentials[1]);
-    return certified;
+    return identity;
 }
 
-static uint64_t seen_by(const struct tls *tls, const char *name, const char **out_why) {
-    struct certified certified = look(tls, name);
-    uint64_t id = certified_node(&certified, out_why);
-    certified_clear(&certified);
+static uint64_t identify_node(const struct tls *tls, const char *name, const char **out_why) {
+    struct certificate_identity identity = identify_client(tls, name);
+    uint64_t id = certificate_identity_node(&identity, out_why);
+    certificate_identity_clear(&identity);
     return id;
 }
 
-START_TEST(a_certificate_of_the_authority_names_its_node) {
+START_TEST(valid_certificate_identifies_its_node) {
     const char *why;
     struct tls *tls = open_files();
-    ck_assert_uint_eq(seen_by(tls, "node2", &why), 2);
-    ck_assert_uint_eq(seen_by(tls, "node1", &why), 1);
+    ck_assert_uint_eq(identify_node(tls, "node2", &why), 2);
+    ck_assert_uint_eq(identify_node(tls, "node1", &why), 1);
     issue("far", "subjectAltName=URI:raftd://node/9007199254740991,URI:https://x", "-days 2");
-    ck_assert_uint_eq(seen_by(tls, "far", &why), UINT64_C(9007199254740991));
+    ck_assert_uint_eq(identify_node(tls, "far", &why), UINT64_C(9007199254740991));
     tls_close(tls);
 }
 END_TEST
 
-START_TEST(other_certificates_name_nobody) {
+START_TEST(invalid_certificates_identify_no_node) {
     const char *why;
     struct tls *tls = open_files();
-    ck_assert_uint_eq(seen_by(tls, NULL, &why), 0);
+    ck_assert_uint_eq(identify_node(tls, NULL, &why), 0);
     ck_assert_str_eq(why, "no certificate was presented");
     static const char *const names[] = {
         "raftd://node/0",  "raftd://node/",   "raftd://node/9007199254740992",    "raftd://node/2x",
@@ -111,31 +111,31 @@ START_TEST(other_certificates_name_nobody) {
         char lines[128];
         snprintf(lines, sizeof lines, "subjectAltName=URI:%s", names[i]);
         issue("odd", lines, "-days 2");
-        ck_assert_msg(seen_by(tls, "odd", &why) == 0, "%s", names[i]);
+        ck_assert_msg(identify_node(tls, "odd", &why) == 0, "%s", names[i]);
         ck_assert_ptr_nonnull(strstr(why, "names no node"));
     }
     issue("plain", "subjectAltName=DNS:raftd", "-days 2");
-    ck_assert_uint_eq(seen_by(tls, "plain", &why), 0);
+    ck_assert_uint_eq(identify_node(tls, "plain", &why), 0);
     issue("late", "subjectAltName=URI:raftd://node/2", "-days 2");
     expire_certificate(folder, "late");
-    ck_assert_uint_eq(seen_by(tls, "late", &why), 0);
+    ck_assert_uint_eq(identify_node(tls, "late", &why), 0);
     ck_assert_str_eq(why, "the certificate, or its authority's, has expired");
     tls_close(tls);
     run("cp ca.pem %s", "good.pem");
     expire_certificate(folder, "ca");
     tls = open_files();
-    ck_assert_uint_eq(seen_by(tls, "node2", &why), 0);
+    ck_assert_uint_eq(identify_node(tls, "node2", &why), 0);
     ck_assert_str_eq(why, "the certificate, or its authority's, has expired");
     tls_close(tls);
     run("cp good.pem %s", "ca.pem");
     tls = open_files();
     issue("server", "subjectAltName=URI:raftd://node/2\\nextendedKeyUsage=serverAuth", "-days 2");
-    ck_assert_uint_eq(seen_by(tls, "server", &why), 0);
+    ck_assert_uint_eq(identify_node(tls, "server", &why), 0);
     ck_assert_ptr_nonnull(strstr(why, "lacks clientAuth"));
-    /* Of another authority, and one that is its own */
+    /* A self-signed certificate, which is not from the authority. */
     run("sh -c '%s'", "mkdir other; cp node2.key ca2.key; openssl req -x509 -new -key ca2.key -subj /CN=y -addext "
                       "subjectAltName=URI:raftd://node/2 -out ca2.pem");
-    ck_assert_uint_eq(seen_by(tls, "ca2", &why), 0);
+    ck_assert_uint_eq(identify_node(tls, "ca2", &why), 0);
     ck_assert_ptr_nonnull(strstr(why, "is not signed by"));
     tls_close(tls);
 }
@@ -175,14 +175,14 @@ static const struct {
     {"/CN=Doe, John", "", TOKENS_READ, "Doe, John"},
     {"/CN=#a\\+b <\"c\">;\\\\0", "", TOKENS_READ, "#a+b <\"c\">;\\0"},
     {"/CN=Roe, Jane", "", TOKENS_READ, "Roe\\, Jane"}, /* As version 0.2.0 needed it. */
-    {"/O=secret", "", TOKENS_NOBODY, ""}, /* Neither other parts of a subject, nor tokens, nor parts of a name. */
-    {"/CN=secret", "", TOKENS_NOBODY, ""},
-    {"/CN=kube-apiserver", "", TOKENS_NOBODY, ""},
-    {"/CN=app.example.org.evil", "subjectAltName=DNS:x.app.example.org", TOKENS_NOBODY, ""},
-    {"/CN=kube-apiserver-etcd-client", "extendedKeyUsage=serverAuth", TOKENS_NOBODY, ""},
+    {"/O=secret", "", TOKENS_NO_ROLE, ""},             /* Other subject fields, tokens and partial names do not match. */
+    {"/CN=secret", "", TOKENS_NO_ROLE, ""},
+    {"/CN=kube-apiserver", "", TOKENS_NO_ROLE, ""},
+    {"/CN=app.example.org.evil", "subjectAltName=DNS:x.app.example.org", TOKENS_NO_ROLE, ""},
+    {"/CN=kube-apiserver-etcd-client", "extendedKeyUsage=serverAuth", TOKENS_NO_ROLE, ""},
 };
 
-START_TEST(a_line_names_a_certificate_by_its_common_name_or_a_san) {
+START_TEST(token_file_matches_common_name_or_san) {
     struct tls *tls = open_files();
     struct tokens *tokens =
         make_tokens("admin secret\ncertificate write kube-apiserver-etcd-client\n"
@@ -192,33 +192,33 @@ START_TEST(a_line_names_a_certificate_by_its_common_name_or_a_san) {
                     "certificate read 2001:db8::7\ncertificate read " LONG_URI "\n");
     char name[TOKENS_TOKEN_MAX + 1];
     issue_to(clients[_i].subject, "client", clients[_i].extensions, "-days 2");
-    struct certified certified = look(tls, "client");
-    ck_assert_int_eq(certified_role(&certified, tokens, name), clients[_i].role);
+    struct certificate_identity identity = identify_client(tls, "client");
+    ck_assert_int_eq(certificate_identity_role(&identity, tokens, name), clients[_i].role);
     ck_assert_str_eq(name, clients[_i].name);
-    certified_clear(&certified);
+    certificate_identity_clear(&identity);
     tokens_close(tokens);
     tls_close(tls);
 }
 END_TEST
 
-START_TEST(only_a_certificate_that_is_good_today_counts) {
+START_TEST(only_valid_certificate_gets_a_role) {
     struct tls *tls = open_files();
     struct tokens *tokens = make_tokens("certificate write x\ncertificate admin y\n");
     char name[TOKENS_TOKEN_MAX + 1];
     issue("client", "extendedKeyUsage=clientAuth", "-days 2");
-    struct certified certified = look(tls, "client");
-    ck_assert_int_eq(certified_role(&certified, tokens, name), TOKENS_WRITE);
-    certified_clear(&certified);
+    struct certificate_identity identity = identify_client(tls, "client");
+    ck_assert_int_eq(certificate_identity_role(&identity, tokens, name), TOKENS_WRITE);
+    certificate_identity_clear(&identity);
     expire_certificate(folder, "client");
-    certified = look(tls, "client");
-    ck_assert_int_eq(certified_role(&certified, tokens, name), TOKENS_NOBODY);
-    certified_clear(&certified);
+    identity = identify_client(tls, "client");
+    ck_assert_int_eq(certificate_identity_role(&identity, tokens, name), TOKENS_NO_ROLE);
+    certificate_identity_clear(&identity);
     run("%s", "cp node2.key other.key; openssl req -x509 -new -key other.key -subj /CN=y -out other.pem");
-    certified = look(tls, "other");
-    ck_assert_int_eq(certified_role(&certified, tokens, name), TOKENS_NOBODY);
-    certified_clear(&certified);
-    certified_look(&certified, NULL, NULL, 1);
-    ck_assert_int_eq(certified_role(&certified, tokens, name), TOKENS_NOBODY);
+    identity = identify_client(tls, "other");
+    ck_assert_int_eq(certificate_identity_role(&identity, tokens, name), TOKENS_NO_ROLE);
+    certificate_identity_clear(&identity);
+    certificate_identity_verify(&identity, NULL, NULL, 1);
+    ck_assert_int_eq(certificate_identity_role(&identity, tokens, name), TOKENS_NO_ROLE);
     tokens_close(tokens);
     tls_close(tls);
 }
@@ -228,17 +228,17 @@ START_TEST(names_are_escaped_and_cut_to_fit) {
     struct tls *tls = open_files();
     issue_to("/CN=a\"\x1B\xC3\xBC", "client", "subjectAltName=DNS:b.org,IP:10.0.0.7\\nextendedKeyUsage=serverAuth",
              "-days 2");
-    struct certified certified = look(tls, "client");
+    struct certificate_identity identity = identify_client(tls, "client");
     char text[64];
-    ck_assert(certified.presented && !certified.verified);
-    certified_format_names(&certified, text, sizeof text);
+    ck_assert(identity.presented && !identity.verified);
+    certificate_identity_format_names(&identity, text, sizeof text);
     ck_assert_str_eq(text, "\"a\\x22\\x1B\\xC3\\xBC\", \"b.org\", \"10.0.0.7\"");
     for (size_t capacity = 9; capacity < 40; capacity++) {
-        certified_format_names(&certified, text, capacity);
+        certificate_identity_format_names(&identity, text, capacity);
         ck_assert_uint_lt(strlen(text), capacity);
         ck_assert_str_eq(text + strlen(text) - 3, "...");
     }
-    certified_clear(&certified);
+    certificate_identity_clear(&identity);
     tls_close(tls);
 }
 END_TEST
@@ -246,12 +246,11 @@ END_TEST
 static void add_tests(TCase *tcase) {
     tcase_add_checked_fixture(tcase, make_files, remove_files);
     tcase_set_timeout(tcase, 30);
-    tcase_add_test(tcase, a_certificate_of_the_authority_names_its_node);
-    tcase_add_test(tcase, other_certificates_name_nobody);
+    tcase_add_test(tcase, valid_certificate_identifies_its_node);
+    tcase_add_test(tcase, invalid_certificates_identify_no_node);
     tcase_add_test(tcase, names_are_escaped_and_cut_to_fit);
-    tcase_add_loop_test(tcase, a_line_names_a_certificate_by_its_common_name_or_a_san, 0,
-                        (int)(sizeof clients / sizeof clients[0]));
-    tcase_add_test(tcase, only_a_certificate_that_is_good_today_counts);
+    tcase_add_loop_test(tcase, token_file_matches_common_name_or_san, 0, (int)(sizeof clients / sizeof clients[0]));
+    tcase_add_test(tcase, only_valid_certificate_gets_a_role);
 }
 
 CHECK_MAIN(add_tests)

@@ -1,4 +1,4 @@
-/* A folder with an authority, the certificates of two nodes, and more that it issues. */
+/* A fixture: a directory with an authority, the certificates of two nodes, and any that a test issues. */
 #ifndef RAFTD_TESTS_CERTIFICATES_H
 #define RAFTD_TESTS_CERTIFICATES_H
 
@@ -23,7 +23,7 @@ static inline void run(const char *format, const char *argument) {
     ck_assert_msg(system(command) == 0, "%s", command);
 }
 
-/* Another certificate of the authority, with these lines as extensions. */
+/* Issues a certificate from the authority, with `lines` as its extensions. */
 static inline void issue_to(const char *subject, const char *name, const char *lines, const char *more) {
     char command[400];
     snprintf(

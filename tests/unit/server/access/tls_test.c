@@ -1,4 +1,4 @@
-/* The files of TLS: what is taken, what is refused, and that they are read again. */
+/* Tests the TLS files: which are accepted, which are rejected, and how they are reloaded. */
 #include "server/access/tls.h"
 #include "tests/support/check_main.h"
 #include "tests/unit/server/access/certificates.h"
@@ -8,20 +8,20 @@
 #include <string.h>
 #include <unistd.h>
 
-static void refused(const char *words) {
+static void assert_rejected(const char *words) {
     struct tls_message message = {""};
     ck_assert_ptr_null(tls_open(&files, &owner, &message));
     ck_assert_msg(strstr(message.text, words) != NULL, "'%s' does not say '%s'", message.text, words);
 }
 
-/* The container's user gets the folder, and curl still wants the authority (server/package/docker-compose.tls.yml). */
-START_TEST(certificates_for_trying_are_everybodys_and_keys_their_owners) {
+/* The container's user owns the directory, but curl must still read the CA file (server/package/docker-compose.tls.yml). */
+START_TEST(generated_certificates_are_public_and_keys_private) {
     run("[ -z \"$(find . -name '*.%s' -perm /077)\" ]", "key");
     run("[ -z \"$(find . -name '*.%s' ! -perm -444)\" ]", "pem");
 }
 END_TEST
 
-START_TEST(what_belongs_together_is_taken) {
+START_TEST(matching_files_are_accepted) {
     struct tls *tls = open_files();
     ck_assert_int_gt(tls_expires_s(tls), 0);
     tls_close(tls);
@@ -30,37 +30,37 @@ START_TEST(what_belongs_together_is_taken) {
 }
 END_TEST
 
-START_TEST(what_is_wrong_is_told_with_its_file) {
+START_TEST(error_names_the_invalid_file) {
     static char other[128]; /* `files` still points to it afterwards. */
     files.key = "/nowhere/key";
-    refused("/nowhere/key cannot be read: No such file");
+    assert_rejected("/nowhere/key cannot be read: No such file");
     files.key = paths[0];
-    refused("node1.pem holds no key that can be used");
+    assert_rejected("node1.pem holds no key that can be used");
     snprintf(other, sizeof other, "%s/node2.key", folder);
     files.key = other;
-    refused("does not belong to the first certificate");
+    assert_rejected("does not belong to the first certificate");
     files.key = paths[1];
     files.certificate = paths[1];
-    refused("node1.key holds no certificate that can be used");
+    assert_rejected("node1.key holds no certificate that can be used");
     files.certificate = paths[0];
     files.authority = paths[1];
-    refused("node1.key holds no CA certificate");
+    assert_rejected("node1.key holds no CA certificate");
     files.authority = folder;
-    refused("Is a directory");
+    assert_rejected("Is a directory");
     files.authority = paths[2];
     run("head -c 1048577 /dev/zero >large%s", "");
     snprintf(other, sizeof other, "%s/large", folder);
     files.authority = other;
-    refused("large is larger than 1048576 bytes");
+    assert_rejected("large is larger than 1048576 bytes");
     files.authority = paths[2];
     run("for i in 1 2 3 4 5 6 7 8 9 10 11 12 13 14 15 16 17; do cat ca.pem; done >%s", "long.pem");
     snprintf(other, sizeof other, "%s/long.pem", folder);
     files.certificate = other;
-    refused("long.pem");
+    assert_rejected("long.pem");
 }
 END_TEST
 
-START_TEST(sixteen_certificates_are_taken_and_no_more) {
+START_TEST(chain_is_limited_to_sixteen_certificates) {
     struct tls_message message;
     char chain[128];
     snprintf(chain, sizeof chain, "%s/chain.pem", folder);
@@ -70,7 +70,7 @@ START_TEST(sixteen_certificates_are_taken_and_no_more) {
     ck_assert_msg(tls != NULL, "%s", message.text);
     tls_close(tls);
     run("cat ca.pem >>%s", "chain.pem");
-    refused("chain.pem");
+    assert_rejected("chain.pem");
 }
 END_TEST
 
@@ -87,7 +87,7 @@ static enum refreshed refresh(struct tls *tls, uint64_t now_ms, int64_t wall_s, 
     return refreshed;
 }
 
-START_TEST(changed_files_are_read_again_when_they_belong_together) {
+START_TEST(changed_files_are_reloaded_once_they_match) {
     char log[2048];
     struct tls *tls = open_files();
     gnutls_pcert_st *first;
@@ -100,7 +100,7 @@ START_TEST(changed_files_are_read_again_when_they_belong_together) {
     ck_assert_int_eq(tls_retrieve(session, NULL, &first, &count[0], &ocsp, &count[1], &key, &count[2]), 0);
     ck_assert_int_eq(refresh(tls, 1000, 0, log), REFRESHED_NOTHING);
     ck_assert_str_eq(log, "");
-    /* Only the certificate is new: it is said once, and what was before goes on */
+    /* Only the certificate is new: the error is logged once, and the old one stays in use. */
     issue("fresh", "subjectAltName=URI:raftd://node/1", "-days 2");
     run("cp fresh.pem new && mv new node1.pem%s", "");
     ck_assert_int_eq(refresh(tls, 2000, 0, log), REFRESHED_IN_VAIN);
@@ -109,7 +109,7 @@ START_TEST(changed_files_are_read_again_when_they_belong_together) {
     ck_assert_str_eq(log, "");
     ck_assert_int_eq(tls_retrieve(session, NULL, &now, &count[0], &ocsp, &count[1], &key, &count[2]), 0);
     ck_assert_ptr_eq(now, first);
-    /* With its key it counts; what a handshake may still hold lives on for a while */
+    /* With its key it takes effect. The old one is kept for handshakes in progress. */
     run("cp fresh.key new && mv new node1.key%s", "");
     ck_assert_int_eq(refresh(tls, 4000, 0, log), REFRESHED);
     ck_assert_ptr_nonnull(strstr(log, "certificates read again"));
@@ -118,7 +118,7 @@ START_TEST(changed_files_are_read_again_when_they_belong_together) {
     ck_assert_uint_gt(first->cert.size, 0);
     ck_assert_int_eq(refresh(tls, 4000 + TLS_RETIRED_MS, 0, log), REFRESHED_NOTHING);
     ck_assert_str_eq(log, "");
-    /* One that vanishes does not end anything */
+    /* A missing file leaves the old certificates in use. */
     run("rm ca.pem%s", "");
     ck_assert_int_eq(refresh(tls, 5000 + TLS_RETIRED_MS, 0, log), REFRESHED_IN_VAIN);
     ck_assert_ptr_nonnull(strstr(log, "ca.pem cannot be read"));
@@ -127,13 +127,13 @@ START_TEST(changed_files_are_read_again_when_they_belong_together) {
 }
 END_TEST
 
-START_TEST(another_nodes_certificate_is_refused) {
+START_TEST(certificate_of_another_node_is_rejected) {
     char log[2048];
     owner.id = 3;
-    refused("node1.pem names node 1, not node 3");
+    assert_rejected("node1.pem names node 1, not node 3");
     owner.alone = true;
-    refused("node1.pem names node 1, not node 3");
-    files.authority = NULL; /* Then nobody asks what it names. */
+    assert_rejected("node1.pem names node 1, not node 3");
+    files.authority = NULL; /* Without an authority, the node ID is not checked. */
     tls_close(open_files());
     files.authority = paths[2];
     owner = (struct tls_owner){.id = 1};
@@ -145,16 +145,16 @@ START_TEST(another_nodes_certificate_is_refused) {
 }
 END_TEST
 
-START_TEST(only_a_node_alone_needs_no_name_in_its_certificate) {
+START_TEST(only_single_node_may_omit_node_id_from_certificate) {
     issue("plain", "subjectAltName=DNS:raftd", "-days 2");
     run("mv plain.key node1.key; mv plain.pem node1.pem%s", "");
-    refused("node1.pem names no node, so other nodes refuse it: it needs the SAN URI:raftd://node/1");
+    assert_rejected("node1.pem names no node, so other nodes refuse it: it needs the SAN URI:raftd://node/1");
     owner.alone = true;
     tls_close(open_files());
 }
 END_TEST
 
-START_TEST(an_end_that_is_near_is_told_once_a_day) {
+START_TEST(approaching_expiry_is_logged_once_a_day) {
     char log[2048];
     const int64_t day = 24 * 60 * 60;
     struct tls *tls = open_files();
@@ -167,7 +167,7 @@ START_TEST(an_end_that_is_near_is_told_once_a_day) {
     ck_assert_str_eq(log, "");
     refresh(tls, 0, end - 2 * day, log);
     ck_assert_ptr_nonnull(strstr(log, "expires in 2 days"));
-    /* That it is over is told at once */
+    /* The expiry itself is logged at once. */
     refresh(tls, 0, end - 10, log);
     ck_assert_ptr_nonnull(strstr(log, "expires in 0 days"));
     refresh(tls, 0, end, log);
@@ -182,7 +182,7 @@ START_TEST(an_end_that_is_near_is_told_once_a_day) {
 }
 END_TEST
 
-START_TEST(an_authority_that_ends_before_its_certificate_is_the_end) {
+START_TEST(expiry_is_the_earliest_in_the_chain) {
     struct tls *tls = open_files();
     int64_t end = tls_expires_s(tls);
     tls_close(tls);
@@ -194,7 +194,7 @@ START_TEST(an_authority_that_ends_before_its_certificate_is_the_end) {
     tls = open_files();
     ck_assert_int_eq(tls_expires_s(tls), end);
     tls_close(tls);
-    run("cp long.pem ca.pem; cat short.pem >>%s", "node1.pem"); /* One on the way to the authority. */
+    run("cp long.pem ca.pem; cat short.pem >>%s", "node1.pem"); /* An intermediate certificate. */
     tls = open_files();
     ck_assert_int_lt(tls_expires_s(tls), end);
     tls_close(tls);
@@ -204,15 +204,15 @@ END_TEST
 static void add_tests(TCase *tcase) {
     tcase_add_checked_fixture(tcase, make_files, remove_files);
     tcase_set_timeout(tcase, 30);
-    tcase_add_test(tcase, certificates_for_trying_are_everybodys_and_keys_their_owners);
-    tcase_add_test(tcase, what_belongs_together_is_taken);
-    tcase_add_test(tcase, what_is_wrong_is_told_with_its_file);
-    tcase_add_test(tcase, sixteen_certificates_are_taken_and_no_more);
-    tcase_add_test(tcase, changed_files_are_read_again_when_they_belong_together);
-    tcase_add_test(tcase, another_nodes_certificate_is_refused);
-    tcase_add_test(tcase, only_a_node_alone_needs_no_name_in_its_certificate);
-    tcase_add_test(tcase, an_end_that_is_near_is_told_once_a_day);
-    tcase_add_test(tcase, an_authority_that_ends_before_its_certificate_is_the_end);
+    tcase_add_test(tcase, generated_certificates_are_public_and_keys_private);
+    tcase_add_test(tcase, matching_files_are_accepted);
+    tcase_add_test(tcase, error_names_the_invalid_file);
+    tcase_add_test(tcase, chain_is_limited_to_sixteen_certificates);
+    tcase_add_test(tcase, changed_files_are_reloaded_once_they_match);
+    tcase_add_test(tcase, certificate_of_another_node_is_rejected);
+    tcase_add_test(tcase, only_single_node_may_omit_node_id_from_certificate);
+    tcase_add_test(tcase, approaching_expiry_is_logged_once_a_day);
+    tcase_add_test(tcase, expiry_is_the_earliest_in_the_chain);
 }
 
 CHECK_MAIN(add_tests)

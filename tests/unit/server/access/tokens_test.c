@@ -61,10 +61,10 @@ START_TEST(what_is_not_a_whole_token_is_nobodys) {
     struct tokens *tokens = open_with("read r-1\n");
     static const char *const others[] = {"", "r", "r-", "r-1 ", "r-11", "R-1", "r-2", "read", "#"};
     for (size_t i = 0; i < sizeof others / sizeof others[0]; i++) {
-        ck_assert_msg(role_of(tokens, others[i]) == TOKENS_NOBODY, "'%s'", others[i]);
+        ck_assert_msg(role_of(tokens, others[i]) == TOKENS_NO_ROLE, "'%s'", others[i]);
     }
-    ck_assert_int_eq(tokens_role(tokens, "r-1\0", 4, NULL), TOKENS_NOBODY);
-    ck_assert_int_eq(tokens_role(tokens, "r-1\0\0\0\0", 7, NULL), TOKENS_NOBODY);
+    ck_assert_int_eq(tokens_role(tokens, "r-1\0", 4, NULL), TOKENS_NO_ROLE);
+    ck_assert_int_eq(tokens_role(tokens, "r-1\0\0\0\0", 7, NULL), TOKENS_NO_ROLE);
     ck_assert_ptr_null(tokens_peer(tokens));
     tokens_close(tokens);
 }
@@ -74,8 +74,8 @@ START_TEST(a_role_may_do_what_those_before_it_may_and_peer_stands_alone) {
     static const char *const roles = "nrwap";
     /* By who holds it, then what is needed. */
     static const char *const allowed[] = {"n", "nr", "nrw", "nrwa", "np"};
-    for (int held = TOKENS_NOBODY; held <= TOKENS_PEER; held++) {
-        for (int needed = TOKENS_NOBODY; needed <= TOKENS_PEER; needed++) {
+    for (int held = TOKENS_NO_ROLE; held <= TOKENS_PEER; held++) {
+        for (int needed = TOKENS_NO_ROLE; needed <= TOKENS_PEER; needed++) {
             bool expected = strchr(allowed[held], roles[needed]) != NULL;
             ck_assert_msg(tokens_allow((enum tokens_role)held, (enum tokens_role)needed) == expected, "%d %d", held,
                           needed);
@@ -127,9 +127,9 @@ START_TEST(lines_may_name_certificates) {
     struct tokens *tokens = open_with("certificate read kube\nread r-1\n");
     ck_assert(tokens_has_certificates(tokens));
     ck_assert_int_eq(tokens_certificate_role(tokens, "kube", 4), TOKENS_READ);
-    ck_assert_int_eq(tokens_certificate_role(tokens, "r-1", 3), TOKENS_NOBODY);
-    ck_assert_int_eq(role_of(tokens, "kube"), TOKENS_NOBODY);
-    ck_assert_int_eq(role_of(tokens, "read"), TOKENS_NOBODY);
+    ck_assert_int_eq(tokens_certificate_role(tokens, "r-1", 3), TOKENS_NO_ROLE);
+    ck_assert_int_eq(role_of(tokens, "kube"), TOKENS_NO_ROLE);
+    ck_assert_int_eq(role_of(tokens, "read"), TOKENS_NO_ROLE);
     tokens_close(tokens);
 }
 END_TEST
@@ -144,7 +144,7 @@ START_TEST(limits_hold_at_their_edges) {
     struct tokens *tokens = open_with(text);
     ck_assert_int_eq(role_of(tokens, token), TOKENS_READ);
     token[TOKENS_TOKEN_MAX - 1] = 'y';
-    ck_assert_int_eq(role_of(tokens, token), TOKENS_NOBODY);
+    ck_assert_int_eq(role_of(tokens, token), TOKENS_NO_ROLE);
     tokens_close(tokens);
     snprintf(text, sizeof text, "read x%s\n", token);
     refused(text, "1 to 256 visible");
@@ -212,7 +212,7 @@ START_TEST(a_changed_file_is_read_again_and_a_wrong_one_changes_nothing) {
     ck_assert_str_eq(log, "");
     replace_with("read r-2\npeer p-2\n");
     ck_assert_int_eq(refresh(tokens, log), REFRESHED);
-    ck_assert_int_eq(role_of(tokens, "r-1"), TOKENS_NOBODY);
+    ck_assert_int_eq(role_of(tokens, "r-1"), TOKENS_NO_ROLE);
     ck_assert_int_eq(role_of(tokens, "r-2"), TOKENS_READ);
     ck_assert_str_eq(tokens_peer(tokens), "p-2");
     /* When it is wrong, or gone, it is said once, and the tokens stay */

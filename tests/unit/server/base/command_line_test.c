@@ -4,47 +4,47 @@
 
 #include <string.h>
 
-struct small {
+struct parsed {
     const char *folder;
     const char *word;
     bool json;
 };
 
-/* What command_line_read answers to the arguments. */
-static const char *read_small(struct small *small, const char *const *arguments) {
-    const struct command_line_option few[] = {{"folder", &small->folder, NULL}, {"json", NULL, &small->json}};
-    *small = (struct small){0};
-    return command_line_read(arguments, few, 2, &small->word);
+/* Returns the result of command_line_read for the arguments. */
+static const char *parse_arguments(struct parsed *parsed, const char *const *arguments) {
+    const struct command_line_option options[] = {{"folder", &parsed->folder, NULL}, {"json", NULL, &parsed->json}};
+    *parsed = (struct parsed){0};
+    return command_line_read(arguments, options, 2, &parsed->word);
 }
 
-#define READ(small, ...) read_small(small, (const char *const[]){__VA_ARGS__, NULL})
+#define READ(parsed, ...) parse_arguments(parsed, (const char *const[]){__VA_ARGS__, NULL})
 
-START_TEST(a_value_stands_behind_its_option_or_an_equals_sign) {
-    struct small small;
-    ck_assert_ptr_null(READ(&small, "--folder", "a", "--json", "word"));
-    ck_assert_str_eq(small.folder, "a");
-    ck_assert_str_eq(small.word, "word");
-    ck_assert(small.json);
-    ck_assert_ptr_null(READ(&small, "--folder=b=c"));
-    ck_assert_str_eq(small.folder, "b=c");
-    ck_assert_ptr_null(small.word);
-    ck_assert(!small.json);
+START_TEST(value_follows_option_or_equals_sign) {
+    struct parsed parsed;
+    ck_assert_ptr_null(READ(&parsed, "--folder", "a", "--json", "word"));
+    ck_assert_str_eq(parsed.folder, "a");
+    ck_assert_str_eq(parsed.word, "word");
+    ck_assert(parsed.json);
+    ck_assert_ptr_null(READ(&parsed, "--folder=b=c"));
+    ck_assert_str_eq(parsed.folder, "b=c");
+    ck_assert_ptr_null(parsed.word);
+    ck_assert(!parsed.json);
 }
 END_TEST
 
-START_TEST(the_word_that_cannot_be_is_named) {
-    struct small small;
-    ck_assert_str_eq(READ(&small, "--folder"), "--folder");
-    ck_assert_str_eq(READ(&small, "--folder="), "--folder=");
-    ck_assert_str_eq(READ(&small, "--json=yes"), "--json=yes");
-    ck_assert_str_eq(READ(&small, "--fold", "a"), "--fold");
-    ck_assert_str_eq(READ(&small, "one", "two"), "two");
-    ck_assert_str_eq(READ(&small, "--help"), "--help");
+START_TEST(invalid_argument_is_returned) {
+    struct parsed parsed;
+    ck_assert_str_eq(READ(&parsed, "--folder"), "--folder");
+    ck_assert_str_eq(READ(&parsed, "--folder="), "--folder=");
+    ck_assert_str_eq(READ(&parsed, "--json=yes"), "--json=yes");
+    ck_assert_str_eq(READ(&parsed, "--fold", "a"), "--fold");
+    ck_assert_str_eq(READ(&parsed, "one", "two"), "two");
+    ck_assert_str_eq(READ(&parsed, "--help"), "--help");
     ck_assert(command_line_is_help("--help") && command_line_is_help("-h") && !command_line_is_help("help"));
 }
 END_TEST
 
-START_TEST(a_variable_is_named_after_its_option_and_empty_ones_do_not_count) {
+START_TEST(variable_is_named_after_option_and_ignored_if_empty) {
     char name[COMMAND_LINE_VARIABLE_SIZE];
     const char *const environment[] = {"RAFTD_DATA_DIRS=no", "RAFTD_DATA_DIR=a=b", "RAFTD_ID=", NULL};
     command_line_variable("RAFTD", "data-dir", name);
@@ -56,9 +56,9 @@ START_TEST(a_variable_is_named_after_its_option_and_empty_ones_do_not_count) {
 END_TEST
 
 static void add_tests(TCase *tcase) {
-    tcase_add_test(tcase, a_value_stands_behind_its_option_or_an_equals_sign);
-    tcase_add_test(tcase, the_word_that_cannot_be_is_named);
-    tcase_add_test(tcase, a_variable_is_named_after_its_option_and_empty_ones_do_not_count);
+    tcase_add_test(tcase, value_follows_option_or_equals_sign);
+    tcase_add_test(tcase, invalid_argument_is_returned);
+    tcase_add_test(tcase, variable_is_named_after_option_and_ignored_if_empty);
 }
 
 CHECK_MAIN(add_tests)

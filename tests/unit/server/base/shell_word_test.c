@@ -8,8 +8,8 @@ static const char *const texts[] = {"plain",   "/tmp/backup (1).snapshot", "it's
                                     "",        "$(rm -rf x) `y` $z !1",    "a\nb\t\\c",     "*?[a]{b,c}",
                                     "~/x;y&z", "http://[::1]:8001",        "J\xc3\xbcrgen", "#\"<>|"};
 
-/* A shell makes of the word what it was. */
-static void comes_back(const char *text, void (*write_word)(const char *text, char *out, size_t size)) {
+/* Checks that a shell reads the quoted word as the original text. */
+static void assert_round_trip(const char *text, void (*write_word)(const char *text, char *out, size_t size)) {
     char word[256], command[512], got[256] = "";
     write_word(text, word, sizeof word);
     snprintf(command, sizeof command, "printf %%s %s", word);
@@ -21,15 +21,15 @@ static void comes_back(const char *text, void (*write_word)(const char *text, ch
     ck_assert_str_eq(got, text);
 }
 
-START_TEST(a_shell_takes_each_text_as_one_word) {
+START_TEST(shell_reads_each_text_as_one_word) {
     for (size_t i = 0; i < sizeof texts / sizeof texts[0]; i++) {
-        comes_back(texts[i], shell_word);
-        comes_back(texts[i], shell_word_quoted);
+        assert_round_trip(texts[i], shell_word);
+        assert_round_trip(texts[i], shell_word_quoted);
     }
 }
 END_TEST
 
-START_TEST(what_needs_no_quotes_has_none) {
+START_TEST(plain_text_is_not_quoted) {
     char word[SHELL_WORD_SIZE(32)];
     shell_word("/srv/a-1_b.snapshot", word, sizeof word);
     ck_assert_str_eq(word, "/srv/a-1_b.snapshot");
@@ -37,8 +37,8 @@ START_TEST(what_needs_no_quotes_has_none) {
 END_TEST
 
 static void add_tests(TCase *tcase) {
-    tcase_add_test(tcase, a_shell_takes_each_text_as_one_word);
-    tcase_add_test(tcase, what_needs_no_quotes_has_none);
+    tcase_add_test(tcase, shell_reads_each_text_as_one_word);
+    tcase_add_test(tcase, plain_text_is_not_quoted);
 }
 
 CHECK_MAIN(add_tests)

@@ -12,7 +12,7 @@
 #include <time.h>
 #include <unistd.h>
 
-/* In the place of the system's: a name server that is silent. */
+/* Replaces the C library's function with a name server that never responds. */
 int getaddrinfo(const char *name, const char *service, const struct addrinfo *hints, struct addrinfo **out_list) {
     (void)name;
     (void)service;
@@ -23,7 +23,7 @@ int getaddrinfo(const char *name, const char *service, const struct addrinfo *hi
     }
 }
 
-/* One interface with an address of each family, in this order. */
+/* Returns one interface with an IPv6 and an IPv4 address, in this order. */
 int getifaddrs(struct ifaddrs **out_list) {
     static struct sockaddr_in ipv4 = {.sin_family = AF_INET};
     static struct sockaddr_in6 ipv6 = {.sin6_family = AF_INET6};
@@ -41,8 +41,8 @@ void freeifaddrs(struct ifaddrs *list) {
     (void)list;
 }
 
-/* For how long it looked. Whether this machine has an address that others could call is not for the test to say. */
-static double seconds_of_looking(void) {
+/* Returns how long discover_self takes. Accepts both success and failure. */
+static double time_discover_self(void) {
     struct options options = {.id = 1, .discover = "name.invalid:1", .listen = {.port = 1}};
     struct storage_message message;
     struct timespec begun;
@@ -54,23 +54,23 @@ static double seconds_of_looking(void) {
     return (double)(ended.tv_sec - begun.tv_sec) + (double)(ended.tv_nsec - begun.tv_nsec) / 1e9;
 }
 
-START_TEST(a_silent_name_server_delays_neither_the_start_nor_the_end) {
+START_TEST(unresponsive_name_server_blocks_neither_startup_nor_shutdown) {
     sigset_t signals;
     sigemptyset(&signals);
     sigaddset(&signals, SIGTERM);
     ck_assert_int_eq(pthread_sigmask(SIG_BLOCK, &signals, NULL), 0);
-    ck_assert(seconds_of_looking() > DISCOVER_SELF_WAIT_MS / 1000.0 - 0.1); /* The name server would be silent for ever. */
+    ck_assert(time_discover_self() > DISCOVER_SELF_WAIT_MS / 1000.0 - 0.1); /* The name server never responds. */
     kill(getpid(), SIGTERM);
-    ck_assert(seconds_of_looking() < DISCOVER_SELF_WAIT_MS / 1000.0 - 0.1);
+    ck_assert(time_discover_self() < DISCOVER_SELF_WAIT_MS / 1000.0 - 0.1);
     const struct timespec at_once = {0};
     ck_assert_int_eq(sigtimedwait(&signals, NULL, &at_once), SIGTERM);
 }
 END_TEST
 
-START_TEST(it_is_to_be_called_where_it_listens) {
+START_TEST(advertised_url_matches_listen_address) {
     static const struct {
         const char *listen;
-        const char *url; /* "": nowhere. */
+        const char *url; /* "": discover_self fails. */
     } cases[] = {{"0.0.0.0", "http://10.9.0.1:7"},
                  {"10.9.0.1", "http://10.9.0.1:7"},
                  {"10.9.0.2", ""},
@@ -95,8 +95,8 @@ START_TEST(it_is_to_be_called_where_it_listens) {
 END_TEST
 
 static void add_tests(TCase *tcase) {
-    tcase_add_test(tcase, it_is_to_be_called_where_it_listens);
-    tcase_add_test(tcase, a_silent_name_server_delays_neither_the_start_nor_the_end);
+    tcase_add_test(tcase, advertised_url_matches_listen_address);
+    tcase_add_test(tcase, unresponsive_name_server_blocks_neither_startup_nor_shutdown);
 }
 
 CHECK_MAIN(add_tests)

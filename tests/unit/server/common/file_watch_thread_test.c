@@ -10,9 +10,9 @@
 
 static char path[64];
 static sem_t woken;
-static bool threads; /* They look: what is to be taken comes later. */
+static bool threads; /* Checks run on threads, so their results arrive later. */
 
-static void put(const char *bytes, size_t size) {
+static void replace_file(const char *bytes, size_t size) {
     char other[80];
     snprintf(other, sizeof other, "%s.new", path);
     FILE *file = fopen(other, "w");
@@ -27,13 +27,13 @@ static void wake(void *context) {
     sem_post(&woken);
 }
 
-static struct file_watch *begin(const char *text) {
+static struct file_watch *open_watch(const char *text) {
     const char *const paths[] = {path, NULL};
     strcpy(path, "/tmp/raftd-file-watch-XXXXXX");
     int file = mkstemp(path);
     ck_assert_int_ge(file, 0);
     close(file);
-    put(text, strlen(text));
+    replace_file(text, strlen(text));
     sem_init(&woken, 0, 0);
     return file_watch_open(paths, 2);
 }
@@ -52,39 +52,39 @@ static void assert_taken(struct file_watch *watch, const char *text) {
     ck_assert(!file_watch_take(watch, &files));
 }
 
-START_TEST(a_thread_reads_what_has_changed_or_was_asked_for) {
-    struct file_watch *watch = begin("one");
+START_TEST(thread_reloads_on_change_or_request) {
+    struct file_watch *watch = open_watch("one");
     assert_taken(watch, "one");
     file_watch_start(watch, wake, NULL);
     threads = true;
-    put("two", 3);
+    replace_file("two", 3);
     assert_taken(watch, "two");
-    file_watch_ask(watch); /* It is the same as before. */
+    file_watch_request_reload(watch); /* The file has not changed. */
     assert_taken(watch, "two");
     file_watch_stop(watch);
     struct file_watch_files files;
-    put("three", 5);
+    replace_file("three", 5);
     ck_assert(!file_watch_take(watch, &files));
     file_watch_close(watch);
     unlink(path);
 }
 END_TEST
 
-static void assert_why(struct file_watch *watch, const char *bytes, size_t size, const char *why) {
+static void assert_rejected(struct file_watch *watch, const char *bytes, size_t size, const char *why) {
     struct file_watch_files files;
-    put(bytes, size);
+    replace_file(bytes, size);
     ck_assert(file_watch_take(watch, &files));
     ck_assert_msg(strstr(files.why, why) != NULL && strstr(files.why, path) != NULL, "%s", files.why);
     file_watch_clear(&files);
 }
 
-START_TEST(files_are_taken_as_people_save_them_or_refused_by_name) {
-    struct file_watch *watch = begin("\xEF\xBB\xBFone\r\n");
+START_TEST(bom_is_stripped_and_other_encodings_are_rejected) {
+    struct file_watch *watch = open_watch("\xEF\xBB\xBFone\r\n");
     assert_taken(watch, "one\r\n");
-    assert_why(watch, "\xFF\xFEo\0n\0", 6, "is written in UTF-16: save it as UTF-8");
-    assert_why(watch, "o\0n\0", 4, "is written in UTF-16: save it as UTF-8");
-    assert_why(watch, "\xFF\xFE\0\0o\0\0\0", 8, "is written in UTF-32: save it as UTF-8");
-    put("", 0);
+    assert_rejected(watch, "\xFF\xFEo\0n\0", 6, "is written in UTF-16: save it as UTF-8");
+    assert_rejected(watch, "o\0n\0", 4, "is written in UTF-16: save it as UTF-8");
+    assert_rejected(watch, "\xFF\xFE\0\0o\0\0\0", 8, "is written in UTF-32: save it as UTF-8");
+    replace_file("", 0);
     assert_taken(watch, "");
     file_watch_close(watch);
     unlink(path);
@@ -92,8 +92,8 @@ START_TEST(files_are_taken_as_people_save_them_or_refused_by_name) {
 END_TEST
 
 static void add_tests(TCase *tcase) {
-    tcase_add_test(tcase, a_thread_reads_what_has_changed_or_was_asked_for);
-    tcase_add_test(tcase, files_are_taken_as_people_save_them_or_refused_by_name);
+    tcase_add_test(tcase, thread_reloads_on_change_or_request);
+    tcase_add_test(tcase, bom_is_stripped_and_other_encodings_are_rejected);
 }
 
 CHECK_MAIN(add_tests)

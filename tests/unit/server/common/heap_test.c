@@ -9,14 +9,18 @@
 #include <string.h>
 #include <unistd.h>
 
-enum { MUCH_BYTES = 256 << 20, LITTLE_BYTES = 16 << 20, USED_BYTES = 900 << 10 /* Too much for what was free before. */ };
+enum {
+    MUCH_BYTES = 256 << 20,
+    LITTLE_BYTES = 16 << 20,
+    USED_BYTES = 900 << 10 /* Exceeds the heap's initial free space. */
+};
 
 static size_t grown(const char *before) {
     const char *now = sbrk(0);
     return now > before ? (size_t)(now - before) : 0;
 }
 
-/* An emulator may refuse it; then memory comes from elsewhere. */
+/* Returns false if sbrk fails, as it may in an emulator; malloc then gets its memory elsewhere. */
 static bool can_grow(void) {
     return sbrk(LITTLE_BYTES) != (void *)-1 && sbrk(-LITTLE_BYTES) != (void *)-1;
 }
@@ -30,7 +34,7 @@ static size_t resident_bytes(void) {
     return (size_t)resident * (size_t)sysconf(_SC_PAGESIZE);
 }
 
-START_TEST(in_somebody_elses_program_nothing_changes) {
+START_TEST(heap_is_unchanged_without_heap_own) {
     const char *before = sbrk(0);
     heap_expect(MUCH_BYTES);
     ck_assert_uint_eq(grown(before), 0);
@@ -38,8 +42,8 @@ START_TEST(in_somebody_elses_program_nothing_changes) {
 }
 END_TEST
 
-/* Where the sanitizers bring their own malloc there is no such heap, and all of this is 0. */
-START_TEST(what_is_expected_takes_no_memory_until_it_is_used_and_is_given_back) {
+/* The sanitizers' malloc does not use this heap, so the growth is 0 with them. */
+START_TEST(expected_memory_is_not_resident_and_is_released) {
     heap_own();
     const char *before = sbrk(0);
     size_t resident = resident_bytes();
@@ -56,16 +60,16 @@ START_TEST(what_is_expected_takes_no_memory_until_it_is_used_and_is_given_back) 
 }
 END_TEST
 
-START_TEST(what_a_long_answer_took_stays_for_the_next_and_goes_back_after_a_while) {
+START_TEST(freed_memory_is_kept_until_the_periodic_trim) {
     heap_own();
     heap_rest(0);
     bool other_malloc = mallopt(M_ARENA_MAX, 2) != 1 || !can_grow();
     const char *before = sbrk(0);
     for (int i = 0; i < 2; i++) {
-        char *answer = malloc(LITTLE_BYTES);
-        ck_assert_ptr_nonnull(answer);
-        *(volatile char *)answer = 'a';
-        free(answer);
+        char *response = malloc(LITTLE_BYTES);
+        ck_assert_ptr_nonnull(response);
+        *(volatile char *)response = 'a';
+        free(response);
         heap_rest(HEAP_REST_MS - 1);
         ck_assert(other_malloc || grown(before) >= LITTLE_BYTES);
     }
@@ -74,31 +78,31 @@ START_TEST(what_a_long_answer_took_stays_for_the_next_and_goes_back_after_a_whil
 }
 END_TEST
 
-START_TEST(under_a_small_limit_a_large_piece_goes_back_at_once) {
-    enum { PIECES = 16 };
-    char *pieces[PIECES];
+START_TEST(small_limit_releases_large_blocks_at_once) {
+    enum { BLOCKS = 16 };
+    char *blocks[BLOCKS];
     heap_own();
     heap_fit(64 << 20);
     bool other_malloc = mallopt(M_ARENA_MAX, 2) != 1 || !can_grow();
     size_t resident = resident_bytes();
-    for (int i = 0; i < PIECES; i++) {
-        pieces[i] = malloc(USED_BYTES);
-        ck_assert_ptr_nonnull(pieces[i]);
-        explicit_bzero(pieces[i], USED_BYTES);
+    for (int i = 0; i < BLOCKS; i++) {
+        blocks[i] = malloc(USED_BYTES);
+        ck_assert_ptr_nonnull(blocks[i]);
+        explicit_bzero(blocks[i], USED_BYTES);
     }
-    for (int i = 0; i < PIECES - 1; i++) { /* The last one would hold the heap's end. */
-        free(pieces[i]);
+    for (int i = 0; i < BLOCKS - 1; i++) { /* The last block pins the top of the heap. */
+        free(blocks[i]);
     }
-    ck_assert(other_malloc || resident_bytes() < resident + PIECES / 2 * USED_BYTES);
-    free(pieces[PIECES - 1]);
+    ck_assert(other_malloc || resident_bytes() < resident + BLOCKS / 2 * USED_BYTES);
+    free(blocks[BLOCKS - 1]);
 }
 END_TEST
 
 static void add_tests(TCase *tcase) {
-    tcase_add_test(tcase, in_somebody_elses_program_nothing_changes);
-    tcase_add_test(tcase, what_is_expected_takes_no_memory_until_it_is_used_and_is_given_back);
-    tcase_add_test(tcase, what_a_long_answer_took_stays_for_the_next_and_goes_back_after_a_while);
-    tcase_add_test(tcase, under_a_small_limit_a_large_piece_goes_back_at_once);
+    tcase_add_test(tcase, heap_is_unchanged_without_heap_own);
+    tcase_add_test(tcase, expected_memory_is_not_resident_and_is_released);
+    tcase_add_test(tcase, freed_memory_is_kept_until_the_periodic_trim);
+    tcase_add_test(tcase, small_limit_releases_large_blocks_at_once);
 }
 
 CHECK_MAIN(add_tests)

@@ -10,19 +10,19 @@
 #include <string.h>
 #include <unistd.h>
 
-/* Somebody who takes a line when the test lets him. */
+/* A sink that accepts a line only when the test allows it. */
 struct reader {
-    sem_t asks; /* The writer has a line for it. */
+    sem_t offered; /* Posted when the writer offers a line. */
     sem_t may_take;
     sem_t released;
     bool fails;
-    char text[4096]; /* The writer's until it is drained. */
+    char text[4096]; /* Owned by the writer's thread until the queue is drained. */
     size_t size;
 };
 
-static bool take(void *context, const char *line, size_t size) {
+static bool on_line(void *context, const char *line, size_t size) {
     struct reader *reader = context;
-    sem_post(&reader->asks);
+    sem_post(&reader->offered);
     sem_wait(&reader->may_take);
     if (reader->fails) {
         return false;
@@ -34,7 +34,7 @@ static bool take(void *context, const char *line, size_t size) {
     return true;
 }
 
-static bool take_count(void *context, uint64_t count) {
+static bool on_lost(void *context, uint64_t count) {
     struct reader *reader = context;
     if (!reader->fails) {
         reader->size +=
@@ -48,31 +48,31 @@ static void release(void *context) {
     sem_post(&reader->released);
 }
 
-static struct line_writer *begin(struct reader *reader) {
+static struct line_writer *open_writer(struct reader *reader) {
     *reader = (struct reader){.size = 0};
-    sem_init(&reader->asks, 0, 0);
+    sem_init(&reader->offered, 0, 0);
     sem_init(&reader->may_take, 0, 0);
     sem_init(&reader->released, 0, 0);
-    const struct line_writer_sink sink = {reader, take, take_count, release};
+    const struct line_writer_sink sink = {reader, on_line, on_lost, release};
     struct line_writer *writer = line_writer_open(&sink);
     ck_assert_ptr_nonnull(writer);
     return writer;
 }
 
-static void let_take(struct reader *reader, size_t lines) {
+static void allow_lines(struct reader *reader, size_t lines) {
     for (size_t i = 0; i < lines; i++) {
         sem_post(&reader->may_take);
     }
 }
 
-START_TEST(lines_come_in_order_and_those_left_at_the_end_too) {
+START_TEST(lines_are_written_in_order_and_flushed_on_close) {
     struct reader reader;
-    struct line_writer *writer = begin(&reader);
+    struct line_writer *writer = open_writer(&reader);
     ck_assert(line_writer_put(writer, "a\n", 2));
-    let_take(&reader, 1);
+    allow_lines(&reader, 1);
     ck_assert(line_writer_drain(writer, 10000));
     ck_assert_str_eq(reader.text, "a\n");
-    let_take(&reader, 2);
+    allow_lines(&reader, 2);
     ck_assert(line_writer_put(writer, "b\n", 2));
     ck_assert(line_writer_put(writer, "c\n", 2));
     line_writer_close(writer);
@@ -81,53 +81,53 @@ START_TEST(lines_come_in_order_and_those_left_at_the_end_too) {
 }
 END_TEST
 
-START_TEST(nobody_waits_and_what_found_no_room_is_counted_where_it_is_missing) {
+START_TEST(full_queue_drops_lines_and_reports_them_at_the_gap) {
     struct reader reader;
-    struct line_writer *writer = begin(&reader);
+    struct line_writer *writer = open_writer(&reader);
     static const char large[LINE_WRITER_BYTES_MAX / 2];
     ck_assert(line_writer_put(writer, "a\n", 2));
-    ck_assert_int_eq(sem_wait(&reader.asks), 0); /* From here on it takes nothing else. */
+    ck_assert_int_eq(sem_wait(&reader.offered), 0); /* The thread is now blocked on that line. */
     ck_assert(line_writer_put(writer, large, sizeof large));
     ck_assert(!line_writer_put(writer, large, sizeof large));
-    ck_assert(!line_writer_put(writer, "b\n", 2)); /* There would be room: but then the count stood elsewhere. */
+    ck_assert(!line_writer_put(writer, "b\n", 2)); /* It would fit, but the gap must be contiguous. */
     ck_assert(!line_writer_drain(writer, 1));
-    let_take(&reader, 2);
+    allow_lines(&reader, 2);
     ck_assert(line_writer_drain(writer, 10000));
-    let_take(&reader, 1);
+    allow_lines(&reader, 1);
     ck_assert(line_writer_put(writer, "c\n", 2));
     line_writer_close(writer);
     ck_assert_str_eq(reader.text, "a\n(2 lost)c\n");
 }
 END_TEST
 
-START_TEST(what_could_not_be_written_is_told_before_the_next_line_that_is) {
+START_TEST(failed_writes_are_reported_before_the_next_line) {
     struct reader reader;
-    struct line_writer *writer = begin(&reader);
+    struct line_writer *writer = open_writer(&reader);
     reader.fails = true;
-    let_take(&reader, 2);
+    allow_lines(&reader, 2);
     line_writer_put(writer, "a\n", 2);
     line_writer_put(writer, "b\n", 2);
     ck_assert(line_writer_drain(writer, 10000));
     reader.fails = false;
-    let_take(&reader, 1);
+    allow_lines(&reader, 1);
     line_writer_put(writer, "c\n", 2);
     line_writer_close(writer);
     ck_assert_str_eq(reader.text, "(2 lost)c\n");
 }
 END_TEST
 
-START_TEST(who_never_takes_a_line_is_left_behind) {
+START_TEST(close_abandons_a_stalled_sink) {
     static struct reader reader; /* Outlives the owner. */
-    struct line_writer *writer = begin(&reader);
+    struct line_writer *writer = open_writer(&reader);
     line_writer_put(writer, "a\n", 2);
     line_writer_close(writer);
     ck_assert_int_ne(sem_trywait(&reader.released), 0);
-    let_take(&reader, 1);
+    allow_lines(&reader, 1);
     sem_wait(&reader.released);
 }
 END_TEST
 
-START_TEST(diagnostics_go_on_while_their_reader_stands_still) {
+START_TEST(diagnostics_do_not_block_on_a_stalled_reader) {
     int ends[2];
     char bytes[8192];
     ck_assert_int_eq(pipe(ends), 0);
@@ -139,12 +139,12 @@ START_TEST(diagnostics_go_on_while_their_reader_stands_still) {
         diagnostics_write(&diagnostics, DIAGNOSTICS_INFO, "raft", "line %d", i);
     }
     ck_assert_int_eq(fcntl(ends[0], F_SETFL, O_NONBLOCK), 0);
-    bool told = false;
+    bool reported = false;
     ssize_t size = 0;
-    while (!told) {
+    while (!reported) {
         size = read(ends[0], bytes, sizeof bytes - 1);
         bytes[size > 0 ? size : 0] = '\0';
-        told = strstr(bytes, "warning diagnostics ") != NULL && strstr(bytes, " lines are missing here") != NULL;
+        reported = strstr(bytes, "warning diagnostics ") != NULL && strstr(bytes, " lines are missing here") != NULL;
     }
     diagnostics_close(&diagnostics);
     close(ends[0]);
@@ -153,11 +153,11 @@ START_TEST(diagnostics_go_on_while_their_reader_stands_still) {
 END_TEST
 
 static void add_tests(TCase *tcase) {
-    tcase_add_test(tcase, lines_come_in_order_and_those_left_at_the_end_too);
-    tcase_add_test(tcase, nobody_waits_and_what_found_no_room_is_counted_where_it_is_missing);
-    tcase_add_test(tcase, what_could_not_be_written_is_told_before_the_next_line_that_is);
-    tcase_add_test(tcase, who_never_takes_a_line_is_left_behind);
-    tcase_add_test(tcase, diagnostics_go_on_while_their_reader_stands_still);
+    tcase_add_test(tcase, lines_are_written_in_order_and_flushed_on_close);
+    tcase_add_test(tcase, full_queue_drops_lines_and_reports_them_at_the_gap);
+    tcase_add_test(tcase, failed_writes_are_reported_before_the_next_line);
+    tcase_add_test(tcase, close_abandons_a_stalled_sink);
+    tcase_add_test(tcase, diagnostics_do_not_block_on_a_stalled_reader);
 }
 
 CHECK_MAIN(add_tests)

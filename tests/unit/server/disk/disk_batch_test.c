@@ -7,11 +7,11 @@
 
 enum { STEPS_MAX = 256, ENTRY_BYTES = 100000 };
 
-/* Stands in for the real one, and keeps what it was given. */
+/* A fake store that records its writes. */
 struct storage {
     struct storage_write steps[STEPS_MAX];
     size_t count;
-    unsigned told;
+    unsigned step_reports;
     bool slow;
 };
 
@@ -26,17 +26,17 @@ enum storage_error storage_write(struct storage *storage, const struct storage_w
     return STORAGE_OK;
 }
 
-static void stepped(void *context) {
+static void on_step(void *context) {
     struct storage *storage = context;
-    storage->told++;
+    storage->step_reports++;
 }
 
-static struct disk_batches begin(struct storage *storage, uint32_t step_ms) {
+static struct disk_batches make_batches(struct storage *storage, uint32_t step_ms) {
     *storage = (struct storage){.count = 0};
     return (struct disk_batches){.storage = storage,
                                  .step_ms = step_ms,
                                  .step_bytes = DISK_BATCH_BYTES_FIRST,
-                                 .stepped = stepped,
+                                 .on_step = on_step,
                                  .context = storage};
 }
 
@@ -49,23 +49,23 @@ static struct disk_write make_write(struct raft_entry *entries, raft_index first
     return write;
 }
 
-static void put(struct disk_batches *batches, const struct disk_write *first, size_t length) {
+static void write_batch(struct disk_batches *batches, const struct disk_write *first, size_t length) {
     struct storage_message message;
     ck_assert_int_eq(disk_batch_write(batches, first, length, &message), STORAGE_OK);
 }
 
-START_TEST(a_large_write_goes_in_steps_that_are_each_a_store_that_could_have_been) {
+START_TEST(large_write_is_split_into_consistent_steps) {
     struct storage storage;
-    struct disk_batches batches = begin(&storage, UINT32_MAX);
+    struct disk_batches batches = make_batches(&storage, UINT32_MAX);
     struct raft_entry entries[100];
     struct disk_write write = make_write(entries, 11, 100);
     write.write.truncate_from = 11;
     write.write.compact_through = 60;
     write.write.commit_index = 90;
     write.write.hard_state_changed = write.write.snapshot_changed = true;
-    put(&batches, &write, 1);
+    write_batch(&batches, &write, 1);
     ck_assert_uint_gt(storage.count, 2);
-    ck_assert_uint_eq(storage.told, storage.count - 1);
+    ck_assert_uint_eq(storage.step_reports, storage.count - 1);
     raft_index next = 11;
     for (size_t i = 0; i < storage.count; i++) {
         const struct storage_write *step = &storage.steps[i];
@@ -84,12 +84,12 @@ END_TEST
 
 START_TEST(a_snapshot_that_replaces_the_log_comes_with_the_first_step) {
     struct storage storage;
-    struct disk_batches batches = begin(&storage, UINT32_MAX);
+    struct disk_batches batches = make_batches(&storage, UINT32_MAX);
     struct raft_entry entries[100];
     struct disk_write write = make_write(entries, 11, 100);
     write.write.replaced_by = write.write.snapshot.id = (struct raft_entry_id){10, 2};
     write.write.snapshot_changed = true;
-    put(&batches, &write, 1);
+    write_batch(&batches, &write, 1);
     ck_assert_uint_gt(storage.count, 1);
     for (size_t i = 0; i < storage.count; i++) {
         ck_assert(storage.steps[i].snapshot_changed == (i == 0));
@@ -100,30 +100,30 @@ END_TEST
 
 START_TEST(steps_grow_on_a_quick_disk_and_shrink_on_a_slow_one) {
     struct storage storage;
-    struct disk_batches batches = begin(&storage, UINT32_MAX);
+    struct disk_batches batches = make_batches(&storage, UINT32_MAX);
     struct raft_entry entries[200];
     struct disk_write write = make_write(entries, 1, 200);
-    put(&batches, &write, 1);
+    write_batch(&batches, &write, 1);
     ck_assert_uint_eq(batches.step_bytes, DISK_BATCH_BYTES_MAX);
     batches.step_ms = 1;
     storage.slow = true;
     for (int i = 0; i < 8; i++) {
         storage.count = 0;
-        put(&batches, &write, 1);
+        write_batch(&batches, &write, 1);
     }
     ck_assert_uint_eq(batches.step_bytes, DISK_BATCH_BYTES_MIN);
-    /* A small write tells nothing of how large a step may be. */
+    /* A small write does not change the step size. */
     storage.slow = false;
     batches.step_ms = UINT32_MAX;
     write = make_write(entries, 1, 1);
-    put(&batches, &write, 1);
+    write_batch(&batches, &write, 1);
     ck_assert_uint_eq(batches.step_bytes, DISK_BATCH_BYTES_MIN);
 }
 END_TEST
 
-START_TEST(those_that_waited_are_joined_up_to_one_step) {
+START_TEST(queued_writes_are_merged_up_to_the_step_size) {
     struct storage storage;
-    struct disk_batches batches = begin(&storage, UINT32_MAX);
+    struct disk_batches batches = make_batches(&storage, UINT32_MAX);
     struct raft_entry entries[20];
     struct disk_write writes[20];
     for (size_t i = 0; i < 20; i++) {
@@ -134,12 +134,12 @@ START_TEST(those_that_waited_are_joined_up_to_one_step) {
     }
     size_t length = disk_batch_length(&batches, writes);
     ck_assert_uint_eq(length, DISK_BATCH_BYTES_FIRST / writes[0].bytes);
-    put(&batches, writes, length);
+    write_batch(&batches, writes, length);
     ck_assert_uint_eq(storage.count, 1);
     ck_assert_uint_eq(storage.steps[0].entry_count, length);
     ck_assert_uint_eq(storage.steps[0].commit_index, length - 1);
     ck_assert(storage.steps[0].share_records);
-    /* A large one stands alone, and what cuts the log begins a batch. */
+    /* A large write is not merged, and a truncation starts a new batch. */
     writes[1].bytes = DISK_BATCH_BYTES_MAX;
     ck_assert_uint_eq(disk_batch_length(&batches, writes), 1);
     ck_assert_uint_eq(disk_batch_length(&batches, &writes[1]), 1);
@@ -149,10 +149,10 @@ START_TEST(those_that_waited_are_joined_up_to_one_step) {
 END_TEST
 
 static void add_tests(TCase *tcase) {
-    tcase_add_test(tcase, a_large_write_goes_in_steps_that_are_each_a_store_that_could_have_been);
+    tcase_add_test(tcase, large_write_is_split_into_consistent_steps);
     tcase_add_test(tcase, a_snapshot_that_replaces_the_log_comes_with_the_first_step);
     tcase_add_test(tcase, steps_grow_on_a_quick_disk_and_shrink_on_a_slow_one);
-    tcase_add_test(tcase, those_that_waited_are_joined_up_to_one_step);
+    tcase_add_test(tcase, queued_writes_are_merged_up_to_the_step_size);
 }
 
 CHECK_MAIN(add_tests)

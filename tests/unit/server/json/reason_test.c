@@ -13,13 +13,13 @@ static void assert_reason(const char *text, const char *expected) {
     ck_assert(expected[0] != '\0' || json_reason(text, strlen(text), offset)[0] == '\0');
 }
 
-START_TEST(what_people_do_not_see_is_told) {
-    assert_reason("\"K\xF6ln\"", "not UTF-8"); /* Windows-1252, */
+START_TEST(reason_explains_hard_to_see_errors) {
+    assert_reason("\"K\xF6ln\"", "not UTF-8"); /* Windows-1252. */
     assert_reason("\"st\xE4"
                   "dte\"",
-                  "not UTF-8");                     /* where it could have begun a character, */
-    assert_reason("\"\xC3\xA4\xE4\"", "not UTF-8"); /* behind a good one, */
-    assert_reason("\"\xE2\x82", "not UTF-8");       /* and one that was cut off. */
+                  "not UTF-8");                     /* A byte that could start a character. */
+    assert_reason("\"\xC3\xA4\xE4\"", "not UTF-8"); /* After a valid character. */
+    assert_reason("\"\xE2\x82", "not UTF-8");       /* A truncated character. */
     assert_reason("{\"a\":1", "");
     assert_reason("", "");
     assert_reason("{'a':1}", "single quote");
@@ -38,7 +38,7 @@ START_TEST(what_people_do_not_see_is_told) {
 END_TEST
 
 static void add_tests(TCase *tcase) {
-    tcase_add_test(tcase, what_people_do_not_see_is_told);
+    tcase_add_test(tcase, reason_explains_hard_to_see_errors);
 }
 
 CHECK_MAIN(add_tests)

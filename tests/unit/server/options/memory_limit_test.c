@@ -8,19 +8,19 @@
 
 static char root[64];
 
-static void begin(void) {
+static void make_root(void) {
     snprintf(root, sizeof root, "/tmp/raftd-memory-limit-XXXXXX");
     ck_assert_ptr_nonnull(mkdtemp(root));
 }
 
-static void end(void) {
+static void remove_root(void) {
     char command[128];
     snprintf(command, sizeof command, "rm -rf %s", root);
     ck_assert_int_eq(system(command), 0);
 }
 
-/* Writes a file below the root, and the folders that it is in. */
-static void put(const char *path, const char *text) {
+/* Writes a file below the root, and creates its directories. */
+static void write_file(const char *path, const char *text) {
     char command[512];
     snprintf(command, sizeof command, "mkdir -p $(dirname %s%s) && printf '%s' >%s%s", root, path, text, root, path);
     ck_assert_int_eq(system(command), 0);
@@ -28,34 +28,34 @@ static void put(const char *path, const char *text) {
 
 START_TEST(without_a_group_there_is_no_limit) {
     ck_assert_uint_eq(memory_limit_bytes(root), UINT64_MAX);
-    put("/proc/self/cgroup", "0::/\\n");
-    put("/sys/fs/cgroup/memory.max", "max\\n");
+    write_file("/proc/self/cgroup", "0::/\\n");
+    write_file("/sys/fs/cgroup/memory.max", "max\\n");
     ck_assert_uint_eq(memory_limit_bytes(root), UINT64_MAX);
 }
 END_TEST
 
-START_TEST(the_least_of_the_group_and_those_above_counts) {
-    put("/proc/self/cgroup", "0::/system.slice/raftd.service\\n");
-    put("/sys/fs/cgroup/system.slice/raftd.service/memory.max", "1000\\n");
+START_TEST(lowest_limit_of_group_and_ancestors_applies) {
+    write_file("/proc/self/cgroup", "0::/system.slice/raftd.service\\n");
+    write_file("/sys/fs/cgroup/system.slice/raftd.service/memory.max", "1000\\n");
     ck_assert_uint_eq(memory_limit_bytes(root), 1000);
-    put("/sys/fs/cgroup/system.slice/memory.max", "500\\n");
+    write_file("/sys/fs/cgroup/system.slice/memory.max", "500\\n");
     ck_assert_uint_eq(memory_limit_bytes(root), 500);
 }
 END_TEST
 
 START_TEST(a_container_sees_its_own_group_as_the_root) {
-    put("/proc/self/cgroup", "5:cpu:/docker/1\\n4:memory:/docker/1\\n");
-    put("/sys/fs/cgroup/memory/memory.limit_in_bytes", "67108864\\n");
+    write_file("/proc/self/cgroup", "5:cpu:/docker/1\\n4:memory:/docker/1\\n");
+    write_file("/sys/fs/cgroup/memory/memory.limit_in_bytes", "67108864\\n");
     ck_assert_uint_eq(memory_limit_bytes(root), 67108864);
-    put("/sys/fs/cgroup/memory/memory.limit_in_bytes", "9223372036854771712\\n");
+    write_file("/sys/fs/cgroup/memory/memory.limit_in_bytes", "9223372036854771712\\n");
     ck_assert_uint_eq(memory_limit_bytes(root), UINT64_MAX);
 }
 END_TEST
 
 static void add_tests(TCase *tcase) {
-    tcase_add_checked_fixture(tcase, begin, end);
+    tcase_add_checked_fixture(tcase, make_root, remove_root);
     tcase_add_test(tcase, without_a_group_there_is_no_limit);
-    tcase_add_test(tcase, the_least_of_the_group_and_those_above_counts);
+    tcase_add_test(tcase, lowest_limit_of_group_and_ancestors_applies);
     tcase_add_test(tcase, a_container_sees_its_own_group_as_the_root);
 }
 

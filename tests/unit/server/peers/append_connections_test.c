@@ -1,4 +1,4 @@
-/* One side of a pair of sockets is a connection, the other one the node that answers. */
+/* Tests over a socket pair: one end is the connection, and the test plays the responding node on the other. */
 #include "server/peers/append_connections.h"
 #include "tests/support/check_main.h"
 
@@ -9,27 +9,27 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#define SITE   "http://node2:8001"
-#define ANSWER "HTTP/1.1 200 OK\r\nContent-Length: 9\r\n\r\n{\"term\":7"
+#define ORIGIN   "http://node2:8001"
+#define RESPONSE "HTTP/1.1 200 OK\r\nContent-Length: 9\r\n\r\n{\"term\":7"
 
-enum { ANSWER_MAX = 100 };
+enum { RESPONSE_MAX = 100 };
 
 struct wire {
     struct append_connections connections;
-    int far; /* The node's side. */
-    size_t answered, timed_out, broke;
+    int peer_socket; /* The node's side. */
+    size_t responded, timed_out, broke;
     unsigned status;
-    char answer[ANSWER_MAX + 1];
+    char response[RESPONSE_MAX + 1];
     uint64_t token;
 };
 
-static void on_answer(void *context, const struct peers_post *post, unsigned status, char *answer, size_t size) {
+static void on_response(void *context, const struct peers_post *post, unsigned status, char *response, size_t size) {
     struct wire *wire = context;
-    wire->answered++;
+    wire->responded++;
     wire->status = status;
     wire->token = post->token;
-    snprintf(wire->answer, sizeof wire->answer, "%.*s", (int)size, answer);
-    free(answer);
+    snprintf(wire->response, sizeof wire->response, "%.*s", (int)size, response);
+    free(response);
 }
 
 static void on_timeout(void *context, const struct peers_post *post) {
@@ -38,7 +38,7 @@ static void on_timeout(void *context, const struct peers_post *post) {
     wire->token = post->token;
 }
 
-static void on_break(void *context, const struct peers_post *post) {
+static void on_broken(void *context, const struct peers_post *post) {
     struct wire *wire = context;
     wire->broke++;
     wire->token = post->token;
@@ -46,17 +46,17 @@ static void on_break(void *context, const struct peers_post *post) {
 }
 
 static void start(struct wire *wire) {
-    *wire = (struct wire){.connections = {.answer_bytes_max = ANSWER_MAX}};
+    *wire = (struct wire){.connections = {.response_bytes_max = RESPONSE_MAX}};
     int ends[2];
     ck_assert_int_eq(socketpair(AF_UNIX, SOCK_STREAM, 0, ends), 0);
-    wire->far = ends[1];
-    ck_assert(append_connections_wanted(&wire->connections, SITE "/x"));
-    append_connections_add(&wire->connections, SITE "/x", ends[0]);
+    wire->peer_socket = ends[1];
+    ck_assert(append_connections_wanted(&wire->connections, ORIGIN "/x"));
+    append_connections_add(&wire->connections, ORIGIN "/x", ends[0]);
 }
 
 static void stop(struct wire *wire) {
     append_connections_clear(&wire->connections);
-    close(wire->far);
+    close(wire->peer_socket);
 }
 
 static bool post(struct wire *wire, const char *url, const char *body, size_t size, uint32_t timeout_ms) {
@@ -69,7 +69,7 @@ static bool post(struct wire *wire, const char *url, const char *body, size_t si
     return sent;
 }
 
-/* One turn of the loop; `wait_ms` is the most that it waits. */
+/* Runs one turn of the event loop, waiting at most `wait_ms`. */
 static void turn(struct wire *wire, int wait_ms) {
     struct curl_waitfd waits[8];
     unsigned count = append_connections_prepare(&wire->connections, waits, &wait_ms);
@@ -80,36 +80,36 @@ static void turn(struct wire *wire, int wait_ms) {
                                                (waits[i].events & CURL_WAIT_POLLOUT ? POLLOUT : 0))};
         waits[i].revents = (short)(poll(&one, 1, wait_ms) > 0);
     }
-    append_connections_waited(&wire->connections, waits);
-    const struct append_connections_ends ends = {
-        .context = wire, .answered = on_answer, .timed_out = on_timeout, .broke = on_break};
-    append_connections_run(&wire->connections, &ends);
+    append_connections_mark_ready(&wire->connections, waits);
+    const struct append_connections_callbacks callbacks = {
+        .context = wire, .on_response = on_response, .on_timeout = on_timeout, .on_broken = on_broken};
+    append_connections_run(&wire->connections, &callbacks);
 }
 
-static void answer(struct wire *wire, const char *text, size_t size) {
-    ck_assert_int_eq(send(wire->far, text, size, MSG_NOSIGNAL), (ssize_t)size);
+static void send_response(struct wire *wire, const char *text, size_t size) {
+    ck_assert_int_eq(send(wire->peer_socket, text, size, MSG_NOSIGNAL), (ssize_t)size);
 }
 
-START_TEST(a_request_leaves_at_once_and_its_answer_is_told) {
+START_TEST(request_is_sent_at_once_and_response_is_reported) {
     struct wire wire;
     start(&wire);
-    ck_assert(post(&wire, SITE "/raft/v1/append_entries?x=1", "{}", 2, 10000));
+    ck_assert(post(&wire, ORIGIN "/raft/v1/append_entries?x=1", "{}", 2, 10000));
     char request[1000] = "";
-    ck_assert_int_gt(recv(wire.far, request, sizeof request - 1, 0), 0);
+    ck_assert_int_gt(recv(wire.peer_socket, request, sizeof request - 1, 0), 0);
     ck_assert_str_eq(request,
                      "POST /raft/v1/append_entries?x=1 HTTP/1.1\r\nHost: node2:8001\r\nContent-Type: application/json\r\n"
                      "Content-Length: 2\r\nAuthorization: Bearer secret\r\n\r\n{}");
-    ck_assert_msg(!post(&wire, SITE "/", "{}", 2, 10000), "the connection is busy");
-    /* Byte by byte, it is told once, and when it is whole. */
-    for (size_t i = 0; i < strlen(ANSWER); i++) {
-        answer(&wire, &ANSWER[i], 1);
+    ck_assert_msg(!post(&wire, ORIGIN "/", "{}", 2, 10000), "the connection is busy");
+    /* The response arrives byte by byte, and is reported once, when it is complete. */
+    for (size_t i = 0; i < strlen(RESPONSE); i++) {
+        send_response(&wire, &RESPONSE[i], 1);
         turn(&wire, 10000);
-        ck_assert_uint_eq(wire.answered, i == strlen(ANSWER) - 1 ? 1 : 0);
+        ck_assert_uint_eq(wire.responded, i == strlen(RESPONSE) - 1 ? 1 : 0);
     }
     ck_assert_uint_eq(wire.status, 200);
     ck_assert_uint_eq(wire.token, 5);
-    ck_assert_str_eq(wire.answer, "{\"term\":7");
-    ck_assert_msg(post(&wire, SITE "/", "{}", 2, 10000), "the connection is free");
+    ck_assert_str_eq(wire.response, "{\"term\":7");
+    ck_assert_msg(post(&wire, ORIGIN "/", "{}", 2, 10000), "the connection is free");
     stop(&wire);
 }
 END_TEST
@@ -119,12 +119,12 @@ START_TEST(a_connection_serves_one_node) {
     start(&wire);
     ck_assert(!post(&wire, "http://node2:80/", "{}", 2, 10000));
     ck_assert(!post(&wire, "http://node2:80011/", "{}", 2, 10000));
-    ck_assert(post(&wire, SITE "/", "{}", 2, 10000));
+    ck_assert(post(&wire, ORIGIN "/", "{}", 2, 10000));
     stop(&wire);
 }
 END_TEST
 
-START_TEST(what_the_socket_does_not_take_at_once_follows) {
+START_TEST(partial_send_is_continued) {
     enum { SIZE = 3000000 };
     struct wire wire;
     start(&wire);
@@ -134,96 +134,96 @@ START_TEST(what_the_socket_does_not_take_at_once_follows) {
     for (size_t i = 0; i < SIZE; i++) {
         body[i] = (char)('a' + i % 23);
     }
-    ck_assert(post(&wire, SITE "/", body, SIZE, 30000));
+    ck_assert(post(&wire, ORIGIN "/", body, SIZE, 30000));
     size_t size = 0;
     while (size < SIZE + 1 || memcmp(read + size - SIZE, body, SIZE) != 0) {
-        ssize_t got = recv(wire.far, read + size, SIZE + 1000 - size, 0);
+        ssize_t got = recv(wire.peer_socket, read + size, SIZE + 1000 - size, 0);
         ck_assert_int_gt(got, 0);
         size += (size_t)got;
         turn(&wire, 0);
     }
-    answer(&wire, ANSWER, strlen(ANSWER));
+    send_response(&wire, RESPONSE, strlen(RESPONSE));
     turn(&wire, 10000);
-    ck_assert_uint_eq(wire.answered, 1);
+    ck_assert_uint_eq(wire.responded, 1);
     free(body);
     free(read);
     stop(&wire);
 }
 END_TEST
 
-START_TEST(a_connection_that_ends_gives_the_message_back) {
+START_TEST(broken_connection_returns_the_message) {
     struct wire wire;
     start(&wire);
-    ck_assert(post(&wire, SITE "/", "{}", 2, 10000));
-    answer(&wire, ANSWER, strlen(ANSWER) - 1);
-    close(wire.far);
+    ck_assert(post(&wire, ORIGIN "/", "{}", 2, 10000));
+    send_response(&wire, RESPONSE, strlen(RESPONSE) - 1);
+    close(wire.peer_socket);
     turn(&wire, 10000);
     turn(&wire, 10000);
     ck_assert_uint_eq(wire.broke, 1);
     ck_assert_uint_eq(wire.token, 5);
-    /* And another one may be made. */
-    ck_assert(!post(&wire, SITE "/", "{}", 2, 10000));
-    ck_assert(append_connections_wanted(&wire.connections, SITE "/"));
+    /* A new connection is wanted. */
+    ck_assert(!post(&wire, ORIGIN "/", "{}", 2, 10000));
+    ck_assert(append_connections_wanted(&wire.connections, ORIGIN "/"));
     ck_assert_uint_eq(wire.connections.count, 0);
-    wire.far = -1;
+    wire.peer_socket = -1;
     stop(&wire);
 }
 END_TEST
 
-START_TEST(where_answers_are_foreign_there_are_no_more_connections) {
-    static const char *const answers[] = {"HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n0\r\n\r\n",
-                                          "HTTP/1.1 200 OK\r\nContent-Length: 101\r\n\r\n", ANSWER "}}}",
-                                          "SSH-2.0-x\r\n\r\n"};
-    for (size_t i = 0; i < sizeof answers / sizeof answers[0]; i++) {
+START_TEST(unsupported_response_disables_connections_to_that_node) {
+    static const char *const responses[] = {"HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n0\r\n\r\n",
+                                            "HTTP/1.1 200 OK\r\nContent-Length: 101\r\n\r\n", RESPONSE "}}}",
+                                            "SSH-2.0-x\r\n\r\n"};
+    for (size_t i = 0; i < sizeof responses / sizeof responses[0]; i++) {
         struct wire wire;
         start(&wire);
-        ck_assert(post(&wire, SITE "/", "{}", 2, 10000));
-        answer(&wire, answers[i], strlen(answers[i]));
+        ck_assert(post(&wire, ORIGIN "/", "{}", 2, 10000));
+        send_response(&wire, responses[i], strlen(responses[i]));
         turn(&wire, 10000);
-        ck_assert_msg(wire.broke == 1 && wire.answered == 0, "%s", answers[i]);
-        ck_assert(!append_connections_wanted(&wire.connections, SITE "/"));
+        ck_assert_msg(wire.broke == 1 && wire.responded == 0, "%s", responses[i]);
+        ck_assert(!append_connections_wanted(&wire.connections, ORIGIN "/"));
         ck_assert(append_connections_wanted(&wire.connections, "http://node3:8001/"));
         stop(&wire);
     }
 }
 END_TEST
 
-START_TEST(an_answer_that_ends_the_connection_counts) {
+START_TEST(response_with_connection_close_is_reported) {
     static const char last[] = "HTTP/1.1 503 Service Unavailable\r\nConnection: close\r\nContent-Length: 2\r\n\r\n{}";
     struct wire wire;
     start(&wire);
-    ck_assert(post(&wire, SITE "/", "{}", 2, 10000));
-    answer(&wire, last, strlen(last));
+    ck_assert(post(&wire, ORIGIN "/", "{}", 2, 10000));
+    send_response(&wire, last, strlen(last));
     turn(&wire, 10000);
-    ck_assert_uint_eq(wire.answered, 1);
+    ck_assert_uint_eq(wire.responded, 1);
     ck_assert_uint_eq(wire.status, 503);
-    ck_assert(!post(&wire, SITE "/", "{}", 2, 10000));
+    ck_assert(!post(&wire, ORIGIN "/", "{}", 2, 10000));
     stop(&wire);
 }
 END_TEST
 
-START_TEST(an_answer_that_does_not_come_is_told_in_time) {
+START_TEST(missing_response_times_out) {
     struct wire wire;
     start(&wire);
-    ck_assert(post(&wire, SITE "/", "{}", 2, 20));
+    ck_assert(post(&wire, ORIGIN "/", "{}", 2, 20));
     while (wire.timed_out == 0) {
         turn(&wire, 10000);
     }
     ck_assert_uint_eq(wire.token, 5);
     ck_assert_uint_eq(wire.broke, 0);
-    ck_assert_msg(!post(&wire, SITE "/", "{}", 2, 20), "a late answer would be taken for the next one's");
+    ck_assert_msg(!post(&wire, ORIGIN "/", "{}", 2, 20), "a late answer would be taken for the next one's");
     stop(&wire);
 }
 END_TEST
 
 static void add_tests(TCase *tcase) {
-    tcase_add_test(tcase, a_request_leaves_at_once_and_its_answer_is_told);
+    tcase_add_test(tcase, request_is_sent_at_once_and_response_is_reported);
     tcase_add_test(tcase, a_connection_serves_one_node);
-    tcase_add_test(tcase, what_the_socket_does_not_take_at_once_follows);
-    tcase_add_test(tcase, a_connection_that_ends_gives_the_message_back);
-    tcase_add_test(tcase, where_answers_are_foreign_there_are_no_more_connections);
-    tcase_add_test(tcase, an_answer_that_ends_the_connection_counts);
-    tcase_add_test(tcase, an_answer_that_does_not_come_is_told_in_time);
+    tcase_add_test(tcase, partial_send_is_continued);
+    tcase_add_test(tcase, broken_connection_returns_the_message);
+    tcase_add_test(tcase, unsupported_response_disables_connections_to_that_node);
+    tcase_add_test(tcase, response_with_connection_close_is_reported);
+    tcase_add_test(tcase, missing_response_times_out);
 }
 
 CHECK_MAIN(add_tests)

@@ -1,4 +1,4 @@
-/* What all messages share. */
+/* Tests the parts that all messages share. */
 #include "server/peers/message_parts.h"
 #include "server/base/memory.h"
 #include "tests/support/check_main.h"
@@ -31,9 +31,9 @@ START_TEST(an_empty_text_is_left_out) {
 }
 END_TEST
 
-/* What is traced in a request travels in its query string, and nothing in there harms. */
+/* Parses a query string. Returns the number of traced indexes. */
 static size_t read_query(const char *query, struct message_request *out_request) {
-    /* A copy that ends where the query does, so that a sanitizer sees a byte read too much. */
+    /* An exact-size copy, so that a sanitizer detects a read past the end. */
     char *copy = memory_copy(query, strlen(query));
     memset(out_request, 0xA5, sizeof *out_request);
     message_traced_read(copy, strlen(query), out_request);
@@ -41,7 +41,7 @@ static size_t read_query(const char *query, struct message_request *out_request)
     return out_request->traced_count;
 }
 
-START_TEST(what_is_written_is_read_again) {
+START_TEST(traced_indexes_round_trip) {
     struct message_request sent = {.traced_count = MESSAGE_TRACED_MAX};
     struct message_request got;
     char query[MESSAGE_TRACED_SIZE];
@@ -58,7 +58,7 @@ START_TEST(what_is_written_is_read_again) {
 }
 END_TEST
 
-START_TEST(what_is_malformed_traces_nothing) {
+START_TEST(malformed_query_traces_nothing) {
     static const char *const queries[] = {
         "", "traced", "traced=", "traced=x", "traced=1,x", "trace=1", "traced=99999999999999999999"};
     struct message_request got;
@@ -72,8 +72,8 @@ END_TEST
 static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, a_kind_has_the_name_of_its_path);
     tcase_add_test(tcase, an_empty_text_is_left_out);
-    tcase_add_test(tcase, what_is_written_is_read_again);
-    tcase_add_test(tcase, what_is_malformed_traces_nothing);
+    tcase_add_test(tcase, traced_indexes_round_trip);
+    tcase_add_test(tcase, malformed_query_traces_nothing);
 }
 
 CHECK_MAIN(add_tests)

@@ -5,34 +5,34 @@
 
 #define OURS "HTTP/1.1 200 OK\r\nDate: Tue, 22 Dec 2026 08:00:00 GMT\r\nContent-Type: application/json\r\n"
 
-START_TEST(an_answer_of_a_node_is_read) {
+START_TEST(response_of_a_node_is_parsed) {
     const char *text = OURS "content-length:  12\r\n\r\n{\"term\":7}\r\n";
-    struct answer_head head;
-    ck_assert_int_eq(answer_head_read(text, strlen(text), &head), ANSWER_HEAD_WHOLE);
+    struct response_head head;
+    ck_assert_int_eq(response_head_parse(text, strlen(text), &head), RESPONSE_HEAD_COMPLETE);
     ck_assert_uint_eq(head.status, 200);
     ck_assert_uint_eq(head.body_size, 12);
     ck_assert_uint_eq(head.size, strlen(text) - 12);
     ck_assert(!head.closes);
-    /* Every beginning of it is one. */
+    /* Every prefix of the head is incomplete. */
     for (size_t size = 0; size < head.size; size++) {
-        ck_assert_int_eq(answer_head_read(text, size, &head), ANSWER_HEAD_INCOMPLETE);
+        ck_assert_int_eq(response_head_parse(text, size, &head), RESPONSE_HEAD_INCOMPLETE);
     }
 }
 END_TEST
 
-START_TEST(an_answer_says_whether_the_connection_ends) {
-    struct answer_head head;
+START_TEST(connection_header_sets_closes) {
+    struct response_head head;
     const char *text = OURS "Connection: close\r\nContent-Length: 0\r\n\r\n";
-    ck_assert_int_eq(answer_head_read(text, strlen(text), &head), ANSWER_HEAD_WHOLE);
+    ck_assert_int_eq(response_head_parse(text, strlen(text), &head), RESPONSE_HEAD_COMPLETE);
     ck_assert(head.closes);
     text = "HTTP/1.1 503 Service Unavailable\r\nConnection: Keep-Alive\r\nContent-Length: 0\r\n\r\n";
-    ck_assert_int_eq(answer_head_read(text, strlen(text), &head), ANSWER_HEAD_WHOLE);
+    ck_assert_int_eq(response_head_parse(text, strlen(text), &head), RESPONSE_HEAD_COMPLETE);
     ck_assert_uint_eq(head.status, 503);
     ck_assert(!head.closes);
 }
 END_TEST
 
-START_TEST(all_else_is_left_to_libcurl) {
+START_TEST(other_responses_are_left_to_libcurl) {
     static const char *const others[] = {
         OURS "\r\n",
         OURS "Transfer-Encoding: chunked\r\n\r\n",
@@ -51,21 +51,21 @@ START_TEST(all_else_is_left_to_libcurl) {
         "{}\r\n\r\n",
     };
     for (size_t i = 0; i < sizeof others / sizeof others[0]; i++) {
-        struct answer_head head;
-        ck_assert_msg(answer_head_read(others[i], strlen(others[i]), &head) == ANSWER_HEAD_OTHER, "%s", others[i]);
+        struct response_head head;
+        ck_assert_msg(response_head_parse(others[i], strlen(others[i]), &head) == RESPONSE_HEAD_OTHER, "%s", others[i]);
     }
-    /* A head that does not end, too. */
+    /* So is a head that never ends. */
     char endless[8192];
     memset(endless, 'x', sizeof endless);
-    struct answer_head head;
-    ck_assert_int_eq(answer_head_read(endless, sizeof endless, &head), ANSWER_HEAD_OTHER);
+    struct response_head head;
+    ck_assert_int_eq(response_head_parse(endless, sizeof endless, &head), RESPONSE_HEAD_OTHER);
 }
 END_TEST
 
 static void add_tests(TCase *tcase) {
-    tcase_add_test(tcase, an_answer_of_a_node_is_read);
-    tcase_add_test(tcase, an_answer_says_whether_the_connection_ends);
-    tcase_add_test(tcase, all_else_is_left_to_libcurl);
+    tcase_add_test(tcase, response_of_a_node_is_parsed);
+    tcase_add_test(tcase, connection_header_sets_closes);
+    tcase_add_test(tcase, other_responses_are_left_to_libcurl);
 }
 
 CHECK_MAIN(add_tests)

@@ -12,7 +12,7 @@ static char *told(const char *answer) {
     char *text;
     size_t size;
     FILE *file = open_memstream(&text, &size);
-    cJSON *value = replied_read(answer, strlen(answer));
+    cJSON *value = response_json_parse(answer, strlen(answer));
     bool well = findings_show(value, file, &healthy);
     cJSON_Delete(value);
     fclose(file);
@@ -58,7 +58,7 @@ END_TEST
 START_TEST(it_can_be_judged_without_a_word) {
     static const char text[] = "{\"healthy\":true,\"findings\":[]}";
     healthy = false;
-    cJSON *value = replied_read(text, sizeof text - 1);
+    cJSON *value = response_json_parse(text, sizeof text - 1);
     ck_assert(findings_show(value, NULL, &healthy));
     cJSON_Delete(value);
     ck_assert(healthy);

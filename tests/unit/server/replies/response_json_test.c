@@ -6,10 +6,10 @@
 #include <string.h>
 
 static cJSON *read_text(const char *text) {
-    return replied_read(text, strlen(text));
+    return response_json_parse(text, strlen(text));
 }
 
-START_TEST(an_answer_is_one_object_and_no_more) {
+START_TEST(body_must_be_exactly_one_object) {
     static const char *const objects[] = {"{}", " {\"a\":[1]}\r\n\t ", "{\"a\":{\"b\":null}}"};
     for (size_t i = 0; i < sizeof objects / sizeof objects[0]; i++) {
         cJSON *value = read_text(objects[i]);
@@ -22,24 +22,24 @@ START_TEST(an_answer_is_one_object_and_no_more) {
     for (size_t i = 0; i < sizeof none / sizeof none[0]; i++) {
         ck_assert_msg(read_text(none[i]) == NULL, "%s", none[i]);
     }
-    ck_assert_ptr_null(replied_read(NULL, 0));
-    ck_assert_ptr_null(replied_read("{}\0", 3));
-    ck_assert_ptr_null(replied_read("{\"a\":1}", 6)); /* The size counts, not what stands behind. */
+    ck_assert_ptr_null(response_json_parse(NULL, 0));
+    ck_assert_ptr_null(response_json_parse("{}\0", 3));
+    ck_assert_ptr_null(response_json_parse("{\"a\":1}", 6)); /* Bytes beyond the size are ignored. */
 }
 END_TEST
 
-/* As a node that has gone mad, or somebody else, might answer. */
-START_TEST(an_answer_without_an_end_or_a_bottom_is_none) {
+/* A faulty node, or another server, might send these. */
+START_TEST(unterminated_or_deeply_nested_body_is_rejected) {
     enum { SIZE = 1 << 20 };
     char *text = malloc(SIZE);
     memset(text, '[', SIZE);
     memcpy(text, "{\"a\":", 5);
-    ck_assert_ptr_null(replied_read(text, SIZE));
+    ck_assert_ptr_null(response_json_parse(text, SIZE));
     memset(text + 5, '"', 1);
-    ck_assert_ptr_null(replied_read(text, SIZE));
+    ck_assert_ptr_null(response_json_parse(text, SIZE));
     memcpy(text + SIZE - 2, "\"}", 2);
-    cJSON *value = replied_read(text, SIZE);
-    ck_assert_uint_eq(strlen(replied_text(value, "a")), SIZE - 8);
+    cJSON *value = response_json_parse(text, SIZE);
+    ck_assert_uint_eq(strlen(response_json_text(value, "a")), SIZE - 8);
     cJSON_Delete(value);
     free(text);
 }
@@ -70,30 +70,30 @@ START_TEST(numbers_are_whole_and_exact) {
     for (size_t i = 0; i < sizeof numbers / sizeof numbers[0]; i++) {
         uint64_t number = 7;
         cJSON *value = read_text(numbers[i].text);
-        ck_assert(replied_number(value, "n", &number));
+        ck_assert(response_json_number(value, "n", &number));
         ck_assert_uint_eq(number, numbers[i].number);
         cJSON_Delete(value);
     }
     for (size_t i = 0; i < sizeof none / sizeof none[0]; i++) {
         uint64_t number = 7;
         cJSON *value = read_text(none[i]);
-        ck_assert_msg(!replied_number(value, "n", &number), "%s", none[i]);
+        ck_assert_msg(!response_json_number(value, "n", &number), "%s", none[i]);
         ck_assert_uint_eq(number, 7);
         cJSON_Delete(value);
     }
 }
 END_TEST
 
-START_TEST(what_is_missing_or_of_another_type_is_not_said) {
+START_TEST(missing_or_mistyped_member_yields_default) {
     cJSON *value = read_text("{\"text\":\"a\\u00e9\",\"true\":true,\"one\":1,\"object\":{},\"array\":[7],\"null\":null}");
     static const char *const names[] = {"text", "true", "one", "object", "array", "null", "missing"};
     for (size_t i = 0; i < sizeof names / sizeof names[0]; i++) {
-        ck_assert_str_eq(replied_text(value, names[i]), i == 0 ? "a\xc3\xa9" : "");
-        ck_assert_int_eq(replied_true(value, names[i]), i == 1);
-        ck_assert_int_eq(replied_object(value, names[i]) != NULL, i == 3);
-        ck_assert_int_eq(replied_array(value, names[i]) != NULL, i == 4);
-        ck_assert_str_eq(replied_text(NULL, names[i]), "");
-        ck_assert(!replied_true(replied_array(value, "array"), names[i]));
+        ck_assert_str_eq(response_json_text(value, names[i]), i == 0 ? "a\xc3\xa9" : "");
+        ck_assert_int_eq(response_json_is_true(value, names[i]), i == 1);
+        ck_assert_int_eq(response_json_object(value, names[i]) != NULL, i == 3);
+        ck_assert_int_eq(response_json_array(value, names[i]) != NULL, i == 4);
+        ck_assert_str_eq(response_json_text(NULL, names[i]), "");
+        ck_assert(!response_json_is_true(response_json_array(value, "array"), names[i]));
     }
     cJSON_Delete(value);
 }
@@ -103,7 +103,7 @@ START_TEST(a_terminal_gets_no_control_characters) {
     char *text;
     size_t size;
     FILE *out = open_memstream(&text, &size);
-    replied_print("a\x1b[2J\r\n\x7f\xc2\x9b|\xc2\xa0\xc3\xa9\xe2\x82\xac\xc2", out);
+    response_json_print("a\x1b[2J\r\n\x7f\xc2\x9b|\xc2\xa0\xc3\xa9\xe2\x82\xac\xc2", out);
     fclose(out);
     ck_assert_str_eq(text, "a [2J    |\xc2\xa0\xc3\xa9\xe2\x82\xac\xc2");
     free(text);
@@ -111,10 +111,10 @@ START_TEST(a_terminal_gets_no_control_characters) {
 END_TEST
 
 static void add_tests(TCase *tcase) {
-    tcase_add_test(tcase, an_answer_is_one_object_and_no_more);
-    tcase_add_test(tcase, an_answer_without_an_end_or_a_bottom_is_none);
+    tcase_add_test(tcase, body_must_be_exactly_one_object);
+    tcase_add_test(tcase, unterminated_or_deeply_nested_body_is_rejected);
     tcase_add_test(tcase, numbers_are_whole_and_exact);
-    tcase_add_test(tcase, what_is_missing_or_of_another_type_is_not_said);
+    tcase_add_test(tcase, missing_or_mistyped_member_yields_default);
     tcase_add_test(tcase, a_terminal_gets_no_control_characters);
 }
 

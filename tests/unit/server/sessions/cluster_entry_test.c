@@ -4,8 +4,8 @@
 
 #include <string.h>
 
-/* They stand in logs: none may ever change. */
-START_TEST(each_entry_has_its_text_and_is_read_from_it) {
+/* These texts are stored in logs, and must never change. */
+START_TEST(each_entry_round_trips_through_its_fixed_text) {
     const struct {
         struct cluster_entry entry;
         const char *text;
@@ -25,7 +25,7 @@ START_TEST(each_entry_has_its_text_and_is_read_from_it) {
 }
 END_TEST
 
-START_TEST(what_is_not_one_of_them_is_a_newer_programs) {
+START_TEST(unknown_text_is_rejected) {
     static const char *const texts[] = {"{\"level\":4}", "{\"level\": 1}", "{\"time\":false}", "null", ""};
     for (size_t i = 0; i < sizeof texts / sizeof *texts; i++) {
         struct cluster_entry read;
@@ -34,7 +34,7 @@ START_TEST(what_is_not_one_of_them_is_a_newer_programs) {
 }
 END_TEST
 
-START_TEST(to_the_consensus_module_they_are_sessions_with_bytes) {
+START_TEST(cluster_entry_is_a_session_entry_with_data) {
     ck_assert(cluster_entry_is(&(struct raft_entry){.type = RAFT_SESSION, .data = "{\"level\":2}", .size = 11}));
     ck_assert(!cluster_entry_is(&(struct raft_entry){.type = RAFT_SESSION, .session = 17}));
     ck_assert(!cluster_entry_is(&(struct raft_entry){.type = RAFT_COMMAND, .data = "{\"level\":1}", .size = 11}));
@@ -42,9 +42,9 @@ START_TEST(to_the_consensus_module_they_are_sessions_with_bytes) {
 END_TEST
 
 static void add_tests(TCase *tcase) {
-    tcase_add_test(tcase, each_entry_has_its_text_and_is_read_from_it);
-    tcase_add_test(tcase, what_is_not_one_of_them_is_a_newer_programs);
-    tcase_add_test(tcase, to_the_consensus_module_they_are_sessions_with_bytes);
+    tcase_add_test(tcase, each_entry_round_trips_through_its_fixed_text);
+    tcase_add_test(tcase, unknown_text_is_rejected);
+    tcase_add_test(tcase, cluster_entry_is_a_session_entry_with_data);
 }
 
 CHECK_MAIN(add_tests)

@@ -47,10 +47,10 @@ START_TEST(where_a_node_has_left_word_it_is_asked_there) {
     fclose(fopen(lock, "w")); /* As a release before this one leaves it. */
     asks(none, variable, "http://127.0.0.1:8001/healthz");
     struct options options = {.data_dir = folder, .listen = {.host = "0.0.0.0", .port = 9001}};
-    local_node_leave_word(&options);
+    local_node_record_url(&options);
     asks(none, variable, "http://127.0.0.1:9001/healthz");
     options = (struct options){.data_dir = folder, .listen = {.host = "::1", .port = 1}, .tls_cert = "node.pem"};
-    local_node_leave_word(&options);
+    local_node_record_url(&options);
     asks(none, variable, "https://[::1]:1/healthz");
     unlink(lock);
     rmdir(folder);

@@ -1,4 +1,4 @@
-/* What is reserved in LevelDB's log, seen from outside: by the files as a killed process would leave them. */
+/* Tests the preallocation of LevelDB's log by reading the files as a killed process would leave them. */
 #include "storage/leveldb/zeros_ahead.h"
 
 #include "storage/leveldb/database.h"
@@ -14,8 +14,8 @@
 #include <sys/mman.h>
 #include <sys/syscall.h>
 
-/* As on 9p without a cache, in containers on laptops: what is open for writing cannot be mapped shared. Everything here has
- * to work there, too. */
+/* Simulates 9p without a cache, as in containers on laptops: a file that is open for writing cannot be mapped shared.
+ * All tests must pass there too. */
 void *mmap(void *address, size_t size, int protection, int flags, int file, off_t offset) {
     if (file >= 0 && (flags & MAP_TYPE) == MAP_SHARED && (fcntl(file, F_GETFL) & O_ACCMODE) == O_RDWR) {
         errno = EINVAL;
@@ -48,7 +48,7 @@ static void close_scene(struct scene *scene) {
 
 static void write_record(struct scene *scene, size_t size) {
     char key[16];
-    char *value = memory_zalloc(size); /* It ends in zeros itself. */
+    char *value = memory_zalloc(size); /* The record itself ends in zeros. */
     snprintf(key, sizeof key, "%08u", ++scene->written);
     leveldb_writebatch_t *batch = leveldb_writebatch_create();
     leveldb_writebatch_put(batch, key, 8, value, size);
@@ -58,7 +58,7 @@ static void write_record(struct scene *scene, size_t size) {
     free(value);
 }
 
-static size_t look(const struct scene *scene, const char *name, struct log_file_verdict *out_verdict) {
+static size_t check_log(const struct scene *scene, const char *name, struct log_file_verdict *out_verdict) {
     char *bytes = NULL;
     size_t size = 0;
     ck_assert(file_read(scene->directory, name, SIZE_MAX, &bytes, &size));
@@ -71,13 +71,13 @@ static void name_newest(const struct scene *scene, char out_name[32]) {
     snprintf(out_name, 32, "%06llu.log", (unsigned long long)directory_newest_log(scene->directory));
 }
 
-static size_t look_at_newest(const struct scene *scene, struct log_file_verdict *out_verdict) {
+static size_t check_newest_log(const struct scene *scene, struct log_file_verdict *out_verdict) {
     char name[32];
     name_newest(scene, name);
-    return look(scene, name, out_verdict);
+    return check_log(scene, name, out_verdict);
 }
 
-/* Another name for the newest log, since LevelDB removes its own when the table is made. */
+/* Hard-links the newest log as "kept", because LevelDB deletes it once the table is written. */
 static void keep_newest(const struct scene *scene) {
     char name[32];
     name_newest(scene, name);
@@ -85,7 +85,7 @@ static void keep_newest(const struct scene *scene) {
     ck_assert_int_eq(linkat(scene->directory, name, scene->directory, "kept", 0), 0);
 }
 
-START_TEST(a_log_has_room_ahead_and_loses_it_when_the_database_is_closed) {
+START_TEST(log_is_preallocated_and_truncated_on_close) {
     struct scene scene;
     struct log_file_verdict verdict;
     open_scene(&scene);
@@ -93,20 +93,20 @@ START_TEST(a_log_has_room_ahead_and_loses_it_when_the_database_is_closed) {
     for (int i = 0; i < 40; i++) {
         write_record(&scene, 1000);
         database_reserve(scene.database);
-        ck_assert_uint_ge(look_at_newest(&scene, &verdict), ZEROS_AHEAD_BYTES);
+        ck_assert_uint_ge(check_newest_log(&scene, &verdict), ZEROS_AHEAD_BYTES);
         ck_assert(verdict.state == LOG_FILE_TORN && verdict.zeros);
         ck_assert_uint_eq(verdict.records, scene.written);
     }
     database_close(scene.database);
     scene.database = NULL;
-    ck_assert_uint_eq(look_at_newest(&scene, &verdict), verdict.whole_bytes);
+    ck_assert_uint_eq(check_newest_log(&scene, &verdict), verdict.whole_bytes);
     ck_assert_int_eq(verdict.state, LOG_FILE_WHOLE);
     ck_assert_uint_eq(verdict.records, 40);
     close_scene(&scene);
 }
 END_TEST
 
-START_TEST(whenever_leveldb_begins_another_log_the_one_before_is_whole) {
+START_TEST(previous_log_is_complete_after_rotation) {
     struct scene scene;
     struct log_file_verdict verdict;
     open_scene(&scene);
@@ -118,7 +118,7 @@ START_TEST(whenever_leveldb_begins_another_log_the_one_before_is_whole) {
         if (directory_newest_log(scene.directory) != newest) {
             newest = directory_newest_log(scene.directory);
             begun++;
-            look(&scene, "kept", &verdict);
+            check_log(&scene, "kept", &verdict);
             ck_assert_int_eq(verdict.state, LOG_FILE_WHOLE);
             ck_assert_uint_gt(verdict.records, 100);
             keep_newest(&scene);
@@ -128,37 +128,37 @@ START_TEST(whenever_leveldb_begins_another_log_the_one_before_is_whole) {
 }
 END_TEST
 
-START_TEST(a_compaction_begins_another_log_too) {
+START_TEST(flush_truncates_the_previous_log) {
     struct scene scene;
     struct log_file_verdict verdict;
     open_scene(&scene);
     keep_newest(&scene);
     write_record(&scene, 100);
     database_reserve(scene.database);
-    ck_assert_uint_ge(look(&scene, "kept", &verdict), ZEROS_AHEAD_BYTES);
+    ck_assert_uint_ge(check_log(&scene, "kept", &verdict), ZEROS_AHEAD_BYTES);
     database_flush(scene.database);
-    ck_assert_uint_lt(look(&scene, "kept", &verdict), 200);
+    ck_assert_uint_lt(check_log(&scene, "kept", &verdict), 200);
     ck_assert_int_eq(verdict.state, LOG_FILE_WHOLE);
     ck_assert_uint_eq(verdict.records, 1);
     close_scene(&scene);
 }
 END_TEST
 
-START_TEST(nothing_is_reserved_for_large_writes) {
+START_TEST(large_writes_are_not_preallocated) {
     struct scene scene;
     struct log_file_verdict verdict;
     open_scene(&scene);
     for (int i = 0; i < 20; i++) {
         write_record(&scene, 4 * ZEROS_AHEAD_WRITE_BYTES);
         database_reserve(scene.database);
-        look_at_newest(&scene, &verdict);
-        ck_assert(verdict.state == LOG_FILE_WHOLE || i < 10); /* Until it is known how large they are. */
+        check_newest_log(&scene, &verdict);
+        ck_assert(verdict.state == LOG_FILE_WHOLE || i < 10); /* The average size needs a few writes. */
     }
     close_scene(&scene);
 }
 END_TEST
 
-START_TEST(a_little_is_reserved_at_a_time) {
+START_TEST(preallocation_is_bounded_and_never_runs_out) {
     struct scene scene;
     struct log_file_verdict verdict;
     open_scene(&scene);
@@ -166,8 +166,8 @@ START_TEST(a_little_is_reserved_at_a_time) {
         database_reserve(scene.database);
         write_record(&scene, 1500);
         if (i % 10 == 0) {
-            size_t size = look_at_newest(&scene, &verdict);
-            ck_assert(verdict.zeros); /* It never ran out. */
+            size_t size = check_newest_log(&scene, &verdict);
+            ck_assert(verdict.zeros); /* The zeros never run out. */
             ck_assert_uint_le(size, verdict.whole_bytes + ZEROS_AHEAD_BYTES + ZEROS_AHEAD_LEFT_BYTES);
         }
     }
@@ -175,7 +175,7 @@ START_TEST(a_little_is_reserved_at_a_time) {
 }
 END_TEST
 
-START_TEST(a_log_that_is_not_as_it_was_written_is_not_cut) {
+START_TEST(corrupt_log_is_not_truncated) {
     struct scene scene;
     char name[32];
     open_scene(&scene);
@@ -190,14 +190,14 @@ START_TEST(a_log_that_is_not_as_it_was_written_is_not_cut) {
     ck_assert(!zeros_ahead_cut(&reserve));
     ck_assert_int_eq(errno, EBADMSG);
     struct log_file_verdict verdict;
-    ck_assert_uint_ge(look_at_newest(&scene, &verdict), ZEROS_AHEAD_BYTES);
-    ck_assert(zeros_ahead_cut(&reserve)); /* Nothing is reserved any more. */
+    ck_assert_uint_ge(check_newest_log(&scene, &verdict), ZEROS_AHEAD_BYTES);
+    ck_assert(zeros_ahead_cut(&reserve)); /* Nothing is preallocated any more. */
     zeros_ahead_close(&reserve);
     close_scene(&scene);
 }
 END_TEST
 
-START_TEST(where_there_is_no_directory_nothing_is_reserved) {
+START_TEST(missing_directory_disables_preallocation) {
     struct zeros_ahead reserve;
     zeros_ahead_open(&reserve, "/nowhere/at/all");
     zeros_ahead_extend(&reserve, 1);
@@ -207,13 +207,13 @@ START_TEST(where_there_is_no_directory_nothing_is_reserved) {
 END_TEST
 
 static void add_tests(TCase *tcase) {
-    tcase_add_test(tcase, a_log_has_room_ahead_and_loses_it_when_the_database_is_closed);
-    tcase_add_test(tcase, whenever_leveldb_begins_another_log_the_one_before_is_whole);
-    tcase_add_test(tcase, a_compaction_begins_another_log_too);
-    tcase_add_test(tcase, nothing_is_reserved_for_large_writes);
-    tcase_add_test(tcase, a_little_is_reserved_at_a_time);
-    tcase_add_test(tcase, a_log_that_is_not_as_it_was_written_is_not_cut);
-    tcase_add_test(tcase, where_there_is_no_directory_nothing_is_reserved);
+    tcase_add_test(tcase, log_is_preallocated_and_truncated_on_close);
+    tcase_add_test(tcase, previous_log_is_complete_after_rotation);
+    tcase_add_test(tcase, flush_truncates_the_previous_log);
+    tcase_add_test(tcase, large_writes_are_not_preallocated);
+    tcase_add_test(tcase, preallocation_is_bounded_and_never_runs_out);
+    tcase_add_test(tcase, corrupt_log_is_not_truncated);
+    tcase_add_test(tcase, missing_directory_disables_preallocation);
 }
 
 CHECK_MAIN(add_tests)

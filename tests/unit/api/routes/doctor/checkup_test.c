@@ -15,13 +15,13 @@ static struct checkup *checkup;
 static struct checkup_findings *findings;
 
 static void take_status(size_t place, size_t time, const char *text, const struct checkup_clock *clock, bool taken) {
-    cJSON *status = replied_read(text, strlen(text));
+    cJSON *status = response_json_parse(text, strlen(text));
     ck_assert_msg(checkup_take_status(checkup, place, time, status, clock) == taken, "%s", text);
     cJSON_Delete(status);
 }
 
 static void take_reach(size_t place, const char *text) {
-    cJSON *reach = replied_read(text, strlen(text));
+    cJSON *reach = response_json_parse(text, strlen(text));
     checkup_take_reach(checkup, place, reach);
     cJSON_Delete(reach);
 }
@@ -197,7 +197,7 @@ START_TEST(a_leader_that_changes_again_and_again_is_told_with_the_times) {
 END_TEST
 
 static void take_told_events(const char *text) {
-    cJSON *told = replied_read(text, strlen(text));
+    cJSON *told = response_json_parse(text, strlen(text));
     checkup_take_told_events(checkup, told);
     cJSON_Delete(told);
 }
