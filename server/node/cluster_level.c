@@ -16,7 +16,7 @@ const char *cluster_level_adds(const struct node *node) {
     const uint32_t reached = cluster_level_newest(node);
     const uint32_t known = cluster_level_known(node);
     if (node->core == NULL || node->applier.applied.index == 0) {
-        return NULL; /* It does not know yet what the cluster has. */
+        return NULL; /* The cluster's level is not known yet. */
     }
     if (reached < MACHINE_LEVEL_TIME && known >= MACHINE_LEVEL_TIME) {
         return machine == machine_hashmap() ? "keys that expire, conditions, transactions and faster batches"
@@ -55,7 +55,7 @@ void cluster_level_applied(struct node *node, raft_index index) {
         return;
     }
     node->cluster_level.index = 0;
-    /* At a start it is no news, and nobody has a new cluster from an older program. */
+    /* Not logged while the log is replayed at startup, nor for a new cluster, which never ran an older version. */
     if (node->io.diagnostics != NULL && node->core != NULL && index != CLUSTER_LEVEL_FOUNDING_INDEX) {
         diagnostics_write(node->io.diagnostics, DIAGNOSTICS_INFO, "upgrade",
                           "since index %" PRIu64 " the cluster uses what is new in this version: no node can go back to an "

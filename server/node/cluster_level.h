@@ -1,6 +1,6 @@
-/* The level of the cluster as this node's log has it (server/sessions/cluster_entry.h). What has been applied is in
- * `applier.level`; an entry that is still to be applied counts for who becomes a member. level_raise.h says how it gets
- * into the log. */
+/* Tracks the cluster's feature level in this node's log (server/sessions/cluster_entry.h). The applied level is in
+ * `applier.level`, but an unapplied level entry already restricts which nodes may join. level_raise.h describes how the
+ * entry gets into the log. */
 #ifndef RAFTD_CLUSTER_LEVEL_H
 #define RAFTD_CLUSTER_LEVEL_H
 
@@ -8,26 +8,26 @@
 
 struct node;
 
-/* Where the log of a new cluster has it (server/node/membership/founding_log.h). */
+/* The index of the level entry in the log of a new cluster (server/node/membership/founding_log.h). */
 enum { CLUSTER_LEVEL_FOUNDING_INDEX = 2 };
 
 struct cluster_level {
-    raft_index index; /* Of the entry that raises it and is not applied yet; 0: there is none. */
-    uint32_t logged;  /* To what. */
+    raft_index index; /* The index of the unapplied entry that raises the level; 0 if there is none. */
+    uint32_t logged;  /* The level of that entry. */
 };
 
-/* The newest that this node's program knows. */
+/* Returns the newest level that this node supports. */
 uint32_t cluster_level_known(const struct node *node);
-/* What it would add to what the cluster has, in words for users of this machine; NULL: nothing. */
+/* Returns a description of what an upgrade would add for users of this state machine, or NULL if it adds nothing. */
 const char *cluster_level_adds(const struct node *node);
-/* Of the newest entry in the log, committed or not. */
+/* Returns the newest level in the log, committed or not. */
 uint32_t cluster_level_newest(const struct node *node);
 
-/* The log has got this entry, which may be any. */
+/* Records an appended entry. Ignores entries that do not raise the level. */
 void cluster_level_appended(struct node *node, const struct raft_entry *entry);
-/* It lost this index and all above. */
+/* Records that the log lost the entries from index `from` on. */
 void cluster_level_truncated(struct node *node, raft_index from);
-/* What is at this index has been applied. */
+/* Records that the entry at `index` was applied. */
 void cluster_level_applied(struct node *node, raft_index index);
 
 #endif

@@ -26,36 +26,37 @@ uint64_t disk_watch_oldest_ms(const struct node *node) {
     return watch->count == 0 ? 0 : node->now_ms - watch->writes[watch->first].begun_ms;
 }
 
-/* Since when nothing has ended, though something is to. There must be an unfinished write. */
-static uint64_t still_since_ms(const struct disk_watch *watch) {
+/* Returns the time since which the disk has made no progress. There must be an unfinished write. */
+static uint64_t no_progress_since_ms(const struct disk_watch *watch) {
     uint64_t begun_ms = watch->writes[watch->first].begun_ms;
     return begun_ms > watch->moved_ms ? begun_ms : watch->moved_ms;
 }
 
-static uint64_t still_ms(const struct node *node) {
-    return node->disk_watch->count == 0 ? 0 : node->now_ms - still_since_ms(node->disk_watch);
+static uint64_t no_progress_ms(const struct node *node) {
+    return node->disk_watch->count == 0 ? 0 : node->now_ms - no_progress_since_ms(node->disk_watch);
 }
 
-/* -- What happens -- */
+/* -- Disk events -- */
 
-static void note_slow(struct node *node) {
-    if (still_ms(node) >= slow_after_ms(node)) {
+static void record_if_slow(struct node *node) {
+    if (no_progress_ms(node) >= slow_after_ms(node)) {
         node->disk_watch->slow_ms = node->now_ms;
     }
 }
 
 void disk_watch_moved(struct node *node) {
-    note_slow(node);
+    record_if_slow(node);
     node->disk_watch->moved_ms = node->now_ms;
 }
 
-/* Until the disk stalls or, when it has, is well again. While a slow write goes on, its end is what counts. */
+/* Schedules a turn for when the disk would count as stalled or, if it is stalled, as recovered. Recovery needs no timer
+ * during a slow write, because it is counted from the end of that write. */
 static void wait_for_disk(const struct node *node) {
     const struct disk_watch *watch = node->disk_watch;
     if (!watch->stalled && watch->count > 0) {
-        node_wake(node, still_since_ms(watch) + limit_ms(node));
-        node_wake(node, node->now_ms + slow_after_ms(node) / 2); /* For pass_over_own_pause. */
-    } else if (watch->stalled && still_ms(node) < slow_after_ms(node)) {
+        node_wake(node, no_progress_since_ms(watch) + limit_ms(node));
+        node_wake(node, node->now_ms + slow_after_ms(node) / 2); /* For discount_own_pause. */
+    } else if (watch->stalled && no_progress_ms(node) < slow_after_ms(node)) {
         node_wake(node, watch->slow_ms + limit_ms(node));
     }
 }
@@ -87,15 +88,15 @@ void disk_watch_written(struct node *node, uint64_t number) {
     }
 }
 
-/* -- What follows -- */
+/* -- Stall detection -- */
 
-static void say(const struct node *node, enum diagnostics_level level, const char *what, uint64_t ms) {
-    diagnostics_write(node->io.diagnostics, level, "disk", what, ms);
+static void log_duration(const struct node *node, enum diagnostics_level level, const char *format, uint64_t ms) {
+    diagnostics_write(node->io.diagnostics, level, "disk", format, ms);
 }
 
 /* While a write is unfinished, the node turns at least four times in an election timeout. If a turn comes after half a
  * timeout, the process was not running (SIGSTOP, a paused host). That time does not count against the disk. */
-static void pass_over_own_pause(const struct node *node) {
+static void discount_own_pause(const struct node *node) {
     struct disk_watch *watch = node->disk_watch;
     if (!watch->stalled && node->now_ms - watch->turned_ms >= slow_after_ms(node)) {
         watch->moved_ms = node->now_ms;
@@ -105,17 +106,17 @@ static void pass_over_own_pause(const struct node *node) {
 
 void disk_watch_turn(struct node *node) {
     struct disk_watch *watch = node->disk_watch;
-    pass_over_own_pause(node);
-    note_slow(node);
-    if (!watch->stalled && still_ms(node) >= limit_ms(node)) {
+    discount_own_pause(node);
+    record_if_slow(node);
+    if (!watch->stalled && no_progress_ms(node) >= limit_ms(node)) {
         watch->stalled = true;
-        say(node, DIAGNOSTICS_WARNING,
-            "no write has completed for %" PRIu64 " ms: the disk stalls, and this node leads only if no other can",
-            still_ms(node));
+        log_duration(node, DIAGNOSTICS_WARNING,
+                     "no write has completed for %" PRIu64 " ms: the disk stalls, and this node leads only if no other can",
+                     no_progress_ms(node));
     } else if (watch->stalled && node->now_ms >= watch->slow_ms + limit_ms(node)) {
         watch->stalled = false;
-        say(node, DIAGNOSTICS_INFO, "all writes were fast for %" PRIu64 " ms: the disk has recovered",
-            node->now_ms - watch->slow_ms);
+        log_duration(node, DIAGNOSTICS_INFO, "all writes were fast for %" PRIu64 " ms: the disk has recovered",
+                     node->now_ms - watch->slow_ms);
     }
     wait_for_disk(node);
 }

@@ -11,7 +11,7 @@ static raft_term term_of(const struct node *node) {
     return node->core == NULL ? 0 : raft_current_term(node->core);
 }
 
-static void note(struct node *node, enum event_kind kind, uint64_t subject) {
+static void record_event(struct node *node, enum event_kind kind, uint64_t subject) {
     struct events *events = node->events;
     events->events[events->count % EVENTS_MAX] = (struct event){.at_ms = node->now_ms,
                                                                 .kind = kind,
@@ -21,63 +21,64 @@ static void note(struct node *node, enum event_kind kind, uint64_t subject) {
     events->count++;
 }
 
-/* Who is cut off asks again and again whether it may stand: that is one event and not a hundred. */
-static bool asks_again(const struct node *node) {
+/* Returns true if the newest event is a pre-vote in this term. An isolated node repeats its pre-vote many times, and only
+ * the first is recorded. */
+static bool is_repeated_pre_vote(const struct node *node) {
     const struct events *events = node->events;
     const struct event *newest = &events->events[(events->count - 1) % EVENTS_MAX];
     return newest->kind == EVENT_PRE_CANDIDATE && newest->term == term_of(node);
 }
 
-static void note_leader(struct node *node, const struct event_sight *now) {
-    const struct event_sight *seen = &node->events->seen;
+static void record_leader(struct node *node, const struct event_sample *now) {
+    const struct event_sample *seen = &node->events->seen;
     if (now->leader == seen->leader && (now->term == seen->term || now->leader == 0)) {
         return;
     }
     if (now->leader == 0) {
-        note(node, EVENT_NO_LEADER, seen->leader);
+        record_event(node, EVENT_NO_LEADER, seen->leader);
     } else {
-        note(node, now->leader == node->options.id ? EVENT_LEADER : EVENT_FOLLOWS, now->leader);
-        /* Who had lost it from sight finds the same in the same term. */
+        record_event(node, now->leader == node->options.id ? EVENT_LEADER : EVENT_FOLLOWS, now->leader);
+        /* Finding the same leader again in the same term is not a leader change. */
         node->events->leader_changes += now->term != node->events->led_term ? 1 : 0;
         node->events->led_term = now->term;
     }
 }
 
-static void note_election(struct node *node, const struct event_sight *now) {
+static void record_election(struct node *node, const struct event_sample *now) {
     if (now->role == node->events->seen.role) {
         return;
     }
     if (now->role == RAFT_CANDIDATE) {
-        note(node, EVENT_CANDIDATE, 0);
+        record_event(node, EVENT_CANDIDATE, 0);
         node->events->elections++;
-    } else if (now->role == RAFT_PRE_CANDIDATE && !asks_again(node)) {
-        note(node, EVENT_PRE_CANDIDATE, 0);
+    } else if (now->role == RAFT_PRE_CANDIDATE && !is_repeated_pre_vote(node)) {
+        record_event(node, EVENT_PRE_CANDIDATE, 0);
     }
 }
 
-static void note_disk(struct node *node, const struct event_sight *now) {
-    const struct event_sight *seen = &node->events->seen;
+static void record_disk(struct node *node, const struct event_sample *now) {
+    const struct event_sample *seen = &node->events->seen;
     if (now->full && !seen->full) {
-        note(node, EVENT_DISK_FULL, 0);
+        record_event(node, EVENT_DISK_FULL, 0);
     }
     if (now->stalled && !seen->stalled) {
-        note(node, EVENT_DISK_STALLED, 0);
+        record_event(node, EVENT_DISK_STALLED, 0);
     }
     if (!now->full && !now->stalled && (seen->full || seen->stalled)) {
-        note(node, EVENT_DISK_WELL, 0);
+        record_event(node, EVENT_DISK_WELL, 0);
     }
 }
 
-static void note_contacts(struct node *node) {
+static void record_contacts(struct node *node) {
     raft_node_id id;
     bool silent;
     while (contacts_next_news(node, &id, &silent)) {
-        note(node, silent ? EVENT_SILENT : EVENT_ANSWERS, id);
+        record_event(node, silent ? EVENT_SILENT : EVENT_ANSWERS, id);
     }
 }
 
-static struct event_sight look(const struct node *node, raft_index snapshot_index) {
-    struct event_sight sight = {
+static struct event_sample sample_state(const struct node *node, raft_index snapshot_index) {
+    struct event_sample sample = {
         .snapshot_index = snapshot_index,
         .full = disk_space_is_full(node),
         .stalled = node->disk_watch->stalled,
@@ -85,46 +86,46 @@ static struct event_sight look(const struct node *node, raft_index snapshot_inde
         .removed = node->core != NULL && own_membership_is_removed(node),
     };
     if (node->core != NULL) {
-        sight.role = raft_role(node->core);
-        sight.leader = raft_leader(node->core);
-        sight.term = term_of(node);
-        sight.members_index = members_history_current(&node->members_history)->index;
+        sample.role = raft_role(node->core);
+        sample.leader = raft_leader(node->core);
+        sample.term = term_of(node);
+        sample.members_index = members_history_current(&node->members_history)->index;
     }
-    return sight;
+    return sample;
 }
 
 void events_turn(struct node *node, raft_index snapshot_index) {
     struct events *events = node->events;
-    const struct event_sight now = look(node, snapshot_index);
+    const struct event_sample now = sample_state(node, snapshot_index);
     if (events->count == 0) {
-        /* What it came up with is nothing new. */
-        note(node, EVENT_STARTED, 0);
+        /* The snapshot and the configuration that the node started with are not events. */
+        record_event(node, EVENT_STARTED, 0);
         events->seen.snapshot_index = now.snapshot_index;
         events->seen.members_index = now.members_index;
     }
     if (now.leader != 0) {
-        note_election(node, &now);
-        note_leader(node, &now);
+        record_election(node, &now);
+        record_leader(node, &now);
     } else {
-        note_leader(node, &now);
-        note_election(node, &now);
+        record_leader(node, &now);
+        record_election(node, &now);
     }
     if (node->core != NULL) {
         failovers_turn(node, now.role, now.leader, now.term, now.term == events->handed_term);
     }
     if (now.members_index != events->seen.members_index) {
-        note(node, EVENT_MEMBERS, now.members_index);
+        record_event(node, EVENT_MEMBERS, now.members_index);
     }
     if (now.snapshot_index != events->seen.snapshot_index) {
-        note(node, EVENT_SNAPSHOT, now.snapshot_index);
+        record_event(node, EVENT_SNAPSHOT, now.snapshot_index);
     }
-    note_contacts(node);
-    note_disk(node, &now);
+    record_contacts(node);
+    record_disk(node, &now);
     if (now.diverged != events->seen.diverged) {
-        note(node, now.diverged ? EVENT_DIVERGED : EVENT_MENDED, 0);
+        record_event(node, now.diverged ? EVENT_DIVERGED : EVENT_MENDED, 0);
     }
     if (now.removed && !events->seen.removed) {
-        note(node, EVENT_REMOVED, 0);
+        record_event(node, EVENT_REMOVED, 0);
     }
     events->seen = now;
 }
@@ -135,7 +136,7 @@ void events_hand_over(struct node *node, raft_term term) {
 
 void events_take_over(struct node *node, raft_node_id leader) {
     events_hand_over(node, term_of(node));
-    note(node, EVENT_TAKES_OVER, leader);
+    record_event(node, EVENT_TAKES_OVER, leader);
 }
 
 size_t events_read(const struct events *events, uint64_t now_ms, struct event out_events[EVENTS_MAX]) {

@@ -1,5 +1,5 @@
-/* What happened to this node lately, for people who look at it later: elections, leaders, configurations, snapshots,
- * alarms. Only changes are noted, and only the newest are kept; nothing else rests on them. */
+/* The timeline of this node's recent events: elections, leaders, configurations, snapshots and alarms. It records only
+ * changes and keeps only the newest. It is purely diagnostic. */
 #ifndef RAFTD_EVENTS_H
 #define RAFTD_EVENTS_H
 
@@ -11,40 +11,40 @@ struct node;
 
 enum {
     EVENTS_MAX = 1024,
-    EVENT_KEPT_MS = 24 * 60 * 60 * 1000 /* Older ones are not told any more. */
+    EVENT_KEPT_MS = 24 * 60 * 60 * 1000 /* Older events are not reported. */
 };
 
 enum event_kind {
     EVENT_STARTED,
     EVENT_PRE_CANDIDATE,
     EVENT_CANDIDATE,
-    EVENT_LEADER,    /* This node leads. */
-    EVENT_FOLLOWS,   /* Another one does: `subject`. */
-    EVENT_NO_LEADER, /* The one it knew leads no more. */
-    EVENT_MEMBERS,   /* A configuration is in effect: its index is `subject`. */
-    EVENT_SNAPSHOT,  /* One counts: its index is `subject`. */
+    EVENT_LEADER,    /* This node became leader. */
+    EVENT_FOLLOWS,   /* Node `subject` became leader. */
+    EVENT_NO_LEADER, /* This node lost its leader. */
+    EVENT_MEMBERS,   /* The configuration at index `subject` took effect. */
+    EVENT_SNAPSHOT,  /* The snapshot at index `subject` became the current one. */
     EVENT_DISK_FULL,
     EVENT_DISK_STALLED,
-    EVENT_DISK_WELL, /* Neither full nor stalled any more. */
+    EVENT_DISK_WELL, /* The disk is no longer full or stalled. */
     EVENT_DIVERGED,
     EVENT_MENDED,
     EVENT_REMOVED,
-    EVENT_SILENT,    /* Noted by the leader: that member, `subject`, does not answer; */
-    EVENT_ANSWERS,   /* it answers again. */
-    EVENT_TAKES_OVER /* Stands for election because the leader, `subject`, hands leadership over to it. */
+    EVENT_SILENT,    /* Member `subject` stopped responding. Recorded by the leader. */
+    EVENT_ANSWERS,   /* Member `subject` responds again. Recorded by the leader. */
+    EVENT_TAKES_OVER /* This node campaigns because leader `subject` transfers leadership to it. */
 };
 const char *event_kind_name(enum event_kind kind);
 
 struct event {
     uint64_t at_ms; /* On the node's clock. */
     enum event_kind kind;
-    bool handed_over; /* The leader before it had asked for the election of that term. */
+    bool handed_over; /* The election of this term was caused by a leadership transfer. */
     raft_term term;
     uint64_t subject;
 };
 
-/* What was seen last, to notice a change. */
-struct event_sight {
+/* A sample of the node's state. Events are the differences between two samples. */
+struct event_sample {
     enum raft_role role;
     raft_node_id leader;
     raft_term term;
@@ -59,24 +59,25 @@ struct event_sight {
 /* Zero-initialise to begin. */
 struct events {
     struct event events[EVENTS_MAX];
-    uint64_t count;          /* Noted in this life; the newest is events[(count - 1) % EVENTS_MAX]. */
-    uint64_t leader_changes; /* Of them: there was a leader, or another one, in another term; */
-    uint64_t elections;      /* this node stood for election. */
-    raft_term led_term;      /* The newest in which a leader was seen. */
-    raft_term handed_term;   /* The newest whose election the leader before had asked for. */
-    struct event_sight seen;
+    uint64_t count;          /* Events recorded since startup; the newest is events[(count - 1) % EVENTS_MAX]. */
+    uint64_t leader_changes; /* The number of terms in which this node saw a leader. */
+    uint64_t elections;      /* The number of times that this node became a candidate. */
+    raft_term led_term;      /* The newest term in which this node saw a leader. */
+    raft_term handed_term;   /* The newest term whose election was caused by a leadership transfer. */
+    struct event_sample seen;
 };
 
-/* At the end of a turn: notes what is different. `snapshot_index`: of the one that counts; 0: none does. */
+/* Records what changed in this turn. Call it at the end of the turn. `snapshot_index` is the index of the current snapshot,
+ * or 0. */
 void events_turn(struct node *node, raft_index snapshot_index);
 
-/* Whoever stands for election in that term does so because the leader hands leadership over. */
+/* Records that the election of `term` is caused by a leadership transfer. */
 void events_hand_over(struct node *node, raft_term term);
 
-/* The leader has told this node to stand for election, and it does. */
+/* Records that this node campaigns at the request of `leader`. */
 void events_take_over(struct node *node, raft_node_id leader);
 
-/* Copies the events of the last day, oldest first, and answers how many. */
+/* Copies the events of the last day, oldest first. Returns their number. */
 size_t events_read(const struct events *events, uint64_t now_ms, struct event out_events[EVENTS_MAX]);
 
 #endif

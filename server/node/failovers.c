@@ -11,8 +11,8 @@ const char *failover_step_name(enum failover_step_kind kind) {
     return names[kind];
 }
 
-/* The steps in the middle go when there are too many: each node that finds no majority asks for votes again and again. */
-static void add(struct failover *failover, struct failover_step step) {
+/* Appends a step. Drops one from the middle if the list is full, which repeated failed elections can cause. */
+static void append_step(struct failover *failover, struct failover_step step) {
     if (failover->count == FAILOVER_STEPS_MAX) {
         const size_t half = FAILOVER_STEPS_MAX / 2;
         for (size_t i = half; i + 1 < FAILOVER_STEPS_MAX; i++) {
@@ -23,9 +23,9 @@ static void add(struct failover *failover, struct failover_step step) {
     failover->steps[failover->count++] = step;
 }
 
-static void note(struct node *node, struct failover *failover, enum failover_step_kind kind, raft_term term,
-                 raft_node_id other) {
-    add(failover, (struct failover_step){.at_ms = node->now_ms, .kind = kind, .term = term, .node = other});
+static void record_step(struct node *node, struct failover *failover, enum failover_step_kind kind, raft_term term,
+                        raft_node_id other) {
+    append_step(failover, (struct failover_step){.at_ms = node->now_ms, .kind = kind, .term = term, .node = other});
 }
 
 void failovers_contact(struct node *node, raft_node_id leader) {
@@ -35,67 +35,70 @@ void failovers_contact(struct node *node, raft_node_id leader) {
     }
 }
 
-/* Of the leader that was lost, if this is the first sign of it. */
-static void begin(struct node *node) {
+/* Records the loss of the previous leader as the first step, unless the failover has steps already. */
+static void begin_failover(struct node *node) {
     struct failovers *failovers = node->failovers;
     struct failover *next = &failovers->next;
     if (next->count > 0 || next->before == 0) {
         return;
     }
     if (next->before == node->options.id) {
-        note(node, next, FAILOVER_LED, next->term, 0);
+        record_step(node, next, FAILOVER_LED, next->term, 0);
     } else {
-        add(next, (struct failover_step){
+        append_step(
+            next, (struct failover_step){
                       .at_ms = failovers->contact_ms, .kind = FAILOVER_CONTACT, .term = next->term, .node = next->before});
     }
 }
 
 void failovers_hard_state(struct node *node, const struct raft_hard_state *state) {
     if (state->voted_for != 0) {
-        begin(node);
-        note(node, &node->failovers->next, FAILOVER_VOTES, state->term, state->voted_for);
+        begin_failover(node);
+        record_step(node, &node->failovers->next, FAILOVER_VOTES, state->term, state->voted_for);
     }
 }
 
-static void look_for_commit(struct node *node) {
+static void check_first_commit(struct node *node) {
     struct failovers *failovers = node->failovers;
     if (failovers->awaits_commit && raft_term_at(node->core, raft_commit_index(node->core)) == failovers->last.term) {
         failovers->awaits_commit = false;
-        note(node, &failovers->last, FAILOVER_COMMITS, failovers->last.term, 0);
+        record_step(node, &failovers->last, FAILOVER_COMMITS, failovers->last.term, 0);
     }
 }
 
-void failovers_answered(struct node *node) {
+void failovers_responded(struct node *node) {
     struct failovers *failovers = node->failovers;
-    look_for_commit(node);
-    if (failovers->awaits_answer && !failovers->awaits_commit) {
-        failovers->awaits_answer = false;
-        note(node, &failovers->last, FAILOVER_ANSWERS, failovers->last.term, 0);
+    check_first_commit(node);
+    if (failovers->awaits_response && !failovers->awaits_commit) {
+        failovers->awaits_response = false;
+        record_step(node, &failovers->last, FAILOVER_ANSWERS, failovers->last.term, 0);
     }
 }
 
-/* Asking again and again is one step, and whoever votes for itself need not ask. */
-static bool is_told(const struct node *node, raft_term term) {
+/* Returns true if this campaign is already recorded. Repeated vote requests are one step, and a node's vote for itself
+ * implies the request. */
+static bool is_campaign_recorded(const struct node *node, raft_term term) {
     const struct failover *next = &node->failovers->next;
     const struct failover_step *newest = next->count > 0 ? &next->steps[next->count - 1] : NULL;
     return newest != NULL && newest->term == term &&
            (newest->kind == FAILOVER_ASKS || (newest->kind == FAILOVER_VOTES && newest->node == node->options.id));
 }
 
-/* Somebody leads. What was recorded counts if it is another one, and nobody had asked for that. */
-static void end(struct node *node, raft_node_id leader, raft_term term, bool requested) {
+/* Ends the pending failover because a leader is known. Keeps it only if the leader changed without a leadership
+ * transfer. */
+static void end_failover(struct node *node, raft_node_id leader, raft_term term, bool requested) {
     struct failovers *failovers = node->failovers;
     struct failover *next = &failovers->next;
     bool own = leader == node->options.id;
     if (next->before != 0 && next->before != leader && !requested) {
-        begin(node);
-        note(node, next, own ? FAILOVER_LEADS : FAILOVER_FOLLOWS, term, own ? 0 : leader);
+        begin_failover(node);
+        record_step(node, next, own ? FAILOVER_LEADS : FAILOVER_FOLLOWS, term, own ? 0 : leader);
         next->term = term;
         next->leader = leader;
         failovers->last = *next;
-        failovers->awaits_commit = failovers->awaits_answer = own;
+        failovers->awaits_commit = failovers->awaits_response = own;
     } else if (term != failovers->last.term) {
-        failovers->awaits_commit = failovers->awaits_answer = false;
+        failovers->awaits_commit = failovers->awaits_response = false;
     }
     *next = (struct failover){.term = term, .before = leader};
     failovers->contact_ms = node->now_ms;
@@ -105,12 +108,12 @@ void failovers_turn(struct node *node, enum raft_role role, raft_node_id leader,
     struct failovers *failovers = node->failovers;
     struct failover *next = &failovers->next;
     if (leader != 0 && (leader != next->before || next->count > 0 || term != next->term)) {
-        end(node, leader, term, requested);
+        end_failover(node, leader, term, requested);
     } else if (leader == 0) {
-        begin(node);
-        if ((role == RAFT_CANDIDATE || role == RAFT_PRE_CANDIDATE) && !is_told(node, term)) {
-            note(node, next, FAILOVER_ASKS, term, 0);
+        begin_failover(node);
+        if ((role == RAFT_CANDIDATE || role == RAFT_PRE_CANDIDATE) && !is_campaign_recorded(node, term)) {
+            record_step(node, next, FAILOVER_ASKS, term, 0);
         }
     }
-    look_for_commit(node);
+    check_first_commit(node);
 }

@@ -1,13 +1,13 @@
-/* How the consensus module begins in this node. */
+/* Creates and starts the node's consensus core. */
 #include "server/node/node_state.h"
 
 #include <assert.h>
 
-/* How much one AppendEntries carries, and how many are under way to one follower: where a round trip takes 100 ms, 4 leave
- * one command in ten to wait for a second one; where it is quick, 4 and 8 are the same. */
+/* The size limit of one AppendEntries, and how many may be in flight to one follower. With a round trip of 100 ms, a limit
+ * of 4 makes one command in ten wait for a second round trip. On a fast network, 4 and 8 perform the same. */
 enum { BATCH_BYTES_MAX = 1024 * 1024, IN_FLIGHT_MAX = 8 };
 
-static void trace(void *context, bool important, const char *line) {
+static void on_core_trace(void *context, bool important, const char *line) {
     const struct node *node = context;
     diagnostics_write(node->io.diagnostics, important ? DIAGNOSTICS_INFO : DIAGNOSTICS_DEBUG, "raft", "%s", line);
 }
@@ -21,7 +21,7 @@ struct raft *node_make_core(struct node *node, struct raft_hard_state hard_state
         .max_in_flight = IN_FLIGHT_MAX,
         .max_batch_entries = node->options.batch_entries == 0 ? NODE_BATCH_ENTRIES_MAX : node->options.batch_entries,
         .max_batch_bytes = BATCH_BYTES_MAX,
-        .trace = trace,
+        .trace = on_core_trace,
         .trace_context = node,
     };
     return raft_create(&options, hard_state, node->now_ms);

@@ -6,11 +6,11 @@
 
 #include <stdlib.h>
 
-void node_metrics_clear(struct node_metrics *measures) {
-    for (size_t i = 0; i < measures->peer_count; i++) {
-        free(measures->peers[i]);
+void node_metrics_clear(struct node_metrics *metrics) {
+    for (size_t i = 0; i < metrics->peer_count; i++) {
+        free(metrics->peers[i]);
     }
-    *measures = (struct node_metrics){0};
+    *metrics = (struct node_metrics){0};
 }
 
 uint64_t node_metrics_now_us(const struct node *node) {
@@ -25,40 +25,40 @@ uint64_t node_metrics_applied(struct node *node, uint64_t begun_us) {
     return now_us;
 }
 
-/* The place of somebody who is no member any more; the last one when all are. */
-static size_t find_left(const struct node *node) {
-    const struct node_metrics *measures = node->node_metrics;
+/* Returns the slot of a peer that is no longer a member, or the last slot if all are members. */
+static size_t find_evictable_slot(const struct node *node) {
+    const struct node_metrics *metrics = node->node_metrics;
     size_t i = 0;
-    while (i + 1 < measures->peer_count && members_history_find(&node->members_history, measures->peers[i]->id) != NULL) {
+    while (i + 1 < metrics->peer_count && members_history_find(&node->members_history, metrics->peers[i]->id) != NULL) {
         i++;
     }
     return i;
 }
 
-static struct node_metrics_peer *peer_of(struct node *node, raft_node_id id) {
-    struct node_metrics *measures = node->node_metrics;
-    for (size_t i = 0; i < measures->peer_count; i++) {
-        if (measures->peers[i]->id == id) {
-            return measures->peers[i];
+static struct node_metrics_peer *find_or_add_peer(struct node *node, raft_node_id id) {
+    struct node_metrics *metrics = node->node_metrics;
+    for (size_t i = 0; i < metrics->peer_count; i++) {
+        if (metrics->peers[i]->id == id) {
+            return metrics->peers[i];
         }
     }
-    size_t place = measures->peer_count;
-    if (place == NODE_METRICS_PEERS_MAX) {
-        place = find_left(node);
+    size_t slot = metrics->peer_count;
+    if (slot == NODE_METRICS_PEERS_MAX) {
+        slot = find_evictable_slot(node);
     } else {
-        measures->peers[measures->peer_count++] = memory_alloc(sizeof(struct node_metrics_peer));
+        metrics->peers[metrics->peer_count++] = memory_alloc(sizeof(struct node_metrics_peer));
     }
-    *measures->peers[place] = (struct node_metrics_peer){.id = id};
-    return measures->peers[place];
+    *metrics->peers[slot] = (struct node_metrics_peer){.id = id};
+    return metrics->peers[slot];
 }
 
-void node_metrics_call_ended(struct node *node, const struct call *call, bool answered) {
-    if (call->begun_us == 0 || call->to == 0) { /* A probe may be for whoever is there. */
+void node_metrics_call_ended(struct node *node, const struct call *call, bool responded) {
+    if (call->begun_us == 0 || call->to == 0) { /* A probe may be sent to an address whose node ID is unknown. */
         return;
     }
     size_t rpc = call->heartbeat ? (size_t)NODE_METRICS_HEARTBEAT : (size_t)call->kind;
-    struct node_metrics_peer *peer = peer_of(node, call->to);
-    if (answered) {
+    struct node_metrics_peer *peer = find_or_add_peer(node, call->to);
+    if (responded) {
         histogram_add(&peer->round_trips[rpc], node_metrics_now_us(node) - call->begun_us);
     } else {
         peer->failed[rpc]++;

@@ -1,7 +1,7 @@
-/* What the node measures of itself for /metrics, beside its status: how long commands take to apply and requests to other
- * nodes to be answered. Nothing else rests on it, and none of it is read while the node turns.
+/* Measures durations for /metrics: how long entries take to apply, and the round trips of requests to other nodes. The
+ * node's own logic never reads them.
  *
- * The clock is node_io.clock_us; without one nothing is measured. */
+ * The clock is node_io.clock_us. Without it, nothing is measured. */
 #ifndef RAFTD_NODE_METRICS_H
 #define RAFTD_NODE_METRICS_H
 
@@ -12,33 +12,33 @@ struct node;
 struct call;
 
 enum {
-    NODE_METRICS_HEARTBEAT = MESSAGE_KIND_COUNT, /* AppendEntries without entries: no disk is waited for. */
+    NODE_METRICS_HEARTBEAT = MESSAGE_KIND_COUNT, /* AppendEntries without entries, which waits for no disk. */
     NODE_METRICS_RPC_COUNT,
-    NODE_METRICS_PEERS_MAX = 2 * RAFT_MEMBERS_MAX /* Whoever is no member any more goes first. */
+    NODE_METRICS_PEERS_MAX = 2 * RAFT_MEMBERS_MAX /* When the table is full, former members are evicted first. */
 };
 
 struct node_metrics_peer {
     raft_node_id id;
-    struct histogram round_trips[NODE_METRICS_RPC_COUNT]; /* Of requests that it answered. */
-    uint64_t failed[NODE_METRICS_RPC_COUNT];              /* Those that it did not. */
+    struct histogram round_trips[NODE_METRICS_RPC_COUNT]; /* Durations of requests that got a response. */
+    uint64_t failed[NODE_METRICS_RPC_COUNT];              /* The number of requests that got no response. */
 };
 
 struct node_metrics {
-    struct histogram apply;                                  /* Of an entry, whatever it is. */
-    size_t peer_count;                                       /* Members that were asked something. */
+    struct histogram apply;                                  /* The time to apply one entry of any type. */
+    size_t peer_count;                                       /* The number of peers that requests were sent to. */
     struct node_metrics_peer *peers[NODE_METRICS_PEERS_MAX]; /* Owned. */
 };
 
-/* The names of RPCs in metrics. */
+/* Returns the name of an RPC for metric labels. */
 const char *node_metrics_rpc_name(size_t rpc);
 
-void node_metrics_clear(struct node_metrics *measures);
+void node_metrics_clear(struct node_metrics *metrics);
 
-/* 0: there is no clock. */
+/* Returns the time in microseconds, or 0 if there is no clock. */
 uint64_t node_metrics_now_us(const struct node *node);
-/* An entry's application began at `begun_us`; answers when it ended, which is when the next one begins. */
+/* Records the time taken to apply an entry since `begun_us`. Returns the current time, which is the next entry's start. */
 uint64_t node_metrics_applied(struct node *node, uint64_t begun_us);
-/* A request of ours has ended. */
-void node_metrics_call_ended(struct node *node, const struct call *call, bool answered);
+/* Records the round trip or the failure of an outgoing request. */
+void node_metrics_call_ended(struct node *node, const struct call *call, bool responded);
 
 #endif

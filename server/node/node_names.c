@@ -1,4 +1,4 @@
-/* The words for what a node tells. Apart from all else, so that who shows them needs no node. */
+/* The names of events, RPCs, trace steps and roles. They have their own file so that users need not link the whole node. */
 #include "server/node/node.h"
 
 const char *event_kind_name(enum event_kind kind) {

@@ -1,4 +1,4 @@
-/* What the parts of a node hand out: writes to its disk, how its messages begin, and answers to those who wait. */
+/* Output helpers for the parts of a node: disk writes, message headers, and responses to waiting clients and peers. */
 #include "server/node/disk_space.h"
 #include "server/base/memory.h"
 #include "server/node/disk_watch.h"
@@ -21,7 +21,7 @@ uint64_t node_write(struct node *node, const struct storage_write *write) {
 
 void node_address(const struct node *node, const struct members_member *to, struct message_address *out_address) {
     *out_address = (struct message_address){.from = node->options.id, .to = to->id};
-    /* Who is in no cluster yet has something to ask of the one it wants into. */
+    /* A node that is in no cluster yet uses the ID of the cluster that it wants to join. */
     bool blank = node->identity.cluster_id[0] == '\0';
     memcpy(out_address->cluster_id, blank ? node->own_membership.cluster_id : node->identity.cluster_id,
            sizeof out_address->cluster_id);
@@ -29,29 +29,30 @@ void node_address(const struct node *node, const struct members_member *to, stru
     memcpy(out_address->to_incarnation, to->incarnation, sizeof out_address->to_incarnation);
 }
 
-void node_answer_to(const struct node *node, enum message_kind kind, raft_round round, struct message_answer *out_answer) {
-    out_answer->kind = kind;
-    out_answer->from = node->options.id;
-    memcpy(out_answer->incarnation, node->identity.incarnation, sizeof out_answer->incarnation);
-    out_answer->term = node->core == NULL ? 0 : raft_current_term(node->core);
-    out_answer->round = round;
-    out_answer->problem.code = PROBLEM_NONE;
-    out_answer->state_hash.index = 0;
-    out_answer->diverged = false;
-    out_answer->storage_full = kind == MESSAGE_APPEND_ENTRIES && disk_space_is_full(node);
+void node_init_response(const struct node *node, enum message_kind kind, raft_round round,
+                        struct message_answer *out_response) {
+    out_response->kind = kind;
+    out_response->from = node->options.id;
+    memcpy(out_response->incarnation, node->identity.incarnation, sizeof out_response->incarnation);
+    out_response->term = node->core == NULL ? 0 : raft_current_term(node->core);
+    out_response->round = round;
+    out_response->problem.code = PROBLEM_NONE;
+    out_response->state_hash.index = 0;
+    out_response->diverged = false;
+    out_response->storage_full = kind == MESSAGE_APPEND_ENTRIES && disk_space_is_full(node);
 }
 
-void node_reply(struct node *node, uint64_t ticket, const struct message_answer *answer) {
+void node_reply(struct node *node, uint64_t ticket, const struct message_answer *response) {
     assert(ticket != 0);
-    node->io.reply(node->io.reply_context, ticket, answer);
+    node->io.reply(node->io.reply_context, ticket, response);
 }
 
 void node_reply_problem(struct node *node, uint64_t ticket, enum message_kind kind, raft_round round,
                         const struct problem *problem) {
-    struct message_answer answer;
-    node_answer_to(node, kind, round, &answer);
-    answer.problem = *problem;
-    node_reply(node, ticket, &answer);
+    struct message_answer response;
+    node_init_response(node, kind, round, &response);
+    response.problem = *problem;
+    node_reply(node, ticket, &response);
 }
 
 void *waiting_find(void *list, size_t count, size_t size, uint64_t ticket) {
@@ -88,14 +89,14 @@ struct node_wait waiting_peer_wait(uint64_t timeout_ms) {
     return (struct node_wait){.timeout_ms = most_ms > 0 ? (uint32_t)most_ms : 1};
 }
 
-struct message_answer waiting_peer_answer(const struct waiting_peer *peer, const struct problem *problem) {
-    struct message_answer answer;
-    node_answer_to(peer->node, peer->kind, peer->round, &answer);
-    answer.problem = *problem;
-    return answer;
+struct message_answer waiting_peer_response(const struct waiting_peer *peer, const struct problem *problem) {
+    struct message_answer response;
+    node_init_response(peer->node, peer->kind, peer->round, &response);
+    response.problem = *problem;
+    return response;
 }
 
-void waiting_peer_end(struct waiting_peer *peer, const struct message_answer *answer) {
-    node_reply(peer->node, peer->ticket, answer);
+void waiting_peer_end(struct waiting_peer *peer, const struct message_answer *response) {
+    node_reply(peer->node, peer->ticket, response);
     free(peer);
 }

@@ -1,4 +1,4 @@
-/* What every part of the node asks: who it is, and who leads. Calls nothing else of the node. */
+/* Basic accessors for all parts of the node: numbers, wake-up times and the leader. Calls no other part. */
 #include "server/node/node_state.h"
 
 uint64_t node_new_number(struct node *node) {

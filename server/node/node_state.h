@@ -1,5 +1,5 @@
-/* What the parts of a node share, and where each finds the others. The parts themselves are put together in
- * server/node/turn/node_parts.h. */
+/* The state that the parts of a node share, with a pointer to each part. server/node/turn/node_parts.h allocates the
+ * parts. */
 #ifndef RAFTD_NODE_STATE_H
 #define RAFTD_NODE_STATE_H
 
@@ -20,18 +20,19 @@ struct node {
     struct node_io io;
     struct storage_identity identity;
     uint64_t now_ms;
-    uint64_t *wake_ms;    /* When the node turns again, for all that its parts have asked in the last turn. */
-    uint64_t next_number; /* Tickets and tokens: unique in the node's life, never 0. */
-    bool work;            /* Something was gathered that node_turn has not seen. */
+    uint64_t *wake_ms;    /* The time of the next turn: the earliest that any part requested in the last turn. */
+    uint64_t next_number; /* The next ticket or token. Numbers are unique within this run, and never 0. */
+    bool work;            /* There is work that node_turn has not processed yet. */
     bool shutting_down;
-    bool disk_ended; /* Nothing is handed to it any more. */
+    bool disk_ended; /* The disk threads have ended and accept no more jobs. */
     uint64_t shut_down_deadline_ms;
 
     struct raft *core;     /* NULL while waiting to form. */
     uint64_t writes_begun; /* Number of the newest write handed to the disk. */
     uint64_t writes_done;
-    uint64_t core_write_offset; /* The core counts its writes from 1: number on disk = number in the core + this, which
-                                   grows with each write that is none of the core's. */
+    /* Added to the core's write numbers, which start at 1, to get the disk's. It grows with each write that does not come
+     * from the core. */
+    uint64_t core_write_offset;
 
     struct members_history members_history;
     struct entry_cache cache;
@@ -42,10 +43,10 @@ struct node {
     struct own_membership own_membership;
     struct served served;
 
-    bool ready_known;       /* What was committed when this node started is known: */
-    raft_index ready_index; /* it is ready when this much is applied. */
+    bool ready_known;       /* `ready_index` is known. */
+    raft_index ready_index; /* The commit index at startup. The node is ready once it has applied this much. */
 
-    /* The parts, each owned by the file that it is named after. Only who includes its header sees into one. */
+    /* The parts, each owned by the file of the same name. A part is opaque unless its header is included. */
     struct disk_watch *disk_watch;
     struct disk_space *disk_space;
     struct outbox *outbox;
@@ -72,7 +73,7 @@ struct node {
     struct formation *formation;
     struct discovery *discovery;
     struct joining *joining;
-    struct taking_in *taking_in;
+    struct admission *admission;
     struct leaderless *leaderless;
     struct state_differs *state_differs;
     struct state_repair *state_repair;
@@ -83,45 +84,48 @@ struct node {
 };
 
 uint64_t node_new_number(struct node *node);
-/* Has that time come? If not, the node turns again when it does. In a turn only, and last in a condition: only what would
- * happen then is to wake the node. */
+/* Returns true if `when_ms` has been reached. Otherwise schedules a turn for that time. Call it only during a turn, and
+ * last in a condition, so that the node wakes only if it will have something to do. */
 bool node_is_due(const struct node *node, uint64_t when_ms);
-/* The node turns again then, at once if that time has come: for a time that is set after it was asked for in this turn. */
+/* Schedules a turn for `when_ms`, or at once if that has passed. Use it for a deadline that is set after this turn's
+ * node_is_due check. */
 void node_wake(const struct node *node, uint64_t when_ms);
-/* Hands a write to the disk and answers its number. */
+/* Passes a write to the disk. Returns the write's number. */
 uint64_t node_write(struct node *node, const struct storage_write *write);
-/* The cluster is formed: starts the consensus module with the log as the store (or the caller) has it. */
+/* Starts the consensus core once the cluster is formed. The caller has restored the core's log. */
 void node_start_core(struct node *node, struct raft *core);
-/* The core with this node's options; its log is still empty. */
+/* Returns a new core with this node's options and an empty log. */
 struct raft *node_make_core(struct node *node, struct raft_hard_state hard_state);
-/* Fills in an envelope for a request to that member. */
+/* Fills in the address of a request to member `to`. */
 void node_address(const struct node *node, const struct members_member *to, struct message_address *out_address);
-/* An answer of this node to a request, with nothing but who and when filled in. */
-void node_answer_to(const struct node *node, enum message_kind kind, raft_round round, struct message_answer *out_answer);
-void node_reply(struct node *node, uint64_t ticket, const struct message_answer *answer);
+/* Initialises the common fields of a response: sender, term and round, without a problem. */
+void node_init_response(const struct node *node, enum message_kind kind, raft_round round,
+                        struct message_answer *out_response);
+void node_reply(struct node *node, uint64_t ticket, const struct message_answer *response);
 void node_reply_problem(struct node *node, uint64_t ticket, enum message_kind kind, raft_round round,
                         const struct problem *problem);
 bool node_is_leader(const struct node *node);
-/* 0 when unknown. */
+/* Returns the leader's ID, or 0 if it is unknown. */
 raft_node_id node_leader(const struct node *node);
 
-/* -- What all who wait at a node for an answer have in common: clients, and peers that ask for a client of theirs -- */
+/* -- Helpers for pending requests, from clients or from peers that forward for a client -- */
 
-enum { WAITING_MARGIN_MS = 500 /* The leader's answer travels: it gets this much longer than the client waits. */ };
+enum { WAITING_MARGIN_MS = 500 /* Extra time beyond the client's timeout, for the leader's response to arrive. */ };
 
-/* The entry of that ticket in a list of `count` entries of `size` bytes, each of which begins with its ticket. NULL: there
- * is none. */
+/* Returns the entry with `ticket`, or NULL. The list has `count` entries of `size` bytes, and each starts with its
+ * ticket. */
 void *waiting_find(void *list, size_t count, size_t size, uint64_t ticket);
 
-/* Its time is over, or the node's: what is `begun` has until the end of the grace to get its answer. */
+/* Returns true if the deadline has passed or the node is shutting down. During shutdown, a request that has `begun` may
+ * wait until the grace period ends. */
 bool waiting_is_over(const struct node *node, bool begun, uint64_t deadline_ms);
 
-/* `unknown`: what was asked for may take effect all the same. */
+/* Sets PROBLEM_SHUTTING_DOWN. `unknown` means that the request may still take effect. */
 void waiting_shutting_down_problem(const struct node *node, bool unknown, struct problem *out_problem);
-/* For who does not want to be passed on to the one that leads. */
+/* Sets PROBLEM_NOT_LEADER, for a request that must not be forwarded to the leader. */
 void waiting_not_leader_problem(const struct node *node, struct problem *out_problem);
 
-/* A peer waits for what is done here: the context of the callback that ends it. */
+/* A peer's pending request. It is the context of the callback that responds to it. */
 struct waiting_peer {
     struct node *node;
     enum message_kind kind;
@@ -130,11 +134,11 @@ struct waiting_peer {
 };
 
 struct waiting_peer *waiting_peer_create(struct node *node, const struct message_request *request, uint64_t ticket);
-/* How long it waits, at most as long as a client may. What it asks for is not passed on again. */
+/* Returns the wait options for a peer's request: the timeout is capped like a client's, and it is not forwarded again. */
 struct node_wait waiting_peer_wait(uint64_t timeout_ms);
-/* An answer to be filled in; with a problem there is nothing to fill in. */
-struct message_answer waiting_peer_answer(const struct waiting_peer *peer, const struct problem *problem);
-/* Sends it; the peer waits no longer. */
-void waiting_peer_end(struct waiting_peer *peer, const struct message_answer *answer);
+/* Returns a response with `problem`. If that is PROBLEM_NONE, the caller fills in the result. */
+struct message_answer waiting_peer_response(const struct waiting_peer *peer, const struct problem *problem);
+/* Sends the response and frees `peer`. */
+void waiting_peer_end(struct waiting_peer *peer, const struct message_answer *response);
 
 #endif

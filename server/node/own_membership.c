@@ -7,8 +7,8 @@
 #include <stdio.h>
 
 bool own_membership_was_member(const struct node *node) {
-    /* Who was taken in in this life is no member before that is committed: the entry may die with its leader. */
-    raft_index through = node->own_membership.came_in && node->core != NULL ? raft_commit_index(node->core) : UINT64_MAX;
+    /* A node that joined in this run counts only committed configurations: a leader change may discard the entry. */
+    raft_index through = node->own_membership.joined && node->core != NULL ? raft_commit_index(node->core) : UINT64_MAX;
     return node->own_membership.was_member ||
            members_history_was_member(&node->members_history, node->options.id, node->identity.incarnation, through);
 }
@@ -33,11 +33,11 @@ void own_membership_no_leader_problem(const struct node *node, struct problem *o
                     node->options.id);
         return;
     }
-    size_t answering;
-    size_t voters = contacts_count_voters(node, &answering);
+    size_t responding;
+    size_t voters = contacts_count_voters(node, &responding);
     char why[64] = "an election may be under way";
-    if (answering <= voters / 2) {
-        snprintf(why, sizeof why, "only %zu of %zu voters answer it", answering, voters);
+    if (responding <= voters / 2) {
+        snprintf(why, sizeof why, "only %zu of %zu voters answer it", responding, voters);
     }
     problem_set(out_problem, PROBLEM_NO_LEADER, false, "node %" PRIu64 " knows no leader in term %" PRIu64 "; %s",
                 node->options.id, raft_current_term(node->core), why);

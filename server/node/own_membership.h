@@ -1,5 +1,5 @@
-/* Whether this node is a member, as far as it knows, and who leads. Its log says so; of one that is left out, what others
- * have told it (server/node/membership/leaderless.h). */
+/* Tracks whether this node is a member, and which node leads. The log normally decides. A removed node relies on what other
+ * nodes report (server/node/membership/leaderless.h). */
 #ifndef RAFTD_OWN_MEMBERSHIP_H
 #define RAFTD_OWN_MEMBERSHIP_H
 
@@ -9,25 +9,26 @@
 struct node;
 
 struct own_membership {
-    uint64_t led_ms; /* When a leader was known last, or the node began. */
-    bool was_member; /* Since the node began. Who is on its way in gets the past first, in which it does not occur. */
-    bool came_in;    /* In this life a member of a cluster that runs has answered this blank node: */
-    char cluster_id[STORAGE_CLUSTER_ID_SIZE + 1]; /* of this one. */
-    bool retired;                                 /* Another node has said that it is left out. */
-    bool was_removed;                             /* It began with a snapshot of its own without it: it was removed. */
-    struct members_member leader;                 /* Of `leader_term`, as another node said; id 0: nobody said. */
+    uint64_t led_ms; /* When a leader was last known, or when the node started. */
+    /* The node has been a member in this run. A joining node first receives old configurations that do not contain it. */
+    bool was_member;
+    bool joined; /* This node was blank in this run, and a member of a running cluster responded to it. */
+    char cluster_id[STORAGE_CLUSTER_ID_SIZE + 1]; /* The ID of the cluster that this node is joining. */
+    bool retired;                                 /* Another node has reported that this node was removed. */
+    bool was_removed;                             /* The node started from its own snapshot, which does not list it. */
+    struct members_member leader; /* The leader of `leader_term`, as another node reported; id 0 if unknown. */
     raft_term leader_term;
 };
 
-/* The cluster has left this node out, for all that it knows. */
+/* Returns true if, as far as this node knows, it was removed from the cluster. */
 bool own_membership_is_removed(const struct node *node);
-/* Some configuration has counted it in, for all that it knows. */
+/* Returns true if, as far as this node knows, some configuration has included it. */
 bool own_membership_was_member(const struct node *node);
 void own_membership_removed_problem(const struct node *node, struct problem *out_problem);
-/* PROBLEM_NO_LEADER, with why there may be none. */
+/* Sets PROBLEM_NO_LEADER, with the likely reason. */
 void own_membership_no_leader_problem(const struct node *node, struct problem *out_problem);
-/* Whom commands are passed on to, and the term it leads: the leader; of a node that is left out, the one that others name.
- * NULL: nobody is known. */
+/* Returns the leader to forward commands to and sets its term, or returns NULL if none is known. A removed node uses the
+ * leader that other nodes reported. */
 const struct members_member *own_membership_leader(const struct node *node, raft_term *out_term);
 
 #endif

@@ -9,7 +9,7 @@
 #include <string.h>
 
 static void free_row(struct peer *peer) {
-    free((void *)peer->said.machine);
+    free((void *)peer->response.machine);
     free(peer);
 }
 
@@ -21,7 +21,7 @@ void peer_table_clear(struct peer_table *table) {
     *table = (struct peer_table){0};
 }
 
-static struct peer *find(const struct peer_table *table, const char *url) {
+static struct peer *find_row(const struct peer_table *table, const char *url) {
     for (size_t i = 0; i < table->count; i++) {
         if (strcmp(table->list[i]->url, url) == 0) {
             return table->list[i];
@@ -31,10 +31,10 @@ static struct peer *find(const struct peer_table *table, const char *url) {
 }
 
 const struct peer *peer_table_find(const struct node *node, const char *url) {
-    return find(node->peer_table, url);
+    return find_row(node->peer_table, url);
 }
 
-static struct peer *add(struct peer_table *table, const char *url) {
+static struct peer *add_row(struct peer_table *table, const char *url) {
     struct peer *peer = memory_zalloc(sizeof *peer);
     snprintf(peer->url, sizeof peer->url, "%s", url);
     table->list = memory_grow(table->list, &table->capacity, table->count + 1, sizeof(void *));
@@ -42,52 +42,53 @@ static struct peer *add(struct peer_table *table, const char *url) {
     return peer;
 }
 
-static void send_question(struct node *node, struct peer *peer) {
-    struct members_member whoever = {.id = 0};
+static void send_probe(struct node *node, struct peer *peer) {
+    struct members_member recipient = {.id = 0};
     struct message_request request;
     request.kind = MESSAGE_PROBE;
     request.round = 0;
     request.probe = (struct message_probe){
         .list = node->options.cluster, .machine = node->options.machine->name, .level = cluster_level_known(node)};
-    memcpy(whoever.url, peer->url, sizeof whoever.url);
-    peer->question = node_new_number(node);
+    memcpy(recipient.url, peer->url, sizeof recipient.url);
+    peer->probe_number = node_new_number(node);
     peer->sent_ms = node->now_ms;
-    requests_in_flight_send(node, &whoever, &request, peer->question, PEER_TABLE_TIMEOUT_MS);
+    requests_in_flight_send(node, &recipient, &request, peer->probe_number, PEER_TABLE_TIMEOUT_MS);
 }
 
-const struct peer *peer_table_ask(struct node *node, const char *url, uint64_t since, uint64_t every_ms) {
-    struct peer *peer = find(node->peer_table, url);
-    peer = peer != NULL ? peer : add(node->peer_table, url);
+const struct peer *peer_table_probe(struct node *node, const char *url, uint64_t since, uint64_t every_ms) {
+    struct peer *peer = find_row(node->peer_table, url);
+    peer = peer != NULL ? peer : add_row(node->peer_table, url);
     peer->wanted = true;
-    if (peer->question <= since || (peer->ended == peer->question && node_is_due(node, peer->sent_ms + every_ms))) {
-        send_question(node, peer);
+    if (peer->probe_number <= since ||
+        (peer->ended_number == peer->probe_number && node_is_due(node, peer->sent_ms + every_ms))) {
+        send_probe(node, peer);
     }
     return peer;
 }
 
-void peer_table_answered(struct node *node, uint64_t question, const struct message_answer *answer, const char *why) {
+void peer_table_on_response(struct node *node, uint64_t number, const struct message_answer *response, const char *why) {
     struct peer *peer = NULL;
     for (size_t i = 0; i < node->peer_table->count; i++) {
         struct peer *other = node->peer_table->list[i];
-        peer = other->question == question ? other : peer;
+        peer = other->probe_number == number ? other : peer;
     }
     if (peer == NULL) {
-        return; /* Nobody wants to know any more. */
+        return; /* The row was dropped, or a newer probe has replaced this one. */
     }
-    peer->ended = question;
-    peer->news = true;
-    bool answered = answer != NULL && answer->problem.code == PROBLEM_NONE;
-    const char *reason = answer == NULL ? why : answer->problem.detail;
-    snprintf(peer->why, sizeof peer->why, "%s", answered ? "" : reason[0] != '\0' ? reason : "refuses to answer");
-    if (answered) {
-        free((void *)peer->said.machine);
-        peer->answered = question;
-        peer->said_ms = node->now_ms;
-        peer->id = answer->from;
-        peer->term = answer->term;
-        memcpy(peer->incarnation, answer->incarnation, sizeof peer->incarnation);
-        peer->said = answer->probe;
-        peer->said.machine = memory_copy(answer->probe.machine, strlen(answer->probe.machine) + 1);
+    peer->ended_number = number;
+    peer->just_ended = true;
+    bool responded = response != NULL && response->problem.code == PROBLEM_NONE;
+    const char *reason = response == NULL ? why : response->problem.detail;
+    snprintf(peer->why, sizeof peer->why, "%s", responded ? "" : reason[0] != '\0' ? reason : "refuses to answer");
+    if (responded) {
+        free((void *)peer->response.machine);
+        peer->response_number = number;
+        peer->response_ms = node->now_ms;
+        peer->id = response->from;
+        peer->term = response->term;
+        memcpy(peer->incarnation, response->incarnation, sizeof peer->incarnation);
+        peer->response = response->probe;
+        peer->response.machine = memory_copy(response->probe.machine, strlen(response->probe.machine) + 1);
     }
 }
 
@@ -97,7 +98,7 @@ void peer_table_turn(struct node *node) {
     for (size_t i = 0; i < table->count; i++) {
         struct peer *peer = table->list[i];
         if (peer->wanted) {
-            peer->wanted = peer->news = false;
+            peer->wanted = peer->just_ended = false;
             table->list[kept++] = peer;
         } else {
             free_row(peer);

@@ -1,29 +1,30 @@
-/* Who is at an address, and what does it hold? The one way to ask (/raft/v1/probe), with one row for each address.
+/* Finds out which node is at an address and what state it has. This is the only sender of probes (/raft/v1/probe), with one
+ * row per address.
  *
- * Whoever wants to know asks the table in each of the node's turns, and decides by the row that it gets. An address that
- * nobody asks for in a turn is forgotten at its end. */
+ * A caller that needs an address calls peer_table_probe in every turn and acts on the row that it gets. A row that no
+ * caller requested during a turn is dropped at the end of that turn. */
 #ifndef RAFTD_PEER_TABLE_H
 #define RAFTD_PEER_TABLE_H
 
 #include "server/node/node.h"
 
-enum { PEER_TABLE_TIMEOUT_MS = 2000 /* Who has not answered by then is silent. */ };
+enum { PEER_TABLE_TIMEOUT_MS = 2000 /* A probe without a response fails after this time. */ };
 
 struct peer {
     char url[MEMBERS_URL_SIZE];
-    bool wanted;                   /* Asked for in this turn. */
-    uint64_t question;             /* The number of the newest one, */
-    uint64_t sent_ms;              /* and when it was sent. */
-    uint64_t ended;                /* The one that ended last; 0: none has. */
-    bool news;                     /* It ended since the last turn. */
-    char why[PROBLEM_DETAIL_SIZE]; /* Why it had no answer; empty: it had. */
+    bool wanted;                   /* A caller requested the row in this turn. */
+    uint64_t probe_number;         /* The number of the newest probe. */
+    uint64_t sent_ms;              /* When the newest probe was sent. */
+    uint64_t ended_number;         /* The number of the last probe that ended; 0 if none has. */
+    bool just_ended;               /* A probe ended since the last turn. */
+    char why[PROBLEM_DETAIL_SIZE]; /* Why the last probe failed; empty if it succeeded. */
 
-    uint64_t answered; /* The question that the rest answers; 0: none. */
-    uint64_t said_ms;
+    uint64_t response_number; /* The number of the probe whose response is stored below; 0 if none. */
+    uint64_t response_ms;
     raft_node_id id;
     raft_term term;
     char incarnation[STORAGE_INCARNATION_SIZE + 1];
-    struct message_probe_answer said; /* `machine` owned. */
+    struct message_probe_answer response; /* Its `machine` string is owned. */
 };
 
 struct peer_table {
@@ -33,14 +34,14 @@ struct peer_table {
 };
 
 void peer_table_clear(struct peer_table *table);
-/* Asks at once if no question was sent since the number `since` (node_new_number), and then each `every_ms`. The row is the
- * table's, until the turn ends. */
-const struct peer *peer_table_ask(struct node *node, const char *url, uint64_t since, uint64_t every_ms);
-/* NULL: nobody has asked for it in the last turn. */
+/* Sends a probe at once if none was sent since the number `since` (node_new_number), and then every `every_ms`. Returns the
+ * row, which the table owns and which is valid until the turn ends. */
+const struct peer *peer_table_probe(struct node *node, const char *url, uint64_t since, uint64_t every_ms);
+/* Returns the row for `url`, or NULL if no caller requested it in the last turn. */
 const struct peer *peer_table_find(const struct node *node, const char *url);
-/* The end of a probe; `answer` NULL: none, `why` says why. */
-void peer_table_answered(struct node *node, uint64_t question, const struct message_answer *answer, const char *why);
-/* When all have asked: forgets whom nobody asked for. */
+/* Records the end of a probe. If `response` is NULL, `why` gives the reason. */
+void peer_table_on_response(struct node *node, uint64_t number, const struct message_answer *response, const char *why);
+/* Drops the rows that no caller requested. Call it after all users of the table have had their turn. */
 void peer_table_turn(struct node *node);
 
 #endif

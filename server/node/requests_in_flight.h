@@ -1,4 +1,4 @@
-/* Requests of ours that have no answer yet: what each token stands for. */
+/* Tracks outgoing requests that have no response yet, by transport token. */
 #ifndef RAFTD_REQUESTS_IN_FLIGHT_H
 #define RAFTD_REQUESTS_IN_FLIGHT_H
 
@@ -10,13 +10,13 @@ struct call {
     uint64_t token;
     enum message_kind kind;
     raft_node_id to;
-    char incarnation[STORAGE_INCARNATION_SIZE + 1]; /* Whom it was meant for; empty: whoever is there. */
-    raft_round round;                               /* To be echoed. */
-    uint64_t context;                               /* Of others: the asker's own number. */
-    uint64_t begun_us;                              /* 0: it is not measured (server/node/node_metrics). */
+    char incarnation[STORAGE_INCARNATION_SIZE + 1]; /* The expected recipient; empty if any will do. */
+    raft_round round;                               /* The round that the response must echo. */
+    uint64_t context;                               /* The sender's own number for a request that is not the core's. */
+    uint64_t begun_us;                              /* 0 if the request is not timed (server/node/node_metrics). */
     bool heartbeat;                                 /* An AppendEntries without entries. */
-    bool pre_vote;                                  /* What a RequestVote asks for. */
-    bool elsewhere;                                 /* It went where --cluster has it (server/node/contacts). */
+    bool pre_vote;                                  /* A RequestVote that is a pre-vote. */
+    bool elsewhere;                                 /* Sent to an alternative URL (server/node/contacts). */
 };
 
 struct requests_in_flight {
@@ -27,10 +27,10 @@ struct requests_in_flight {
 
 void requests_in_flight_clear(struct requests_in_flight *calls);
 
-/* Sends to `to` and remembers. `request->address` is filled in here. */
+/* Sends the request to `to` and records it. Fills in `request->address`. */
 void requests_in_flight_send(struct node *node, const struct members_member *to, struct message_request *request,
                              uint64_t context, uint32_t timeout_ms);
-/* Takes the call with that token out. False: none. */
+/* Removes the call with `token` and copies it out. Returns false if there is none. */
 bool requests_in_flight_take(struct requests_in_flight *calls, uint64_t token, struct call *out_call);
 
 #endif

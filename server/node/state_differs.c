@@ -29,7 +29,7 @@ bool state_differs_begin(struct node *node, raft_index since) {
     return true;
 }
 
-static void end(struct node *node) {
+static void end_divergence(struct node *node) {
     node->work = true;
     diagnostics_write(node->io.diagnostics, DIAGNOSTICS_ERROR, "state",
                       "of this node agrees with the majority's again, after it differed since index %" PRIu64
@@ -42,11 +42,11 @@ void state_differs_agrees(struct node *node) {
     const struct state_differs *own = node->state_differs;
     if (state_differs_differs(node) && node->applier.applied.index >= own->reached &&
         state_hash_newest(&node->applier.hash).index >= own->since) {
-        end(node);
+        end_divergence(node);
     }
 }
 
-/* Requests may overtake each other: only what the newest one says counts. */
+/* Returns true if the request is the newest so far, and records it. Requests may arrive out of order. */
 static bool is_newest(struct state_differs *own, const struct raft_message *message) {
     if (message->term == own->term && message->round <= own->round) {
         return false;
@@ -70,18 +70,18 @@ bool state_differs_told(struct node *node, const struct message_request *request
     return false;
 }
 
-void state_differs_complete_answer(struct node *node, struct message_answer *answer) {
+void state_differs_complete_answer(struct node *node, struct message_answer *response) {
     struct state_differs *own = node->state_differs;
-    answer->diverged = state_differs_differs(node);
-    /* Once for each heartbeat, so that it costs nothing under load. */
+    response->diverged = state_differs_differs(node);
+    /* Report about once per heartbeat, so that it costs nothing under load. */
     if (node->now_ms < own->report_ms + node->options.heartbeat_ms / 2) {
         return;
     }
     own->report_ms = node->now_ms;
-    /* Of who differs only the newest counts: an earlier one, from before it did, would pass for health. */
-    own->report_round = !own->report_round && !answer->diverged;
+    /* A diverged node reports only its newest hash: one from before the divergence would make it seem healthy. */
+    own->report_round = !own->report_round && !response->diverged;
     const struct state_hash *hash = &node->applier.hash;
-    answer->state_hash = own->report_round ? state_hash_roundest(hash) : state_hash_newest(hash);
+    response->state_hash = own->report_round ? state_hash_roundest(hash) : state_hash_newest(hash);
 }
 
 void state_differs_step_back(struct node *node) {

@@ -3,9 +3,9 @@
 #include "server/node/node_metrics.h"
 #include "server/node/node_state.h"
 
-/* -- One -- */
+/* -- A single trace -- */
 
-static bool has(const struct trace *trace, enum trace_step_kind kind, raft_node_id node) {
+static bool has_step(const struct trace *trace, enum trace_step_kind kind, raft_node_id node) {
     for (size_t i = 0; i < trace->count; i++) {
         if (trace->steps[i].kind == kind && trace->steps[i].node == node) {
             return true;
@@ -14,35 +14,35 @@ static bool has(const struct trace *trace, enum trace_step_kind kind, raft_node_
     return false;
 }
 
-/* The first time counts. */
-static void add(struct trace *trace, const struct trace_step *step) {
-    if (trace->count < TRACE_STEPS_MAX && !has(trace, step->kind, step->node)) {
+/* Adds a step unless it is already there: only its first occurrence is recorded. */
+static void add_step(struct trace *trace, const struct trace_step *step) {
+    if (trace->count < TRACE_STEPS_MAX && !has_step(trace, step->kind, step->node)) {
         trace->steps[trace->count++] = *step;
     }
 }
 
-static void note(const struct node *node, struct trace *trace, enum trace_step_kind kind, raft_node_id other) {
-    add(trace, &(struct trace_step){.at_us = node_metrics_now_us(node), .node = other, .kind = kind});
+static void record_step(const struct node *node, struct trace *trace, enum trace_step_kind kind, raft_node_id other) {
+    add_step(trace, &(struct trace_step){.at_us = node_metrics_now_us(node), .node = other, .kind = kind});
 }
 
-static void end(struct traces *traces, struct trace *trace) {
+static void close_trace(struct traces *traces, struct trace *trace) {
     traces->open -= trace->open ? 1 : 0;
     trace->open = false;
 }
 
-/* -- All -- */
+/* -- The list of traces -- */
 
-static struct trace *begin(struct node *node) {
+static struct trace *open_trace(struct node *node) {
     struct traces *traces = node->traces;
     struct trace *trace = &traces->list[traces->begun++ % TRACES_MAX];
-    end(traces, trace);
+    close_trace(traces, trace);
     *trace = (struct trace){.open = true, .begun_ms = node->now_ms};
     traces->open++;
     return trace;
 }
 
-/* The open one with that ticket. */
-static struct trace *find(const struct node *node, uint64_t ticket) {
+/* Returns the open trace with `ticket`, or NULL. */
+static struct trace *find_by_ticket(const struct node *node, uint64_t ticket) {
     for (size_t i = 0; node->traces->open > 0 && ticket != 0 && i < TRACES_MAX; i++) {
         struct trace *trace = &node->traces->list[i];
         if (trace->open && trace->ticket == ticket) {
@@ -72,49 +72,50 @@ static struct trace *find_entry(const struct node *node, struct raft_entry_id id
     return NULL;
 }
 
-/* Its entry is in this node's log. */
-static bool is_here(const struct node *node, const struct trace *trace) {
+/* Returns true if the traced entry is in this node's log. */
+static bool is_in_log(const struct node *node, const struct trace *trace) {
     return trace->id.index > raft_base(node->core).index && raft_term_at(node->core, trace->id.index) == trace->id.term;
 }
 
-/* -- Where it is proposed -- */
+/* -- On the node that receives the proposal -- */
 
 void traces_begin(struct node *node, uint64_t ticket, raft_node_id from) {
     if (node_metrics_now_us(node) == 0) {
-        return; /* Without a clock there is nothing to tell. */
+        return; /* Tracing needs a clock. */
     }
-    struct trace *trace = begin(node);
+    struct trace *trace = open_trace(node);
     trace->ticket = ticket;
     trace->from = from;
-    note(node, trace, TRACE_ASKED, from);
+    record_step(node, trace, TRACE_ASKED, from);
 }
 
 bool traces_has(const struct node *node, uint64_t ticket) {
-    return find(node, ticket) != NULL;
+    return find_by_ticket(node, ticket) != NULL;
 }
 
 void traces_appended(struct node *node, uint64_t ticket, struct raft_entry_id id) {
-    struct trace *trace = find(node, ticket);
+    struct trace *trace = find_by_ticket(node, ticket);
     if (trace != NULL) {
         trace->id = id;
-        note(node, trace, TRACE_APPENDED, 0);
+        record_step(node, trace, TRACE_APPENDED, 0);
     }
 }
 
-void traces_passing_on(struct node *node, uint64_t ticket, uint64_t forward) {
-    struct trace *trace = find(node, ticket);
+void traces_forwarding(struct node *node, uint64_t ticket, uint64_t forward) {
+    struct trace *trace = find_by_ticket(node, ticket);
     if (trace != NULL) {
         trace->forward = forward;
     }
 }
 
-/* What this node noted of the same entry as a follower has a trace of its own so far. */
-void traces_told(struct node *node, uint64_t forward, raft_node_id leader, const struct message_outcome *outcome) {
+/* The steps that this node recorded for the entry as a follower are in a separate trace so far. This merges the two. */
+void traces_forward_completed(struct node *node, uint64_t forward, raft_node_id leader,
+                              const struct message_outcome *outcome) {
     struct trace *trace = find_forward(node, forward);
     if (trace == NULL || outcome->problem.code != PROBLEM_NONE || outcome->duplicate) {
-        return; /* Of a retry the answer names the first attempt's entry. */
+        return; /* The response to a retry has the entry of the first attempt. */
     }
-    note(node, trace, TRACE_TOLD, leader);
+    record_step(node, trace, TRACE_TOLD, leader);
     struct trace *followed = find_entry(node, outcome->id);
     if (followed == NULL) {
         trace->id = outcome->id;
@@ -122,19 +123,19 @@ void traces_told(struct node *node, uint64_t forward, raft_node_id leader, const
     }
     followed->ticket = trace->ticket;
     for (size_t i = 0; i < trace->count; i++) {
-        add(followed, &trace->steps[i]);
+        add_step(followed, &trace->steps[i]);
     }
-    end(node->traces, trace);
+    close_trace(node->traces, trace);
 }
 
-void traces_answered(struct node *node, uint64_t ticket) {
-    struct trace *trace = find(node, ticket);
+void traces_responded(struct node *node, uint64_t ticket) {
+    struct trace *trace = find_by_ticket(node, ticket);
     if (trace != NULL) {
-        note(node, trace, TRACE_ANSWERED, trace->from);
+        record_step(node, trace, TRACE_ANSWERED, trace->from);
     }
 }
 
-/* -- On its way -- */
+/* -- Replication -- */
 
 void traces_sent(struct node *node, raft_node_id to, struct message_request *request, uint64_t context) {
     request->traced_count = 0;
@@ -143,17 +144,17 @@ void traces_sent(struct node *node, raft_node_id to, struct message_request *req
     }
     struct trace *forwarded = request->kind == MESSAGE_PROPOSE ? find_forward(node, context) : NULL;
     if (forwarded != NULL) {
-        request->traced[request->traced_count++] = 1; /* It goes alone. */
-        note(node, forwarded, TRACE_PASSED_ON, to);
+        request->traced[request->traced_count++] = 1; /* A traced command is forwarded alone. */
+        record_step(node, forwarded, TRACE_PASSED_ON, to);
     }
     const struct raft_append_entries *append = &request->raft.append_entries;
     for (size_t i = 0; request->kind == MESSAGE_APPEND_ENTRIES && i < TRACES_MAX; i++) {
         struct trace *trace = &node->traces->list[i];
         raft_index index = trace->id.index;
         if (trace->open && index > append->prev.index && index - append->prev.index <= append->entry_count &&
-            is_here(node, trace)) {
+            is_in_log(node, trace)) {
             request->traced[request->traced_count++] = index;
-            note(node, trace, TRACE_SENT, to);
+            record_step(node, trace, TRACE_SENT, to);
         }
     }
 }
@@ -169,10 +170,10 @@ void traces_received(struct node *node, const struct message_request *request) {
         struct raft_entry_id id = append->entries[index - append->prev.index - 1].id;
         struct trace *trace = find_entry(node, id);
         if (trace == NULL) {
-            trace = begin(node);
+            trace = open_trace(node);
             trace->id = id;
         }
-        note(node, trace, TRACE_RECEIVED, request->address.from);
+        record_step(node, trace, TRACE_RECEIVED, request->address.from);
     }
 }
 
@@ -181,9 +182,9 @@ void traces_writing(struct node *node, const struct storage_write *write, uint64
         struct trace *trace = &node->traces->list[i];
         raft_index first = write->entries[0].id.index;
         if (trace->open && trace->write == 0 && trace->id.index >= first && trace->id.index - first < write->entry_count &&
-            is_here(node, trace)) {
+            is_in_log(node, trace)) {
             trace->write = number;
-            note(node, trace, TRACE_WRITING, 0);
+            record_step(node, trace, TRACE_WRITING, 0);
         }
     }
 }
@@ -192,7 +193,7 @@ void traces_written(struct node *node, uint64_t number) {
     for (size_t i = 0; node->traces->open > 0 && i < TRACES_MAX; i++) {
         struct trace *trace = &node->traces->list[i];
         if (trace->open && trace->write != 0 && trace->write <= number) {
-            note(node, trace, TRACE_STORED, 0);
+            record_step(node, trace, TRACE_STORED, 0);
         }
     }
 }
@@ -200,45 +201,45 @@ void traces_written(struct node *node, uint64_t number) {
 void traces_confirmed(struct node *node, raft_node_id from, raft_index match_index) {
     for (size_t i = 0; node->traces->open > 0 && i < TRACES_MAX; i++) {
         struct trace *trace = &node->traces->list[i];
-        if (trace->open && has(trace, TRACE_SENT, from) && trace->id.index <= match_index && is_here(node, trace)) {
-            note(node, trace, TRACE_CONFIRMED, from);
+        if (trace->open && has_step(trace, TRACE_SENT, from) && trace->id.index <= match_index && is_in_log(node, trace)) {
+            record_step(node, trace, TRACE_CONFIRMED, from);
         }
     }
 }
 
-static void look(struct node *node, struct trace *trace) {
+static void poll_trace(struct node *node, struct trace *trace) {
     raft_index index = trace->id.index;
-    if (has(trace, TRACE_APPLIED, 0) || index == 0) {
+    if (has_step(trace, TRACE_APPLIED, 0) || index == 0) {
         return;
     }
     if (index <= raft_base(node->core).index) {
-        note(node, trace, TRACE_COVERED, 0);
-        end(node->traces, trace);
-    } else if (!is_here(node, trace)) {
-        if (trace->write != 0) { /* Else it has not got here yet. */
-            note(node, trace, TRACE_CUT, 0);
-            end(node->traces, trace);
+        record_step(node, trace, TRACE_COVERED, 0);
+        close_trace(node->traces, trace);
+    } else if (!is_in_log(node, trace)) {
+        if (trace->write != 0) { /* Otherwise the entry has not arrived yet. */
+            record_step(node, trace, TRACE_CUT, 0);
+            close_trace(node->traces, trace);
         }
     } else if (raft_commit_index(node->core) >= index) {
-        note(node, trace, TRACE_COMMITTED, 0);
+        record_step(node, trace, TRACE_COMMITTED, 0);
         if (node->applier.applied.index >= index) {
-            note(node, trace, TRACE_APPLIED, 0);
+            record_step(node, trace, TRACE_APPLIED, 0);
         }
     }
 }
 
-void traces_look(struct node *node) {
+void traces_poll(struct node *node) {
     for (size_t i = 0; node->traces->open > 0 && i < TRACES_MAX; i++) {
         struct trace *trace = &node->traces->list[i];
         if (trace->open && node->now_ms - trace->begun_ms >= TRACES_OPEN_MS) {
-            end(node->traces, trace);
+            close_trace(node->traces, trace);
         } else if (trace->open) {
-            look(node, trace);
+            poll_trace(node, trace);
         }
     }
 }
 
-/* -- Looking -- */
+/* -- The node's interface -- */
 
 void node_trace(struct node *node, uint64_t ticket) {
     traces_begin(node, ticket, 0);

@@ -8,33 +8,33 @@ static bool has_time(const struct node *node) {
     return node_is_leader(node) && node->options.machine->expire != NULL && node->applier.level >= CLUSTER_LEVEL_TIME;
 }
 
-/* What is not applied yet may bring something that ends soon. */
-static bool something_can_end(const struct node *node) {
+/* Returns true if something can expire. An unapplied entry counts, because it may create something that expires soon. */
+static bool can_expire_something(const struct node *node) {
     return has_time(node) && (node->options.machine->due(node->applier.state) != UINT64_MAX ||
                               node->applier.applied.index < raft_last_index(node->core));
 }
 
-static bool refuses_commands(const struct node *node) {
-    return node->shutting_down || taking_in_bars_commands(node) || disk_space_bars_commands(node);
+static bool rejects_commands(const struct node *node) {
+    return node->shutting_down || admission_blocks_commands(node) || disk_space_bars_commands(node);
 }
 
 void cluster_time_turn(struct node *node) {
     struct cluster_time *time = node->cluster_time;
-    bool stands = refuses_commands(node);
-    if (!node_is_leader(node) || stands) {
+    bool pauses = rejects_commands(node);
+    if (!node_is_leader(node) || pauses) {
         time->since_ms = 0;
     }
     if (!node_is_leader(node)) {
         return;
     }
-    uint64_t most_ms = something_can_end(node) ? node->options.election_timeout_ms : UINT64_MAX;
+    uint64_t max_step_ms = can_expire_something(node) ? node->options.election_timeout_ms : UINT64_MAX;
     cluster_clock_lead(&node->clock, raft_current_term(node->core), node->now_ms);
-    cluster_clock_pass(&node->clock, node->now_ms, stands || time->stood ? 0 : most_ms);
-    time->stood = stands;
+    cluster_clock_pass(&node->clock, node->now_ms, pauses || time->paused ? 0 : max_step_ms);
+    time->paused = pauses;
 }
 
-/* Of the entries that are left after a truncation. All that are not applied are at hand, but for some that are only on
- * disk; the clock may then fall behind those, until they are applied (`sessions_advance`). */
+/* Returns the newest timestamp in the log after a truncation. Unapplied entries that are only on disk and not in the cache
+ * are missed; the clock may then lag behind them until they are applied (`sessions_advance`). */
 static uint64_t newest_stamp(const struct node *node) {
     uint64_t newest_ms = sessions_time_ms(node->applier.sessions);
     raft_index first = entry_cache_first(&node->cache);
@@ -51,7 +51,8 @@ void cluster_time_truncated(struct node *node) {
 }
 
 uint64_t cluster_time_stamp(struct node *node) {
-    cluster_clock_see(&node->clock, sessions_time_ms(node->applier.sessions)); /* It may come from a snapshot. */
+    /* The applied time may come from a snapshot. */
+    cluster_clock_see(&node->clock, sessions_time_ms(node->applier.sessions));
     return cluster_clock_stamp(&node->clock, node->now_ms);
 }
 
@@ -76,32 +77,34 @@ void cluster_time_append(struct node *node, const struct cluster_entry *entry) {
     node->work = true;
 }
 
-/* Until this leader has applied what earlier ones left, it does not know what is due; and one expiry after the other. */
+/* Returns true if the leader may append an expiry entry. It must first apply the entries of earlier terms to know what is
+ * due, and its previous expiry entry must be applied. */
 static bool may_expire(const struct node *node) {
     const struct cluster_time *time = node->cluster_time;
     raft_term term = raft_current_term(node->core);
-    return !time->stood && node->applier.applied.term == term &&
+    return !time->paused && node->applier.applied.term == term &&
            (time->term != term || time->expiry <= node->applier.applied.index);
 }
 
-/* In cluster time: when the next entry is to be logged, to end something or to tell the time. UINT64_MAX: never. */
+/* Returns the cluster time at which the next time entry is due, to expire something or just to record the time. Returns
+ * UINT64_MAX if none is needed. */
 static uint64_t next_entry_ms(const struct node *node) {
     uint64_t due_ms = node->options.machine->due(node->applier.state);
-    uint64_t told_ms = node->clock.newest_ms + CLUSTER_TIME_LOG_MS;
-    return due_ms == UINT64_MAX || due_ms < told_ms ? due_ms : told_ms;
+    uint64_t periodic_ms = node->clock.newest_ms + CLUSTER_TIME_LOG_MS;
+    return due_ms == UINT64_MAX || due_ms < periodic_ms ? due_ms : periodic_ms;
 }
 
-/* A machine whose `expire` ends nothing fills the log with such entries. */
-static void look_for_progress(struct node *node) {
+/* Warns once if the state machine's `expire` makes no progress, because the log then fills with expiry entries. */
+static void warn_if_expiry_stuck(struct node *node) {
     struct cluster_time *time = node->cluster_time;
     uint64_t due_ms = node->options.machine->due(node->applier.state);
     bool late = due_ms <= cluster_clock_now(&node->clock);
     if (!late || time->since_ms == 0 || time->due_ms != due_ms) {
         time->due_ms = due_ms;
         time->since_ms = late ? node->now_ms : 0;
-        time->told = false;
-    } else if (!time->told && node->now_ms - time->since_ms >= CLUSTER_TIME_STUCK_MS) {
-        time->told = true;
+        time->warned = false;
+    } else if (!time->warned && node->now_ms - time->since_ms >= CLUSTER_TIME_STUCK_MS) {
+        time->warned = true;
         diagnostics_write(node->io.diagnostics, DIAGNOSTICS_WARNING, "machine",
                           "%s has reported the same overdue time for %d s: its expire function does not seem to remove "
                           "what is due",
@@ -113,13 +116,13 @@ void cluster_time_expire(struct node *node) {
     const struct cluster_entry entry = {.kind = CLUSTER_ENTRY_TIME};
     if (has_time(node) && may_expire(node) && node->now_ms > node->cluster_time->logged_ms &&
         cluster_clock_now(&node->clock) >= next_entry_ms(node)) {
-        look_for_progress(node);
+        warn_if_expiry_stuck(node);
         cluster_time_append(node, &entry);
     }
 }
 
 uint64_t cluster_time_deadline_ms(const struct node *node) {
-    if (!something_can_end(node) || node->cluster_time->stood) {
+    if (!can_expire_something(node) || node->cluster_time->paused) {
         return UINT64_MAX;
     }
     uint64_t wait_ms = node->options.election_timeout_ms / 2;

@@ -1,14 +1,15 @@
-/* Cluster time on the leader (server/sessions/cluster_clock.h), and the entries by which machines end what is due.
+/* Advances cluster time on the leader (server/sessions/cluster_clock.h), and appends the entries that make the state
+ * machine expire what is due.
  *
- * Rules that keep who renews in time from losing anything:
- * - nothing ends but by an entry in the log, and one that renews it before counts. At most one such entry is under way; the
- *   machine ends a fixed number of things by each, and the next one follows when that is applied;
- * - the clock stands still while nobody leads and while this leader refuses commands: a full disk, a restored cluster that
- *   takes its nodes in, an orderly end. Renewals could not get through;
- * - between two turns of the loop it advances by no more than an election time-out: a machine that stood still and leads
- * all the same must hear first who wants to renew. So the loop turns at least that often while something can end;
- * - a new leader's clock begins at the last stamp in its log. While something can end, the time is logged every
- *   CLUSTER_TIME_LOG_MS: no more than that is lost at a change of leader. */
+ * These rules ensure that a client that renews in time loses nothing:
+ * - Only a log entry expires something, so a renewal earlier in the log takes effect. At most one expiry entry is in
+ *   progress. Each expires a fixed number of items, and the next one is appended after it is applied.
+ * - The clock is paused while renewals cannot get through: without a leader, and while the leader rejects commands (full
+ *   disk, restored cluster that still admits its nodes, shutdown).
+ * - The clock advances by at most one election timeout per turn, so a leader whose host was suspended receives pending
+ *   renewals first. The loop therefore turns at least that often while something can expire.
+ * - A new leader's clock starts at the last timestamp in its log. While something can expire, the time is logged every
+ *   CLUSTER_TIME_LOG_MS, so a leader change loses no more than that. */
 #ifndef RAFTD_CLUSTER_TIME_H
 #define RAFTD_CLUSTER_TIME_H
 
@@ -21,30 +22,31 @@ struct node;
 
 enum {
     CLUSTER_TIME_LOG_MS = 5000,
-    CLUSTER_TIME_STUCK_MS = 60000 /* Entries for one and the same time: the machine seems to end nothing. */
+    CLUSTER_TIME_STUCK_MS = 60000 /* The node warns if the same due time stays overdue for this long. */
 };
 
 struct cluster_time {
-    bool stood;         /* Since the last turn the clock has stood still. */
-    raft_index expiry;  /* The newest entry of this leader that ends what is due. */
-    raft_term term;     /* Of that. */
-    uint64_t logged_ms; /* When it was logged: one in a millisecond is enough. */
-    uint64_t due_ms;    /* What the machine called due then, in cluster time. */
-    uint64_t since_ms;  /* Since when it has called that due, without a pause; 0: it was not due. */
-    bool told;          /* Whoever runs the node has heard of it. */
+    bool paused;        /* The clock has been paused since the last turn. */
+    raft_index expiry;  /* The index of this leader's newest expiry entry. */
+    raft_term term;     /* The term of that expiry entry. */
+    uint64_t logged_ms; /* When that entry was appended. At most one is appended per millisecond. */
+    uint64_t due_ms;    /* The due time that the state machine last reported, in cluster time. */
+    uint64_t since_ms;  /* Since when `due_ms` has been overdue without interruption; 0 if it is not. */
+    bool warned;        /* The warning about `due_ms` has been logged. */
 };
 
-/* The clock goes on, if it does. At the beginning of a turn. */
+/* Advances the leader's clock unless it is paused. Call it at the start of a turn. */
 void cluster_time_turn(struct node *node);
-/* The log has lost entries, which `node->cache` no longer has: what they were stamped has not passed. */
+/* Sets the clock back after a log truncation: the timestamps of the removed entries no longer count. The entries must
+ * already be gone from `node->cache`. */
 void cluster_time_truncated(struct node *node);
-/* On the leader: the stamp for what it appends now. */
+/* Returns the timestamp for entries that are appended now. Leader only. */
 uint64_t cluster_time_stamp(struct node *node);
-/* On the leader: puts an entry of the cluster's own into the log. Not always: the next turn tries again. */
+/* Appends a cluster entry. Leader only. Does nothing if the core accepts no proposals; the caller retries next turn. */
 void cluster_time_append(struct node *node, const struct cluster_entry *entry);
-/* Has the machine end what is due, when it is. */
+/* Appends a time entry if one is due, which makes the state machine run `expire`. */
 void cluster_time_expire(struct node *node);
-/* UINT64_MAX: nothing is due. */
+/* Returns when the next turn is needed, or UINT64_MAX if nothing can expire. */
 uint64_t cluster_time_deadline_ms(const struct node *node);
 
 #endif

@@ -1,19 +1,19 @@
-/* The level of a cluster that is new, but was not founded with one (server/node/membership/founding_log.h): it is restored
- * from a backup, or an older program is among its founding members.
+/* Raises the feature level of a new cluster that was not founded with one (server/node/membership/founding_log.h), because
+ * it was restored from a backup or a founding member runs an older version.
  *
- * The restored node, and each founding member of this program, asks all members until every one has said which levels it
- * knows. Then it asks the leader for the newest that all know. Who is silent, and a leader that dies, only delay this. A
- * restored node goes on with it after a restart. */
+ * The restored node, and each founding member that runs this version, probes all members until each has reported its level.
+ * It then requests the newest common level from the leader. An unreachable member or a leader failure only delays this. A
+ * restored node resumes after a restart. */
 #ifndef RAFTD_FIRST_LEVEL_H
 #define RAFTD_FIRST_LEVEL_H
 
 #include "server/node/node.h"
 
-enum { FIRST_LEVEL_RETRY_MS = 1000 /* After the leader could not be asked, or did not raise it. */ };
+enum { FIRST_LEVEL_RETRY_MS = 1000 /* Delay after the request to the leader failed. */ };
 
 struct first_level {
-    uint64_t since; /* Of the questions to the members; 0: they are not asked. */
-    uint64_t wish;  /* The ticket of the proposal to the leader; 0: none is under way. */
+    uint64_t since;  /* Probes numbered above this count (peer_table.h); 0 if none are in progress. */
+    uint64_t ticket; /* The ticket of the pending proposal to the leader; 0 if there is none. */
     uint64_t next_ms;
 };
 

@@ -52,7 +52,7 @@ static struct forward *fill(struct node *node, size_t *out_count, uint64_t *out_
     while (!alone && queued->head != NULL && goes_along(node, queued->head, *out_count, bytes)) {
         struct proposal *proposal = proposal_list_pop(queued);
         alone = goes_alone(node, proposal);
-        traces_passing_on(node, proposal->ticket, forward->number);
+        traces_forwarding(node, proposal->ticket, forward->number);
         bytes += proposal->bytes;
         proposal->moved_ms = proposal->moved_ms != 0 ? proposal->moved_ms : node->now_ms;
         *out_count += proposal->count - proposal->resolved;
@@ -253,7 +253,7 @@ void forwards_ended(struct node *node, uint64_t number, enum transport_end end, 
         fail_all(node, forward, &problem);
     } else if (answer->problem.code == PROBLEM_NONE) {
         if (answer->propose.count > 0) {
-            traces_told(node, number, forward->to, &answer->propose.outcomes[0]);
+            traces_forward_completed(node, number, forward->to, &answer->propose.outcomes[0]);
         }
         served_record_committed(&node->served, answer);
         hand_out(node, forward, answer->propose.outcomes, answer->propose.count);
@@ -345,7 +345,7 @@ static void answer_peer(void *context, const struct message_outcome *outcomes, s
     const struct problem *first = &outcomes[0].problem;
     /* Leadership was lost before the first was appended, so none was: the sender may ask the next leader. */
     bool refused = is_surely_not_taken(first);
-    struct message_answer answer = waiting_peer_answer(context, refused ? first : &(struct problem){.code = PROBLEM_NONE});
+    struct message_answer answer = waiting_peer_response(context, refused ? first : &(struct problem){.code = PROBLEM_NONE});
     answer.propose.count = count;
     answer.propose.outcomes = (struct message_outcome *)outcomes; /* Borrowed: the answer is only written. */
     waiting_peer_end(context, &answer);

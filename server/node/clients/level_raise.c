@@ -10,7 +10,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-/* -- Who waits -- */
+/* -- Waiting proposals -- */
 
 uint64_t level_raise_add(struct node *node, uint32_t level, struct node_wait wait, node_propose_done done, void *context) {
     const struct cluster_entry entry = {.kind = CLUSTER_ENTRY_LEVEL, .level = level};
@@ -32,7 +32,7 @@ static bool is_reached(const struct node *node, const struct proposal *proposal)
     return proposal->level <= node->applier.level;
 }
 
-static void succeed(struct node *node, struct proposal *proposal) {
+static void finish_raise(struct node *node, struct proposal *proposal) {
     char text[32];
     int size = snprintf(text, sizeof text, "{\"level\":%" PRIu32 "}", node->applier.level);
     const struct message_outcome outcome = {.id = node->applier.applied, .result = {text, (size_t)size}};
@@ -40,20 +40,21 @@ static void succeed(struct node *node, struct proposal *proposal) {
     proposals_finish(node, proposal);
 }
 
-static void let_go_reached(struct node *node) {
+static void release_reached(struct node *node) {
     struct proposal_list reached = proposal_list_take_if(&node->proposals->held, is_reached, node);
     struct proposal *proposal;
     while ((proposal = proposal_list_pop(&reached)) != NULL) {
         if (proposal_raises(proposal)) {
-            succeed(node, proposal);
+            finish_raise(node, proposal);
         } else {
             proposals_requeue(node, proposal);
         }
     }
 }
 
-/* The lowest that anybody waits for: what is in the way of a higher one must not be in theirs. 0: nobody waits. */
-static uint32_t find_wanted(const struct node *node) {
+/* Returns the lowest level that a held proposal needs, or 0 if none is held. The lowest comes first, so that a member that
+ * blocks a higher level does not block it. */
+static uint32_t lowest_needed_level(const struct node *node) {
     uint32_t wanted = 0;
     for (const struct proposal *proposal = node->proposals->held.head; proposal != NULL; proposal = proposal->next) {
         wanted = wanted == 0 || proposal->level < wanted ? proposal->level : wanted;
@@ -61,8 +62,8 @@ static uint32_t find_wanted(const struct node *node) {
     return wanted;
 }
 
-/* Those that need this level or a higher one. None of them is in any log. */
-static void refuse_held(struct node *node, uint32_t level, const struct problem *problem) {
+/* Rejects the held proposals that need `level` or a higher one. None of them is in any log. */
+static void reject_held(struct node *node, uint32_t level, const struct problem *problem) {
     struct proposal_list all = node->proposals->held;
     node->proposals->held = (struct proposal_list){0};
     struct proposal *proposal;
@@ -75,136 +76,137 @@ static void refuse_held(struct node *node, uint32_t level, const struct problem 
     }
 }
 
-static void refuse_unknown(struct node *node, uint32_t wanted) {
+static void reject_unsupported(struct node *node, uint32_t wanted) {
     struct problem problem;
     problem_set(&problem, PROBLEM_LEVEL_TOO_LOW, false,
                 "this needs feature level %" PRIu32 ", but node %" PRIu64 " runs an older raftd", wanted, node->options.id);
-    refuse_held(node, wanted, &problem);
+    reject_held(node, wanted, &problem);
 }
 
 /* -- The leader -- */
 
-static void begin_asking(struct node *node, uint32_t wanted) {
+static void start_probing(struct node *node, uint32_t wanted) {
     struct level_raise *raise = node->level_raise;
-    raise->asked = wanted;
+    raise->probed_level = wanted;
     raise->since = node_new_number(node);
     raise->term = raft_current_term(node->core);
     raise->members_index = members_history_current(&node->members_history)->index;
-    raise->give_up_ms = node->now_ms + LEVEL_RAISE_ANSWER_MS;
+    raise->give_up_ms = node->now_ms + LEVEL_RAISE_TIMEOUT_MS;
 }
 
-static void name_those_in_the_way(const struct member_levels *levels, uint32_t wanted, struct problem *out_problem) {
+static void describe_blockers(const struct member_levels *levels, uint32_t wanted, struct problem *out_problem) {
     char names[PROBLEM_DETAIL_SIZE] = "";
     size_t size = 0;
     for (size_t i = 0; i < levels->count && size < sizeof names; i++) {
         const struct member_levels_member *member = &levels->list[i];
-        if (!member->answered || member->level < wanted) {
+        if (!member->responded || member->level < wanted) {
             int written = snprintf(names + size, sizeof names - size, "%snode %" PRIu64 " %s", size == 0 ? "" : ", ",
-                                   member->id, member->answered ? "runs an older raftd" : "does not respond");
+                                   member->id, member->responded ? "runs an older raftd" : "does not respond");
             size += written > 0 ? (size_t)written : 0;
         }
     }
     problem_set(out_problem, PROBLEM_LEVEL_TOO_LOW, false, "this needs feature level %" PRIu32 ", but %s", wanted, names);
 }
 
-/* A node that is about to become a member was asked what it knows before this level was in the log. */
-static bool somebody_is_coming(const struct node *node) {
+/* Returns true if a node is about to be added. Its level was checked against a log that does not have the new level yet. */
+static bool is_adding_member(const struct node *node) {
     enum member_change_leader_state state = node->member_change_leader->state;
     return state == MEMBER_CHANGE_LEADER_ASKING || state == MEMBER_CHANGE_LEADER_BEGINNING;
 }
 
-static void append(struct node *node) {
-    const struct cluster_entry entry = {.kind = CLUSTER_ENTRY_LEVEL, .level = node->level_raise->asked};
-    struct problem no_room;
-    if (!disk_space_admit(node, 1, cluster_entry_text(&entry).size, &no_room)) {
-        node->level_raise->asked = 0;
-        refuse_held(node, entry.level, &no_room);
+static void append_level_entry(struct node *node) {
+    const struct cluster_entry entry = {.kind = CLUSTER_ENTRY_LEVEL, .level = node->level_raise->probed_level};
+    struct problem no_space;
+    if (!disk_space_admit(node, 1, cluster_entry_text(&entry).size, &no_space)) {
+        node->level_raise->probed_level = 0;
+        reject_held(node, entry.level, &no_space);
     } else {
         cluster_time_append(node, &entry);
     }
 }
 
-static void go_on_asking(struct node *node) {
+static void continue_probing(struct node *node) {
     struct level_raise *raise = node->level_raise;
-    const uint32_t wanted = raise->asked;
+    const uint32_t wanted = raise->probed_level;
     struct member_levels levels;
-    member_levels_ask(node, raise->since, &levels);
-    bool refused = levels.common < wanted;
-    bool all = wanted <= node->options.founding_level || (levels.known && !refused);
-    if (refused && node->now_ms + LEVEL_RAISE_REST_MS < raise->give_up_ms) {
-        raise->give_up_ms = node->now_ms + LEVEL_RAISE_REST_MS;
+    member_levels_probe(node, raise->since, &levels);
+    bool unsupported = levels.common < wanted;
+    bool all = wanted <= node->options.founding_level || (levels.known && !unsupported);
+    if (unsupported && node->now_ms + LEVEL_RAISE_GRACE_MS < raise->give_up_ms) {
+        raise->give_up_ms = node->now_ms + LEVEL_RAISE_GRACE_MS;
     }
-    if (all && !somebody_is_coming(node)) {
-        append(node);
+    if (all && !is_adding_member(node)) {
+        append_level_entry(node);
     } else if (!all && node_is_due(node, raise->give_up_ms)) {
         struct problem problem;
-        name_those_in_the_way(&levels, wanted, &problem);
-        raise->asked = 0;
-        refuse_held(node, wanted, &problem);
+        describe_blockers(&levels, wanted, &problem);
+        raise->probed_level = 0;
+        reject_held(node, wanted, &problem);
     }
 }
 
-static void lead(struct node *node) {
+static void raise_as_leader(struct node *node) {
     struct level_raise *raise = node->level_raise;
-    uint32_t wanted = find_wanted(node);
+    uint32_t wanted = lowest_needed_level(node);
     if (wanted > cluster_level_known(node)) {
-        refuse_unknown(node, wanted);
+        reject_unsupported(node, wanted);
     } else if (wanted == 0 || wanted <= cluster_level_newest(node)) {
-        raise->asked = 0; /* Nobody waits any more, or only for the entry to be applied. */
+        raise->probed_level = 0; /* No proposal waits, or they only wait for the level entry to be applied. */
     } else {
-        if (raise->asked != wanted || raise->term != raft_current_term(node->core) ||
+        if (raise->probed_level != wanted || raise->term != raft_current_term(node->core) ||
             raise->members_index != members_history_current(&node->members_history)->index) {
-            begin_asking(node, wanted);
+            start_probing(node, wanted);
         }
-        go_on_asking(node);
+        continue_probing(node);
     }
 }
 
-/* -- Others -- */
+/* -- Followers -- */
 
-static bool is_not_ours(const struct node *node, const struct proposal *proposal) {
+static bool must_leave_held_list(const struct node *node, const struct proposal *proposal) {
     (void)node;
     return proposal_raises(proposal) || !proposal->forward;
 }
 
-/* What the leader says of this node's wish. */
-static void wish_ended(void *context, const struct message_outcome *outcomes, size_t count) {
+/* Handles the leader's response to this node's request to raise the level. */
+static void on_raise_done(void *context, const struct message_outcome *outcomes, size_t count) {
     struct node *node = context;
-    const struct problem problem = outcomes[0].problem; /* The outcome goes with its proposal. */
+    const struct problem problem = outcomes[0].problem; /* Copied, because the outcome is freed with its proposal. */
     (void)count;
-    node->level_raise->wish = 0;
-    node->level_raise->wish_ms = node->now_ms + LEVEL_RAISE_RETRY_MS;
+    node->level_raise->ticket = 0;
+    node->level_raise->retry_ms = node->now_ms + LEVEL_RAISE_RETRY_MS;
     if (problem.code == PROBLEM_LEVEL_TOO_LOW || problem.code == PROBLEM_STORAGE_FULL) {
-        refuse_held(node, node->level_raise->wished, &problem);
+        reject_held(node, node->level_raise->requested_level, &problem);
     }
     node->work = true;
 }
 
-static void follow(struct node *node) {
+static void raise_as_follower(struct node *node) {
     struct level_raise *raise = node->level_raise;
-    struct proposal_list others = proposal_list_take_if(&node->proposals->held, is_not_ours, node);
+    struct proposal_list others = proposal_list_take_if(&node->proposals->held, must_leave_held_list, node);
     struct proposal *proposal;
-    raise->asked = 0;
+    raise->probed_level = 0;
     while ((proposal = proposal_list_pop(&others)) != NULL) {
-        proposals_requeue(node, proposal); /* To be passed on, or refused. */
+        proposals_requeue(node, proposal); /* To be forwarded or rejected. */
     }
-    uint32_t wanted = find_wanted(node);
+    uint32_t wanted = lowest_needed_level(node);
     if (wanted > cluster_level_known(node)) {
-        refuse_unknown(node, wanted);
-    } else if (wanted != 0 && raise->wish == 0 && !node->shutting_down && node_is_due(node, raise->wish_ms)) {
-        raise->wished = wanted;
-        raise->wish = level_raise_add(node, wanted, (struct node_wait){NODE_TIMEOUT_DEFAULT_MS, true}, wish_ended, node);
+        reject_unsupported(node, wanted);
+    } else if (wanted != 0 && raise->ticket == 0 && !node->shutting_down && node_is_due(node, raise->retry_ms)) {
+        raise->requested_level = wanted;
+        raise->ticket =
+            level_raise_add(node, wanted, (struct node_wait){NODE_TIMEOUT_DEFAULT_MS, true}, on_raise_done, node);
     }
 }
 
 void level_raise_turn(struct node *node) {
-    if (node->proposals->held.head == NULL && node->level_raise->asked == 0) {
+    if (node->proposals->held.head == NULL && node->level_raise->probed_level == 0) {
         return;
     }
-    let_go_reached(node);
+    release_reached(node);
     if (node_is_leader(node)) {
-        lead(node);
+        raise_as_leader(node);
     } else {
-        follow(node);
+        raise_as_follower(node);
     }
 }

@@ -1,39 +1,41 @@
-/* How the cluster's level is raised (cluster_level.h).
+/* Raises the cluster's feature level (cluster_level.h).
  *
- * An entry in the log raises it, so that all nodes begin at the same index. A leader logs it when every member, learners
- * too, has said that its program knows the level; a silent one counts as old. It is asked for by a client (node_upgrade),
- * or by the first command that needs it: such a command is held here, outside of any log, until this node has applied the
- * entry, or is refused with the names of those in the way. Who waits for the lowest level comes first: nobody's command
- * raises the cluster above what it needs, and none is refused for want of a level that another one needs.
+ * A log entry raises the level, so that all nodes switch at the same index. The leader appends it once every member,
+ * including learners, has reported that it supports the level. A member that does not respond counts as too old.
  *
- * A node that does not lead sends the wish to the leader, as a proposal of its own, and lets the commands go there when the
- * level is reached here: an earlier program that leads would take them for something else. */
+ * A raise is triggered by a client (node_upgrade) or by the first command that needs the level. Such a command is held
+ * outside the log until this node has applied the level entry, or is rejected with the IDs of the blocking members. The
+ * lowest needed level is handled first: no command raises the level further than it needs, and none is rejected because
+ * another command needs a higher level.
+ *
+ * A follower requests the raise with a proposal of its own, and forwards the held commands only after it has applied the
+ * level. A leader of an older version would misinterpret them. */
 #ifndef RAFTD_LEVEL_RAISE_H
 #define RAFTD_LEVEL_RAISE_H
 
 #include "server/node/node.h"
 
 enum {
-    LEVEL_RAISE_ANSWER_MS = 2000, /* Who has not answered by then counts as old. */
-    LEVEL_RAISE_REST_MS = 200,    /* The others have so long once somebody has said that it does not know the level. */
+    LEVEL_RAISE_TIMEOUT_MS = 2000, /* A member that has not responded by then counts as too old. */
+    LEVEL_RAISE_GRACE_MS = 200,    /* The time left for the others once a member has reported a level that is too low. */
     LEVEL_RAISE_RETRY_MS = 200
 };
 
 struct level_raise {
-    uint64_t wish;    /* The ticket of this node's own proposal to the leader; 0: none is under way. */
-    uint32_t wished;  /* The level that it names. */
-    uint64_t wish_ms; /* There is none before. */
+    uint64_t ticket;          /* The ticket of this follower's pending proposal to the leader; 0 if there is none. */
+    uint32_t requested_level; /* The level that this follower last requested. */
+    uint64_t retry_ms;        /* The earliest time for this follower's next request. */
 
-    uint32_t asked; /* For the sake of this level the leader asks the members; 0: it does not. */
-    uint64_t since; /* The number of that. */
+    uint32_t probed_level; /* The level for which the leader probes the members; 0 if it does not probe. */
+    uint64_t since;        /* Probes numbered above this count (peer_table.h). */
     raft_term term;
     raft_index members_index;
     uint64_t give_up_ms;
 };
 
-/* A client's wish (node_upgrade), or a follower's: for this level, which its program knows. */
+/* Proposes to raise the level, for a client (node_upgrade) or for this node itself. Returns the proposal's ticket. */
 uint64_t level_raise_add(struct node *node, uint32_t level, struct node_wait wait, node_propose_done done, void *context);
-/* Goes on with those that are held for a level (struct proposals). Before proposals_turn. */
+/* Processes the proposals that are held for a level (struct proposals). Call it before proposals_turn. */
 void level_raise_turn(struct node *node);
 
 #endif

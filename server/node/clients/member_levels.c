@@ -5,7 +5,7 @@
 
 #include <string.h>
 
-void member_levels_ask(struct node *node, uint64_t since, struct member_levels *out_levels) {
+void member_levels_probe(struct node *node, uint64_t since, struct member_levels *out_levels) {
     const struct members *members = &members_history_current(&node->members_history)->members;
     uint64_t common = cluster_level_known(node);
     out_levels->count = 0;
@@ -15,13 +15,13 @@ void member_levels_ask(struct node *node, uint64_t since, struct member_levels *
         if (member->id == node->options.id) {
             continue;
         }
-        const struct peer *peer = peer_table_ask(node, member->url, since, MEMBER_LEVELS_RETRY_MS);
-        bool answered =
-            peer->answered > since && peer->id == member->id && strcmp(peer->incarnation, member->incarnation) == 0;
-        out_levels->list[out_levels->count++] =
-            (struct member_levels_member){.id = member->id, .answered = answered, .level = answered ? peer->said.level : 0};
-        out_levels->known = out_levels->known && answered;
-        common = answered && peer->said.level < common ? peer->said.level : common;
+        const struct peer *peer = peer_table_probe(node, member->url, since, MEMBER_LEVELS_RETRY_MS);
+        bool responded =
+            peer->response_number > since && peer->id == member->id && strcmp(peer->incarnation, member->incarnation) == 0;
+        out_levels->list[out_levels->count++] = (struct member_levels_member){
+            .id = member->id, .responded = responded, .level = responded ? peer->response.level : 0};
+        out_levels->known = out_levels->known && responded;
+        common = responded && peer->response.level < common ? peer->response.level : common;
     }
     out_levels->common = (uint32_t)common;
 }

@@ -1,4 +1,4 @@
-/* One proposal: what it holds; and lists of them. */
+/* Creates and destroys proposals, and keeps lists of them. */
 #include "server/base/memory.h"
 #include "server/node/clients/proposals.h"
 #include "server/node/node_state.h"
@@ -10,7 +10,7 @@
 
 enum { BODY_SLACK = 4096 };
 
-static void move(struct json_span *span, char **at) {
+static void move_span(struct json_span *span, char **at) {
     if (span->size > 0) {
         memcpy(*at, span->data, span->size);
         span->data = *at;
@@ -18,8 +18,8 @@ static void move(struct json_span *span, char **at) {
     }
 }
 
-/* A body much larger than its commands (white space) would stay in memory as long as their entries do: what counts is
- * copied out of it. */
+/* Returns a reference to the body. If the body is much larger than its commands (white space), returns a compact copy
+ * instead, because the buffer stays in memory as long as the entries do. */
 static struct buffer *keep_body(struct buffer *body, struct proposal *proposal) {
     if (body == NULL || body->size <= 2 * proposal->bytes + BODY_SLACK) {
         return buffer_retain(body);
@@ -27,9 +27,9 @@ static struct buffer *keep_body(struct buffer *body, struct proposal *proposal) 
     char *copy = memory_alloc(proposal->bytes);
     char *at = copy;
     for (size_t i = 0; i < proposal->count; i++) {
-        move(&proposal->commands[i], &at);
+        move_span(&proposal->commands[i], &at);
         if (proposal->origins != NULL) {
-            move(&proposal->origins[i].key, &at);
+            move_span(&proposal->origins[i].key, &at);
         }
     }
     return buffer_take(copy, proposal->bytes);
@@ -62,12 +62,12 @@ size_t proposal_piece(const struct node *node, const struct proposal *proposal, 
     return count;
 }
 
-/* Of the cluster: what the commands need, or what is wished for. */
+/* Returns the feature level that the proposal's commands need, or that it requests. */
 static uint32_t find_level(const struct node *node, const struct proposal *proposal) {
     const struct machine *machine = node->options.machine;
-    struct cluster_entry wish;
+    struct cluster_entry raise;
     if (proposal_raises(proposal)) {
-        return cluster_entry_read(proposal->commands[0], &wish) ? wish.level : 0;
+        return cluster_entry_read(proposal->commands[0], &raise) ? raise.level : 0;
     }
     bool has_time = machine->advance != NULL;
     uint32_t highest = 0;

@@ -22,14 +22,14 @@ void proposals_clear(struct proposals *proposals) {
     }
 }
 
-/* -- The life of one -- */
+/* -- The life cycle of a proposal -- */
 
-/* It waits for the cluster's level. A wish to raise that goes to the leader first. */
+/* Returns true if the proposal must wait for a feature level. A request to raise the level goes to the leader first. */
 static bool is_held(const struct node *node, const struct proposal *proposal) {
     return !proposal_raises(proposal) && proposal->level > node->applier.level;
 }
 
-static void refuse_shutting_down(struct node *node, struct proposal *proposal) {
+static void reject_shutting_down(struct node *node, struct proposal *proposal) {
     struct problem problem;
     waiting_shutting_down_problem(node, false, &problem);
     proposals_fail(node, proposal, &problem);
@@ -49,14 +49,14 @@ uint64_t node_propose(struct node *node, const struct node_proposal *content, st
     node->work = true;
     uint64_t ticket = proposal->ticket;
     if (node->shutting_down) {
-        refuse_shutting_down(node, proposal);
+        reject_shutting_down(node, proposal);
     } else if (own_membership_is_removed(node)) {
         struct problem problem;
         own_membership_removed_problem(node, &problem);
         proposals_fail(node, proposal, &problem);
-    } else if (taking_in_bars_commands(node)) {
+    } else if (admission_blocks_commands(node)) {
         struct problem problem;
-        taking_in_problem(node, &problem);
+        admission_problem(node, &problem);
         proposals_fail(node, proposal, &problem);
     } else if (full) {
         struct problem problem;
@@ -82,7 +82,7 @@ void proposals_resolve(struct proposals *proposals, struct proposal *proposal, c
         return;
     }
     proposals->results_bytes += size;
-    /* Where results lie is known when the last one is there: the buffer may move until then. */
+    /* The buffer may still move, so proposals_finish sets the pointers. */
     own->result.data = NULL;
     json_write_bytes(&proposal->results, outcome->result.data, outcome->result.size);
 }
@@ -111,8 +111,8 @@ void proposals_fail(struct node *node, struct proposal *proposal, const struct p
 }
 
 void proposals_answer_early(struct node *node, struct proposal *proposal, const struct problem *problem) {
-    struct proposal *told = memory_zalloc(sizeof *told);
-    *told = (struct proposal){
+    struct proposal *copy = memory_zalloc(sizeof *copy);
+    *copy = (struct proposal){
         .ticket = proposal->ticket,
         .count = proposal->count,
         .resolved = proposal->resolved,
@@ -124,12 +124,12 @@ void proposals_answer_early(struct node *node, struct proposal *proposal, const 
     proposal->outcomes = memory_zalloc(proposal->count * sizeof *proposal->outcomes);
     proposal->results = (struct json_writer){0};
     proposal->done = NULL;
-    proposals_count_in(node, told); /* Finishing takes it off; the proposal itself still counts. */
-    proposals_fail(node, told, problem);
+    proposals_count_in(node, copy); /* proposals_fail subtracts the copy again. The original still counts. */
+    proposals_fail(node, copy, problem);
 }
 
-/* Nobody hears the problem. */
-static void drop(struct node *node, struct proposal *proposal) {
+/* Fails a proposal whose client is gone. The problem is never delivered. */
+static void drop_proposal(struct node *node, struct proposal *proposal) {
     struct problem problem;
     problem_set(&problem, PROBLEM_TIMEOUT, false, "the client disconnected");
     proposals_fail(node, proposal, &problem);
@@ -137,11 +137,11 @@ static void drop(struct node *node, struct proposal *proposal) {
 
 void proposals_requeue(struct node *node, struct proposal *proposal) {
     if (node->shutting_down) {
-        refuse_shutting_down(node, proposal);
+        reject_shutting_down(node, proposal);
         return;
     }
     if (proposal->withdrawn) {
-        drop(node, proposal);
+        drop_proposal(node, proposal);
         return;
     }
     proposal_list_push(&node->proposals->queued, proposal);
@@ -154,15 +154,15 @@ void proposals_deliver(struct node *node) {
         if (proposal->done != NULL) {
             served_record(&node->served, proposal->outcomes, proposal->count);
             proposal->done(proposal->context, proposal->outcomes, proposal->count);
-            traces_answered(node, proposal->ticket);
-            failovers_answered(node);
+            traces_responded(node, proposal->ticket);
+            failovers_responded(node);
         }
         node->proposals->results_bytes -= proposal->results.size;
         proposal_destroy(proposal);
     }
 }
 
-static struct proposal *find(const struct node *node, uint64_t ticket) {
+static struct proposal *find_proposal(const struct node *node, uint64_t ticket) {
     const struct proposals *proposals = node->proposals;
     const struct proposal_list *lists[] = {&proposals->queued, &proposals->appended, &proposals->finished,
                                            &proposals->held};
@@ -174,7 +174,7 @@ static struct proposal *find(const struct node *node, uint64_t ticket) {
 }
 
 bool proposals_cancel(struct node *node, uint64_t ticket) {
-    struct proposal *proposal = find(node, ticket);
+    struct proposal *proposal = find_proposal(node, ticket);
     if (proposal != NULL) {
         proposal->done = NULL;
     }
@@ -187,7 +187,7 @@ static bool is_withdrawn(const struct node *node, const struct proposal *proposa
 }
 
 bool proposals_withdraw(struct node *node, uint64_t ticket, bool *out_dropped) {
-    struct proposal *proposal = find(node, ticket);
+    struct proposal *proposal = find_proposal(node, ticket);
     if (proposal == NULL) {
         return false;
     }
@@ -197,15 +197,15 @@ bool proposals_withdraw(struct node *node, uint64_t ticket, bool *out_dropped) {
     struct proposal_list queued = proposal_list_take_if(&node->proposals->queued, is_withdrawn, node);
     struct proposal_list held = proposal_list_take_if(&node->proposals->held, is_withdrawn, node);
     while ((proposal = proposal_list_pop(&queued)) != NULL || (proposal = proposal_list_pop(&held)) != NULL) {
-        drop(node, proposal);
+        drop_proposal(node, proposal);
     }
     return true;
 }
 
 /* -- On the leader -- */
 
-/* False: this leader takes no more. */
-static bool append(struct node *node, struct proposal *proposal, size_t count, uint64_t time_ms) {
+/* Appends the proposal's next `count` commands. Returns false if this leader accepts no more proposals. */
+static bool append_chunk(struct node *node, struct proposal *proposal, size_t count, uint64_t time_ms) {
     struct raft_entry *entries = memory_zalloc(count * sizeof *entries);
     for (size_t i = 0; i < count; i++) {
         size_t line = proposal->resolved + i;
@@ -228,32 +228,32 @@ static bool append(struct node *node, struct proposal *proposal, size_t count, u
     return appended;
 }
 
-/* All that is queued becomes one batch of entries (one write, one AppendEntries per follower), but of each request a piece.
- * A leader that is not in the newest configuration appends no more (§4.2.2): then they wait for the next one. */
+/* Appends one chunk of each queued proposal, as one batch (one write, one AppendEntries per follower). A leader that is not
+ * in the newest configuration stops appending (§4.2.2); the proposals then wait for the next leader. */
 static void append_all(struct node *node) {
     struct proposals *proposals = node->proposals;
     struct proposal *proposal;
     uint64_t time_ms = cluster_time_stamp(node);
     while ((proposal = proposals->queued.head) != NULL) {
-        struct problem no_room;
+        struct problem no_space;
         if (proposal_raises(proposal)) {
             proposal_list_push(&proposals->held, proposal_list_pop(&proposals->queued));
             continue;
         }
         uint64_t bytes;
         size_t count = proposal_piece(node, proposal, &bytes);
-        if (!disk_space_admit(node, count, bytes, &no_room)) {
-            proposals_fail(node, proposal_list_pop(&proposals->queued), &no_room);
+        if (!disk_space_admit(node, count, bytes, &no_space)) {
+            proposals_fail(node, proposal_list_pop(&proposals->queued), &no_space);
             continue;
         }
-        if (!append(node, proposal, count, time_ms)) {
+        if (!append_chunk(node, proposal, count, time_ms)) {
             return;
         }
         proposal_list_push(&proposals->appended, proposal_list_pop(&proposals->queued));
     }
 }
 
-static bool covers(const struct proposal *proposal, raft_index index) {
+static bool covers_index(const struct proposal *proposal, raft_index index) {
     return index >= proposal->next_index && index - proposal->next_index < proposal->in_log;
 }
 
@@ -283,9 +283,9 @@ static bool is_resolved(const struct node *node, const struct proposal *proposal
     return proposal->in_log == 0;
 }
 
-/* What was in the log of it has its answers. The commands of one request take effect in their order: behind one that may
- * have been lost, none goes into a log. */
-static void go_on(struct node *node, struct proposal *proposal) {
+/* Finishes or requeues a proposal whose appended chunk is resolved. The commands of a request take effect in order, so
+ * nothing is appended after a command that may have been lost. */
+static void continue_proposal(struct node *node, struct proposal *proposal) {
     if (proposal->resolved == proposal->count) {
         proposals_finish(node, proposal);
     } else if (proposal->outcomes[proposal->resolved - 1].problem.code == PROBLEM_LEADERSHIP_LOST) {
@@ -301,11 +301,11 @@ static void go_on(struct node *node, struct proposal *proposal) {
     }
 }
 
-static void go_on_with_resolved(struct node *node) {
+static void continue_resolved(struct node *node) {
     struct proposal_list resolved = proposal_list_take_if(&node->proposals->appended, is_resolved, node);
     struct proposal *proposal;
     while ((proposal = proposal_list_pop(&resolved)) != NULL) {
-        go_on(node, proposal);
+        continue_proposal(node, proposal);
     }
 }
 
@@ -313,18 +313,19 @@ void proposals_applied(struct node *node, const struct raft_entry *entry, const 
     struct proposals *proposals = node->proposals;
     size_t done = 0;
     for (struct proposal *proposal = proposals->appended.head; proposal != NULL; proposal = proposal->next) {
-        if (covers(proposal, entry->id.index)) {
+        if (covers_index(proposal, entry->id.index)) {
             resolve_at(proposals, proposal, entry, outcome);
             done += is_resolved(node, proposal) ? 1 : 0;
         } else if (proposal->term == proposals->appended.tail->term) {
-            break; /* All that follow wait for higher indexes. */
+            break; /* All later proposals wait for higher indexes. */
         }
     }
     for (; done > 0 && is_resolved(node, proposals->appended.head); done--) {
-        go_on(node, proposal_list_pop(&proposals->appended));
+        continue_proposal(node, proposal_list_pop(&proposals->appended));
     }
     if (done > 0) {
-        go_on_with_resolved(node); /* Those of an earlier term, lost, may wait in front of it for higher indexes. */
+        /* Lost proposals of an earlier term may be ahead in the list, waiting for higher indexes. */
+        continue_resolved(node);
     }
 }
 
@@ -339,10 +340,10 @@ void proposals_passed_over(struct node *node, raft_index through) {
             resolve_in_log(node->proposals, proposal, &outcome);
         }
     }
-    go_on_with_resolved(node);
+    continue_resolved(node);
 }
 
-/* -- Time, and leadership lost -- */
+/* -- Timeouts and loss of leadership -- */
 
 bool proposals_is_overdue(const struct node *node, const struct proposal *proposal) {
     return waiting_is_over(node, true, proposal->deadline_ms);
@@ -364,15 +365,15 @@ void proposals_time_out_problem(const struct node *node, const struct proposal *
     }
 }
 
-/* When leadership of their term is over, whoever waits learns the outcome soon (the next leader commits the entry or
- * another one there) or not for a long time: waits two election time-outs more. */
+/* Limits the wait of proposals whose leadership term has ended to two more election timeouts. Either the next leader soon
+ * commits an entry at their index, or the outcome stays unknown for a long time. */
 static void mark_lost(struct node *node) {
     bool leading = node_is_leader(node);
-    uint64_t patience = node->now_ms + 2 * (uint64_t)node->options.election_timeout_ms;
+    uint64_t limit_ms = node->now_ms + 2 * (uint64_t)node->options.election_timeout_ms;
     for (struct proposal *proposal = node->proposals->appended.head; proposal != NULL; proposal = proposal->next) {
         if (!proposal->lost && !(leading && proposal->term == raft_current_term(node->core))) {
             proposal->lost = true;
-            proposal->deadline_ms = proposal->deadline_ms < patience ? proposal->deadline_ms : patience;
+            proposal->deadline_ms = proposal->deadline_ms < limit_ms ? proposal->deadline_ms : limit_ms;
         }
     }
 }
@@ -387,7 +388,7 @@ static void end_overdue(struct node *node, struct proposal *proposal) {
     proposals_fail(node, proposal, &outcome.problem);
 }
 
-/* They are in no log. */
+/* Fails the overdue proposals of a list whose proposals are not in any log. */
 static void end_waiting(struct node *node, struct proposal_list *list) {
     struct proposal_list over = proposal_list_take_if(list, proposals_is_overdue, node);
     struct proposal *proposal;
@@ -396,22 +397,22 @@ static void end_waiting(struct node *node, struct proposal_list *list) {
     }
 }
 
-/* What is still to be applied of a proposal for which nobody waits any longer. */
-static struct proposal *make_rest(struct node *node, const struct proposal *proposal) {
-    struct proposal *rest = memory_zalloc(sizeof *rest);
-    rest->deadline_ms = UINT64_MAX;
-    rest->count = rest->in_log = proposal->in_log;
-    rest->bytes = proposal->bytes;
-    rest->term = proposal->term;
-    rest->next_index = proposal->next_index;
-    rest->moved_ms = proposal->moved_ms;
-    rest->outcomes = memory_alloc(rest->count * sizeof *rest->outcomes);
-    proposals_count_in(node, rest);
-    return rest;
+/* Returns a placeholder for the unapplied entries of a proposal whose client no longer waits. */
+static struct proposal *create_placeholder(struct node *node, const struct proposal *proposal) {
+    struct proposal *placeholder = memory_zalloc(sizeof *placeholder);
+    placeholder->deadline_ms = UINT64_MAX;
+    placeholder->count = placeholder->in_log = proposal->in_log;
+    placeholder->bytes = proposal->bytes;
+    placeholder->term = proposal->term;
+    placeholder->next_index = proposal->next_index;
+    placeholder->moved_ms = proposal->moved_ms;
+    placeholder->outcomes = memory_alloc(placeholder->count * sizeof *placeholder->outcomes);
+    proposals_count_in(node, placeholder);
+    return placeholder;
 }
 
-/* While this node leads, what is left of them takes up room until it is applied: a machine that is too slow would fall
- * behind the log ever further. */
+/* Fails the overdue proposals that are in the log. While this node leads, their entries use queue capacity until they are
+ * applied. Otherwise a slow state machine would fall ever further behind the log. */
 static void end_appended(struct node *node) {
     struct proposal_list all = node->proposals->appended;
     struct proposal *proposal;
@@ -422,7 +423,7 @@ static void end_appended(struct node *node) {
             continue;
         }
         if (!proposal->lost && !node->shutting_down) {
-            proposal_list_push(&node->proposals->appended, make_rest(node, proposal));
+            proposal_list_push(&node->proposals->appended, create_placeholder(node, proposal));
         }
         end_overdue(node, proposal);
     }
@@ -433,11 +434,11 @@ static bool must_not_be_forwarded(const struct node *node, const struct proposal
     return !proposal->forward;
 }
 
-static void refuse_unforwardable(struct node *node) {
-    struct proposal_list refused = proposal_list_take_if(&node->proposals->queued, must_not_be_forwarded, node);
+static void reject_unforwardable(struct node *node) {
+    struct proposal_list rejected = proposal_list_take_if(&node->proposals->queued, must_not_be_forwarded, node);
     raft_node_id leader = node_leader(node);
     struct proposal *proposal;
-    while ((proposal = proposal_list_pop(&refused)) != NULL) {
+    while ((proposal = proposal_list_pop(&rejected)) != NULL) {
         struct problem problem;
         if (leader != 0) {
             waiting_not_leader_problem(node, &problem);
@@ -452,13 +453,13 @@ void proposals_turn(struct node *node) {
     struct proposals *proposals = node->proposals;
     if (proposals->queued.head != NULL) {
         if (node_is_leader(node)) {
-            /* Held while leadership is handed over (§3.10) and while this leader leaves the cluster (§4.2.2): soon they go
-             * to the next leader, or into this log after all. */
+            /* Proposals stay queued during a leadership transfer (§3.10) and while this leader leaves the cluster (§4.2.2).
+             * They soon go to the next leader, or into this log after all. */
             if (raft_accepts(node->core)) {
                 append_all(node);
             }
         } else {
-            refuse_unforwardable(node);
+            reject_unforwardable(node);
         }
     }
     if (node->core != NULL) {
@@ -476,6 +477,6 @@ void proposals_shut_down(struct node *node) {
     struct proposal *proposal;
     while ((proposal = proposal_list_pop(&node->proposals->queued)) != NULL ||
            (proposal = proposal_list_pop(&node->proposals->held)) != NULL) {
-        refuse_shutting_down(node, proposal);
+        reject_shutting_down(node, proposal);
     }
 }

@@ -29,11 +29,12 @@ void query_watches_clear(struct query_watches *watches) {
     *watches = (struct query_watches){0};
 }
 
-static struct query_watches_topic *topic_of(struct query_watches *watches, struct buffer *body, struct json_span query) {
-    struct sessions_hash name = sessions_hash_of(query);
+static struct query_watches_topic *find_or_add_topic(struct query_watches *watches, struct buffer *body,
+                                                     struct json_span query) {
+    struct sessions_hash query_hash = sessions_hash_of(query);
     for (size_t i = 0; i < watches->count; i++) {
         struct query_watches_topic *topic = watches->list[i];
-        if (sessions_hash_equal(topic->name, name) && topic->query.size == query.size &&
+        if (sessions_hash_equal(topic->query_hash, query_hash) && topic->query.size == query.size &&
             memcmp(topic->query.data, query.data, query.size) == 0) {
             return topic;
         }
@@ -41,13 +42,13 @@ static struct query_watches_topic *topic_of(struct query_watches *watches, struc
     struct query_watches_topic *topic = memory_zalloc(sizeof *topic);
     topic->body = buffer_retain(body);
     topic->query = query;
-    topic->name = name;
+    topic->query_hash = query_hash;
     watches->list = memory_grow(watches->list, &watches->capacity, watches->count + 1, sizeof(void *));
     watches->list[watches->count++] = topic;
     return topic;
 }
 
-static struct query_watches_watch *find(const struct query_watches *watches, uint64_t ticket) {
+static struct query_watches_watch *find_watch(const struct query_watches *watches, uint64_t ticket) {
     for (size_t i = 0; i < watches->count; i++) {
         for (struct query_watches_watch *watch = watches->list[i]->first; watch != NULL; watch = watch->next) {
             if (watch->ticket == ticket && watch->state != QUERY_WATCHES_GONE) {
@@ -58,13 +59,13 @@ static struct query_watches_watch *find(const struct query_watches *watches, uin
     return NULL;
 }
 
-static void leave(struct query_watches_watch *watch) {
+static void mark_gone(struct query_watches_watch *watch) {
     watch->state = QUERY_WATCHES_GONE;
     watch->node->query_watches->gone++;
 }
 
-/* Only here anything is freed: callbacks may cancel whatever they like. */
-static void forget_gone(struct query_watches *watches) {
+/* Frees ended watches and empty topics. Nothing is freed elsewhere, so callbacks may cancel any watch. */
+static void free_gone(struct query_watches *watches) {
     for (size_t i = 0; i < watches->count && watches->gone > 0;) {
         struct query_watches_topic *topic = watches->list[i];
         for (struct query_watches_watch **at = &topic->first; *at != NULL;) {
@@ -89,28 +90,28 @@ static void forget_gone(struct query_watches *watches) {
 
 /* -- From clients -- */
 
-static void want(struct query_watches_topic *topic, struct query_watches *watches) {
+static void request_result(struct query_watches_topic *topic, struct query_watches *watches) {
     topic->wanted = true;
     watches->behind = true;
     watches->next_ms = topic->next_ms < watches->next_ms ? topic->next_ms : watches->next_ms;
 }
 
-static void end(struct query_watches_watch *watch, const struct problem *problem) {
-    leave(watch);
+static void end_watch(struct query_watches_watch *watch, const struct problem *problem) {
+    mark_gone(watch);
     watch->watcher.ended(watch->watcher.context, problem);
 }
 
-/* All that was committed when it came has been applied. */
-static void confirmed(void *context, const struct node_query_answer *answer) {
+/* Opens the watch once its initial read completes, that is, once the state is as new as its consistency requires. */
+static void on_initial_read(void *context, const struct node_query_answer *response) {
     struct query_watches_watch *watch = context;
     assert(watch->state == QUERY_WATCHES_READING);
-    if (answer->problem.code != PROBLEM_NONE) {
-        end(watch, &answer->problem);
+    if (response->problem.code != PROBLEM_NONE) {
+        end_watch(watch, &response->problem);
         return;
     }
     watch->state = QUERY_WATCHES_OPEN;
-    watch->low = answer->index;
-    want(watch->topic, watch->node->query_watches);
+    watch->min_seen_index = response->index;
+    request_result(watch->topic, watch->node->query_watches);
 }
 
 uint64_t node_watch_query(struct node *node, const struct node_query *query, const struct sessions_hash *known,
@@ -119,10 +120,10 @@ uint64_t node_watch_query(struct node *node, const struct node_query *query, con
     struct query_watches_watch *added = memory_zalloc(sizeof *added);
     *added = (struct query_watches_watch){
         .node = node,
-        .topic = topic_of(watches, query->body, query->query),
+        .topic = find_or_add_topic(watches, query->body, query->query),
         .ticket = node_new_number(node),
         .stale = query->consistency == NODE_STALE,
-        .knows = known != NULL,
+        .has_hash = known != NULL,
         .added_ms = node->now_ms,
         .watcher = *watcher,
     };
@@ -133,60 +134,61 @@ uint64_t node_watch_query(struct node *node, const struct node_query *query, con
     added->topic->first = added;
     watches->watch_count++;
     const struct node_query read = {.consistency = query->consistency, .min_index = query->min_index, .wait = query->wait};
-    added->read = node_query(node, &read, confirmed, added);
+    added->read = node_query(node, &read, on_initial_read, added);
     return added->ticket;
 }
 
 bool query_watches_cancel(struct node *node, uint64_t ticket) {
-    struct query_watches_watch *watch = find(node->query_watches, ticket);
+    struct query_watches_watch *watch = find_watch(node->query_watches, ticket);
     if (watch == NULL) {
         return false;
     }
     if (watch->state == QUERY_WATCHES_READING) {
         reads_cancel(node->reads, watch->read);
     }
-    leave(watch);
+    mark_gone(watch);
     node->work = true;
     return true;
 }
 
-/* It has not been told the result that was read last. */
-static bool lacks(const struct query_watches_watch *watch) {
-    return watch->again || !watch->knows || !sessions_hash_equal(watch->hash, watch->topic->hash);
+/* Returns true if the topic's latest result still has to be sent to the watcher. */
+static bool needs_result(const struct query_watches_watch *watch) {
+    return watch->resend || !watch->has_hash || !sessions_hash_equal(watch->hash, watch->topic->hash);
 }
 
 void node_watch_query_resume(struct node *node, uint64_t ticket) {
-    struct query_watches_watch *watch = find(node->query_watches, ticket);
+    struct query_watches_watch *watch = find_watch(node->query_watches, ticket);
     if (watch == NULL || watch->state != QUERY_WATCHES_PAUSED) {
         return;
     }
     watch->state = QUERY_WATCHES_OPEN;
-    /* Nothing may have been read since, for want of readers. */
-    if (lacks(watch) || watch->topic->checked != node->applier.applied.index) {
-        want(watch->topic, node->query_watches);
+    /* The query may not have run since, because no watch of the topic was open. */
+    if (needs_result(watch) || watch->topic->checked != node->applier.applied.index) {
+        request_result(watch->topic, node->query_watches);
         node->work = true;
     }
 }
 
 raft_index node_watch_query_index(const struct node *node, uint64_t ticket) {
-    const struct query_watches_watch *watch = find(node->query_watches, ticket);
-    if (watch == NULL || !watch->begun || watch->again || state_differs_differs(node)) {
+    const struct query_watches_watch *watch = find_watch(node->query_watches, ticket);
+    if (watch == NULL || !watch->begun || watch->resend || state_differs_differs(node)) {
         return 0;
     }
-    return !lacks(watch) && watch->topic->checked > watch->low ? watch->topic->checked : watch->low;
+    return !needs_result(watch) && watch->topic->checked > watch->min_seen_index ? watch->topic->checked
+                                                                                 : watch->min_seen_index;
 }
 
-/* -- Reading and telling -- */
+/* -- Running queries and sending results -- */
 
-static void tell_one(struct query_watches_watch *watch, const struct node_query_result *result) {
-    assert(result->index >= watch->low);
-    watch->low = result->index;
-    if (lacks(watch)) {
+static void notify_watch(struct query_watches_watch *watch, const struct node_query_result *result) {
+    assert(result->index >= watch->min_seen_index);
+    watch->min_seen_index = result->index;
+    if (needs_result(watch)) {
         watch->hash = result->hash;
-        watch->knows = watch->begun = true;
-        watch->again = false;
-        bool room = watch->watcher.result(watch->watcher.context, result);
-        if (!room && watch->state == QUERY_WATCHES_OPEN) {
+        watch->has_hash = watch->begun = true;
+        watch->resend = false;
+        bool has_space = watch->watcher.result(watch->watcher.context, result);
+        if (!has_space && watch->state == QUERY_WATCHES_OPEN) {
             watch->state = QUERY_WATCHES_PAUSED;
         }
     } else if (!watch->begun) {
@@ -195,11 +197,11 @@ static void tell_one(struct query_watches_watch *watch, const struct node_query_
     }
 }
 
-/* Callbacks may add watches, which are reading then. */
-static void tell(struct query_watches_topic *topic, const struct node_query_result *result) {
+/* Notifies the topic's open watches. Watches that a callback adds are still in the READING state and are skipped. */
+static void notify_topic(struct query_watches_topic *topic, const struct node_query_result *result) {
     for (struct query_watches_watch *watch = topic->first; watch != NULL; watch = watch->next) {
         if (watch->state == QUERY_WATCHES_OPEN) {
-            tell_one(watch, result);
+            notify_watch(watch, result);
         }
     }
 }
@@ -207,7 +209,7 @@ static void tell(struct query_watches_topic *topic, const struct node_query_resu
 static void end_all(struct query_watches_topic *topic, const struct problem *problem) {
     for (struct query_watches_watch *watch = topic->first; watch != NULL; watch = watch->next) {
         if (watch->state == QUERY_WATCHES_OPEN || watch->state == QUERY_WATCHES_PAUSED) {
-            end(watch, problem);
+            end_watch(watch, problem);
         }
     }
 }
@@ -221,7 +223,7 @@ static void read_result(struct node *node, struct query_watches_topic *topic) {
         struct json_span result = {writer.data, writer.size};
         topic->hash = sessions_hash_of_result(result);
         topic->checked = applied.index;
-        tell(topic, &(struct node_query_result){applied.index, applied.term, result, topic->hash});
+        notify_topic(topic, &(struct node_query_result){applied.index, applied.term, result, topic->hash});
     } else {
         end_all(topic, &problem);
     }
@@ -242,7 +244,7 @@ static bool has_open(const struct query_watches_topic *topic) {
     return watch != NULL;
 }
 
-static void look(struct node *node, struct query_watches_topic *topic) {
+static void poll_topic(struct node *node, struct query_watches_topic *topic) {
     topic->next_ms = node->now_ms + NODE_QUERY_WATCH_PAUSE_MS;
     if (!topic->wanted && !may_have_changed(node, topic)) {
         topic->checked = node->applier.applied.index;
@@ -258,37 +260,38 @@ static bool is_due(const struct query_watches_topic *topic, raft_index applied) 
     return topic->wanted || (topic->checked != applied && has_open(topic));
 }
 
-/* Not before this it may be read. */
-static uint64_t topic_ms(const struct query_watches *watches, const struct query_watches_topic *topic) {
+/* Returns the earliest time at which the topic's query may run. */
+static uint64_t next_poll_ms(const struct query_watches *watches, const struct query_watches_topic *topic) {
     return topic->wanted || topic->next_ms > watches->rest_ms ? topic->next_ms : watches->rest_ms;
 }
 
-/* When the next round is worth its while: for those that are due, or, where none is, once more has been applied. */
+/* Schedules the next round for the earliest due topic. If none is due, it sets the earliest time for a round after more
+ * entries have been applied. */
 static void plan_round(struct query_watches *watches) {
     uint64_t due_ms = UINT64_MAX;
     uint64_t idle_ms = UINT64_MAX;
     for (size_t i = 0; i < watches->count; i++) {
         const struct query_watches_topic *topic = watches->list[i];
-        uint64_t *soonest_ms = is_due(topic, watches->looked) ? &due_ms : &idle_ms;
-        uint64_t at_ms = topic_ms(watches, topic);
+        uint64_t *soonest_ms = is_due(topic, watches->polled_index) ? &due_ms : &idle_ms;
+        uint64_t at_ms = next_poll_ms(watches, topic);
         *soonest_ms = at_ms < *soonest_ms ? at_ms : *soonest_ms;
     }
     watches->behind = due_ms != UINT64_MAX;
     watches->next_ms = watches->behind ? due_ms : idle_ms;
 }
 
-/* Looks at the topics one after the other, as far as time allows. */
-static void look_round(struct node *node) {
+/* Polls the due topics round-robin until the turn's time budget is spent. */
+static void poll_topics(struct node *node) {
     struct query_watches *watches = node->query_watches;
     uint64_t begun_us = node_metrics_now_us(node);
     uint64_t spent_us = 0;
-    size_t count = watches->count; /* Those that callbacks add have their turn in the next. */
+    size_t count = watches->count; /* Topics that callbacks add wait for the next round. */
     size_t first = watches->from < count ? watches->from : 0;
-    watches->looked = node->applier.applied.index;
+    watches->polled_index = node->applier.applied.index;
     for (size_t i = 0; i < count && spent_us < APPLIER_TURN_US; i++) {
         struct query_watches_topic *topic = watches->list[(first + i) % count];
-        if (is_due(topic, watches->looked) && node->now_ms >= topic_ms(watches, topic)) {
-            look(node, topic);
+        if (is_due(topic, watches->polled_index) && node->now_ms >= next_poll_ms(watches, topic)) {
+            poll_topic(node, topic);
             spent_us = node_metrics_now_us(node) - begun_us;
             watches->from = (first + i + 1) % count;
         }
@@ -297,31 +300,31 @@ static void look_round(struct node *node) {
     plan_round(watches);
 }
 
-/* What was told of a state that differed may have been wrong. */
-static void tell_again(struct query_watches *watches) {
+/* Resends all results after a repair, because results from the diverged state may have been wrong. */
+static void resend_results(struct query_watches *watches) {
     for (size_t i = 0; i < watches->count; i++) {
         for (struct query_watches_watch *watch = watches->list[i]->first; watch != NULL; watch = watch->next) {
-            watch->again = watch->begun;
+            watch->resend = watch->begun;
         }
-        want(watches->list[i], watches);
+        request_result(watches->list[i], watches);
     }
 }
 
-/* Whether there is a state to be read from. */
-static bool judge_state(struct node *node) {
+/* Tracks divergence and replacement of the state. Returns true if the state may be queried. */
+static bool check_state(struct node *node) {
     struct query_watches *watches = node->query_watches;
-    bool doubted = watches->doubted_ms != 0;
+    bool was_diverged = watches->diverged_ms != 0;
     if (state_differs_differs(node)) {
-        watches->doubted_ms = doubted ? watches->doubted_ms : node->now_ms;
+        watches->diverged_ms = was_diverged ? watches->diverged_ms : node->now_ms;
         return false;
     }
     for (size_t i = 0; i < watches->count && watches->replaced != node->applier.replaced; i++) {
-        watches->list[i]->checked = 0; /* What a machine knows of changes is not in its snapshots. */
+        watches->list[i]->checked = 0; /* Snapshots do not contain the state machine's change tracking. */
     }
     watches->replaced = node->applier.replaced;
-    if (doubted) {
-        watches->doubted_ms = 0;
-        tell_again(watches);
+    if (was_diverged) {
+        watches->diverged_ms = 0;
+        resend_results(watches);
     }
     return true;
 }
@@ -329,8 +332,8 @@ static bool judge_state(struct node *node) {
 static uint64_t silent_until_ms(const struct node *node, const struct query_watches_watch *watch) {
     const struct query_watches *watches = node->query_watches;
     uint64_t since_ms = UINT64_MAX;
-    if (watches->doubted_ms != 0) {
-        since_ms = watches->doubted_ms;
+    if (watches->diverged_ms != 0) {
+        since_ms = watches->diverged_ms;
     } else if (node_leader(node) == 0 && !watch->stale) {
         since_ms = node->own_membership.led_ms;
     }
@@ -350,7 +353,7 @@ static bool must_end(const struct node *node, const struct query_watches_watch *
         own_membership_removed_problem(node, out_problem);
     } else if (!node_is_due(node, silent_until_ms(node, watch))) {
         return false;
-    } else if (node->query_watches->doubted_ms != 0) {
+    } else if (node->query_watches->diverged_ms != 0) {
         state_differs_problem(node, out_problem);
     } else {
         own_membership_no_leader_problem(node, out_problem);
@@ -358,15 +361,15 @@ static bool must_end(const struct node *node, const struct query_watches_watch *
     return true;
 }
 
-static void end_those_who_must(struct node *node) {
+static void end_unservable_watches(struct node *node) {
     struct problem problem;
-    bool well = !node->shutting_down && !own_membership_is_removed(node) && node_leader(node) != 0 &&
-                node->query_watches->doubted_ms == 0;
-    for (size_t i = 0; i < node->query_watches->count && !well; i++) {
+    bool healthy = !node->shutting_down && !own_membership_is_removed(node) && node_leader(node) != 0 &&
+                   node->query_watches->diverged_ms == 0;
+    for (size_t i = 0; i < node->query_watches->count && !healthy; i++) {
         struct query_watches_watch *watch = node->query_watches->list[i]->first;
         for (; watch != NULL; watch = watch->next) {
             if (must_end(node, watch, &problem)) {
-                end(watch, &problem);
+                end_watch(watch, &problem);
             }
         }
     }
@@ -374,7 +377,7 @@ static void end_those_who_must(struct node *node) {
 
 static bool is_round_due(const struct node *node) {
     const struct query_watches *watches = node->query_watches;
-    return watches->behind || watches->looked != node->applier.applied.index;
+    return watches->behind || watches->polled_index != node->applier.applied.index;
 }
 
 void query_watches_turn(struct node *node) {
@@ -382,13 +385,13 @@ void query_watches_turn(struct node *node) {
     if (watches->count == 0) {
         return;
     }
-    bool readable = judge_state(node) && !own_membership_is_removed(node);
+    bool readable = check_state(node) && !own_membership_is_removed(node);
     if (readable && is_round_due(node) && node_is_due(node, watches->next_ms)) {
-        look_round(node);
+        poll_topics(node);
         if (is_round_due(node)) {
-            node_wake(node, watches->next_ms); /* Time did not allow more. */
+            node_wake(node, watches->next_ms); /* The round left topics that are still due. */
         }
     }
-    end_those_who_must(node);
-    forget_gone(watches);
+    end_unservable_watches(node);
+    free_gone(watches);
 }

@@ -1,24 +1,24 @@
-/* Those who watch a query: its result, and each newer one, as this node's state changes.
+/* Query watches: sends a client the result of a query, and each newer result as this node's state changes.
  *
- *     reading --- read index known and applied ---> open <--- no room, resume ---> paused
+ *     reading --- read index known and applied ---> open <--- buffer full, resume ---> paused
  *
- * Equal queries share one topic. Its result is read when somebody waits for it, or when more has been applied and the
- * machine does not say that this changed nothing. No result is kept here: whoever had no room for one is told the newest
- * later.
+ * Equal queries share one topic. Its query runs when a watcher waits for a result, or when more entries were applied and
+ * the state machine does not rule out a change. Results are not stored: a paused watcher gets the newest one when it
+ * resumes.
  *
- * The state may step back (server/node/state_differs.h). While it differs from the majority's nobody is told anything;
- * afterwards everybody is told again. */
+ * The state may be rolled back (server/node/state_differs.h). No results are sent while it differs from the majority's.
+ * After the repair, every watcher gets the result again. */
 #ifndef RAFTD_QUERY_WATCHES_H
 #define RAFTD_QUERY_WATCHES_H
 
 #include "server/node/node.h"
 
-enum { QUERY_WATCHES_REST = 3 /* After reading for so long, so many times as long is left to others. */ };
+enum { QUERY_WATCHES_REST = 3 /* After a round, queries rest for this multiple of its duration. */ };
 
 enum query_watches_state {
-    QUERY_WATCHES_READING, /* The first result is not to be of an earlier state than the read index says. */
+    QUERY_WATCHES_READING, /* Waits for its initial read: the first result must not be older than the read index. */
     QUERY_WATCHES_OPEN,
-    QUERY_WATCHES_PAUSED, /* Its reader has no room. */
+    QUERY_WATCHES_PAUSED, /* The watcher has no buffer space. */
     QUERY_WATCHES_GONE    /* Cancelled or ended; freed at the end of the turn. */
 };
 
@@ -27,16 +27,16 @@ struct query_watches_topic;
 struct query_watches_watch {
     struct node *node;
     struct query_watches_topic *topic;
-    struct query_watches_watch *next; /* Of the same topic. */
+    struct query_watches_watch *next; /* The next watch of the same topic. */
     uint64_t ticket;
-    uint64_t read; /* The ticket of the read that it begins with. */
+    uint64_t read; /* The ticket of the initial read. */
     enum query_watches_state state;
-    bool stale; /* It does without a leader. */
-    bool knows; /* `hash` is of the result that it was told last, or came with; */
+    bool stale;    /* The watch allows stale reads, so it needs no leader. */
+    bool has_hash; /* `hash` is of the last result sent, or of the result that the watcher already had. */
     struct sessions_hash hash;
-    bool begun;     /* and it has heard that this is the newest, or of another. */
-    bool again;     /* The state was repaired: it is told whatever the result is. */
-    raft_index low; /* What it heard last was of this index. */
+    bool begun;                /* The watcher has received its first `result` or `known` callback. */
+    bool resend;               /* The state was repaired: the next result is sent even if it is unchanged. */
+    raft_index min_seen_index; /* The index of the watch's last read. No later result may be older. */
     uint64_t added_ms;
     struct node_query_watcher watcher;
 };
@@ -44,12 +44,12 @@ struct query_watches_watch {
 struct query_watches_topic {
     struct buffer *body; /* One reference. */
     struct json_span query;
-    struct sessions_hash name;         /* Of the query. */
+    struct sessions_hash query_hash;   /* The hash of the query. */
     struct query_watches_watch *first; /* Owned. */
-    bool wanted;                       /* Somebody waits for the result, whatever has been applied. */
-    raft_index checked;                /* The newest index at which the result is known to have `hash`; 0: none. */
+    bool wanted;                       /* A watcher waits for the result, even if nothing new was applied. */
+    raft_index checked;                /* The newest index at which the result is known to have `hash`; 0 if none. */
     struct sessions_hash hash;
-    uint64_t next_ms; /* Not read before. */
+    uint64_t next_ms; /* The earliest time at which the query may run again. */
 };
 
 struct query_watches {
@@ -57,21 +57,21 @@ struct query_watches {
     size_t count;
     size_t capacity;
     size_t watch_count;
-    size_t gone;         /* So many of them are. */
-    size_t from;         /* Where the next round begins. */
-    bool behind;         /* The last round has left somebody out. */
-    raft_index looked;   /* Applied at the last round. */
-    uint64_t next_ms;    /* No round before, */
-    uint64_t rest_ms;    /* and until then only for topics that are wanted. */
-    uint64_t replaced;   /* How many states the applier had replaced at the last round. */
-    uint64_t reads;      /* Of the machine, in this life. */
-    uint64_t doubted_ms; /* Since when the state is known to differ; 0: it does not. */
+    size_t gone;             /* The number of watches in the GONE state. */
+    size_t from;             /* The position in `list` at which the next round starts. */
+    bool behind;             /* Some topic is due and has not been polled yet. */
+    raft_index polled_index; /* The applied index at the last round. */
+    uint64_t next_ms;        /* The earliest time for the next round. */
+    uint64_t rest_ms;        /* Until this time, only `wanted` topics are polled. */
+    uint64_t replaced;       /* The value of `applier.replaced` at the last check. */
+    uint64_t reads;          /* The number of queries run since the process started. */
+    uint64_t diverged_ms;    /* Since when the state is known to differ; 0 if it does not. */
 };
 
 void query_watches_clear(struct query_watches *watches);
-/* The rest that clients ask for stands in server/node/node.h: node_watch_query and what follows it. */
+/* Cancels a watch. Returns false if the ticket is unknown. The other client calls are in server/node/node.h. */
 bool query_watches_cancel(struct node *node, uint64_t ticket);
-/* Tells what has changed, to everybody who has room. Free while nobody watches. */
+/* Sends changed results to all open watches. Costs nothing while there are no watches. */
 void query_watches_turn(struct node *node);
 
 #endif

@@ -172,7 +172,7 @@ static void answer_peer(struct node *node, const struct reads_peer *peer, bool o
         return;
     }
     struct message_answer answer;
-    node_answer_to(node, MESSAGE_READ_INDEX, peer->round, &answer);
+    node_init_response(node, MESSAGE_READ_INDEX, peer->round, &answer);
     answer.read_index = index;
     node_reply(node, peer->ticket, &answer);
 }

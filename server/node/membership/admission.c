@@ -6,7 +6,7 @@
 #include <stdio.h>
 #include <string.h>
 
-/* The next one of the list after `after` that does not vote; NULL: none. */
+/* Returns the first node of the --cluster list with an ID above `after` that is not a voter, or NULL. */
 static const struct members_member *find_missing(const struct node *node, raft_node_id after) {
     const struct members *now = &members_history_current(&node->members_history)->members;
     const struct members *list = &node->options.cluster;
@@ -19,24 +19,24 @@ static const struct members_member *find_missing(const struct node *node, raft_n
     return NULL;
 }
 
-void taking_in_turn(struct node *node) {
-    if (node->taking_in->kind != NODE_FOUNDING_NONE && node->core != NULL &&
+void admission_turn(struct node *node) {
+    if (node->admission->kind != NODE_FOUNDING_NONE && node->core != NULL &&
         members_history_is_committed(&node->members_history, node->core) && find_missing(node, 0) == NULL) {
-        node->taking_in->raises = node->taking_in->kind == NODE_FOUNDING_RESTORED;
-        node->taking_in->kind = NODE_FOUNDING_NONE;
+        node->admission->must_raise_level = node->admission->kind == NODE_FOUNDING_RESTORED;
+        node->admission->kind = NODE_FOUNDING_NONE;
         node->work = true;
     }
 }
 
-bool taking_in_is_open(const struct node *node) {
-    return node->taking_in->kind != NODE_FOUNDING_NONE && node->core != NULL;
+bool admission_is_open(const struct node *node) {
+    return node->admission->kind != NODE_FOUNDING_NONE && node->core != NULL;
 }
 
-bool taking_in_bars_commands(const struct node *node) {
-    return node->taking_in->kind == NODE_FOUNDING_RESTORED && node->core != NULL;
+bool admission_blocks_commands(const struct node *node) {
+    return node->admission->kind == NODE_FOUNDING_RESTORED && node->core != NULL;
 }
 
-void taking_in_problem(const struct node *node, struct problem *out_problem) {
+void admission_problem(const struct node *node, struct problem *out_problem) {
     const struct members_member *missing = find_missing(node, 0);
     if (missing == NULL) {
         problem_set(out_problem, PROBLEM_NOT_READY, false, "restored from a backup; its membership is still being set up");
@@ -48,7 +48,7 @@ void taking_in_problem(const struct node *node, struct problem *out_problem) {
                 missing->id, missing->url);
 }
 
-void taking_in_waiting(const struct node *node, struct node_status *status) {
+void admission_list_missing(const struct node *node, struct node_status *status) {
     const struct members_member *missing = NULL;
     while ((missing = find_missing(node, missing == NULL ? 0 : missing->id)) != NULL &&
            status->waiting_count < RAFT_MEMBERS_MAX) {
@@ -58,7 +58,7 @@ void taking_in_waiting(const struct node *node, struct node_status *status) {
         snprintf(waiting->why, sizeof waiting->why,
                  "should join this cluster, which was %s: start it with an empty data directory and the same --cluster "
                  "list; if it has data, inspect that before you move it away: it may be newer",
-                 node->taking_in->kind == NODE_FOUNDING_RESTORED ? "restored from a backup"
+                 node->admission->kind == NODE_FOUNDING_RESTORED ? "restored from a backup"
                                                                  : "recovered from a lost majority");
     }
 }

@@ -1,25 +1,27 @@
-/* A cluster restored from a backup (server/bootstrap/restore.h) or recovered from a survivor (server/subcommands/recover.h)
- * has one member at first; the other nodes of its --cluster list, which are blank, are taken in as they ask for it. Until
- * all vote, the restored node takes no command: what it acknowledged alone would be on one disk of the many that the
- * operator counts on. It answers queries. The recovered one serves: its operator has agreed to one disk, so that service
- * goes on. */
-#ifndef RAFTD_TAKING_IN_H
-#define RAFTD_TAKING_IN_H
+/* Admits the remaining nodes into a cluster that was restored from a backup (server/bootstrap/restore.h) or recovered from
+ * a survivor (server/subcommands/recover.h). Such a cluster starts with one member, and adds the other, blank nodes of its
+ * --cluster list when they request it.
+ *
+ * Until all of them vote, a restored node serves queries but rejects commands: an acknowledged write would be on one disk
+ * only, while the operator expects several. A recovered node accepts commands, because its operator has accepted a single
+ * disk to keep the service running. */
+#ifndef RAFTD_ADMISSION_H
+#define RAFTD_ADMISSION_H
 
 #include "server/node/node.h"
 
-struct taking_in {
-    enum node_founding kind; /* NODE_FOUNDING_NONE: all of the list have voted in a committed configuration. */
-    bool raises; /* The cluster is new, and its level is still to be raised (server/node/clients/first_level.h). */
+struct admission {
+    enum node_founding kind; /* NODE_FOUNDING_NONE once all listed nodes are voters in a committed configuration. */
+    bool must_raise_level;   /* The level of the new cluster still has to be raised (server/node/clients/first_level.h). */
 };
 
-void taking_in_turn(struct node *node);
-/* This node is one that takes the listed nodes in. */
-bool taking_in_is_open(const struct node *node);
-/* No command is taken meanwhile; why is told by taking_in_problem. */
-bool taking_in_bars_commands(const struct node *node);
-void taking_in_problem(const struct node *node, struct problem *out_problem);
-/* Who is missing, in words. */
-void taking_in_waiting(const struct node *node, struct node_status *status);
+void admission_turn(struct node *node);
+/* Returns true if this node is still admitting the listed nodes. */
+bool admission_is_open(const struct node *node);
+/* Returns true if commands must be rejected. admission_problem gives the reason. */
+bool admission_blocks_commands(const struct node *node);
+void admission_problem(const struct node *node, struct problem *out_problem);
+/* Adds the missing nodes to `status->waiting`. */
+void admission_list_missing(const struct node *node, struct node_status *status);
 
 #endif

@@ -17,34 +17,36 @@ static bool is_blank(const struct node *node) {
     return node->core == NULL && node->formation->state == MESSAGE_BLANK && node->formation->write == 0;
 }
 
-static bool leads(const struct node *node) {
+static bool is_leading(const struct node *node) {
     return node_leader(node) == node->options.id;
 }
 
-/* Without a leader, or before there can be one; and a leader that misses a member. */
+/* Returns true if discovery must run: no leader is known, or this node leads and a member does not respond. */
 static bool is_searching(const struct node *node) {
-    bool is_wanted = node_leader(node) == 0 || (leads(node) && contacts_is_anyone_silent(node));
+    bool is_wanted = node_leader(node) == 0 || (is_leading(node) && contacts_is_anyone_silent(node));
     return is_used(node) && !node->shutting_down && is_wanted;
 }
 
-/* What is there, if that was said just now, by another node that can be in one cluster with this one. NULL: nothing. */
+/* Returns the peer at address `at` if it responded recently, is not this node, and runs the same state machine. Otherwise
+ * returns NULL. */
 static const struct peer *find_fresh(const struct node *node, size_t at) {
     const struct peer *peer = peer_table_find(node, node->discovery->urls[at]);
-    bool is_fresh = peer != NULL && peer->answered != 0 && node->now_ms - peer->said_ms <= DISCOVERY_FRESH_MS;
-    return is_fresh && peer->id != node->options.id && strcmp(peer->said.machine, node->options.machine->name) == 0 ? peer
-                                                                                                                    : NULL;
+    bool is_fresh = peer != NULL && peer->response_number != 0 && node->now_ms - peer->response_ms <= DISCOVERY_FRESH_MS;
+    return is_fresh && peer->id != node->options.id && strcmp(peer->response.machine, node->options.machine->name) == 0
+               ? peer
+               : NULL;
 }
 
-/* The same, if it is blank and waits for others that are. */
+/* Like find_fresh, but only for a blank node that waits to found a cluster. */
 static const struct peer *find_candidate(const struct node *node, size_t at) {
     const struct peer *peer = find_fresh(node, at);
-    return peer != NULL && peer->said.state == MESSAGE_BLANK && !peer->said.joins ? peer : NULL;
+    return peer != NULL && peer->response.state == MESSAGE_BLANK && !peer->response.joins ? peer : NULL;
 }
 
-/* The same, if it is in a cluster. */
+/* Like find_fresh, but only for a node of a formed cluster. */
 static const struct peer *find_formed(const struct node *node, size_t at) {
     const struct peer *peer = find_fresh(node, at);
-    return peer != NULL && peer->said.state == MESSAGE_FORMED && peer->said.cluster_id[0] != '\0' ? peer : NULL;
+    return peer != NULL && peer->response.state == MESSAGE_FORMED && peer->response.cluster_id[0] != '\0' ? peer : NULL;
 }
 
 /* -- Addresses -- */
@@ -53,7 +55,7 @@ bool node_searches(struct node *node) {
     if (!is_searching(node) || node->now_ms < node->discovery->lookup_ms) {
         return false;
     }
-    node->discovery->lookup_ms = node->now_ms + (uint64_t)(leads(node) ? DISCOVERY_LED_MS : DISCOVERY_LOOKUP_MS);
+    node->discovery->lookup_ms = node->now_ms + (uint64_t)(is_leading(node) ? DISCOVERY_LED_MS : DISCOVERY_LOOKUP_MS);
     return true;
 }
 
@@ -62,7 +64,7 @@ void node_found(struct node *node, const char *const *urls, size_t count, const 
     snprintf(discovery->why, sizeof discovery->why, "%s", why);
     node->work = true;
     if (why[0] != '\0') {
-        return; /* What was found before may still be there. */
+        return; /* Keep the previous addresses: they may still be valid. */
     }
     discovery->count = 0;
     for (size_t i = 0; i < count && discovery->count < DISCOVERY_MAX; i++) {
@@ -72,8 +74,8 @@ void node_found(struct node *node, const char *const *urls, size_t count, const 
     }
 }
 
-/* It may be found elsewhere than where it was known to be. */
-static void locate(struct node *node, const struct peer *peer) {
+/* Reports the address at which the peer was found, which may differ from its known URL. */
+static void update_location(struct node *node, const struct peer *peer) {
     struct members_member found = {.id = peer->id};
     memcpy(found.url, peer->url, sizeof found.url);
     memcpy(found.incarnation, peer->incarnation, sizeof found.incarnation);
@@ -85,17 +87,17 @@ static void locate(struct node *node, const struct peer *peer) {
     }
 }
 
-/* Only once for each answer: `contacts` may have found out meanwhile that it is not there. */
-static void hear(struct node *node, const struct peer *peer) {
-    locate(node, peer);
-    if (is_blank(node) && peer->said.state == MESSAGE_HOLDING) {
-        formation_adopt(node, &peer->said);
+/* Handles a probe response. Call it only once per response: `contacts` may since have found that the address is wrong. */
+static void handle_probe(struct node *node, const struct peer *peer) {
+    update_location(node, peer);
+    if (is_blank(node) && peer->response.state == MESSAGE_HOLDING) {
+        formation_adopt(node, &peer->response);
     }
 }
 
 /* -- The list -- */
 
-/* This node and the blank ones that are there, of those the lowest ids. */
+/* Builds the founding list from this node and the blank nodes that were found, keeping the lowest IDs. */
 static void make_list(const struct node *node, struct members *out_list) {
     struct members_member self = {.id = node->options.id, .voter = true};
     snprintf(self.url, sizeof self.url, "%s", node->options.url);
@@ -106,9 +108,9 @@ static void make_list(const struct node *node, struct members *out_list) {
         if (peer == NULL || members_find(out_list, peer->id) != NULL) {
             continue;
         }
-        const struct members_member *says = members_find(&peer->said.list, peer->id);
+        const struct members_member *advertised = members_find(&peer->response.list, peer->id);
         struct members_member member = {.id = peer->id, .voter = true};
-        memcpy(member.url, says != NULL ? says->url : peer->url, sizeof member.url);
+        memcpy(member.url, advertised != NULL ? advertised->url : peer->url, sizeof member.url);
         if (out_list->count == RAFT_MEMBERS_MAX) {
             if (member.id > out_list->list[RAFT_MEMBERS_MAX - 1].id) {
                 continue;
@@ -138,7 +140,7 @@ bool discovery_may_found(const struct node *node) {
     }
     for (size_t i = 0; i < node->discovery->count; i++) {
         const struct peer *peer = find_fresh(node, i);
-        if (peer != NULL && peer->said.state != MESSAGE_BLANK) {
+        if (peer != NULL && peer->response.state != MESSAGE_BLANK) {
             return false;
         }
     }
@@ -146,15 +148,15 @@ bool discovery_may_found(const struct node *node) {
            node_is_due(node, node->discovery->list_since_ms + DISCOVERY_STABLE_MS);
 }
 
-/* Two clusters under one name: neither is joined. */
+/* Returns true if the name resolves to nodes of two clusters. This node then joins neither. */
 static bool sees_two_clusters(const struct node *node) {
     const char *seen = NULL;
     for (size_t i = 0; i < node->discovery->count; i++) {
         const struct peer *peer = find_formed(node, i);
-        if (peer != NULL && seen != NULL && strcmp(seen, peer->said.cluster_id) != 0) {
+        if (peer != NULL && seen != NULL && strcmp(seen, peer->response.cluster_id) != 0) {
             return true;
         }
-        seen = peer != NULL ? peer->said.cluster_id : seen;
+        seen = peer != NULL ? peer->response.cluster_id : seen;
     }
     return false;
 }
@@ -178,12 +180,12 @@ void discovery_turn(struct node *node) {
     if (!is_searching(node)) {
         return;
     }
-    node_is_due(node, node->discovery->lookup_ms); /* Whoever runs the node then asks node_searches. */
+    node_is_due(node, node->discovery->lookup_ms); /* Schedules a turn, after which the event loop calls node_searches. */
     for (size_t i = 0; i < node->discovery->count; i++) {
-        const struct peer *peer = peer_table_ask(node, node->discovery->urls[i], 0,
-                                                 (uint64_t)(leads(node) ? DISCOVERY_LED_MS : FORMATION_PROBE_MS));
-        if (peer->news && peer->why[0] == '\0' && peer == find_fresh(node, i)) {
-            hear(node, peer);
+        const struct peer *peer = peer_table_probe(node, node->discovery->urls[i], 0,
+                                                   (uint64_t)(is_leading(node) ? DISCOVERY_LED_MS : FORMATION_PROBE_MS));
+        if (peer->just_ended && peer->why[0] == '\0' && peer == find_fresh(node, i)) {
+            handle_probe(node, peer);
         }
     }
     if (is_blank(node)) {
@@ -191,7 +193,7 @@ void discovery_turn(struct node *node) {
     }
 }
 
-/* A node may be found at several addresses, of IPv4 and IPv6 for instance. */
+/* Returns true if `at` is the first address of its node. A node may have several, such as one for IPv4 and one for IPv6. */
 static bool is_first_of_its_node(const struct node *node, size_t at) {
     for (size_t i = 0; i < at; i++) {
         const struct peer *peer = find_candidate(node, i);

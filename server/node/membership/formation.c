@@ -10,11 +10,11 @@
 #include <stdio.h>
 #include <string.h>
 
-static void say(struct node *node, const char *text) {
+static void log_info(struct node *node, const char *text) {
     diagnostics_write(node->io.diagnostics, DIAGNOSTICS_INFO, "formation", "%s", text);
 }
 
-/* Sets a reason and reports it when it is new. `id` 0: this node itself. */
+/* Sets a reason, and logs it if it changed. `id` 0 means this node. */
 static void set_why(struct node *node, raft_node_id id, char *why, const char *text) {
     char fresh[PROBLEM_DETAIL_SIZE];
     snprintf(fresh, sizeof fresh, "%s", text);
@@ -28,7 +28,7 @@ static void set_why(struct node *node, raft_node_id id, char *why, const char *t
     } else {
         snprintf(line, sizeof line, "node %" PRIu64 ": %s", id, fresh[0] == '\0' ? "is there" : fresh);
     }
-    say(node, line);
+    log_info(node, line);
 }
 
 static struct formation_peer *find_peer(struct formation *formation, raft_node_id id) {
@@ -40,8 +40,8 @@ static struct formation_peer *find_peer(struct formation *formation, raft_node_i
     return NULL;
 }
 
-/* Whom to ask: the list; once there is a first configuration, all who founded, whatever the list says now, because each of
- * their disks counts. The list is then only a hint where they are. */
+/* Selects the peers to probe. A blank node probes the --cluster list. With a first configuration, it probes all founders,
+ * whatever the list contains now, because each of their disks counts. The list then only supplies their URLs. */
 static void choose_peers(struct node *node) {
     struct formation *formation = node->formation;
     struct formation before = *formation;
@@ -103,7 +103,7 @@ static void begin_write(struct node *node, struct storage_write *write, const ch
     formation->write = node_write(node, write);
 }
 
-/* `level` 0: an older program is among those who found. */
+/* Writes the founding log. `level` is 0 if a founder runs an older version. */
 static void write_founding(struct node *node, const struct members *founding, uint32_t level, const char *cluster_id) {
     struct founding_log log;
     founding_log_make(founding, level, &log);
@@ -113,7 +113,7 @@ static void write_founding(struct node *node, const struct members *founding, ui
                                   .hard_state = {.term = 1, .voted_for = 0}};
     node->formation->founding = *founding;
     node->formation->founds = true;
-    /* A cluster of one has nobody to wait for. */
+    /* A single-node cluster has no other founders to wait for. */
     begin_write(node, &write, cluster_id, founding->count == 1 ? MESSAGE_FORMED : MESSAGE_HOLDING);
     bool known = members_history_append(&node->members_history, &log.entries[0]);
     assert(known);
@@ -132,7 +132,7 @@ static void found_cluster(struct node *node) {
         struct members_member *member = &founding.list[i];
         const struct peer *peer = member->id == own.id ? NULL : peer_table_find(node, member->url);
         memcpy(member->incarnation, peer == NULL ? own.incarnation : peer->incarnation, sizeof member->incarnation);
-        levels[i] = peer == NULL ? own.level : peer->said.level;
+        levels[i] = peer == NULL ? own.level : peer->response.level;
     }
     unsigned char bytes[STORAGE_CLUSTER_ID_SIZE / 2];
     node->io.random(node->io.random_context, bytes, sizeof bytes);
@@ -143,7 +143,7 @@ static void found_cluster(struct node *node) {
     char line[128];
     snprintf(line, sizeof line, "all %zu listed nodes are up and empty: this node creates cluster %s", founding.count,
              cluster_id);
-    say(node, line);
+    log_info(node, line);
     write_founding(node, &founding, rules_first_level(&own, levels, founding.count), cluster_id);
 }
 
@@ -160,7 +160,7 @@ static void start_core(struct node *node) {
         founding_log_restore(&node->formation->founding, cluster_level_newest(node), core);
     }
     /* This member's disk was blank when the process began: the cluster has not run before. */
-    node->taking_in->raises =
+    node->admission->must_raise_level =
         node->formation->founds && cluster_level_newest(node) == 0 && cluster_level_known(node) >= CLUSTER_LEVEL_FOUNDING;
     node_start_core(node, core);
 }
@@ -175,12 +175,12 @@ void formation_written(struct node *node) {
     if (formation->state == MESSAGE_FORMED) {
         char line[128];
         snprintf(line, sizeof line, "cluster %s is formed", node->identity.cluster_id);
-        say(node, line);
+        log_info(node, line);
         start_core(node);
     } else {
         formation->since = node_new_number(node);
         choose_peers(node);
-        say(node, "has the first configuration; waits until every listed node has it");
+        log_info(node, "has the first configuration; waits until every listed node has it");
     }
 }
 
@@ -200,7 +200,7 @@ void formation_claimed(struct node *node, const char *cluster_id) {
 
 static const struct formation_peer *find_restored(const struct formation *formation) {
     for (size_t i = 0; i < formation->peer_count; i++) {
-        if (formation->peers[i].means == RULES_TAKES_IN) {
+        if (formation->peers[i].means == RULES_ADMITS) {
             return &formation->peers[i];
         }
     }
@@ -215,21 +215,21 @@ struct rules_own formation_own(const struct node *node) {
         .list = &node->options.cluster,
         .discovers = node->options.expect > 0,
         .replaces = node->options.replace,
-        .taken_in = find_restored(node->formation) != NULL,
+        .has_admitter = find_restored(node->formation) != NULL,
         .level = cluster_level_known(node),
         .founding = node->formation->state == MESSAGE_BLANK ? NULL : &node->formation->founding,
         .cluster_id = node->identity.cluster_id,
     };
 }
 
-void formation_adopt(struct node *node, const struct message_probe_answer *said) {
+void formation_adopt(struct node *node, const struct message_probe_answer *response) {
     const struct rules_own own = formation_own(node);
-    if (node->formation->write == 0 && rules_may_hold(&own, said)) {
-        write_founding(node, &said->members, (uint32_t)said->founding_level, said->cluster_id);
+    if (node->formation->write == 0 && rules_may_hold(&own, response)) {
+        write_founding(node, &response->members, (uint32_t)response->founding_level, response->cluster_id);
     }
 }
 
-/* The first of those whose cluster has not got this disk. */
+/* Returns the first peer whose cluster does not include this disk, or NULL. */
 static const struct formation_peer *find_disowner(const struct formation *formation) {
     for (size_t i = 0; i < formation->peer_count; i++) {
         const enum rules_founder means = formation->peers[i].means;
@@ -254,14 +254,16 @@ const char *formation_restored_url(const struct formation *formation) {
     const struct formation_peer *restored = find_restored(formation);
     for (size_t i = 0; i < formation->peer_count; i++) {
         if (!formation->peers[i].met || formation->peers[i].means == RULES_REPLACED) {
-            return NULL; /* A lost disk's place is in the cluster that knows it, not in one begun with an old backup. */
+            /* A lost disk is replaced in the cluster that knows it, not in one restored from an old backup. */
+            return NULL;
         }
     }
     return restored == NULL ? NULL : restored->member.url;
 }
 
-/* What a silent one has said counts until it says something else, but not for founding a cluster. */
-static void hear(struct node *node, struct formation_peer *peer, const struct peer *row) {
+/* Classifies a peer by its last probe. If the probe failed, the previous classification stays, but formation_turn does not
+ * use it to found a cluster. */
+static void handle_probe(struct node *node, struct formation_peer *peer, const struct peer *row) {
     char why[PROBLEM_DETAIL_SIZE];
     char own_why[PROBLEM_DETAIL_SIZE] = "";
     peer->met = true;
@@ -269,17 +271,17 @@ static void hear(struct node *node, struct formation_peer *peer, const struct pe
         set_why(node, peer->member.id, peer->why, row->why);
         return;
     }
-    peer->means = RULES_UNKNOWN; /* Not what it said before. */
+    peer->means = RULES_UNKNOWN; /* Keeps the previous classification out of formation_own. */
     const struct rules_own own = formation_own(node);
     peer->means = rules_founder(&own, &peer->member, row, why, own_why);
     set_why(node, peer->member.id, peer->why, why);
     const struct formation_peer *disowner = find_disowner(node->formation);
-    if (disowner == NULL || disowner == peer) { /* Two clusters would take turns. */
+    if (disowner == NULL || disowner == peer) { /* Otherwise the reasons from two clusters would alternate. */
         set_why(node, 0, node->formation->own_why, own_why);
     }
     if (peer->means == RULES_HOLDS) {
-        formation_adopt(node, &row->said);
-    } else if (peer->means == RULES_TAKES_PART) {
+        formation_adopt(node, &row->response);
+    } else if (peer->means == RULES_FORMED) {
         become_formed(node);
     }
 }
@@ -291,11 +293,11 @@ void formation_turn(struct node *node, bool may_found) {
     enum rules_founder others[RAFT_MEMBERS_MAX];
     for (size_t i = 0; i < formation->peer_count; i++) {
         struct formation_peer *peer = &formation->peers[i];
-        const struct peer *row = peer_table_ask(node, peer->member.url, 0, FORMATION_PROBE_MS);
-        if (row->ended > formation->since && formation->write == 0) {
-            hear(node, peer, row);
+        const struct peer *row = peer_table_probe(node, peer->member.url, 0, FORMATION_PROBE_MS);
+        if (row->ended_number > formation->since && formation->write == 0) {
+            handle_probe(node, peer, row);
         }
-        bool fresh = row->answered > formation->since && node->now_ms - row->said_ms <= FORMATION_FRESH_MS;
+        bool fresh = row->response_number > formation->since && node->now_ms - row->response_ms <= FORMATION_FRESH_MS;
         others[i] = fresh && row->why[0] == '\0' ? peer->means : RULES_UNKNOWN;
     }
     if (formation->write != 0) {
@@ -311,27 +313,27 @@ void formation_turn(struct node *node, bool may_found) {
 }
 
 void formation_receive_probe(struct node *node, const struct message_request *request, bool joins, uint64_t ticket) {
-    struct message_answer answer;
-    node_answer_to(node, MESSAGE_PROBE, request->round, &answer);
+    struct message_answer response;
+    node_init_response(node, MESSAGE_PROBE, request->round, &response);
     bool formed = node->core != NULL;
-    answer.probe.state = formed ? MESSAGE_FORMED : node->formation->state;
-    answer.probe.list = node->options.cluster;
-    answer.probe.machine = node->options.machine->name;
-    answer.probe.cluster_id[0] = '\0';
-    answer.probe.members.count = 0;
-    if (answer.probe.state != MESSAGE_BLANK) {
-        memcpy(answer.probe.cluster_id, node->identity.cluster_id, sizeof answer.probe.cluster_id);
-        answer.probe.members =
+    response.probe.state = formed ? MESSAGE_FORMED : node->formation->state;
+    response.probe.list = node->options.cluster;
+    response.probe.machine = node->options.machine->name;
+    response.probe.cluster_id[0] = '\0';
+    response.probe.members.count = 0;
+    if (response.probe.state != MESSAGE_BLANK) {
+        memcpy(response.probe.cluster_id, node->identity.cluster_id, sizeof response.probe.cluster_id);
+        response.probe.members =
             formed ? members_history_current(&node->members_history)->members : node->formation->founding;
     }
-    answer.probe.members_index = formed ? members_history_current(&node->members_history)->index : 0;
-    answer.probe.members_committed = formed && members_history_is_committed(&node->members_history, node->core);
-    answer.probe.leader = node_leader(node);
-    answer.probe.restored = taking_in_is_open(node);
-    answer.probe.joins = joins;
-    answer.probe.founding_level = answer.probe.state == MESSAGE_HOLDING ? cluster_level_newest(node) : 0;
-    answer.probe.level = request->probe.level != 0 ? cluster_level_known(node) : 0;
-    node_reply(node, ticket, &answer);
+    response.probe.members_index = formed ? members_history_current(&node->members_history)->index : 0;
+    response.probe.members_committed = formed && members_history_is_committed(&node->members_history, node->core);
+    response.probe.leader = node_leader(node);
+    response.probe.restored = admission_is_open(node);
+    response.probe.joins = joins;
+    response.probe.founding_level = response.probe.state == MESSAGE_HOLDING ? cluster_level_newest(node) : 0;
+    response.probe.level = request->probe.level != 0 ? cluster_level_known(node) : 0;
+    node_reply(node, ticket, &response);
 }
 
 void formation_waiting(const struct node *node, struct node_status *status) {

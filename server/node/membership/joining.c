@@ -23,9 +23,9 @@ static void set_why(struct node *node, const char *text) {
     diagnostics_write(node->io.diagnostics, DIAGNOSTICS_INFO, "joining", "%s: %s", joining->asked.url, fresh);
 }
 
-/* --join says where to begin, or with --replace whoever is in a cluster that this disk is none of, one of the list that is
- * restored, or who is found (server/node/membership/discovery.h). That may be taken out meanwhile: what was found once
- * counts. */
+/* Chooses the URL to join through, in this order: --join; with --replace, a node whose cluster does not include this disk;
+ * a restored node of the list; a discovered node (server/node/membership/discovery.h). The URL is kept once found, because
+ * its source may disappear later. */
 static void learn_url(struct node *node) {
     struct joining *joining = node->joining;
     const char *url = node->options.join_url;
@@ -35,7 +35,7 @@ static void learn_url(struct node *node) {
     if (joining->url[0] == '\0' && url == NULL) {
         url = formation_restored_url(node->formation);
     }
-    if ((joining->url[0] == '\0' || joining->turn == 0) && url == NULL) { /* All may be elsewhere now. */
+    if ((joining->url[0] == '\0' || joining->turn == 0) && url == NULL) { /* All nodes may have moved. */
         url = discovery_cluster_url(node);
     }
     if (url != NULL) {
@@ -44,11 +44,11 @@ static void learn_url(struct node *node) {
 }
 
 bool joining_is_wanted(const struct node *node) {
-    bool asks = node->options.join_url != NULL || node->joining->url[0] != '\0';
-    return node->core == NULL && node->formation->state == MESSAGE_BLANK && asks;
+    bool has_url = node->options.join_url != NULL || node->joining->url[0] != '\0';
+    return node->core == NULL && node->formation->state == MESSAGE_BLANK && has_url;
 }
 
-static void pause(struct node *node) {
+static void back_off(struct node *node) {
     struct joining *joining = node->joining;
     joining->pause_ms = joining->pause_ms == 0 ? JOINING_PAUSE_MS : 2 * joining->pause_ms;
     if (joining->pause_ms > JOINING_PAUSE_MAX_MS) {
@@ -59,7 +59,7 @@ static void pause(struct node *node) {
     node->work = true;
 }
 
-static void choose(struct node *node) {
+static void choose_target(struct node *node) {
     struct joining *joining = node->joining;
     joining->asked = (struct members_member){.id = 0};
     if (joining->turn > 0 && joining->turn <= joining->known.count &&
@@ -70,7 +70,7 @@ static void choose(struct node *node) {
     }
 }
 
-static void ask_to_join(struct node *node, enum change_kind kind) {
+static void send_join_request(struct node *node, enum change_kind kind) {
     struct joining *joining = node->joining;
     struct message_request request = member_requests_own_request(node, kind, NODE_TIMEOUT_MAX_MS);
     joining->request = node_new_number(node);
@@ -80,24 +80,24 @@ static void ask_to_join(struct node *node, enum change_kind kind) {
     }
 }
 
-/* What the node says that was asked, or why it says nothing. */
-static void hear(struct node *node, const struct peer *peer) {
+/* Handles the result of the probe: requests to join, or records the reason and backs off. */
+static void handle_probe(struct node *node, const struct peer *peer) {
     struct joining *joining = node->joining;
     const struct rules_own own = formation_own(node);
     char why[PROBLEM_DETAIL_SIZE];
     const enum rules_join next = rules_joining(&own, peer, why);
-    if (next != RULES_JOIN_NOBODY) {
+    if (next != RULES_JOIN_NO_CLUSTER) {
         joining->asked.id = peer->id;
         memcpy(joining->asked.incarnation, peer->incarnation, sizeof joining->asked.incarnation);
-        memcpy(node->own_membership.cluster_id, peer->said.cluster_id, sizeof node->own_membership.cluster_id);
-        joining->known = peer->said.members;
-        node->own_membership.came_in = true;
+        memcpy(node->own_membership.cluster_id, peer->response.cluster_id, sizeof node->own_membership.cluster_id);
+        joining->known = peer->response.members;
+        node->own_membership.joined = true;
     }
     if (next == RULES_JOIN_ADD || next == RULES_JOIN_REPLACE) {
-        ask_to_join(node, next == RULES_JOIN_ADD ? CHANGE_ADD : CHANGE_REPLACE);
+        send_join_request(node, next == RULES_JOIN_ADD ? CHANGE_ADD : CHANGE_REPLACE);
     } else {
         set_why(node, why);
-        pause(node);
+        back_off(node);
     }
 }
 
@@ -109,17 +109,17 @@ void joining_turn(struct node *node) {
         return;
     }
     if (joining->since == 0) {
-        choose(node);
+        choose_target(node);
         joining->since = node_new_number(node);
     }
-    const struct peer *peer = peer_table_ask(node, joining->asked.url, joining->since, JOINING_PAUSE_MS);
-    if (peer->ended > joining->since) {
+    const struct peer *peer = peer_table_probe(node, joining->asked.url, joining->since, JOINING_PAUSE_MS);
+    if (peer->ended_number > joining->since) {
         joining->since = 0;
-        hear(node, peer);
+        handle_probe(node, peer);
     }
 }
 
-bool joining_change_answered(struct node *node, uint64_t number, const struct message_answer *answer, const char *why) {
+bool joining_change_answered(struct node *node, uint64_t number, const struct message_answer *response, const char *why) {
     struct joining *joining = node->joining;
     if (number == 0 || number != joining->request) {
         return false;
@@ -128,13 +128,13 @@ bool joining_change_answered(struct node *node, uint64_t number, const struct me
     if (!joining_is_wanted(node)) {
         return true;
     }
-    if (answer != NULL && answer->problem.code == PROBLEM_NONE) {
+    if (response != NULL && response->problem.code == PROBLEM_NONE) {
         joining->pause_ms = 0;
     } else {
-        set_why(node, answer == NULL ? why : answer->problem.detail);
+        set_why(node, response == NULL ? why : response->problem.detail);
         joining->refused = true;
     }
-    pause(node);
+    back_off(node);
     return true;
 }
 

@@ -13,9 +13,9 @@ void leader_transfer_clear(struct leader_transfer *transfers) {
     *transfers = (struct leader_transfer){0};
 }
 
-static void fail(struct leader_transfer_request *waiter, const struct problem *problem) {
+static void fail_request(struct leader_transfer_request *waiter, const struct problem *problem) {
     waiter->state = LEADER_TRANSFER_ENDED;
-    waiter->answer = (struct node_transfer_answer){.problem = *problem};
+    waiter->response = (struct node_transfer_answer){.problem = *problem};
 }
 
 uint64_t node_transfer(struct node *node, raft_node_id to, struct node_wait wait, node_transfer_done done, void *context) {
@@ -35,26 +35,26 @@ uint64_t node_transfer(struct node *node, raft_node_id to, struct node_wait wait
     if (own_membership_is_removed(node)) {
         struct problem problem;
         own_membership_removed_problem(node, &problem);
-        fail(waiter, &problem);
+        fail_request(waiter, &problem);
     }
     return waiter->ticket;
 }
 
-static struct leader_transfer_request *find(struct leader_transfer *transfers, uint64_t ticket) {
+static struct leader_transfer_request *find_request(struct leader_transfer *transfers, uint64_t ticket) {
     return waiting_find(transfers->list, transfers->count, sizeof *transfers->list, ticket);
 }
 
 bool leader_transfer_cancel(struct leader_transfer *transfers, uint64_t ticket) {
-    struct leader_transfer_request *waiter = find(transfers, ticket);
+    struct leader_transfer_request *waiter = find_request(transfers, ticket);
     if (waiter != NULL) {
         waiter->done = NULL;
     }
     return waiter != NULL;
 }
 
-static void succeed(struct leader_transfer_request *waiter, raft_node_id leader, raft_term term) {
+static void complete_request(struct leader_transfer_request *waiter, raft_node_id leader, raft_term term) {
     waiter->state = LEADER_TRANSFER_ENDED;
-    waiter->answer = (struct node_transfer_answer){.leader = leader, .term = term};
+    waiter->response = (struct node_transfer_answer){.leader = leader, .term = term};
 }
 
 void leader_transfer_deliver(struct node *node) {
@@ -65,43 +65,43 @@ void leader_transfer_deliver(struct node *node) {
             i++;
             continue;
         }
-        /* Taken out before it is answered: a callback may add to the list, which may move then. */
+        /* Remove the request first: its callback may add to the list and reallocate it. */
         transfers->list[i] = transfers->list[--transfers->count];
         if (waiter.done != NULL) {
-            waiter.done(waiter.context, &waiter.answer);
+            waiter.done(waiter.context, &waiter.response);
         }
     }
 }
 
 /* -- The leader -- */
 
-static void start(struct node *node, struct leader_transfer_request *waiter) {
+static void start_transfer(struct node *node, struct leader_transfer_request *waiter) {
     struct problem problem;
     struct raft_status status;
     raft_status(node->core, &status);
     if (waiter->to == 0 && !status.has_committed_in_term && status.peer_count > 0) {
-        return; /* Who lives shows by then: a majority has answered. */
+        return; /* Wait for the term's first commit: a majority has responded by then, which shows the live nodes. */
     }
     if (waiter->to == node->options.id && raft_transferring(node->core) == 0) {
-        succeed(waiter, waiter->to, raft_current_term(node->core));
+        complete_request(waiter, waiter->to, raft_current_term(node->core));
         return;
     }
     const struct members_member *target =
         members_find(&members_history_current(&node->members_history)->members, waiter->to);
     if (waiter->to != 0 && (target == NULL || !target->voter)) {
         problem_set(&problem, PROBLEM_CONFLICT, false, "node %" PRIu64 " is not a voter of this cluster", waiter->to);
-        fail(waiter, &problem);
+        fail_request(waiter, &problem);
     } else if (raft_transferring(node->core) != 0) {
         problem_set(&problem, PROBLEM_CONFLICT, false, "leadership is being handed over to node %" PRIu64 " already",
                     raft_transferring(node->core));
-        fail(waiter, &problem);
+        fail_request(waiter, &problem);
     } else if (raft_transfer(node->core, waiter->to)) {
         waiter->state = LEADER_TRANSFER_STARTED;
         waiter->term = raft_current_term(node->core);
-        node->work = true; /* The consensus module has actions for it. */
+        node->work = true; /* The consensus core has new actions. */
     } else {
         problem_set(&problem, PROBLEM_CONFLICT, false, "no other voter has responded recently");
-        fail(waiter, &problem);
+        fail_request(waiter, &problem);
     }
 }
 
@@ -110,25 +110,25 @@ static void settle_started(struct node *node, struct leader_transfer_request *wa
     raft_term term = raft_current_term(node->core);
     struct problem problem;
     if (leader == 0 || raft_transferring(node->core) != 0) {
-        return; /* The target catches up, or the election is under way. */
+        return; /* The target is catching up, or the election is in progress. */
     }
     if (term == waiter->term) {
         problem_set(&problem, PROBLEM_TIMEOUT, true,
                     "no node took over within an election timeout; node %" PRIu64 " still leads term %" PRIu64, leader,
                     term);
-        fail(waiter, &problem);
+        fail_request(waiter, &problem);
     } else if (waiter->to == 0 ? leader == node->options.id : leader != waiter->to) {
         problem_set(&problem, PROBLEM_CONFLICT, true, "the election was won by node %" PRIu64 ", in term %" PRIu64, leader,
                     term);
-        fail(waiter, &problem);
+        fail_request(waiter, &problem);
     } else {
-        succeed(waiter, leader, term);
+        complete_request(waiter, leader, term);
     }
 }
 
-/* -- Elsewhere -- */
+/* -- Followers -- */
 
-static void pass_on(struct node *node, struct leader_transfer_request *waiter) {
+static void forward_request(struct node *node, struct leader_transfer_request *waiter) {
     const struct members_member *leader =
         members_find(&members_history_current(&node->members_history)->members, node_leader(node));
     if (leader == NULL) {
@@ -139,40 +139,40 @@ static void pass_on(struct node *node, struct leader_transfer_request *waiter) {
     request.kind = MESSAGE_TRANSFER;
     request.round = 0;
     request.transfer = (struct message_transfer){.to = waiter->to, .timeout_ms = timeout_ms};
-    waiter->state = LEADER_TRANSFER_PASSED;
+    waiter->state = LEADER_TRANSFER_FORWARDED;
     requests_in_flight_send(node, leader, &request, waiter->ticket, (uint32_t)timeout_ms + WAITING_MARGIN_MS);
 }
 
-/* Whoever was asked has started nothing. */
+/* Returns true if the problem proves that the receiver did not start a transfer. */
 static bool is_surely_not_started(const struct problem *problem) {
     return !problem->outcome_unknown && (problem->code == PROBLEM_NOT_LEADER || problem->code == PROBLEM_NO_LEADER ||
                                          problem->code == PROBLEM_NOT_READY || problem->code == PROBLEM_SHUTTING_DOWN);
 }
 
-void leader_transfer_answered(struct node *node, uint64_t ticket, enum transport_end end,
-                              const struct message_answer *answer, const char *why) {
-    struct leader_transfer_request *waiter = find(node->leader_transfer, ticket);
-    if (waiter == NULL || waiter->state != LEADER_TRANSFER_PASSED) {
+void leader_transfer_on_response(struct node *node, uint64_t ticket, enum transport_end end,
+                                 const struct message_answer *response, const char *why) {
+    struct leader_transfer_request *waiter = find_request(node->leader_transfer, ticket);
+    if (waiter == NULL || waiter->state != LEADER_TRANSFER_FORWARDED) {
         return;
     }
     struct problem problem;
-    if (end == TRANSPORT_NOT_SENT || (answer != NULL && is_surely_not_started(&answer->problem))) {
+    if (end == TRANSPORT_NOT_SENT || (response != NULL && is_surely_not_started(&response->problem))) {
         waiter->state = LEADER_TRANSFER_NEW;
         waiter->retry_ms = node->now_ms + node->options.heartbeat_ms;
-    } else if (answer == NULL) {
+    } else if (response == NULL) {
         problem_set(&problem, PROBLEM_LEADERSHIP_LOST, true, "the connection to the leader failed (%s)", why);
-        fail(waiter, &problem);
-    } else if (answer->problem.code != PROBLEM_NONE) {
-        fail(waiter, &answer->problem);
+        fail_request(waiter, &problem);
+    } else if (response->problem.code != PROBLEM_NONE) {
+        fail_request(waiter, &response->problem);
     } else {
-        succeed(waiter, answer->transfer.leader, answer->transfer.term);
+        complete_request(waiter, response->transfer.leader, response->transfer.term);
     }
     node->work = true;
 }
 
-/* -- All -- */
+/* -- Any role -- */
 
-static void overdue(struct node *node, struct leader_transfer_request *waiter) {
+static void fail_overdue(struct node *node, struct leader_transfer_request *waiter) {
     bool started = waiter->state != LEADER_TRANSFER_NEW;
     struct problem problem;
     if (node->shutting_down) {
@@ -182,20 +182,20 @@ static void overdue(struct node *node, struct leader_transfer_request *waiter) {
     } else {
         own_membership_no_leader_problem(node, &problem);
     }
-    fail(waiter, &problem);
+    fail_request(waiter, &problem);
 }
 
-static void refuse(struct node *node, struct leader_transfer_request *waiter) {
+static void reject_unforwardable(struct node *node, struct leader_transfer_request *waiter) {
     struct problem problem;
     if (node_leader(node) == 0) {
-        overdue(node, waiter);
+        fail_overdue(node, waiter);
         return;
     }
     waiting_not_leader_problem(node, &problem);
-    fail(waiter, &problem);
+    fail_request(waiter, &problem);
 }
 
-static void step(struct node *node, struct leader_transfer_request *waiter) {
+static void advance_request(struct node *node, struct leader_transfer_request *waiter) {
     if (waiter->state == LEADER_TRANSFER_STARTED) {
         settle_started(node, waiter);
     }
@@ -203,32 +203,32 @@ static void step(struct node *node, struct leader_transfer_request *waiter) {
         return;
     }
     if (waiting_is_over(node, waiter->state != LEADER_TRANSFER_NEW, waiter->deadline_ms)) {
-        overdue(node, waiter);
+        fail_overdue(node, waiter);
     } else if (waiter->state == LEADER_TRANSFER_NEW && node_is_leader(node)) {
-        start(node, waiter);
+        start_transfer(node, waiter);
     } else if (waiter->state == LEADER_TRANSFER_NEW && !waiter->forward) {
-        refuse(node, waiter);
+        reject_unforwardable(node, waiter);
     } else if (waiter->state == LEADER_TRANSFER_NEW && node_leader(node) != 0 && node_is_due(node, waiter->retry_ms)) {
-        pass_on(node, waiter);
+        forward_request(node, waiter);
     }
 }
 
 void leader_transfer_turn(struct node *node) {
     for (size_t i = 0; i < node->leader_transfer->count; i++) {
-        step(node, &node->leader_transfer->list[i]);
+        advance_request(node, &node->leader_transfer->list[i]);
     }
 }
 
 /* -- A peer's request -- */
 
-static void answer_peer(void *context, const struct node_transfer_answer *ended) {
-    struct message_answer answer = waiting_peer_answer(context, &ended->problem);
-    answer.transfer.leader = ended->leader;
-    answer.transfer.term = ended->term;
-    waiting_peer_end(context, &answer);
+static void on_peer_request_done(void *context, const struct node_transfer_answer *ended) {
+    struct message_answer response = waiting_peer_response(context, &ended->problem);
+    response.transfer.leader = ended->leader;
+    response.transfer.term = ended->term;
+    waiting_peer_end(context, &response);
 }
 
 void leader_transfer_receive(struct node *node, const struct message_request *request, uint64_t ticket) {
-    node_transfer(node, request->transfer.to, waiting_peer_wait(request->transfer.timeout_ms), answer_peer,
+    node_transfer(node, request->transfer.to, waiting_peer_wait(request->transfer.timeout_ms), on_peer_request_done,
                   waiting_peer_create(node, request, ticket));
 }

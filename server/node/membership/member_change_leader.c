@@ -192,7 +192,7 @@ static const char *advice(const struct node *node) {
 /* Is this the node that was meant, and may it be taken in? */
 static bool suits(const struct node *node, const struct members_member *member, const struct peer *peer,
                   struct problem *out_problem) {
-    const struct message_probe_answer *probe = &peer->said;
+    const struct message_probe_answer *probe = &peer->response;
     char text[160];
     if (peer->id != member->id) {
         snprintf(text, sizeof text, "node %" PRIu64 " answers there, not node %" PRIu64 "%s", peer->id, member->id,
@@ -233,12 +233,12 @@ static void ask_new(struct node *node) {
         if (members_find(&lead->origin, member->id) != NULL) {
             continue;
         }
-        const struct peer *peer = peer_table_ask(node, member->url, lead->since, MEMBER_CHANGE_LEADER_PROBE_MS);
-        if (peer->answered <= lead->since && node_is_due(node, lead->give_up_ms)) {
+        const struct peer *peer = peer_table_probe(node, member->url, lead->since, MEMBER_CHANGE_LEADER_PROBE_MS);
+        if (peer->response_number <= lead->since && node_is_due(node, lead->give_up_ms)) {
             fail_silent(node, peer);
             return;
         }
-        if (peer->answered <= lead->since) {
+        if (peer->response_number <= lead->since) {
             all = false;
         } else if (suits(node, member, peer, &problem)) {
             memcpy(member->incarnation, peer->incarnation, sizeof member->incarnation);

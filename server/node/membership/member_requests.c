@@ -31,10 +31,10 @@ struct message_request member_requests_own_request(const struct node *node, enum
     };
 }
 
-static void fail(struct member_request *waiter, const struct problem *problem) {
+static void fail_request(struct member_request *waiter, const struct problem *problem) {
     waiter->state = MEMBER_REQUESTS_ENDED;
-    waiter->answer.problem = *problem;
-    waiter->answer.problem.outcome_unknown = waiter->answer.problem.outcome_unknown || waiter->maybe;
+    waiter->response.problem = *problem;
+    waiter->response.problem.outcome_unknown = waiter->response.problem.outcome_unknown || waiter->maybe_applied;
 }
 
 uint64_t node_change(struct node *node, const struct change *change, struct node_wait wait, node_change_done done,
@@ -54,12 +54,12 @@ uint64_t node_change(struct node *node, const struct change *change, struct node
     if (own_membership_is_removed(node)) {
         struct problem problem;
         own_membership_removed_problem(node, &problem);
-        fail(waiter, &problem);
+        fail_request(waiter, &problem);
     }
     return waiter->ticket;
 }
 
-static struct member_request *find(struct member_requests *requests, uint64_t ticket) {
+static struct member_request *find_request(struct member_requests *requests, uint64_t ticket) {
     for (size_t i = 0; i < requests->count; i++) {
         if (requests->list[i]->ticket == ticket) {
             return requests->list[i];
@@ -69,43 +69,43 @@ static struct member_request *find(struct member_requests *requests, uint64_t ti
 }
 
 bool member_requests_cancel(struct member_requests *requests, uint64_t ticket) {
-    struct member_request *waiter = find(requests, ticket);
+    struct member_request *waiter = find_request(requests, ticket);
     if (waiter != NULL) {
         waiter->done = NULL;
     }
     return waiter != NULL;
 }
 
-static void succeed(struct member_request *waiter, raft_index index, const struct members *members) {
+static void complete_request(struct member_request *waiter, raft_index index, const struct members *members) {
     waiter->state = MEMBER_REQUESTS_ENDED;
-    waiter->answer.problem.code = PROBLEM_NONE;
-    waiter->answer.index = index;
-    waiter->answer.members = *members;
+    waiter->response.problem.code = PROBLEM_NONE;
+    waiter->response.index = index;
+    waiter->response.members = *members;
 }
 
-static void succeed_here(const struct node *node, struct member_request *waiter) {
+static void complete_locally(const struct node *node, struct member_request *waiter) {
     const struct members_history_at *current = members_history_current(&node->members_history);
-    succeed(waiter, current->index, &current->members);
+    complete_request(waiter, current->index, &current->members);
 }
 
-static void end_taken(struct node *node, const struct problem *problem) {
+static void on_change_ended(struct node *node, const struct problem *problem) {
     for (size_t i = 0; i < node->member_requests->count; i++) {
         struct member_request *waiter = node->member_requests->list[i];
-        if (waiter->state == MEMBER_REQUESTS_TAKEN && problem == NULL) {
-            succeed_here(node, waiter);
-        } else if (waiter->state == MEMBER_REQUESTS_TAKEN) {
-            fail(waiter, problem);
+        if (waiter->state == MEMBER_REQUESTS_ACCEPTED && problem == NULL) {
+            complete_locally(node, waiter);
+        } else if (waiter->state == MEMBER_REQUESTS_ACCEPTED) {
+            fail_request(waiter, problem);
         }
     }
     node->work = true;
 }
 
-static void release_taken(struct node *node, bool maybe, bool forward) {
+static void on_change_released(struct node *node, bool maybe_applied, bool forward) {
     for (size_t i = 0; i < node->member_requests->count; i++) {
         struct member_request *waiter = node->member_requests->list[i];
-        if (waiter->state == MEMBER_REQUESTS_TAKEN) {
+        if (waiter->state == MEMBER_REQUESTS_ACCEPTED) {
             waiter->state = MEMBER_REQUESTS_NEW;
-            waiter->maybe = waiter->maybe || maybe;
+            waiter->maybe_applied = waiter->maybe_applied || maybe_applied;
             waiter->forward = waiter->forward || forward;
         }
     }
@@ -113,8 +113,8 @@ static void release_taken(struct node *node, bool maybe, bool forward) {
 }
 
 void member_requests_init(struct node *node) {
-    node->member_change_leader->ended = end_taken;
-    node->member_change_leader->released = release_taken;
+    node->member_change_leader->ended = on_change_ended;
+    node->member_change_leader->released = on_change_released;
 }
 
 void member_requests_deliver(struct node *node) {
@@ -126,10 +126,10 @@ void member_requests_deliver(struct node *node) {
             i++;
             continue;
         }
-        /* Taken out before it is answered: a callback may add to the list, which may move then. */
+        /* Remove the request first: its callback may add to the list and reallocate it. */
         requests->list[i] = requests->list[--requests->count];
         if (waiter->done != NULL) {
-            waiter->done(waiter->context, &waiter->answer);
+            waiter->done(waiter->context, &waiter->response);
         }
         free(waiter);
     }
@@ -137,8 +137,9 @@ void member_requests_deliver(struct node *node) {
 
 /* -- The leader -- */
 
-/* Also when that was appended a moment ago, in this turn, of which the history does not know yet. */
-static bool votes(const struct node *node, raft_node_id id) {
+/* Returns true if node `id` is a voter. Uses the core's configuration, because the history lacks entries that were appended
+ * in this turn. */
+static bool is_voter(const struct node *node, raft_node_id id) {
     const struct raft_configuration *now = raft_current_configuration(node->core, NULL);
     size_t i = 0;
     while (i < now->voter_count && now->voters[i] != id) {
@@ -147,15 +148,16 @@ static bool votes(const struct node *node, raft_node_id id) {
     return i < now->voter_count;
 }
 
-/* What a client says of a new node's role counts over what that asked for itself, as long as it is no voter. Nothing may be
- * in the log yet; or the node is there as a learner that catches up, and stays one. */
-static bool overrule(struct node *node, const struct change *change) {
+/* Lets a client's choice of role override the one that a joining node requested, as long as that node is not a voter.
+ * Either nothing is in the log yet, or the node is a learner that is catching up and then stays one. Returns true if the
+ * client's change has replaced the running one. */
+static bool override_role(struct node *node, const struct change *change) {
     struct member_change_leader *lead = node->member_change_leader;
     if (lead->found || lead->replacing || lead->given_up_on != 0 || !change_overrules(change, &lead->change)) {
         return false;
     }
     raft_node_id id = change_subject(change)->id;
-    if (votes(node, id)) {
+    if (is_voter(node, id)) {
         return false;
     }
     struct members_member *member = (struct members_member *)members_find(&lead->target, id);
@@ -165,8 +167,8 @@ static bool overrule(struct node *node, const struct change *change) {
     return true;
 }
 
-/* Two machines that were cloned from one take the URL from each other, again and again: the log shows it. */
-static void say_move(const struct node *node, const struct change *change) {
+/* Logs a change of URL. This reveals two cloned hosts that keep taking the URL from each other. */
+static void log_move(const struct node *node, const struct change *change) {
     if (change->kind == CHANGE_MOVE) {
         const struct members_member *member = change_subject(change);
         diagnostics_write(node->io.diagnostics, DIAGNOSTICS_INFO, "members", "node %" PRIu64 " moves from %s to %s",
@@ -174,32 +176,32 @@ static void say_move(const struct node *node, const struct change *change) {
     }
 }
 
-static void take(struct node *node, struct member_request *waiter) {
+static void accept_request(struct node *node, struct member_request *waiter) {
     struct problem problem = {.code = PROBLEM_NONE};
     if (member_change_leader_is_unclear(node)) {
-        return; /* Until an entry of this term is committed, nobody knows what is. */
+        return; /* The configuration is uncertain until an entry of this term is committed. */
     }
     if (member_change_leader_is_busy(node)) {
-        if (member_change_leader_is_for(node, &waiter->change) || overrule(node, &waiter->change)) {
-            waiter->state = MEMBER_REQUESTS_TAKEN;
+        if (member_change_leader_is_for(node, &waiter->change) || override_role(node, &waiter->change)) {
+            waiter->state = MEMBER_REQUESTS_ACCEPTED;
             return;
         }
         problem_set(&problem, PROBLEM_CHANGE_IN_PROGRESS, false, "another change of the members is under way");
-        fail(waiter, &problem);
+        fail_request(waiter, &problem);
     } else if (!member_change_leader_take(node, &waiter->change, &problem)) {
-        fail(waiter, &problem);
+        fail_request(waiter, &problem);
     } else if (member_change_leader_is_busy(node)) {
-        waiter->state = MEMBER_REQUESTS_TAKEN;
-        say_move(node, &waiter->change);
+        waiter->state = MEMBER_REQUESTS_ACCEPTED;
+        log_move(node, &waiter->change);
     } else {
-        succeed_here(node, waiter);
-        waiter->answer.unchanged = !waiter->maybe;
+        complete_locally(node, waiter);
+        waiter->response.unchanged = !waiter->maybe_applied;
     }
 }
 
-/* -- Elsewhere -- */
+/* -- Followers -- */
 
-static void pass_on(struct node *node, struct member_request *waiter) {
+static void forward_request(struct node *node, struct member_request *waiter) {
     const struct members_member *leader = members_history_find(&node->members_history, node_leader(node));
     if (leader == NULL) {
         return;
@@ -209,39 +211,40 @@ static void pass_on(struct node *node, struct member_request *waiter) {
     request.kind = MESSAGE_CHANGE;
     request.round = 0;
     request.change = (struct message_change){.change = waiter->change, .forward = false, .timeout_ms = timeout_ms};
-    waiter->state = MEMBER_REQUESTS_PASSED;
+    waiter->state = MEMBER_REQUESTS_FORWARDED;
     requests_in_flight_send(node, leader, &request, waiter->ticket, (uint32_t)timeout_ms + WAITING_MARGIN_MS);
 }
 
-/* Whoever was asked leads no more, or not yet. */
-static bool is_to_be_asked_again(const struct problem *problem) {
+/* Returns true if the request should be retried because the receiver is no longer, or not yet, the leader. */
+static bool is_retryable(const struct problem *problem) {
     return problem->code == PROBLEM_NOT_LEADER || problem->code == PROBLEM_NO_LEADER ||
            problem->code == PROBLEM_NOT_READY || problem->code == PROBLEM_SHUTTING_DOWN ||
            problem->code == PROBLEM_LEADERSHIP_LOST || problem->code == PROBLEM_WRONG_CLUSTER;
 }
 
-void member_requests_answered(struct node *node, uint64_t ticket, enum transport_end end,
-                              const struct message_answer *answer) {
-    struct member_request *waiter = find(node->member_requests, ticket);
-    if (waiter == NULL || waiter->state != MEMBER_REQUESTS_PASSED) {
+void member_requests_on_response(struct node *node, uint64_t ticket, enum transport_end end,
+                                 const struct message_answer *response) {
+    struct member_request *waiter = find_request(node->member_requests, ticket);
+    if (waiter == NULL || waiter->state != MEMBER_REQUESTS_FORWARDED) {
         return;
     }
     node->work = true;
-    if (answer == NULL || is_to_be_asked_again(&answer->problem)) {
+    if (response == NULL || is_retryable(&response->problem)) {
         waiter->state = MEMBER_REQUESTS_NEW;
-        waiter->maybe = waiter->maybe || (answer == NULL ? end != TRANSPORT_NOT_SENT : answer->problem.outcome_unknown);
+        waiter->maybe_applied =
+            waiter->maybe_applied || (response == NULL ? end != TRANSPORT_NOT_SENT : response->problem.outcome_unknown);
         waiter->retry_ms = node->now_ms + node->options.heartbeat_ms;
-    } else if (answer->problem.code != PROBLEM_NONE) {
-        fail(waiter, &answer->problem);
+    } else if (response->problem.code != PROBLEM_NONE) {
+        fail_request(waiter, &response->problem);
     } else {
-        succeed(waiter, answer->change.index, &answer->change.members);
-        waiter->answer.unchanged = answer->change.unchanged && !waiter->maybe;
+        complete_request(waiter, response->change.index, &response->change.members);
+        waiter->response.unchanged = response->change.unchanged && !waiter->maybe_applied;
     }
 }
 
-/* -- All -- */
+/* -- Any role -- */
 
-static void overdue(struct node *node, struct member_request *waiter) {
+static void fail_overdue(struct node *node, struct member_request *waiter) {
     bool started = waiter->state != MEMBER_REQUESTS_NEW;
     struct problem problem;
     if (node->shutting_down) {
@@ -252,63 +255,63 @@ static void overdue(struct node *node, struct member_request *waiter) {
     } else {
         own_membership_no_leader_problem(node, &problem);
     }
-    fail(waiter, &problem);
+    fail_request(waiter, &problem);
 }
 
-/* Nobody who leads is needed to see that this cannot be done, and there may never be one (§3.8). */
-static bool is_hopeless(const struct node *node, const struct change *change, struct problem *out_problem) {
+/* Returns true if a replacement is impossible. This is checked without a leader, because there may never be one (§3.8). */
+static bool is_impossible(const struct node *node, const struct change *change, struct problem *out_problem) {
     const struct members *members = &members_history_current(&node->members_history)->members;
     struct members target;
     return change->kind == CHANGE_REPLACE && node_leader(node) == 0 && change_is_settled(members) &&
            !change_target(change, members, &target, out_problem);
 }
 
-static void refuse(struct node *node, struct member_request *waiter) {
+static void reject_unforwardable(struct node *node, struct member_request *waiter) {
     struct problem problem;
     if (node_leader(node) == 0) {
-        overdue(node, waiter);
+        fail_overdue(node, waiter);
         return;
     }
     waiting_not_leader_problem(node, &problem);
-    fail(waiter, &problem);
+    fail_request(waiter, &problem);
 }
 
-static void step(struct node *node, struct member_request *waiter) {
+static void advance_request(struct node *node, struct member_request *waiter) {
     struct problem problem;
     if (waiter->state == MEMBER_REQUESTS_ENDED) {
         return;
     }
     if (waiting_is_over(node, waiter->state != MEMBER_REQUESTS_NEW, waiter->deadline_ms)) {
-        overdue(node, waiter);
+        fail_overdue(node, waiter);
     } else if (waiter->state != MEMBER_REQUESTS_NEW) {
         return;
     } else if (node_is_leader(node)) {
-        take(node, waiter);
-    } else if (node->core != NULL && is_hopeless(node, &waiter->change, &problem)) {
-        fail(waiter, &problem);
+        accept_request(node, waiter);
+    } else if (node->core != NULL && is_impossible(node, &waiter->change, &problem)) {
+        fail_request(waiter, &problem);
     } else if (!waiter->forward) {
-        refuse(node, waiter);
+        reject_unforwardable(node, waiter);
     } else if (node_leader(node) != 0 && node_is_due(node, waiter->retry_ms)) {
-        pass_on(node, waiter);
+        forward_request(node, waiter);
     }
 }
 
 void member_requests_turn(struct node *node) {
     member_change_leader_turn(node);
     for (size_t i = 0; i < node->member_requests->count; i++) {
-        step(node, node->member_requests->list[i]);
+        advance_request(node, node->member_requests->list[i]);
     }
-    member_change_leader_turn(node); /* What was taken begins at once. */
+    member_change_leader_turn(node); /* Start an accepted change in this turn. */
 }
 
 /* -- A peer's request -- */
 
-static void answer_peer(void *context, const struct node_change_answer *ended) {
-    struct message_answer answer = waiting_peer_answer(context, &ended->problem);
-    answer.change.index = ended->index;
-    answer.change.members = ended->members;
-    answer.change.unchanged = ended->unchanged;
-    waiting_peer_end(context, &answer);
+static void on_peer_request_done(void *context, const struct node_change_answer *ended) {
+    struct message_answer response = waiting_peer_response(context, &ended->problem);
+    response.change.index = ended->index;
+    response.change.members = ended->members;
+    response.change.unchanged = ended->unchanged;
+    waiting_peer_end(context, &response);
 }
 
 void member_requests_receive(struct node *node, const struct message_request *request, uint64_t ticket) {
@@ -318,5 +321,5 @@ void member_requests_receive(struct node *node, const struct message_request *re
     }
     struct node_wait wait = waiting_peer_wait(wanted->timeout_ms);
     wait.forward = wanted->forward;
-    node_change(node, &wanted->change, wait, answer_peer, waiting_peer_create(node, request, ticket));
+    node_change(node, &wanted->change, wait, on_peer_request_done, waiting_peer_create(node, request, ticket));
 }

@@ -1,30 +1,35 @@
-/* Clients, and nodes themselves, who want the members changed (ch. 4), on any node: the leader does it
- * (server/node/membership/member_change_leader) and answers when the new configuration is committed, others pass the
- * request on and relay the answer.
+/* Handles requests for membership changes (ch. 4) from clients and from nodes themselves, on any node. The leader performs
+ * the change (server/node/membership/member_change_leader) and responds once the new configuration is committed. Other
+ * nodes forward the request and relay the response.
  *
- *     NEW --- leads ---> TAKEN --- the change ends ---> ENDED
- *     NEW --- another leads ---> PASSED --- answered ---> ENDED
- *     TAKEN, PASSED --- leadership goes elsewhere ---> NEW: asks the next leader, who goes on with what it finds
+ *     NEW --- this node leads ---> ACCEPTED --- the change ends ---> ENDED
+ *     NEW --- another node leads ---> FORWARDED --- response ---> ENDED
+ *     ACCEPTED, FORWARDED --- leader change ---> NEW: retried with the next leader, which continues the change
  *
- * Asking again does no harm: what is done already is a no-op. But a problem that comes then says that the outcome is
- * unknown. */
+ * A retry is safe, because a change that is already done is a no-op. But if the retry fails, the problem reports an unknown
+ * outcome. */
 #ifndef RAFTD_MEMBER_REQUESTS_H
 #define RAFTD_MEMBER_REQUESTS_H
 
 #include "server/node/membership/member_change_leader.h"
 
-enum member_requests_state { MEMBER_REQUESTS_NEW, MEMBER_REQUESTS_TAKEN, MEMBER_REQUESTS_PASSED, MEMBER_REQUESTS_ENDED };
+enum member_requests_state {
+    MEMBER_REQUESTS_NEW,
+    MEMBER_REQUESTS_ACCEPTED,
+    MEMBER_REQUESTS_FORWARDED,
+    MEMBER_REQUESTS_ENDED
+};
 
 struct member_request {
     uint64_t ticket;
     enum member_requests_state state;
     bool forward;
-    bool maybe; /* It may have taken effect already. */
+    bool maybe_applied; /* An earlier attempt may have taken effect. */
     uint64_t deadline_ms;
-    uint64_t retry_ms; /* Whoever leads is not asked before. */
+    uint64_t retry_ms; /* The earliest time to forward the request again. */
     struct change change;
-    struct node_change_answer answer;
-    node_change_done done; /* NULL: the client is gone. */
+    struct node_change_answer response;
+    node_change_done done; /* NULL if the client is gone. */
     void *context;
 };
 
@@ -36,17 +41,18 @@ struct member_requests {
 
 void member_requests_init(struct node *node);
 void member_requests_clear(struct member_requests *requests);
-/* What this node asks of another for itself: to be taken in, or to be known at its URL. */
+/* Returns a request about this node itself: to add it, to replace its old disk, or to update its URL. */
 struct message_request member_requests_own_request(const struct node *node, enum change_kind kind, uint32_t timeout_ms);
 bool member_requests_cancel(struct member_requests *requests, uint64_t ticket);
-/* Takes, passes on, and ends what can be ended. */
+/* Starts, forwards or ends each pending request. */
 void member_requests_turn(struct node *node);
-/* After the turn's actions: what has been reached is seen. Then calls back all that have ended. */
+/* Checks whether the running change is complete, then calls the callbacks of all ended requests. Call it after the turn's
+ * actions. */
 void member_requests_deliver(struct node *node);
-/* The end of a request that was passed on; `answer` NULL: none. */
-void member_requests_answered(struct node *node, uint64_t ticket, enum transport_end end,
-                              const struct message_answer *answer);
-/* A peer's MESSAGE_CHANGE. */
+/* Handles the end of a forwarded request. `response` is NULL if none arrived. */
+void member_requests_on_response(struct node *node, uint64_t ticket, enum transport_end end,
+                                 const struct message_answer *response);
+/* Handles a peer's MESSAGE_CHANGE. */
 void member_requests_receive(struct node *node, const struct message_request *request, uint64_t ticket);
 
 #endif

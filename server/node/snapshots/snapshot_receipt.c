@@ -207,7 +207,7 @@ static void store(void *context) {
 
 static void answer_piece(struct node *node, const struct snapshot_receipt_piece *piece, uint64_t stored, bool installed) {
     struct message_answer answer;
-    node_answer_to(node, MESSAGE_INSTALL_SNAPSHOT, piece->round, &answer);
+    node_init_response(node, MESSAGE_INSTALL_SNAPSHOT, piece->round, &answer);
     answer.install.stored = stored;
     answer.install.installed = installed;
     node_reply(node, piece->ticket, &answer);

@@ -11,7 +11,7 @@
 
 void snapshot_requests_clear(struct snapshot_requests *requests) {
     for (size_t i = 0; i < requests->count; i++) {
-        snapshot_file_close(requests->list[i].answer.file);
+        snapshot_file_close(requests->list[i].response.file);
     }
     free(requests->list);
     *requests = (struct snapshot_requests){0};
@@ -19,18 +19,18 @@ void snapshot_requests_clear(struct snapshot_requests *requests) {
 
 uint64_t node_snapshot(struct node *node, bool open, uint32_t timeout_ms, node_snapshot_done done, void *context) {
     struct snapshot_requests *requests = node->snapshot_requests;
-    bool patient = timeout_ms == 0;
-    timeout_ms = patient ? (uint32_t)NODE_TIMEOUT_DEFAULT_MS : timeout_ms;
+    bool no_timeout = timeout_ms == 0;
+    timeout_ms = no_timeout ? (uint32_t)NODE_TIMEOUT_DEFAULT_MS : timeout_ms;
     requests->list = memory_grow(requests->list, &requests->capacity, requests->count + 1, sizeof *requests->list);
     struct snapshot_request *request = &requests->list[requests->count++];
-    /* Without a leader the other half is for what there is. */
+    /* Wait at most half the timeout for a leader. That leaves time to snapshot the local state. */
     uint32_t mark_ms = timeout_ms / 2 < READS_MARK_MS ? timeout_ms / 2 : READS_MARK_MS;
     *request = (struct snapshot_request){
         .ticket = node_new_number(node),
         .mark = reads_catch_up(node, mark_ms),
         .mark_deadline_ms = node->now_ms + mark_ms,
         .open = open,
-        .patient = patient,
+        .no_timeout = no_timeout,
         .deadline_ms = node->now_ms + timeout_ms,
         .done = done,
         .context = context,
@@ -39,12 +39,12 @@ uint64_t node_snapshot(struct node *node, bool open, uint32_t timeout_ms, node_s
     return request->ticket;
 }
 
-static struct snapshot_request *find(struct snapshot_requests *requests, uint64_t ticket) {
+static struct snapshot_request *find_request(struct snapshot_requests *requests, uint64_t ticket) {
     return waiting_find(requests->list, requests->count, sizeof *requests->list, ticket);
 }
 
 bool snapshot_requests_cancel(struct snapshot_requests *requests, uint64_t ticket) {
-    struct snapshot_request *request = find(requests, ticket);
+    struct snapshot_request *request = find_request(requests, ticket);
     if (request != NULL) {
         request->done = NULL;
         request->ended = true;
@@ -52,9 +52,9 @@ bool snapshot_requests_cancel(struct snapshot_requests *requests, uint64_t ticke
     return request != NULL;
 }
 
-static void fail(struct snapshot_request *request, const struct problem *problem) {
+static void fail_request(struct snapshot_request *request, const struct problem *problem) {
     request->ended = true;
-    request->answer.problem = *problem;
+    request->response.problem = *problem;
 }
 
 /* -- Opening -- */
@@ -64,7 +64,7 @@ struct opening {
     uint64_t ticket;
     struct snapshot_directory *directory;
     struct storage_snapshot snapshot;
-    struct snapshot_file *file; /* NULL: `why` says why not. */
+    struct snapshot_file *file; /* NULL on failure, with the reason in `why`. */
     struct storage_message why;
 };
 
@@ -75,26 +75,26 @@ static void open_file(void *context) {
     }
 }
 
-static void opened(void *context, bool ran) {
+static void on_opened(void *context, bool ran) {
     struct opening *opening = context;
     struct node *node = opening->node;
-    struct snapshot_request *request = find(node->snapshot_requests, opening->ticket);
+    struct snapshot_request *request = find_request(node->snapshot_requests, opening->ticket);
     struct problem problem;
-    (void)ran; /* If not, the node has ended and nobody waits. */
+    (void)ran; /* If the job did not run, the node has shut down and no request waits. */
     node->snapshot_requests->is_opening = false;
     if (request == NULL || request->ended) {
         node_snapshot_close(node, opening->file);
-    } else if (opening->file == NULL && !request->again) {
-        request->again = node->snapshots->lost = true;
+    } else if (opening->file == NULL && !request->retried) {
+        request->retried = node->snapshots->lost = true;
         request->opening = false;
     } else if (opening->file == NULL) {
         problem_set(&problem, PROBLEM_NOT_READY, false, "the snapshot cannot be read: %s", opening->why.text);
-        fail(request, &problem);
+        fail_request(request, &problem);
     } else {
         request->ended = true;
-        request->answer.snapshot = opening->snapshot;
-        request->answer.file = opening->file;
-        if (request->answer.is_stale) {
+        request->response.snapshot = opening->snapshot;
+        request->response.file = opening->file;
+        if (request->response.is_stale) {
             diagnostics_write(node->io.diagnostics, DIAGNOSTICS_WARNING, "backup",
                               "no leader confirmed that the backup at index %" PRIu64
                               " is current; later writes may be missing",
@@ -105,10 +105,11 @@ static void opened(void *context, bool ran) {
     free(opening);
 }
 
-/* Every byte is checked before one is handed out. The lane removes the file only after it was opened, if ever. */
+/* Opens the snapshot on the long disk lane, which verifies the whole file before any of it is served. The same lane deletes
+ * snapshots, so it cannot delete this one before it is open. */
 static void begin_opening(struct node *node, struct snapshot_request *request) {
     if (node->snapshot_requests->is_opening) {
-        return; /* One after the other: who has gone meanwhile costs the lane nothing, which others need too. */
+        return; /* One at a time, so that a request that is cancelled while it waits does not occupy the shared lane. */
     }
     node->snapshot_requests->is_opening = true;
     struct opening *opening = memory_zalloc(sizeof *opening);
@@ -117,7 +118,7 @@ static void begin_opening(struct node *node, struct snapshot_request *request) {
     opening->directory = node->io.snapshots;
     opening->snapshot = *snapshots_current(node);
     request->opening = true;
-    const struct disk_job job = {.context = opening, .work = open_file, .done = opened};
+    const struct disk_job job = {.context = opening, .work = open_file, .done = on_opened};
     node->io.disk.run(node->io.disk.context, DISK_LANE_LONG, &job);
 }
 
@@ -128,7 +129,7 @@ static bool must_end(const struct node *node, const struct snapshot_request *req
         waiting_shutting_down_problem(node, request->index != 0, out_problem);
         return true;
     }
-    if (request->open && own_membership_is_removed(node)) { /* The cluster has gone on without it. */
+    if (request->open && own_membership_is_removed(node)) { /* A removed node's state is out of date. */
         own_membership_removed_problem(node, out_problem);
         return true;
     }
@@ -149,10 +150,10 @@ static bool must_end(const struct node *node, const struct snapshot_request *req
     return false;
 }
 
-static void step(struct node *node, struct snapshot_request *request) {
+static void advance_request(struct node *node, struct snapshot_request *request) {
     struct problem problem;
     if (must_end(node, request, &problem)) {
-        fail(request, &problem);
+        fail_request(request, &problem);
         return;
     }
     if (request->index == 0 && reads_is_catching_up(node->reads, request->mark)) {
@@ -160,8 +161,8 @@ static void step(struct node *node, struct snapshot_request *request) {
     }
     if (request->index == 0) {
         request->index = node->applier.applied.index;
-        request->answer.is_stale = node->now_ms >= request->mark_deadline_ms;
-        request->deadline_ms = request->patient ? node->now_ms + SNAPSHOT_REQUESTS_FILE_MS : request->deadline_ms;
+        request->response.is_stale = node->now_ms >= request->mark_deadline_ms;
+        request->deadline_ms = request->no_timeout ? node->now_ms + SNAPSHOT_REQUESTS_FILE_MS : request->deadline_ms;
         node_wake(node, request->deadline_ms);
     }
     if (request->index > snapshots_current(node)->id.index || node->snapshots->lost) {
@@ -170,18 +171,18 @@ static void step(struct node *node, struct snapshot_request *request) {
         begin_opening(node, request);
     } else {
         request->ended = true;
-        request->answer.snapshot = *snapshots_current(node);
+        request->response.snapshot = *snapshots_current(node);
     }
 }
 
-/* A snapshot could not be written. */
+/* Fails the requests that waited for a snapshot that could not be written. */
 static void fail_covered(struct node *node, const struct snapshot_taken *taken) {
     for (size_t i = 0; i < node->snapshot_requests->count; i++) {
         struct snapshot_request *request = &node->snapshot_requests->list[i];
         struct problem problem;
         if (!request->ended && !request->opening && request->index != 0 && request->index <= taken->id.index) {
             problem_set(&problem, PROBLEM_STORAGE_FULL, false, "the snapshot could not be written: %s", taken->why.text);
-            fail(request, &problem);
+            fail_request(request, &problem);
         }
     }
 }
@@ -198,9 +199,9 @@ void snapshot_requests_turn(struct node *node) {
             continue;
         }
         if (!request->opening) {
-            step(node, request);
+            advance_request(node, request);
         } else if (must_end(node, request, &problem)) {
-            fail(request, &problem);
+            fail_request(request, &problem);
         }
     }
 }
@@ -213,42 +214,42 @@ void snapshot_requests_deliver(struct node *node) {
             i++;
             continue;
         }
-        /* Taken out before it is answered: a callback may add to the list, which may move then. */
+        /* Remove the request first: its callback may add to the list and reallocate it. */
         requests->list[i] = requests->list[--requests->count];
         if (request.done != NULL) {
-            request.done(request.context, &request.answer);
+            request.done(request.context, &request.response);
         } else {
-            node_snapshot_close(node, request.answer.file);
+            node_snapshot_close(node, request.response.file);
         }
     }
 }
 
-/* -- Open snapshot files that are others', who must not wait for a disk either -- */
+/* -- Reading and closing a caller's snapshot file without blocking the event loop -- */
 
 struct reading {
-    struct node_snapshot_piece piece;
+    struct node_snapshot_piece chunk;
     bool read;
 };
 
-static void read_piece(void *context) {
+static void read_chunk(void *context) {
     struct reading *reading = context;
-    const struct node_snapshot_piece *piece = &reading->piece;
-    reading->read = snapshot_file_raw(piece->file, piece->offset, piece->bytes, piece->size);
+    const struct node_snapshot_piece *chunk = &reading->chunk;
+    reading->read = snapshot_file_raw(chunk->file, chunk->offset, chunk->bytes, chunk->size);
 }
 
-static void piece_read(void *context, bool ran) {
+static void on_chunk_read(void *context, bool ran) {
     struct reading *reading = context;
-    reading->piece.done(reading->piece.context, ran && reading->read);
+    reading->chunk.done(reading->chunk.context, ran && reading->read);
     free(reading);
 }
 
-bool node_snapshot_read(struct node *node, const struct node_snapshot_piece *piece) {
+bool node_snapshot_read(struct node *node, const struct node_snapshot_piece *chunk) {
     if (node->disk_ended) {
         return false;
     }
     struct reading *reading = memory_alloc(sizeof *reading);
-    *reading = (struct reading){.piece = *piece};
-    const struct disk_job job = {.context = reading, .work = read_piece, .done = piece_read};
+    *reading = (struct reading){.chunk = *chunk};
+    const struct disk_job job = {.context = reading, .work = read_chunk, .done = on_chunk_read};
     node->io.disk.run(node->io.disk.context, DISK_LANE_SHORT, &job);
     return true;
 }
@@ -257,7 +258,7 @@ static void close_file(void *context) {
     snapshot_file_close(context);
 }
 
-static void closed(void *context, bool ran) {
+static void on_closed(void *context, bool ran) {
     if (!ran) {
         snapshot_file_close(context);
     }
@@ -271,7 +272,7 @@ void node_snapshot_close(struct node *node, struct snapshot_file *file) {
         snapshot_file_close(file);
         return;
     }
-    const struct disk_job job = {.context = file, .work = close_file, .done = closed};
+    const struct disk_job job = {.context = file, .work = close_file, .done = on_closed};
     node->io.disk.run(node->io.disk.context, DISK_LANE_LONG, &job);
 }
 

@@ -7,15 +7,15 @@
 
 #include <inttypes.h>
 
-/* -- Hearing -- */
+/* -- Collecting reports -- */
 
-/* What was known under another term is forgotten: who has been mended meanwhile is not known. */
-static bool leads(struct node *node) {
+/* Returns true if this node leads. Discards the data of an earlier term, because nodes may have been repaired since. */
+static bool sync_leadership(struct node *node) {
     struct state_repair *repair = node->state_repair;
     if (!node_is_leader(node)) {
         repair->term = 0;
         repair->alarm = false;
-        repair->disputed_ms = 0; /* Else a time that is over would be its deadline for ever. */
+        repair->disputed_ms = 0; /* Otherwise a past time would remain its deadline forever. */
         return false;
     }
     if (repair->term != raft_current_term(node->core)) {
@@ -24,7 +24,7 @@ static bool leads(struct node *node) {
     return true;
 }
 
-static const struct state_repair_peer *find(const struct state_repair *repair, raft_node_id id) {
+static const struct state_repair_peer *find_peer(const struct state_repair *repair, raft_node_id id) {
     for (size_t i = 0; i < repair->peer_count; i++) {
         if (repair->peers[i].id == id) {
             return &repair->peers[i];
@@ -33,8 +33,8 @@ static const struct state_repair_peer *find(const struct state_repair *repair, r
     return NULL;
 }
 
-static struct state_repair_peer *peer_of(struct state_repair *repair, raft_node_id id) {
-    struct state_repair_peer *peer = (struct state_repair_peer *)find(repair, id);
+static struct state_repair_peer *find_or_add_peer(struct state_repair *repair, raft_node_id id) {
+    struct state_repair_peer *peer = (struct state_repair_peer *)find_peer(repair, id);
     if (peer == NULL && repair->peer_count < RAFT_MEMBERS_MAX) {
         peer = &repair->peers[repair->peer_count++];
         *peer = (struct state_repair_peer){.id = id};
@@ -48,61 +48,63 @@ static enum state_votes_verdict verdict_of(const struct node *node, raft_node_id
     return server == NULL ? STATE_VOTES_UNKNOWN : server->verdict;
 }
 
-void state_repair_heard(struct node *node, raft_node_id from, raft_round round, const struct message_answer *answer) {
+void state_repair_on_response(struct node *node, raft_node_id from, raft_round round,
+                              const struct message_answer *response) {
     struct state_repair *repair = node->state_repair;
-    if (!leads(node)) {
+    if (!sync_leadership(node)) {
         return;
     }
-    struct state_repair_peer *peer = peer_of(repair, from);
+    struct state_repair_peer *peer = find_or_add_peer(repair, from);
     if (peer == NULL || round <= peer->round) {
-        return; /* It was overtaken: its sender may have been mended since. */
+        return; /* The response is out of order: its sender may have been repaired since. */
     }
     peer->round = round;
-    peer->knows = answer->diverged;
-    if (answer->state_hash.index == 0) {
+    peer->out_of_service = response->diverged;
+    if (response->state_hash.index == 0) {
         return;
     }
     const struct raft_configuration *configuration = raft_current_configuration(node->core, NULL);
     struct state_hash_report own;
-    state_votes_note(&repair->judged, configuration, from, answer->state_hash);
-    if (state_hash_at(&node->applier.hash, answer->state_hash.index, &own)) {
+    state_votes_note(&repair->judged, configuration, from, response->state_hash);
+    if (state_hash_at(&node->applier.hash, response->state_hash.index, &own)) {
         state_votes_note(&repair->judged, configuration, node->options.id, own);
     }
 }
 
 void state_repair_complete_request(const struct node *node, raft_node_id to, struct message_request *request) {
-    const struct state_repair_peer *peer = find(node->state_repair, to);
+    const struct state_repair_peer *peer = find_peer(node->state_repair, to);
     request->state = STATE_VOTES_UNKNOWN;
     if (peer == NULL || node->state_repair->term != request->raft.term) {
         return;
     }
     enum state_votes_verdict verdict = verdict_of(node, to, &request->diverged_since);
-    /* Who is well and knows it needs no word. */
-    if (verdict == STATE_VOTES_DIFFERS || (verdict == STATE_VOTES_AGREES && peer->knows)) {
+    /* A healthy node that does not consider itself diverged needs no verdict. */
+    if (verdict == STATE_VOTES_DIFFERS || (verdict == STATE_VOTES_AGREES && peer->out_of_service)) {
         request->state = verdict;
     }
 }
 
-/* -- Saying -- */
+/* -- Logging verdicts -- */
 
-static void say(const struct node *node, enum diagnostics_level level, raft_node_id id, const char *what,
-                raft_index index) {
+static void log_verdict(const struct node *node, enum diagnostics_level level, raft_node_id id, const char *what,
+                        raft_index index) {
     diagnostics_write(node->io.diagnostics, level, "state", "of node %" PRIu64 " %s %" PRIu64, id, what, index);
 }
 
-static void judge_peer(struct node *node, struct state_repair_peer *peer) {
+static void update_peer_verdict(struct node *node, struct state_repair_peer *peer) {
     raft_index since;
     enum state_votes_verdict verdict = verdict_of(node, peer->id, &since);
     if (verdict == STATE_VOTES_DIFFERS && !peer->differs) {
         peer->differs = true;
         if (node->now_ms >= peer->next_ms + (uint64_t)STATE_REPAIR_PAUSE_MAX * node->options.election_timeout_ms) {
-            peer->sent = 0; /* It agreed for long. */
+            peer->sent = 0; /* It agreed for a long time: reset the backoff. */
         }
-        say(node, DIAGNOSTICS_ERROR, peer->id, "differs from the majority's since index", since);
+        log_verdict(node, DIAGNOSTICS_ERROR, peer->id, "differs from the majority's since index", since);
     } else if (verdict == STATE_VOTES_AGREES && peer->differs) {
         peer->differs = false;
         peer->wanted = 0;
-        say(node, DIAGNOSTICS_ERROR, peer->id, "agrees with the majority's again, after it differed since index", since);
+        log_verdict(node, DIAGNOSTICS_ERROR, peer->id, "agrees with the majority's again, after it differed since index",
+                    since);
     }
 }
 
@@ -126,10 +128,10 @@ static void watch_dispute(struct node *node) {
     }
 }
 
-/* -- Mending -- */
+/* -- Repair -- */
 
-static void sent(struct node *node, raft_node_id to, bool installed) {
-    struct state_repair_peer *peer = (struct state_repair_peer *)find(node->state_repair, to);
+static void on_snapshot_sent(struct node *node, raft_node_id to, bool installed) {
+    struct state_repair_peer *peer = (struct state_repair_peer *)find_peer(node->state_repair, to);
     if (peer == NULL) {
         return;
     }
@@ -148,20 +150,20 @@ static void send_snapshot(struct node *node, struct state_repair_peer *peer) {
         snapshots_want(node);
     }
     if (snapshots_current(node)->id.index < peer->wanted) {
-        return; /* It is being taken. */
+        return; /* The snapshot is still being taken. */
     }
-    snapshot_sends_mend(node, peer->id, sent);
-    peer->next_ms = node->now_ms + node->options.heartbeat_ms; /* If it comes to nothing. */
+    snapshot_sends_mend(node, peer->id, on_snapshot_sent);
+    peer->next_ms = node->now_ms + node->options.heartbeat_ms; /* The retry time if the transfer fails. */
 }
 
 void state_repair_turn(struct node *node) {
     struct state_repair *repair = node->state_repair;
     raft_index since;
-    if (!leads(node)) {
+    if (!sync_leadership(node)) {
         return;
     }
     state_votes_keep_members(&repair->judged, raft_current_configuration(node->core, NULL));
-    /* Nobody else tells a leader, who may have found nobody to hand over to, that a majority has its state after all. */
+    /* The leader checks its own verdict: if it found no successor, no other node notifies it that it agrees again. */
     enum state_votes_verdict own = verdict_of(node, node->options.id, &since);
     if (own == STATE_VOTES_DIFFERS) {
         if (state_differs_begin(node, since)) {
@@ -172,8 +174,8 @@ void state_repair_turn(struct node *node) {
     }
     for (size_t i = 0; i < repair->peer_count; i++) {
         struct state_repair_peer *peer = &repair->peers[i];
-        judge_peer(node, peer);
-        if (peer->differs && peer->knows && !state_differs_differs(node) && node->now_ms >= peer->next_ms &&
+        update_peer_verdict(node, peer);
+        if (peer->differs && peer->out_of_service && !state_differs_differs(node) && node->now_ms >= peer->next_ms &&
             state_votes_find(&repair->judged, peer->id) != NULL) {
             send_snapshot(node, peer);
         }

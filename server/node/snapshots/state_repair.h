@@ -1,6 +1,7 @@
-/* What a leader does about states that differ: it collects the reports of all, its own
- * included, has them judged, tells those that differ, and sends each that knows it a fresh snapshot, whatever its log has.
- * If it is itself among those, it marks itself and hands over; the next leader sees to it. */
+/* Repairs diverged states, on the leader. The leader collects the state hashes of all nodes including its own, compares
+ * them, and notifies each node that differs. Once that node has acknowledged, the leader sends it a fresh snapshot,
+ * regardless of its log. If the leader itself differs, it marks itself and transfers leadership, and the next leader
+ * repairs it. */
 #ifndef RAFTD_STATE_REPAIR_H
 #define RAFTD_STATE_REPAIR_H
 
@@ -9,37 +10,36 @@
 struct node;
 
 enum {
-    STATE_REPAIR_PAUSE = 4,      /* Election time-outs after a snapshot until another one is sent to the same node, twice
-                               as long after each further one, so many times; */
-    STATE_REPAIR_PAUSES_MAX = 6, /* then */
+    STATE_REPAIR_PAUSE = 4,      /* The initial pause between snapshots to one node, in election timeouts. */
+    STATE_REPAIR_PAUSES_MAX = 6, /* How many times the pause doubles, once per snapshot. */
     STATE_REPAIR_PAUSE_MAX = STATE_REPAIR_PAUSE << STATE_REPAIR_PAUSES_MAX
 };
 
 struct state_repair_peer {
     raft_node_id id;
-    raft_round round;  /* The newest request of ours that it has answered. */
-    bool knows;        /* It said that it is out of service. */
-    bool differs;      /* As was last reported. */
-    raft_index wanted; /* The snapshot for it covers this at least; 0: none is on its way. */
-    unsigned sent;     /* Snapshots, since it last agreed for long. */
-    uint64_t next_ms;  /* The next one not before. */
+    raft_round round;    /* The round of the newest request that the peer has responded to. */
+    bool out_of_service; /* The peer reported that it is out of service. */
+    bool differs;        /* The last logged verdict was that its state differs. */
+    raft_index wanted;   /* The minimum index of the snapshot to send; 0 if none is pending. */
+    unsigned sent;       /* Snapshots installed since the peer last agreed for a long time. */
+    uint64_t next_ms;    /* The earliest time for the next snapshot. */
 };
 
 struct state_repair {
-    raft_term term; /* Led here; what follows is of it. */
+    raft_term term; /* The leadership term that all other members of this struct refer to. */
     struct state_votes judged;
     struct state_repair_peer peers[RAFT_MEMBERS_MAX];
     size_t peer_count;
-    uint64_t disputed_ms; /* Since when no majority agrees; 0: it does. */
-    bool alarm;           /* That has lasted. */
+    uint64_t disputed_ms; /* Since when no majority agrees; 0 if one does. */
+    bool alarm;           /* No majority has agreed for an election timeout. */
 };
 
-/* An append answer of `from` has come. */
-void state_repair_heard(struct node *node, raft_node_id from, raft_round round, const struct message_answer *answer);
-/* What an append_entries to that node tells it. */
+/* Records the state report in an AppendEntries response from node `from`. */
+void state_repair_on_response(struct node *node, raft_node_id from, raft_round round,
+                              const struct message_answer *response);
+/* Adds the verdict on the state of node `to` to an AppendEntries request. */
 void state_repair_complete_request(const struct node *node, raft_node_id to, struct message_request *request);
-/* Before the turn's actions. */
+/* Evaluates the verdicts and starts repairs. Call it before the turn's actions. */
 void state_repair_turn(struct node *node);
-/* UINT64_MAX: nothing is due by itself. */
 
 #endif

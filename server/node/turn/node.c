@@ -27,7 +27,7 @@ struct node *node_create(const struct node_options *options, const struct node_i
     node->options = *options;
     node->io = *io;
     node->identity = state.identity;
-    node->taking_in->kind = options->founding;
+    node->admission->kind = options->founding;
     node->now_ms = now_ms;
     node->next_number = 1;
     disk_space_init(node->disk_space);
@@ -169,9 +169,9 @@ static void perform_actions(struct node *node) {
         reads_confirmed(node, &actions->reads[i]);
     }
     member_change_leader_note_due(node, actions);
-    traces_look(node);
+    traces_poll(node);
     applier_run(node);
-    traces_look(node);
+    traces_poll(node);
     evict(node);
     member_change_leader_append_due(node);
 }
@@ -266,7 +266,7 @@ void node_turn(struct node *node, uint64_t now_ms) {
     leader_shutdown_turn(node);
     member_requests_turn(node);
     leaderless_turn(node, node->proposals->queued.head != NULL);
-    taking_in_turn(node);
+    admission_turn(node);
     peer_table_turn(node);
     snapshot_requests_turn(node);
     snapshots_turn(node, snapshot_sends_keep_after(node));

@@ -34,7 +34,7 @@ struct node *node_parts_create(void) {
     node->formation = &parts->formation;
     node->discovery = &parts->discovery;
     node->joining = &parts->joining;
-    node->taking_in = &parts->taking_in;
+    node->admission = &parts->admission;
     node->leaderless = &parts->leaderless;
     node->state_differs = &parts->state_differs;
     node->state_repair = &parts->state_repair;

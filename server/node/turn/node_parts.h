@@ -1,4 +1,4 @@
-/* A node as a whole: only who puts it together needs to see all its parts. */
+/* Allocates a node with all its parts. Only the code that assembles and drives the node needs this header. */
 #ifndef RAFTD_NODE_PARTS_H
 #define RAFTD_NODE_PARTS_H
 
@@ -38,8 +38,8 @@
 #include "server/node/turn/outbox.h"
 
 struct node_parts {
-    struct node node; /* The first, so that it is one with the whole. */
-    uint64_t wake_ms; /* Written in a turn by whoever only looks at the node (node_is_due). */
+    struct node node; /* Must be first: freeing the node frees the whole struct. */
+    uint64_t wake_ms; /* Outside `node`, so that node_is_due can write it through a const node. */
     struct disk_watch disk_watch;
     struct disk_space disk_space;
     struct outbox outbox;
@@ -66,7 +66,7 @@ struct node_parts {
     struct formation formation;
     struct discovery discovery;
     struct joining joining;
-    struct taking_in taking_in;
+    struct admission admission;
     struct leaderless leaderless;
     struct state_differs state_differs;
     struct state_repair state_repair;
@@ -76,7 +76,7 @@ struct node_parts {
     struct failovers failovers;
 };
 
-/* Nothing is in them yet, but each knows where the others are. */
+/* Returns a node whose parts are zeroed and linked to it. */
 struct node *node_parts_create(void);
 void node_parts_destroy(struct node *node);
 

@@ -142,8 +142,8 @@ void node_status(const struct node *node, struct node_status *out_status) {
         formation_waiting(node, out_status);
         return;
     }
-    if (taking_in_is_open(node)) {
-        taking_in_waiting(node, out_status);
+    if (admission_is_open(node)) {
+        admission_list_missing(node, out_status);
     }
     memcpy(out_status->cluster_id, node->identity.cluster_id, sizeof out_status->cluster_id);
     raft_status(node->core, &out_status->raft);
@@ -201,7 +201,7 @@ static bool not_ready_waiting(const struct node *node, char *out_why, size_t why
 }
 
 bool node_is_taking_in(const struct node *node) {
-    return node->taking_in->kind != NODE_FOUNDING_NONE || node->taking_in->raises;
+    return node->admission->kind != NODE_FOUNDING_NONE || node->admission->must_raise_level;
 }
 
 /* Who founds alone and takes in whoever finds it (--expect 1), or still takes its list in, does what it was told. */
@@ -239,9 +239,9 @@ bool node_ready(const struct node *node, char *out_why, size_t why_size) {
         snprintf(out_why, why_size, "%s", problem.detail);
         return false;
     }
-    if (taking_in_bars_commands(node)) {
+    if (admission_blocks_commands(node)) {
         struct problem problem;
-        taking_in_problem(node, &problem);
+        admission_problem(node, &problem);
         snprintf(out_why, why_size, "%s", problem.detail);
         return false;
     }

@@ -54,7 +54,7 @@ static void send_answer(struct node *node, const struct raft_message *message) {
         return;
     }
     struct message_answer answer;
-    node_answer_to(node, kind_of(message), message->round, &answer);
+    node_init_response(node, kind_of(message), message->round, &answer);
     answer.raft = *message;
     answer.term = message->term;
     if (answer.kind == MESSAGE_APPEND_ENTRIES) {

@@ -232,7 +232,7 @@ static void raft_call_ended(struct node *node, const struct call *call, const st
     raft_receive(node->core, &message);
     if (call->kind == MESSAGE_APPEND_ENTRIES) {
         traces_confirmed(node, call->to, message.append_answer.success ? message.append_answer.match_index : 0);
-        state_repair_heard(node, call->to, call->round, answer);
+        state_repair_on_response(node, call->to, call->round, answer);
     }
 }
 
@@ -248,8 +248,8 @@ static void note_contact(struct node *node, const struct call *call, const struc
 
 static void change_ended(struct node *node, const struct call *call, enum transport_end end,
                          const struct message_answer *answer, const char *why) {
-    if (!joining_change_answered(node, call->context, answer, why) && !leaderless_change_answered(node, call->context)) {
-        member_requests_answered(node, call->context, end, answer);
+    if (!joining_change_answered(node, call->context, answer, why) && !leaderless_on_change_response(node, call->context)) {
+        member_requests_on_response(node, call->context, end, answer);
     }
 }
 
@@ -263,7 +263,7 @@ void node_answered(struct node *node, uint64_t token, enum transport_end end, co
     assert((end == TRANSPORT_ANSWERED) == (answer != NULL));
     node_metrics_call_ended(node, &call, answer != NULL);
     if (call.kind == MESSAGE_PROBE) {
-        peer_table_answered(node, call.context, answer, why);
+        peer_table_on_response(node, call.context, answer, why);
         return;
     }
     bool absent = end == TRANSPORT_NOT_SENT;
@@ -290,7 +290,7 @@ void node_answered(struct node *node, uint64_t token, enum transport_end end, co
         forwards_ended(node, call.context, end, answer, why);
         break;
     case MESSAGE_TRANSFER:
-        leader_transfer_answered(node, call.context, end, answer, why);
+        leader_transfer_on_response(node, call.context, end, answer, why);
         break;
     case MESSAGE_CHANGE:
         change_ended(node, &call, end, answer, why);

@@ -19,13 +19,13 @@ static void begin(void) {
 START_TEST(who_is_asked_for_says_who_it_is_and_is_forgotten_when_nobody_asks) {
     begin();
     ck_assert_ptr_null(peer_table_find(node, url));
-    ck_assert_uint_eq(peer_table_ask(node, url, 0, EVERY_MS)->ended, 0);
+    ck_assert_uint_eq(peer_table_probe(node, url, 0, EVERY_MS)->ended_number, 0);
     cluster_settle(cluster);
-    const struct peer *peer = peer_table_ask(node, url, 0, EVERY_MS);
-    ck_assert_uint_eq(peer->answered, peer->question);
+    const struct peer *peer = peer_table_probe(node, url, 0, EVERY_MS);
+    ck_assert_uint_eq(peer->response_number, peer->probe_number);
     ck_assert_uint_eq(peer->id, 2);
-    ck_assert_int_eq(peer->said.state, MESSAGE_FORMED);
-    ck_assert_str_eq(peer->said.machine, "hashmap");
+    ck_assert_int_eq(peer->response.state, MESSAGE_FORMED);
+    ck_assert_str_eq(peer->response.machine, "hashmap");
     cluster_run(cluster, 2 * ELECTION_MS);
     ck_assert_ptr_null(peer_table_find(node, url));
     cluster_destroy(cluster);
@@ -34,17 +34,17 @@ END_TEST
 
 START_TEST(what_a_silent_one_said_before_stays) {
     begin();
-    peer_table_ask(node, url, 0, EVERY_MS);
+    peer_table_probe(node, url, 0, EVERY_MS);
     cluster_settle(cluster);
     cluster_kill(cluster, 1);
     uint64_t since = node_new_number(node);
-    const struct peer *peer = peer_table_ask(node, url, since, EVERY_MS);
-    ck_assert_uint_gt(peer->question, since); /* At once, though it has just been asked. */
+    const struct peer *peer = peer_table_probe(node, url, since, EVERY_MS);
+    ck_assert_uint_gt(peer->probe_number, since); /* At once, though it has just been asked. */
     cluster_settle(cluster);
-    peer = peer_table_ask(node, url, since, EVERY_MS);
-    ck_assert_uint_gt(peer->ended, since);
+    peer = peer_table_probe(node, url, since, EVERY_MS);
+    ck_assert_uint_gt(peer->ended_number, since);
     ck_assert_str_eq(peer->why, "connection refused");
-    ck_assert_uint_lt(peer->answered, since);
+    ck_assert_uint_lt(peer->response_number, since);
     ck_assert_uint_eq(peer->id, 2);
     cluster_destroy(cluster);
 }
@@ -52,15 +52,15 @@ END_TEST
 
 START_TEST(it_is_asked_again_when_its_time_has_come) {
     begin();
-    peer_table_ask(node, url, 0, EVERY_MS);
+    peer_table_probe(node, url, 0, EVERY_MS);
     cluster_settle(cluster);
-    uint64_t first = peer_table_ask(node, url, 0, EVERY_MS)->question;
+    uint64_t first = peer_table_probe(node, url, 0, EVERY_MS)->probe_number;
     for (int ms = 1; ms < EVERY_MS; ms++) {
         cluster_run(cluster, 1);
-        ck_assert_uint_eq(peer_table_ask(node, url, 0, EVERY_MS)->question, first);
+        ck_assert_uint_eq(peer_table_probe(node, url, 0, EVERY_MS)->probe_number, first);
     }
     cluster_run(cluster, 1);
-    ck_assert_uint_gt(peer_table_ask(node, url, 0, EVERY_MS)->question, first);
+    ck_assert_uint_gt(peer_table_probe(node, url, 0, EVERY_MS)->probe_number, first);
     cluster_destroy(cluster);
 }
 END_TEST

@@ -253,7 +253,7 @@ START_TEST(a_leader_that_took_itself_for_wrong_serves_again_when_the_majority_ha
     struct client *under_way = cluster_propose(cluster, leader, PUT("b", "1"));
     node_turn(node, cluster->now_ms);
     const struct message_answer late = {.kind = MESSAGE_APPEND_ENTRIES, .state_hash = right};
-    state_repair_heard(node, third + 1, round + 1, &late);
+    state_repair_on_response(node, third + 1, round + 1, &late);
     node_turn(node, cluster->now_ms);
     ck_assert_uint_ne(cluster_status(cluster, leader).diverged_since, 0);
     cluster_run(cluster, 3 * HEARTBEAT_MS);

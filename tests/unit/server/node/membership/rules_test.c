@@ -44,9 +44,9 @@ static const struct members *own_list(void) {
 }
 
 static struct peer make_peer(const struct said *said) {
-    struct peer peer = {.id = said->id != 0 ? said->id : 2, .ended = 1, .answered = 1};
+    struct peer peer = {.id = said->id != 0 ? said->id : 2, .ended_number = 1, .response_number = 1};
     snprintf(peer.incarnation, sizeof peer.incarnation, "%s", said->disk != NULL ? said->disk : "b");
-    peer.said = (struct message_probe_answer){
+    peer.response = (struct message_probe_answer){
         .state = said->state,
         .members = read_members(said->members),
         .list = said->list == NULL ? *own_list() : read_members(said->list),
@@ -56,7 +56,7 @@ static struct peer make_peer(const struct said *said) {
         .founding_level = said->level,
     };
     if (said->state != MESSAGE_BLANK) {
-        snprintf(peer.said.cluster_id, sizeof peer.said.cluster_id, "%s", said->cluster != NULL ? said->cluster : "c1");
+        snprintf(peer.response.cluster_id, sizeof peer.response.cluster_id, "%s", said->cluster != NULL ? said->cluster : "c1");
     }
     return peer;
 }
@@ -93,33 +93,33 @@ static const struct founder_case {
     const char *own_why;
 } founder_cases[] = {
     {"both are blank", NULL, PLAIN, BLANK(), .means = RULES_FITS},
-    {"it has another list", NULL, PLAIN, BLANK(.list = "1 2"), .means = RULES_IN_THE_WAY, "a different --cluster list"},
-    {"it has found others", NULL, DISCOVER, BLANK(.list = "1 2"), .means = RULES_IN_THE_WAY, "the same nodes"},
-    {"it runs another machine", NULL, PLAIN, BLANK(.machine = "register"), .means = RULES_IN_THE_WAY, "--machine register"},
-    {"another node is there", NULL, PLAIN, BLANK(.id = 3), .means = RULES_IN_THE_WAY, "node 3 answers at http://node2"},
+    {"it has another list", NULL, PLAIN, BLANK(.list = "1 2"), .means = RULES_BLOCKS, "a different --cluster list"},
+    {"it has found others", NULL, DISCOVER, BLANK(.list = "1 2"), .means = RULES_BLOCKS, "the same nodes"},
+    {"it runs another machine", NULL, PLAIN, BLANK(.machine = "register"), .means = RULES_BLOCKS, "--machine register"},
+    {"another node is there", NULL, PLAIN, BLANK(.id = 3), .means = RULES_BLOCKS, "node 3 answers at http://node2"},
 
     /* It holds the first configuration, */
     {"with this disk", NULL, PLAIN, HOLDS(FIRST), .means = RULES_HOLDS},
-    {"with one that does not vote", NULL, PLAIN, HOLDS("1a 2b 3c+"), .means = RULES_IN_THE_WAY,
+    {"with one that does not vote", NULL, PLAIN, HOLDS("1a 2b 3c+"), .means = RULES_BLOCKS,
      "invalid initial configuration"},
-    {"at an unknown level", NULL, PLAIN, HOLDS(FIRST, .level = UNKNOWN_LEVEL), .means = RULES_IN_THE_WAY,
+    {"at an unknown level", NULL, PLAIN, HOLDS(FIRST, .level = UNKNOWN_LEVEL), .means = RULES_BLOCKS,
      "invalid initial configuration"},
     {"with this node's last disk", NULL, REPLACE, HOLDS("1x 2b"), .means = RULES_LOST, "belongs to", "or, if none"},
 
     /* Its cluster is formed, */
-    {"with this disk", NULL, PLAIN, FORMED("1a 2b"), .means = RULES_IN_THE_WAY, "waiting for its leader"},
+    {"with this disk", NULL, PLAIN, FORMED("1a 2b"), .means = RULES_BLOCKS, "waiting for its leader"},
     {"without this node", NULL, PLAIN, FORMED("2b 3c"), .means = RULES_LEFT_OUT, "belongs", "--replace to add it"},
     {"with its old disk", NULL, PLAIN, FORMED("1x 2b", .leader = 2), .means = RULES_REPLACED, "belongs", "--replace, or"},
     {"the same, but not led", NULL, REPLACE, FORMED("1x 2b"), .means = RULES_LEFT_OUT, "belongs to", "asking to be added"},
-    {"from a backup", NULL, PLAIN, FORMED("2b", .restored = true), .means = RULES_TAKES_IN, "asked it to add"},
-    {"another one takes us in", NULL, TAKEN_IN, FORMED("2b 3c"), .means = RULES_IN_THE_WAY, "does not have node 1"},
+    {"from a backup", NULL, PLAIN, FORMED("2b", .restored = true), .means = RULES_ADMITS, "asked it to add"},
+    {"another one takes us in", NULL, TAKEN_IN, FORMED("2b 3c"), .means = RULES_BLOCKS, "does not have node 1"},
 
     /* This disk holds the first configuration, */
-    {"the other one not yet", FIRST, PLAIN, BLANK(), .means = RULES_IN_THE_WAY, "does not hold the first"},
+    {"the other one not yet", FIRST, PLAIN, BLANK(), .means = RULES_BLOCKS, "does not hold the first"},
     {"the other one, too", FIRST, PLAIN, HOLDS(FIRST), .means = RULES_FITS},
-    {"the other one knows that all do", FIRST, PLAIN, FORMED(FIRST), .means = RULES_TAKES_PART},
-    {"the other one lost its disk", FIRST, PLAIN, BLANK(.disk = "x"), .means = RULES_IN_THE_WAY, "another data dir"},
-    {"the other one another", FIRST, PLAIN, HOLDS("2b 3c", .cluster = "c2"), .means = RULES_IN_THE_WAY,
+    {"the other one knows that all do", FIRST, PLAIN, FORMED(FIRST), .means = RULES_FORMED},
+    {"the other one lost its disk", FIRST, PLAIN, BLANK(.disk = "x"), .means = RULES_BLOCKS, "another data dir"},
+    {"the other one another", FIRST, PLAIN, HOLDS("2b 3c", .cluster = "c2"), .means = RULES_BLOCKS,
      "another cluster, c2"},
 };
 
@@ -140,12 +140,12 @@ START_TEST(what_a_node_of_the_list_means) {
     own.cluster_id = now->holds == NULL ? "" : "c1";
     own.replaces = now->started == REPLACE;
     own.discovers = now->started == DISCOVER;
-    own.taken_in = now->started == TAKEN_IN;
+    own.has_admitter = now->started == TAKEN_IN;
     enum rules_founder means = rules_founder(&own, &listed, &peer, why, own_why);
     ck_assert_msg(means == now->means, "%s: %d", now->when, (int)means);
     ck_assert_msg(says(why, now->why), "%s: %s", now->when, why);
     ck_assert_msg(says(own_why, now->own_why), "%s: %s", now->when, own_why);
-    ck_assert(means != RULES_HOLDS || rules_may_hold(&own, &peer.said));
+    ck_assert(means != RULES_HOLDS || rules_may_hold(&own, &peer.response));
 }
 END_TEST
 
@@ -163,7 +163,7 @@ static const struct {
     {"one has not answered lately", 1, NULL, {RULES_FITS, RULES_UNKNOWN}, RULES_WAIT},
     {"one belongs to a cluster", 1, NULL, {RULES_FITS, RULES_LEFT_OUT}, RULES_WAIT},
     {"all hold the first configuration", 2, "1a 2b 3c", {RULES_FITS, RULES_FITS}, RULES_FORM},
-    {"one does not hold it yet", 2, "1a 2b 3c", {RULES_IN_THE_WAY, RULES_FITS}, RULES_WAIT},
+    {"one does not hold it yet", 2, "1a 2b 3c", {RULES_BLOCKS, RULES_FITS}, RULES_WAIT},
 };
 
 START_TEST(who_founds_and_when_a_cluster_is_formed) {
@@ -199,11 +199,11 @@ static const struct {
     {"a cluster with this disk", PLAIN, FORMED("1a 2b"), RULES_JOIN_WAIT, "for its leader"},
     {"one with the disk that was here", PLAIN, FORMED("1x 2b"), RULES_JOIN_WAIT, "--replace"},
     {"the same, with --replace", REPLACE, FORMED("1x 2b"), RULES_JOIN_REPLACE, ""},
-    {"a blank node", PLAIN, BLANK(), RULES_JOIN_NOBODY, "is not in a cluster yet"},
-    {"a node that waits for others", PLAIN, HOLDS("2b 3c"), RULES_JOIN_NOBODY, "not in a cluster"},
-    {"another machine", PLAIN, FORMED("2b", .machine = "register"), RULES_JOIN_NOBODY, "runs"},
-    {"this node itself", PLAIN, {.id = 1, .disk = "a"}, RULES_JOIN_NOBODY, "is this node itself"},
-    {"another node with this id", PLAIN, {.id = 1, .disk = "x"}, RULES_JOIN_NOBODY, "another node with this id"},
+    {"a blank node", PLAIN, BLANK(), RULES_JOIN_NO_CLUSTER, "is not in a cluster yet"},
+    {"a node that waits for others", PLAIN, HOLDS("2b 3c"), RULES_JOIN_NO_CLUSTER, "not in a cluster"},
+    {"another machine", PLAIN, FORMED("2b", .machine = "register"), RULES_JOIN_NO_CLUSTER, "runs"},
+    {"this node itself", PLAIN, {.id = 1, .disk = "a"}, RULES_JOIN_NO_CLUSTER, "is this node itself"},
+    {"another node with this id", PLAIN, {.id = 1, .disk = "x"}, RULES_JOIN_NO_CLUSTER, "another node with this id"},
 };
 
 START_TEST(what_whoever_joins_asks_for) {
@@ -219,8 +219,8 @@ END_TEST
 START_TEST(whoever_is_silent_is_asked_for_nothing) {
     const struct rules_own own = blank_own();
     char why[PROBLEM_DETAIL_SIZE];
-    const struct peer peer = {.ended = 1, .why = "connection refused"};
-    ck_assert_int_eq(rules_joining(&own, &peer, why), RULES_JOIN_NOBODY);
+    const struct peer peer = {.ended_number = 1, .why = "connection refused"};
+    ck_assert_int_eq(rules_joining(&own, &peer, why), RULES_JOIN_NO_CLUSTER);
     ck_assert_str_eq(why, "connection refused");
 }
 END_TEST
@@ -242,8 +242,8 @@ static const struct {
     {"another disk has its place", "1x 2b", 20, true, true, true, "http://node1", RULES_REMOVED},
     {"removed by an entry that may be lost", "2b 3c", 20, false, true, true, "http://node1", RULES_STAYS},
     {"the other one is behind", "2b 3c", 5, true, true, true, "http://node1", RULES_STAYS},
-    {"given up on its way in", "2b 3c", 20, true, true, false, "http://node1", RULES_COMES_IN},
-    {"the entry that took it in is lost", "2b 3c", 5, true, false, true, "http://node1", RULES_COMES_IN},
+    {"given up on its way in", "2b 3c", 20, true, true, false, "http://node1", RULES_REJOINS},
+    {"the entry that took it in is lost", "2b 3c", 5, true, false, true, "http://node1", RULES_REJOINS},
     {"known at another URL", "1a 2b", 10, true, true, true, "http://elsewhere", RULES_MOVED},
     {"known there by who is behind", "1a 2b", 5, true, true, true, "http://elsewhere", RULES_STAYS},
     {"the same, but its own news is lost", "1a 2b", 5, true, false, true, "http://elsewhere", RULES_MOVED},

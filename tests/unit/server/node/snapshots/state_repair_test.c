@@ -316,14 +316,14 @@ START_TEST(an_answer_that_was_overtaken_reports_nothing) {
     struct state_hash_report right = cluster_status(cluster, other).state_hash;
     raft_index since;
     struct message_answer answer;
-    node_answer_to(cluster_node(cluster, other), MESSAGE_APPEND_ENTRIES, 1, &answer);
+    node_init_response(cluster_node(cluster, other), MESSAGE_APPEND_ENTRIES, 1, &answer);
     ck_assert_uint_ne(right.index, 0);
     answer.state_hash = (struct state_hash_report){right.index, right.hash ^ 1};
     raft_round newest = node->state_repair->peers[0].id == other + 1 ? node->state_repair->peers[0].round
                                                                      : node->state_repair->peers[1].round;
-    state_repair_heard(node, other + 1, newest, &answer);
+    state_repair_on_response(node, other + 1, newest, &answer);
     ck_assert_int_eq(state_votes_find(&node->state_repair->judged, other + 1)->verdict, STATE_VOTES_AGREES);
-    state_repair_heard(node, other + 1, newest + 1, &answer);
+    state_repair_on_response(node, other + 1, newest + 1, &answer);
     ck_assert_int_eq(state_votes_find(&node->state_repair->judged, other + 1)->verdict, STATE_VOTES_DIFFERS);
     since = state_votes_find(&node->state_repair->judged, other + 1)->since;
     ck_assert_uint_eq(since, right.index);
