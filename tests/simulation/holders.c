@@ -1,13 +1,13 @@
-/* Who holds leases of a machine with time (tests/unit/server/leases.h), renews them or lets them end, while some members
- * begin with an older program. Leases that are renewed in time are there on every node that has heard of it; and no node's
- * log has a level that one of its members does not know. */
+/* Clients that hold leases of a state machine with time (tests/unit/server/leases.h), and renew them or let them expire,
+ * while some members start with an older version. Checks that a lease that is renewed in time exists on every node that has
+ * applied the renewal, and that no node's log has a feature level that one of its members does not support. */
 #include "simulation.h"
 
 #include "tests/unit/server/leases.h"
 
 enum {
-    TTL_ELECTIONS = 8,  /* Up to so many time-outs and a few. */
-    CLOCKS_PERCENT = 80 /* Of a time to live is sure, be the leader's clock as quick as it may. */
+    TTL_ELECTIONS = 8,  /* A TTL is up to this many election timeouts, plus up to 100 ms. */
+    CLOCKS_PERCENT = 80 /* The share of a TTL that is guaranteed even with the fastest leader clock. */
 };
 
 static uint64_t pick(struct simulation *simulation, uint64_t bound) {
@@ -18,7 +18,7 @@ static bool has_time(const struct simulation *simulation) {
     return simulation->cluster->members[0].options.machine == machine_leases();
 }
 
-/* -- What must hold -- */
+/* -- Invariants -- */
 
 static void check_lease(const struct simulation *simulation, const struct member *member, size_t lease) {
     const struct holder *holder = &simulation->holders[lease];
@@ -65,9 +65,9 @@ static void check(const struct simulation *simulation) {
     }
 }
 
-/* -- What they do -- */
+/* -- Client actions -- */
 
-static void ask(struct simulation *simulation, size_t lease) {
+static void send_request(struct simulation *simulation, size_t lease) {
     struct holder *holder = &simulation->holders[lease];
     size_t at = (size_t)pick(simulation, simulation->cluster->count);
     if (!member_is_up(&simulation->cluster->members[at])) {
@@ -86,7 +86,7 @@ static void ask(struct simulation *simulation, size_t lease) {
     TELL(simulation, "holder %zu asks node %zu: %s", lease, at + 1, command);
 }
 
-static void hear(struct simulation *simulation, size_t lease) {
+static void handle_response(struct simulation *simulation, size_t lease) {
     struct holder *holder = &simulation->holders[lease];
     const struct client_line *line = &holder->attempt->lines[0];
     struct json_span result;
@@ -107,7 +107,7 @@ static void hear(struct simulation *simulation, size_t lease) {
     }
     uint64_t before = holder->token;
     ck_assert(json_member(result, "token", &token) && json_number_uint64(token, UINT64_MAX, &holder->token));
-    /* When that has ended, an earlier request whose answer was lost may have taken the lease anew. */
+    /* After an expiry, an earlier request whose response was lost may have acquired the lease again. */
     ck_assert_msg(!holder->renews || holder->token == before || simulation->cluster->now_ms >= holder->until_ms,
                   "lease %zu has changed hands before its time", lease);
     holder->known = line->id.index;
@@ -124,11 +124,11 @@ void holders_step(struct simulation *simulation) {
         struct client *attempt = holder->attempt;
         bool idle = pick(simulation, 4) > 0;
         if (attempt == NULL && !idle) {
-            ask(simulation, lease);
+            send_request(simulation, lease);
         } else if (attempt != NULL && (attempt->unheard || attempt->life != attempt->member->life)) {
-            holder->attempt = NULL; /* Its node has died. */
+            holder->attempt = NULL; /* Its node has crashed. */
         } else if (attempt != NULL && attempt->answers > 0) {
-            hear(simulation, lease);
+            handle_response(simulation, lease);
             holder->attempt = NULL;
         }
     }

@@ -1,11 +1,11 @@
-/* Clients that watch queries, on one node after the other. Each keeps the last result that it heard, and comes back with
- * it. None may hear of an earlier state than before, and when all is quiet each must have the present result. What they
- * heard is held against the committed history (answers.c). */
+/* Clients that watch queries and move from node to node. Each keeps its last result and resumes with it. None may receive
+ * an older state than before, and once the cluster is quiet, each must have the current result. answers.c checks the
+ * results against the committed history. */
 #include "simulation.h"
 
 enum {
-    QUIET_MS = 60000, /* At the end everybody has so long to hear the last result. */
-    CHANGES = 10      /* So many come right before it. */
+    QUIET_MS = 60000, /* The time that each watcher has at the end to receive the last result. */
+    CHANGES = 10      /* The number of writes right before that. */
 };
 
 static uint64_t pick(struct simulation *simulation, uint64_t bound) {
@@ -21,8 +21,8 @@ static size_t number_of(const struct watcher *watcher) {
     return (size_t)(watcher - watcher->simulation->watchers) + 1;
 }
 
-/* False: its node dies, and what it says is not heard. */
-static bool hear(struct watcher *watcher, raft_index index) {
+/* Checks and records the index of a result. Returns false if the node is crashing, in which case the result is lost. */
+static bool record_index(struct watcher *watcher, raft_index index) {
     if (watcher->member->dying) {
         return false;
     }
@@ -34,37 +34,39 @@ static bool hear(struct watcher *watcher, raft_index index) {
     return true;
 }
 
-static void known(void *context, raft_index index) {
+static void on_known(void *context, raft_index index) {
     struct watcher *watcher = context;
     ck_assert(watcher->has_result);
-    hear(watcher, index);
+    record_index(watcher, index);
 }
 
-static bool result(void *context, const struct node_query_result *told) {
+static bool on_result(void *context, const struct node_query_result *update) {
     struct watcher *watcher = context;
     struct simulation *simulation = watcher->simulation;
-    if (!hear(watcher, told->index)) {
+    if (!record_index(watcher, update->index)) {
         return true;
     }
     struct node_brief brief;
     node_brief(watcher->member->node, &brief);
     ck_assert_msg(brief.cluster_id[0] != '\0', "watcher %zu hears from a node that can name no cluster",
                   number_of(watcher));
-    ck_assert_msg(!watcher->has_result || !sessions_hash_equal(told->hash, watcher->hash),
+    ck_assert_msg(!watcher->has_result || !sessions_hash_equal(update->hash, watcher->hash),
                   "watcher %zu hears the same result again", number_of(watcher));
     simulation->sightings = memory_grow(simulation->sightings, &simulation->sighting_capacity,
                                         simulation->sighting_count + 1, sizeof *simulation->sightings);
-    simulation->sightings[simulation->sighting_count++] = (struct sighting){
-        .key = watcher->key, .id = {told->index, told->term}, .result = memory_text(told->result.data, told->result.size)};
+    simulation->sightings[simulation->sighting_count++] =
+        (struct sighting){.key = watcher->key,
+                          .id = {update->index, update->term},
+                          .result = memory_text(update->result.data, update->result.size)};
     TELL(simulation, "watcher %zu hears from node %zu: %.*s, index %" PRIu64, number_of(watcher), watcher->member->at + 1,
-         (int)told->result.size, told->result.data, told->index);
+         (int)update->result.size, update->result.data, update->index);
     watcher->has_result = true;
-    watcher->hash = told->hash;
+    watcher->hash = update->hash;
     watcher->paused = pick(simulation, 4) == 0;
     return !watcher->paused;
 }
 
-static void ended(void *context, const struct problem *problem) {
+static void on_ended(void *context, const struct problem *problem) {
     struct watcher *watcher = context;
     TELL(watcher->simulation, "watcher %zu is left by node %zu: %s", number_of(watcher), watcher->member->at + 1,
          problem_name(problem->code));
@@ -76,7 +78,7 @@ static bool is_watching(const struct watcher *watcher) {
 }
 
 static void begin(struct simulation *simulation, struct watcher *watcher, size_t at) {
-    static const struct node_query_watcher watching = {.known = known, .result = result, .ended = ended};
+    static const struct node_query_watcher watching = {.known = on_known, .result = on_result, .ended = on_ended};
     struct node_query_watcher calls = watching;
     char query[64];
     enum node_consistency consistency = (enum node_consistency)pick(simulation, NODE_STALE + 1);
@@ -96,14 +98,14 @@ static void begin(struct simulation *simulation, struct watcher *watcher, size_t
     buffer_release(body);
 }
 
-/* One that was removed, or is not let in, may answer stale queries for ever. */
+/* Returns true if the node knows a leader. A node that was removed or never admitted may serve stale queries forever. */
 static bool follows_the_cluster(const struct node *node) {
     struct node_brief brief;
     node_brief(node, &brief);
     return brief.leader != 0;
 }
 
-/* `calm`: it goes on where it is, if something can be heard there, and has all the room there is. */
+/* Lets the watcher act at random. If `calm`, it stays on its node as long as that has a leader, and always resumes. */
 static void step(struct simulation *simulation, struct watcher *watcher, bool calm) {
     size_t at = (size_t)pick(simulation, simulation->cluster->count);
     uint64_t fate = pick(simulation, 10);
@@ -137,7 +139,7 @@ void watchers_step(struct simulation *simulation) {
     }
 }
 
-/* What this one heard last is what there is. */
+/* Returns true if the watcher's last result matches the leader's state. */
 static bool is_up_to_date(const struct simulation *simulation, const struct watcher *watcher) {
     size_t leader = cluster_leader(simulation->cluster);
     if (leader == CLUSTER_MAX) { /* An operator's pending request can still cause an election. */
@@ -153,7 +155,7 @@ static bool is_up_to_date(const struct simulation *simulation, const struct watc
     return watcher->has_result && sessions_hash_equal(hash, watcher->hash);
 }
 
-/* Of what is watched, right after one another: most come while a node does not read those results again yet. */
+/* Changes watched keys in quick succession, so that most changes arrive during the pause between two queries. */
 static void change_quickly(struct simulation *simulation) {
     struct cluster *cluster = simulation->cluster;
     bool hashmap = cluster->members[0].options.machine != machine_register();

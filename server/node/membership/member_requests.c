@@ -317,7 +317,7 @@ static void on_peer_request_done(void *context, const struct node_change_answer 
 void member_requests_receive(struct node *node, const struct message_request *request, uint64_t ticket) {
     const struct message_change *wanted = &request->change;
     if (wanted->change.kind == CHANGE_MOVE && wanted->change.own) {
-        contacts_moved(node, change_subject(&wanted->change)); /* Whoever is to lead may have to find it first. */
+        contacts_moved(node, change_subject(&wanted->change)); /* A candidate may need to reach it to be elected. */
     }
     struct node_wait wait = waiting_peer_wait(wanted->timeout_ms);
     wait.forward = wanted->forward;

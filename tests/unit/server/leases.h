@@ -1,10 +1,10 @@
-/* A state machine with time, for tests: the hash map, and beside it eight leases, which end by themselves.
+/* A state machine with time, for tests: the hash map plus eight leases that expire.
  *
- *     {"op":"hold","lease":3,"ttl_ms":500}     {"held":true,"token":INDEX}, or {"held":false} while somebody has it
- *     {"op":"renew","lease":3,"ttl_ms":500}    {"found":true,"token":INDEX}, or {"found":false} when it has ended
+ *     {"op":"hold","lease":3,"ttl_ms":500}     {"held":true,"token":INDEX}, or {"held":false} if it is already held
+ *     {"op":"renew","lease":3,"ttl_ms":500}    {"found":true,"token":INDEX}, or {"found":false} if it has expired
  *
- * Both need level 1, for leases from LEASES_LATER on level 2. The query {"op":"leases"} tells the tokens, 0 for those that
- * nobody has, and the time. One expiry entry ends two leases at most. */
+ * Both need feature level 1, or level 2 for leases from LEASES_LATER on. The query {"op":"leases"} returns the time and the
+ * tokens, with 0 for a free lease. One expiry entry ends at most two leases. */
 #ifndef RAFTD_TESTS_SERVER_LEASES_H
 #define RAFTD_TESTS_SERVER_LEASES_H
 
@@ -20,23 +20,23 @@
 enum { LEASES = 8, LEASES_LATER = 2, LEASES_EXPIRE_MAX = 2, LEASES_TEXT_SIZE = 512 };
 
 struct leases_lease {
-    uint64_t token; /* The index that it is held since; 0: nobody holds it. */
+    uint64_t token; /* The index at which the lease was acquired; 0 if it is free. */
     uint64_t until_ms;
 };
 
-/* What a snapshot holds beside the map. */
+/* The part of a snapshot that precedes the map. */
 struct leases_stored {
     uint64_t level;
-    uint64_t raised; /* The index that raised it to that; 0: it is 0. */
-    uint64_t ended;  /* How many have ended by themselves. */
-    uint64_t index;  /* Of the newest entry that it was told of. */
+    uint64_t raised; /* The index that raised the level; 0 if it was never raised. */
+    uint64_t ended;  /* The number of expired leases. */
+    uint64_t index;  /* The index of the newest applied entry. */
     struct leases_lease list[LEASES];
 };
 
 struct leases {
     struct leases_stored stored;
     uint64_t now_ms;
-    void *map; /* Of a frozen view: the map's. */
+    void *map; /* In a frozen view, the map's frozen view. */
 };
 
 static inline void *leases_create(void) {
@@ -53,7 +53,7 @@ static inline void leases_destroy(void *state) {
     }
 }
 
-/* The operation, where it is one of the leases'. */
+/* Parses a lease command. Returns false for any other command. */
 static inline bool leases_read(const char *text, size_t size, uint64_t *out_lease, uint64_t *out_ttl_ms, bool *out_renews) {
     struct json_span command = {text, size};
     struct json_span op;
@@ -74,11 +74,11 @@ static inline enum machine_verdict leases_check(const char *text, size_t size, s
     return leases_read(text, size, &number, &number, &renews) ? MACHINE_DONE : machine_hashmap()->check(text, size, why);
 }
 
-static inline void leases_say(struct machine_output output, const char *text) {
+static inline void leases_output(struct machine_output output, const char *text) {
     output.append(output.context, text, strlen(text));
 }
 
-/* Each is told once, in order. */
+/* Aborts unless each index is applied once, in order. */
 static inline void leases_count(struct leases *leases, uint64_t index) {
     if (index <= leases->stored.index) {
         abort();
@@ -99,43 +99,43 @@ static inline enum machine_verdict leases_apply(void *state, uint64_t index, con
     uint64_t number;
     uint64_t ttl_ms;
     bool renews;
-    char said[64] = "{\"held\":false}";
+    char reply[64] = "{\"held\":false}";
     leases_count(leases, index);
     if (!leases_read(text, size, &number, &ttl_ms, &renews)) {
         return machine_hashmap()->apply(leases->map, index, text, size, result);
     }
     if (leases->stored.level < leases_level(text, size)) {
-        leases_say(result, "not at this level");
+        leases_output(result, "not at this level");
         return MACHINE_REFUSED;
     }
     struct leases_lease *lease = &leases->stored.list[number];
     if (renews && lease->token == 0) {
-        snprintf(said, sizeof said, "{\"found\":false}");
+        snprintf(reply, sizeof reply, "{\"found\":false}");
     } else if (renews) {
         lease->until_ms = leases->now_ms + ttl_ms;
-        snprintf(said, sizeof said, "{\"found\":true,\"token\":%" PRIu64 "}", lease->token);
+        snprintf(reply, sizeof reply, "{\"found\":true,\"token\":%" PRIu64 "}", lease->token);
     } else if (lease->token == 0) {
         *lease = (struct leases_lease){.token = index, .until_ms = leases->now_ms + ttl_ms};
-        snprintf(said, sizeof said, "{\"held\":true,\"token\":%" PRIu64 "}", index);
+        snprintf(reply, sizeof reply, "{\"held\":true,\"token\":%" PRIu64 "}", index);
     }
-    leases_say(result, said);
+    leases_output(result, reply);
     return MACHINE_DONE;
 }
 
 static inline enum machine_verdict leases_query(const void *state, const char *text, size_t size,
                                                 struct machine_output result) {
     const struct leases *leases = state;
-    char said[LEASES_TEXT_SIZE];
+    char reply[LEASES_TEXT_SIZE];
     if (size != strlen("{\"op\":\"leases\"}") || memcmp(text, "{\"op\":\"leases\"}", size) != 0) {
         return machine_hashmap()->query(leases->map, text, size, result);
     }
-    int length = snprintf(said, sizeof said, "{\"now_ms\":%" PRIu64 ",\"tokens\":[", leases->now_ms);
+    int length = snprintf(reply, sizeof reply, "{\"now_ms\":%" PRIu64 ",\"tokens\":[", leases->now_ms);
     for (size_t i = 0; i < LEASES; i++) {
-        length += snprintf(said + length, sizeof said - (size_t)length, "%s%" PRIu64, i == 0 ? "" : ",",
+        length += snprintf(reply + length, sizeof reply - (size_t)length, "%s%" PRIu64, i == 0 ? "" : ",",
                            leases->stored.list[i].token);
     }
-    snprintf(said + length, sizeof said - (size_t)length, "]}");
-    leases_say(result, said);
+    snprintf(reply + length, sizeof reply - (size_t)length, "]}");
+    leases_output(result, reply);
     return MACHINE_DONE;
 }
 
@@ -164,7 +164,7 @@ static inline bool leases_restore(void *state, struct machine_input snapshot, st
     while (got < sizeof leases->stored) {
         size_t more = snapshot.read(snapshot.context, (char *)&leases->stored + got, sizeof leases->stored - got);
         if (more == 0) {
-            leases_say(why, "it is cut");
+            leases_output(why, "it is cut");
             return false;
         }
         got += more;
@@ -175,12 +175,12 @@ static inline bool leases_restore(void *state, struct machine_input snapshot, st
 static inline void leases_advance(void *state, uint64_t time_ms) {
     struct leases *leases = state;
     if (time_ms < leases->now_ms) {
-        abort(); /* It never goes back. */
+        abort(); /* Time never goes back. */
     }
     leases->now_ms = time_ms;
 }
 
-/* The one that ends next; LEASES: none. */
+/* Returns the lease that expires next, or LEASES if there is none. */
 static inline size_t leases_next(const struct leases *leases) {
     size_t next = LEASES;
     for (size_t i = 0; i < LEASES; i++) {
@@ -200,7 +200,7 @@ static inline uint64_t leases_due(const void *state) {
 
 static inline void leases_expire(void *state, uint64_t index, struct machine_output result) {
     struct leases *leases = state;
-    char said[64];
+    char reply[64];
     unsigned ended = 0;
     leases_count(leases, index);
     while (ended < LEASES_EXPIRE_MAX && leases_due(leases) <= leases->now_ms) {
@@ -208,14 +208,14 @@ static inline void leases_expire(void *state, uint64_t index, struct machine_out
         leases->stored.ended++;
         ended++;
     }
-    snprintf(said, sizeof said, "{\"ended\":%u}", ended);
-    leases_say(result, said);
+    snprintf(reply, sizeof reply, "{\"ended\":%u}", ended);
+    leases_output(result, reply);
 }
 
 static inline void leases_raise(void *state, uint32_t level, uint64_t index) {
     struct leases *leases = state;
     if (level <= leases->stored.level) {
-        abort(); /* It never goes back, and is told once. */
+        abort(); /* Each call must raise the level. */
     }
     leases->stored.level = level;
     leases->stored.raised = index;

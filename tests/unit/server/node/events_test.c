@@ -8,7 +8,7 @@ static size_t read_all(struct cluster *cluster, size_t at, struct event events[E
     return node_events(cluster_node(cluster, at), events, &now_ms);
 }
 
-/* How many of that kind and subject are told. */
+/* Returns the number of events with this kind and subject. */
 static size_t count(struct cluster *cluster, size_t at, enum event_kind kind, uint64_t subject) {
     struct event events[EVENTS_MAX];
     size_t found = 0;
@@ -23,14 +23,14 @@ static uint64_t id_of(struct cluster *cluster, size_t at) {
     return cluster_status(cluster, at).id;
 }
 
-/* As an operator asks for it. */
+/* Transfers leadership as an operator would. */
 static void hand_over(struct cluster *cluster, size_t from, size_t to) {
     cluster_transfer(cluster, from, to);
     cluster_run(cluster, HEARTBEAT_MS);
     ck_assert_uint_eq(cluster_await_leader(cluster), to);
 }
 
-START_TEST(an_election_is_told_by_who_won_and_who_follows) {
+START_TEST(election_is_recorded_by_leader_and_followers) {
     struct cluster *cluster = cluster_create(3, 1);
     size_t leader = cluster_form(cluster);
     cluster_run(cluster, HEARTBEAT_MS);
@@ -49,7 +49,7 @@ START_TEST(an_election_is_told_by_who_won_and_who_follows) {
 }
 END_TEST
 
-START_TEST(a_leader_that_is_lost_is_told_before_the_next_election_and_asking_again_is_one_event) {
+START_TEST(leader_loss_is_followed_by_a_single_pre_vote_event) {
     struct cluster *cluster = cluster_create(3, 2);
     size_t leader = cluster_form(cluster);
     cluster_run(cluster, HEARTBEAT_MS);
@@ -84,7 +84,7 @@ START_TEST(a_leader_that_is_found_again_in_the_same_term_is_no_change) {
 }
 END_TEST
 
-START_TEST(who_falls_silent_and_answers_again_is_told_once_by_the_leader) {
+START_TEST(leader_records_a_member_outage_and_its_end_once) {
     struct cluster *cluster = cluster_create(3, 6);
     size_t leader = cluster_form(cluster);
     size_t lost = cluster_other(cluster, leader);
@@ -102,7 +102,7 @@ START_TEST(who_falls_silent_and_answers_again_is_told_once_by_the_leader) {
 }
 END_TEST
 
-START_TEST(a_leader_that_dies_is_told_by_the_next_one) {
+START_TEST(new_leader_records_the_dead_leader_as_silent) {
     struct cluster *cluster = cluster_create(3, 7);
     size_t dead = cluster_form(cluster);
     cluster_kill(cluster, dead);
@@ -117,7 +117,7 @@ START_TEST(a_leader_that_dies_is_told_by_the_next_one) {
 }
 END_TEST
 
-START_TEST(who_came_back_under_another_leader_is_not_silent_for_the_first_one) {
+START_TEST(reelected_leader_does_not_record_an_outage_that_has_ended) {
     struct cluster *cluster = cluster_create(3, 8);
     size_t first = cluster_form(cluster);
     size_t lost = cluster_other(cluster, first);
@@ -138,7 +138,7 @@ START_TEST(who_came_back_under_another_leader_is_not_silent_for_the_first_one) {
 }
 END_TEST
 
-START_TEST(who_takes_over_what_is_handed_to_it_says_so) {
+START_TEST(transfer_target_records_the_takeover) {
     struct cluster *cluster = cluster_create(3, 9);
     size_t leader = cluster_form(cluster);
     size_t next = cluster_other(cluster, leader);
@@ -155,7 +155,7 @@ START_TEST(who_takes_over_what_is_handed_to_it_says_so) {
 }
 END_TEST
 
-/* Whether the newest leader that it saw has that from the one before. */
+/* Returns true if the last leader that the node saw was elected through a leadership transfer. */
 static bool was_handed_over(struct cluster *cluster, size_t at) {
     struct event events[EVENTS_MAX];
     size_t newest = read_all(cluster, at, events) - 1;
@@ -165,7 +165,7 @@ static bool was_handed_over(struct cluster *cluster, size_t at) {
     return events[newest].handed_over;
 }
 
-START_TEST(all_voters_know_a_leader_that_was_asked_for_from_one_that_was_not) {
+START_TEST(all_voters_distinguish_a_transfer_from_a_failover) {
     struct cluster *cluster = cluster_create(3, 10);
     size_t leader = cluster_form(cluster);
     cluster_run(cluster, HEARTBEAT_MS);
@@ -186,7 +186,7 @@ START_TEST(all_voters_know_a_leader_that_was_asked_for_from_one_that_was_not) {
 }
 END_TEST
 
-START_TEST(a_disk_that_stalls_is_told_and_that_it_is_well_again) {
+START_TEST(disk_stall_and_recovery_are_recorded) {
     struct cluster *cluster = cluster_create(1, 3);
     cluster_form(cluster);
     cluster->members[0].hold_writes = true;
@@ -200,7 +200,7 @@ START_TEST(a_disk_that_stalls_is_told_and_that_it_is_well_again) {
 }
 END_TEST
 
-START_TEST(what_is_older_than_a_day_is_told_no_more_and_the_newest_are_kept) {
+START_TEST(only_the_newest_events_of_the_last_day_are_returned) {
     struct events kept = {0};
     struct event events[EVENTS_MAX];
     for (uint64_t i = 0; i < EVENTS_MAX + 5; i++) {
@@ -215,7 +215,7 @@ START_TEST(what_is_older_than_a_day_is_told_no_more_and_the_newest_are_kept) {
 }
 END_TEST
 
-START_TEST(the_terms_of_a_log_are_told_in_runs) {
+START_TEST(status_reports_log_terms_as_runs) {
     struct cluster *cluster = cluster_create(3, 4);
     size_t leader = cluster_form(cluster);
     cluster_propose(cluster, leader, PUT("a", "1"));
@@ -240,17 +240,17 @@ START_TEST(the_terms_of_a_log_are_told_in_runs) {
 END_TEST
 
 static void add_tests(TCase *tcase) {
-    tcase_add_test(tcase, an_election_is_told_by_who_won_and_who_follows);
-    tcase_add_test(tcase, a_leader_that_is_lost_is_told_before_the_next_election_and_asking_again_is_one_event);
+    tcase_add_test(tcase, election_is_recorded_by_leader_and_followers);
+    tcase_add_test(tcase, leader_loss_is_followed_by_a_single_pre_vote_event);
     tcase_add_test(tcase, a_leader_that_is_found_again_in_the_same_term_is_no_change);
-    tcase_add_test(tcase, who_falls_silent_and_answers_again_is_told_once_by_the_leader);
-    tcase_add_test(tcase, a_leader_that_dies_is_told_by_the_next_one);
-    tcase_add_test(tcase, who_came_back_under_another_leader_is_not_silent_for_the_first_one);
-    tcase_add_test(tcase, who_takes_over_what_is_handed_to_it_says_so);
-    tcase_add_test(tcase, all_voters_know_a_leader_that_was_asked_for_from_one_that_was_not);
-    tcase_add_test(tcase, a_disk_that_stalls_is_told_and_that_it_is_well_again);
-    tcase_add_test(tcase, what_is_older_than_a_day_is_told_no_more_and_the_newest_are_kept);
-    tcase_add_test(tcase, the_terms_of_a_log_are_told_in_runs);
+    tcase_add_test(tcase, leader_records_a_member_outage_and_its_end_once);
+    tcase_add_test(tcase, new_leader_records_the_dead_leader_as_silent);
+    tcase_add_test(tcase, reelected_leader_does_not_record_an_outage_that_has_ended);
+    tcase_add_test(tcase, transfer_target_records_the_takeover);
+    tcase_add_test(tcase, all_voters_distinguish_a_transfer_from_a_failover);
+    tcase_add_test(tcase, disk_stall_and_recovery_are_recorded);
+    tcase_add_test(tcase, only_the_newest_events_of_the_last_day_are_returned);
+    tcase_add_test(tcase, status_reports_log_terms_as_runs);
 }
 
 CHECK_MAIN(add_tests)

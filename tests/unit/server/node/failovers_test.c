@@ -68,7 +68,7 @@ START_TEST(many_elections_in_a_row_leave_the_first_steps_and_the_last) {
     size_t dead = cluster_form(cluster);
     cluster_run(cluster, HEARTBEAT_MS);
     cluster_kill(cluster, dead);
-    /* Votes are lost: everybody asks again and again. */
+    /* Votes are lost, so all nodes campaign repeatedly. */
     for (size_t at = 0; at < 5; at++) {
         cluster_set_around(cluster, cluster->lost, at, true);
     }

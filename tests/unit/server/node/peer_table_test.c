@@ -1,4 +1,4 @@
-/* The one way to ask other nodes who they are. */
+/* Probing other nodes through the peer table. */
 #include "server/node/peer_table.h"
 #include "tests/unit/server/cluster_forming.h"
 #include "tests/support/check_main.h"
@@ -16,7 +16,7 @@ static void begin(void) {
     url = cluster->members[1].url;
 }
 
-START_TEST(who_is_asked_for_says_who_it_is_and_is_forgotten_when_nobody_asks) {
+START_TEST(probe_fills_a_row_that_is_dropped_when_unused) {
     begin();
     ck_assert_ptr_null(peer_table_find(node, url));
     ck_assert_uint_eq(peer_table_probe(node, url, 0, EVERY_MS)->ended_number, 0);
@@ -32,14 +32,14 @@ START_TEST(who_is_asked_for_says_who_it_is_and_is_forgotten_when_nobody_asks) {
 }
 END_TEST
 
-START_TEST(what_a_silent_one_said_before_stays) {
+START_TEST(failed_probe_keeps_the_previous_response) {
     begin();
     peer_table_probe(node, url, 0, EVERY_MS);
     cluster_settle(cluster);
     cluster_kill(cluster, 1);
     uint64_t since = node_new_number(node);
     const struct peer *peer = peer_table_probe(node, url, since, EVERY_MS);
-    ck_assert_uint_gt(peer->probe_number, since); /* At once, though it has just been asked. */
+    ck_assert_uint_gt(peer->probe_number, since); /* Probed at once, although the last probe was just sent. */
     cluster_settle(cluster);
     peer = peer_table_probe(node, url, since, EVERY_MS);
     ck_assert_uint_gt(peer->ended_number, since);
@@ -50,7 +50,7 @@ START_TEST(what_a_silent_one_said_before_stays) {
 }
 END_TEST
 
-START_TEST(it_is_asked_again_when_its_time_has_come) {
+START_TEST(probe_is_repeated_after_its_interval) {
     begin();
     peer_table_probe(node, url, 0, EVERY_MS);
     cluster_settle(cluster);
@@ -66,9 +66,9 @@ START_TEST(it_is_asked_again_when_its_time_has_come) {
 END_TEST
 
 static void add_tests(TCase *tcase) {
-    tcase_add_test(tcase, who_is_asked_for_says_who_it_is_and_is_forgotten_when_nobody_asks);
-    tcase_add_test(tcase, what_a_silent_one_said_before_stays);
-    tcase_add_test(tcase, it_is_asked_again_when_its_time_has_come);
+    tcase_add_test(tcase, probe_fills_a_row_that_is_dropped_when_unused);
+    tcase_add_test(tcase, failed_probe_keeps_the_previous_response);
+    tcase_add_test(tcase, probe_is_repeated_after_its_interval);
 }
 
 CHECK_MAIN(add_tests)

@@ -13,10 +13,10 @@ struct setting {
     uint64_t delay_ms; /* The delay of AppendEntries to the follower. */
 };
 
-static struct cluster_fate delay_entries(void *context, size_t from, size_t to, enum message_kind kind, bool is_answer) {
+static struct cluster_fate delay_entries(void *context, size_t from, size_t to, enum message_kind kind, bool is_response) {
     const struct setting *now = context;
     (void)from;
-    bool delayed = to == now->follower && kind == MESSAGE_APPEND_ENTRIES && !is_answer;
+    bool delayed = to == now->follower && kind == MESSAGE_APPEND_ENTRIES && !is_response;
     return (struct cluster_fate){.delay_ms = delayed ? now->delay_ms : 0};
 }
 

@@ -4,18 +4,18 @@
 
 #include "server/node/traces.h"
 
-/* Each look at the clock takes a microsecond. Every node's begins elsewhere. */
-static uint64_t ticking(void *context) {
+/* A clock that advances by a microsecond per call, with a different offset on each node. */
+static uint64_t ticking_clock_us(void *context) {
     struct member *member = context;
     static uint64_t passed;
     return 1000000 * (member->at + 1) + ++passed;
 }
 
-/* Three with clocks, and a leader. */
+/* Returns a cluster of three nodes with clocks, and sets its leader. */
 static struct cluster *begin(uint64_t seed, size_t *out_leader) {
     struct cluster *cluster = cluster_create(3, seed);
     for (size_t i = 0; i < cluster->count; i++) {
-        cluster->members[i].clock_us = ticking;
+        cluster->members[i].clock_us = ticking_clock_us;
         cluster->members[i].options.snapshot_entries = 20;
     }
     *out_leader = cluster_form(cluster);
@@ -29,8 +29,8 @@ static struct client *propose_traced(struct cluster *cluster, size_t at, const c
     return client;
 }
 
-/* "asked appended sent/2 ...", in order of time. */
-static const char *told(struct cluster *cluster, size_t at, raft_index index) {
+/* Returns the steps of a trace in time order, as "asked appended sent/2 ...". */
+static const char *format_trace(struct cluster *cluster, size_t at, raft_index index) {
     static char text[1024];
     struct trace trace;
     text[0] = '\0';
@@ -50,9 +50,9 @@ static const char *told(struct cluster *cluster, size_t at, raft_index index) {
     return text;
 }
 
-/* Whether all these steps are told, in this order; others may stand between them. */
+/* Asserts that the trace has these steps in this order, possibly with others in between. */
 static void assert_order(struct cluster *cluster, size_t at, raft_index index, const char *steps) {
-    const char *text = told(cluster, at, index);
+    const char *text = format_trace(cluster, at, index);
     const char *from = text;
     char copy[512];
     char *rest = NULL;
@@ -64,7 +64,7 @@ static void assert_order(struct cluster *cluster, size_t at, raft_index index, c
     }
 }
 
-START_TEST(all_nodes_note_the_way_of_a_write_that_asks_for_it) {
+START_TEST(all_nodes_record_the_steps_of_a_traced_write) {
     size_t leader;
     struct cluster *cluster = begin(1, &leader);
     size_t other = cluster_other(cluster, leader);
@@ -78,14 +78,14 @@ START_TEST(all_nodes_note_the_way_of_a_write_that_asks_for_it) {
     for (size_t at = 0; at < 3; at++) {
         if (at != leader) {
             snprintf(steps, sizeof steps, "received/%zu writing stored committed applied", leader + 1);
-            ck_assert_str_eq(told(cluster, at, index), steps);
+            ck_assert_str_eq(format_trace(cluster, at, index), steps);
         }
     }
     cluster_destroy(cluster);
 }
 END_TEST
 
-START_TEST(a_write_that_is_passed_on_is_traced_from_the_client_to_the_leader_and_back) {
+START_TEST(forwarded_write_is_traced_to_the_leader_and_back) {
     size_t leader;
     struct cluster *cluster = begin(2, &leader);
     size_t other = cluster_other(cluster, leader);
@@ -102,13 +102,13 @@ START_TEST(a_write_that_is_passed_on_is_traced_from_the_client_to_the_leader_and
     assert_order(cluster, other, index, "received committed applied");
     snprintf(steps, sizeof steps, "asked/%zu appended committed applied answered/%zu", other + 1, other + 1);
     assert_order(cluster, leader, index, steps);
-    ck_assert_str_eq(told(cluster, leader, before), "nothing");
-    ck_assert_str_eq(told(cluster, leader, beside->lines[0].id.index), "nothing");
+    ck_assert_str_eq(format_trace(cluster, leader, before), "nothing");
+    ck_assert_str_eq(format_trace(cluster, leader, beside->lines[0].id.index), "nothing");
     cluster_destroy(cluster);
 }
 END_TEST
 
-START_TEST(a_follower_that_cannot_trace_is_fine_and_what_the_leader_sees_of_it_is_told) {
+START_TEST(leader_records_steps_for_a_follower_that_cannot_trace) {
     size_t leader;
     struct cluster *cluster = begin(3, &leader);
     size_t old = cluster_other(cluster, leader);
@@ -118,13 +118,13 @@ START_TEST(a_follower_that_cannot_trace_is_fine_and_what_the_leader_sees_of_it_i
     char steps[64];
     snprintf(steps, sizeof steps, "sent/%zu confirmed/%zu", old + 1, old + 1);
     assert_order(cluster, leader, index, steps);
-    ck_assert_str_eq(told(cluster, old, index), "nothing");
+    ck_assert_str_eq(format_trace(cluster, old, index), "nothing");
     ck_assert_uint_eq(cluster_status(cluster, old).applied_index, index);
     cluster_destroy(cluster);
 }
 END_TEST
 
-START_TEST(an_entry_that_the_next_leader_cuts_off_is_told_as_that) {
+START_TEST(truncated_entry_is_recorded_as_cut) {
     size_t leader;
     struct cluster *cluster = begin(4, &leader);
     cluster_set_around(cluster, cluster->lost, leader, true);
@@ -137,28 +137,28 @@ START_TEST(an_entry_that_the_next_leader_cuts_off_is_told_as_that) {
     cluster_set_around(cluster, cluster->lost, leader, false);
     cluster_run(cluster, 4 * ELECTION_MS);
     assert_order(cluster, leader, index, "asked appended writing stored cut");
-    ck_assert_ptr_null(strstr(told(cluster, leader, index), "committed"));
-    ck_assert_str_eq(told(cluster, next, index), "nothing");
+    ck_assert_ptr_null(strstr(format_trace(cluster, leader, index), "committed"));
+    ck_assert_str_eq(format_trace(cluster, next, index), "nothing");
     cluster_destroy(cluster);
 }
 END_TEST
 
-START_TEST(an_entry_that_a_snapshot_covers_before_it_is_applied_is_told_as_that) {
+START_TEST(entry_replaced_by_a_snapshot_is_recorded_as_covered) {
     size_t leader;
     struct cluster *cluster = begin(5, &leader);
     size_t sleeper = cluster_other(cluster, leader);
-    /* Given a follower that has the entry on its disk, and does not hear that it is committed */
+    /* Given a follower that has the entry on its disk, but does not learn that it is committed */
     raft_index index = cluster_status(cluster, leader).raft.last.index + 1;
     cluster_set_around(cluster, cluster->lost, 3 - leader - sleeper, true);
     propose_traced(cluster, leader, PUT("x", "1"));
     cluster->members[leader].hold_writes = true;
-    while (strstr(told(cluster, sleeper, index), "stored") == NULL) {
+    while (strstr(format_trace(cluster, sleeper, index), "stored") == NULL) {
         cluster_run(cluster, 1);
     }
     cluster->members[leader].hold_writes = false;
     cluster_set_around(cluster, cluster->lost, 3 - leader - sleeper, false);
     cluster_set_around(cluster, cluster->lost, sleeper, true);
-    /* When the others go on until their logs begin after it */
+    /* When the others continue until they have compacted the entry */
     cluster_run(cluster, 2 * ELECTION_MS);
     installing_put(cluster, leader, INSTALLING_KEYS);
     ck_assert_uint_gt(raft_base(cluster_node(cluster, leader)->core).index, index);
@@ -166,12 +166,12 @@ START_TEST(an_entry_that_a_snapshot_covers_before_it_is_applied_is_told_as_that)
     cluster_run(cluster, 5000);
     assert_machines_equal(cluster);
     assert_order(cluster, sleeper, index, "received writing stored covered");
-    ck_assert_ptr_null(strstr(told(cluster, sleeper, index), "applied"));
+    ck_assert_ptr_null(strstr(format_trace(cluster, sleeper, index), "applied"));
     cluster_destroy(cluster);
 }
 END_TEST
 
-START_TEST(the_newest_are_kept_and_after_its_time_none_is_open) {
+START_TEST(newest_traces_are_kept_and_close_after_their_time) {
     size_t leader;
     struct cluster *cluster = begin(6, &leader);
     raft_index first = 0;
@@ -180,7 +180,7 @@ START_TEST(the_newest_are_kept_and_after_its_time_none_is_open) {
         last = client_await(propose_traced(cluster, leader, PUT("a", "1")))->lines[0].id.index;
         first = first == 0 ? last : first;
     }
-    ck_assert_str_eq(told(cluster, leader, first), "nothing");
+    ck_assert_str_eq(format_trace(cluster, leader, first), "nothing");
     assert_order(cluster, leader, first + 1, "asked answered");
     assert_order(cluster, leader, last, "asked answered");
     const struct traces *traces = cluster_node(cluster, leader)->traces;
@@ -193,12 +193,12 @@ START_TEST(the_newest_are_kept_and_after_its_time_none_is_open) {
 END_TEST
 
 static void add_tests(TCase *tcase) {
-    tcase_add_test(tcase, all_nodes_note_the_way_of_a_write_that_asks_for_it);
-    tcase_add_test(tcase, a_write_that_is_passed_on_is_traced_from_the_client_to_the_leader_and_back);
-    tcase_add_test(tcase, a_follower_that_cannot_trace_is_fine_and_what_the_leader_sees_of_it_is_told);
-    tcase_add_test(tcase, an_entry_that_the_next_leader_cuts_off_is_told_as_that);
-    tcase_add_test(tcase, an_entry_that_a_snapshot_covers_before_it_is_applied_is_told_as_that);
-    tcase_add_test(tcase, the_newest_are_kept_and_after_its_time_none_is_open);
+    tcase_add_test(tcase, all_nodes_record_the_steps_of_a_traced_write);
+    tcase_add_test(tcase, forwarded_write_is_traced_to_the_leader_and_back);
+    tcase_add_test(tcase, leader_records_steps_for_a_follower_that_cannot_trace);
+    tcase_add_test(tcase, truncated_entry_is_recorded_as_cut);
+    tcase_add_test(tcase, entry_replaced_by_a_snapshot_is_recorded_as_covered);
+    tcase_add_test(tcase, newest_traces_are_kept_and_close_after_their_time);
 }
 
 CHECK_MAIN(add_tests)

@@ -1,4 +1,4 @@
-/* Time for state machines: nothing ends early, or while its holder could not renew it, or twice; and what is due ends. */
+/* Cluster time: a lease expires when it is due, but never early, twice, or while its holder cannot renew it. */
 #include "tests/unit/server/cluster.h"
 #include "tests/unit/server/leases.h"
 #include "tests/support/check_main.h"
@@ -11,16 +11,16 @@ enum { TTL_MS = 10000, LATE_MS = 200 };
 #define RENEW(lease) "{\"op\":\"renew\",\"lease\":" #lease ",\"ttl_ms\":10000}"
 #define TIME_TEXT    "{\"time\":true}"
 
-/* A cluster of so many that has reached level 1; answers who leads. */
+/* Returns a cluster of `count` nodes at the newest feature level, and sets its leader. */
 static struct cluster *time_cluster(size_t count, uint64_t seed, size_t *out_leader) {
     struct cluster *cluster = cluster_create(count, seed);
     for (size_t i = 0; i < count; i++) {
         cluster->members[i].options.machine = machine_leases();
     }
     *out_leader = cluster_form(cluster);
-    struct client *wish = client_new(cluster, *out_leader);
-    node_upgrade(cluster_node(cluster, *out_leader), CLIENT_WAIT, client_proposed, wish);
-    assert_problem(client_await(wish), PROBLEM_NONE, false);
+    struct client *upgrade = client_new(cluster, *out_leader);
+    node_upgrade(cluster_node(cluster, *out_leader), CLIENT_WAIT, client_proposed, upgrade);
+    assert_problem(client_await(upgrade), PROBLEM_NONE, false);
     return cluster;
 }
 
@@ -54,7 +54,7 @@ static size_t count_time_entries(struct cluster *cluster, size_t at) {
     return count;
 }
 
-START_TEST(what_is_not_renewed_ends_on_every_node_in_time_and_not_before) {
+START_TEST(unrenewed_lease_expires_on_every_node_on_time) {
     size_t leader;
     struct cluster *cluster = time_cluster(3, 1, &leader);
     hold(cluster, leader, HOLD(0));
@@ -70,12 +70,12 @@ START_TEST(what_is_not_renewed_ends_on_every_node_in_time_and_not_before) {
     }
     size_t entries = count_time_entries(cluster, leader);
     cluster_run(cluster, 60000);
-    ck_assert_uint_eq(count_time_entries(cluster, leader), entries); /* Nothing can end: the log is quiet. */
+    ck_assert_uint_eq(count_time_entries(cluster, leader), entries); /* Nothing can expire, so the log does not grow. */
     cluster_destroy(cluster);
 }
 END_TEST
 
-START_TEST(who_renews_keeps_it_also_at_the_last_moment) {
+START_TEST(renewal_at_the_last_moment_keeps_the_lease) {
     size_t leader;
     struct cluster *cluster = time_cluster(3, 2, &leader);
     hold(cluster, leader, HOLD(0));
@@ -85,7 +85,7 @@ START_TEST(who_renews_keeps_it_also_at_the_last_moment) {
     }
     cluster_run(cluster, TTL_MS - 1);
     cluster->now_ms += 1;
-    struct client *last = cluster_propose(cluster, leader, RENEW(0)); /* In the turn in which it is due. */
+    struct client *last = cluster_propose(cluster, leader, RENEW(0)); /* In the turn in which the lease is due. */
     assert_renewed(client_await(last));
     cluster_run(cluster, TTL_MS - LATE_MS);
     ck_assert(is_held(cluster, leader, 0));
@@ -93,7 +93,7 @@ START_TEST(who_renews_keeps_it_also_at_the_last_moment) {
 }
 END_TEST
 
-START_TEST(a_renewal_that_is_in_the_log_before_the_entry_counts_however_late_it_is_applied) {
+START_TEST(renewal_logged_before_the_expiry_wins_even_if_applied_late) {
     size_t leader;
     struct cluster *cluster = time_cluster(3, 3, &leader);
     hold(cluster, leader, HOLD(0));
@@ -102,7 +102,7 @@ START_TEST(a_renewal_that_is_in_the_log_before_the_entry_counts_however_late_it_
         cluster->members[i].hold_writes = true;
     }
     struct client *renewal = cluster_propose(cluster, leader, RENEW(0));
-    cluster_run(cluster, 500); /* It is due, by what has been applied. */
+    cluster_run(cluster, 500); /* The lease is due according to the applied state. */
     ck_assert_uint_eq(renewal->answers, 0);
     for (size_t i = 0; i < 3; i++) {
         cluster->members[i].hold_writes = false;
@@ -114,11 +114,11 @@ START_TEST(a_renewal_that_is_in_the_log_before_the_entry_counts_however_late_it_
 }
 END_TEST
 
-START_TEST(many_end_a_few_at_a_time_by_one_entry_after_the_other) {
+START_TEST(leases_expire_in_batches_one_entry_at_a_time) {
     size_t leader;
     struct cluster *cluster = time_cluster(3, 4, &leader);
     hold(cluster, leader, HOLD(0));
-    for (unsigned i = 0; i < 2; i++) { /* The time is told now and then. */
+    for (unsigned i = 0; i < 2; i++) { /* The time is logged periodically. */
         cluster_run(cluster, CLUSTER_TIME_LOG_MS - 500);
         renew(cluster, leader, RENEW(0));
     }
@@ -134,7 +134,7 @@ START_TEST(many_end_a_few_at_a_time_by_one_entry_after_the_other) {
     }
     before = count_time_entries(cluster, leader);
     cluster_run(cluster, 3 * LATE_MS);
-    ck_assert_uint_eq(count_time_entries(cluster, leader), before + 1); /* It cannot be committed. */
+    ck_assert_uint_eq(count_time_entries(cluster, leader), before + 1); /* The entry cannot be committed. */
     for (size_t i = 0; i < 3; i++) {
         cluster->members[i].hold_writes = false;
     }
@@ -146,7 +146,7 @@ START_TEST(many_end_a_few_at_a_time_by_one_entry_after_the_other) {
 }
 END_TEST
 
-START_TEST(nothing_ends_while_nobody_leads) {
+START_TEST(nothing_expires_without_a_leader) {
     size_t leader;
     struct cluster *cluster = time_cluster(3, 5, &leader);
     hold(cluster, leader, HOLD(0));
@@ -162,7 +162,7 @@ START_TEST(nothing_ends_while_nobody_leads) {
 }
 END_TEST
 
-START_TEST(of_quiet_time_little_is_lost_at_a_change_of_leader) {
+START_TEST(leader_change_loses_little_idle_time) {
     size_t leader;
     struct cluster *cluster = time_cluster(3, 6, &leader);
     client_await(cluster_propose(cluster, leader, "{\"op\":\"hold\",\"lease\":0,\"ttl_ms\":60000}"));
@@ -182,7 +182,7 @@ START_TEST(of_quiet_time_little_is_lost_at_a_change_of_leader) {
 }
 END_TEST
 
-static void set_room(struct cluster *cluster, bool full) {
+static void set_disks_full(struct cluster *cluster, bool full) {
     const struct storage_room none = {.free_bytes = 0};
     const struct storage_room much = STORAGE_ROOM_UNKNOWN;
     for (size_t i = 0; i < cluster->count; i++) {
@@ -190,28 +190,28 @@ static void set_room(struct cluster *cluster, bool full) {
     }
 }
 
-START_TEST(nothing_ends_while_a_full_disk_keeps_renewals_out) {
+START_TEST(nothing_expires_while_a_full_disk_rejects_renewals) {
     size_t leader;
     struct cluster *cluster = time_cluster((size_t)_i, 7, &leader);
     hold(cluster, leader, HOLD(0));
-    set_room(cluster, true);
+    set_disks_full(cluster, true);
     cluster_run(cluster, 10 * TTL_MS);
     leader = cluster_await_leader(cluster);
     assert_problem(client_await(cluster_propose(cluster, leader, RENEW(0))), PROBLEM_STORAGE_FULL, false);
     ck_assert(is_held(cluster, leader, 0));
-    set_room(cluster, false);
-    cluster_run(cluster, 2 * HEARTBEAT_MS); /* Until the leader has heard it. */
+    set_disks_full(cluster, false);
+    cluster_run(cluster, 2 * HEARTBEAT_MS); /* Until the leader has learned of it. */
     renew(cluster, leader, RENEW(0));
     cluster_destroy(cluster);
 }
 END_TEST
 
-START_TEST(nothing_ends_while_a_restored_cluster_takes_its_nodes_in) {
+START_TEST(nothing_expires_while_a_restored_cluster_admits_its_nodes) {
     size_t leader;
     struct cluster *cluster = time_cluster(1, 8, &leader);
     hold(cluster, leader, HOLD(0));
     cluster_kill(cluster, 0);
-    cluster->members[0].options.cluster = cluster_list(2); /* The second one never comes. */
+    cluster->members[0].options.cluster = cluster_list(2); /* The second node never starts. */
     cluster->members[0].options.founding = NODE_FOUNDING_RESTORED;
     cluster_start(cluster, 0);
     cluster_run(cluster, 10 * TTL_MS);
@@ -221,7 +221,7 @@ START_TEST(nothing_ends_while_a_restored_cluster_takes_its_nodes_in) {
 }
 END_TEST
 
-START_TEST(a_machine_that_stood_still_and_leads_all_the_same_hears_renewals_first) {
+START_TEST(resumed_leader_receives_renewals_before_it_expires_leases) {
     size_t leader;
     struct cluster *cluster = time_cluster(1, 9, &leader);
     hold(cluster, leader, HOLD(0));
@@ -231,13 +231,13 @@ START_TEST(a_machine_that_stood_still_and_leads_all_the_same_hears_renewals_firs
     cluster->members[0].paused = false;
     cluster_run(cluster, ELECTION_MS);
     renew(cluster, leader, RENEW(0));
-    cluster_run(cluster, TTL_MS + LATE_MS); /* And alone as well, without any heartbeat, time goes on. */
+    cluster_run(cluster, TTL_MS + LATE_MS); /* Time also advances on a single node, without heartbeats. */
     ck_assert(!is_held(cluster, leader, 0));
     cluster_destroy(cluster);
 }
 END_TEST
 
-START_TEST(a_machine_that_starts_from_a_snapshot_knows_the_time) {
+START_TEST(snapshot_restores_cluster_time) {
     size_t leader;
     struct cluster *cluster = time_cluster(1, 10, &leader);
     hold(cluster, leader, HOLD(0));
@@ -252,7 +252,7 @@ START_TEST(a_machine_that_starts_from_a_snapshot_knows_the_time) {
 }
 END_TEST
 
-static void end_nothing(void *state, uint64_t index, struct machine_output result) {
+static void expire_nothing(void *state, uint64_t index, struct machine_output result) {
     (void)state;
     (void)index;
     result.append(result.context, "null", 4);
@@ -263,12 +263,12 @@ static uint64_t always_due(const void *state) {
     return 0;
 }
 
-/* Whether there is something to end, or `due` says so by mistake. */
-START_TEST(a_machine_that_never_ends_what_is_due_is_told_of_once) {
+/* Runs with a lease that is really due, and with a `due` function that is always overdue. */
+START_TEST(stuck_expiry_logs_one_warning) {
     size_t leader;
     struct cluster *cluster = time_cluster(1, 11, &leader);
     struct machine idle = *machine_leases();
-    idle.expire = end_nothing;
+    idle.expire = expire_nothing;
     idle.due = _i == 0 ? idle.due : always_due;
     cluster_node(cluster, leader)->options.machine = &idle;
     FILE *log = tmpfile();
@@ -292,17 +292,17 @@ START_TEST(a_machine_that_never_ends_what_is_due_is_told_of_once) {
 END_TEST
 
 static void add_tests(TCase *tcase) {
-    tcase_add_test(tcase, what_is_not_renewed_ends_on_every_node_in_time_and_not_before);
-    tcase_add_test(tcase, who_renews_keeps_it_also_at_the_last_moment);
-    tcase_add_test(tcase, a_renewal_that_is_in_the_log_before_the_entry_counts_however_late_it_is_applied);
-    tcase_add_test(tcase, many_end_a_few_at_a_time_by_one_entry_after_the_other);
-    tcase_add_test(tcase, nothing_ends_while_nobody_leads);
-    tcase_add_test(tcase, of_quiet_time_little_is_lost_at_a_change_of_leader);
-    tcase_add_loop_test(tcase, nothing_ends_while_a_full_disk_keeps_renewals_out, 1, 4);
-    tcase_add_test(tcase, nothing_ends_while_a_restored_cluster_takes_its_nodes_in);
-    tcase_add_test(tcase, a_machine_that_stood_still_and_leads_all_the_same_hears_renewals_first);
-    tcase_add_test(tcase, a_machine_that_starts_from_a_snapshot_knows_the_time);
-    tcase_add_loop_test(tcase, a_machine_that_never_ends_what_is_due_is_told_of_once, 0, 2);
+    tcase_add_test(tcase, unrenewed_lease_expires_on_every_node_on_time);
+    tcase_add_test(tcase, renewal_at_the_last_moment_keeps_the_lease);
+    tcase_add_test(tcase, renewal_logged_before_the_expiry_wins_even_if_applied_late);
+    tcase_add_test(tcase, leases_expire_in_batches_one_entry_at_a_time);
+    tcase_add_test(tcase, nothing_expires_without_a_leader);
+    tcase_add_test(tcase, leader_change_loses_little_idle_time);
+    tcase_add_loop_test(tcase, nothing_expires_while_a_full_disk_rejects_renewals, 1, 4);
+    tcase_add_test(tcase, nothing_expires_while_a_restored_cluster_admits_its_nodes);
+    tcase_add_test(tcase, resumed_leader_receives_renewals_before_it_expires_leases);
+    tcase_add_test(tcase, snapshot_restores_cluster_time);
+    tcase_add_loop_test(tcase, stuck_expiry_logs_one_warning, 0, 2);
 }
 
 CHECK_MAIN(add_tests)

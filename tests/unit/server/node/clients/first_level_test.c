@@ -15,7 +15,7 @@ static bool has_level(const struct cluster *cluster, uint32_t level) {
     return true;
 }
 
-/* And no further, however long it runs. */
+/* Asserts that all nodes reach `level` and then stay at it. */
 static void assert_reaches(struct cluster *cluster, uint32_t level) {
     for (uint64_t end_ms = cluster->now_ms + SOON_MS; !has_level(cluster, level);) {
         ck_assert_msg(cluster->now_ms < end_ms, "not every node reaches level %" PRIu32, level);
@@ -25,7 +25,7 @@ static void assert_reaches(struct cluster *cluster, uint32_t level) {
     ck_assert(has_level(cluster, level));
 }
 
-START_TEST(a_new_cluster_has_the_newest_before_its_first_leader_logs_anything) {
+START_TEST(new_cluster_has_the_newest_level_before_its_first_noop) {
     struct cluster *cluster = cluster_create((size_t)_i, (uint64_t)_i);
     size_t leader = cluster_form(cluster);
     struct client *log = client_await(cluster_read_log(cluster, leader, 0, 10));
@@ -39,7 +39,7 @@ START_TEST(a_new_cluster_has_the_newest_before_its_first_leader_logs_anything) {
 }
 END_TEST
 
-START_TEST(a_founding_member_that_dies_before_all_hold_it_finds_it_again) {
+START_TEST(founder_that_restarts_during_formation_keeps_the_level) {
     struct cluster *cluster = cluster_create(3, 10);
     cluster->members[2].hold_writes = true;
     cluster_start_all(cluster);
@@ -53,8 +53,8 @@ START_TEST(a_founding_member_that_dies_before_all_hold_it_finds_it_again) {
 }
 END_TEST
 
-/* The older program knows so many levels less. Node 1 founds. */
-START_TEST(an_older_founding_member_can_follow) {
+/* The older version supports `unknown` fewer levels. Node 1 founds the cluster. */
+START_TEST(older_founder_limits_the_level) {
     struct cluster *cluster = cluster_create(3, 20 + (uint64_t)_i);
     uint32_t unknown = 1 + (uint32_t)_i / 3;
     cluster->members[_i % 3].options.levels_unknown = unknown;
@@ -69,7 +69,7 @@ START_TEST(an_older_founding_member_can_follow) {
 }
 END_TEST
 
-START_TEST(a_founding_member_that_is_silent_and_a_leader_that_dies_only_delay_it) {
+START_TEST(unreachable_founder_and_leader_crash_only_delay_the_raise) {
     struct cluster *cluster = cluster_create(3, 30);
     cluster->members[2].options.levels_unknown = CLUSTER_LEVEL_NEWEST - 1;
     cluster_start_all(cluster);
@@ -85,8 +85,8 @@ START_TEST(a_founding_member_that_is_silent_and_a_leader_that_dies_only_delay_it
 }
 END_TEST
 
-/* Members hold the first configuration of older programs, or have served: in neither case did they begin with this one. */
-START_TEST(a_cluster_of_older_programs_is_not_new_though_nobody_has_written) {
+/* The cluster was founded by an older version, so it does not count as new, even without any writes. */
+START_TEST(cluster_founded_by_older_version_keeps_its_level_even_if_empty) {
     struct cluster *cluster = cluster_create(3, 40);
     cluster_form_old(cluster);
     cluster_run(cluster, SOON_MS);
@@ -99,7 +99,8 @@ START_TEST(a_cluster_of_older_programs_is_not_new_though_nobody_has_written) {
 }
 END_TEST
 
-/* As `raftd --restore` or `raftd recover` leaves it: a cluster of one with data of level 0, which takes in its list. */
+/* Returns a cluster as `raftd --restore` or `raftd recover` leaves it: it starts as one node with data of level 0, and
+ * admits the nodes of its list. */
 static struct cluster *founded_on_data(enum node_founding founding) {
     struct cluster *cluster = cluster_create(3, 50);
     const struct members all = cluster_list(3);
@@ -115,18 +116,18 @@ static struct cluster *founded_on_data(enum node_founding founding) {
     cluster_start(cluster, 1);
     cluster_run(cluster, LONG_MS);
     assert_members(cluster, 0, "1,2");
-    ck_assert_uint_eq(cluster->members[0].node->applier.level, 0); /* Nobody knows what node 3 will run. */
+    ck_assert_uint_eq(cluster->members[0].node->applier.level, 0); /* The version of node 3 is still unknown. */
     ck_assert_ptr_null(cluster_status(cluster, 0).upgrade_adds);
     return cluster;
 }
 
-START_TEST(a_restored_cluster_has_what_all_of_its_list_know) {
+START_TEST(restored_cluster_reaches_the_common_level_of_its_members) {
     struct cluster *cluster = founded_on_data(NODE_FOUNDING_RESTORED);
     cluster->members[2].options.levels_unknown = (uint32_t)_i;
     cluster_start(cluster, 2);
     members_await(cluster, 0, "1,2,3");
     if (_i < CLUSTER_LEVEL_NEWEST) {
-        ck_assert(node_is_taking_in(cluster_node(cluster, 0))); /* Until the level is raised, its mark stays on the disk. */
+        ck_assert(node_is_taking_in(cluster_node(cluster, 0))); /* Its mark stays on disk until the level is raised. */
     }
     cluster_kill(cluster, 0);
     cluster_run(cluster, SOON_MS);
@@ -147,12 +148,12 @@ START_TEST(a_recovered_cluster_keeps_its_level) {
 END_TEST
 
 static void add_tests(TCase *tcase) {
-    tcase_add_loop_test(tcase, a_new_cluster_has_the_newest_before_its_first_leader_logs_anything, 1, 4);
-    tcase_add_test(tcase, a_founding_member_that_dies_before_all_hold_it_finds_it_again);
-    tcase_add_loop_test(tcase, an_older_founding_member_can_follow, 0, 3 * CLUSTER_LEVEL_NEWEST);
-    tcase_add_test(tcase, a_founding_member_that_is_silent_and_a_leader_that_dies_only_delay_it);
-    tcase_add_test(tcase, a_cluster_of_older_programs_is_not_new_though_nobody_has_written);
-    tcase_add_loop_test(tcase, a_restored_cluster_has_what_all_of_its_list_know, 0, CLUSTER_LEVEL_NEWEST + 1);
+    tcase_add_loop_test(tcase, new_cluster_has_the_newest_level_before_its_first_noop, 1, 4);
+    tcase_add_test(tcase, founder_that_restarts_during_formation_keeps_the_level);
+    tcase_add_loop_test(tcase, older_founder_limits_the_level, 0, 3 * CLUSTER_LEVEL_NEWEST);
+    tcase_add_test(tcase, unreachable_founder_and_leader_crash_only_delay_the_raise);
+    tcase_add_test(tcase, cluster_founded_by_older_version_keeps_its_level_even_if_empty);
+    tcase_add_loop_test(tcase, restored_cluster_reaches_the_common_level_of_its_members, 0, CLUSTER_LEVEL_NEWEST + 1);
     tcase_add_test(tcase, a_recovered_cluster_keeps_its_level);
 }
 

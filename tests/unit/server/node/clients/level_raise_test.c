@@ -1,4 +1,4 @@
-/* The level of a cluster: who is asked, what waits, and what the log, snapshots and new members say of it. */
+/* Raising the feature level: probes of the members, held commands, and the level in logs, snapshots and new members. */
 #include "tests/unit/server/cluster_members.h"
 #include "tests/unit/server/leases.h"
 #include "tests/support/check_main.h"
@@ -39,7 +39,7 @@ static size_t count_raises(struct cluster *cluster, size_t at, const char *text)
     return count;
 }
 
-START_TEST(a_client_raises_it_through_any_node_once_and_for_all) {
+START_TEST(upgrade_through_any_node_raises_the_level_once) {
     struct cluster *cluster = leases_cluster(3, 1);
     size_t leader = cluster_form_old(cluster);
     assert_level(cluster, 0);
@@ -51,7 +51,7 @@ START_TEST(a_client_raises_it_through_any_node_once_and_for_all) {
 }
 END_TEST
 
-START_TEST(it_stays_where_it_is_until_somebody_needs_it) {
+START_TEST(level_is_not_raised_until_a_command_needs_it) {
     struct cluster *cluster = leases_cluster(3, 2);
     size_t leader = cluster_form_old(cluster);
     assert_result(client_await(cluster_propose(cluster, leader, PUT("a", "1"))), "{}");
@@ -62,7 +62,7 @@ START_TEST(it_stays_where_it_is_until_somebody_needs_it) {
 }
 END_TEST
 
-START_TEST(the_first_command_that_needs_it_raises_it_no_further) {
+START_TEST(command_raises_the_level_only_as_far_as_it_needs) {
     struct cluster *cluster = leases_cluster(3, 3);
     size_t leader = cluster_form_old(cluster);
     size_t at = (leader + (size_t)_i) % 3;
@@ -80,46 +80,46 @@ START_TEST(the_first_command_that_needs_it_raises_it_no_further) {
 END_TEST
 
 /* A cluster of two versions that both know level 1. */
-START_TEST(what_needs_a_higher_level_is_not_in_the_way_of_others) {
+START_TEST(unreachable_level_does_not_block_a_lower_one) {
     struct cluster *cluster = leases_cluster(3, 10);
     cluster->members[1].options.levels_unknown = CLUSTER_LEVEL_NEWEST - 1;
     size_t leader = cluster_form_old(cluster);
     size_t at = (leader + (size_t)_i) % 3;
     struct client *later = cluster_propose(cluster, at, HOLD_LATER);
-    struct client *wish = upgrade(cluster, leader);
-    cluster_run(cluster, (uint64_t)_i / 3); /* The higher level may have been asked for already. */
+    struct client *raise_request = upgrade(cluster, leader);
+    cluster_run(cluster, (uint64_t)_i / 3); /* The higher level may have been requested already. */
     struct client *client = cluster_propose(cluster, at, HOLD);
     ck_assert_ptr_nonnull(strstr(client_await(client)->lines[0].text, "\"held\":true"));
     assert_problem(client_await(later), PROBLEM_LEVEL_TOO_LOW, false);
     ck_assert_ptr_nonnull(strstr(later->lines[0].problem.detail, "node 2 runs an older raftd"));
-    assert_problem(client_await(wish), PROBLEM_LEVEL_TOO_LOW, false);
+    assert_problem(client_await(raise_request), PROBLEM_LEVEL_TOO_LOW, false);
     assert_level(cluster, 1);
     cluster_destroy(cluster);
 }
 END_TEST
 
-/* Nothing enters the log: neither the command nor what it needs. */
-static void assert_in_the_way(struct cluster *cluster, size_t at, const char *who) {
+/* Asserts that a command and an upgrade are rejected, naming `blocker`, and that nothing enters the log. */
+static void assert_blocked_by(struct cluster *cluster, size_t at, const char *blocker) {
     raft_index last = cluster_status(cluster, cluster_leader(cluster)).raft.last.index;
     struct client *client = client_await(cluster_propose(cluster, at, HOLD));
     assert_problem(client, PROBLEM_LEVEL_TOO_LOW, false);
-    ck_assert_msg(strstr(client->lines[0].problem.detail, who) != NULL, "%s", client->lines[0].problem.detail);
-    struct client *wish = client_await(upgrade(cluster, at));
-    assert_problem(wish, PROBLEM_LEVEL_TOO_LOW, false);
+    ck_assert_msg(strstr(client->lines[0].problem.detail, blocker) != NULL, "%s", client->lines[0].problem.detail);
+    struct client *raise_request = client_await(upgrade(cluster, at));
+    assert_problem(raise_request, PROBLEM_LEVEL_TOO_LOW, false);
     assert_level(cluster, 0);
     ck_assert_uint_eq(cluster_status(cluster, cluster_leader(cluster)).raft.last.index, last);
 }
 
-START_TEST(an_older_program_is_in_the_way_and_named) {
+START_TEST(older_member_blocks_the_raise_and_is_named) {
     struct cluster *cluster = leases_cluster(3, 4);
     size_t leader = cluster_form_old(cluster);
     size_t old = cluster_other(cluster, leader);
     cluster->members[old].options.levels_unknown = CLUSTER_LEVEL_NEWEST;
     cluster_restart(cluster, old);
     leader = cluster_await_leader(cluster);
-    char who[64];
-    snprintf(who, sizeof who, "node %zu runs an older raftd", old + 1);
-    assert_in_the_way(cluster, (leader + (size_t)_i) % 3, who);
+    char blocker[64];
+    snprintf(blocker, sizeof blocker, "node %zu runs an older raftd", old + 1);
+    assert_blocked_by(cluster, (leader + (size_t)_i) % 3, blocker);
     cluster->members[old].options.levels_unknown = 0;
     cluster_restart(cluster, old);
     cluster_await_leader(cluster);
@@ -133,16 +133,16 @@ START_TEST(a_silent_member_counts_as_old) {
     size_t leader = cluster_form_old(cluster);
     size_t gone = cluster_other(cluster, leader);
     cluster_kill(cluster, gone);
-    char who[64];
-    snprintf(who, sizeof who, "node %zu does not respond", gone + 1);
-    assert_in_the_way(cluster, leader, who);
+    char blocker[64];
+    snprintf(blocker, sizeof blocker, "node %zu does not respond", gone + 1);
+    assert_blocked_by(cluster, leader, blocker);
     cluster_start(cluster, gone);
     assert_result(client_await(upgrade(cluster, leader)), RAISE);
     cluster_destroy(cluster);
 }
 END_TEST
 
-START_TEST(where_no_older_program_has_the_machine_nobody_is_asked) {
+START_TEST(raise_up_to_the_founding_level_needs_no_probe_responses) {
     struct cluster *cluster = leases_cluster(3, 6);
     for (size_t i = 0; i < 3; i++) {
         cluster->members[i].options.founding_level = 1;
@@ -168,8 +168,8 @@ START_TEST(learners_count_and_an_older_program_cannot_join_afterwards) {
     cluster_start(cluster, 1);
     cluster_run(cluster, 5000);
     assert_members(cluster, 0, "1+2");
-    struct client *refused = client_await(upgrade(cluster, 0));
-    assert_problem(refused, PROBLEM_LEVEL_TOO_LOW, false);
+    struct client *rejected = client_await(upgrade(cluster, 0));
+    assert_problem(rejected, PROBLEM_LEVEL_TOO_LOW, false);
     assert_problem(client_await(members_by_id(cluster, 0, CHANGE_REMOVE, 1)), PROBLEM_NONE, false);
     assert_result(client_await(upgrade(cluster, 0)), RAISE);
     struct client *back = client_await(members_add_node(cluster, 0, 1, false));
@@ -184,7 +184,7 @@ START_TEST(learners_count_and_an_older_program_cannot_join_afterwards) {
 }
 END_TEST
 
-START_TEST(a_snapshot_tells_it_and_so_does_the_log_of_a_node_that_starts) {
+START_TEST(level_is_restored_from_log_and_snapshot) {
     struct cluster *cluster = leases_cluster(3, 8);
     size_t leader = cluster_form_old(cluster);
     assert_result(client_await(upgrade(cluster, leader)), RAISE);
@@ -204,7 +204,7 @@ START_TEST(a_snapshot_tells_it_and_so_does_the_log_of_a_node_that_starts) {
 }
 END_TEST
 
-START_TEST(an_entry_of_a_newer_program_is_no_damage) {
+START_TEST(unknown_level_is_reported_as_a_newer_version) {
     struct cluster *cluster = leases_cluster(1, 9);
     cluster_form_old(cluster);
     cluster_kill(cluster, 0);
@@ -224,16 +224,16 @@ START_TEST(an_entry_of_a_newer_program_is_no_damage) {
 END_TEST
 
 static void add_tests(TCase *tcase) {
-    tcase_add_loop_test(tcase, a_client_raises_it_through_any_node_once_and_for_all, 0, 3);
-    tcase_add_test(tcase, it_stays_where_it_is_until_somebody_needs_it);
-    tcase_add_loop_test(tcase, the_first_command_that_needs_it_raises_it_no_further, 0, 3);
-    tcase_add_loop_test(tcase, what_needs_a_higher_level_is_not_in_the_way_of_others, 0, 9);
-    tcase_add_loop_test(tcase, an_older_program_is_in_the_way_and_named, 0, 3);
+    tcase_add_loop_test(tcase, upgrade_through_any_node_raises_the_level_once, 0, 3);
+    tcase_add_test(tcase, level_is_not_raised_until_a_command_needs_it);
+    tcase_add_loop_test(tcase, command_raises_the_level_only_as_far_as_it_needs, 0, 3);
+    tcase_add_loop_test(tcase, unreachable_level_does_not_block_a_lower_one, 0, 9);
+    tcase_add_loop_test(tcase, older_member_blocks_the_raise_and_is_named, 0, 3);
     tcase_add_test(tcase, a_silent_member_counts_as_old);
-    tcase_add_test(tcase, where_no_older_program_has_the_machine_nobody_is_asked);
+    tcase_add_test(tcase, raise_up_to_the_founding_level_needs_no_probe_responses);
     tcase_add_test(tcase, learners_count_and_an_older_program_cannot_join_afterwards);
-    tcase_add_test(tcase, a_snapshot_tells_it_and_so_does_the_log_of_a_node_that_starts);
-    tcase_add_test(tcase, an_entry_of_a_newer_program_is_no_damage);
+    tcase_add_test(tcase, level_is_restored_from_log_and_snapshot);
+    tcase_add_test(tcase, unknown_level_is_reported_as_a_newer_version);
 }
 
 CHECK_MAIN(add_tests)

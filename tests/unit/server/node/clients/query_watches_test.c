@@ -3,23 +3,23 @@
 #include "tests/unit/server/cluster_members.h"
 #include "tests/support/check_main.h"
 
-/* The map, counting how often it is asked. */
+/* The hash map, with counters for its calls. */
 static struct machine counting;
 static unsigned queries;
-static unsigned questions;
-static bool unchanged; /* What it says of changes. */
-static uint64_t since; /* Of the last question. */
+static unsigned change_checks;
+static bool unchanged; /* Makes may_have_changed return false. */
+static uint64_t since; /* The index in the last call of may_have_changed. */
 
 static enum machine_verdict count_query(const void *state, const char *query, size_t size, struct machine_output result) {
     queries++;
     return machine_hashmap()->query(state, query, size, result);
 }
 
-static bool count_question(const void *state, const char *query, size_t size, uint64_t index) {
+static bool count_change_check(const void *state, const char *query, size_t size, uint64_t index) {
     (void)state;
     ck_assert_int_eq(strncmp(query, "{\"op\":", 6), 0);
     ck_assert_uint_gt(size, 6);
-    questions++;
+    change_checks++;
     since = index;
     return !unchanged;
 }
@@ -28,15 +28,15 @@ static void counting_init(void) {
     counting = *machine_hashmap();
     counting.query = count_query;
     counting.may_have_changed = NULL;
-    queries = questions = 0;
+    queries = change_checks = 0;
     unchanged = false;
 }
 
-/* A watcher that keeps what it is told, and has room for `room` results more. */
+/* A watcher that records its callbacks, and has space for `space` more results. */
 struct seen {
     struct node *node;
     uint64_t ticket;
-    size_t room;
+    size_t space;
     unsigned known;
     unsigned results;
     unsigned ended;
@@ -44,31 +44,31 @@ struct seen {
     char last[128];
     struct sessions_hash hash;
     struct problem problem;
-    bool cancel;      /* At the next result. */
-    struct seen *add; /* To be begun at the next result. */
+    bool cancel;      /* Cancel the watch at the next result. */
+    struct seen *add; /* A watcher to start at the next result. */
 };
 
 static void seen_watch(struct node *node, struct seen *seen);
 
-static void known(void *context, raft_index index) {
+static void on_known(void *context, raft_index index) {
     struct seen *seen = context;
     ck_assert_uint_eq(seen->known + seen->results + seen->ended, 0);
     seen->known++;
     seen->index = index;
 }
 
-static bool result(void *context, const struct node_query_result *told) {
+static bool on_result(void *context, const struct node_query_result *update) {
     struct seen *seen = context;
     ck_assert_uint_eq(seen->ended, 0);
-    ck_assert_uint_gt(seen->room, 0);
-    ck_assert_uint_ge(told->index, seen->index);
-    ck_assert_uint_eq(told->index, seen->node->applier.applied.index);
-    ck_assert_uint_eq(told->term, seen->node->applier.applied.term);
-    ck_assert(sessions_hash_equal(told->hash, sessions_hash_of(told->result)));
+    ck_assert_uint_gt(seen->space, 0);
+    ck_assert_uint_ge(update->index, seen->index);
+    ck_assert_uint_eq(update->index, seen->node->applier.applied.index);
+    ck_assert_uint_eq(update->term, seen->node->applier.applied.term);
+    ck_assert(sessions_hash_equal(update->hash, sessions_hash_of(update->result)));
     seen->results++;
-    seen->index = told->index;
-    seen->hash = told->hash;
-    snprintf(seen->last, sizeof seen->last, "%.*s", (int)told->result.size, told->result.data);
+    seen->index = update->index;
+    seen->hash = update->hash;
+    snprintf(seen->last, sizeof seen->last, "%.*s", (int)update->result.size, update->result.data);
     if (seen->cancel) {
         node_cancel(seen->node, seen->ticket);
     }
@@ -76,10 +76,10 @@ static bool result(void *context, const struct node_query_result *told) {
         seen_watch(seen->node, seen->add);
         seen->add = NULL;
     }
-    return --seen->room > 0;
+    return --seen->space > 0;
 }
 
-static void ended(void *context, const struct problem *problem) {
+static void on_ended(void *context, const struct problem *problem) {
     struct seen *seen = context;
     ck_assert_uint_eq(seen->ended, 0);
     seen->ended++;
@@ -88,12 +88,12 @@ static void ended(void *context, const struct problem *problem) {
 
 static void seen_watch_with(struct node *node, const char *text, struct node_query query, const struct sessions_hash *hash,
                             struct seen *seen) {
-    const struct node_query_watcher watcher = {.context = seen, .known = known, .result = result, .ended = ended};
+    const struct node_query_watcher watcher = {.context = seen, .known = on_known, .result = on_result, .ended = on_ended};
     query.body = buffer_copy(text, strlen(text));
     query.query = (struct json_span){query.body->data, query.body->size};
     query.wait = (struct node_wait){query.wait.timeout_ms == 0 ? NODE_TIMEOUT_DEFAULT_MS : query.wait.timeout_ms, true};
     *seen = (struct seen){
-        .node = node, .room = seen->room == 0 ? SIZE_MAX : seen->room, .cancel = seen->cancel, .add = seen->add};
+        .node = node, .space = seen->space == 0 ? SIZE_MAX : seen->space, .cancel = seen->cancel, .add = seen->add};
     seen->ticket = node_watch_query(node, &query, hash, &watcher);
     ck_assert_uint_eq(seen->known + seen->results + seen->ended, 0);
     buffer_release(query.body);
@@ -111,11 +111,11 @@ static raft_index put(struct cluster *cluster, size_t at, const char *command) {
     return client->lines[0].id.index;
 }
 
-static void pause_over(struct cluster *cluster) {
+static void wait_out_pause(struct cluster *cluster) {
     cluster_run(cluster, NODE_QUERY_WATCH_PAUSE_MS);
 }
 
-/* A node alone, with the map that counts. */
+/* Returns a single-node cluster with the counting map. */
 static struct cluster *begin(void) {
     counting_init();
     struct cluster *cluster = cluster_create(1, 1);
@@ -124,7 +124,7 @@ static struct cluster *begin(void) {
     return cluster;
 }
 
-START_TEST(the_result_then_each_other_one) {
+START_TEST(watch_sends_the_result_and_each_change) {
     struct cluster *cluster = begin();
     struct node *node = cluster_node(cluster, 0);
     struct seen seen = {0};
@@ -136,12 +136,12 @@ START_TEST(the_result_then_each_other_one) {
     raft_index index = seen.index;
     /* Another key changes nothing. */
     raft_index last = put(cluster, 0, PUT("b", "1"));
-    pause_over(cluster);
+    wait_out_pause(cluster);
     ck_assert_uint_eq(seen.results, 1);
     ck_assert_uint_eq(seen.index, index);
     ck_assert_uint_eq(node_watch_query_index(node, seen.ticket), last);
     index = put(cluster, 0, PUT("a", "2"));
-    pause_over(cluster);
+    wait_out_pause(cluster);
     ck_assert_uint_eq(seen.results, 2);
     ck_assert_uint_eq(seen.index, index);
     ck_assert_str_eq(seen.last, FOUND("2"));
@@ -150,7 +150,7 @@ START_TEST(the_result_then_each_other_one) {
 }
 END_TEST
 
-START_TEST(who_knows_the_result_is_told_only_another_one) {
+START_TEST(known_result_is_not_sent_again) {
     struct cluster *cluster = begin();
     struct node *node = cluster_node(cluster, 0);
     struct seen first = {0};
@@ -161,18 +161,18 @@ START_TEST(who_knows_the_result_is_told_only_another_one) {
     const struct sessions_hash old = first.hash;
     seen_watch_with(node, GET("a"), (struct node_query){.min_index = first.index}, &old, &back);
     ck_assert_uint_eq(node_watch_query_index(node, back.ticket), 0);
-    pause_over(cluster);
+    wait_out_pause(cluster);
     ck_assert_uint_eq(back.known, 1);
     ck_assert_uint_eq(back.index, index);
     ck_assert_uint_eq(back.results, 0);
     put(cluster, 0, PUT("a", "2"));
-    pause_over(cluster);
+    wait_out_pause(cluster);
     ck_assert_uint_eq(back.results, 1);
     ck_assert_str_eq(back.last, FOUND("2"));
-    /* Who comes with an older one is told at once. */
+    /* A watcher that starts with an outdated result gets the current one at once. */
     node_cancel(node, back.ticket);
     seen_watch_with(node, GET("a"), (struct node_query){0}, &old, &back);
-    pause_over(cluster);
+    wait_out_pause(cluster);
     ck_assert_uint_eq(back.known, 0);
     ck_assert_uint_eq(back.results, 1);
     cluster_destroy(cluster);
@@ -190,7 +190,7 @@ START_TEST(equal_queries_are_read_once_for_all_and_not_too_often) {
     }
     cluster_settle(cluster);
     ck_assert_uint_eq(queries, 1);
-    /* Ten changes within the pause, then silence: the last is told. */
+    /* Many changes within the pause: only the last result is sent. */
     uint64_t begun_ms = cluster->now_ms;
     for (size_t i = 0; i < 10; i++) {
         put(cluster, 0, PUT("a", "1"));
@@ -206,92 +206,92 @@ START_TEST(equal_queries_are_read_once_for_all_and_not_too_often) {
         ck_assert_uint_eq(seen[i].results, 2);
         ck_assert_str_eq(seen[i].last, FOUND("3"));
     }
-    /* While nothing happens nothing is read. */
+    /* No query runs while nothing changes. */
     cluster_run(cluster, 1000);
     ck_assert_uint_eq(queries, 2);
     cluster_destroy(cluster);
 }
 END_TEST
 
-START_TEST(a_machine_that_knows_of_no_change_is_not_asked_for_the_result) {
+START_TEST(query_is_skipped_if_the_machine_reports_no_change) {
     struct cluster *cluster = begin();
     struct node *node = cluster_node(cluster, 0);
     struct seen seen = {0};
-    counting.may_have_changed = count_question;
+    counting.may_have_changed = count_change_check;
     raft_index index = put(cluster, 0, PUT("a", "1"));
     seen_watch(node, &seen);
-    pause_over(cluster);
+    wait_out_pause(cluster);
     ck_assert_uint_eq(queries, 1);
-    ck_assert_uint_eq(questions, 0);
+    ck_assert_uint_eq(change_checks, 0);
     unchanged = true;
     raft_index other = put(cluster, 0, PUT("b", "1"));
-    pause_over(cluster);
-    ck_assert_uint_eq(questions, 1);
+    wait_out_pause(cluster);
+    ck_assert_uint_eq(change_checks, 1);
     ck_assert_uint_eq(since, index);
     ck_assert_uint_eq(queries, 1);
     ck_assert_uint_eq(node_watch_query_index(node, seen.ticket), other);
     unchanged = false;
     put(cluster, 0, PUT("a", "2"));
-    pause_over(cluster);
+    wait_out_pause(cluster);
     ck_assert_uint_eq(since, other);
     ck_assert_str_eq(seen.last, FOUND("2"));
     cluster_destroy(cluster);
 }
 END_TEST
 
-START_TEST(without_room_it_hears_the_newest_later) {
+START_TEST(paused_watcher_gets_the_newest_result_on_resume) {
     struct cluster *cluster = begin();
     struct node *node = cluster_node(cluster, 0);
-    struct seen seen = {.room = 1};
+    struct seen seen = {.space = 1};
     put(cluster, 0, PUT("a", "1"));
     seen_watch(node, &seen);
-    pause_over(cluster);
+    wait_out_pause(cluster);
     unsigned before = queries;
     put(cluster, 0, PUT("a", "2"));
-    pause_over(cluster);
+    wait_out_pause(cluster);
     put(cluster, 0, PUT("a", "3"));
-    pause_over(cluster);
-    /* Nobody has room, so nothing is read. */
+    wait_out_pause(cluster);
+    /* No watcher has space, so the query does not run. */
     ck_assert_uint_eq(queries, before);
     ck_assert_uint_eq(seen.results, 1);
-    seen.room = 1;
+    seen.space = 1;
     node_watch_query_resume(node, seen.ticket);
     cluster_settle(cluster);
     ck_assert_uint_eq(seen.results, 2);
     ck_assert_str_eq(seen.last, FOUND("3"));
-    /* Read for another meanwhile, and the same as told: nothing to say. */
-    seen.room = 5;
+    /* The result has not changed, so resuming sends nothing. */
+    seen.space = 5;
     node_watch_query_resume(node, seen.ticket);
     node_watch_query_resume(node, seen.ticket);
     node_watch_query_resume(node, 12345);
-    pause_over(cluster);
+    wait_out_pause(cluster);
     ck_assert_uint_eq(seen.results, 2);
     cluster_destroy(cluster);
 }
 END_TEST
 
-START_TEST(what_was_read_for_others_is_not_lost_on_who_had_no_room) {
+START_TEST(paused_watcher_gets_the_result_that_was_sent_to_others) {
     struct cluster *cluster = begin();
     struct node *node = cluster_node(cluster, 0);
-    struct seen slow = {.room = 1};
+    struct seen slow = {.space = 1};
     struct seen quick = {0};
     seen_watch(node, &slow);
     seen_watch(node, &quick);
-    pause_over(cluster);
+    wait_out_pause(cluster);
     put(cluster, 0, PUT("a", "2"));
-    pause_over(cluster);
+    wait_out_pause(cluster);
     ck_assert_uint_eq(quick.results, 2);
     ck_assert_uint_eq(slow.results, 1);
-    slow.room = 1;
+    slow.space = 1;
     node_watch_query_resume(node, slow.ticket);
-    pause_over(cluster);
+    wait_out_pause(cluster);
     ck_assert_str_eq(slow.last, FOUND("2"));
     ck_assert_uint_eq(quick.results, 2);
     cluster_destroy(cluster);
 }
 END_TEST
 
-START_TEST(a_query_that_is_refused_ends_its_watches) {
+START_TEST(rejected_query_ends_its_watches) {
     struct cluster *cluster = begin();
     struct seen bad = {0};
     struct seen good = {0};
@@ -306,23 +306,23 @@ START_TEST(a_query_that_is_refused_ends_its_watches) {
 }
 END_TEST
 
-START_TEST(cancelled_at_any_time_it_hears_no_more) {
+START_TEST(cancelled_watch_gets_no_more_callbacks) {
     struct cluster *cluster = begin();
     struct node *node = cluster_node(cluster, 0);
     struct seen gone[4] = {0};
     struct seen added = {0};
-    gone[1].cancel = true; /* Inside the callback, */
-    gone[2].room = 1;      /* while it has no room, */
-    gone[3].add = &added;  /* after it has begun another one. */
+    gone[1].cancel = true; /* Cancelled inside the callback. */
+    gone[2].space = 1;     /* Cancelled while paused. */
+    gone[3].add = &added;  /* Cancelled after it has started another watch. */
     for (size_t i = 0; i < 4; i++) {
         seen_watch(node, &gone[i]);
     }
-    node_cancel(node, gone[0].ticket); /* While it reads. */
-    pause_over(cluster);
+    node_cancel(node, gone[0].ticket); /* Cancelled during its initial read. */
+    wait_out_pause(cluster);
     node_cancel(node, gone[2].ticket);
     node_cancel(node, gone[3].ticket);
     put(cluster, 0, PUT("a", "2"));
-    pause_over(cluster);
+    wait_out_pause(cluster);
     ck_assert_uint_eq(gone[0].results, 0);
     for (size_t i = 1; i < 4; i++) {
         ck_assert_uint_eq(gone[i].results, 1);
@@ -339,8 +339,8 @@ START_TEST(cancelled_at_any_time_it_hears_no_more) {
 }
 END_TEST
 
-/* A follower that is behind must not tell what the watcher, or anybody, has seen to be over. */
-START_TEST(the_first_result_is_as_new_as_asked_for) {
+/* A lagging follower must not send a result that any client has already seen superseded. */
+START_TEST(first_result_meets_the_requested_consistency) {
     struct cluster *cluster = cluster_create(3, 3);
     size_t leader = cluster_form(cluster);
     size_t follower = cluster_other(cluster, leader);
@@ -369,7 +369,7 @@ START_TEST(the_first_result_is_as_new_as_asked_for) {
 }
 END_TEST
 
-START_TEST(a_node_without_a_leader_ends_its_watches_but_for_those_that_take_what_is_stale) {
+START_TEST(leaderless_node_ends_all_but_stale_watches) {
     struct cluster *cluster = cluster_create(3, 9);
     size_t leader = cluster_form(cluster);
     size_t alone = cluster_other(cluster, leader);
@@ -386,7 +386,7 @@ START_TEST(a_node_without_a_leader_ends_its_watches_but_for_those_that_take_what
     cluster_run(cluster, 2 * HEARTBEAT_MS + 2 * ELECTION_MS);
     ck_assert_int_eq(seen.problem.code, PROBLEM_NO_LEADER);
     ck_assert_uint_eq(stale.ended, 0);
-    /* Whoever begins there is refused as a query is. */
+    /* A new watch on that node is rejected like a query. */
     seen_watch_with(cluster_node(cluster, alone), GET("a"), (struct node_query){.wait.timeout_ms = 100}, NULL, &seen);
     cluster_run(cluster, 100);
     ck_assert_int_eq(seen.problem.code, PROBLEM_NO_LEADER);
@@ -412,8 +412,8 @@ START_TEST(a_node_that_is_removed_ends_its_watches) {
 }
 END_TEST
 
-/* Its state is replaced by an earlier one and applied once more: nobody sees that. */
-START_TEST(a_state_that_differed_is_told_again_once_it_is_repaired) {
+/* The repair rolls the state back and applies the log again. Watchers do not see the intermediate states. */
+START_TEST(results_are_resent_after_a_state_repair) {
     struct cluster *cluster;
     size_t leader = diverging_begin(&cluster, 3, 11);
     size_t wrong = cluster_other(cluster, leader);
@@ -430,7 +430,7 @@ START_TEST(a_state_that_differed_is_told_again_once_it_is_repaired) {
     unsigned results = seen.results;
     ck_assert_uint_eq(node_watch_query_index(cluster_node(cluster, wrong), seen.ticket), 0);
     ck_assert(cluster_run_until(cluster, diverging_all_well, 20 * ELECTION_MS));
-    pause_over(cluster);
+    wait_out_pause(cluster);
     ck_assert_uint_eq(seen.results, results + 1);
     ck_assert_uint_ge(seen.index, index);
     ck_assert_str_eq(seen.last, FOUND("1"));
@@ -440,9 +440,9 @@ START_TEST(a_state_that_differed_is_told_again_once_it_is_repaired) {
 END_TEST
 
 /* A machine cannot know what changed before its state was read from a snapshot. */
-START_TEST(after_a_snapshot_took_the_states_place_the_machine_is_asked_whatever_it_says) {
+START_TEST(query_always_runs_after_a_snapshot_is_installed) {
     counting_init();
-    counting.may_have_changed = count_question;
+    counting.may_have_changed = count_change_check;
     struct cluster *cluster = cluster_create(3, 12);
     for (size_t i = 0; i < 3; i++) {
         cluster->members[i].options.machine = &counting;
@@ -458,7 +458,7 @@ START_TEST(after_a_snapshot_took_the_states_place_the_machine_is_asked_whatever_
     ck_assert_str_eq(seen.last, FOUND("1"));
     unchanged = true;
     cluster_set_around(cluster, cluster->refused, behind, true);
-    cluster_run(cluster, 2 * ELECTION_MS); /* Then the log is kept for it no longer. */
+    cluster_run(cluster, 2 * ELECTION_MS); /* After that, the leader no longer keeps the log for it. */
     put(cluster, leader, PUT("a", "2"));
     for (size_t i = 0; i < 100; i++) {
         put(cluster, leader, PUT("b", "1"));
@@ -506,19 +506,19 @@ START_TEST(expensive_queries_leave_time_to_others_and_each_has_its_turn) {
 END_TEST
 
 static void add_tests(TCase *tcase) {
-    tcase_add_test(tcase, the_result_then_each_other_one);
-    tcase_add_test(tcase, who_knows_the_result_is_told_only_another_one);
+    tcase_add_test(tcase, watch_sends_the_result_and_each_change);
+    tcase_add_test(tcase, known_result_is_not_sent_again);
     tcase_add_test(tcase, equal_queries_are_read_once_for_all_and_not_too_often);
-    tcase_add_test(tcase, a_machine_that_knows_of_no_change_is_not_asked_for_the_result);
-    tcase_add_test(tcase, without_room_it_hears_the_newest_later);
-    tcase_add_test(tcase, what_was_read_for_others_is_not_lost_on_who_had_no_room);
-    tcase_add_test(tcase, a_query_that_is_refused_ends_its_watches);
-    tcase_add_test(tcase, cancelled_at_any_time_it_hears_no_more);
-    tcase_add_test(tcase, the_first_result_is_as_new_as_asked_for);
-    tcase_add_test(tcase, a_node_without_a_leader_ends_its_watches_but_for_those_that_take_what_is_stale);
+    tcase_add_test(tcase, query_is_skipped_if_the_machine_reports_no_change);
+    tcase_add_test(tcase, paused_watcher_gets_the_newest_result_on_resume);
+    tcase_add_test(tcase, paused_watcher_gets_the_result_that_was_sent_to_others);
+    tcase_add_test(tcase, rejected_query_ends_its_watches);
+    tcase_add_test(tcase, cancelled_watch_gets_no_more_callbacks);
+    tcase_add_test(tcase, first_result_meets_the_requested_consistency);
+    tcase_add_test(tcase, leaderless_node_ends_all_but_stale_watches);
     tcase_add_test(tcase, a_node_that_is_removed_ends_its_watches);
-    tcase_add_test(tcase, a_state_that_differed_is_told_again_once_it_is_repaired);
-    tcase_add_test(tcase, after_a_snapshot_took_the_states_place_the_machine_is_asked_whatever_it_says);
+    tcase_add_test(tcase, results_are_resent_after_a_state_repair);
+    tcase_add_test(tcase, query_always_runs_after_a_snapshot_is_installed);
     tcase_add_test(tcase, expensive_queries_leave_time_to_others_and_each_has_its_turn);
 }
 

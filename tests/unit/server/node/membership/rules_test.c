@@ -1,5 +1,5 @@
-/* Who founds a cluster, gets into one and is out of it: each row is a case. This is node 1 with the disk "a". Members are
- * written as id and disk, `+` behind one that does not vote yet. */
+/* Table tests of the rules for founding, joining and leaving a cluster. This node is node 1 with disk "a". A member is
+ * written as its ID and disk, followed by `+` if it does not vote yet. */
 #include "server/node/membership/rules.h"
 #include "server/sessions/cluster_entry.h"
 #include "tests/support/check_main.h"
@@ -23,8 +23,8 @@ static struct members read_members(const char *text) {
     return members;
 }
 
-/* What the other node says. */
-struct said {
+/* The peer's probe response. */
+struct reported {
     raft_node_id id;
     const char *disk;
     enum message_formation_state state;
@@ -43,20 +43,21 @@ static const struct members *own_list(void) {
     return &list;
 }
 
-static struct peer make_peer(const struct said *said) {
-    struct peer peer = {.id = said->id != 0 ? said->id : 2, .ended_number = 1, .response_number = 1};
-    snprintf(peer.incarnation, sizeof peer.incarnation, "%s", said->disk != NULL ? said->disk : "b");
+static struct peer make_peer(const struct reported *reported) {
+    struct peer peer = {.id = reported->id != 0 ? reported->id : 2, .ended_number = 1, .response_number = 1};
+    snprintf(peer.incarnation, sizeof peer.incarnation, "%s", reported->disk != NULL ? reported->disk : "b");
     peer.response = (struct message_probe_answer){
-        .state = said->state,
-        .members = read_members(said->members),
-        .list = said->list == NULL ? *own_list() : read_members(said->list),
-        .machine = said->machine != NULL ? said->machine : "hashmap",
-        .leader = said->leader,
-        .restored = said->restored,
-        .founding_level = said->level,
+        .state = reported->state,
+        .members = read_members(reported->members),
+        .list = reported->list == NULL ? *own_list() : read_members(reported->list),
+        .machine = reported->machine != NULL ? reported->machine : "hashmap",
+        .leader = reported->leader,
+        .restored = reported->restored,
+        .founding_level = reported->level,
     };
-    if (said->state != MESSAGE_BLANK) {
-        snprintf(peer.response.cluster_id, sizeof peer.response.cluster_id, "%s", said->cluster != NULL ? said->cluster : "c1");
+    if (reported->state != MESSAGE_BLANK) {
+        snprintf(peer.response.cluster_id, sizeof peer.response.cluster_id, "%s",
+                 reported->cluster != NULL ? reported->cluster : "c1");
     }
     return peer;
 }
@@ -70,7 +71,7 @@ static struct rules_own blank_own(void) {
                               .cluster_id = ""};
 }
 
-/* -- What node 2 of the list means -- */
+/* -- Classifying node 2 of the list -- */
 
 enum { UNKNOWN_LEVEL = CLUSTER_LEVEL_NEWEST + 1 };
 enum started { PLAIN, REPLACE, DISCOVER, TAKEN_IN };
@@ -85,11 +86,11 @@ enum started { PLAIN, REPLACE, DISCOVER, TAKEN_IN };
 
 static const struct founder_case {
     const char *when;
-    const char *holds; /* The first configuration that this disk has; NULL: it is blank. */
+    const char *holds; /* The first configuration on this disk; NULL if the disk is blank. */
     enum started started;
-    struct said said;
+    struct reported reported;
     enum rules_founder means;
-    const char *why; /* Part of it; NULL: nothing is missing. */
+    const char *why; /* A substring of the expected reason; NULL if it must be empty. */
     const char *own_why;
 } founder_cases[] = {
     {"both are blank", NULL, PLAIN, BLANK(), .means = RULES_FITS},
@@ -98,7 +99,7 @@ static const struct founder_case {
     {"it runs another machine", NULL, PLAIN, BLANK(.machine = "register"), .means = RULES_BLOCKS, "--machine register"},
     {"another node is there", NULL, PLAIN, BLANK(.id = 3), .means = RULES_BLOCKS, "node 3 answers at http://node2"},
 
-    /* It holds the first configuration, */
+    /* The peer holds the first configuration. */
     {"with this disk", NULL, PLAIN, HOLDS(FIRST), .means = RULES_HOLDS},
     {"with one that does not vote", NULL, PLAIN, HOLDS("1a 2b 3c+"), .means = RULES_BLOCKS,
      "invalid initial configuration"},
@@ -106,7 +107,7 @@ static const struct founder_case {
      "invalid initial configuration"},
     {"with this node's last disk", NULL, REPLACE, HOLDS("1x 2b"), .means = RULES_LOST, "belongs to", "or, if none"},
 
-    /* Its cluster is formed, */
+    /* The peer's cluster is formed. */
     {"with this disk", NULL, PLAIN, FORMED("1a 2b"), .means = RULES_BLOCKS, "waiting for its leader"},
     {"without this node", NULL, PLAIN, FORMED("2b 3c"), .means = RULES_LEFT_OUT, "belongs", "--replace to add it"},
     {"with its old disk", NULL, PLAIN, FORMED("1x 2b", .leader = 2), .means = RULES_REPLACED, "belongs", "--replace, or"},
@@ -114,26 +115,25 @@ static const struct founder_case {
     {"from a backup", NULL, PLAIN, FORMED("2b", .restored = true), .means = RULES_ADMITS, "asked it to add"},
     {"another one takes us in", NULL, TAKEN_IN, FORMED("2b 3c"), .means = RULES_BLOCKS, "does not have node 1"},
 
-    /* This disk holds the first configuration, */
+    /* This disk holds the first configuration. */
     {"the other one not yet", FIRST, PLAIN, BLANK(), .means = RULES_BLOCKS, "does not hold the first"},
     {"the other one, too", FIRST, PLAIN, HOLDS(FIRST), .means = RULES_FITS},
     {"the other one knows that all do", FIRST, PLAIN, FORMED(FIRST), .means = RULES_FORMED},
     {"the other one lost its disk", FIRST, PLAIN, BLANK(.disk = "x"), .means = RULES_BLOCKS, "another data dir"},
-    {"the other one another", FIRST, PLAIN, HOLDS("2b 3c", .cluster = "c2"), .means = RULES_BLOCKS,
-     "another cluster, c2"},
+    {"the other one another", FIRST, PLAIN, HOLDS("2b 3c", .cluster = "c2"), .means = RULES_BLOCKS, "another cluster, c2"},
 };
 
-/* NULL: it has to be empty. */
-static bool says(const char *text, const char *part) {
+/* Returns true if `text` contains `part`. If `part` is NULL, `text` must be empty. */
+static bool has_reason(const char *text, const char *part) {
     return part == NULL ? text[0] == '\0' : strstr(text, part) != NULL;
 }
 
-START_TEST(what_a_node_of_the_list_means) {
+START_TEST(listed_peer_is_classified_by_its_probe_response) {
     const struct founder_case *now = &founder_cases[_i];
     struct rules_own own = blank_own();
     const struct members founding = read_members(now->holds);
     const struct members_member listed = {.id = 2, .url = "http://node2"};
-    const struct peer peer = make_peer(&now->said);
+    const struct peer peer = make_peer(&now->reported);
     char why[PROBLEM_DETAIL_SIZE];
     char own_why[PROBLEM_DETAIL_SIZE];
     own.founding = now->holds == NULL ? NULL : &founding;
@@ -143,13 +143,13 @@ START_TEST(what_a_node_of_the_list_means) {
     own.has_admitter = now->started == TAKEN_IN;
     enum rules_founder means = rules_founder(&own, &listed, &peer, why, own_why);
     ck_assert_msg(means == now->means, "%s: %d", now->when, (int)means);
-    ck_assert_msg(says(why, now->why), "%s: %s", now->when, why);
-    ck_assert_msg(says(own_why, now->own_why), "%s: %s", now->when, own_why);
+    ck_assert_msg(has_reason(why, now->why), "%s: %s", now->when, why);
+    ck_assert_msg(has_reason(own_why, now->own_why), "%s: %s", now->when, own_why);
     ck_assert(means != RULES_HOLDS || rules_may_hold(&own, &peer.response));
 }
 END_TEST
 
-/* -- What follows from all of them -- */
+/* -- The next step, given all peers -- */
 
 static const struct {
     const char *when;
@@ -166,7 +166,7 @@ static const struct {
     {"one does not hold it yet", 2, "1a 2b 3c", {RULES_BLOCKS, RULES_FITS}, RULES_WAIT},
 };
 
-START_TEST(who_founds_and_when_a_cluster_is_formed) {
+START_TEST(lowest_id_founds_and_cluster_forms_once_all_hold_the_configuration) {
     struct rules_own own = blank_own();
     const struct members founding = read_members(next_cases[_i].holds);
     own.id = next_cases[_i].id;
@@ -186,12 +186,12 @@ START_TEST(a_cluster_begins_at_the_newest_level_that_all_know) {
 }
 END_TEST
 
-/* -- What a blank node asks for that wants to join -- */
+/* -- What a blank node requests in order to join -- */
 
 static const struct {
     const char *when;
     enum started started;
-    struct said said;
+    struct reported reported;
     enum rules_join join;
     const char *why;
 } join_cases[] = {
@@ -206,17 +206,17 @@ static const struct {
     {"another node with this id", PLAIN, {.id = 1, .disk = "x"}, RULES_JOIN_NO_CLUSTER, "another node with this id"},
 };
 
-START_TEST(what_whoever_joins_asks_for) {
+START_TEST(joining_node_chooses_its_request_by_the_probe_response) {
     struct rules_own own = blank_own();
     char why[PROBLEM_DETAIL_SIZE];
     own.replaces = join_cases[_i].started == REPLACE;
-    const struct peer peer = make_peer(&join_cases[_i].said);
+    const struct peer peer = make_peer(&join_cases[_i].reported);
     ck_assert_msg(rules_joining(&own, &peer, why) == join_cases[_i].join, "%s", join_cases[_i].when);
     ck_assert_msg(strstr(why, join_cases[_i].why) != NULL, "%s: %s", join_cases[_i].when, why);
 }
 END_TEST
 
-START_TEST(whoever_is_silent_is_asked_for_nothing) {
+START_TEST(unreachable_peer_gets_no_join_request) {
     const struct rules_own own = blank_own();
     char why[PROBLEM_DETAIL_SIZE];
     const struct peer peer = {.ended_number = 1, .why = "connection refused"};
@@ -225,16 +225,16 @@ START_TEST(whoever_is_silent_is_asked_for_nothing) {
 }
 END_TEST
 
-/* -- Who hears no leader: its log ends with the members of index 10 -- */
+/* -- A member without a leader, whose newest configuration is at index 10 -- */
 
 static const struct {
     const char *when;
-    const char *members; /* That the other one knows, */
-    raft_index index;    /* of this index. */
-    bool committed;      /* There, */
-    bool own_committed;  /* and here. */
+    const char *members; /* The peer's configuration. */
+    raft_index index;    /* The index of the peer's configuration. */
+    bool committed;      /* The peer's configuration is committed. */
+    bool own_committed;  /* This node's configuration is committed. */
     bool was_member;
-    const char *url; /* Of this node. */
+    const char *url; /* This node's URL. */
     enum rules_stay stay;
 } stay_cases[] = {
     {"a member as before", "1a 2b", 10, true, true, true, "http://node1", RULES_STAYS},
@@ -249,8 +249,8 @@ static const struct {
     {"the same, but its own news is lost", "1a 2b", 5, true, false, true, "http://elsewhere", RULES_MOVED},
 };
 
-START_TEST(what_became_of_whoever_hears_no_leader) {
-    const struct message_probe_answer said = {
+START_TEST(leaderless_member_detects_its_removal_or_move) {
+    const struct message_probe_answer reported = {
         .state = MESSAGE_FORMED,
         .members = read_members(stay_cases[_i].members),
         .members_index = stay_cases[_i].index,
@@ -264,19 +264,19 @@ START_TEST(what_became_of_whoever_hears_no_leader) {
         .members_index = 10,
         .members_committed = stay_cases[_i].own_committed,
     };
-    ck_assert_msg(rules_staying(&member, &said) == stay_cases[_i].stay, "%s", stay_cases[_i].when);
+    ck_assert_msg(rules_staying(&member, &reported) == stay_cases[_i].stay, "%s", stay_cases[_i].when);
 }
 END_TEST
 
 #define ROWS(cases) (int)(sizeof(cases) / sizeof *(cases))
 
 static void add_tests(TCase *tcase) {
-    tcase_add_loop_test(tcase, what_a_node_of_the_list_means, 0, ROWS(founder_cases));
-    tcase_add_loop_test(tcase, who_founds_and_when_a_cluster_is_formed, 0, ROWS(next_cases));
+    tcase_add_loop_test(tcase, listed_peer_is_classified_by_its_probe_response, 0, ROWS(founder_cases));
+    tcase_add_loop_test(tcase, lowest_id_founds_and_cluster_forms_once_all_hold_the_configuration, 0, ROWS(next_cases));
     tcase_add_test(tcase, a_cluster_begins_at_the_newest_level_that_all_know);
-    tcase_add_loop_test(tcase, what_whoever_joins_asks_for, 0, ROWS(join_cases));
-    tcase_add_test(tcase, whoever_is_silent_is_asked_for_nothing);
-    tcase_add_loop_test(tcase, what_became_of_whoever_hears_no_leader, 0, ROWS(stay_cases));
+    tcase_add_loop_test(tcase, joining_node_chooses_its_request_by_the_probe_response, 0, ROWS(join_cases));
+    tcase_add_test(tcase, unreachable_peer_gets_no_join_request);
+    tcase_add_loop_test(tcase, leaderless_member_detects_its_removal_or_move, 0, ROWS(stay_cases));
 }
 
 CHECK_MAIN(add_tests)
