@@ -12,7 +12,7 @@
 enum { FIRST_LEVEL_RETRY_MS = 1000 /* Delay after the request to the leader failed. */ };
 
 struct first_level {
-    uint64_t since;  /* Probes numbered above this count (peer_table.h); 0 if none are in progress. */
+    uint64_t since;  /* Only probes with a higher number count (peer_table.h); 0 if none are in progress. */
     uint64_t ticket; /* The ticket of the pending proposal to the leader; 0 if there is none. */
     uint64_t next_ms;
 };

@@ -27,7 +27,7 @@ struct level_raise {
     uint64_t retry_ms;        /* The earliest time for this follower's next request. */
 
     uint32_t probed_level; /* The level for which the leader probes the members; 0 if it does not probe. */
-    uint64_t since;        /* Probes numbered above this count (peer_table.h). */
+    uint64_t since;        /* Only probes with a higher number count (peer_table.h). */
     raft_term term;
     raft_index members_index;
     uint64_t give_up_ms;

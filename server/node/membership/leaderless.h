@@ -12,7 +12,7 @@
 enum { LEADERLESS_SILENCE = 3 /* Election timeouts without a leader before probing starts. */ };
 
 struct leaderless {
-    uint64_t since; /* The number from which probes of `target` count; 0 if none is pending. */
+    uint64_t since; /* Only probes of `target` with a higher number count; 0 if none is pending. */
     uint64_t next_ms;
     size_t turn;                             /* The round-robin position of the next node to probe. */
     raft_node_id notified[RAFT_MEMBERS_MAX]; /* The members that were notified of the new URL. */

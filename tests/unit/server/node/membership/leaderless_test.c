@@ -465,7 +465,7 @@ START_TEST(who_has_to_be_taken_in_again_asks_whoever_answered) {
     cluster_restart(cluster, (leader + 2) % 3);
     struct leaderless *check = node->leaderless;
     for (size_t i = 0; i < 3; i++) {
-        check->told[check->told_count++] = i + 1;
+        check->notified[check->notified_count++] = i + 1;
     }
     members_await(cluster, cluster_await_leader(cluster), "1,2,3+4");
     cluster_destroy(cluster);

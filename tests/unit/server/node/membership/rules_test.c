@@ -29,7 +29,7 @@ struct reported {
     const char *disk;
     enum message_formation_state state;
     const char *members;
-    const char *list; /* NULL: the same as this node's. */
+    const char *list; /* NULL for the same list as this node's. */
     const char *cluster;
     const char *machine;
     raft_node_id leader;
