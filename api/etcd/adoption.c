@@ -30,7 +30,7 @@ static void on_caught_up(void *context, const struct node_query_answer *response
     struct node_brief brief;
     node_brief(node, &brief);
     const void *state = node_machine_state(node);
-    if (response->problem.code != PROBLEM_NONE || etcd_is_new(state) || etcd_belongs(state, brief.cluster_id)) {
+    if (response->problem.code != PROBLEM_NONE || etcd_is_new(state) || etcd_belongs_to(state, brief.cluster_id)) {
         adoption->done(adoption->context, &response->problem, response->index);
     } else {
         propose_adoption(adoption, brief.cluster_id);
@@ -54,7 +54,7 @@ void gateway_adopt(struct gateway_adoption *adoption, bool reads) {
     if (brief.cluster_id[0] == '\0') {
         problem_set(&problem, PROBLEM_NOT_READY, false, "this node belongs to no cluster yet");
         adoption->done(adoption->context, &problem, 0);
-    } else if (etcd_belongs(node_machine_state(node), brief.cluster_id)) {
+    } else if (etcd_belongs_to(node_machine_state(node), brief.cluster_id)) {
         adoption->done(adoption->context, &problem, 0);
     } else if (reads && etcd_is_new(node_machine_state(node))) {
         recheck_state(adoption);

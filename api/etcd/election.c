@@ -17,7 +17,7 @@ struct gateway_candidate {
     struct gateway_candidate *next; /* In the gateway's list, while it waits. */
     struct gateway_candidate *previous;
     struct gateway_call *call;
-    struct etcd_interest watcher;
+    struct etcd_watcher watcher;
     bool waiting;
     int64_t lease;
     int64_t sent_revision; /* Observers: the mod revision of the leader key last sent. */
@@ -43,7 +43,7 @@ static void propose_request(struct gateway_call *call, const struct etcd_request
         return;
     }
     struct json_writer writer = {0};
-    bool adopts = !etcd_belongs(node_machine_state(node), brief.cluster_id);
+    bool adopts = !etcd_belongs_to(node_machine_state(node), brief.cluster_id);
     if (adopts) {
         etcd_write_adoption(brief.cluster_id, &writer);
         writer.need_comma = false;
@@ -95,7 +95,7 @@ static void stop_waiting(struct gateway_candidate *candidate) {
         return;
     }
     candidate->waiting = false;
-    etcd_interests_remove(&gateway->elections, &candidate->watcher);
+    etcd_watcher_index_remove(&gateway->elections, &candidate->watcher);
     LIST_UNLINK(gateway->candidates, candidate);
 }
 
@@ -110,8 +110,8 @@ static void wait_for_change(struct gateway_candidate *candidate, const struct st
         candidate->waiting = true;
         LIST_PUSH(gateway->candidates, candidate);
     }
-    if (candidate->watcher.place == ETCD_INTEREST_IDLE) {
-        etcd_interests_add(&gateway->elections, store, &candidate->watcher, store->revision + 1);
+    if (candidate->watcher.status == ETCD_WATCHER_IDLE) {
+        etcd_watcher_index_add(&gateway->elections, store, &candidate->watcher, store->revision + 1);
     }
 }
 
@@ -180,7 +180,7 @@ static void respond_acquired(struct gateway_candidate *candidate, uint64_t revis
     struct etcd_leader_key leader = {candidate->name, own->key, own->create_revision, own->lease};
     struct etcd_lock_response lock = {.key = own->key};
     struct etcd_campaign_response campaign = {.leader = &leader};
-    bool is_lock = candidate->call->method->response == &etcd_lock_response_shape;
+    bool is_lock = candidate->call->method->response == &etcd_lock_response_schema;
     gateway_respond(candidate->call, revision, is_lock ? (void *)&lock : (void *)&campaign);
 }
 
@@ -346,7 +346,7 @@ static void send_leader(struct gateway_candidate *candidate, const struct pair *
     struct etcd_header header = gateway_header(call->api, (uint64_t)store->revision);
     struct etcd_leader_response response = {.header = &header, .kv = &key_value};
     candidate->sent_revision = kv.mod_revision;
-    (last ? call->transport->respond : call->transport->send)(call, &etcd_leader_response_shape, &response);
+    (last ? call->transport->respond : call->transport->send)(call, &etcd_leader_response_schema, &response);
 }
 
 static void observe_leader(struct gateway_candidate *candidate) {
@@ -411,9 +411,9 @@ void gateway_elections_turn(struct gateway *gateway, const struct gateway_error 
     if (gateway->candidates == NULL) {
         return;
     }
-    struct etcd_interest *watcher;
-    etcd_interests_update(&gateway->elections, node_machine_state(gateway->api->node));
-    while ((watcher = etcd_interests_next(&gateway->elections)) != NULL) {
+    struct etcd_watcher *watcher;
+    etcd_watcher_index_update(&gateway->elections, node_machine_state(gateway->api->node));
+    while ((watcher = etcd_watcher_index_next(&gateway->elections)) != NULL) {
         struct gateway_candidate *candidate = watcher->owner;
         if (candidate->call->method->streams) {
             observe_leader(candidate);

@@ -101,9 +101,9 @@ struct gateway_call {
 struct gateway {
     struct api *api;
     struct gateway_stream *streams;       /* Watch streams; each is owned by its request or call. */
-    struct etcd_interests watchers;       /* The key ranges that watches wait on. */
+    struct etcd_watcher_index watchers;       /* The key ranges that watches wait on. */
     struct gateway_candidate *candidates; /* Waiting candidates and observers; each is owned by its call. */
-    struct etcd_interests elections;      /* The key ranges that candidates and observers wait on. */
+    struct etcd_watcher_index elections;      /* The key ranges that candidates and observers wait on. */
     uint64_t next_progress_ms;            /* When idle watches are next checked for progress notifications. */
     uint64_t leaderless_since_ms;         /* When the leader was lost; 0 while one is known. */
     uint64_t served_revision;             /* The highest revision in a response. */
@@ -120,7 +120,7 @@ static inline const struct gateway_method *gateway_method_of_rpc(const struct gr
     return (const struct gateway_method *)(const void *)((const char *)rpc - offsetof(struct gateway_method, rpc));
 }
 static inline const struct etcd_message *gateway_request_schema(const struct gateway_method *method) {
-    return method->request != NULL ? method->request : etcd_request_shape(method->machine_call);
+    return method->request != NULL ? method->request : etcd_request_schema(method->machine_call);
 }
 
 /* -- call.c: common to all calls -- */

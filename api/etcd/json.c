@@ -28,7 +28,7 @@ void gateway_json_result(const struct api *api, struct json_span result, struct 
     json_writer_reserve(writer, result.size + HEADER_BYTES);
     json_write_object_begin(writer);
     json_write_name(writer, "header");
-    etcd_message_write(&etcd_header_shape, &full_header, writer);
+    etcd_message_write(&etcd_header_schema, &full_header, writer);
     const char *rest = header.data + header.size;
     json_write_bytes(writer, rest, (size_t)(result.data + result.size - 1 - rest));
     json_write_object_end(writer);
@@ -55,7 +55,7 @@ static void respond_result(struct gateway_call *call, struct json_span result) {
 static void respond_listing(struct gateway_call *call, struct etcd_listing *listing, const struct etcd_listing_head *head,
                             bool keys_only) {
     struct json_writer writer = {0};
-    const struct fault *error = etcd_listing_write(listing, head, keys_only, &writer);
+    const struct etcd_error *error = etcd_listing_write(listing, head, keys_only, &writer);
     etcd_listing_close(listing);
     if (error != NULL) {
         gateway_fail(call, error->code, error->text);
@@ -162,7 +162,7 @@ static bool dispatch_call(struct request *request, const struct buffer *body, st
         snprintf(out_why->text, sizeof out_why->text, "%.150s", why);
         return false;
     }
-    void *message = etcd_arena_take(&arena, schema->size);
+    void *message = etcd_arena_alloc(&arena, schema->size);
     valid = etcd_message_read(schema, call->request_json, message, &arena, out_why);
     if (valid && gateway_is_isolated(call->api) && !is_local_call(call, message)) {
         request_close(request);

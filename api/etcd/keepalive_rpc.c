@@ -122,7 +122,7 @@ void gateway_keepalive_message(struct grpc_call *rpc, const char *bytes, size_t 
     struct etcd_arena arena = {0};
     struct etcd_why why;
     struct etcd_lease_request lease;
-    if (!protobuf_read(etcd_request_shape(ETCD_CALL_KEEPALIVE), (struct json_span){bytes, size}, &lease, &arena, &why)) {
+    if (!protobuf_read(etcd_request_schema(ETCD_CALL_KEEPALIVE), (struct json_span){bytes, size}, &lease, &arena, &why)) {
         fail_stream(rpc, &(struct gateway_error){.code = GRPC_INTERNAL, .text = why.text});
     } else if (renewals->count == WAITING_MAX) {
         fail_stream(rpc, &(struct gateway_error){.code = GRPC_RESOURCE_EXHAUSTED, .text = "etcdserver: too many requests"});

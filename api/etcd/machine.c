@@ -109,12 +109,12 @@ static struct buffer *encode_request(const struct gateway_call *call, const stru
 
 void gateway_call_machine(struct gateway_call *call, const void *message) {
     const struct gateway_method *method = call->method;
-    const struct etcd_message *schema = etcd_request_shape(method->machine_call);
+    const struct etcd_message *schema = etcd_request_schema(method->machine_call);
     struct etcd_request request = {.call = method->machine_call};
     struct problem problem;
     memcpy(&request.range, message, schema->size);
-    const char *error = etcd_request_fault(&request);
-    bool reads = etcd_reads(node_machine_state(call->api->node), &request);
+    const char *error = etcd_request_validate(&request);
+    bool reads = etcd_is_query(node_machine_state(call->api->node), &request);
     if (error != NULL) { /* An invalid request is not worth a log entry. */
         gateway_fail_invalid(call, error);
         return;

@@ -112,7 +112,7 @@ static uint64_t mix_pair(uint64_t hash, const struct pair *pair) {
     return mix_bytes(hash, kv.value.data, kv.value.size);
 }
 
-static const struct fault *open_listing(struct gateway_call *call, struct hashing *hashing) {
+static const struct etcd_error *open_listing(struct gateway_call *call, struct hashing *hashing) {
     static const struct json_span all = {.data = "", .size = 1};
     const struct etcd_range range = {.key = all, .range_end = all, .revision = hashing->revision};
     const struct store *store = node_machine_state(call->api->node);
@@ -132,7 +132,7 @@ static void schedule_batch(struct gateway_call *call, enum node_catch_up catch_u
 static void hash_next_batch(void *context, const struct node_query_answer *result) {
     struct gateway_call *call = context;
     struct hashing *hashing = call->state;
-    const struct fault *error = NULL;
+    const struct etcd_error *error = NULL;
     if (result->problem.code != PROBLEM_NONE) {
         gateway_fail_problem(call, &result->problem);
         return;

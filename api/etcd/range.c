@@ -32,7 +32,7 @@ static void on_readable(void *context, const struct node_query_answer *response)
     histogram_add(&call->api->http_metrics.query[consistency_of(saved)], propose_latency_now_us() - call->begun_us);
     struct etcd_listing *listing;
     struct etcd_listing_head head;
-    const struct fault *error = etcd_listing_open(node_machine_state(call->api->node), &saved->range, &listing, &head);
+    const struct etcd_error *error = etcd_listing_open(node_machine_state(call->api->node), &saved->range, &listing, &head);
     if (error != NULL) {
         gateway_fail(call, error->code, error->text);
     } else {
@@ -56,7 +56,7 @@ static void on_adopted(void *context, const struct problem *problem, raft_index 
 void gateway_range(struct gateway_call *call, const void *message) {
     const struct etcd_range *range = message;
     const struct etcd_request request = {.call = ETCD_CALL_RANGE, .range = *range};
-    const char *error = etcd_request_fault(&request);
+    const char *error = etcd_request_validate(&request);
     if (error != NULL) {
         gateway_fail_invalid(call, error);
         return;

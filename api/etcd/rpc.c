@@ -37,10 +37,10 @@ static void respond(struct gateway_call *call, const struct etcd_message *schema
 
 /* Converts the state machine's JSON to protobuf, by parsing it with the schema that wrote it. */
 void gateway_rpc_send_result(struct grpc_call *rpc, enum etcd_call machine_call, struct json_span result) {
-    const struct etcd_message *schema = etcd_response_shape(machine_call);
+    const struct etcd_message *schema = etcd_response_schema(machine_call);
     struct etcd_arena arena = {0};
     struct etcd_why why;
-    void *message = etcd_arena_take(&arena, schema->size);
+    void *message = etcd_arena_alloc(&arena, schema->size);
     bool parsed = etcd_message_read(schema, result, message, &arena, &why);
     assert(parsed);
     (void)parsed;
@@ -88,7 +88,7 @@ static struct etcd_key_value key_value_of(const struct pair *pair, bool keys_onl
 static void write_pair(const struct pair *pair, bool keys_only, struct protobuf_writer *writer) {
     struct etcd_key_value key_value = key_value_of(pair, keys_only);
     const struct etcd_range_response one = {.kvs = {.items = &key_value, .count = 1}};
-    protobuf_write(&etcd_range_response_shape, &one, writer);
+    protobuf_write(&etcd_range_response_schema, &one, writer);
 }
 
 /* Encodes the next pair, or the final fields. Protobuf merges concatenated encodings into one message. */
@@ -99,7 +99,7 @@ static void write_next_chunk(struct range_source *source) {
     if (pair != NULL) {
         write_pair(pair, source->keys_only, &source->writer);
     } else {
-        protobuf_write(&etcd_range_response_shape, &source->last, &source->writer);
+        protobuf_write(&etcd_range_response_schema, &source->last, &source->writer);
         source->ended = true;
     }
 }
@@ -135,7 +135,7 @@ static void close_range_source(void *context) {
 }
 
 static size_t encoded_size(struct etcd_listing *listing, bool keys_only) {
-    struct protobuf_writer writer = {.counts = true};
+    struct protobuf_writer writer = {.count_only = true};
     const struct pair *pair;
     while ((pair = etcd_listing_next(listing)) != NULL) {
         write_pair(pair, keys_only, &writer);
@@ -150,9 +150,9 @@ static void send_range_in_chunks(struct gateway_call *call, struct etcd_listing 
         .listing = listing, .keys_only = keys_only, .last = {.more = response->more, .count = response->count}};
     source->hold = node_hold_state(call->api->node);
     const struct etcd_range_response first = {.header = response->header};
-    protobuf_write(&etcd_range_response_shape, &first, &source->writer);
-    struct protobuf_writer last = {.counts = true};
-    protobuf_write(&etcd_range_response_shape, &source->last, &last);
+    protobuf_write(&etcd_range_response_schema, &first, &source->writer);
+    struct protobuf_writer last = {.count_only = true};
+    protobuf_write(&etcd_range_response_schema, &source->last, &last);
     size_t size = source->writer.size + encoded_size(listing, keys_only) + last.size;
     const struct grpc_source reader = {.context = source, .read = read_range_source, .close = close_range_source};
     grpc_send_source(call->rpc, size, &reader);
@@ -171,7 +171,7 @@ static void respond_listing(struct gateway_call *call, struct etcd_listing *list
         size += kv_size(pair);
     }
     if (head->count <= SMALL_RANGE_PAIRS && size <= SMALL_RANGE_BYTES) {
-        gateway_rpc_send(call->rpc, &etcd_range_response_shape, &response);
+        gateway_rpc_send(call->rpc, &etcd_range_response_schema, &response);
         etcd_listing_close(listing);
     } else {
         send_range_in_chunks(call, listing, &response, keys_only);
@@ -244,7 +244,7 @@ void gateway_rpc_message(struct grpc_call *rpc, const char *bytes, size_t size) 
     struct etcd_arena arena = {0};
     struct etcd_why why;
     const struct etcd_message *schema = gateway_request_schema(method);
-    void *message = etcd_arena_take(&arena, schema->size);
+    void *message = etcd_arena_alloc(&arena, schema->size);
     if (!protobuf_read(schema, (struct json_span){bytes, size}, message, &arena, &why)) {
         grpc_end(rpc, GRPC_INTERNAL, why.text);
     } else {

@@ -44,7 +44,7 @@ static void release_backup(void *state) {
 
 static void send_chunk(struct backup *backup, size_t size, uint64_t left) {
     struct etcd_snapshot_response response = {.remaining_bytes = left, .blob = {backup->chunk, size}};
-    backup->call->transport->send(backup->call, &etcd_snapshot_response_shape, &response);
+    backup->call->transport->send(backup->call, &etcd_snapshot_response_schema, &response);
 }
 
 static void send_trailer(struct backup *backup) {

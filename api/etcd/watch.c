@@ -16,7 +16,7 @@ struct gateway_watch {
     struct gateway_stream *stream;
     struct gateway_pending pending;
     struct gateway_adoption adoption;
-    struct etcd_interest watcher;
+    struct etcd_watcher watcher;
     struct etcd_watch_create create; /* Its keys point into `bytes`. */
     int64_t id;
     const char *rejection; /* Why the watch is rejected (a literal), or NULL. */
@@ -43,13 +43,13 @@ static void send_response(struct gateway_watch *watch, uint64_t revision, struct
 }
 
 /* Sends the events of `count` revisions in one message. */
-static void send_events(struct gateway_watch *watch, uint64_t revision, const struct etcd_news *revisions, size_t count,
+static void send_events(struct gateway_watch *watch, uint64_t revision, const struct etcd_revision_events *revisions, size_t count,
                         struct etcd_arena *arena) {
     size_t total = 0;
     for (size_t i = 0; i < count; i++) {
         total += revisions[i].events.count;
     }
-    struct etcd_event *events = etcd_arena_take(arena, total * sizeof *events);
+    struct etcd_event *events = etcd_arena_alloc(arena, total * sizeof *events);
     struct etcd_watch_response response = {.events = {.items = events, .count = total}};
     for (size_t i = 0; i < count; i++) {
         memcpy(events, revisions[i].events.items, revisions[i].events.count * sizeof *events);
@@ -76,7 +76,7 @@ static void free_watch(struct gateway_watch *watch) {
     if (watch->querying) {
         node_withdraw(api_of(watch)->node, watch->pending.ticket);
     }
-    etcd_interests_remove(&stream->gateway->watchers, &watch->watcher);
+    etcd_watcher_index_remove(&stream->gateway->watchers, &watch->watcher);
     LIST_UNLINK(stream->watches, watch);
     stream->count--;
     api_of(watch)->watches--;
@@ -87,7 +87,7 @@ static void free_watch(struct gateway_watch *watch) {
  * revision after `revision`. */
 static bool is_up_to_date(const struct gateway_stream *stream, uint64_t revision) {
     for (const struct gateway_watch *watch = stream->watches; watch != NULL; watch = watch->next) {
-        if (watch->watcher.place != ETCD_INTEREST_WAITS || watch->from > revision + 1) {
+        if (watch->watcher.status != ETCD_WATCHER_WAITING || watch->from > revision + 1) {
             return false;
         }
     }
@@ -190,11 +190,11 @@ static void query_events(struct gateway_watch *watch, raft_index min_index) {
 static void advance_watch(struct gateway_watch *watch) {
     struct gateway_stream *stream = watch->stream;
     const void *state = node_machine_state(api_of(watch)->node);
-    if (!watch->begun || watch->querying || watch->watcher.place != ETCD_INTEREST_IDLE) {
+    if (!watch->begun || watch->querying || watch->watcher.status != ETCD_WATCHER_IDLE) {
         return;
     }
     if (etcd_revision(state) < watch->from) {
-        etcd_interests_add(&stream->gateway->watchers, state, &watch->watcher, (int64_t)watch->from);
+        etcd_watcher_index_add(&stream->gateway->watchers, state, &watch->watcher, (int64_t)watch->from);
     } else if (stream->transport->has_space(stream)) {
         query_events(watch, 0);
     }
@@ -330,10 +330,10 @@ static void notify_idle_watches(struct gateway *gateway) {
     gateway->next_progress_ms = now_ms + PROGRESS_CHECK_MS;
     for (struct gateway_stream *stream = gateway->streams; stream != NULL; stream = stream->next) {
         for (struct gateway_watch *watch = stream->watches; watch != NULL; watch = watch->next) {
-            if (watch->create.progress_notify && watch->watcher.place == ETCD_INTEREST_WAITS &&
+            if (watch->create.progress_notify && watch->watcher.status == ETCD_WATCHER_WAITING &&
                 now_ms - watch->sent_ms >= GATEWAY_PROGRESS_MS && stream->transport->has_space(stream)) {
                 struct etcd_watch_response response = {.created = false};
-                send_response(watch, (uint64_t)etcd_interest_revision(&gateway->watchers, &watch->watcher), &response);
+                send_response(watch, (uint64_t)etcd_watcher_revision(&gateway->watchers, &watch->watcher), &response);
             }
         }
     }
@@ -364,9 +364,9 @@ void gateway_watches_turn(struct gateway *gateway, const struct gateway_error *e
     if (gateway->streams == NULL) {
         return;
     }
-    struct etcd_interest *watcher;
-    etcd_interests_update(&gateway->watchers, node_machine_state(gateway->api->node));
-    while ((watcher = etcd_interests_next(&gateway->watchers)) != NULL) {
+    struct etcd_watcher *watcher;
+    etcd_watcher_index_update(&gateway->watchers, node_machine_state(gateway->api->node));
+    while ((watcher = etcd_watcher_index_next(&gateway->watchers)) != NULL) {
         struct gateway_watch *watch = watcher->owner;
         watch->from = (uint64_t)watcher->from;
         advance_watch(watch);

@@ -26,7 +26,7 @@ static void free_stream(void *context) {
 static void send_json(struct gateway_stream *stream, const struct etcd_watch_response *response, bool may_fragment) {
     (void)may_fragment;
     struct json_watch *json = (struct json_watch *)(void *)stream;
-    gateway_json_stream_send(json->out, &etcd_watch_response_shape, response);
+    gateway_json_stream_send(json->out, &etcd_watch_response_schema, response);
 }
 
 static bool has_space(const struct gateway_stream *stream) {
@@ -58,7 +58,7 @@ static bool read_messages(const struct buffer *body, struct etcd_arena *arena, s
             snprintf(out_why->text, sizeof out_why->text, "%.150s", why);
             return false;
         }
-        if (!etcd_message_read(&etcd_watch_message_shape, value, &message, arena, out_why)) {
+        if (!etcd_message_read(&etcd_watch_message_schema, value, &message, arena, out_why)) {
             return false;
         }
         at += size;

@@ -22,8 +22,8 @@ static struct rpc_stream *rpc_of(struct gateway_stream *stream) {
 }
 
 static size_t encoded_size(const struct etcd_watch_response *response) {
-    struct protobuf_writer writer = {.counts = true};
-    protobuf_write(&etcd_watch_response_shape, response, &writer);
+    struct protobuf_writer writer = {.count_only = true};
+    protobuf_write(&etcd_watch_response_schema, response, &writer);
     return writer.size;
 }
 
@@ -56,13 +56,13 @@ static void send_protobuf(struct gateway_stream *stream, const struct etcd_watch
         }
         part.events.count = count;
         part.fragment = true;
-        gateway_rpc_send(rpc_of(stream)->rpc, &etcd_watch_response_shape, &part);
+        gateway_rpc_send(rpc_of(stream)->rpc, &etcd_watch_response_schema, &part);
         part.fragment = false;
         events += count;
         left -= count;
         part.events = (struct etcd_list){.items = events, .count = left};
     }
-    gateway_rpc_send(rpc_of(stream)->rpc, &etcd_watch_response_shape, &part);
+    gateway_rpc_send(rpc_of(stream)->rpc, &etcd_watch_response_schema, &part);
 }
 
 static bool has_space(const struct gateway_stream *stream) {
@@ -101,7 +101,7 @@ void gateway_watch_message(struct grpc_call *call, const char *bytes, size_t siz
     struct etcd_arena arena = {0};
     struct etcd_why why;
     struct etcd_watch_message message;
-    if (!protobuf_read(&etcd_watch_message_shape, (struct json_span){bytes, size}, &message, &arena, &why)) {
+    if (!protobuf_read(&etcd_watch_message_schema, (struct json_span){bytes, size}, &message, &arena, &why)) {
         end_stream(&rpc->stream, &(struct gateway_error){.code = GRPC_INTERNAL, .text = why.text});
     } else if (message.create_request != NULL && rpc->stream.count >= WATCHES_MAX) {
         end_stream(&rpc->stream, &(struct gateway_error){.code = GRPC_RESOURCE_EXHAUSTED,

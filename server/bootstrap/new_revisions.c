@@ -35,7 +35,7 @@ bool new_revisions_write(struct snapshot_file *from, const char *cluster_id, str
     bool valid = machine->restore(state, (struct machine_input){read_state, from}, applier_output(&why));
     if (valid) {
         /* Revisions jump only when the owner changes, so a state without an owner first gets a placeholder. */
-        if (!etcd_belongs(state, cluster_id) && etcd_revision_in(state, cluster_id) == etcd_revision(state)) {
+        if (!etcd_belongs_to(state, cluster_id) && etcd_revision_in(state, cluster_id) == etcd_revision(state)) {
             apply_adoption(state, index + 1, "previous");
         }
         apply_adoption(state, index + 2, cluster_id);

@@ -112,7 +112,7 @@ static bool has_near_word(const char *list, struct json_span name, size_t typo_s
     return false;
 }
 
-static enum spelling_meaning look_up(struct json_span name, enum json_type type, enum spelling_place place) {
+static enum spelling_meaning find_meaning(struct json_span name, enum json_type type, enum spelling_place place) {
     for (size_t i = 0; i < sizeof vocabularies / sizeof vocabularies[0]; i++) {
         const struct vocabulary *vocabulary = &vocabularies[i];
         if ((vocabulary->places & place) != 0 && (vocabulary->types & 1u << type) != 0 &&
@@ -129,7 +129,7 @@ static bool is_compound_condition(struct json_span name, enum json_type type, en
     for (struct json_span prefix; next_word(&list, &prefix);) {
         if (has_prefix(name, prefix)) {
             struct json_span rest = {name.data + prefix.size, name.size - prefix.size};
-            if (is_near(rest, json_span_of("value"), 0) || look_up(rest, type, place) == SPELLING_CONDITION) {
+            if (is_near(rest, json_span_of("value"), 0) || find_meaning(rest, type, place) == SPELLING_CONDITION) {
                 return true;
             }
         }
@@ -146,7 +146,7 @@ static bool is_compound_ttl(struct json_span name, enum json_type type, enum spe
     const char *list = ttl_suffixes;
     for (struct json_span suffix; next_word(&list, &suffix);) {
         if (has_suffix(name, suffix) &&
-            look_up((struct json_span){name.data, name.size - suffix.size}, type, place) == SPELLING_TTL) {
+            find_meaning((struct json_span){name.data, name.size - suffix.size}, type, place) == SPELLING_TTL) {
             return true;
         }
     }
@@ -170,7 +170,7 @@ enum spelling_meaning spelling_classify(struct json_span name, enum json_type ty
     if (has_near_word(notes, plain, SIZE_MAX)) {
         return SPELLING_NOTE;
     }
-    enum spelling_meaning meaning = look_up(plain, type, place);
+    enum spelling_meaning meaning = find_meaning(plain, type, place);
     if (meaning != SPELLING_NOTE) {
         return meaning;
     }

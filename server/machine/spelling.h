@@ -1,5 +1,5 @@
-/* Recognizes what a client means by the name of a JSON member: by the names of the built-in state machines, by those of
- * etcd, Consul and Redis, and by their near spellings. */
+/* Classifies the name of a JSON member by what the client probably means. It recognizes the member names of the built-in
+ * state machines, those of etcd, Consul and Redis, and misspellings of them. */
 #ifndef RAFTD_MACHINE_SPELLING_H
 #define RAFTD_MACHINE_SPELLING_H
 

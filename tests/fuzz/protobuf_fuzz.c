@@ -12,23 +12,23 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
 /* Those after the calls of the machine. */
 static const struct etcd_message *const others[] = {
-    &etcd_watch_message_shape,  &etcd_watch_response_shape,      &etcd_member_request_shape,   &etcd_alarm_request_shape,
-    &etcd_hash_request_shape,   &etcd_move_leader_request_shape, &etcd_user_request_shape,     &etcd_lock_request_shape,
-    &etcd_unlock_request_shape, &etcd_leader_key_shape,          &etcd_proclaim_request_shape, &etcd_members_response_shape,
-    &etcd_range_response_shape, &etcd_status_response_shape,     &etcd_empty_request,
+    &etcd_watch_message_schema,  &etcd_watch_response_schema,      &etcd_member_request_schema,   &etcd_alarm_request_schema,
+    &etcd_hash_request_schema,   &etcd_move_leader_request_schema, &etcd_user_request_schema,     &etcd_lock_request_schema,
+    &etcd_unlock_request_schema, &etcd_leader_key_schema,          &etcd_proclaim_request_schema, &etcd_members_response_schema,
+    &etcd_range_response_schema, &etcd_status_response_schema,     &etcd_empty_request,
 };
 enum { OTHERS = sizeof others / sizeof others[0] };
 
 static const struct etcd_message *choose(uint8_t number) {
     number %= ETCD_CALLS + OTHERS;
-    return number < ETCD_CALLS ? etcd_request_shape((enum etcd_call)number) : others[number - ETCD_CALLS];
+    return number < ETCD_CALLS ? etcd_request_schema((enum etcd_call)number) : others[number - ETCD_CALLS];
 }
 
 /* JSON has no other text than UTF-8. */
 static bool has_text(const struct etcd_message *shape) {
     for (size_t i = 0; i < shape->count; i++) {
         const struct etcd_field *field = &shape->fields[i];
-        bool below = field->shape != NULL && field->shape != shape && field->kind == ETCD_LIST && has_text(field->shape);
+        bool below = field->schema != NULL && field->schema != shape && field->kind == ETCD_LIST && has_text(field->schema);
         if (field->kind == ETCD_TEXT || field->kind == ETCD_TEXT_LIST || below) {
             return true;
         }
@@ -38,7 +38,7 @@ static bool has_text(const struct etcd_message *shape) {
 
 static struct json_span write(const struct etcd_message *shape, const void *message) {
     struct protobuf_writer writer = {0};
-    struct protobuf_writer counter = {.counts = true};
+    struct protobuf_writer counter = {.count_only = true};
     protobuf_write(shape, message, &writer);
     protobuf_write(shape, message, &counter);
     ck_assert_msg(writer.size == counter.size, "a size is told wrongly");
@@ -56,7 +56,7 @@ static void require_equal(struct json_span before, struct json_span after, const
 
 static void check_protobuf(const struct etcd_message *shape, struct json_span bytes, struct etcd_arena *arena) {
     struct etcd_why why;
-    void *again = etcd_arena_take(arena, shape->size);
+    void *again = etcd_arena_alloc(arena, shape->size);
     ck_assert_msg(protobuf_read(shape, bytes, again, arena, &why), "what was written is not read: %s", why.text);
     require_equal(bytes, write(shape, again), "protobuf");
 }
@@ -69,7 +69,7 @@ static void check_json(const struct etcd_message *shape, const void *message, st
     size_t offset;
     etcd_message_write(shape, message, &writer);
     ck_assert_msg(json_scan(writer.data, writer.size, &value, &offset), "what was written is no JSON");
-    void *again = etcd_arena_take(arena, shape->size);
+    void *again = etcd_arena_alloc(arena, shape->size);
     ck_assert_msg(etcd_message_read(shape, value, again, arena, &why), "what was written is not read: %s", why.text);
     require_equal(bytes, write(shape, again), "JSON");
     json_writer_discard(&writer);
@@ -82,7 +82,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
     const struct etcd_message *shape = choose(data[0]);
     struct etcd_arena arena = {0};
     struct etcd_why why = {.text = ""};
-    void *message = etcd_arena_take(&arena, shape->size);
+    void *message = etcd_arena_alloc(&arena, shape->size);
     if (protobuf_read(shape, (struct json_span){(const char *)data + 1, size - 1}, message, &arena, &why)) {
         struct json_span bytes = write(shape, message);
         check_protobuf(shape, bytes, &arena);

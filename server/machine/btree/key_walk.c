@@ -2,8 +2,8 @@
 
 #include <string.h>
 
-/* The lowest key above all that begin so. False: there is none. */
-static bool find_end(struct json_span prefix, char out[PAIR_KEY_SIZE_MAX], size_t *out_size) {
+/* Computes the lowest key above all keys that start with `prefix`. Returns false if there is none. */
+static bool find_prefix_end(struct json_span prefix, char out[PAIR_KEY_SIZE_MAX], size_t *out_size) {
     size_t size = prefix.size;
     while (size > 0 && (unsigned char)prefix.data[size - 1] == 0xFF) {
         size--;
@@ -22,14 +22,14 @@ uint64_t key_walk_count(const struct cow_tree *tree, struct json_span prefix) {
     }
     char end[PAIR_KEY_SIZE_MAX];
     size_t size;
-    uint64_t below = find_end(prefix, end, &size) ? cow_tree_count_below(tree, end, size) : cow_tree_count(tree);
+    uint64_t below = find_prefix_end(prefix, end, &size) ? cow_tree_count_below(tree, end, size) : cow_tree_count(tree);
     return below - cow_tree_count_below(tree, prefix.data, prefix.size);
 }
 
-static struct cow_cursor seek_behind(const struct cow_tree *tree, struct json_span prefix) {
+static struct cow_cursor seek_past_prefix(const struct cow_tree *tree, struct json_span prefix) {
     char end[PAIR_KEY_SIZE_MAX];
     size_t size;
-    return find_end(prefix, end, &size) ? cow_cursor_seek(tree, end, size, false) : (struct cow_cursor){.depth = 0};
+    return find_prefix_end(prefix, end, &size) ? cow_cursor_seek(tree, end, size, false) : (struct cow_cursor){.depth = 0};
 }
 
 static bool begins_with(struct json_span key, struct json_span prefix) {
@@ -40,7 +40,7 @@ static struct json_span key_of(const struct pair *pair) {
     return (struct json_span){.data = pair->bytes, .size = pair->key_size};
 }
 
-/* How many bytes of the key are a folder below the prefix; 0: none, or nobody asked for folders. */
+/* Returns the size of the key's folder below the prefix, or 0 if the key has none or the query does not use folders. */
 static size_t find_folder(const struct key_query *query, struct json_span key) {
     struct json_span separator = query->separator;
     if (separator.size == 0 || query->contains.size > 0 || key.size <= query->prefix.size) {
@@ -51,16 +51,16 @@ static size_t find_folder(const struct key_query *query, struct json_span key) {
     return found != NULL ? (size_t)(found - key.data) + separator.size : 0;
 }
 
-static char lower(char letter) {
+static char to_lower(char letter) {
     return letter >= 'A' && letter <= 'Z' ? (char)(letter + ('a' - 'A')) : letter;
 }
 
-/* Behind the prefix, which all of them have. */
-static bool is_wanted(const struct key_query *query, struct json_span key) {
+/* Returns true if the key contains the search text after the prefix, which all keys share. */
+static bool matches_search(const struct key_query *query, struct json_span key) {
     struct json_span text = query->contains;
     for (size_t at = query->prefix.size; at + text.size <= key.size; at++) {
         size_t same = 0;
-        while (same < text.size && lower(key.data[at + same]) == lower(text.data[same])) {
+        while (same < text.size && to_lower(key.data[at + same]) == to_lower(text.data[same])) {
             same++;
         }
         if (same == text.size) {
@@ -83,7 +83,7 @@ struct key_walk key_walk_open(const struct cow_tree *tree, const struct key_quer
         walk.cursor = cow_cursor_seek(tree, after.data, after.size, true);
     }
     if (begins_with(after, query->prefix) && find_folder(query, after) == after.size && after.size > 0) {
-        walk.cursor = seek_behind(tree, after);
+        walk.cursor = seek_past_prefix(tree, after);
     }
     return walk;
 }
@@ -91,7 +91,7 @@ struct key_walk key_walk_open(const struct cow_tree *tree, const struct key_quer
 enum key_walk_state key_walk_next(struct key_walk *walk) {
     const struct key_query *query = &walk->query;
     for (;;) {
-        /* The last one stays known: a search goes on behind it. */
+        /* `pair` stays at the last key examined, so that the caller can resume after it. */
         if (query->contains.size > 0 && walk->searched == KEY_WALK_SEARCHED_MAX) {
             return KEY_WALK_PAUSED;
         }
@@ -105,8 +105,8 @@ enum key_walk_state key_walk_next(struct key_walk *walk) {
         if (walk->folder_size > 0) {
             struct json_span folder = {.data = pair->bytes, .size = walk->folder_size};
             walk->count = key_walk_count(walk->tree, folder);
-            walk->cursor = seek_behind(walk->tree, folder);
-        } else if (query->contains.size > 0 && !is_wanted(query, key_of(pair))) {
+            walk->cursor = seek_past_prefix(walk->tree, folder);
+        } else if (query->contains.size > 0 && !matches_search(query, key_of(pair))) {
             continue;
         }
         return KEY_WALK_FOUND;

@@ -1,8 +1,8 @@
-/* Keys as a person goes through them, for queries: all that begin alike, or those with a text in their names, or folders:
- * keys that go on alike up to a separator count as one.
+/* An iterator for queries that browse keys. It lists the keys with a prefix, searches them for a substring, or groups them
+ * into folders. A folder is one entry for all keys that are equal up to the first separator after the prefix.
  *
- * A folder is passed in one step, whatever is in it. A search looks at a limited number of keys, so that no query holds up
- * the node: it stops with KEY_WALK_PAUSED, and goes on behind the last key that it looked at. */
+ * The iterator skips a folder in one step, whatever its size. A search examines a limited number of keys, so that no query
+ * blocks the node. It then returns KEY_WALK_PAUSED, and a new query can resume after the last key examined. */
 #ifndef RAFTD_MACHINE_KEY_WALK_H
 #define RAFTD_MACHINE_KEY_WALK_H
 
@@ -11,35 +11,35 @@
 enum { KEY_WALK_SEARCHED_MAX = 50000 };
 
 struct key_query {
-    struct json_span prefix;    /* Empty: every key. */
-    struct json_span after;     /* `data` NULL: from the first on. A folder: from behind all of its keys on. */
-    struct json_span separator; /* Empty: no folders. */
-    struct json_span contains;  /* Empty: all; letters of ASCII count as equal in both cases. Then there are no folders. */
+    struct json_span prefix;    /* Empty for all keys. */
+    struct json_span after;     /* Start after this key, or after all keys of this folder. Unset if `data` is NULL. */
+    struct json_span separator; /* Empty for no folders. */
+    struct json_span contains;  /* Substring to search for, ignoring ASCII case. If not empty, it disables folders. */
 };
 
 enum key_walk_state { KEY_WALK_FOUND, KEY_WALK_PAUSED, KEY_WALK_ENDED };
 
 struct key_walk {
     const struct cow_tree *tree;
-    struct key_query query; /* Its texts are borrowed. */
+    struct key_query query; /* Its spans are borrowed. */
     struct cow_cursor cursor;
-    const struct pair *pair; /* The last one, borrowed from the tree. */
-    size_t folder_size;      /* So many bytes of its key are a folder; 0: it is a key. */
-    uint64_t count;          /* Keys in the folder. */
+    const struct pair *pair; /* The current pair, borrowed from the tree. */
+    size_t folder_size;      /* Size of the folder's name, a prefix of the pair's key; 0 if the entry is a key. */
+    uint64_t count;          /* Number of keys in the folder. */
     uint64_t searched;
 };
 
 struct key_walk key_walk_open(const struct cow_tree *tree, const struct key_query *query);
-/* KEY_WALK_FOUND: `pair`, `folder_size` and `count` are the next one's. */
+/* Advances to the next entry. If it returns KEY_WALK_FOUND, `pair`, `folder_size` and `count` describe the entry. */
 enum key_walk_state key_walk_next(struct key_walk *walk);
 
-/* The last one's: a key, or a folder with its separator. */
+/* Returns the name of the current entry: a key, or a folder including its separator. */
 static inline struct json_span key_walk_name(const struct key_walk *walk) {
     return (struct json_span){.data = walk->pair->bytes,
                               .size = walk->folder_size > 0 ? walk->folder_size : walk->pair->key_size};
 }
 
-/* How many keys begin so. */
+/* Returns the number of keys that start with `prefix`. */
 uint64_t key_walk_count(const struct cow_tree *tree, struct json_span prefix);
 
 #endif

@@ -1,40 +1,42 @@
-/* The keys as they were now and then, for who reads an old revision: the nearest of these trees is taken, and what was
- * changed in between is undone or repeated. So that costs the same however far back it lies. Each tree costs a reference,
- * and copies of the nodes that were changed since (server/machine/btree/cow_tree.h).
+/* Checkpoints of the key tree, for reads at an old revision. A read starts from the nearest checkpoint, and undoes or
+ * redoes the changes in between, so its cost does not grow with the age of the revision. A checkpoint costs one reference,
+ * plus copies of the nodes that were changed after it (server/machine/btree/cow_tree.h).
  *
- * They are no part of the state: without them reading takes longer, and finds the same. */
-#ifndef RAFTD_MACHINE_ETCD_MARKS_H
-#define RAFTD_MACHINE_ETCD_MARKS_H
+ * Checkpoints are not replicated state: without them a read is slower, but has the same result. */
+#ifndef RAFTD_MACHINE_ETCD_CHECKPOINTS_H
+#define RAFTD_MACHINE_ETCD_CHECKPOINTS_H
 
 #include "server/machine/btree/cow_tree.h"
 #include "server/machine/etcd/history.h"
 #include "server/machine/etcd/key_range.h"
 
-enum { MARKS_DISTANCE = 50000 /* Changes from one to the next. */, MARKS_MAX = 24 };
+enum { CHECKPOINTS_DISTANCE = 50000 /* Changes between two checkpoints. */, CHECKPOINTS_MAX = 24 };
 
-struct mark {
+struct checkpoint {
     int64_t revision;
     struct cow_tree keys;
 };
 
-/* Zero-initialise to begin. */
-struct marks {
-    struct mark list[MARKS_MAX]; /* The oldest first. */
+/* Zero-initialise before use. */
+struct checkpoints {
+    struct checkpoint list[CHECKPOINTS_MAX]; /* Oldest first. */
     size_t count;
-    size_t changes; /* Since the last one was made. */
+    size_t changes; /* Number of changes since the last checkpoint was due. */
 };
 
-void marks_clear(struct marks *marks);
-/* So many changes were made, and these are the keys at `revision`, the newest one. */
-void marks_changed(struct marks *marks, size_t changes, int64_t revision, const struct cow_tree *keys);
-/* The same backwards, for who undoes changes: `revision` is older than all marks. */
-void marks_undone(struct marks *marks, size_t changes, int64_t revision, const struct cow_tree *keys);
-/* Forgets those before `revision`. */
-void marks_forget(struct marks *marks, int64_t revision);
+void checkpoints_clear(struct checkpoints *checkpoints);
+/* Counts `changes` new changes, and adds a checkpoint if one is due. `keys` is the tree at `revision`, the newest
+ * revision. */
+void checkpoints_record(struct checkpoints *checkpoints, size_t changes, int64_t revision, const struct cow_tree *keys);
+/* Like checkpoints_record, for a caller that undoes changes. `revision` must be older than all checkpoints. */
+void checkpoints_record_undo(struct checkpoints *checkpoints, size_t changes, int64_t revision,
+                             const struct cow_tree *keys);
+/* Drops the checkpoints before `revision`. */
+void checkpoints_drop_before(struct checkpoints *checkpoints, int64_t revision);
 
-/* The keys of that range as they were at `revision`, for cow_tree_clear; outside the range they may be of another one. All
- * that was changed after it is in the history. */
-struct cow_tree marks_view(const struct marks *marks, const struct cow_tree *newest, const struct history *history,
-                           int64_t revision, const struct key_range *range);
+/* Returns a tree with the keys of `range` as they were at `revision`. Keys outside the range may be at another revision.
+ * The history must contain all changes after `revision`. The caller releases the tree with cow_tree_clear. */
+struct cow_tree checkpoints_view(const struct checkpoints *checkpoints, const struct cow_tree *newest,
+                                 const struct history *history, int64_t revision, const struct key_range *range);
 
 #endif

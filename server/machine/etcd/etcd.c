@@ -1,8 +1,8 @@
-/* The machine `etcd`: keys with revisions, transactions and leases, for the JSON gateway of etcd's v3 API (api/etcd).
+/* The state machine `etcd`: keys with revisions, transactions and leases, behind etcd's v3 API (api/etcd).
  *
- * Commands and queries are etcd's own requests under the name of what is asked; request.h lists them. Results are etcd's
- * answers, but for what differs between nodes: cluster, member and term are left out of the header. What etcd refuses
- * because of the state is a result as well, {"error":TEXT,"code":N} with the code of gRPC. */
+ * A command or query is one of etcd's requests, wrapped in an object that names the call; request.h lists them. A result is
+ * etcd's response without the header fields that differ between nodes: cluster, member and term. An error that depends on
+ * the state is a result too: {"error":TEXT,"code":N}, with a gRPC status code. */
 #include "server/machine/etcd/etcd.h"
 
 #include "server/machine/etcd/codec/base64.h"
@@ -16,7 +16,7 @@
 #include <assert.h>
 #include <string.h>
 
-enum { EXPIRED_KEYS_MAX = 10000 /* In one entry, beside those of its last lease. */ };
+enum { EXPIRED_KEYS_MAX = 10000 /* Leases and keys that one entry expires; its last lease may exceed this. */ };
 
 static void *create(void) {
     return store_create();
@@ -42,24 +42,25 @@ static enum machine_verdict check(const char *command, size_t size, struct machi
 
 /* -- Leases -- */
 
-static uint64_t end_of(const struct store *store, int64_t ttl_s) {
+static uint64_t expiry_time(const struct store *store, int64_t ttl_s) {
     return store->now_ms + (uint64_t)ttl_s * 1000;
 }
 
-/* A number that nobody can have from another cluster, where logs may have had the same indexes. */
-static int64_t draw_id(const struct store *store, uint64_t index) {
+/* Returns an unused lease ID. The ID depends on the cluster, so that it does not collide with an ID that a client got from
+ * another cluster at the same log index. */
+static int64_t generate_lease_id(const struct store *store, uint64_t index) {
     uint64_t mixed = 0xCBF29CE484222325U;
     for (size_t i = 0; i < store->cluster_size; i++) {
         mixed = (mixed ^ (unsigned char)store->cluster[i]) * 0x100000001B3U;
     }
-    struct lease taken;
+    struct lease existing;
     int64_t id;
     do {
         mixed += index * 0x9E3779B97F4A7C15U + 1;
-        uint64_t drawn = (mixed ^ mixed >> 30) * 0xBF58476D1CE4E5B9U;
-        drawn = (drawn ^ drawn >> 27) * 0x94D049BB133111EBU;
-        id = (int64_t)((drawn ^ drawn >> 31) >> 1);
-    } while (id == 0 || leases_find(&store->leases, id, &taken));
+        uint64_t bits = (mixed ^ mixed >> 30) * 0xBF58476D1CE4E5B9U;
+        bits = (bits ^ bits >> 27) * 0x94D049BB133111EBU;
+        id = (int64_t)((bits ^ bits >> 31) >> 1);
+    } while (id == 0 || leases_find(&store->leases, id, &existing));
     return id;
 }
 
@@ -71,26 +72,26 @@ static void write_lease(const struct store *store, int64_t id, int64_t ttl_s, st
     json_write_object_end(writer);
 }
 
-static const struct fault *grant(struct store *store, uint64_t index, const struct etcd_lease_request *request,
-                                 struct json_writer *writer) {
-    struct lease taken;
+static const struct etcd_error *grant_lease(struct store *store, uint64_t index, const struct etcd_lease_request *request,
+                                            struct json_writer *writer) {
+    struct lease existing;
     if (request->ttl > LEASE_TTL_MAX_S) {
-        return &fault_lease_ttl;
+        return &etcd_error_lease_ttl;
     }
-    if (request->id != 0 && leases_find(&store->leases, request->id, &taken)) {
-        return &fault_lease_exists;
+    if (request->id != 0 && leases_find(&store->leases, request->id, &existing)) {
+        return &etcd_error_lease_exists;
     }
-    int64_t id = request->id != 0 ? request->id : draw_id(store, index);
+    int64_t id = request->id != 0 ? request->id : generate_lease_id(store, index);
     int64_t ttl_s = request->ttl < LEASE_TTL_MIN_S ? LEASE_TTL_MIN_S : request->ttl;
-    leases_set(&store->leases, id, ttl_s, end_of(store, ttl_s));
+    leases_set(&store->leases, id, ttl_s, expiry_time(store, ttl_s));
     write_lease(store, id, ttl_s, writer);
     return NULL;
 }
 
-static const struct fault *revoke(struct store *store, int64_t id, struct json_writer *writer) {
+static const struct etcd_error *revoke_lease(struct store *store, int64_t id, struct json_writer *writer) {
     struct lease lease;
     if (!leases_find(&store->leases, id, &lease)) {
-        return &fault_lease_not_found;
+        return &etcd_error_lease_not_found;
     }
     store_revoke(store, id);
     json_write_object_begin(writer);
@@ -99,12 +100,12 @@ static const struct fault *revoke(struct store *store, int64_t id, struct json_w
     return NULL;
 }
 
-/* Without a TTL in the answer the lease is gone. */
-static void keep_alive(struct store *store, int64_t id, struct json_writer *writer) {
+/* Renews a lease. If the lease does not exist, the response has no TTL. */
+static void renew_lease(struct store *store, int64_t id, struct json_writer *writer) {
     struct lease lease;
     bool found = leases_find(&store->leases, id, &lease);
     if (found) {
-        leases_set(&store->leases, id, lease.ttl_s, end_of(store, lease.ttl_s));
+        leases_set(&store->leases, id, lease.ttl_s, expiry_time(store, lease.ttl_s));
     }
     write_lease(store, id, found ? lease.ttl_s : 0, writer);
 }
@@ -113,10 +114,11 @@ static void write_key(void *context, struct json_span key) {
     base64_write(context, key);
 }
 
-static void tell_time(const struct store *store, const struct etcd_lease_request *request, struct json_writer *writer) {
+static void write_time_to_live(const struct store *store, const struct etcd_lease_request *request,
+                               struct json_writer *writer) {
     struct lease lease;
     bool found = leases_find(&store->leases, request->id, &lease);
-    /* Whole seconds, without the one that has begun. */
+    /* Whole seconds, not counting the current one. */
     int64_t left_s = found && lease.ends_ms > store->now_ms ? (int64_t)((lease.ends_ms - store->now_ms - 1) / 1000) : 0;
     json_write_object_begin(writer);
     reply_header(writer, store->revision);
@@ -132,7 +134,7 @@ static void tell_time(const struct store *store, const struct etcd_lease_request
     json_write_object_end(writer);
 }
 
-static void write_id(void *context, int64_t id) {
+static void write_lease_id(void *context, int64_t id) {
     struct json_writer *writer = context;
     json_write_object_begin(writer);
     reply_int64(writer, "ID", id);
@@ -145,7 +147,7 @@ static void list_leases(const struct store *store, struct json_writer *writer) {
     if (store->leases.all.root != NULL) {
         json_write_name(writer, "leases");
         json_write_array_begin(writer);
-        leases_each(&store->leases, write_id, writer);
+        leases_each(&store->leases, write_lease_id, writer);
         json_write_array_end(writer);
     }
     json_write_object_end(writer);
@@ -159,20 +161,20 @@ static void write_revision(const struct store *store, struct json_writer *writer
     json_write_object_end(writer);
 }
 
-static const struct fault *compact(struct store *store, int64_t revision, struct json_writer *writer) {
+static const struct etcd_error *compact(struct store *store, int64_t revision, struct json_writer *writer) {
     if (revision <= store->compacted) {
-        return &fault_compacted;
+        return &etcd_error_compacted;
     }
     if (revision > store->revision) {
-        return &fault_future;
+        return &etcd_error_future;
     }
     store_compact(store, revision);
     write_revision(store, writer);
     return NULL;
 }
 
-static const struct fault *run_command(struct store *store, uint64_t index, struct etcd_request *request,
-                                       struct json_writer *writer) {
+static const struct etcd_error *run_command(struct store *store, uint64_t index, struct etcd_request *request,
+                                            struct json_writer *writer) {
     switch (request->call) {
     case ETCD_CALL_PUT:
         return etcd_put_run(store, &request->put, writer);
@@ -183,14 +185,14 @@ static const struct fault *run_command(struct store *store, uint64_t index, stru
     case ETCD_CALL_COMPACT:
         return compact(store, request->compaction.revision, writer);
     case ETCD_CALL_GRANT:
-        return grant(store, index, &request->lease, writer);
+        return grant_lease(store, index, &request->lease, writer);
     case ETCD_CALL_REVOKE:
-        return revoke(store, request->lease.id, writer);
+        return revoke_lease(store, request->lease.id, writer);
     case ETCD_CALL_KEEPALIVE:
-        keep_alive(store, request->lease.id, writer);
+        renew_lease(store, request->lease.id, writer);
         return NULL;
     case ETCD_CALL_TIMETOLIVE:
-        tell_time(store, &request->lease, writer);
+        write_time_to_live(store, &request->lease, writer);
         return NULL;
     case ETCD_CALL_ADOPT:
         store_adopt(store, request->adoption.cluster);
@@ -206,11 +208,11 @@ static const struct fault *run_command(struct store *store, uint64_t index, stru
     return NULL;
 }
 
-/* Hands over what was written, or the fault instead. */
-static void answer(const struct fault *fault, struct json_writer *writer, struct machine_output result) {
-    if (fault != NULL) {
+/* Appends the writer's contents to `result`, or the error if there is one. Frees the writer's buffer. */
+static void emit_result(const struct etcd_error *error, struct json_writer *writer, struct machine_output result) {
+    if (error != NULL) {
         json_writer_discard(writer);
-        reply_fault(writer, fault);
+        reply_error(writer, error);
     }
     result.append(result.context, writer->data, writer->size);
     json_writer_discard(writer);
@@ -233,7 +235,7 @@ static enum machine_verdict apply(void *state, uint64_t index, const char *comma
         int64_t revision = store->revision;
         int64_t compacted = store->compacted;
         struct json_writer writer = {0};
-        answer(run_command(store, index, &request, &writer), &writer, result);
+        emit_result(run_command(store, index, &request, &writer), &writer, result);
         if (revision != store->revision || compacted != store->compacted) {
             store->changed_at = index;
         }
@@ -244,13 +246,14 @@ static enum machine_verdict apply(void *state, uint64_t index, const char *comma
 
 /* -- Queries -- */
 
-static bool only_reads(const struct etcd_request *request) {
+static bool is_read_only(const struct etcd_request *request) {
     return request->call >= ETCD_CALL_RANGE || request->call == ETCD_CALL_TIMETOLIVE ||
            (request->call == ETCD_CALL_TXN && etcd_txn_is_read_only(&request->txn));
 }
 
-/* Runs a request for which only_reads is true. */
-static const struct fault *run_query(const struct store *store, struct etcd_request *request, struct json_writer *writer) {
+/* Runs a request for which is_read_only is true. */
+static const struct etcd_error *run_query(const struct store *store, struct etcd_request *request,
+                                          struct json_writer *writer) {
     switch (request->call) {
     case ETCD_CALL_RANGE:
         return etcd_range_write(store, &request->range, writer);
@@ -259,7 +262,7 @@ static const struct fault *run_query(const struct store *store, struct etcd_requ
     case ETCD_CALL_WATCH:
         return etcd_events_write(store, &request->watch, writer);
     case ETCD_CALL_TIMETOLIVE:
-        tell_time(store, &request->lease, writer);
+        write_time_to_live(store, &request->lease, writer);
         return NULL;
     case ETCD_CALL_LEASES:
         list_leases(store, writer);
@@ -278,11 +281,11 @@ static enum machine_verdict query(const void *state, const char *text, size_t si
     enum machine_verdict verdict = MACHINE_DONE;
     if (!etcd_request_read(text, size, &request, &arena, &why)) {
         verdict = operation_refuse(result, why.text);
-    } else if (!only_reads(&request)) {
+    } else if (!is_read_only(&request)) {
         verdict = operation_refuse(result, "this is a command, not a query");
     } else {
         struct json_writer writer = {0};
-        answer(run_query(state, &request, &writer), &writer, result);
+        emit_result(run_query(state, &request, &writer), &writer, result);
     }
     etcd_arena_free(&arena);
     return verdict;
@@ -309,7 +312,7 @@ static bool restore(void *state, struct machine_input snapshot, struct machine_o
 
 /* -- Time -- */
 
-/* What is asked of leases changes without a new revision. */
+/* Always returns true for queries about leases, whose results change without a new revision. */
 static bool may_have_changed(const void *state, const char *text, size_t size, uint64_t since) {
     const struct store *store = state;
     struct json_span query = {.data = text, .size = size};
@@ -332,7 +335,7 @@ static uint64_t due(const void *state) {
     return ends_ms;
 }
 
-/* Ends what is due, lease by lease, each with its keys in one revision. The result lists them. */
+/* Revokes the expired leases. The keys of each lease are deleted in one revision. The result lists the leases. */
 static void expire(void *state, uint64_t index, struct machine_output result) {
     struct store *store = state;
     struct json_writer writer = {0};
@@ -346,13 +349,13 @@ static void expire(void *state, uint64_t index, struct machine_output result) {
         struct lease lease = {0};
         (void)leases_find(&store->leases, id, &lease);
         store_revoke(store, id);
-        write_id(&writer, id);
+        write_lease_id(&writer, id);
         done += 1 + lease.keys;
     }
     json_write_array_end(&writer);
     json_write_object_end(&writer);
     store->changed_at = index;
-    answer(NULL, &writer, result);
+    emit_result(NULL, &writer, result);
 }
 
 /* -- Levels -- */
@@ -368,7 +371,7 @@ uint64_t etcd_revision(const void *state) {
     return (uint64_t)((const struct store *)state)->revision;
 }
 
-bool etcd_belongs(const void *state, const char *cluster) {
+bool etcd_belongs_to(const void *state, const char *cluster) {
     const struct store *store = state;
     return strlen(cluster) == store->cluster_size && memcmp(cluster, store->cluster, store->cluster_size) == 0;
 }
@@ -379,12 +382,12 @@ bool etcd_is_new(const void *state) {
 }
 
 uint64_t etcd_revision_in(const void *state, const char *cluster) {
-    bool foreign = ((const struct store *)state)->cluster_size > 0 && !etcd_belongs(state, cluster);
+    bool foreign = ((const struct store *)state)->cluster_size > 0 && !etcd_belongs_to(state, cluster);
     return etcd_revision(state) + (foreign ? STORE_REVISION_JUMP : 0);
 }
 
-bool etcd_reads(const void *state, const struct etcd_request *request) {
-    return only_reads(request) && (request->call != ETCD_CALL_TIMETOLIVE || etcd_is_new(state));
+bool etcd_is_query(const void *state, const struct etcd_request *request) {
+    return is_read_only(request) && (request->call != ETCD_CALL_TIMETOLIVE || etcd_is_new(state));
 }
 
 void etcd_write_adoption(const char *cluster, struct json_writer *writer) {

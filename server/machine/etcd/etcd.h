@@ -1,4 +1,4 @@
-/* The machine `etcd` as the API sees it: how far its state is, and which cluster it belongs to. */
+/* The API's view of the state machine `etcd`: its revision, and the cluster that it belongs to. */
 #ifndef RAFTD_MACHINE_ETCD_H
 #define RAFTD_MACHINE_ETCD_H
 
@@ -9,16 +9,17 @@
 struct etcd_request;
 
 uint64_t etcd_revision(const void *state);
-/* The state was adopted by the cluster of that name. */
-bool etcd_belongs(const void *state, const char *cluster);
-/* Nothing was ever written there, and no cluster has adopted it. */
+/* Returns true if `cluster` has adopted the state. */
+bool etcd_belongs_to(const void *state, const char *cluster);
+/* Returns true if no key was ever written and no cluster has adopted the state. */
 bool etcd_is_new(const void *state);
-/* The revision as clients of that cluster see it: where the state is another one's, what it will be once it is adopted. */
+/* Returns the revision that clients of `cluster` see. If the state belongs to another cluster, this is the revision that it
+ * will have after the adoption. */
 uint64_t etcd_revision_in(const void *state, const char *cluster);
-/* A request that can be a query: one that is made for that, a transaction that only reads, whatever its comparisons say,
- * and what is left of a lease where there can be none. */
-bool etcd_reads(const void *state, const struct etcd_request *request);
-/* The command that adopts it. Once more it changes nothing. */
+/* Returns true if the request can run as a query: a read-only call, a transaction without a write in any branch, or
+ * TimeToLive on a new state (etcd_is_new). */
+bool etcd_is_query(const void *state, const struct etcd_request *request);
+/* Writes the command with which `cluster` adopts the state. The command is idempotent. */
 void etcd_write_adoption(const char *cluster, struct json_writer *writer);
 
 #endif

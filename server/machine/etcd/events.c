@@ -1,23 +1,24 @@
 #include "server/machine/etcd/events.h"
 
-struct asked {
+struct selector {
     const struct etcd_watch_create *create;
     struct key_range range;
 };
 
-/* No key is the smallest one there can be. */
-static struct asked asked_by(const struct etcd_watch_create *create) {
+/* Returns the selector of a watch. An empty key means the smallest possible key, a single zero byte. */
+static struct selector make_selector(const struct etcd_watch_create *create) {
     static const struct json_span smallest = {.data = "", .size = 1};
     struct json_span key = create->key.size > 0 ? create->key : smallest;
-    return (struct asked){.create = create, .range = key_range_of(key, create->range_end)};
+    return (struct selector){.create = create, .range = key_range_of(key, create->range_end)};
 }
 
-static bool is_wanted(const struct asked *asked, const struct etcd_change *change) {
+static bool is_wanted(const struct selector *selector, const struct etcd_change *change) {
     uint32_t filter = change->pair != NULL ? ETCD_FILTER_PUTS : ETCD_FILTER_DELETES;
-    return (asked->create->filters & filter) == 0 && key_range_has(&asked->range, change_key(change));
+    return (selector->create->filters & filter) == 0 && key_range_has(&selector->range, change_key(change));
 }
 
-/* What the key had at the revision before, if that can still be told. */
+/* Returns the pair that the key had in the revision before the change at `at`. Returns NULL if the key did not exist, or if
+ * that revision was compacted. */
 static const struct pair *find_previous(const struct store *store, size_t at) {
     const struct etcd_change *change = history_at(&store->history, at);
     if (change->revision <= store->compacted) {
@@ -25,81 +26,82 @@ static const struct pair *find_previous(const struct store *store, size_t at) {
     }
     /* One transaction can delete a key and put it again. */
     while (change->previous != NULL && kv_of(change->previous).mod_revision == change->revision) {
-        const struct pair *made = change->previous;
+        const struct pair *intermediate = change->previous;
         do {
             change = history_at(&store->history, --at);
-        } while (change->pair != made);
+        } while (change->pair != intermediate);
     }
     return change->previous;
 }
 
-static struct etcd_key_value *tell_pair(const struct pair *pair, struct etcd_arena *arena, size_t *io_bytes) {
+static struct etcd_key_value *make_key_value(const struct pair *pair, struct etcd_arena *arena, size_t *io_bytes) {
     struct kv kv = kv_of(pair);
-    struct etcd_key_value *told = etcd_arena_take(arena, sizeof *told);
-    *told = (struct etcd_key_value){kv.key, kv.create_revision, kv.mod_revision, kv.version, kv.value, kv.lease};
+    struct etcd_key_value *key_value = etcd_arena_alloc(arena, sizeof *key_value);
+    *key_value = (struct etcd_key_value){kv.key, kv.create_revision, kv.mod_revision, kv.version, kv.value, kv.lease};
     *io_bytes += kv_size(pair);
-    return told;
+    return key_value;
 }
 
-static struct etcd_event tell_event(const struct store *store, size_t at, bool with_previous, struct etcd_arena *arena,
+static struct etcd_event make_event(const struct store *store, size_t at, bool with_previous, struct etcd_arena *arena,
                                     size_t *io_bytes) {
     const struct etcd_change *change = history_at(&store->history, at);
     struct etcd_event event = {.type = change->pair != NULL ? ETCD_EVENT_PUT : ETCD_EVENT_DELETE};
     if (change->pair != NULL) {
-        event.kv = tell_pair(change->pair, arena, io_bytes);
+        event.kv = make_key_value(change->pair, arena, io_bytes);
     } else {
-        event.kv = etcd_arena_take(arena, sizeof *event.kv);
+        event.kv = etcd_arena_alloc(arena, sizeof *event.kv);
         *event.kv = (struct etcd_key_value){.key = change_key(change), .mod_revision = change->revision};
         *io_bytes += event.kv->key.size;
     }
     bool created = change->pair != NULL && kv_of(change->pair).version == 1;
     const struct pair *previous = with_previous && !created ? find_previous(store, at) : NULL;
-    event.prev_kv = previous != NULL ? tell_pair(previous, arena, io_bytes) : NULL;
+    event.prev_kv = previous != NULL ? make_key_value(previous, arena, io_bytes) : NULL;
     return event;
 }
 
-/* What is wanted of the revision that begins at `*io_at`, which is where the next one begins then. */
-static struct etcd_news tell_revision(const struct store *store, const struct asked *asked, size_t *io_at,
-                                      struct etcd_arena *arena, size_t *io_bytes) {
+/* Returns the selected events of the revision that starts at position `*io_at`, and advances `*io_at` to the next
+ * revision. */
+static struct etcd_revision_events collect_revision(const struct store *store, const struct selector *selector,
+                                                    size_t *io_at, struct etcd_arena *arena, size_t *io_bytes) {
     const struct history *history = &store->history;
-    struct etcd_news news = {.revision = history_at(history, *io_at)->revision};
+    struct etcd_revision_events batch = {.revision = history_at(history, *io_at)->revision};
     size_t end = *io_at;
     size_t count = 0;
-    for (; end < history->count && history_at(history, end)->revision == news.revision; end++) {
-        count += is_wanted(asked, history_at(history, end)) ? 1 : 0;
+    for (; end < history->count && history_at(history, end)->revision == batch.revision; end++) {
+        count += is_wanted(selector, history_at(history, end)) ? 1 : 0;
     }
     if (count > 0) {
-        struct etcd_event *events = etcd_arena_take(arena, count * sizeof *events);
-        news.events.items = events;
+        struct etcd_event *events = etcd_arena_alloc(arena, count * sizeof *events);
+        batch.events.items = events;
         for (size_t at = *io_at; at < end; at++) {
-            if (is_wanted(asked, history_at(history, at))) {
-                events[news.events.count++] = tell_event(store, at, asked->create->prev_kv, arena, io_bytes);
+            if (is_wanted(selector, history_at(history, at))) {
+                events[batch.events.count++] = make_event(store, at, selector->create->prev_kv, arena, io_bytes);
             }
         }
     }
     *io_at = end;
-    return news;
+    return batch;
 }
 
 struct etcd_changes etcd_events_read(const struct store *store, const struct etcd_watch *watch, struct etcd_arena *arena) {
     struct etcd_changes changes = {.revision = store->revision};
-    int64_t from = watch->from > 0 ? watch->from : store->revision + 1; /* 0: what comes next. */
+    int64_t from = watch->from > 0 ? watch->from : store->revision + 1; /* 0 means the next revision. */
     if (from < store_first_watchable(store)) {
         changes.compact_revision = store_first_watchable(store);
         return changes;
     }
-    struct asked asked = asked_by(watch->create_request);
+    struct selector selector = make_selector(watch->create_request);
     const struct history *history = &store->history;
     changes.next = from > store->revision ? from : store->revision + 1;
     size_t at = history_find(history, from);
-    size_t most = history->count - at < EVENTS_REVISIONS_MAX ? history->count - at : EVENTS_REVISIONS_MAX;
-    struct etcd_news *list = etcd_arena_take(arena, most * sizeof *list);
+    size_t capacity = history->count - at < EVENTS_REVISIONS_MAX ? history->count - at : EVENTS_REVISIONS_MAX;
+    struct etcd_revision_events *list = etcd_arena_alloc(arena, capacity * sizeof *list);
     for (size_t seen = 0; at < history->count; seen++) {
-        if (seen == EVENTS_REVISIONS_MAX || changes.bytes > EVENTS_ANSWER_BYTES) {
+        if (seen == EVENTS_REVISIONS_MAX || changes.bytes > EVENTS_RESULT_BYTES) {
             changes.next = history_at(history, at)->revision;
             break;
         }
-        list[changes.count] = tell_revision(store, &asked, &at, arena, &changes.bytes);
+        list[changes.count] = collect_revision(store, &selector, &at, arena, &changes.bytes);
         changes.count += list[changes.count].events.count > 0 ? 1 : 0;
     }
     changes.list = list;
@@ -115,7 +117,7 @@ static void write_changes(const struct etcd_changes *changes, struct json_writer
         json_write_name(writer, "changes");
         json_write_array_begin(writer);
         for (size_t i = 0; i < changes->count; i++) {
-            etcd_message_write(&etcd_news_shape, &changes->list[i], writer);
+            etcd_message_write(&etcd_revision_events_schema, &changes->list[i], writer);
         }
         json_write_array_end(writer);
         reply_int64(writer, "next", changes->next);
@@ -123,8 +125,8 @@ static void write_changes(const struct etcd_changes *changes, struct json_writer
     json_write_object_end(writer);
 }
 
-const struct fault *etcd_events_write(const struct store *store, const struct etcd_watch *watch,
-                                      struct json_writer *writer) {
+const struct etcd_error *etcd_events_write(const struct store *store, const struct etcd_watch *watch,
+                                           struct json_writer *writer) {
     struct etcd_arena arena = {0};
     struct etcd_changes changes = etcd_events_read(store, watch, &arena);
     bool fits = changes.bytes <= REPLY_BYTES_MAX;
@@ -132,5 +134,5 @@ const struct fault *etcd_events_write(const struct store *store, const struct et
         write_changes(&changes, writer);
     }
     etcd_arena_free(&arena);
-    return fits && writer->size <= REPLY_BYTES_MAX ? NULL : &fault_too_large;
+    return fits && writer->size <= REPLY_BYTES_MAX ? NULL : &etcd_error_too_large;
 }

@@ -1,8 +1,9 @@
-/* What a watch is told: the changes of a range from a revision on, as far as they are kept.
+/* Reads the events for a watch from the history: the changes in a key range, from a given revision on.
  *
  *     {"header":{"revision":"17"},"next":"18","changes":[{"revision":"17","events":[{"kv":{...}}]}]}
  *
- * `next` is the revision to go on from. A start that is not kept any more is answered with "compact_revision" alone. */
+ * `next` is the revision at which the watch continues. If the start revision was compacted, the result has only the header
+ * and "compact_revision". */
 #ifndef RAFTD_MACHINE_ETCD_EVENTS_H
 #define RAFTD_MACHINE_ETCD_EVENTS_H
 
@@ -11,24 +12,25 @@
 #include "server/machine/etcd/store.h"
 
 enum {
-    EVENTS_REVISIONS_MAX = 1000,      /* In one answer, as in one message of etcd. */
-    EVENTS_ANSWER_BYTES = 1024 * 1024 /* Once an answer has so many, the rest is for the next one. */
+    EVENTS_REVISIONS_MAX = 1000,      /* Revisions per result, as in one message of etcd. */
+    EVENTS_RESULT_BYTES = 1024 * 1024 /* A result ends after the revision that exceeds this size. */
 };
 
 struct etcd_changes {
-    int64_t revision;         /* Of the state. */
-    int64_t compact_revision; /* Not 0: the start is not kept any more, and there is nothing else. */
-    int64_t next;             /* The revision to go on from. */
-    const struct etcd_news *list;
+    int64_t revision;         /* The store's current revision. */
+    int64_t compact_revision; /* If not 0, the start revision was compacted, and the members below are zero. */
+    int64_t next;             /* The revision at which the watch continues. */
+    const struct etcd_revision_events *list;
     size_t count;
-    size_t bytes; /* Of their keys and values, about. */
+    size_t bytes; /* Approximate size of the keys and values in `list`. */
 };
 
-/* The events lie in the arena, their keys and values in the state: both are good until that one changes. */
+/* Returns the events for a watch. They are allocated in `arena` and borrow their keys and values from the store, so they
+ * are valid only until the store changes. */
 struct etcd_changes etcd_events_read(const struct store *store, const struct etcd_watch *watch, struct etcd_arena *arena);
 
-/* The same as JSON, an object. */
-const struct fault *etcd_events_write(const struct store *store, const struct etcd_watch *watch,
-                                      struct json_writer *writer);
+/* Writes the result of etcd_events_read as a JSON object. Returns NULL, or an error if it is too large. */
+const struct etcd_error *etcd_events_write(const struct store *store, const struct etcd_watch *watch,
+                                           struct json_writer *writer);
 
 #endif

@@ -7,11 +7,11 @@
 #include <stdlib.h>
 #include <string.h>
 
-static uint64_t bytes_of(const struct etcd_change *change) {
+static uint64_t change_size(const struct etcd_change *change) {
     return change->previous != NULL ? kv_size(change->previous) : change->pair != NULL ? change->pair->key_size : 0;
 }
 
-static void release(const struct etcd_change *change) {
+static void release_change(const struct etcd_change *change) {
     pair_release(change->pair);
     pair_release(change->previous);
 }
@@ -24,13 +24,13 @@ static void release_block(struct history_block *block) {
         return;
     }
     for (size_t i = 0; i < HISTORY_BLOCK_SIZE; i++) {
-        release(&block->list[i]);
+        release_change(&block->list[i]);
     }
     free(block);
 }
 
-/* Makes a block safe to change: copies it when it is shared. */
-static struct history_block *own(struct history_block **slot) {
+/* Returns the block in `slot`, ready to be modified. Copies it first if it is shared. */
+static struct history_block *unshare_block(struct history_block **slot) {
     struct history_block *shared = *slot;
     if (shared->references == 1) {
         return shared;
@@ -51,26 +51,26 @@ static struct history_block *own(struct history_block **slot) {
     return copy;
 }
 
-/* Puts a change, or nothing, in the place of what is there, whose references are the caller's. */
+/* Overwrites the slot at `at` with a change, which may be empty. The caller takes over the old change's references. */
 static void put_at(struct history *history, size_t at, struct etcd_change change) {
-    size_t place = history->first + at;
-    struct history_block *block = own(&history->blocks[place / HISTORY_BLOCK_SIZE]);
-    struct etcd_change *slot = &block->list[place % HISTORY_BLOCK_SIZE];
-    uint64_t before = bytes_of(slot);
-    uint64_t now = bytes_of(&change);
-    block->bytes += now - before;
-    history->bytes += now - before;
+    size_t position = history->first + at;
+    struct history_block *block = unshare_block(&history->blocks[position / HISTORY_BLOCK_SIZE]);
+    struct etcd_change *slot = &block->list[position % HISTORY_BLOCK_SIZE];
+    uint64_t before = change_size(slot);
+    uint64_t after = change_size(&change);
+    block->bytes += after - before;
+    history->bytes += after - before;
     *slot = change;
 }
 
 struct history history_share(const struct history *history) {
-    size_t gone = history->first / HISTORY_BLOCK_SIZE;
+    size_t dropped = history->first / HISTORY_BLOCK_SIZE;
     struct history shared = *history;
-    shared.block_count = shared.capacity = history->block_count - gone;
+    shared.block_count = shared.capacity = history->block_count - dropped;
     shared.first = history->first % HISTORY_BLOCK_SIZE;
     shared.blocks = memory_alloc(shared.block_count * sizeof(struct history_block *));
     for (size_t i = 0; i < shared.block_count; i++) {
-        shared.blocks[i] = history->blocks[gone + i];
+        shared.blocks[i] = history->blocks[dropped + i];
         shared.blocks[i]->references++;
     }
     return shared;
@@ -86,8 +86,8 @@ void history_clear(struct history *history) {
 
 /* -- Changes -- */
 
-/* Lets go of one block that was forgotten: whoever forgets a million changes at once is not held up by them. */
-static void tidy(struct history *history) {
+/* Releases at most one block of dropped changes. This spreads the cost of dropping a million changes over later calls. */
+static void release_dropped_block(struct history *history) {
     if (history->first >= HISTORY_BLOCK_SIZE) {
         release_block(history->blocks[0]);
         history->first -= HISTORY_BLOCK_SIZE;
@@ -98,7 +98,7 @@ static void tidy(struct history *history) {
 }
 
 void history_add(struct history *history, struct etcd_change change_take) {
-    tidy(history);
+    release_dropped_block(history);
     if (history->first + history->count == history->block_count * HISTORY_BLOCK_SIZE) {
         history->blocks =
             memory_grow((void *)history->blocks, &history->capacity, history->block_count + 1, sizeof *history->blocks);
@@ -109,7 +109,7 @@ void history_add(struct history *history, struct etcd_change change_take) {
     put_at(history, history->count++, change_take);
 }
 
-struct etcd_change history_take(struct history *history) {
+struct etcd_change history_pop(struct history *history) {
     assert(history->count > 0);
     struct etcd_change newest = *history_at(history, --history->count);
     put_at(history, history->count, (struct etcd_change){0});
@@ -119,26 +119,26 @@ struct etcd_change history_take(struct history *history) {
     return newest;
 }
 
-void history_forget(struct history *history, size_t count) {
+void history_drop_oldest(struct history *history, size_t count) {
     assert(count <= history->count);
     while (count > 0) {
         const struct history_block *block = history->blocks[history->first / HISTORY_BLOCK_SIZE];
-        size_t gone = 1;
+        size_t dropped = 1;
         if (history->first % HISTORY_BLOCK_SIZE == 0 && count >= HISTORY_BLOCK_SIZE) {
-            gone = HISTORY_BLOCK_SIZE; /* As it stands: see tidy. */
+            dropped = HISTORY_BLOCK_SIZE; /* release_dropped_block releases the block later. */
             history->bytes -= block->bytes;
         } else {
             struct etcd_change oldest = *history_at(history, 0);
             put_at(history, 0, (struct etcd_change){0});
-            release(&oldest);
+            release_change(&oldest);
         }
-        history->first += gone;
-        history->count -= gone;
-        count -= gone;
+        history->first += dropped;
+        history->count -= dropped;
+        count -= dropped;
     }
 }
 
-/* No key is put so often. The number is part of the snapshot format. */
+/* No real key reaches this version. The number is part of the snapshot format. */
 #define PLACEHOLDER_VERSION INT64_MAX
 
 struct pair *history_create_placeholder(struct json_span key, int64_t revision) {
@@ -152,8 +152,8 @@ bool history_is_placeholder(const struct pair *pair) {
 
 size_t history_keep_puts(struct history *history, int64_t revision) {
     struct cow_tree deleted = {0}; /* The pairs that this revision both put and deleted. */
-    size_t gone = history_find(history, revision + 1);
-    for (size_t i = gone; i > 0; i--) {
+    size_t dropped = history_find(history, revision + 1);
+    for (size_t i = dropped; i > 0; i--) {
         struct etcd_change change = *history_at(history, i - 1);
         put_at(history, i - 1, (struct etcd_change){0});
         if (change.pair == NULL && kv_of(change.previous).mod_revision == revision) {
@@ -163,14 +163,14 @@ size_t history_keep_puts(struct history *history, int64_t revision) {
             struct json_span key = kv_key(change.pair);
             bool was_deleted = cow_tree_get(&deleted, key.data, key.size) == change.pair;
             struct pair *kept = was_deleted ? history_create_placeholder(key, revision) : pair_retain(change.pair);
-            put_at(history, --gone, (struct etcd_change){.revision = revision, .pair = kept});
+            put_at(history, --dropped, (struct etcd_change){.revision = revision, .pair = kept});
         }
-        release(&change);
+        release_change(&change);
     }
     cow_tree_clear(&deleted);
-    history->first += gone;
-    history->count -= gone;
-    return gone;
+    history->first += dropped;
+    history->count -= dropped;
+    return dropped;
 }
 
 size_t history_find(const struct history *history, int64_t revision) {
@@ -189,19 +189,19 @@ size_t history_find(const struct history *history, int64_t revision) {
 
 /* -- Time -- */
 
-void history_note_time(struct history *history, uint64_t now_ms, int64_t revision) {
+void history_record_time(struct history *history, uint64_t now_ms, int64_t revision) {
     struct history_step *steps = history->steps;
     if (history->step_count > 0 && now_ms < steps[history->step_count - 1].time_ms + HISTORY_STEP_MS) {
         steps[history->step_count - 1].revision = revision;
         return;
     }
-    if (history->step_count == HISTORY_STEPS_MAX) { /* The second is old, too. */
+    if (history->step_count == HISTORY_STEPS_MAX) { /* The second step is older than HISTORY_OLD_MS too. */
         memmove(steps, steps + 1, --history->step_count * sizeof *steps);
     }
     steps[history->step_count++] = (struct history_step){.time_ms = now_ms, .revision = revision};
 }
 
-int64_t history_old(const struct history *history, uint64_t now_ms) {
+int64_t history_newest_old_revision(const struct history *history, uint64_t now_ms) {
     int64_t revision = 0;
     for (size_t i = 0; i < history->step_count && history->steps[i].time_ms + HISTORY_STEP_MS + HISTORY_OLD_MS <= now_ms;
          i++) {

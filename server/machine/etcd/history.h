@@ -1,18 +1,18 @@
-/* What was changed lately, in order: each change with the pair before it, so that it can be told to watches and undone for
- * who reads an old revision. Its length is a matter of the state, the same on every node (store.h trims it).
+/* The recent changes, in order. Each change keeps the previous pair, so that it can be sent to watches, and undone for a
+ * read at an old revision. The length of the history is replicated state, equal on all nodes (store.h trims it).
  *
- * Changes stand in blocks, which are shared and copied as nodes of the tree are (server/machine/btree/cow_node.h): a
- * million of them are set aside for a snapshot in an instant. */
+ * Changes are stored in blocks, which are copy-on-write like the nodes of the tree (server/machine/btree/cow_node.h). So
+ * freezing a million changes for a snapshot is cheap. */
 #ifndef RAFTD_MACHINE_ETCD_HISTORY_H
 #define RAFTD_MACHINE_ETCD_HISTORY_H
 
 #include "server/machine/etcd/kv.h"
 
-/* One reference each; not both NULL. */
+/* Holds one reference to each pair. At least one of the pairs is not NULL. */
 struct etcd_change {
     int64_t revision;
-    struct pair *pair;     /* NULL: the key was deleted. */
-    struct pair *previous; /* NULL: there was none. */
+    struct pair *pair;     /* NULL if the key was deleted. */
+    struct pair *previous; /* NULL if the key did not exist. */
 };
 
 enum {
@@ -23,59 +23,58 @@ enum {
 };
 
 struct history_block {
-    uint64_t bytes; /* Of its changes. */
+    uint64_t bytes; /* Total size of the block's changes. */
     uint32_t references;
-    struct etcd_change list[HISTORY_BLOCK_SIZE]; /* Zero where nothing stands. */
+    struct etcd_change list[HISTORY_BLOCK_SIZE]; /* Unused slots are zero. */
 };
 
-/* From that time on, for HISTORY_STEP_MS at most, revisions up to this one were made. */
+/* Records that the revisions up to `revision` were created within HISTORY_STEP_MS after `time_ms`, or earlier. */
 struct history_step {
     uint64_t time_ms;
     int64_t revision;
 };
 
-/* Zero-initialise to begin. */
+/* Zero-initialise before use. */
 struct history {
-    struct history_block **blocks; /* Owned; one reference each. */
+    struct history_block **blocks; /* Owned, with one reference to each block. */
     size_t capacity;
     size_t block_count;
-    size_t
-        first; /* Where the oldest one stands, counted from the first block; what is before it is let go of bit by bit; */
-    size_t count; /* so many are kept. */
+    size_t first; /* Slot of the oldest change, counted from the first block. Blocks before it are released gradually. */
+    size_t count; /* Number of changes. */
     uint64_t bytes;
-    struct history_step steps[HISTORY_STEPS_MAX]; /* The oldest first. */
+    struct history_step steps[HISTORY_STEPS_MAX]; /* Oldest first. */
     size_t step_count;
 };
 
-/* A second one of the same contents, which another thread may read until it is cleared. */
+/* Returns a copy that shares the blocks. Another thread may read the copy until it is cleared. */
 struct history history_share(const struct history *history);
 void history_clear(struct history *history);
-/* Takes the references over. */
+/* Appends a change, and takes over its references. */
 void history_add(struct history *history, struct etcd_change change_take);
-/* The newest is taken out; its references go to the caller. There must be one. */
-struct etcd_change history_take(struct history *history);
-/* Forgets the oldest ones. There must be so many. */
-void history_forget(struct history *history, size_t count);
-/* Of what was done in that revision, the oldest one kept, only the puts stay, and not what they replaced. Returns
- * the number of deletions dropped. A put whose key was deleted in the same revision becomes a placeholder. */
+/* Removes and returns the newest change. The caller owns its references. The history must not be empty. */
+struct etcd_change history_pop(struct history *history);
+/* Drops the `count` oldest changes, which must exist. */
+void history_drop_oldest(struct history *history, size_t count);
+/* Reduces `revision`, which must be the oldest in the history, to its puts, without their previous pairs. A put whose key
+ * was deleted in the same revision becomes a placeholder. Returns the number of deletions dropped. */
 size_t history_keep_puts(struct history *history, int64_t revision);
-/* Returns a pair that stands for such a put. No client can read it, but it counts towards the limits of the history, which
- * all nodes must reach at the same entry. */
+/* Returns a placeholder for history_keep_puts. No client can read it, but it counts towards the limits of the history,
+ * which all nodes must reach at the same entry. */
 struct pair *history_create_placeholder(struct json_span key, int64_t revision);
 bool history_is_placeholder(const struct pair *pair);
 
-/* `at` counts from the oldest. */
+/* Returns the change at position `at`. The oldest change is at 0. */
 static inline const struct etcd_change *history_at(const struct history *history, size_t at) {
     size_t place = history->first + at;
     return &history->blocks[place / HISTORY_BLOCK_SIZE]->list[place % HISTORY_BLOCK_SIZE];
 }
-/* The place of the first change of that revision or a later one. */
+/* Returns the position of the first change at or after `revision`, or `count` if there is none. */
 size_t history_find(const struct history *history, int64_t revision);
 
-/* `revision` was made now, by the cluster's time. */
-void history_note_time(struct history *history, uint64_t now_ms, int64_t revision);
-/* A revision that is older than HISTORY_OLD_MS, the newest that is known to be so; 0: none. */
-int64_t history_old(const struct history *history, uint64_t now_ms);
+/* Records that `revision` was created at the cluster time `now_ms`. */
+void history_record_time(struct history *history, uint64_t now_ms, int64_t revision);
+/* Returns the newest revision that is known to be older than HISTORY_OLD_MS, or 0 if there is none. */
+int64_t history_newest_old_revision(const struct history *history, uint64_t now_ms);
 
 static inline struct json_span change_key(const struct etcd_change *change) {
     return kv_key(change->pair != NULL ? change->pair : change->previous);

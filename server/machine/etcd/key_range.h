@@ -1,4 +1,4 @@
-/* The keys that a request means: one, those up to another one, or all from one on. Keys are bytes, in byte order. */
+/* The key range of a request: a single key, a half-open interval, or all keys from one on. Keys sort in byte order. */
 #ifndef RAFTD_MACHINE_ETCD_KEY_RANGE_H
 #define RAFTD_MACHINE_ETCD_KEY_RANGE_H
 
@@ -9,17 +9,17 @@
 struct key_range {
     enum { KEY_RANGE_ONE, KEY_RANGE_UP_TO, KEY_RANGE_FROM } kind;
     struct json_span begin;
-    struct json_span end; /* The first key behind it, of KEY_RANGE_UP_TO. */
+    struct json_span end; /* Exclusive end, for KEY_RANGE_UP_TO. */
 };
 
-/* Below, equal to or above 0. A key comes after its own beginnings. */
+/* Returns a negative number, 0 or a positive number, like memcmp. A key sorts after its prefixes. */
 static inline int key_compare(struct json_span left, struct json_span right) {
     size_t shorter = left.size < right.size ? left.size : right.size;
     int order = shorter > 0 ? memcmp(left.data, right.data, shorter) : 0;
     return order != 0 ? order : (left.size > right.size) - (left.size < right.size);
 }
 
-/* As etcd reads it: no `end` is the key alone, a single zero byte all keys from it on. */
+/* Returns the range by etcd's rules: an empty `end` selects only `key`, a single zero byte all keys from `key` on. */
 static inline struct key_range key_range_of(struct json_span key, struct json_span end) {
     bool open = end.size == 1 && end.data[0] == '\0';
     return (struct key_range){

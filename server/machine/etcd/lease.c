@@ -8,7 +8,7 @@
 
 enum { NUMBER_SIZE = sizeof(uint64_t) };
 
-/* In the order of the numbers. */
+/* Encodes big-endian, so that byte order equals numeric order. */
 static void put_number(char *bytes, uint64_t number) {
     uint64_t ordered = htobe64(number);
     memcpy(bytes, &ordered, sizeof ordered);
@@ -20,12 +20,12 @@ static uint64_t get_number(const char *bytes) {
     return be64toh(ordered);
 }
 
-static const struct json_span nothing = {.data = "", .size = 0};
+static const struct json_span empty_value = {.data = "", .size = 0};
 
 void leases_clear(struct leases *leases) {
     cow_tree_clear(&leases->all);
-    cow_tree_clear(&leases->ends);
-    cow_tree_clear(&leases->owned);
+    cow_tree_clear(&leases->by_expiry);
+    cow_tree_clear(&leases->attachments);
 }
 
 int64_t lease_of_pair(const struct pair *pair, struct lease *out_lease) {
@@ -45,35 +45,35 @@ bool leases_find(const struct leases *leases, int64_t id, struct lease *out_leas
     return pair != NULL;
 }
 
-static void store(struct leases *leases, int64_t id, const struct lease *lease) {
+static void save_lease(struct leases *leases, int64_t id, const struct lease *lease) {
     char key[NUMBER_SIZE];
     put_number(key, (uint64_t)id);
     struct json_span value = {.data = (const char *)lease, .size = sizeof *lease};
     pair_release(cow_tree_put(&leases->all, pair_create(key, sizeof key, value)));
 }
 
-static void write_end(char key[2 * NUMBER_SIZE], int64_t id, uint64_t ends_ms) {
+static void encode_expiry_key(char key[2 * NUMBER_SIZE], int64_t id, uint64_t ends_ms) {
     put_number(key, ends_ms);
     put_number(key + NUMBER_SIZE, (uint64_t)id);
 }
 
-static void forget_end(struct leases *leases, int64_t id, uint64_t ends_ms) {
+static void remove_expiry(struct leases *leases, int64_t id, uint64_t ends_ms) {
     char key[2 * NUMBER_SIZE];
-    write_end(key, id, ends_ms);
-    pair_release(cow_tree_remove(&leases->ends, key, sizeof key));
+    encode_expiry_key(key, id, ends_ms);
+    pair_release(cow_tree_remove(&leases->by_expiry, key, sizeof key));
 }
 
 void leases_set(struct leases *leases, int64_t id, int64_t ttl_s, uint64_t ends_ms) {
     struct lease lease = {0};
     if (leases_find(leases, id, &lease)) {
-        forget_end(leases, id, lease.ends_ms);
+        remove_expiry(leases, id, lease.ends_ms);
     }
     lease.ttl_s = ttl_s;
     lease.ends_ms = ends_ms;
-    store(leases, id, &lease);
+    save_lease(leases, id, &lease);
     char key[2 * NUMBER_SIZE];
-    write_end(key, id, ends_ms);
-    pair_release(cow_tree_put(&leases->ends, pair_create(key, sizeof key, nothing)));
+    encode_expiry_key(key, id, ends_ms);
+    pair_release(cow_tree_put(&leases->by_expiry, pair_create(key, sizeof key, empty_value)));
 }
 
 void leases_remove(struct leases *leases, int64_t id) {
@@ -81,13 +81,13 @@ void leases_remove(struct leases *leases, int64_t id) {
     bool found = leases_find(leases, id, &lease);
     assert(found && lease.keys == 0);
     (void)found;
-    forget_end(leases, id, lease.ends_ms);
+    remove_expiry(leases, id, lease.ends_ms);
     char key[NUMBER_SIZE];
     put_number(key, (uint64_t)id);
     pair_release(cow_tree_remove(&leases->all, key, sizeof key));
 }
 
-static size_t write_owned(char bytes[PAIR_KEY_SIZE_MAX], int64_t id, struct json_span key) {
+static size_t encode_attachment(char bytes[PAIR_KEY_SIZE_MAX], int64_t id, struct json_span key) {
     assert(NUMBER_SIZE + key.size <= PAIR_KEY_SIZE_MAX);
     put_number(bytes, (uint64_t)id);
     memcpy(bytes + NUMBER_SIZE, key.data, key.size);
@@ -99,12 +99,12 @@ void leases_attach(struct leases *leases, int64_t id, struct json_span key) {
     if (id == 0 || !leases_find(leases, id, &lease)) {
         return;
     }
-    char owned[PAIR_KEY_SIZE_MAX];
-    size_t size = write_owned(owned, id, key);
-    struct pair *before = cow_tree_put(&leases->owned, pair_create(owned, size, nothing));
+    char attachment[PAIR_KEY_SIZE_MAX];
+    size_t size = encode_attachment(attachment, id, key);
+    struct pair *before = cow_tree_put(&leases->attachments, pair_create(attachment, size, empty_value));
     if (before == NULL) {
         lease.keys++;
-        store(leases, id, &lease);
+        save_lease(leases, id, &lease);
     }
     pair_release(before);
 }
@@ -114,18 +114,18 @@ void leases_detach(struct leases *leases, int64_t id, struct json_span key) {
     if (id == 0 || !leases_find(leases, id, &lease)) {
         return;
     }
-    char owned[PAIR_KEY_SIZE_MAX];
-    size_t size = write_owned(owned, id, key);
-    struct pair *before = cow_tree_remove(&leases->owned, owned, size);
+    char attachment[PAIR_KEY_SIZE_MAX];
+    size_t size = encode_attachment(attachment, id, key);
+    struct pair *before = cow_tree_remove(&leases->attachments, attachment, size);
     if (before != NULL) {
         lease.keys--;
-        store(leases, id, &lease);
+        save_lease(leases, id, &lease);
     }
     pair_release(before);
 }
 
 bool leases_first(const struct leases *leases, uint64_t *out_ends_ms, int64_t *out_id) {
-    struct cow_cursor cursor = cow_cursor_seek(&leases->ends, "", 0, false);
+    struct cow_cursor cursor = cow_cursor_seek(&leases->by_expiry, "", 0, false);
     const struct pair *first = cow_cursor_next(&cursor);
     if (first != NULL) {
         *out_ends_ms = get_number(first->bytes);
@@ -137,7 +137,7 @@ bool leases_first(const struct leases *leases, uint64_t *out_ends_ms, int64_t *o
 bool leases_first_key(const struct leases *leases, int64_t id, char out_key[PAIR_KEY_SIZE_MAX], size_t *out_size) {
     char prefix[NUMBER_SIZE];
     put_number(prefix, (uint64_t)id);
-    struct cow_cursor cursor = cow_cursor_seek(&leases->owned, prefix, sizeof prefix, false);
+    struct cow_cursor cursor = cow_cursor_seek(&leases->attachments, prefix, sizeof prefix, false);
     const struct pair *pair = cow_cursor_next(&cursor);
     if (pair == NULL || memcmp(pair->bytes, prefix, sizeof prefix) != 0) {
         return false;
@@ -151,7 +151,7 @@ void leases_each_key(const struct leases *leases, int64_t id, void (*visit)(void
                      void *context) {
     char prefix[NUMBER_SIZE];
     put_number(prefix, (uint64_t)id);
-    struct cow_cursor cursor = cow_cursor_seek(&leases->owned, prefix, sizeof prefix, false);
+    struct cow_cursor cursor = cow_cursor_seek(&leases->attachments, prefix, sizeof prefix, false);
     const struct pair *pair;
     while ((pair = cow_cursor_next(&cursor)) != NULL && memcmp(pair->bytes, prefix, sizeof prefix) == 0) {
         visit(context, (struct json_span){.data = pair->bytes + NUMBER_SIZE, .size = pair->key_size - NUMBER_SIZE});
@@ -159,7 +159,7 @@ void leases_each_key(const struct leases *leases, int64_t id, void (*visit)(void
 }
 
 void leases_each(const struct leases *leases, void (*visit)(void *context, int64_t id), void *context) {
-    struct cow_cursor cursor = cow_cursor_seek(&leases->ends, "", 0, false);
+    struct cow_cursor cursor = cow_cursor_seek(&leases->by_expiry, "", 0, false);
     const struct pair *pair;
     while ((pair = cow_cursor_next(&cursor)) != NULL) {
         visit(context, (int64_t)get_number(pair->bytes + NUMBER_SIZE));

@@ -1,54 +1,55 @@
-/* Leases: numbers that keys can be put under, each with a time when it ends unless it is renewed. Times are the cluster's
- * own (machine.h), in milliseconds.
+/* Leases. A lease has an ID, owns keys, and expires unless it is renewed. Times are cluster time (machine.h), in
+ * milliseconds.
  *
- * Three ordered maps: the leases; when they end; which keys each has. The last two follow from the first and the keys, and
- * are not in snapshots. */
+ * Three ordered maps hold the leases, their expiry times, and their keys. The last two are derived from the leases and the
+ * store's keys, and are not in snapshots. */
 #ifndef RAFTD_MACHINE_ETCD_LEASE_H
 #define RAFTD_MACHINE_ETCD_LEASE_H
 
 #include "server/machine/btree/cow_tree.h"
 
 enum {
-    LEASE_TTL_MIN_S = 2 /* As etcd with its default election time-out. */
+    LEASE_TTL_MIN_S = 2 /* Same as etcd with its default election timeout. */
 };
 #define LEASE_TTL_MAX_S INT64_C(9000000000)
 
 struct lease {
     int64_t ttl_s;
     uint64_t ends_ms;
-    uint64_t keys; /* How many it has. */
+    uint64_t keys; /* Number of attached keys. */
 };
 
-/* Zero-initialise to begin. */
+/* Zero-initialise before use. */
 struct leases {
-    struct cow_tree all;   /* Number to struct lease. */
-    struct cow_tree ends;  /* Time and number. */
-    struct cow_tree owned; /* Number and key. */
+    struct cow_tree all;         /* Maps the ID to a struct lease. */
+    struct cow_tree by_expiry;   /* Set of (expiry time, ID). */
+    struct cow_tree attachments; /* Set of (ID, key). */
 };
 
 void leases_clear(struct leases *leases);
 
-/* False: there is none. */
+/* Copies a lease to `out_lease`. Returns false if it does not exist. */
 bool leases_find(const struct leases *leases, int64_t id, struct lease *out_lease);
-/* A new lease, or when and after how long it ends. */
+/* Creates a lease, or updates its TTL and expiry time. */
 void leases_set(struct leases *leases, int64_t id, int64_t ttl_s, uint64_t ends_ms);
-/* Its keys must be gone. */
+/* Removes a lease, which must exist and have no keys. */
 void leases_remove(struct leases *leases, int64_t id);
 
-/* `id` may be 0 or no lease. */
+/* Attach a key to a lease, or detach it. Both do nothing if `id` is 0 or unknown. */
 void leases_attach(struct leases *leases, int64_t id, struct json_span key);
 void leases_detach(struct leases *leases, int64_t id, struct json_span key);
 
-/* The lease that ends first. False: there is none. */
+/* Finds the lease that expires first. Returns false if there are no leases. */
 bool leases_first(const struct leases *leases, uint64_t *out_ends_ms, int64_t *out_id);
-/* The first of its keys, copied. False: it has none. */
+/* Copies the first key of a lease. Returns false if the lease has no keys. */
 bool leases_first_key(const struct leases *leases, int64_t id, char out_key[PAIR_KEY_SIZE_MAX], size_t *out_size);
-/* Walks the keys of a lease, or all leases by their end; `visit` must not change them. */
+/* Calls `visit` for each key of a lease. `visit` must not change the leases. */
 void leases_each_key(const struct leases *leases, int64_t id, void (*visit)(void *context, struct json_span key),
                      void *context);
+/* Calls `visit` for each lease, in order of expiry. `visit` must not change the leases. */
 void leases_each(const struct leases *leases, void (*visit)(void *context, int64_t id), void *context);
 
-/* For snapshots: what a pair of `all` says. */
+/* Decodes a pair of `all`, for snapshots. Returns the lease's ID. */
 int64_t lease_of_pair(const struct pair *pair, struct lease *out_lease);
 
 #endif

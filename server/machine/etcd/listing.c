@@ -5,19 +5,19 @@
 #include <stdlib.h>
 
 struct etcd_listing {
-    struct cow_tree keys;       /* The reference keeps nodes and pairs as they are. */
-    struct cow_cursor first;    /* Where each walk begins, */
-    struct cow_cursor cursor;   /* and where this one is. */
-    const struct pair **chosen; /* Owned: those that were filtered or sorted; NULL: they come as the keys stand. */
-    size_t count;               /* So many are told, */
-    size_t told;                /* so many of them were, in this walk. */
+    struct cow_tree keys;         /* This reference keeps the nodes and pairs unchanged. */
+    struct cow_cursor first;      /* Start of each pass. */
+    struct cow_cursor cursor;     /* Position of the current pass. */
+    const struct pair **selected; /* Owned. The filtered or sorted pairs; NULL if `cursor` supplies the pairs. */
+    size_t count;                 /* Number of pairs in a pass. */
+    size_t position;              /* Number of pairs that the current pass has returned. */
 };
 
-const struct fault *etcd_listing_fault(const struct store *store, const struct etcd_range *request) {
+const struct etcd_error *etcd_listing_check_revision(const struct store *store, const struct etcd_range *request) {
     if (request->revision > store_revision(store)) {
-        return &fault_future;
+        return &etcd_error_future;
     }
-    return request->revision > 0 && request->revision < store->compacted ? &fault_compacted : NULL;
+    return request->revision > 0 && request->revision < store->compacted ? &etcd_error_compacted : NULL;
 }
 
 const struct pair *etcd_range_next(struct cow_cursor *cursor, const struct key_range *range) {
@@ -25,7 +25,7 @@ const struct pair *etcd_range_next(struct cow_cursor *cursor, const struct key_r
     return pair != NULL && key_range_has(range, kv_key(pair)) ? pair : NULL;
 }
 
-/* -- Which ones -- */
+/* -- Filtering -- */
 
 static bool is_between(int64_t revision, int64_t lowest, int64_t highest) {
     return (lowest == 0 || revision >= lowest) && (highest == 0 || revision <= highest);
@@ -36,19 +36,19 @@ static bool is_filtered(const struct etcd_range *request) {
            request->max_create_revision != 0;
 }
 
-static bool passes(const struct etcd_range *request, const struct pair *pair) {
+static bool passes_filters(const struct etcd_range *request, const struct pair *pair) {
     struct kv kv = kv_of(pair);
     return is_between(kv.mod_revision, request->min_mod_revision, request->max_mod_revision) &&
            is_between(kv.create_revision, request->min_create_revision, request->max_create_revision);
 }
 
-/* Whether they are told in another order than that of their keys. */
-static bool is_sorted(const struct etcd_range *request) {
+/* Returns true if the requested order is not ascending key order. */
+static bool needs_sorting(const struct etcd_range *request) {
     bool by_key = request->sort_target == ETCD_BY_KEY && request->sort_order != ETCD_DESCEND;
     return !by_key && request->sort_target >= 0 && request->sort_target < ETCD_SORT_TARGETS;
 }
 
-/* `first`: where they begin. */
+/* Returns the number of keys in the range. `first` is a cursor at its start. */
 static int64_t count_keys(const struct cow_tree *keys, struct cow_cursor first, const struct key_range *range) {
     if (range->kind == KEY_RANGE_ONE) {
         return etcd_range_next(&first, range) != NULL;
@@ -59,13 +59,13 @@ static int64_t count_keys(const struct cow_tree *keys, struct cow_cursor first, 
     return end > before ? (int64_t)(end - before) : 0;
 }
 
-/* -- Their order -- */
+/* -- Sorting -- */
 
 static int compare_numbers(int64_t left, int64_t right) {
     return (left > right) - (left < right);
 }
 
-static int compare(const struct pair *left_pair, const struct pair *right_pair, int32_t target) {
+static int compare_pairs(const struct pair *left_pair, const struct pair *right_pair, int32_t target) {
     struct kv left = kv_of(left_pair);
     struct kv right = kv_of(right_pair);
     switch (target) {
@@ -82,53 +82,54 @@ static int compare(const struct pair *left_pair, const struct pair *right_pair, 
     }
 }
 
-/* Merges two sorted halves: equal ones stay in the order of their keys, on every node alike. */
-static void sort(const struct pair **list, const struct pair **room, size_t count, int32_t target, int sign) {
+/* Sorts stably: equal pairs stay in key order, so all nodes return the same result. */
+static void merge_sort(const struct pair **list, const struct pair **scratch, size_t count, int32_t target, int sign) {
     if (count < 2) {
         return;
     }
     size_t half = count / 2;
-    sort(list, room, half, target, sign);
-    sort(list + half, room, count - half, target, sign);
+    merge_sort(list, scratch, half, target, sign);
+    merge_sort(list + half, scratch, count - half, target, sign);
     size_t left = 0;
     size_t right = half;
     for (size_t i = 0; i < count; i++) {
-        bool from_left = right == count || (left < half && sign * compare(list[left], list[right], target) <= 0);
-        room[i] = from_left ? list[left++] : list[right++];
+        bool from_left = right == count || (left < half && sign * compare_pairs(list[left], list[right], target) <= 0);
+        scratch[i] = from_left ? list[left++] : list[right++];
     }
     for (size_t i = 0; i < count; i++) {
-        list[i] = room[i];
+        list[i] = scratch[i];
     }
 }
 
-static void choose(struct etcd_listing *listing, const struct key_range *range, const struct etcd_range *request) {
-    /* As in etcd, a limit without an order cuts before the keys are sorted; one more tells that there are more. */
+static void select_pairs(struct etcd_listing *listing, const struct key_range *range, const struct etcd_range *request) {
+    /* As in etcd, a limit without a sort order applies before sorting. One extra pair shows whether there are more. */
     bool cut_first = request->limit > 0 && request->sort_order == ETCD_UNSORTED && !is_filtered(request);
-    size_t most = cut_first ? (size_t)request->limit + 1 : SIZE_MAX;
+    size_t count_max = cut_first ? (size_t)request->limit + 1 : SIZE_MAX;
     size_t capacity = 0;
     struct cow_cursor cursor = listing->first;
     const struct pair *pair;
-    while (listing->count < most && (pair = etcd_range_next(&cursor, range)) != NULL) {
-        if (passes(request, pair)) {
-            listing->chosen = memory_grow(listing->chosen, &capacity, listing->count + 1, sizeof *listing->chosen);
-            listing->chosen[listing->count++] = pair;
+    while (listing->count < count_max && (pair = etcd_range_next(&cursor, range)) != NULL) {
+        if (passes_filters(request, pair)) {
+            listing->selected = memory_grow(listing->selected, &capacity, listing->count + 1, sizeof *listing->selected);
+            listing->selected[listing->count++] = pair;
         }
     }
-    if (is_sorted(request) && listing->count > 1) {
-        const struct pair **room = memory_alloc(listing->count * sizeof *room);
-        sort(listing->chosen, room, listing->count, request->sort_target, request->sort_order == ETCD_DESCEND ? -1 : 1);
-        free((void *)room);
+    if (needs_sorting(request) && listing->count > 1) {
+        const struct pair **scratch = memory_alloc(listing->count * sizeof *scratch);
+        merge_sort(listing->selected, scratch, listing->count, request->sort_target,
+                   request->sort_order == ETCD_DESCEND ? -1 : 1);
+        free((void *)scratch);
     }
 }
 
 /* -- The listing -- */
 
-const struct fault *etcd_listing_open(const void *state, const struct etcd_range *request,
-                                      struct etcd_listing **out_listing, struct etcd_listing_head *out_head) {
+const struct etcd_error *etcd_listing_open(const void *state, const struct etcd_range *request,
+                                           struct etcd_listing **out_listing, struct etcd_listing_head *out_head) {
     const struct store *store = state;
-    const struct fault *fault = etcd_listing_fault(store, request);
-    if (fault != NULL) {
-        return fault;
+    const struct etcd_error *error = etcd_listing_check_revision(store, request);
+    if (error != NULL) {
+        return error;
     }
     int64_t revision = store_revision(store);
     struct key_range range = key_range_of(request->key, request->range_end);
@@ -136,14 +137,14 @@ const struct fault *etcd_listing_open(const void *state, const struct etcd_range
     listing->keys = store_view(store, request->revision > 0 ? request->revision : revision, &range);
     listing->first = cow_cursor_seek(&listing->keys, range.begin.data, range.begin.size, false);
     listing->cursor = listing->first;
-    listing->chosen = NULL;
+    listing->selected = NULL;
     listing->count = 0;
-    listing->told = 0;
+    listing->position = 0;
     *out_head =
         (struct etcd_listing_head){.revision = revision, .count = count_keys(&listing->keys, listing->first, &range)};
     if (!request->count_only) {
-        if (is_filtered(request) || is_sorted(request)) {
-            choose(listing, &range, request);
+        if (is_filtered(request) || needs_sorting(request)) {
+            select_pairs(listing, &range, request);
         } else {
             listing->count = (size_t)out_head->count;
         }
@@ -158,18 +159,18 @@ const struct fault *etcd_listing_open(const void *state, const struct etcd_range
 
 void etcd_listing_close(struct etcd_listing *listing) {
     if (listing != NULL) {
-        free((void *)listing->chosen);
+        free((void *)listing->selected);
         cow_tree_clear(&listing->keys);
         free(listing);
     }
 }
 
 const struct pair *etcd_listing_next(struct etcd_listing *listing) {
-    if (listing->told == listing->count) {
-        listing->told = 0;
+    if (listing->position == listing->count) {
+        listing->position = 0;
         listing->cursor = listing->first;
         return NULL;
     }
-    size_t at = listing->told++;
-    return listing->chosen != NULL ? listing->chosen[at] : cow_cursor_next(&listing->cursor);
+    size_t at = listing->position++;
+    return listing->selected != NULL ? listing->selected[at] : cow_cursor_next(&listing->cursor);
 }

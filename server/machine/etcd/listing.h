@@ -1,9 +1,9 @@
-/* A range of keys at one revision, read in pieces: it holds the keys as they were when it was opened, whatever is applied
- * meanwhile, and copies none of them. For answers that are too large to be made at once.
+/* An iterator over a key range at one revision, for responses that are too large to build at once. It sees the keys as they
+ * were when it was opened, regardless of later commands, and copies none of them.
  *
- * A listing is opened where the state is read (a query's callback), and belongs to that thread. It may be gone through more
- * than once: first for the size of the answer, then for its bytes. It shares reference counts with the state, so a caller
- * that keeps it beyond the turn must hold the state (node_hold_state). */
+ * Open a listing where the state may be read (in a query's callback), and use it only on that thread. It supports several
+ * passes: for example one for the size of the response, and one for its bytes. It shares reference counts with the state,
+ * so a caller that keeps it beyond the turn must hold the state (node_hold_state). */
 #ifndef RAFTD_MACHINE_ETCD_LISTING_H
 #define RAFTD_MACHINE_ETCD_LISTING_H
 
@@ -15,27 +15,27 @@
 struct etcd_listing; /* Opaque. */
 
 struct etcd_listing_head {
-    int64_t revision; /* Of the state: what the header says. */
-    int64_t count;    /* Keys in the range, whatever the limit. */
-    bool more;        /* The limit has cut it. */
+    int64_t revision; /* The store's current revision, for the response header. */
+    int64_t count;    /* Number of keys in the range, regardless of the limit. */
+    bool more;        /* The limit has truncated the listing. */
 };
 
-/* `state` is the machine's; nothing of `request` is needed afterwards. A fault: there is no listing. What is NULL is fine
- * to close. */
-const struct fault *etcd_listing_open(const void *state, const struct etcd_range *request,
-                                      struct etcd_listing **out_listing, struct etcd_listing_head *out_head);
-void etcd_listing_close(struct etcd_listing *listing);
+/* Opens a listing of the state machine's `state`. Keeps no reference to `request`. Returns NULL on success; otherwise
+ * returns the error and opens nothing. */
+const struct etcd_error *etcd_listing_open(const void *state, const struct etcd_range *request,
+                                           struct etcd_listing **out_listing, struct etcd_listing_head *out_head);
+void etcd_listing_close(struct etcd_listing *listing); /* NULL is a no-op. */
 
-/* The next pair (kv.h), borrowed until the listing is closed; NULL: that was all, and it begins anew. With `count_only`
- * there is none. */
+/* Returns the next pair (kv.h), borrowed until the listing is closed. At the end, returns NULL and rewinds. A listing with
+ * `count_only` has no pairs. */
 const struct pair *etcd_listing_next(struct etcd_listing *listing);
 
 /* -- For transactions -- */
 
-/* Whether the revision asked for can be read: NULL, or why not. */
-const struct fault *etcd_listing_fault(const struct store *store, const struct etcd_range *request);
+/* Returns NULL if the requested revision can be read, or else the error. */
+const struct etcd_error *etcd_listing_check_revision(const struct store *store, const struct etcd_range *request);
 
-/* Walks the keys of a range in their order. NULL: no more. */
+/* Advances the cursor. Returns the next pair in `range`, or NULL at the end of the range. */
 const struct pair *etcd_range_next(struct cow_cursor *cursor, const struct key_range *range);
 
 #endif

@@ -2,7 +2,7 @@
 
 #include "server/machine/btree/key_walk.h"
 
-static const struct fault *write_pairs(struct etcd_listing *listing, bool keys_only, struct json_writer *writer) {
+static const struct etcd_error *write_pairs(struct etcd_listing *listing, bool keys_only, struct json_writer *writer) {
     const struct pair *pair = etcd_listing_next(listing);
     if (pair == NULL) {
         return NULL;
@@ -12,41 +12,41 @@ static const struct fault *write_pairs(struct etcd_listing *listing, bool keys_o
     for (; pair != NULL; pair = etcd_listing_next(listing)) {
         reply_kv(writer, pair, keys_only);
         if (writer->size > REPLY_BYTES_MAX) {
-            return &fault_too_large;
+            return &etcd_error_too_large;
         }
     }
     json_write_array_end(writer);
     return NULL;
 }
 
-const struct fault *etcd_listing_write(struct etcd_listing *listing, const struct etcd_listing_head *head, bool keys_only,
-                                       struct json_writer *writer) {
+const struct etcd_error *etcd_listing_write(struct etcd_listing *listing, const struct etcd_listing_head *head,
+                                            bool keys_only, struct json_writer *writer) {
     json_write_object_begin(writer);
     reply_header(writer, head->revision);
-    const struct fault *fault = write_pairs(listing, keys_only, writer);
-    if (fault == NULL) {
+    const struct etcd_error *error = write_pairs(listing, keys_only, writer);
+    if (error == NULL) {
         reply_true(writer, "more", head->more);
         reply_int64(writer, "count", head->count);
         json_write_object_end(writer);
     }
-    return fault;
+    return error;
 }
 
-const struct fault *etcd_range_write(const struct store *store, const struct etcd_range *request,
-                                     struct json_writer *writer) {
+const struct etcd_error *etcd_range_write(const struct store *store, const struct etcd_range *request,
+                                          struct json_writer *writer) {
     struct etcd_listing *listing;
     struct etcd_listing_head head;
-    const struct fault *fault = etcd_listing_open(store, request, &listing, &head);
-    if (fault == NULL) {
-        fault = etcd_listing_write(listing, &head, request->keys_only, writer);
+    const struct etcd_error *error = etcd_listing_open(store, request, &listing, &head);
+    if (error == NULL) {
+        error = etcd_listing_write(listing, &head, request->keys_only, writer);
         etcd_listing_close(listing);
     }
-    return fault;
+    return error;
 }
 
 /* -- Keys and folders -- */
 
-enum { UNASKED = 100 /* Keys and folders on a page without a limit. */ };
+enum { BROWSE_LIMIT_DEFAULT = 100 /* Keys and folders per page if the request has no limit. */ };
 
 static void write_entry(const struct key_walk *walk, int64_t longest, struct json_writer *writer) {
     struct kv kv = kv_of(walk->pair);
@@ -74,7 +74,7 @@ void etcd_browse_write(const struct store *store, const struct etcd_browse *requ
         .separator = request->folders,
         .contains = request->contains,
     };
-    int64_t limit = request->limit > 0 ? request->limit : UNASKED;
+    int64_t limit = request->limit > 0 ? request->limit : BROWSE_LIMIT_DEFAULT;
     json_write_object_begin(writer);
     reply_header(writer, store->revision);
     json_write_name(writer, "entries");

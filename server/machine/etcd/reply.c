@@ -9,19 +9,20 @@
 
 enum { INVALID_ARGUMENT = 3, NOT_FOUND = 5, RESOURCE_EXHAUSTED = 8, FAILED_PRECONDITION = 9, OUT_OF_RANGE = 11 };
 
-const struct fault fault_compacted = {OUT_OF_RANGE, "etcdserver: mvcc: required revision has been compacted"};
-const struct fault fault_future = {OUT_OF_RANGE, "etcdserver: mvcc: required revision is a future revision"};
-const struct fault fault_lease_not_found = {NOT_FOUND, "etcdserver: requested lease not found"};
-const struct fault fault_lease_exists = {FAILED_PRECONDITION, "etcdserver: lease already exists"};
-const struct fault fault_lease_ttl = {OUT_OF_RANGE, "etcdserver: too large lease TTL"};
-const struct fault fault_key_not_found = {INVALID_ARGUMENT, "etcdserver: key not found"};
-const struct fault fault_lease_full[2] = {{RESOURCE_EXHAUSTED, "etcdserver: a lease may have at most 10000 keys"},
-                                          {RESOURCE_EXHAUSTED, "etcdserver: a lease may have at most 100000 keys"}};
+const struct etcd_error etcd_error_compacted = {OUT_OF_RANGE, "etcdserver: mvcc: required revision has been compacted"};
+const struct etcd_error etcd_error_future = {OUT_OF_RANGE, "etcdserver: mvcc: required revision is a future revision"};
+const struct etcd_error etcd_error_lease_not_found = {NOT_FOUND, "etcdserver: requested lease not found"};
+const struct etcd_error etcd_error_lease_exists = {FAILED_PRECONDITION, "etcdserver: lease already exists"};
+const struct etcd_error etcd_error_lease_ttl = {OUT_OF_RANGE, "etcdserver: too large lease TTL"};
+const struct etcd_error etcd_error_key_not_found = {INVALID_ARGUMENT, "etcdserver: key not found"};
+const struct etcd_error etcd_error_lease_full[2] = {
+    {RESOURCE_EXHAUSTED, "etcdserver: a lease may have at most 10000 keys"},
+    {RESOURCE_EXHAUSTED, "etcdserver: a lease may have at most 100000 keys"}};
 _Static_assert(STORE_DELETED_MAX == 100000, "the sentence below names the limit");
-const struct fault fault_too_many_deleted = {
+const struct etcd_error etcd_error_too_many_deleted = {
     RESOURCE_EXHAUSTED, "etcdserver: one request may delete at most 100000 keys; delete them in parts"};
-const struct fault fault_too_large = {RESOURCE_EXHAUSTED,
-                                      "etcdserver: the answer would be too large; ask for less with a limit"};
+const struct etcd_error etcd_error_too_large = {RESOURCE_EXHAUSTED,
+                                                "etcdserver: the answer would be too large; ask for less with a limit"};
 
 void reply_int64(struct json_writer *writer, const char *name, int64_t number) {
     char text[sizeof "-9223372036854775808"];
@@ -72,9 +73,9 @@ void reply_kv_member(struct json_writer *writer, const char *name, const struct 
     }
 }
 
-void reply_fault(struct json_writer *writer, const struct fault *fault) {
+void reply_error(struct json_writer *writer, const struct etcd_error *error) {
     json_write_object_begin(writer);
-    json_write_member_text(writer, "error", fault->text);
-    json_write_member_uint64(writer, "code", fault->code);
+    json_write_member_text(writer, "error", error->text);
+    json_write_member_uint64(writer, "code", error->code);
     json_write_object_end(writer);
 }

@@ -19,7 +19,7 @@ static const struct etcd_enum sort_target = ETCD_ENUM_OF("etcdserverpb.RangeRequ
 static const struct etcd_enum compare_result = ETCD_ENUM_OF("etcdserverpb.Compare_CompareResult", compare_results);
 static const struct etcd_enum compare_target = ETCD_ENUM_OF("etcdserverpb.Compare_CompareTarget", compare_targets);
 
-/* -- Messages, their members in the order of rpc.proto -- */
+/* -- Messages, with their fields in the order of rpc.proto -- */
 
 static const struct etcd_field range_fields[] = {
     ETCD_FIELD(1, etcd_range, key, ETCD_BYTES),
@@ -84,7 +84,8 @@ static const struct etcd_message txn_message = ETCD_MESSAGE_OF(etcd_txn, txn_fie
 static const struct etcd_field compaction_fields[] = {ETCD_FIELD(1, etcd_compaction, revision, ETCD_INT64)};
 static const struct etcd_message compaction_message = ETCD_MESSAGE_OF(etcd_compaction, compaction_fields);
 
-/* Three requests of rpc.proto with numbers of their own. In JSON each takes the members of all: so it is in the log. */
+/* The lease requests of rpc.proto number their fields differently. In JSON, and therefore in the log, each request accepts
+ * the fields of all. */
 #define LEASE_FIELDS(ttl_id, id_id, keys_id)                                                                               \
     {                                                                                                                      \
         ETCD_NAMED(ttl_id, etcd_lease_request, ttl, ETCD_INT64, "TTL"),                                                    \
@@ -122,7 +123,7 @@ static const struct etcd_field watch_message_fields[] = {
     ETCD_ONEOF_PART(2, etcd_watch_message, cancel_request, "cancel_request", cancel_message),
     ETCD_ONEOF_PART(3, etcd_watch_message, progress_request, "progress_request", empty_message),
 };
-const struct etcd_message etcd_watch_message_shape = ETCD_MESSAGE_OF(etcd_watch_message, watch_message_fields);
+const struct etcd_message etcd_watch_message_schema = ETCD_MESSAGE_OF(etcd_watch_message, watch_message_fields);
 
 static const struct etcd_field watch_fields[] = {
     ETCD_PART(0, etcd_watch, create_request, ETCD_MESSAGE, "create_request", create_message),
@@ -171,16 +172,16 @@ static bool find_call(struct json_span name, enum etcd_call *out_call) {
     return false;
 }
 
-const char *etcd_request_fault(const struct etcd_request *request) {
+const char *etcd_request_validate(const struct etcd_request *request) {
     switch (request->call) {
     case ETCD_CALL_PUT:
-        return etcd_put_fault(&request->put);
+        return etcd_put_validate(&request->put);
     case ETCD_CALL_DELETE:
-        return etcd_key_fault(request->delete_range.key);
+        return etcd_key_validate(request->delete_range.key);
     case ETCD_CALL_TXN:
-        return etcd_txn_fault(&request->txn);
+        return etcd_txn_validate(&request->txn);
     case ETCD_CALL_RANGE:
-        return etcd_key_fault(request->range.key);
+        return etcd_key_validate(request->range.key);
     case ETCD_CALL_WATCH:
         return request->watch.create_request == NULL ? "\"create_request\" says what is watched" : NULL;
     case ETCD_CALL_BROWSE: {
@@ -237,18 +238,18 @@ static bool read_request(const char *text, size_t size, bool lenient, struct etc
         return false;
     }
     const struct etcd_message *message = calls[out_request->call].message;
-    void *out = &out_request->range; /* All members of the union begin where it does. */
+    void *out = &out_request->range; /* All members of the union start at this address. */
     bool read = lenient ? etcd_message_read_lenient(message, body, out, arena, out_why)
                         : check_single_call(&cursor, out_request->call, out_why) &&
                               etcd_message_read(message, body, out, arena, out_why);
     if (!read) {
         return false;
     }
-    const char *fault = etcd_request_fault(out_request);
-    if (fault != NULL) {
-        snprintf(out_why->text, sizeof out_why->text, "%s", fault);
+    const char *error = etcd_request_validate(out_request);
+    if (error != NULL) {
+        snprintf(out_why->text, sizeof out_why->text, "%s", error);
     }
-    return fault == NULL;
+    return error == NULL;
 }
 
 bool etcd_request_read(const char *text, size_t size, struct etcd_request *out_request, struct etcd_arena *arena,
@@ -265,7 +266,7 @@ const char *etcd_call_name(enum etcd_call call) {
     return calls[call].name;
 }
 
-const struct etcd_message *etcd_request_shape(enum etcd_call call) {
+const struct etcd_message *etcd_request_schema(enum etcd_call call) {
     return calls[call].message;
 }
 

@@ -1,5 +1,5 @@
-/* The requests of etcd's key-value and lease services, as they were sent: a command or query is an object with one member,
- * whose name says what to do and whose value is the body of etcd's request.
+/* The requests of etcd's KV and Lease services. A command or query is an object with one member. The member's name selects
+ * the call, and its value is the body of etcd's request.
  *
  *     {"put":{"key":"YQ==","value":"MQ=="}}
  */
@@ -27,14 +27,14 @@ struct etcd_range {
     int64_t max_create_revision;
 };
 
-/* No request of etcd: keys as a person goes through them (server/machine/btree/key_walk.h). */
+/* Lists keys by folder, or searches them (server/machine/btree/key_walk.h). etcd has no such request. */
 struct etcd_browse {
     struct json_span prefix;
     struct json_span after;
     struct json_span folders;
     struct json_span contains;
-    int64_t limit;   /* 0: 100. */
-    int64_t longest; /* Value in bytes; 0: any. */
+    int64_t limit;   /* 0 means 100. */
+    int64_t longest; /* Longer values are reported only by their size. In bytes; 0 means no limit. */
 };
 
 struct etcd_put {
@@ -76,24 +76,24 @@ struct etcd_operation {
 };
 
 struct etcd_txn {
-    struct etcd_list compare; /* Of struct etcd_compare. */
-    struct etcd_list success; /* Of struct etcd_operation, */
-    struct etcd_list failure; /* this one, too. */
-    bool succeeded;           /* Not of the request: what the comparisons said. */
+    struct etcd_list compare; /* Items: struct etcd_compare. */
+    struct etcd_list success; /* Items: struct etcd_operation. */
+    struct etcd_list failure; /* Items: struct etcd_operation. */
+    bool succeeded;           /* The outcome of the comparisons. Not part of the request. */
 };
 
 struct etcd_compaction {
     int64_t revision;
 };
 
-/* Of grant, revoke, keepalive and timetolive. */
+/* The request of grant, revoke, keepalive and timetolive. */
 struct etcd_lease_request {
     int64_t ttl;
     int64_t id;
     bool keys;
 };
 
-/* What a watch is created with. */
+/* The parameters of a new watch. */
 enum { ETCD_FILTER_PUTS = 1 << 0, ETCD_FILTER_DELETES = 1 << 1 };
 struct etcd_watch_create {
     struct json_span key;
@@ -110,20 +110,20 @@ struct etcd_watch_cancel {
     int64_t watch_id;
 };
 
-/* One message of a client to its watches. */
+/* A message from the client on a watch stream. */
 struct etcd_watch_message {
     struct etcd_watch_create *create_request;
     struct etcd_watch_cancel *cancel_request;
     void *progress_request;
 };
 
-/* The query: what the watch was created with, and from which revision on it wants to know now. */
+/* The query for a watch's events: the watch's parameters, and the first revision to read. */
 struct etcd_watch {
     struct etcd_watch_create *create_request;
     int64_t from;
 };
 
-/* The node's cluster, told to the machine (etcd.h). */
+/* The command that makes the node's cluster the owner of the state (etcd.h). */
 struct etcd_adoption {
     struct json_span cluster;
 };
@@ -138,7 +138,7 @@ enum etcd_call {
     ETCD_CALL_KEEPALIVE,
     ETCD_CALL_TIMETOLIVE,
     ETCD_CALL_ADOPT,
-    ETCD_CALL_RANGE, /* From here on they only read. */
+    ETCD_CALL_RANGE, /* This call and all later ones are read-only. */
     ETCD_CALL_LEASES,
     ETCD_CALL_WATCH,
     ETCD_CALL_BROWSE,
@@ -160,9 +160,10 @@ struct etcd_request {
     };
 };
 
-extern const struct etcd_message etcd_watch_message_shape;
+extern const struct etcd_message etcd_watch_message_schema;
 
-/* Reads and judges a command or query by itself, without any state. False: `out_why` says why in etcd's words. */
+/* Parses a command or query, and validates it without the state. Returns false if it is invalid, with etcd's message in
+ * `out_why`. */
 bool etcd_request_read(const char *text, size_t size, struct etcd_request *out_request, struct etcd_arena *arena,
                        struct etcd_why *out_why);
 /* Like etcd_request_read, but accepts several calls or several members of a oneof, as versions before 0.3.0 did. Only for
@@ -170,11 +171,14 @@ bool etcd_request_read(const char *text, size_t size, struct etcd_request *out_r
 bool etcd_request_read_lenient(const char *text, size_t size, struct etcd_request *out_request, struct etcd_arena *arena,
                                struct etcd_why *out_why);
 
-/* The same in steps, for a request that comes in another encoding: its table, which fills the struct from `range` on, where
- * all members of the union begin; what is wrong with it by itself (NULL: nothing); and the command or query. */
+/* The functions below are the steps of etcd_request_read, for a request that arrives in another encoding. */
+
 const char *etcd_call_name(enum etcd_call call);
-const struct etcd_message *etcd_request_shape(enum etcd_call call);
-const char *etcd_request_fault(const struct etcd_request *request);
+/* Returns the schema of a call's request. Decode into `range`: all members of the union start at its address. */
+const struct etcd_message *etcd_request_schema(enum etcd_call call);
+/* Validates a request without the state. Returns the error message, or NULL if the request is valid. */
+const char *etcd_request_validate(const struct etcd_request *request);
+/* Writes a request as a command or query. */
 void etcd_request_write(const struct etcd_request *request, struct json_writer *writer);
 
 #endif

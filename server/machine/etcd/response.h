@@ -1,13 +1,13 @@
-/* Answers of etcd's services, as structs with their tables: what the machine wrote is read into them for who speaks
- * protobuf, and what the API says by itself is written from them in either encoding. Every answer begins with its header.
- */
+/* The responses of etcd's services, as structs with their schemas. For a protobuf client, the API decodes the state
+ * machine's JSON result into them. It also encodes its own responses from them, in either encoding. The first member of
+ * every response is its header. */
 #ifndef RAFTD_MACHINE_ETCD_RESPONSE_H
 #define RAFTD_MACHINE_ETCD_RESPONSE_H
 
 #include "server/machine/etcd/request.h"
 
-/* Of a call that the machine answers; NULL: etcd has no such call. */
-const struct etcd_message *etcd_response_shape(enum etcd_call call);
+/* Returns the response schema of a call of the state machine, or NULL if it has none: adopt, watch and browse. */
+const struct etcd_message *etcd_response_schema(enum etcd_call call);
 
 struct etcd_header {
     uint64_t cluster_id;
@@ -15,9 +15,9 @@ struct etcd_header {
     int64_t revision;
     uint64_t raft_term;
 };
-extern const struct etcd_message etcd_header_shape;
+extern const struct etcd_message etcd_header_schema;
 
-/* One that says nothing else. */
+/* A response that has only a header. */
 struct etcd_response {
     struct etcd_header *header;
 };
@@ -33,15 +33,15 @@ struct etcd_key_value {
     struct json_span value;
     int64_t lease;
 };
-extern const struct etcd_message etcd_key_value_shape;
+extern const struct etcd_message etcd_key_value_schema;
 
 struct etcd_range_response {
     struct etcd_header *header;
-    struct etcd_list kvs; /* Of struct etcd_key_value. */
+    struct etcd_list kvs; /* Items: struct etcd_key_value. */
     bool more;
     int64_t count;
 };
-extern const struct etcd_message etcd_range_response_shape;
+extern const struct etcd_message etcd_range_response_schema;
 
 extern const struct etcd_message etcd_put_response;
 extern const struct etcd_message etcd_delete_response;
@@ -65,16 +65,16 @@ struct etcd_watch_response {
     int64_t compact_revision;
     struct json_span cancel_reason;
     bool fragment;
-    struct etcd_list events; /* Of struct etcd_event. */
+    struct etcd_list events; /* Items: struct etcd_event. */
 };
-extern const struct etcd_message etcd_watch_response_shape;
+extern const struct etcd_message etcd_watch_response_schema;
 
-/* What was done in one revision (events.h). */
-struct etcd_news {
+/* The events of one revision (events.h). */
+struct etcd_revision_events {
     int64_t revision;
-    struct etcd_list events; /* Of struct etcd_event. */
+    struct etcd_list events; /* Items: struct etcd_event. */
 };
-extern const struct etcd_message etcd_news_shape;
+extern const struct etcd_message etcd_revision_events_schema;
 
 /* -- Lease -- */
 
@@ -88,15 +88,15 @@ extern const struct etcd_message etcd_leases_response;
 struct etcd_member {
     uint64_t id;
     struct json_span name;
-    struct etcd_list peer_urls;   /* Of struct json_span, */
-    struct etcd_list client_urls; /* these, too. */
+    struct etcd_list peer_urls;   /* Items: struct json_span. */
+    struct etcd_list client_urls; /* Items: struct json_span. */
     bool is_learner;
 };
 struct etcd_members_response {
     struct etcd_header *header;
-    struct etcd_list members; /* Of struct etcd_member. */
+    struct etcd_list members; /* Items: struct etcd_member. */
 };
-extern const struct etcd_message etcd_members_response_shape;
+extern const struct etcd_message etcd_members_response_schema;
 
 /* -- Maintenance -- */
 
@@ -108,11 +108,11 @@ struct etcd_status_response {
     uint64_t raft_index;
     uint64_t raft_term;
     uint64_t raft_applied_index;
-    struct etcd_list errors; /* Of struct json_span. */
+    struct etcd_list errors; /* Items: struct json_span. */
     int64_t db_size_in_use;
     bool is_learner;
 };
-extern const struct etcd_message etcd_status_response_shape;
+extern const struct etcd_message etcd_status_response_schema;
 
 struct etcd_alarm {
     uint64_t member_id;
@@ -120,24 +120,24 @@ struct etcd_alarm {
 };
 struct etcd_alarm_response {
     struct etcd_header *header;
-    struct etcd_list alarms; /* Of struct etcd_alarm. */
+    struct etcd_list alarms; /* Items: struct etcd_alarm. */
 };
-extern const struct etcd_message etcd_alarm_response_shape;
+extern const struct etcd_message etcd_alarm_response_schema;
 
 struct etcd_hash_response {
     struct etcd_header *header;
     uint32_t hash;
-    int64_t compact_revision; /* Of HashKV, */
-    int64_t hash_revision;    /* as this. */
+    int64_t compact_revision; /* Only for HashKV. */
+    int64_t hash_revision;    /* Only for HashKV. */
 };
-extern const struct etcd_message etcd_hash_response_shape;
+extern const struct etcd_message etcd_hash_response_schema;
 
 struct etcd_snapshot_response {
     struct etcd_header *header;
     uint64_t remaining_bytes;
     struct json_span blob;
 };
-extern const struct etcd_message etcd_snapshot_response_shape;
+extern const struct etcd_message etcd_snapshot_response_schema;
 
 /* -- Lock and Election -- */
 
@@ -145,19 +145,19 @@ struct etcd_lock_response {
     struct etcd_header *header;
     struct json_span key;
 };
-extern const struct etcd_message etcd_lock_response_shape;
+extern const struct etcd_message etcd_lock_response_schema;
 
 struct etcd_campaign_response {
     struct etcd_header *header;
     struct etcd_leader_key *leader;
 };
-extern const struct etcd_message etcd_campaign_response_shape;
+extern const struct etcd_message etcd_campaign_response_schema;
 
 struct etcd_leader_response {
     struct etcd_header *header;
     struct etcd_key_value *kv;
 };
-extern const struct etcd_message etcd_leader_response_shape;
+extern const struct etcd_message etcd_leader_response_schema;
 
 /* -- Auth -- */
 
@@ -165,19 +165,19 @@ struct etcd_authenticate_response {
     struct etcd_header *header;
     struct json_span token;
 };
-extern const struct etcd_message etcd_authenticate_response_shape;
+extern const struct etcd_message etcd_authenticate_response_schema;
 
 struct etcd_auth_status_response {
     struct etcd_header *header;
     bool enabled;
     uint64_t auth_revision;
 };
-extern const struct etcd_message etcd_auth_status_response_shape;
+extern const struct etcd_message etcd_auth_status_response_schema;
 
-/* Of UserList and UserGet. */
+/* The response of UserList and UserGet. */
 struct etcd_names_response {
     struct etcd_header *header;
-    struct etcd_list names; /* Of struct json_span. */
+    struct etcd_list names; /* Items: struct json_span. */
 };
 extern const struct etcd_message etcd_users_response;
 extern const struct etcd_message etcd_roles_response;

@@ -7,7 +7,7 @@ const struct etcd_message etcd_empty_request = {.size = 1};
 /* -- Cluster and Maintenance -- */
 
 static const struct etcd_field member_fields[] = {ETCD_NAMED(1, etcd_member_request, id, ETCD_UINT64, "ID")};
-const struct etcd_message etcd_member_request_shape = ETCD_MESSAGE_OF(etcd_member_request, member_fields);
+const struct etcd_message etcd_member_request_schema = ETCD_MESSAGE_OF(etcd_member_request, member_fields);
 
 static const char *const alarm_actions[] = {"GET", "ACTIVATE", "DEACTIVATE"};
 static const char *const alarm_types[] = {"NONE", "NOSPACE", "CORRUPT"};
@@ -18,14 +18,14 @@ static const struct etcd_field alarm_fields[] = {
     ETCD_NAMED(2, etcd_alarm_request, member_id, ETCD_UINT64, "memberID"),
     ETCD_ENUM_FIELD(3, etcd_alarm_request, alarm, alarm_type),
 };
-const struct etcd_message etcd_alarm_request_shape = ETCD_MESSAGE_OF(etcd_alarm_request, alarm_fields);
+const struct etcd_message etcd_alarm_request_schema = ETCD_MESSAGE_OF(etcd_alarm_request, alarm_fields);
 
 static const struct etcd_field hash_fields[] = {ETCD_FIELD(1, etcd_hash_request, revision, ETCD_INT64)};
-const struct etcd_message etcd_hash_request_shape = ETCD_MESSAGE_OF(etcd_hash_request, hash_fields);
+const struct etcd_message etcd_hash_request_schema = ETCD_MESSAGE_OF(etcd_hash_request, hash_fields);
 
 static const struct etcd_field move_fields[] = {
     ETCD_NAMED(1, etcd_move_leader_request, target_id, ETCD_UINT64, "targetID")};
-const struct etcd_message etcd_move_leader_request_shape = ETCD_MESSAGE_OF(etcd_move_leader_request, move_fields);
+const struct etcd_message etcd_move_leader_request_schema = ETCD_MESSAGE_OF(etcd_move_leader_request, move_fields);
 
 /* -- Auth -- */
 
@@ -33,7 +33,7 @@ static const struct etcd_field user_fields[] = {
     ETCD_FIELD(1, etcd_user_request, name, ETCD_TEXT),
     ETCD_FIELD(2, etcd_user_request, password, ETCD_TEXT),
 };
-const struct etcd_message etcd_user_request_shape = ETCD_MESSAGE_OF(etcd_user_request, user_fields);
+const struct etcd_message etcd_user_request_schema = ETCD_MESSAGE_OF(etcd_user_request, user_fields);
 
 /* -- Lock and Election -- */
 
@@ -42,10 +42,10 @@ static const struct etcd_field lock_fields[] = {
     ETCD_FIELD(2, etcd_lock_request, lease, ETCD_INT64),
     ETCD_FIELD(3, etcd_lock_request, value, ETCD_BYTES),
 };
-const struct etcd_message etcd_lock_request_shape = ETCD_MESSAGE_OF(etcd_lock_request, lock_fields);
+const struct etcd_message etcd_lock_request_schema = ETCD_MESSAGE_OF(etcd_lock_request, lock_fields);
 
 static const struct etcd_field unlock_fields[] = {ETCD_FIELD(1, etcd_unlock_request, key, ETCD_BYTES)};
-const struct etcd_message etcd_unlock_request_shape = ETCD_MESSAGE_OF(etcd_unlock_request, unlock_fields);
+const struct etcd_message etcd_unlock_request_schema = ETCD_MESSAGE_OF(etcd_unlock_request, unlock_fields);
 
 static const struct etcd_field leader_key_fields[] = {
     ETCD_FIELD(1, etcd_leader_key, name, ETCD_BYTES),
@@ -53,10 +53,10 @@ static const struct etcd_field leader_key_fields[] = {
     ETCD_FIELD(3, etcd_leader_key, rev, ETCD_INT64),
     ETCD_FIELD(4, etcd_leader_key, lease, ETCD_INT64),
 };
-const struct etcd_message etcd_leader_key_shape = ETCD_MESSAGE_OF(etcd_leader_key, leader_key_fields);
+const struct etcd_message etcd_leader_key_schema = ETCD_MESSAGE_OF(etcd_leader_key, leader_key_fields);
 
 static const struct etcd_field proclaim_fields[] = {
-    ETCD_PART(1, etcd_proclaim_request, leader, ETCD_MESSAGE, "leader", etcd_leader_key_shape),
+    ETCD_PART(1, etcd_proclaim_request, leader, ETCD_MESSAGE, "leader", etcd_leader_key_schema),
     ETCD_FIELD(2, etcd_proclaim_request, value, ETCD_BYTES),
 };
-const struct etcd_message etcd_proclaim_request_shape = ETCD_MESSAGE_OF(etcd_proclaim_request, proclaim_fields);
+const struct etcd_message etcd_proclaim_request_schema = ETCD_MESSAGE_OF(etcd_proclaim_request, proclaim_fields);

@@ -86,7 +86,7 @@ static void write_keys(struct snapshot_writer *writer, const struct cow_tree *ke
     }
 }
 
-/* What undoes each of them, the newest first. */
+/* Writes an undo record for each change, newest first. */
 static void write_changes(struct snapshot_writer *writer, const struct history *history) {
     snapshot_write_number(writer, history->count, WIDTH);
     for (size_t i = history->count; i > 0 && snapshot_writer_is_good(writer); i--) {
@@ -141,91 +141,91 @@ bool etcd_snapshot_write(const struct etcd_frozen *frozen, struct machine_output
     return snapshot_writer_finish(writer);
 }
 
-/* -- Reading. Each answers what is wrong; NULL: nothing. -- */
+/* -- Reading. A function that returns a string returns the error message, or NULL on success. -- */
 
 static const char too_short[] = "the snapshot ends too early";
 
-struct reading {
+struct loader {
     struct store *store;
     struct snapshot_reader *reader;
     char key[PAIR_KEY_SIZE_MAX];
 };
 
-static bool read_number(struct reading *reading, int64_t *out_number) {
+static bool read_number(struct loader *loader, int64_t *out_number) {
     uint64_t number;
-    bool read = snapshot_read_number(reading->reader, WIDTH, &number);
+    bool read = snapshot_read_number(loader->reader, WIDTH, &number);
     *out_number = read ? (int64_t)number : 0;
     return read;
 }
 
-static const char *read_key_bytes(struct reading *reading, uint64_t size, struct json_span *out_key) {
+static const char *read_key_bytes(struct loader *loader, uint64_t size, struct json_span *out_key) {
     if (size == 0 || size > ETCD_KEY_SIZE_MAX) {
         return "a key is empty or too long";
     }
-    *out_key = (struct json_span){.data = reading->key, .size = (size_t)size};
-    return snapshot_read_bytes(reading->reader, reading->key, (size_t)size) ? NULL : too_short;
+    *out_key = (struct json_span){.data = loader->key, .size = (size_t)size};
+    return snapshot_read_bytes(loader->reader, loader->key, (size_t)size) ? NULL : too_short;
 }
 
-static const char *read_pair(struct reading *reading, struct pair **out_pair) {
+static const char *read_pair(struct loader *loader, struct pair **out_pair) {
     uint64_t key_size;
     uint64_t value_size;
     struct kv kv;
-    if (!snapshot_read_number(reading->reader, KEY_SIZE_WIDTH, &key_size) ||
-        !snapshot_read_number(reading->reader, WIDTH, &value_size) || !read_number(reading, &kv.create_revision) ||
-        !read_number(reading, &kv.mod_revision) || !read_number(reading, &kv.version) || !read_number(reading, &kv.lease)) {
+    if (!snapshot_read_number(loader->reader, KEY_SIZE_WIDTH, &key_size) ||
+        !snapshot_read_number(loader->reader, WIDTH, &value_size) || !read_number(loader, &kv.create_revision) ||
+        !read_number(loader, &kv.mod_revision) || !read_number(loader, &kv.version) || !read_number(loader, &kv.lease)) {
         return too_short;
     }
-    if (kv.create_revision < 1 || kv.mod_revision < kv.create_revision || kv.mod_revision > reading->store->revision ||
+    if (kv.create_revision < 1 || kv.mod_revision < kv.create_revision || kv.mod_revision > loader->store->revision ||
         kv.version < 1) {
         return "a key has inconsistent revisions";
     }
-    const char *fault = read_key_bytes(reading, key_size, &kv.key);
-    if (fault == NULL && !snapshot_read_span(reading->reader, value_size, &kv.value)) {
-        fault = too_short;
+    const char *error = read_key_bytes(loader, key_size, &kv.key);
+    if (error == NULL && !snapshot_read_span(loader->reader, value_size, &kv.value)) {
+        error = too_short;
     }
-    *out_pair = fault == NULL ? kv_pair(&kv) : NULL;
-    return fault;
+    *out_pair = error == NULL ? kv_pair(&kv) : NULL;
+    return error;
 }
 
-static const char *read_keys(struct reading *reading) {
+static const char *read_keys(struct loader *loader) {
     uint64_t count;
-    if (!snapshot_read_number(reading->reader, WIDTH, &count)) {
+    if (!snapshot_read_number(loader->reader, WIDTH, &count)) {
         return too_short;
     }
     const struct pair *last = NULL;
     for (uint64_t i = 0; i < count; i++) {
         struct pair *pair;
-        const char *fault = read_pair(reading, &pair);
-        if (fault != NULL) {
-            return fault;
+        const char *error = read_pair(loader, &pair);
+        if (error != NULL) {
+            return error;
         }
         if (last != NULL && pair_compare(pair->bytes, pair->key_size, last) <= 0) {
             pair_release(pair);
             return "the keys are not in order";
         }
-        cow_tree_put(&reading->store->keys, pair);
+        cow_tree_put(&loader->store->keys, pair);
         last = pair;
     }
     return NULL;
 }
 
-/* Reads what the key had before a change. `*out_pair` NULL: it was created by it. */
-static const char *read_undo(struct reading *reading, struct json_span *out_key, struct pair **out_pair) {
+/* Reads the pair that a key had before a change. Sets `*out_pair` to NULL if the change created the key. */
+static const char *read_undo(struct loader *loader, struct json_span *out_key, struct pair **out_pair) {
     uint64_t kind;
     uint64_t size;
     *out_pair = NULL;
-    if (!snapshot_read_number(reading->reader, 1, &kind) || kind > KIND_REPLACED) {
+    if (!snapshot_read_number(loader->reader, 1, &kind) || kind > KIND_REPLACED) {
         return "a change in the history has an unknown type";
     }
     if (kind == KIND_CREATED) {
-        return snapshot_read_number(reading->reader, KEY_SIZE_WIDTH, &size) ? read_key_bytes(reading, size, out_key)
-                                                                            : too_short;
+        return snapshot_read_number(loader->reader, KEY_SIZE_WIDTH, &size) ? read_key_bytes(loader, size, out_key)
+                                                                           : too_short;
     }
-    const char *fault = read_pair(reading, out_pair);
-    if (fault == NULL) {
+    const char *error = read_pair(loader, out_pair);
+    if (error == NULL) {
         *out_key = kv_key(*out_pair);
     }
-    return fault;
+    return error;
 }
 
 /* Undoes a change in `keys`, and sets its `pair`. Returns false if the key that it created is missing. */
@@ -246,30 +246,31 @@ static bool undo_change(struct cow_tree *keys, struct json_span key, bool lossy,
     return true;
 }
 
-/* Undoes one change after the other in `keys`, a copy: what is there before that is what the change made. */
-static const char *undo_changes(struct reading *reading, uint64_t count, struct cow_tree *keys,
+/* Reads the changes and undoes them one by one in `keys`, a copy of the tree. The pair that each undo displaces is the pair
+ * that the change wrote. */
+static const char *undo_changes(struct loader *loader, uint64_t count, struct cow_tree *keys,
                                 struct history *newest_first) {
-    int64_t revision = reading->store->revision;
+    int64_t revision = loader->store->revision;
     uint64_t undone = 0;
     for (uint64_t i = 0; i < count; i++) {
         struct json_span key;
         struct etcd_change change;
-        if (!read_number(reading, &change.revision)) {
+        if (!read_number(loader, &change.revision)) {
             return too_short;
         }
-        if (change.revision > revision || change.revision < reading->store->compacted) {
+        if (change.revision > revision || change.revision < loader->store->compacted) {
             return "the changes are not in order";
         }
-        if (change.revision < revision) { /* All later ones are undone. */
-            marks_undone(&reading->store->marks, i - undone, change.revision, keys);
+        if (change.revision < revision) { /* All later revisions are undone. */
+            checkpoints_record_undo(&loader->store->checkpoints, i - undone, change.revision, keys);
             undone = i;
         }
         revision = change.revision;
-        const char *fault = read_undo(reading, &key, &change.previous);
-        if (fault != NULL) {
-            return fault;
+        const char *error = read_undo(loader, &key, &change.previous);
+        if (error != NULL) {
+            return error;
         }
-        if (!undo_change(keys, key, revision < store_first_watchable(reading->store), &change)) {
+        if (!undo_change(keys, key, revision < store_first_watchable(loader->store), &change)) {
             return "the history records the creation of a key that is missing";
         }
         history_add(newest_first, change);
@@ -277,26 +278,26 @@ static const char *undo_changes(struct reading *reading, uint64_t count, struct 
     return NULL;
 }
 
-static const char *read_changes(struct reading *reading) {
+static const char *read_changes(struct loader *loader) {
     uint64_t count;
-    if (!snapshot_read_number(reading->reader, WIDTH, &count)) {
+    if (!snapshot_read_number(loader->reader, WIDTH, &count)) {
         return too_short;
     }
-    struct cow_tree keys = cow_tree_share(&reading->store->keys);
+    struct cow_tree keys = cow_tree_share(&loader->store->keys);
     struct history newest_first = {0};
-    const char *fault = undo_changes(reading, count, &keys, &newest_first);
+    const char *error = undo_changes(loader, count, &keys, &newest_first);
     while (newest_first.count > 0) {
-        history_add(&reading->store->history, history_take(&newest_first));
+        history_add(&loader->store->history, history_pop(&newest_first));
     }
     history_clear(&newest_first);
     cow_tree_clear(&keys);
-    return fault;
+    return error;
 }
 
-static const char *read_leases(struct reading *reading) {
-    struct store *store = reading->store;
+static const char *read_leases(struct loader *loader) {
+    struct store *store = loader->store;
     uint64_t count;
-    if (!snapshot_read_number(reading->reader, WIDTH, &count)) {
+    if (!snapshot_read_number(loader->reader, WIDTH, &count)) {
         return too_short;
     }
     uint64_t last = 0;
@@ -304,8 +305,8 @@ static const char *read_leases(struct reading *reading) {
         int64_t id;
         int64_t ttl_s;
         uint64_t ends_ms;
-        if (!read_number(reading, &id) || !read_number(reading, &ttl_s) ||
-            !snapshot_read_number(reading->reader, WIDTH, &ends_ms)) {
+        if (!read_number(loader, &id) || !read_number(loader, &ttl_s) ||
+            !snapshot_read_number(loader->reader, WIDTH, &ends_ms)) {
             return too_short;
         }
         if ((uint64_t)id <= last) {
@@ -322,10 +323,10 @@ static const char *read_leases(struct reading *reading) {
     return NULL;
 }
 
-static const char *read_steps(struct reading *reading) {
-    struct history *history = &reading->store->history;
+static const char *read_steps(struct loader *loader) {
+    struct history *history = &loader->store->history;
     uint64_t count;
-    if (!snapshot_read_number(reading->reader, 1, &count)) {
+    if (!snapshot_read_number(loader->reader, 1, &count)) {
         return too_short;
     }
     if (count > HISTORY_STEPS_MAX) {
@@ -333,24 +334,24 @@ static const char *read_steps(struct reading *reading) {
     }
     for (; history->step_count < count; history->step_count++) {
         struct history_step *step = &history->steps[history->step_count];
-        if (!snapshot_read_number(reading->reader, WIDTH, &step->time_ms) || !read_number(reading, &step->revision)) {
+        if (!snapshot_read_number(loader->reader, WIDTH, &step->time_ms) || !read_number(loader, &step->revision)) {
             return too_short;
         }
     }
     return NULL;
 }
 
-static const char *read_head(struct reading *reading) {
-    struct store *store = reading->store;
+static const char *read_head(struct loader *loader) {
+    struct store *store = loader->store;
     uint64_t cluster_size;
     uint32_t version;
-    const char *fault = snapshot_read_version(reading->reader, format_name, VERSION_NEWEST, &version);
-    if (fault != NULL) {
-        return fault;
+    const char *error = snapshot_read_version(loader->reader, format_name, VERSION_NEWEST, &version);
+    if (error != NULL) {
+        return error;
     }
     store_raise(store, version);
-    if (!read_number(reading, &store->revision) || !read_number(reading, &store->compacted) ||
-        !snapshot_read_number(reading->reader, 1, &cluster_size)) {
+    if (!read_number(loader, &store->revision) || !read_number(loader, &store->compacted) ||
+        !snapshot_read_number(loader->reader, 1, &cluster_size)) {
         return too_short;
     }
     if (store->revision < 1 || store->compacted < -1 || store->compacted > store->revision ||
@@ -358,13 +359,13 @@ static const char *read_head(struct reading *reading) {
         return "its revisions are inconsistent";
     }
     store->cluster_size = (size_t)cluster_size;
-    return snapshot_read_bytes(reading->reader, store->cluster, store->cluster_size) ? NULL : too_short;
+    return snapshot_read_bytes(loader->reader, store->cluster, store->cluster_size) ? NULL : too_short;
 }
 
-static const char *read_lossy_flag(struct reading *reading) {
-    struct store *store = reading->store;
+static const char *read_lossy_flag(struct loader *loader) {
+    struct store *store = loader->store;
     uint64_t lossy = store->compacted > 0; /* Older formats do not record it. */
-    if (store->level >= MACHINE_LEVEL_EVENTS && !snapshot_read_number(reading->reader, 1, &lossy)) {
+    if (store->level >= MACHINE_LEVEL_EVENTS && !snapshot_read_number(loader->reader, 1, &lossy)) {
         return too_short;
     }
     store->compacted_lossy = lossy == 1;
@@ -372,20 +373,20 @@ static const char *read_lossy_flag(struct reading *reading) {
 }
 
 bool etcd_snapshot_read(struct store *store, struct machine_input snapshot, struct machine_output why) {
-    struct reading reading = {.store = store, .reader = snapshot_reader_create(snapshot)};
-    const char *fault = read_head(&reading);
-    fault = fault != NULL ? fault : read_lossy_flag(&reading);
-    fault = fault != NULL ? fault : read_keys(&reading);
-    fault = fault != NULL ? fault : read_changes(&reading);
-    fault = fault != NULL ? fault : read_leases(&reading);
-    fault = fault != NULL || store->level < STORE_LEVEL ? fault : read_steps(&reading);
-    if (fault == NULL && !snapshot_reader_is_at_end(reading.reader)) {
-        fault = "the snapshot has trailing bytes";
+    struct loader loader = {.store = store, .reader = snapshot_reader_create(snapshot)};
+    const char *error = read_head(&loader);
+    error = error != NULL ? error : read_lossy_flag(&loader);
+    error = error != NULL ? error : read_keys(&loader);
+    error = error != NULL ? error : read_changes(&loader);
+    error = error != NULL ? error : read_leases(&loader);
+    error = error != NULL || store->level < STORE_LEVEL ? error : read_steps(&loader);
+    if (error == NULL && !snapshot_reader_is_at_end(loader.reader)) {
+        error = "the snapshot has trailing bytes";
     }
-    if (fault != NULL) {
-        operation_say(why, fault);
+    if (error != NULL) {
+        operation_say(why, error);
     }
-    store->begun = store->history.count;
-    snapshot_reader_destroy(reading.reader);
-    return fault == NULL;
+    store->txn_start = store->history.count;
+    snapshot_reader_destroy(loader.reader);
+    return error == NULL;
 }

@@ -1,24 +1,25 @@
-/* The state as bytes: the keys as they are, then what undoes the latest changes, the newest first, then the leases. All
- * that a transaction can see is in it, so that a node that began with a snapshot goes on exactly as the others do.
+/* The snapshot format: the current keys, then undo records for the history, newest first, then the leases. A snapshot
+ * contains everything that a transaction can observe, so a node that restores it behaves exactly like the others.
  *
  * Numbers are unsigned and big-endian.
  *
  *     "raftdetc"  version:4  revision:8  compacted:8  cluster_size:1  cluster
  *     lossy:1                     from version 3 on; 1: events of revision `compacted` may be missing
  *     keys:8      key*
- *     changes:8   change*         of descending revisions
+ *     changes:8   change*         in descending order of revision
  *     leases:8    lease*
  *     steps:1     step*           from version 2 on
  *
  *     key         key_size:2  value_size:8  create:8  mod:8  version:8  lease:8  key  value
- *     change      revision:8  kind:1      0: the key was created, key_size:2 and key follow; 1: it had another value, `key`
+ *     change      revision:8  kind:1      0: created; key_size:2 and key follow
+ *                                         1: replaced or deleted; the previous `key` record follows
  *     lease       id:8  ttl_s:8  ends_ms:8
  *     step        time_ms:8  revision:8
  *
- * A placeholder (history.h) is written as the deletion of its pair, which older programs can read. They themselves wrote it
- * as the creation of a key that is missing, which is accepted too.
+ * A placeholder (history.h) is written as the deletion of its pair, which older versions can read. Those versions wrote it
+ * as the creation of a missing key, which the reader accepts too.
  *
- * The version is the feature level of the cluster, and at least 1, so older programs read what their level wrote. */
+ * The version is the cluster's feature level, and at least 1, so an older raftd can read the snapshots of its own level. */
 #ifndef RAFTD_MACHINE_ETCD_SNAPSHOT_H
 #define RAFTD_MACHINE_ETCD_SNAPSHOT_H
 
@@ -27,12 +28,13 @@
 
 struct etcd_frozen;
 
-/* Takes no longer for a large state than for a small one. */
+/* Returns a frozen view of the store. It shares the keys and the history's blocks, so it is cheap even for a large
+ * state. */
 struct etcd_frozen *etcd_snapshot_freeze(struct store *store);
 void etcd_snapshot_release(struct etcd_frozen *frozen);
-/* On any thread. */
+/* Writes a frozen view. May run on any thread. Returns false if the output fails. */
 bool etcd_snapshot_write(const struct etcd_frozen *frozen, struct machine_output snapshot);
-/* Fills an empty store. False: the bytes are no such snapshot, `why` says what is wrong. */
+/* Restores a snapshot into an empty store. Returns false if the snapshot is invalid, with the reason in `why`. */
 bool etcd_snapshot_read(struct store *store, struct machine_input snapshot, struct machine_output why);
 
 #endif

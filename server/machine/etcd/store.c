@@ -6,9 +6,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum { FORGOTTEN_AT_ONCE = 100 /* Revisions, because they are old. */ };
+enum { AGED_REVISIONS_MAX = 100 /* Revisions that one transaction drops because of their age. */ };
 
-/* Below STORE_LEVEL, and from it on: ten minutes of 1,000 changes a second, with room to spare. */
+/* The limits below STORE_LEVEL, and from that level on. The latter cover more than ten minutes at 1,000 changes a
+ * second. */
 static const struct store_limits limits[] = {
     {.changes = 20000, .change_bytes = 16 * 1024 * 1024, .lease_keys = 10000},
     {.changes = 1000000, .change_bytes = 256 * 1024 * 1024, .lease_keys = 100000},
@@ -40,7 +41,7 @@ void store_destroy(struct store *store) {
     if (store != NULL) {
         cow_tree_clear(&store->keys);
         history_clear(&store->history);
-        marks_clear(&store->marks);
+        checkpoints_clear(&store->checkpoints);
         leases_clear(&store->leases);
         free(store);
     }
@@ -49,20 +50,20 @@ void store_destroy(struct store *store) {
 /* -- Changes -- */
 
 void store_begin(struct store *store) {
-    store->begun = store->history.count;
+    store->txn_start = store->history.count;
 }
 
 static bool has_changed(const struct store *store) {
-    return store->history.count > store->begun;
+    return store->history.count > store->txn_start;
 }
 
 int64_t store_revision(const struct store *store) {
     return store->revision + has_changed(store);
 }
 
-/* Puts `pair_take` in the place of what the key has, or takes that out where it is NULL. Answers what was there, with its
- * reference. Leases follow. */
-static struct pair *replace(struct store *store, struct json_span key, struct pair *pair_take) {
+/* Sets the key to `pair_take`, or removes it if that is NULL, and updates the leases. Returns the previous pair or NULL.
+ * The caller owns its reference. */
+static struct pair *replace_pair(struct store *store, struct json_span key, struct pair *pair_take) {
     struct pair *previous =
         pair_take != NULL ? cow_tree_put(&store->keys, pair_take) : cow_tree_remove(&store->keys, key.data, key.size);
     int64_t lease_before = previous != NULL ? kv_of(previous).lease : 0;
@@ -80,19 +81,19 @@ const struct pair *store_put(struct store *store, struct json_span key, struct j
     struct kv kv = {
         .create_revision = revision, .mod_revision = revision, .version = 1, .lease = lease, .key = key, .value = value};
     if (before != NULL) {
-        struct kv was = kv_of(before);
-        kv.create_revision = was.create_revision;
-        kv.version = was.version + 1;
+        struct kv old = kv_of(before);
+        kv.create_revision = old.create_revision;
+        kv.version = old.version + 1;
     }
     struct pair *pair = kv_pair(&kv);
-    struct pair *previous = replace(store, key, pair);
+    struct pair *previous = replace_pair(store, key, pair);
     history_add(&store->history,
                 (struct etcd_change){.revision = revision, .pair = pair_retain(pair), .previous = previous});
     return previous;
 }
 
 bool store_delete(struct store *store, struct json_span key) {
-    struct pair *previous = replace(store, key, NULL);
+    struct pair *previous = replace_pair(store, key, NULL);
     if (previous != NULL) {
         history_add(&store->history, (struct etcd_change){.revision = store->revision + 1, .previous = previous});
     }
@@ -101,9 +102,9 @@ bool store_delete(struct store *store, struct json_span key) {
 
 void store_undo(struct store *store) {
     while (has_changed(store)) {
-        struct etcd_change change = history_take(&store->history);
+        struct etcd_change change = history_pop(&store->history);
         struct json_span key = change_key(&change);
-        pair_release(replace(store, key, change.previous));
+        pair_release(replace_pair(store, key, change.previous));
         pair_release(change.pair);
     }
 }
@@ -111,27 +112,28 @@ void store_undo(struct store *store) {
 static void drop_oldest_revision(struct store *store) {
     int64_t revision = history_at(&store->history, 0)->revision;
     while (store->history.count > 0 && history_at(&store->history, 0)->revision == revision) {
-        history_forget(&store->history, 1);
+        history_drop_oldest(&store->history, 1);
     }
     store->compacted = revision + 1;
     store->compacted_lossy = false;
-    marks_forget(&store->marks, store->compacted);
+    checkpoints_drop_before(&store->checkpoints, store->compacted);
 }
 
-static bool is_beyond(const struct history *history, const struct store_limits *most) {
-    return history->count > most->changes || history->bytes > most->change_bytes;
+static bool exceeds_limits(const struct history *history, const struct store_limits *bounds) {
+    return history->count > bounds->changes || history->bytes > bounds->change_bytes;
 }
 
-/* The newest revision stays, however large. */
-static void trim(struct store *store) {
+/* Drops the revisions that exceed the limits. Always keeps the newest revision, however large it is. */
+static void trim_history(struct store *store) {
     const struct history *history = &store->history;
-    while (is_beyond(history, store_limits(store)) && history_at(history, 0)->revision < store->revision) {
+    while (exceeds_limits(history, store_limits(store)) && history_at(history, 0)->revision < store->revision) {
         drop_oldest_revision(store);
     }
-    /* What is old is kept as long as it would be below STORE_LEVEL. After a quiet hour much may go: not all at once. */
-    int64_t old = history_old(history, store->now_ms);
-    for (int i = 0; i < FORGOTTEN_AT_ONCE && is_beyond(history, &limits[0]) && history_at(history, 0)->revision <= old;
-         i++) {
+    /* Old revisions are kept only within the limits that apply below STORE_LEVEL. After a quiet hour many may be old at
+     * once, so each call drops only a few. */
+    int64_t old = history_newest_old_revision(history, store->now_ms);
+    for (int i = 0;
+         i < AGED_REVISIONS_MAX && exceeds_limits(history, &limits[0]) && history_at(history, 0)->revision <= old; i++) {
         drop_oldest_revision(store);
     }
 }
@@ -140,12 +142,12 @@ void store_end(struct store *store) {
     if (has_changed(store)) {
         store->revision++;
         if (store->level >= STORE_LEVEL) {
-            history_note_time(&store->history, store->now_ms, store->revision);
+            history_record_time(&store->history, store->now_ms, store->revision);
         }
-        marks_changed(&store->marks, store->history.count - store->begun, store->revision, &store->keys);
-        trim(store);
+        checkpoints_record(&store->checkpoints, store->history.count - store->txn_start, store->revision, &store->keys);
+        trim_history(store);
     }
-    store->begun = store->history.count;
+    store->txn_start = store->history.count;
 }
 
 void store_revoke(struct store *store, int64_t lease) {
@@ -161,15 +163,15 @@ void store_revoke(struct store *store, int64_t lease) {
     leases_remove(&store->leases, lease);
 }
 
-/* -- Forgetting -- */
+/* -- Compaction and adoption -- */
 
 void store_compact(struct store *store, int64_t revision) {
     assert(revision > store->compacted && revision <= store->revision);
-    history_forget(&store->history, history_find(&store->history, revision));
+    history_drop_oldest(&store->history, history_find(&store->history, revision));
     store->compacted_lossy = store->level < MACHINE_LEVEL_EVENTS && history_keep_puts(&store->history, revision) > 0;
-    store->begun = store->history.count;
+    store->txn_start = store->history.count;
     store->compacted = revision;
-    marks_forget(&store->marks, revision);
+    checkpoints_drop_before(&store->checkpoints, revision);
 }
 
 void store_adopt(struct store *store, struct json_span cluster) {
@@ -177,8 +179,8 @@ void store_adopt(struct store *store, struct json_span cluster) {
     bool same = store->cluster_size == cluster.size && memcmp(store->cluster, cluster.data, cluster.size) == 0;
     if (store->cluster_size > 0 && !same) {
         history_clear(&store->history);
-        marks_clear(&store->marks);
-        store->begun = 0;
+        checkpoints_clear(&store->checkpoints);
+        store->txn_start = 0;
         store->revision += STORE_REVISION_JUMP;
         store->compacted = store->revision;
         store->compacted_lossy = false;
@@ -190,5 +192,5 @@ void store_adopt(struct store *store, struct json_span cluster) {
 /* -- Reading -- */
 
 struct cow_tree store_view(const struct store *store, int64_t revision, const struct key_range *range) {
-    return marks_view(&store->marks, &store->keys, &store->history, revision, range);
+    return checkpoints_view(&store->checkpoints, &store->keys, &store->history, revision, range);
 }

@@ -1,10 +1,10 @@
-/* The whole state of the machine `etcd`: keys, revisions, what was changed lately, and leases.
+/* The state of the state machine `etcd`: keys, revisions, the history of recent changes, and leases.
  *
- * Changes belong to a transaction: between store_begin and store_end every change has the revision after the store's, which
- * becomes the store's when there was any change. store_undo takes them back instead.
+ * Every change belongs to a transaction. Between store_begin and store_end, all changes get the store's revision plus one.
+ * store_end advances the store to that revision if anything changed. store_undo rolls the changes back.
  *
- * The store forgets changes beyond a fixed number or size, whole revisions at a time: compaction without anybody asking.
- * How many it keeps depends on the level of the cluster (docs/architecture.md), which is part of the state. */
+ * The store compacts automatically: when the history exceeds a number of changes or bytes, it drops whole revisions. The
+ * limits depend on the cluster's feature level (docs/architecture.md), which is part of the state. */
 #ifndef RAFTD_MACHINE_ETCD_STORE_H
 #define RAFTD_MACHINE_ETCD_STORE_H
 
@@ -15,35 +15,35 @@
 #include "server/machine/machine.h"
 
 enum {
-    STORE_LEVEL = MACHINE_LEVEL_LIMITS, /* From which on the limits are higher. */
+    STORE_LEVEL = MACHINE_LEVEL_LIMITS, /* The feature level that raises the limits. */
     STORE_CLUSTER_SIZE_MAX = 64,
-    STORE_DELETED_MAX = 100000 /* Keys that one request can delete: a node does nothing else meanwhile. */
+    STORE_DELETED_MAX = 100000 /* Keys that one request may delete. The deletion blocks the node. */
 };
-/* How far revisions jump in a cluster that was founded on another one's state. */
+/* Added to the revision when a cluster adopts the state of another cluster. */
 #define STORE_REVISION_JUMP INT64_C(1000000000)
 
 struct store_limits {
-    size_t changes;        /* So many are kept, */
-    uint64_t change_bytes; /* with so many bytes of what they replaced. */
-    uint64_t lease_keys;   /* All keys of a lease end in one entry, for which a node does nothing else. */
+    size_t changes;        /* Number of changes in the history. */
+    uint64_t change_bytes; /* Total size of the pairs that the changes in the history replaced. */
+    uint64_t lease_keys;   /* Keys per lease. They all expire in one entry, which blocks the node. */
 };
 
 struct store {
     struct cow_tree keys;
-    uint32_t level;    /* Feature level of the cluster. All levels below STORE_LEVEL are alike, and are kept as 0. */
-    int64_t revision;  /* 1: nothing was ever written. */
-    int64_t compacted; /* Older revisions cannot be read; -1: none was forgotten. */
+    uint32_t level;    /* Feature level of the cluster. All levels below STORE_LEVEL are stored as 0. */
+    int64_t revision;  /* 1 until the first write. */
+    int64_t compacted; /* Older revisions cannot be read. -1 until the first compaction. */
     /* The history may lack events of revision `compacted`: see store_compact. Below MACHINE_LEVEL_EVENTS snapshots do not
      * record this, so it can differ between nodes, and only queries may depend on it. */
     bool compacted_lossy;
     struct history history;
-    struct marks marks;
-    size_t begun; /* How many changes there were before this transaction. */
+    struct checkpoints checkpoints;
+    size_t txn_start; /* Length of the history when the current transaction began. */
     struct leases leases;
-    uint64_t now_ms;     /* Cluster time, as last told: not in snapshots. */
-    uint64_t changed_at; /* Log index of the last command that may have changed an answer; likewise. */
+    uint64_t now_ms;     /* Latest cluster time. Not in snapshots. */
+    uint64_t changed_at; /* Log index of the last command that may have changed a query result. Not in snapshots. */
     size_t cluster_size;
-    char cluster[STORE_CLUSTER_SIZE_MAX]; /* Whose state this is; empty: nobody has said. */
+    char cluster[STORE_CLUSTER_SIZE_MAX]; /* The cluster that adopted the state; empty if none has. */
 };
 
 struct store *store_create(void);
@@ -55,24 +55,24 @@ void store_raise(struct store *store, uint32_t level);
 /* -- Changes -- */
 
 void store_begin(struct store *store);
-/* Lease and value are those of the request; the numbers follow from what is there. Answers the pair replaced, borrowed from
- * the history; NULL: the key is new. */
+/* Sets the value and lease of a key, and derives its revisions and version from the current pair. Returns the replaced
+ * pair, borrowed from the history, or NULL if the key is new. */
 const struct pair *store_put(struct store *store, struct json_span key, struct json_span value, int64_t lease);
-/* False: there is no such key. */
+/* Deletes a key. Returns false if it does not exist. */
 bool store_delete(struct store *store, struct json_span key);
-/* What was written so far in this transaction has this revision, and so would be what is read. */
+/* Returns the revision that reads in the current transaction see: the next revision once the transaction has written. */
 int64_t store_revision(const struct store *store);
 void store_end(struct store *store);
 void store_undo(struct store *store);
 
-/* Deletes the keys of a lease, all in one revision, and the lease. */
+/* Deletes a lease, and all its keys in one revision. */
 void store_revoke(struct store *store, int64_t lease);
 
-/* Forgets what only revisions before `revision` had. It is above `compacted` and not above the store's.
+/* Drops the history before `revision`, which must be above `compacted` and not above the store's revision.
  * Below MACHINE_LEVEL_EVENTS the deletions in `revision` itself are dropped too, as on nodes of older versions. */
 void store_compact(struct store *store, int64_t revision);
-/* The state is that of this cluster from here on. Where it was another one's, that one may have gone further than what was
- * kept of it: revisions go on far above, and no old one can be read or watched. */
+/* Makes `cluster` the owner of the state. If another cluster owned it, that cluster may have reached higher revisions than
+ * this copy. So the revision jumps by STORE_REVISION_JUMP, and no older revision can be read or watched. */
 void store_adopt(struct store *store, struct json_span cluster);
 
 /* -- Reading -- */
@@ -86,7 +86,7 @@ static inline int64_t store_first_watchable(const struct store *store) {
     return store->compacted + store->compacted_lossy;
 }
 
-/* The keys of that range as they were at `revision`, which is not before `compacted`: see marks_view. */
+/* Returns the keys of `range` at `revision`, which must not be below `compacted`. See checkpoints_view. */
 struct cow_tree store_view(const struct store *store, int64_t revision, const struct key_range *range);
 
 #endif

@@ -1,6 +1,6 @@
-/* A transaction goes through its operations three times, as etcd does: which branches are taken, nested ones included, is
- * decided by the state before it; then the operations of these branches are judged, puts before ranges; then they are done.
- */
+/* A transaction runs in three passes, as in etcd. The first chooses all branches, nested ones included, from the state
+ * before the transaction. The second validates the operations of these branches, puts before ranges. The third executes
+ * them. */
 #include "server/machine/etcd/txn.h"
 
 #include "server/base/memory.h"
@@ -17,7 +17,7 @@ static int compare_numbers(int64_t left, int64_t right) {
     return (left > right) - (left < right);
 }
 
-static bool is_as_said(const struct etcd_compare *compare, const struct kv *kv) {
+static bool kv_matches(const struct etcd_compare *compare, const struct kv *kv) {
     int order = 0;
     switch (compare->target) {
     case ETCD_VERSION:
@@ -52,90 +52,94 @@ static bool is_as_said(const struct etcd_compare *compare, const struct kv *kv) 
     }
 }
 
-/* Of a range, every key must be as said. The numbers of a key that is not there are 0, and it has no value to compare. */
-static bool holds(const struct store *store, const struct etcd_compare *compare) {
+/* Returns true if every key in the range satisfies the comparison. For a missing key, all numbers are 0 and every
+ * comparison of the value fails. */
+static bool evaluate_compare(const struct store *store, const struct etcd_compare *compare) {
     struct key_range range = key_range_of(compare->key, compare->range_end);
     struct cow_cursor cursor = cow_cursor_seek(&store->keys, range.begin.data, range.begin.size, false);
     const struct pair *pair = etcd_range_next(&cursor, &range);
     if (pair == NULL) {
-        return compare->target != ETCD_VALUE && is_as_said(compare, &(struct kv){0});
+        return compare->target != ETCD_VALUE && kv_matches(compare, &(struct kv){0});
     }
     for (; pair != NULL; pair = etcd_range_next(&cursor, &range)) {
         struct kv kv = kv_of(pair);
-        if (!is_as_said(compare, &kv)) {
+        if (!kv_matches(compare, &kv)) {
             return false;
         }
     }
     return true;
 }
 
-/* The operations of the branch that is taken. */
-static struct etcd_operation *taken(const struct etcd_txn *txn, size_t *out_count) {
+/* Returns the operations of the chosen branch. */
+static struct etcd_operation *chosen_branch(const struct etcd_txn *txn, size_t *out_count) {
     const struct etcd_list *list = txn->succeeded ? &txn->success : &txn->failure;
     *out_count = list->count;
     return list->items;
 }
 
-static void decide(const struct store *store, struct etcd_txn *txn) {
+static void choose_branches(const struct store *store, struct etcd_txn *txn) {
     const struct etcd_compare *compares = txn->compare.items;
     txn->succeeded = true;
     for (size_t i = 0; i < txn->compare.count && txn->succeeded; i++) {
-        txn->succeeded = holds(store, &compares[i]);
+        txn->succeeded = evaluate_compare(store, &compares[i]);
     }
     size_t count;
-    struct etcd_operation *operations = taken(txn, &count);
+    struct etcd_operation *operations = chosen_branch(txn, &count);
     for (size_t i = 0; i < count; i++) {
         if (operations[i].txn != NULL) {
-            decide(store, operations[i].txn);
+            choose_branches(store, operations[i].txn);
         }
     }
 }
 
-/* -- Judgement -- */
+/* -- Validation -- */
 
-static const struct fault *judge_lease(const struct store *store, const struct etcd_put *put) {
+static const struct etcd_error *check_lease(const struct store *store, const struct etcd_put *put) {
     struct lease lease;
     if (put->lease == 0) {
         return NULL;
     }
     if (!leases_find(&store->leases, put->lease, &lease)) {
-        return &fault_lease_not_found;
+        return &etcd_error_lease_not_found;
     }
     const struct pair *before = store_get(store, put->key);
-    bool has_it = before != NULL && kv_of(before).lease == put->lease;
-    return lease.keys >= store_limits(store)->lease_keys && !has_it ? &fault_lease_full[store->level >= STORE_LEVEL] : NULL;
+    bool attached = before != NULL && kv_of(before).lease == put->lease;
+    return lease.keys >= store_limits(store)->lease_keys && !attached ? &etcd_error_lease_full[store->level >= STORE_LEVEL]
+                                                                      : NULL;
 }
 
-static const struct fault *judge_kept(const struct store *store, const struct etcd_put *put) {
+/* Rejects a put that keeps the value or the lease of a key that does not exist. */
+static const struct etcd_error *check_key_exists(const struct store *store, const struct etcd_put *put) {
     bool keeps = put->ignore_value || put->ignore_lease;
-    return keeps && store_get(store, put->key) == NULL ? &fault_key_not_found : NULL;
+    return keeps && store_get(store, put->key) == NULL ? &etcd_error_key_not_found : NULL;
 }
 
-static const struct fault *judge_put(const struct store *store, const struct etcd_operation *operation) {
+static const struct etcd_error *check_put(const struct store *store, const struct etcd_operation *operation) {
     if (operation->put == NULL) {
         return NULL;
     }
-    const struct fault *fault = judge_kept(store, operation->put);
-    return fault != NULL ? fault : judge_lease(store, operation->put);
+    const struct etcd_error *error = check_key_exists(store, operation->put);
+    return error != NULL ? error : check_lease(store, operation->put);
 }
 
-static const struct fault *judge_range(const struct store *store, const struct etcd_operation *operation) {
-    return operation->range != NULL ? etcd_listing_fault(store, operation->range) : NULL;
+static const struct etcd_error *check_range(const struct store *store, const struct etcd_operation *operation) {
+    return operation->range != NULL ? etcd_listing_check_revision(store, operation->range) : NULL;
 }
 
-static const struct fault *judge(const struct store *store, const struct etcd_txn *txn,
-                                 const struct fault *(*with)(const struct store *store,
-                                                             const struct etcd_operation *operation)) {
+static const struct etcd_error *
+check_operations(const struct store *store, const struct etcd_txn *txn,
+                 const struct etcd_error *(*check)(const struct store *store, const struct etcd_operation *operation)) {
     size_t count;
-    const struct etcd_operation *operations = taken(txn, &count);
-    const struct fault *fault = NULL;
-    for (size_t i = 0; i < count && fault == NULL; i++) {
-        fault = operations[i].txn != NULL ? judge(store, operations[i].txn, with) : with(store, &operations[i]);
+    const struct etcd_operation *operations = chosen_branch(txn, &count);
+    const struct etcd_error *error = NULL;
+    for (size_t i = 0; i < count && error == NULL; i++) {
+        error =
+            operations[i].txn != NULL ? check_operations(store, operations[i].txn, check) : check(store, &operations[i]);
     }
-    return fault;
+    return error;
 }
 
-/* -- Doing it -- */
+/* -- Execution -- */
 
 static void put_key(struct store *store, const struct etcd_put *put, struct json_writer *writer) {
     const struct pair *before = store_get(store, put->key);
@@ -154,8 +158,9 @@ static void put_key(struct store *store, const struct etcd_put *put, struct json
     json_write_object_end(writer);
 }
 
-static const struct fault *delete_keys(struct store *store, const struct etcd_delete *asked, struct json_writer *writer) {
-    struct key_range range = key_range_of(asked->key, asked->range_end);
+static const struct etcd_error *delete_keys(struct store *store, const struct etcd_delete *request,
+                                            struct json_writer *writer) {
+    struct key_range range = key_range_of(request->key, request->range_end);
     struct cow_cursor cursor = cow_cursor_seek(&store->keys, range.begin.data, range.begin.size, false);
     const struct pair **found = NULL;
     size_t capacity = 0;
@@ -165,14 +170,14 @@ static const struct fault *delete_keys(struct store *store, const struct etcd_de
         found = memory_grow(found, &capacity, count + 1, sizeof *found);
         found[count++] = pair;
     }
-    const struct fault *fault = count > STORE_DELETED_MAX ? &fault_too_many_deleted : NULL;
-    for (size_t i = 0; i < count && fault == NULL; i++) {
-        store_delete(store, kv_key(found[i])); /* The history keeps the pair. */
+    const struct etcd_error *error = count > STORE_DELETED_MAX ? &etcd_error_too_many_deleted : NULL;
+    for (size_t i = 0; i < count && error == NULL; i++) {
+        store_delete(store, kv_key(found[i])); /* The history keeps the pair alive. */
     }
     json_write_object_begin(writer);
     reply_header(writer, store_revision(store));
     reply_int64(writer, "deleted", (int64_t)count);
-    if (asked->prev_kv && count > 0 && fault == NULL) {
+    if (request->prev_kv && count > 0 && error == NULL) {
         json_write_name(writer, "prev_kvs");
         json_write_array_begin(writer);
         for (size_t i = 0; i < count && writer->size <= REPLY_BYTES_MAX; i++) {
@@ -182,55 +187,55 @@ static const struct fault *delete_keys(struct store *store, const struct etcd_de
     }
     json_write_object_end(writer);
     free((void *)found);
-    return fault != NULL ? fault : writer->size > REPLY_BYTES_MAX ? &fault_too_large : NULL;
+    return error != NULL ? error : writer->size > REPLY_BYTES_MAX ? &etcd_error_too_large : NULL;
 }
 
-/* The store as the operations of a transaction may use it. */
+/* The access that the operations of a transaction have to the store. */
 struct access {
     const struct store *readable;
     struct store *writable; /* The same store; NULL in a query. */
 };
 
-static const struct fault *run_txn(struct access store, const struct etcd_txn *txn, struct json_writer *writer);
+static const struct etcd_error *run_txn(struct access store, const struct etcd_txn *txn, struct json_writer *writer);
 
-static const struct fault *run_operation(struct access store, const struct etcd_operation *operation,
-                                         struct json_writer *writer) {
-    const struct fault *fault = NULL;
+static const struct etcd_error *run_operation(struct access store, const struct etcd_operation *operation,
+                                              struct json_writer *writer) {
+    const struct etcd_error *error = NULL;
     json_write_object_begin(writer);
     if (operation->range != NULL) {
         json_write_name(writer, "response_range");
-        fault = etcd_range_write(store.readable, operation->range, writer);
+        error = etcd_range_write(store.readable, operation->range, writer);
     } else if (operation->put != NULL) {
         json_write_name(writer, "response_put");
         put_key(store.writable, operation->put, writer);
-        fault = writer->size > REPLY_BYTES_MAX ? &fault_too_large : NULL;
+        error = writer->size > REPLY_BYTES_MAX ? &etcd_error_too_large : NULL;
     } else if (operation->delete_range != NULL) {
         json_write_name(writer, "response_delete_range");
-        fault = delete_keys(store.writable, operation->delete_range, writer);
+        error = delete_keys(store.writable, operation->delete_range, writer);
     } else {
         json_write_name(writer, "response_txn");
         json_write_object_begin(writer);
         reply_header(writer, 0);
-        fault = run_txn(store, operation->txn, writer);
+        error = run_txn(store, operation->txn, writer);
     }
-    if (fault == NULL) {
+    if (error == NULL) {
         json_write_object_end(writer);
     }
-    return fault;
+    return error;
 }
 
-/* Writes what follows the header, to the end of the object. */
-static const struct fault *run_txn(struct access store, const struct etcd_txn *txn, struct json_writer *writer) {
+/* Executes the chosen branch, writes the members that follow the header, and closes the object. */
+static const struct etcd_error *run_txn(struct access store, const struct etcd_txn *txn, struct json_writer *writer) {
     size_t count;
-    const struct etcd_operation *operations = taken(txn, &count);
+    const struct etcd_operation *operations = chosen_branch(txn, &count);
     reply_true(writer, "succeeded", txn->succeeded);
     if (count > 0) {
         json_write_name(writer, "responses");
         json_write_array_begin(writer);
         for (size_t i = 0; i < count; i++) {
-            const struct fault *fault = run_operation(store, &operations[i], writer);
-            if (fault != NULL) {
-                return fault;
+            const struct etcd_error *error = run_operation(store, &operations[i], writer);
+            if (error != NULL) {
+                return error;
             }
         }
         json_write_array_end(writer);
@@ -239,58 +244,59 @@ static const struct fault *run_txn(struct access store, const struct etcd_txn *t
     return NULL;
 }
 
-static const struct fault *end(struct store *store, const struct fault *fault) {
-    if (fault != NULL) {
+static const struct etcd_error *commit_or_undo(struct store *store, const struct etcd_error *error) {
+    if (error != NULL) {
         store_undo(store);
     }
     store_end(store);
-    return fault;
+    return error;
 }
 
-const struct fault *etcd_put_run(struct store *store, const struct etcd_put *put, struct json_writer *writer) {
-    const struct fault *fault = judge_lease(store, put);
-    fault = fault != NULL ? fault : judge_kept(store, put);
-    if (fault == NULL) {
+const struct etcd_error *etcd_put_run(struct store *store, const struct etcd_put *put, struct json_writer *writer) {
+    const struct etcd_error *error = check_lease(store, put);
+    error = error != NULL ? error : check_key_exists(store, put);
+    if (error == NULL) {
         store_begin(store);
         put_key(store, put, writer);
-        fault = end(store, writer->size > REPLY_BYTES_MAX ? &fault_too_large : NULL);
+        error = commit_or_undo(store, writer->size > REPLY_BYTES_MAX ? &etcd_error_too_large : NULL);
     }
-    return fault;
+    return error;
 }
 
-const struct fault *etcd_delete_run(struct store *store, const struct etcd_delete *taken_out, struct json_writer *writer) {
+const struct etcd_error *etcd_delete_run(struct store *store, const struct etcd_delete *request,
+                                         struct json_writer *writer) {
     store_begin(store);
-    return end(store, delete_keys(store, taken_out, writer));
+    return commit_or_undo(store, delete_keys(store, request, writer));
 }
 
-static const struct fault *execute_txn(struct access store, struct etcd_txn *txn, struct json_writer *writer) {
-    decide(store.readable, txn);
-    const struct fault *fault = judge(store.readable, txn, judge_put);
-    fault = fault != NULL ? fault : judge(store.readable, txn, judge_range);
-    if (fault != NULL) {
-        return fault;
+static const struct etcd_error *execute_txn(struct access store, struct etcd_txn *txn, struct json_writer *writer) {
+    choose_branches(store.readable, txn);
+    const struct etcd_error *error = check_operations(store.readable, txn, check_put);
+    error = error != NULL ? error : check_operations(store.readable, txn, check_range);
+    if (error != NULL) {
+        return error;
     }
-    /* The header has the revision after all that is done: what follows it is written first. */
+    /* The header needs the final revision, so the other members are written to a separate buffer first. */
     struct json_writer rest = {0};
     json_write_object_begin(&rest);
-    fault = run_txn(store, txn, &rest);
+    error = run_txn(store, txn, &rest);
     int64_t revision = store_revision(store.readable);
-    if (fault == NULL) {
+    if (error == NULL) {
         json_write_object_begin(writer);
         reply_header(writer, revision);
-        if (rest.size > 2) { /* More than its two brackets. */
+        if (rest.size > 2) { /* The object has members between its braces. */
             json_write_bytes(writer, ",", 1);
             json_write_bytes(writer, rest.data + 1, rest.size - 2);
         }
         json_write_object_end(writer);
     }
     json_writer_discard(&rest);
-    return fault;
+    return error;
 }
 
-const struct fault *etcd_txn_run(struct store *store, struct etcd_txn *txn, struct json_writer *writer) {
+const struct etcd_error *etcd_txn_run(struct store *store, struct etcd_txn *txn, struct json_writer *writer) {
     store_begin(store);
-    return end(store, execute_txn((struct access){.readable = store, .writable = store}, txn, writer));
+    return commit_or_undo(store, execute_txn((struct access){.readable = store, .writable = store}, txn, writer));
 }
 
 /* -- Queries -- */
@@ -311,7 +317,7 @@ bool etcd_txn_is_read_only(const struct etcd_txn *txn) {
     return are_read_only(&txn->success) && are_read_only(&txn->failure);
 }
 
-const struct fault *etcd_txn_query(const struct store *store, struct etcd_txn *txn, struct json_writer *writer) {
+const struct etcd_error *etcd_txn_query(const struct store *store, struct etcd_txn *txn, struct json_writer *writer) {
     assert(etcd_txn_is_read_only(txn));
     return execute_txn((struct access){.readable = store}, txn, writer);
 }

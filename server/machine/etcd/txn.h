@@ -1,4 +1,4 @@
-/* What changes keys: put, deleterange, and transactions of them. */
+/* Executes the requests that change keys: put, deleterange and txn. */
 #ifndef RAFTD_MACHINE_ETCD_TXN_H
 #define RAFTD_MACHINE_ETCD_TXN_H
 
@@ -6,14 +6,16 @@
 #include "server/machine/etcd/request.h"
 #include "server/machine/etcd/store.h"
 
-/* Each writes the answer, an object. A fault: nothing was changed, and what was written does not count. */
-const struct fault *etcd_put_run(struct store *store, const struct etcd_put *put, struct json_writer *writer);
-const struct fault *etcd_delete_run(struct store *store, const struct etcd_delete *taken, struct json_writer *writer);
-const struct fault *etcd_txn_run(struct store *store, struct etcd_txn *txn, struct json_writer *writer);
+/* Each function writes the response object, and returns NULL or an error. After an error the store is unchanged, and the
+ * caller must discard the output. */
+const struct etcd_error *etcd_put_run(struct store *store, const struct etcd_put *put, struct json_writer *writer);
+const struct etcd_error *etcd_delete_run(struct store *store, const struct etcd_delete *request,
+                                         struct json_writer *writer);
+const struct etcd_error *etcd_txn_run(struct store *store, struct etcd_txn *txn, struct json_writer *writer);
 
 /* Returns true if no branch of the transaction, nested ones included, has a put or a delete. */
 bool etcd_txn_is_read_only(const struct etcd_txn *txn);
 /* Like etcd_txn_run, for a read-only transaction. */
-const struct fault *etcd_txn_query(const struct store *store, struct etcd_txn *txn, struct json_writer *writer);
+const struct etcd_error *etcd_txn_query(const struct store *store, struct etcd_txn *txn, struct json_writer *writer);
 
 #endif

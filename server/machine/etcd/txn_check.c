@@ -8,7 +8,7 @@
 
 static const char duplicate_key[] = "etcdserver: duplicate key given in txn request";
 
-const char *etcd_key_fault(struct json_span key) {
+const char *etcd_key_validate(struct json_span key) {
     _Static_assert(ETCD_KEY_SIZE_MAX + sizeof(uint64_t) <= PAIR_KEY_SIZE_MAX,
                    "keys stand behind the number of their lease");
     _Static_assert(ETCD_KEY_SIZE_MAX == 4080, "the sentence below names the limit");
@@ -18,63 +18,63 @@ const char *etcd_key_fault(struct json_span key) {
     return key.size > ETCD_KEY_SIZE_MAX ? "etcdserver: a key may have at most 4080 bytes" : NULL;
 }
 
-const char *etcd_put_fault(const struct etcd_put *put) {
-    const char *fault = etcd_key_fault(put->key);
-    if (fault == NULL && put->ignore_value && put->value.size > 0) {
-        fault = "etcdserver: value is provided";
+const char *etcd_put_validate(const struct etcd_put *put) {
+    const char *error = etcd_key_validate(put->key);
+    if (error == NULL && put->ignore_value && put->value.size > 0) {
+        error = "etcdserver: value is provided";
     }
-    if (fault == NULL && put->ignore_lease && put->lease != 0) {
-        fault = "etcdserver: lease is provided";
+    if (error == NULL && put->ignore_lease && put->lease != 0) {
+        error = "etcdserver: lease is provided";
     }
-    return fault;
+    return error;
 }
 
 /* -- Operations -- */
 
-static const char *check_txn(const struct etcd_txn *txn, size_t most);
+static const char *check_txn(const struct etcd_txn *txn, size_t budget);
 
-static const char *check_operations(const struct etcd_list *list, size_t most) {
+static const char *check_operations(const struct etcd_list *list, size_t budget) {
     const struct etcd_operation *operations = list->items;
-    const char *fault = NULL;
-    for (size_t i = 0; i < list->count && fault == NULL; i++) {
+    const char *error = NULL;
+    for (size_t i = 0; i < list->count && error == NULL; i++) {
         const struct etcd_operation *operation = &operations[i];
         if (operation->range != NULL) {
-            fault = etcd_key_fault(operation->range->key);
+            error = etcd_key_validate(operation->range->key);
         } else if (operation->put != NULL) {
-            fault = etcd_put_fault(operation->put);
+            error = etcd_put_validate(operation->put);
         } else if (operation->delete_range != NULL) {
-            fault = etcd_key_fault(operation->delete_range->key);
+            error = etcd_key_validate(operation->delete_range->key);
         } else if (operation->txn != NULL) {
-            fault = check_txn(operation->txn, most);
+            error = check_txn(operation->txn, budget);
         } else {
-            fault = "etcdserver: key not found";
+            error = "etcdserver: key not found";
         }
     }
-    return fault;
+    return error;
 }
 
-static const char *check_txn(const struct etcd_txn *txn, size_t most) {
+static const char *check_txn(const struct etcd_txn *txn, size_t budget) {
     size_t count = txn->compare.count;
     count = count > txn->success.count ? count : txn->success.count;
     count = count > txn->failure.count ? count : txn->failure.count;
-    if (count > most) {
+    if (count > budget) {
         return "etcdserver: too many operations in txn request";
     }
     const struct etcd_compare *compares = txn->compare.items;
     for (size_t i = 0; i < txn->compare.count; i++) {
-        const char *fault = etcd_key_fault(compares[i].key);
-        if (fault != NULL) {
-            return fault;
+        const char *error = etcd_key_validate(compares[i].key);
+        if (error != NULL) {
+            return error;
         }
     }
-    const char *fault = check_operations(&txn->success, most - count);
-    return fault != NULL ? fault : check_operations(&txn->failure, most - count);
+    const char *error = check_operations(&txn->success, budget - count);
+    return error != NULL ? error : check_operations(&txn->failure, budget - count);
 }
 
-/* -- Keys written twice. As etcd does it: deletions of a list count before its puts, those of nested transactions for what
- * follows them; the two branches of one transaction may put the same key. -- */
+/* -- Duplicate keys, by etcd's rules. The deletes of a list conflict with all its puts. The deletes of a nested transaction
+ * conflict with the puts that are checked after it. The two branches of a transaction may put the same key. -- */
 
-struct written {
+struct write_set {
     struct json_span *puts; /* Owned. */
     size_t put_count;
     size_t put_capacity;
@@ -83,35 +83,36 @@ struct written {
     size_t delete_capacity;
 };
 
-static void add_put(struct written *written, struct json_span key) {
-    written->puts = memory_grow(written->puts, &written->put_capacity, written->put_count + 1, sizeof *written->puts);
-    written->puts[written->put_count++] = key;
+static void add_put(struct write_set *write_set, struct json_span key) {
+    write_set->puts =
+        memory_grow(write_set->puts, &write_set->put_capacity, write_set->put_count + 1, sizeof *write_set->puts);
+    write_set->puts[write_set->put_count++] = key;
 }
 
-static void add_delete(struct written *written, struct key_range range) {
-    written->deletes =
-        memory_grow(written->deletes, &written->delete_capacity, written->delete_count + 1, sizeof *written->deletes);
-    written->deletes[written->delete_count++] = range;
+static void add_delete(struct write_set *write_set, struct key_range range) {
+    write_set->deletes = memory_grow(write_set->deletes, &write_set->delete_capacity, write_set->delete_count + 1,
+                                     sizeof *write_set->deletes);
+    write_set->deletes[write_set->delete_count++] = range;
 }
 
-static void forget(struct written *written) {
-    free(written->puts);
-    free(written->deletes);
+static void free_write_set(struct write_set *write_set) {
+    free(write_set->puts);
+    free(write_set->deletes);
 }
 
-static bool has_put(const struct written *written, struct json_span key) {
-    for (size_t i = 0; i < written->put_count; i++) {
-        if (key_compare(written->puts[i], key) == 0) {
+static bool has_put(const struct write_set *write_set, struct json_span key) {
+    for (size_t i = 0; i < write_set->put_count; i++) {
+        if (key_compare(write_set->puts[i], key) == 0) {
             return true;
         }
     }
     return false;
 }
 
-static bool deletes(const struct written *written, struct json_span key) {
-    for (size_t i = 0; i < written->delete_count; i++) {
-        const struct key_range *range = &written->deletes[i];
-        /* A range without an end is one that etcd overlooks here. */
+static bool has_delete(const struct write_set *write_set, struct json_span key) {
+    for (size_t i = 0; i < write_set->delete_count; i++) {
+        const struct key_range *range = &write_set->deletes[i];
+        /* etcd's check ignores a range without an end. */
         if (range->kind != KEY_RANGE_FROM && key_range_has(range, key)) {
             return true;
         }
@@ -119,72 +120,72 @@ static bool deletes(const struct written *written, struct json_span key) {
     return false;
 }
 
-static bool collect(const struct etcd_list *list, struct written *written);
+static bool collect_writes(const struct etcd_list *list, struct write_set *write_set);
 
-/* What both branches of a nested transaction write. False: something is written twice. */
-static bool collect_nested(const struct etcd_txn *txn, struct written *written) {
-    struct written then = {0};
-    struct written otherwise = {0};
-    bool good = collect(&txn->success, &then) && collect(&txn->failure, &otherwise);
+/* Adds the writes of both branches of a nested transaction. Returns false if a key is written twice. */
+static bool collect_nested_writes(const struct etcd_txn *txn, struct write_set *write_set) {
+    struct write_set then = {0};
+    struct write_set otherwise = {0};
+    bool good = collect_writes(&txn->success, &then) && collect_writes(&txn->failure, &otherwise);
     for (size_t i = 0; good && i < then.put_count; i++) {
-        good = !has_put(written, then.puts[i]) && !deletes(written, then.puts[i]);
+        good = !has_put(write_set, then.puts[i]) && !has_delete(write_set, then.puts[i]);
     }
     for (size_t i = 0; good && i < otherwise.put_count; i++) {
-        good = !has_put(written, otherwise.puts[i]) && !deletes(written, otherwise.puts[i]);
+        good = !has_put(write_set, otherwise.puts[i]) && !has_delete(write_set, otherwise.puts[i]);
     }
     for (size_t i = 0; good && i < then.put_count; i++) {
-        add_put(written, then.puts[i]);
+        add_put(write_set, then.puts[i]);
     }
     for (size_t i = 0; good && i < otherwise.put_count; i++) {
-        add_put(written, otherwise.puts[i]);
+        add_put(write_set, otherwise.puts[i]);
     }
     for (size_t i = 0; good && i < then.delete_count; i++) {
-        add_delete(written, then.deletes[i]);
+        add_delete(write_set, then.deletes[i]);
     }
     for (size_t i = 0; good && i < otherwise.delete_count; i++) {
-        add_delete(written, otherwise.deletes[i]);
+        add_delete(write_set, otherwise.deletes[i]);
     }
-    forget(&then);
-    forget(&otherwise);
+    free_write_set(&then);
+    free_write_set(&otherwise);
     return good;
 }
 
-static bool collect(const struct etcd_list *list, struct written *written) {
+static bool collect_writes(const struct etcd_list *list, struct write_set *write_set) {
     const struct etcd_operation *operations = list->items;
     for (size_t i = 0; i < list->count; i++) {
-        const struct etcd_delete *taken = operations[i].delete_range;
-        if (taken != NULL) {
-            add_delete(written, key_range_of(taken->key, taken->range_end));
+        const struct etcd_delete *deletion = operations[i].delete_range;
+        if (deletion != NULL) {
+            add_delete(write_set, key_range_of(deletion->key, deletion->range_end));
         }
     }
     for (size_t i = 0; i < list->count; i++) {
-        if (operations[i].txn != NULL && !collect_nested(operations[i].txn, written)) {
+        if (operations[i].txn != NULL && !collect_nested_writes(operations[i].txn, write_set)) {
             return false;
         }
     }
     for (size_t i = 0; i < list->count; i++) {
         const struct etcd_put *put = operations[i].put;
         if (put != NULL) {
-            if (has_put(written, put->key) || deletes(written, put->key)) {
+            if (has_put(write_set, put->key) || has_delete(write_set, put->key)) {
                 return false;
             }
-            add_put(written, put->key);
+            add_put(write_set, put->key);
         }
     }
     return true;
 }
 
-static bool writes_once(const struct etcd_list *list) {
-    struct written written = {0};
-    bool good = collect(list, &written);
-    forget(&written);
+static bool has_no_duplicates(const struct etcd_list *list) {
+    struct write_set write_set = {0};
+    bool good = collect_writes(list, &write_set);
+    free_write_set(&write_set);
     return good;
 }
 
-const char *etcd_txn_fault(const struct etcd_txn *txn) {
-    const char *fault = check_txn(txn, ETCD_TXN_OPERATIONS_MAX);
-    if (fault == NULL && !(writes_once(&txn->success) && writes_once(&txn->failure))) {
-        fault = duplicate_key;
+const char *etcd_txn_validate(const struct etcd_txn *txn) {
+    const char *error = check_txn(txn, ETCD_TXN_OPERATIONS_MAX);
+    if (error == NULL && !(has_no_duplicates(&txn->success) && has_no_duplicates(&txn->failure))) {
+        error = duplicate_key;
     }
-    return fault;
+    return error;
 }

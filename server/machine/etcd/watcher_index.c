@@ -6,207 +6,209 @@
 
 /* -- Ranges -- */
 
-/* Whether `left` ends before `right` does. */
+/* Returns true if `left` ends before `right`. */
 static bool ends_before(const struct key_range *left, const struct key_range *right) {
     if (left->kind == KEY_RANGE_FROM || right->kind == KEY_RANGE_FROM) {
         return left->kind != KEY_RANGE_FROM;
     }
-    /* A single key is the last of its range, an end is behind it. */
+    /* A single key is an inclusive end; `end` is exclusive. */
     int order = key_compare(left->kind == KEY_RANGE_ONE ? left->begin : left->end,
                             right->kind == KEY_RANGE_ONE ? right->begin : right->end);
     return order < 0 || (order == 0 && left->kind == KEY_RANGE_UP_TO);
 }
 
-static bool is_behind(struct json_span key, const struct key_range *range) {
+static bool is_past_end(struct json_span key, const struct key_range *range) {
     return range->kind == KEY_RANGE_ONE    ? key_compare(key, range->begin) > 0
            : range->kind == KEY_RANGE_FROM ? false
                                            : key_compare(key, range->end) >= 0;
 }
 
-/* The order in the tree: no two are equal. */
-static bool stands_before(const struct etcd_interest *left, const struct etcd_interest *right) {
+/* Defines the order of the tree. Addresses break ties, so no two watchers are equal. */
+static bool sorts_before(const struct etcd_watcher *left, const struct etcd_watcher *right) {
     int order = key_compare(left->range.begin, right->range.begin);
     return order != 0 ? order < 0 : (uintptr_t)left < (uintptr_t)right;
 }
 
 /* -- The tree -- */
 
-static void look_below(struct etcd_interest *top) {
+static void update_farthest(struct etcd_watcher *top) {
     top->farthest = top;
     for (int i = 0; i < 2; i++) {
-        const struct etcd_interest *child = i == 0 ? top->left : top->right;
+        const struct etcd_watcher *child = i == 0 ? top->left : top->right;
         if (child != NULL && ends_before(&top->farthest->range, &child->farthest->range)) {
             top->farthest = child->farthest;
         }
     }
 }
 
-/* Parts a tree into what stands before `at` and what stands behind it. */
-static void split(struct etcd_interest *top, const struct etcd_interest *at, struct etcd_interest **out_before,
-                  struct etcd_interest **out_behind) {
+/* Splits a tree into the watchers that sort before `at` and those that sort after it. */
+static void split_tree(struct etcd_watcher *top, const struct etcd_watcher *at, struct etcd_watcher **out_before,
+                       struct etcd_watcher **out_after) {
     if (top == NULL) {
         *out_before = NULL;
-        *out_behind = NULL;
-    } else if (stands_before(top, at)) {
-        split(top->right, at, &top->right, out_behind);
+        *out_after = NULL;
+    } else if (sorts_before(top, at)) {
+        split_tree(top->right, at, &top->right, out_after);
         *out_before = top;
-        look_below(top);
+        update_farthest(top);
     } else {
-        split(top->left, at, out_before, &top->left);
-        *out_behind = top;
-        look_below(top);
+        split_tree(top->left, at, out_before, &top->left);
+        *out_after = top;
+        update_farthest(top);
     }
 }
 
-static struct etcd_interest *join(struct etcd_interest *before, struct etcd_interest *behind) {
-    if (before == NULL || behind == NULL) {
-        return before != NULL ? before : behind;
+static struct etcd_watcher *join_trees(struct etcd_watcher *before, struct etcd_watcher *after) {
+    if (before == NULL || after == NULL) {
+        return before != NULL ? before : after;
     }
-    struct etcd_interest *top = before->weight > behind->weight ? before : behind;
+    struct etcd_watcher *top = before->priority > after->priority ? before : after;
     if (top == before) {
-        before->right = join(before->right, behind);
+        before->right = join_trees(before->right, after);
     } else {
-        behind->left = join(before, behind->left);
+        after->left = join_trees(before, after->left);
     }
-    look_below(top);
+    update_farthest(top);
     return top;
 }
 
-static struct etcd_interest *insert(struct etcd_interest *top, struct etcd_interest *interest) {
-    if (top == NULL || interest->weight > top->weight) {
-        split(top, interest, &interest->left, &interest->right);
-        top = interest;
-    } else if (stands_before(interest, top)) {
-        top->left = insert(top->left, interest);
+static struct etcd_watcher *insert_watcher(struct etcd_watcher *top, struct etcd_watcher *watcher) {
+    if (top == NULL || watcher->priority > top->priority) {
+        split_tree(top, watcher, &watcher->left, &watcher->right);
+        top = watcher;
+    } else if (sorts_before(watcher, top)) {
+        top->left = insert_watcher(top->left, watcher);
     } else {
-        top->right = insert(top->right, interest);
+        top->right = insert_watcher(top->right, watcher);
     }
-    look_below(top);
+    update_farthest(top);
     return top;
 }
 
-static struct etcd_interest *without(struct etcd_interest *top, const struct etcd_interest *interest) {
+static struct etcd_watcher *remove_watcher(struct etcd_watcher *top, const struct etcd_watcher *watcher) {
     assert(top != NULL);
-    if (top == interest) {
-        return join(top->left, top->right);
+    if (top == watcher) {
+        return join_trees(top->left, top->right);
     }
-    if (stands_before(interest, top)) {
-        top->left = without(top->left, interest);
+    if (sorts_before(watcher, top)) {
+        top->left = remove_watcher(top->left, watcher);
     } else {
-        top->right = without(top->right, interest);
+        top->right = remove_watcher(top->right, watcher);
     }
-    look_below(top);
+    update_farthest(top);
     return top;
 }
 
-/* Any one that waits for that key at that revision; NULL: nobody does. */
-static struct etcd_interest *find(struct etcd_interest *top, struct json_span key, int64_t revision) {
-    if (top == NULL || is_behind(key, &top->farthest->range)) {
+/* Returns any waiting watcher that a change of `key` at `revision` affects, or NULL. */
+static struct etcd_watcher *find_watcher(struct etcd_watcher *top, struct json_span key, int64_t revision) {
+    if (top == NULL || is_past_end(key, &top->farthest->range)) {
         return NULL;
     }
-    struct etcd_interest *found = find(top->left, key, revision);
+    struct etcd_watcher *found = find_watcher(top->left, key, revision);
     if (found == NULL && key_compare(top->range.begin, key) <= 0) {
-        bool concerned = top->from <= revision && key_range_has(&top->range, key);
-        found = concerned ? top : find(top->right, key, revision);
+        bool affected = top->from <= revision && key_range_has(&top->range, key);
+        found = affected ? top : find_watcher(top->right, key, revision);
     }
     return found;
 }
 
-/* -- Waiting and coming out -- */
+/* -- Adding and removing -- */
 
-static void come_out(struct etcd_interests *all, struct etcd_interest *interest) {
-    interest->place = ETCD_INTEREST_COMES_OUT;
-    interest->left = NULL;
-    interest->right = all->out;
-    if (all->out != NULL) {
-        all->out->left = interest;
+static void mark_ready(struct etcd_watcher_index *index, struct etcd_watcher *watcher) {
+    watcher->status = ETCD_WATCHER_READY;
+    watcher->left = NULL;
+    watcher->right = index->ready;
+    if (index->ready != NULL) {
+        index->ready->left = watcher;
     }
-    all->out = interest;
+    index->ready = watcher;
 }
 
-static void wait(struct etcd_interests *all, struct etcd_interest *interest) {
-    all->seed = all->seed * 1664525U + 1013904223U;
-    interest->weight = all->seed ^ all->seed >> 16;
-    interest->left = NULL;
-    interest->right = NULL;
-    interest->place = ETCD_INTEREST_WAITS;
-    all->root = insert(all->root, interest);
+static void mark_waiting(struct etcd_watcher_index *index, struct etcd_watcher *watcher) {
+    index->seed = index->seed * 1664525U + 1013904223U;
+    watcher->priority = index->seed ^ index->seed >> 16;
+    watcher->left = NULL;
+    watcher->right = NULL;
+    watcher->status = ETCD_WATCHER_WAITING;
+    index->root = insert_watcher(index->root, watcher);
 }
 
-void etcd_interests_add(struct etcd_interests *all, const void *state, struct etcd_interest *interest, int64_t from) {
-    assert(interest->place == ETCD_INTEREST_IDLE);
-    etcd_interests_update(all, state);
-    interest->from = from;
-    if (from > all->revision) {
-        wait(all, interest);
+void etcd_watcher_index_add(struct etcd_watcher_index *index, const void *state, struct etcd_watcher *watcher,
+                            int64_t from) {
+    assert(watcher->status == ETCD_WATCHER_IDLE);
+    etcd_watcher_index_update(index, state);
+    watcher->from = from;
+    if (from > index->revision) {
+        mark_waiting(index, watcher);
     } else {
-        come_out(all, interest);
+        mark_ready(index, watcher);
     }
 }
 
-void etcd_interests_remove(struct etcd_interests *all, struct etcd_interest *interest) {
-    if (interest->place == ETCD_INTEREST_WAITS) {
-        all->root = without(all->root, interest);
-    } else if (interest->place == ETCD_INTEREST_COMES_OUT) {
-        *(interest->left != NULL ? &interest->left->right : &all->out) = interest->right;
-        if (interest->right != NULL) {
-            interest->right->left = interest->left;
+void etcd_watcher_index_remove(struct etcd_watcher_index *index, struct etcd_watcher *watcher) {
+    if (watcher->status == ETCD_WATCHER_WAITING) {
+        index->root = remove_watcher(index->root, watcher);
+    } else if (watcher->status == ETCD_WATCHER_READY) {
+        *(watcher->left != NULL ? &watcher->left->right : &index->ready) = watcher->right;
+        if (watcher->right != NULL) {
+            watcher->right->left = watcher->left;
         }
     }
-    interest->place = ETCD_INTEREST_IDLE;
+    watcher->status = ETCD_WATCHER_IDLE;
 }
 
-/* -- News -- */
+/* -- Processing changes -- */
 
-static void tell(struct etcd_interests *all, struct json_span key, int64_t revision) {
-    struct etcd_interest *interest;
-    while ((interest = find(all->root, key, revision)) != NULL) {
-        etcd_interests_remove(all, interest);
-        interest->from = revision;
-        come_out(all, interest);
+static void wake_watchers(struct etcd_watcher_index *index, struct json_span key, int64_t revision) {
+    struct etcd_watcher *watcher;
+    while ((watcher = find_watcher(index->root, key, revision)) != NULL) {
+        etcd_watcher_index_remove(index, watcher);
+        watcher->from = revision;
+        mark_ready(index, watcher);
     }
 }
 
-/* What was changed since cannot be told any more: all may be concerned but those that wait for what is still to come. */
-static void tell_all(struct etcd_interests *all, struct etcd_interest *top, int64_t revision) {
+/* Handles a gap in the history: marks all watchers of the detached tree `top` as ready, except those that start after
+ * `revision`, which are inserted again. */
+static void wake_after_compaction(struct etcd_watcher_index *index, struct etcd_watcher *top, int64_t revision) {
     if (top == NULL) {
         return;
     }
-    struct etcd_interest *left = top->left;
-    struct etcd_interest *right = top->right;
+    struct etcd_watcher *left = top->left;
+    struct etcd_watcher *right = top->right;
     if (top->from > revision) {
-        wait(all, top);
+        mark_waiting(index, top);
     } else {
-        top->from = top->from > all->revision ? top->from : all->revision + 1;
-        come_out(all, top);
+        top->from = top->from > index->revision ? top->from : index->revision + 1;
+        mark_ready(index, top);
     }
-    tell_all(all, left, revision);
-    tell_all(all, right, revision);
+    wake_after_compaction(index, left, revision);
+    wake_after_compaction(index, right, revision);
 }
 
-void etcd_interests_update(struct etcd_interests *all, const void *state) {
+void etcd_watcher_index_update(struct etcd_watcher_index *index, const void *state) {
     const struct store *store = state;
     const struct history *history = &store->history;
-    if (all->root != NULL && store_first_watchable(store) > all->revision + 1) {
-        struct etcd_interest *root = all->root;
-        all->root = NULL;
-        tell_all(all, root, store->revision);
+    if (index->root != NULL && store_first_watchable(store) > index->revision + 1) {
+        struct etcd_watcher *root = index->root;
+        index->root = NULL;
+        wake_after_compaction(index, root, store->revision);
     }
-    for (size_t i = history_find(history, all->revision + 1); i < history->count && all->root != NULL; i++) {
+    for (size_t i = history_find(history, index->revision + 1); i < history->count && index->root != NULL; i++) {
         const struct etcd_change *change = history_at(history, i);
-        tell(all, change_key(change), change->revision);
+        wake_watchers(index, change_key(change), change->revision);
     }
-    all->revision = store->revision;
+    index->revision = store->revision;
 }
 
-struct etcd_interest *etcd_interests_next(struct etcd_interests *all) {
-    struct etcd_interest *next = all->out;
+struct etcd_watcher *etcd_watcher_index_next(struct etcd_watcher_index *index) {
+    struct etcd_watcher *next = index->ready;
     if (next != NULL) {
-        etcd_interests_remove(all, next);
+        etcd_watcher_index_remove(index, next);
     }
     return next;
 }
 
-int64_t etcd_interest_revision(const struct etcd_interests *all, const struct etcd_interest *interest) {
-    return interest->place == ETCD_INTEREST_WAITS ? all->revision : interest->from - 1;
+int64_t etcd_watcher_revision(const struct etcd_watcher_index *index, const struct etcd_watcher *watcher) {
+    return watcher->status == ETCD_WATCHER_WAITING ? index->revision : watcher->from - 1;
 }

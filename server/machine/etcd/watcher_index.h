@@ -1,62 +1,65 @@
-/* Which watches does a revision concern? An index of watched ranges: a write costs what watches it, not what watches other
- * keys.
+/* An index of watched key ranges, which finds the watchers that a revision affects. The cost of a write depends on the
+ * watchers of its key, not on the watchers of other keys.
  *
- * How a watch uses it. It asks the machine for events until it has caught up: the answer's `next` is above its revision.
- * Then it waits here, and asks nothing. Whenever the node has applied something, its API calls `etcd_interests_update` and
- * then `etcd_interests_next` until that is NULL. Each watch that comes out waits no longer: it asks the machine again, from
- * the revision told, and may come back when it has caught up.
+ * A watch queries the state machine for events until it has caught up, that is, until `next` in the result is above the
+ * store's revision. Then it waits in the index and sends no queries. Whenever the node has applied entries, the API calls
+ * etcd_watcher_index_update, and then etcd_watcher_index_next until that returns NULL. A returned watcher is no longer in
+ * the index. Its watch queries the state machine again, starting at `from`, and may add the watcher again once it has
+ * caught up.
  *
- *     etcd_interests_update(&waiting, state);
- *     while ((interest = etcd_interests_next(&waiting)) != NULL) {
- *         ask(interest->owner, interest->from);
+ *     etcd_watcher_index_update(&index, state);
+ *     while ((watcher = etcd_watcher_index_next(&index)) != NULL) {
+ *         query_events(watcher->owner, watcher->from);
  *     }
  *
- * While a watch waits, nothing up to `etcd_interest_revision` is still to come for it: that is what a message about its
- * progress says. Where changes were forgotten before anybody looked, or the state is another one, all watches come out: the
- * machine then tells each what it missed, or that it was compacted.
+ * A waiting watcher has no pending events up to etcd_watcher_revision, so a progress notification can report that
+ * revision. If changes were compacted before the index saw them, or the state was replaced, all watchers that may have
+ * missed a change become ready. Their queries then return the missed events, or report the compaction.
  *
- * Memory: all of it is the callers'. Keys in `range` are borrowed while it waits. */
-#ifndef RAFTD_MACHINE_ETCD_INTEREST_H
-#define RAFTD_MACHINE_ETCD_INTEREST_H
+ * The caller owns all memory. The index borrows the keys in `range` while the watcher waits. */
+#ifndef RAFTD_MACHINE_ETCD_WATCHER_INDEX_H
+#define RAFTD_MACHINE_ETCD_WATCHER_INDEX_H
 
 #include "server/machine/etcd/key_range.h"
 
 #include <stdint.h>
 
-/* Zero-initialise to begin; fill in the first two. */
-struct etcd_interest {
-    struct key_range range; /* As key_range_of says. */
+/* Zero-initialise, then set `range` and `owner`. */
+struct etcd_watcher {
+    struct key_range range; /* A result of key_range_of. */
     void *owner;
-    int64_t from; /* The first revision that may concern it. */
+    int64_t from; /* The first revision that may affect the watcher. */
 
-    /* The index's own. One that waits stands in a tree, in the order of where ranges begin, with the heavier ones above;
-     * one that comes out stands in a list. */
-    enum { ETCD_INTEREST_IDLE, ETCD_INTEREST_WAITS, ETCD_INTEREST_COMES_OUT } place;
-    uint32_t weight;
-    struct etcd_interest *left; /* In the list: the one before. */
-    struct etcd_interest *right;
-    const struct etcd_interest *farthest; /* Of this one and all below it, the one whose range ends last. */
+    /* Only the index changes the members below. Waiting watchers form a treap, ordered by the start of their ranges, with
+     * higher priorities nearer the root. Ready watchers form a doubly linked list. */
+    enum { ETCD_WATCHER_IDLE, ETCD_WATCHER_WAITING, ETCD_WATCHER_READY } status;
+    uint32_t priority;
+    struct etcd_watcher *left; /* In the ready list, `left` is the previous watcher and `right` the next. */
+    struct etcd_watcher *right;
+    const struct etcd_watcher *farthest; /* The watcher in this subtree whose range ends last. */
 };
 
-/* Zero-initialise to begin. */
-struct etcd_interests {
-    struct etcd_interest *root;
-    struct etcd_interest *out;
+/* Zero-initialise before use. */
+struct etcd_watcher_index {
+    struct etcd_watcher *root;
+    struct etcd_watcher *ready;
     uint32_t seed;
-    int64_t revision; /* So far it has looked. */
+    int64_t revision; /* The last revision that the index has processed. */
 };
 
-/* `state` is the machine's; `from` is the `next` of the answer with which the watch caught up. It must not wait already. */
-void etcd_interests_add(struct etcd_interests *all, const void *state, struct etcd_interest *interest, int64_t from);
-/* One that does not wait is fine. */
-void etcd_interests_remove(struct etcd_interests *all, struct etcd_interest *interest);
+/* Adds a watcher, which must be idle. `state` is the state machine's state. `from` is `next` in the result with which the
+ * watch caught up. */
+void etcd_watcher_index_add(struct etcd_watcher_index *index, const void *state, struct etcd_watcher *watcher,
+                            int64_t from);
+/* Removes a watcher. Does nothing if it is idle. */
+void etcd_watcher_index_remove(struct etcd_watcher_index *index, struct etcd_watcher *watcher);
 
-/* Looks at what was changed since it looked last. */
-void etcd_interests_update(struct etcd_interests *all, const void *state);
-/* Takes out the next one that is concerned; NULL: none. */
-struct etcd_interest *etcd_interests_next(struct etcd_interests *all);
+/* Processes the changes since the last update, and marks the affected watchers as ready. */
+void etcd_watcher_index_update(struct etcd_watcher_index *index, const void *state);
+/* Removes and returns a ready watcher. Returns NULL if there is none. */
+struct etcd_watcher *etcd_watcher_index_next(struct etcd_watcher_index *index);
 
-/* Up to there nothing is still to come for it. Of one that waits or comes out. */
-int64_t etcd_interest_revision(const struct etcd_interests *all, const struct etcd_interest *interest);
+/* Returns the revision up to which the watcher has no pending events. The watcher must be waiting or ready. */
+int64_t etcd_watcher_revision(const struct etcd_watcher_index *index, const struct etcd_watcher *watcher);
 
 #endif

@@ -1,12 +1,12 @@
-/* A state machine that is a queue of at most a thousand JSON values: docs/own-state-machine.md builds it step by step.
- * The command `null` takes the oldest value out; any other command goes in at the end. The query `null` lists the queue. */
+/* An example state machine: a queue of at most a thousand JSON values. docs/own-state-machine.md builds it step by step.
+ * The command `null` removes the oldest value; any other command is appended. The query `null` lists the queue. */
 #include <raftd/machine.h>
 
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-enum { WAITING_MAX = 1000 };
+enum { ENTRIES_MAX = 1000 };
 
 struct entry {
     size_t size;
@@ -15,22 +15,22 @@ struct entry {
 
 struct state {
     size_t count;
-    struct entry *entries[WAITING_MAX]; /* Oldest first. */
+    struct entry *entries[ENTRIES_MAX]; /* Oldest first. */
 };
 
-static void *get_memory(size_t size) {
+static void *allocate_zeroed(size_t size) {
     void *memory = calloc(1, size);
     return memory != NULL ? memory : (abort(), memory);
 }
 
 static struct entry *entry_create(const void *bytes, size_t size) {
-    struct entry *entry = get_memory(sizeof *entry + size);
+    struct entry *entry = allocate_zeroed(sizeof *entry + size);
     entry->size = size;
     memcpy(entry->bytes, bytes, size);
     return entry;
 }
 
-static void say(struct machine_output output, const char *text) {
+static void append_text(struct machine_output output, const char *text) {
     output.append(output.context, text, strlen(text));
 }
 
@@ -39,7 +39,7 @@ static bool is_null(const char *text, size_t size) {
 }
 
 static void *create(void) {
-    return get_memory(sizeof(struct state));
+    return allocate_zeroed(sizeof(struct state));
 }
 
 static void destroy(void *opaque) {
@@ -57,15 +57,15 @@ static enum machine_verdict apply(void *opaque, uint64_t index, const char *comm
     (void)index;
     if (!is_null(command, size)) {
         char count[32];
-        if (state->count == WAITING_MAX) {
-            return say(result, "the queue is full"), MACHINE_REFUSED;
+        if (state->count == ENTRIES_MAX) {
+            return append_text(result, "the queue is full"), MACHINE_REFUSED;
         }
         state->entries[state->count++] = entry_create(command, size);
         snprintf(count, sizeof count, "%zu", state->count);
-        return say(result, count), MACHINE_DONE;
+        return append_text(result, count), MACHINE_DONE;
     }
     if (state->count == 0) {
-        return say(result, "the queue is empty"), MACHINE_REFUSED;
+        return append_text(result, "the queue is empty"), MACHINE_REFUSED;
     }
     result.append(result.context, state->entries[0]->bytes, state->entries[0]->size);
     free(state->entries[0]);
@@ -73,18 +73,18 @@ static enum machine_verdict apply(void *opaque, uint64_t index, const char *comm
     return MACHINE_DONE;
 }
 
-/* The query is `null`, its result the whole queue. */
+/* Returns the whole queue. The only valid query is `null`. */
 static enum machine_verdict query(const void *opaque, const char *text, size_t size, struct machine_output result) {
     const struct state *state = opaque;
     if (!is_null(text, size)) {
-        return say(result, "the query is null"), MACHINE_REFUSED;
+        return append_text(result, "the query is null"), MACHINE_REFUSED;
     }
-    say(result, "[");
+    append_text(result, "[");
     for (size_t i = 0; i < state->count; i++) {
-        say(result, i == 0 ? "" : ",");
+        append_text(result, i == 0 ? "" : ",");
         result.append(result.context, state->entries[i]->bytes, state->entries[i]->size);
     }
-    return say(result, "]"), MACHINE_DONE;
+    return append_text(result, "]"), MACHINE_DONE;
 }
 
 static void *freeze(void *opaque) {
@@ -96,7 +96,7 @@ static void *freeze(void *opaque) {
     return copy;
 }
 
-/* Each entry: its size in eight digits, then its bytes. */
+/* Writes each entry as its size in eight digits, followed by its bytes. */
 static bool write(const void *frozen, struct machine_output snapshot) {
     const struct state *state = frozen;
     for (size_t i = 0; i < state->count; i++) {
@@ -127,16 +127,16 @@ static bool restore(void *opaque, struct machine_input snapshot, struct machine_
     struct state *state = opaque;
     char digits[9] = "";
     size_t got;
-    while ((got = read_all(snapshot, digits, 8)) == 8 && state->count < WAITING_MAX) {
-        struct entry *entry = get_memory(sizeof *entry + (size_t)atol(digits));
+    while ((got = read_all(snapshot, digits, 8)) == 8 && state->count < ENTRIES_MAX) {
+        struct entry *entry = allocate_zeroed(sizeof *entry + (size_t)atol(digits));
         entry->size = (size_t)atol(digits);
         state->entries[state->count++] = entry;
         if (read_all(snapshot, entry->bytes, entry->size) < entry->size) {
-            return say(why, "an entry ends too early"), false;
+            return append_text(why, "an entry ends too early"), false;
         }
     }
     return got == 0 ||
-           (say(why, got == 8 ? "there are more entries than a queue can hold" : "an entry ends too early"), false);
+           (append_text(why, got == 8 ? "there are more entries than a queue can hold" : "an entry ends too early"), false);
 }
 
 const struct machine *raftd_machine(void) {

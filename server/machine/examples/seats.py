@@ -1,71 +1,71 @@
 #!/usr/bin/env python3
-"""A state machine as a program, with time: raftd --machine exec:./seats.py. A seat that was reserved and not paid for is free again later.
+"""A state machine as a program that uses cluster time: raftd --machine exec:./seats.py. A reservation expires unless it is paid for.
 
-propose {"reserve": "4A", "by": "Ada", "ms": 60000}   the result is true, or false when somebody else has it
-propose {"pay": "4A", "by": "Ada"}                    she keeps it; false when it is not hers any more
-query   null                                          {seat: who has it}
+propose {"reserve": "4A", "by": "Ada", "ms": 60000}   the result is true, or false if the seat is taken
+propose {"pay": "4A", "by": "Ada"}                    makes the reservation permanent; false if Ada does not hold the seat
+query   null                                          {seat: holder}
 
-The program asks for time with "time": true in its answer to hello. Then it is told the cluster's time, "time_ms", which is the same on every node,
-and tells with "due_ms" when it wants to be asked to end something. Until it is asked, it ends nothing. See tags.py for what else holds."""
+The program enables cluster time with "time": true in its response to hello. Requests then carry "time_ms", which is the same on every node.
+Responses report the next expiry time in "due_ms". Reservations expire only in an "expire" request. See tags.py for the rest of the protocol."""
 
 import json
 import sys
 from typing import Any, Optional
 
-seats: dict[str, Any] = {}  # Each seat that is taken: [who has it, until when; None: for good].
-EXPIRE_MAX = 1000  # As many end at once; the node waits meanwhile.
+seats: dict[str, Any] = {}  # Maps each taken seat to (holder, expiry time). The time is None once the seat is paid for.
+EXPIRE_MAX = 1000  # Reservations that one request expires. The node blocks until the program responds.
 
 
-def due() -> Optional[int]:
+def next_expiry() -> Optional[int]:
     return min((until for _, until in seats.values() if until is not None), default=None)
 
 
 def apply(command: Any, now: int) -> dict[str, Any]:
     if not isinstance(command, dict) or not isinstance(command.get("by"), str):
         return {"refused": "by must be a string"}
-    who, seat = command["by"], command.get("reserve", command.get("pay"))
+    customer, seat = command["by"], command.get("reserve", command.get("pay"))
     if not isinstance(seat, str):
         return {"refused": "reserve or pay must be a seat"}
     holder = seats[seat][0] if seat in seats else None
     if "pay" in command:
-        if holder == who:
-            seats[seat] = (who, None)
-        return {"result": holder == who}
+        if holder == customer:
+            seats[seat] = (customer, None)
+        return {"result": holder == customer}
     period = command.get("ms")
     if not isinstance(period, float) or not 1 <= period <= 86400000:
         return {"refused": "ms must be a number from 1 to 86400000"}
     if holder is None:
-        seats[seat] = (who, now + int(period))
+        seats[seat] = (customer, now + int(period))
     return {"result": holder is None}
 
 
 def expire(now: int) -> list[str]:
-    over = sorted((until, seat) for seat, (_, until) in seats.items() if until is not None and until <= now)[:EXPIRE_MAX]
-    for _, seat in over:
+    expired = sorted((until, seat) for seat, (_, until) in seats.items() if until is not None and until <= now)[:EXPIRE_MAX]
+    for _, seat in expired:
         del seats[seat]
-    return [seat for _, seat in over]
+    return [seat for _, seat in expired]
 
 
-def answer(question: dict[str, Any]) -> dict[str, Any]:
-    now = int(question.get("time_ms", 0))
-    if question["do"] == "hello":
+def handle_request(request: dict[str, Any]) -> dict[str, Any]:
+    now = int(request.get("time_ms", 0))
+    if request["do"] == "hello":
         return {"name": "seats", "version": 1, "time": True}
-    if question["do"] == "query":
+    if request["do"] == "query":
         return {"result": {seat: seats[seat][0] for seat in sorted(seats)}}
-    if question["do"] == "snapshot":
+    if request["do"] == "snapshot":
         return {"snapshot": {seat: seats[seat] for seat in sorted(seats)}}
-    if question["do"] == "apply":
-        said = apply(question["command"], now)
-    elif question["do"] == "expire":
-        said = {"result": expire(now)}
+    if request["do"] == "apply":
+        response = apply(request["command"], now)
+    elif request["do"] == "expire":
+        response = {"result": expire(now)}
     else:
-        seats.update({seat: (who, None if until is None else int(until)) for seat, (who, until) in question["snapshot"].items()})
-        said = {"restored": True}
-    return said if due() is None else {**said, "due_ms": due()}
+        seats.update({seat: (customer, None if until is None else int(until)) for seat, (customer, until) in request["snapshot"].items()})
+        response = {"restored": True}
+    return response if next_expiry() is None else {**response, "due_ms": next_expiry()}
 
 
 while line := sys.stdin.buffer.readline():
     frame = sys.stdin.buffer.read(int(line) + 1)
-    reply = json.dumps(answer(json.loads(frame, parse_int=float))).encode()
+    reply = json.dumps(handle_request(json.loads(frame, parse_int=float))).encode()
     sys.stdout.buffer.write(b"%d\n%s\n" % (len(reply), reply))
     sys.stdout.buffer.flush()

@@ -12,7 +12,7 @@ static void *create(void) {
 static void destroy(void *state) {
     struct hashmap *map = state;
     if (map != NULL) {
-        hashmap_dues_clear(&map->dues);
+        hashmap_expiry_clear(&map->dues);
         cow_tree_clear(&map->now.tree);
         free(map);
     }
@@ -21,7 +21,7 @@ static void destroy(void *state) {
 /* The entry at `index` begins to change the state. */
 static struct hashmap *begin(void *state, uint64_t index) {
     struct hashmap *map = state;
-    hashmap_news_begin(&map->news, index);
+    hashmap_changes_begin(&map->news, index);
     map->index = index;
     return map;
 }
@@ -103,7 +103,7 @@ static void raise_level(void *state, uint32_t level, uint64_t index) {
         map->now.raised = true;
         map->now.raised_at = index;
         map->changes++;
-        hashmap_news_forget(&map->news, index);
+        hashmap_changes_invalidate(&map->news, index);
     }
 }
 

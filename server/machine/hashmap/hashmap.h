@@ -44,8 +44,8 @@ struct hashmap_view {
 
 struct hashmap {
     struct hashmap_view now;
-    struct hashmap_dues dues;
-    struct hashmap_news news;
+    struct hashmap_expiry dues;
+    struct hashmap_changes news;
     struct hashmap_undo *undo; /* While a transaction runs. */
     uint64_t index;            /* Of the entry that is being applied. */
     uint64_t read_bytes;       /* Of values, by all commands: what a transaction may read is limited. */

@@ -1,15 +1,15 @@
-/* Commands of `hashmap` applied, and keys that end. */
+/* Executes the single-key commands of `hashmap`, and expires keys. */
 #include "server/machine/hashmap/hashmap.h"
 
 #include <inttypes.h>
 #include <stdio.h>
 
-static const struct pair *find(const struct hashmap *map, const struct operation_text *key) {
+static const struct pair *find_pair(const struct hashmap *map, const struct operation_text *key) {
     return cow_tree_get(&map->now.tree, key->bytes, key->size);
 }
 
-/* Stores the command's value; answers the pair it replaced as hashmap_put does. */
-static struct pair *store(struct hashmap *map, const struct hashmap_command *command) {
+/* Stores the command's value. Returns the replaced pair, like hashmap_put. */
+static struct pair *store_value(struct hashmap *map, const struct hashmap_command *command) {
     return hashmap_put(map, hashmap_pair(map, command->key.bytes, command->key.size, command->value, command->ttl_ms));
 }
 
@@ -29,7 +29,7 @@ bool hashmap_holds(struct hashmap *map, const struct hashmap_condition *conditio
 }
 
 static void put_value(struct hashmap *map, const struct hashmap_command *command, struct machine_output result) {
-    struct pair *previous = store(map, command);
+    struct pair *previous = store_value(map, command);
     if (previous == NULL) {
         operation_say(result, "{}");
         return;
@@ -41,11 +41,11 @@ static void put_value(struct hashmap *map, const struct hashmap_command *command
 }
 
 static void compare_and_swap(struct hashmap *map, const struct hashmap_command *command, struct machine_output result) {
-    const struct pair *current = find(map, &command->key);
+    const struct pair *current = find_pair(map, &command->key);
     bool expects_absent = command->expected.data == NULL;
     bool as_expected = current == NULL ? expects_absent : !expects_absent && is_equal(map, command->expected, current);
     if (as_expected) {
-        pair_release(store(map, command));
+        pair_release(store_value(map, command));
         operation_say(result, "{\"swapped\":true}");
     } else if (current == NULL) {
         operation_say(result, "{\"swapped\":false}");
@@ -69,9 +69,9 @@ static void remove_key(struct hashmap *map, const struct hashmap_command *comman
 }
 
 static void set_value(struct hashmap *map, const struct hashmap_command *command, struct machine_output result) {
-    const struct pair *current = find(map, &command->key);
+    const struct pair *current = find_pair(map, &command->key);
     if (hashmap_holds(map, &command->condition, current)) {
-        pair_release(store(map, command));
+        pair_release(store_value(map, command));
         operation_say(result, "{\"done\":true}");
     } else if (current == NULL) {
         operation_say(result, "{\"done\":false}");
@@ -84,9 +84,9 @@ static void set_value(struct hashmap *map, const struct hashmap_command *command
     }
 }
 
-/* Another life for the same value: what was set aside for a snapshot keeps the old one. */
-static void touch(struct hashmap *map, const struct hashmap_command *command, struct machine_output result) {
-    const struct pair *current = find(map, &command->key);
+/* Gives a key a new expiry time. Creates a new pair, because a frozen view may share the old one. */
+static void touch_key(struct hashmap *map, const struct hashmap_command *command, struct machine_output result) {
+    const struct pair *current = find_pair(map, &command->key);
     if (current == NULL) {
         operation_say(result, "{\"found\":false}");
         return;
@@ -153,7 +153,7 @@ const struct hashmap_kind hashmap_kinds[] = {
                            "\"then\":[{\"op\":\"touch\",\"key\":\"k\",\"ttl_ms\":60000}]}"},
      .level = 1,
      .required = FORM_MEMBER(TTL),
-     .run = touch},
+     .run = touch_key},
     {.form = {.name = "txn",
               .members = FORM_MEMBER(OP) | FORM_MEMBER(IF) | FORM_MEMBER(THEN) | FORM_MEMBER(ELSE),
               .place = SPELLING_IN_WRITE,
@@ -172,8 +172,8 @@ void hashmap_expire(struct hashmap *map, struct machine_output result) {
     json_write_object_begin(&writer);
     json_write_name(&writer, "expired");
     json_write_array_begin(&writer);
-    for (int ended = 0; ended < HASHMAP_EXPIRE_KEYS_MAX && map->dues.count > 0; ended++) {
-        const struct hashmap_due *first = &map->dues.heap[0];
+    for (int expired = 0; expired < HASHMAP_EXPIRE_KEYS_MAX && map->dues.count > 0; expired++) {
+        const struct hashmap_expiry_item *first = &map->dues.heap[0];
         if (first->expires_ms > map->now.time_ms) {
             break;
         }

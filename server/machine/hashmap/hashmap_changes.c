@@ -3,63 +3,65 @@
 #include <string.h>
 
 static size_t bucket_of(const char *key, size_t key_size) {
-    uint64_t hash = UINT64_C(14695981039346656037); /* FNV-1a: who chooses keys that fall together only wakes more often. */
+    uint64_t hash = UINT64_C(14695981039346656037); /* FNV-1a. A collision only causes a needless wakeup. */
     for (size_t i = 0; i < key_size; i++) {
         hash = (hash ^ (unsigned char)key[i]) * UINT64_C(1099511628211);
     }
-    return (hash ^ hash >> 32) % HASHMAP_NEWS_BUCKETS;
+    return (hash ^ hash >> 32) % HASHMAP_CHANGES_BUCKETS;
 }
 
-void hashmap_news_begin(struct hashmap_news *news, uint64_t index) {
-    if (!news->begun) {
-        hashmap_news_forget(news, index);
+void hashmap_changes_begin(struct hashmap_changes *changes, uint64_t index) {
+    if (!changes->begun) {
+        hashmap_changes_invalidate(changes, index);
     }
 }
 
-void hashmap_news_forget(struct hashmap_news *news, uint64_t index) {
-    news->begun = true;
-    news->since = index;
+void hashmap_changes_invalidate(struct hashmap_changes *changes, uint64_t index) {
+    changes->begun = true;
+    changes->since = index;
 }
 
-void hashmap_news_changed(struct hashmap_news *news, uint64_t index, const char *key, size_t key_size) {
-    news->buckets[bucket_of(key, key_size)] = index;
-    struct hashmap_change *change = &news->ring[news->changes++ % HASHMAP_NEWS_RING];
+void hashmap_changes_record(struct hashmap_changes *changes, uint64_t index, const char *key, size_t key_size) {
+    changes->buckets[bucket_of(key, key_size)] = index;
+    struct hashmap_change *change = &changes->ring[changes->total++ % HASHMAP_CHANGES_RING];
     change->index = index;
-    change->size = (uint8_t)(key_size < HASHMAP_NEWS_KEY_SIZE ? key_size : HASHMAP_NEWS_KEY_SIZE);
+    change->size = (uint8_t)(key_size < HASHMAP_CHANGES_KEY_SIZE ? key_size : HASHMAP_CHANGES_KEY_SIZE);
     memcpy(change->key, key, change->size);
 }
 
-static bool is_known(const struct hashmap_news *news, uint64_t since) {
-    return news->begun && since >= news->since;
+static bool is_known(const struct hashmap_changes *changes, uint64_t since) {
+    return changes->begun && since >= changes->since;
 }
 
-bool hashmap_news_of_key(const struct hashmap_news *news, uint64_t since, const char *key, size_t key_size) {
-    return !is_known(news, since) || news->buckets[bucket_of(key, key_size)] > since;
+bool hashmap_changes_affect_key(const struct hashmap_changes *changes, uint64_t since, const char *key, size_t key_size) {
+    return !is_known(changes, since) || changes->buckets[bucket_of(key, key_size)] > since;
 }
 
-bool hashmap_news_of_count(const struct hashmap_news *news, uint64_t since) {
-    return !is_known(news, since) || news->count_changed > since;
+bool hashmap_changes_affect_count(const struct hashmap_changes *changes, uint64_t since) {
+    return !is_known(changes, since) || changes->count_changed > since;
 }
 
-/* Of a key longer than the ring keeps, only so much is compared: in doubt it begins so. */
-static bool begins(const struct hashmap_change *change, const char *prefix, size_t prefix_size) {
+/* Returns true if the changed key may start with `prefix`. For a truncated key, compares only the bytes that the ring
+ * keeps. */
+static bool may_have_prefix(const struct hashmap_change *change, const char *prefix, size_t prefix_size) {
     size_t size = prefix_size < change->size ? prefix_size : change->size;
-    return (size == prefix_size || change->size == HASHMAP_NEWS_KEY_SIZE) && memcmp(change->key, prefix, size) == 0;
+    return (size == prefix_size || change->size == HASHMAP_CHANGES_KEY_SIZE) && memcmp(change->key, prefix, size) == 0;
 }
 
-bool hashmap_news_of_prefix(const struct hashmap_news *news, uint64_t since, const char *prefix, size_t prefix_size) {
-    if (!is_known(news, since)) {
+bool hashmap_changes_affect_prefix(const struct hashmap_changes *changes, uint64_t since, const char *prefix,
+                                   size_t prefix_size) {
+    if (!is_known(changes, since)) {
         return true;
     }
-    uint64_t kept = news->changes < HASHMAP_NEWS_RING ? news->changes : HASHMAP_NEWS_RING;
+    uint64_t kept = changes->total < HASHMAP_CHANGES_RING ? changes->total : HASHMAP_CHANGES_RING;
     for (uint64_t back = 1; back <= kept; back++) {
-        const struct hashmap_change *change = &news->ring[(news->changes - back) % HASHMAP_NEWS_RING];
+        const struct hashmap_change *change = &changes->ring[(changes->total - back) % HASHMAP_CHANGES_RING];
         if (change->index <= since) {
             return false;
         }
-        if (begins(change, prefix, prefix_size)) {
+        if (may_have_prefix(change, prefix, prefix_size)) {
             return true;
         }
     }
-    return news->changes > HASHMAP_NEWS_RING;
+    return changes->total > HASHMAP_CHANGES_RING;
 }

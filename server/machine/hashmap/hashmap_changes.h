@@ -1,47 +1,50 @@
-/* What has changed lately, for who waits for another answer to a query: cheap to write down with every change, and cheap to
- * ask. It may say that something has changed that has not, never the other way round.
+/* Tracks recent changes, so that a watch can skip a query whose result cannot have changed. Recording and checking are both
+ * cheap. A check may report a change that did not happen, but never misses one.
  *
- * Each key belongs to one of some thousand buckets, which know the index of the last change among them. The last changes
- * stand in a ring, too, with the beginnings of their keys, for who asks about a prefix. */
-#ifndef RAFTD_MACHINE_HASHMAP_NEWS_H
-#define RAFTD_MACHINE_HASHMAP_NEWS_H
+ * Each key hashes to a bucket, which holds the log index of the last change to any of its keys. For checks of a prefix, a
+ * ring also holds the latest changes with the first bytes of their keys. */
+#ifndef RAFTD_MACHINE_HASHMAP_CHANGES_H
+#define RAFTD_MACHINE_HASHMAP_CHANGES_H
 
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
 enum {
-    HASHMAP_NEWS_BUCKETS = 4096,
-    HASHMAP_NEWS_RING = 2048,
-    HASHMAP_NEWS_KEY_SIZE = 23 /* Bytes of a key that the ring keeps: with its index and size 32. */
+    HASHMAP_CHANGES_BUCKETS = 4096,
+    HASHMAP_CHANGES_RING = 2048,
+    HASHMAP_CHANGES_KEY_SIZE = 23 /* Bytes of a key that the ring keeps. Makes an element 32 bytes. */
 };
 
 struct hashmap_change {
     uint64_t index;
     uint8_t size;
-    char key[HASHMAP_NEWS_KEY_SIZE];
+    char key[HASHMAP_CHANGES_KEY_SIZE];
 };
 
-/* Zero-initialise to begin. */
-struct hashmap_news {
-    uint64_t since;         /* All that came after this index is known here; meaningless before `begun`. */
-    bool begun;             /* An entry was applied. */
-    uint64_t count_changed; /* The last time that there was a key more or less. */
-    uint64_t buckets[HASHMAP_NEWS_BUCKETS];
-    struct hashmap_change ring[HASHMAP_NEWS_RING];
-    uint64_t changes; /* Written to the ring so far. */
+/* Zero-initialise before use. */
+struct hashmap_changes {
+    uint64_t since;         /* All changes after this log index are tracked. Valid only if `begun`. */
+    bool begun;             /* At least one entry was applied. */
+    uint64_t count_changed; /* Log index of the last entry that added or removed a key. */
+    uint64_t buckets[HASHMAP_CHANGES_BUCKETS];
+    struct hashmap_change ring[HASHMAP_CHANGES_RING];
+    uint64_t total; /* Number of changes ever written to the ring. */
 };
 
-/* Before the entry at `index` changes anything. Nothing is known of what a state was before its first. */
-void hashmap_news_begin(struct hashmap_news *news, uint64_t index);
-/* Everything may be told differently from this entry on. */
-void hashmap_news_forget(struct hashmap_news *news, uint64_t index);
+/* Starts tracking, unless it has started. Call it before the entry at `index` changes anything. Changes before the first
+ * such entry are unknown. */
+void hashmap_changes_begin(struct hashmap_changes *changes, uint64_t index);
+/* Records that the entry at `index` may change the result of every query. */
+void hashmap_changes_invalidate(struct hashmap_changes *changes, uint64_t index);
 
-void hashmap_news_changed(struct hashmap_news *news, uint64_t index, const char *key, size_t key_size);
+void hashmap_changes_record(struct hashmap_changes *changes, uint64_t index, const char *key, size_t key_size);
 
-/* Whether, after the entry at `since`, the key, a key that begins so, or the number of keys can have changed. */
-bool hashmap_news_of_key(const struct hashmap_news *news, uint64_t since, const char *key, size_t key_size);
-bool hashmap_news_of_prefix(const struct hashmap_news *news, uint64_t since, const char *prefix, size_t prefix_size);
-bool hashmap_news_of_count(const struct hashmap_news *news, uint64_t since);
+/* Each function returns true if its subject may have changed after the entry at `since`: the key, any key with the prefix,
+ * or the number of keys. */
+bool hashmap_changes_affect_key(const struct hashmap_changes *changes, uint64_t since, const char *key, size_t key_size);
+bool hashmap_changes_affect_prefix(const struct hashmap_changes *changes, uint64_t since, const char *prefix,
+                                   size_t prefix_size);
+bool hashmap_changes_affect_count(const struct hashmap_changes *changes, uint64_t since);
 
 #endif

@@ -6,66 +6,67 @@
 #include <stdbool.h>
 #include <stdlib.h>
 
-static const struct hashmap_life *life_of(const struct pair *pair) {
-    assert(pair->head_size == sizeof(struct hashmap_life));
+static const struct hashmap_ttl_head *ttl_head_of(const struct pair *pair) {
+    assert(pair->head_size == sizeof(struct hashmap_ttl_head));
     return pair_head(pair);
 }
 
-static bool is_before(const struct hashmap_due *left, const struct hashmap_due *right) {
+static bool is_before(const struct hashmap_expiry_item *left, const struct hashmap_expiry_item *right) {
     if (left->expires_ms != right->expires_ms) {
         return left->expires_ms < right->expires_ms;
     }
     return pair_compare(left->pair->bytes, left->pair->key_size, right->pair) < 0;
 }
 
-static void place(struct hashmap_dues *dues, size_t at, struct hashmap_due due) {
-    dues->heap[at] = due;
-    struct hashmap_life *life = pair_mutable_head(due.pair);
-    life->place = at;
+static void set_slot(struct hashmap_expiry *queue, size_t at, struct hashmap_expiry_item item) {
+    queue->heap[at] = item;
+    struct hashmap_ttl_head *head = pair_mutable_head(item.pair);
+    head->position = at;
 }
 
-/* Puts `due` at the free place `at`, or above it. */
-static void rise(struct hashmap_dues *dues, size_t at, struct hashmap_due due) {
-    while (at > 0 && is_before(&due, &dues->heap[(at - 1) / 2])) {
-        place(dues, at, dues->heap[(at - 1) / 2]);
+/* Stores `item` in the free slot `at`, or above it if the heap order requires that. */
+static void sift_up(struct hashmap_expiry *queue, size_t at, struct hashmap_expiry_item item) {
+    while (at > 0 && is_before(&item, &queue->heap[(at - 1) / 2])) {
+        set_slot(queue, at, queue->heap[(at - 1) / 2]);
         at = (at - 1) / 2;
     }
-    place(dues, at, due);
+    set_slot(queue, at, item);
 }
 
-/* The same, or below it. */
-static void sink(struct hashmap_dues *dues, size_t at, struct hashmap_due due) {
-    for (size_t child; (child = 2 * at + 1) < dues->count; at = child) {
-        child += child + 1 < dues->count && is_before(&dues->heap[child + 1], &dues->heap[child]);
-        if (!is_before(&dues->heap[child], &due)) {
+/* Stores `item` in the free slot `at`, or below it if the heap order requires that. */
+static void sift_down(struct hashmap_expiry *queue, size_t at, struct hashmap_expiry_item item) {
+    for (size_t child; (child = 2 * at + 1) < queue->count; at = child) {
+        child += child + 1 < queue->count && is_before(&queue->heap[child + 1], &queue->heap[child]);
+        if (!is_before(&queue->heap[child], &item)) {
             break;
         }
-        place(dues, at, dues->heap[child]);
+        set_slot(queue, at, queue->heap[child]);
     }
-    place(dues, at, due);
+    set_slot(queue, at, item);
 }
 
-void hashmap_dues_clear(struct hashmap_dues *dues) {
-    free(dues->heap);
-    *dues = (struct hashmap_dues){0};
+void hashmap_expiry_clear(struct hashmap_expiry *queue) {
+    free(queue->heap);
+    *queue = (struct hashmap_expiry){0};
 }
 
-void hashmap_dues_add(struct hashmap_dues *dues, struct pair *pair) {
-    dues->heap = memory_grow(dues->heap, &dues->capacity, dues->count + 1, sizeof *dues->heap);
-    dues->count++;
-    rise(dues, dues->count - 1, (struct hashmap_due){.expires_ms = life_of(pair)->expires_ms, .pair = pair});
+void hashmap_expiry_add(struct hashmap_expiry *queue, struct pair *pair) {
+    queue->heap = memory_grow(queue->heap, &queue->capacity, queue->count + 1, sizeof *queue->heap);
+    queue->count++;
+    sift_up(queue, queue->count - 1,
+            (struct hashmap_expiry_item){.expires_ms = ttl_head_of(pair)->expires_ms, .pair = pair});
 }
 
-void hashmap_dues_remove(struct hashmap_dues *dues, const struct pair *pair) {
-    size_t at = life_of(pair)->place;
-    assert(at < dues->count && dues->heap[at].pair == pair);
-    struct hashmap_due last = dues->heap[--dues->count];
-    if (at == dues->count) {
+void hashmap_expiry_remove(struct hashmap_expiry *queue, const struct pair *pair) {
+    size_t at = ttl_head_of(pair)->position;
+    assert(at < queue->count && queue->heap[at].pair == pair);
+    struct hashmap_expiry_item last = queue->heap[--queue->count];
+    if (at == queue->count) {
         return;
     }
-    if (at > 0 && is_before(&last, &dues->heap[(at - 1) / 2])) {
-        rise(dues, at, last);
+    if (at > 0 && is_before(&last, &queue->heap[(at - 1) / 2])) {
+        sift_up(queue, at, last);
     } else {
-        sink(dues, at, last);
+        sift_down(queue, at, last);
     }
 }

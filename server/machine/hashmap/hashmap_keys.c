@@ -1,4 +1,4 @@
-/* What is known of a key, and every change of one. */
+/* The metadata of keys, and the functions through which every change of a key passes. */
 #include "server/machine/hashmap/hashmap.h"
 
 #include "server/base/memory.h"
@@ -6,26 +6,26 @@
 #include <assert.h>
 #include <stdlib.h>
 
-/* In front of a pair stands nothing (it is older than the level), the index of its last change, or a struct hashmap_life,
- * which begins with the same. */
-_Static_assert(offsetof(struct hashmap_life, modified) == 0, "every head begins with the index");
+/* The head of a pair is empty (the key predates HASHMAP_LEVEL), the log index of the key's last change, or a struct
+ * hashmap_ttl_head, which starts with that index. */
+_Static_assert(offsetof(struct hashmap_ttl_head, modified) == 0, "every head begins with the index");
 
 uint64_t hashmap_modified(const struct hashmap_view *view, const struct pair *pair) {
     return pair->head_size == 0 ? view->raised_at : *(const uint64_t *)pair_head(pair);
 }
 
-static bool is_mortal(const struct pair *pair) {
-    return pair->head_size == sizeof(struct hashmap_life);
+static bool has_ttl(const struct pair *pair) {
+    return pair->head_size == sizeof(struct hashmap_ttl_head);
 }
 
 uint64_t hashmap_expires_ms(const struct pair *pair) {
-    return is_mortal(pair) ? ((const struct hashmap_life *)pair_head(pair))->expires_ms : 0;
+    return has_ttl(pair) ? ((const struct hashmap_ttl_head *)pair_head(pair))->expires_ms : 0;
 }
 
 struct pair *hashmap_pair_of(const char *key, size_t key_size, struct json_span value, uint64_t modified,
                              uint64_t expires_ms) {
-    const struct hashmap_life life = {.modified = modified, .expires_ms = expires_ms};
-    return pair_create_headed(key, key_size, value, &life, expires_ms > 0 ? sizeof life : sizeof life.modified);
+    const struct hashmap_ttl_head head = {.modified = modified, .expires_ms = expires_ms};
+    return pair_create_headed(key, key_size, value, &head, expires_ms > 0 ? sizeof head : sizeof head.modified);
 }
 
 struct pair *hashmap_pair(const struct hashmap *map, const char *key, size_t key_size, struct json_span value,
@@ -38,15 +38,15 @@ struct pair *hashmap_pair(const struct hashmap *map, const char *key, size_t key
 
 /* -- Changes -- */
 
-/* A key was what `before` says and is what `after` says; NULL: there was, or is, none. */
+/* One change of a key, for undo. A pair is NULL if the key did not exist at that point. */
 struct hashmap_step {
-    struct pair *before; /* One reference each. */
+    struct pair *before; /* The step holds one reference to each pair. */
     struct pair *after;
 };
 
-static void write_down(struct hashmap *map, struct pair *before, struct pair *after) {
+static void record_change(struct hashmap *map, struct pair *before, struct pair *after) {
     const struct pair *pair = after != NULL ? after : before;
-    hashmap_news_changed(&map->news, map->index, pair->bytes, pair->key_size);
+    hashmap_changes_record(&map->news, map->index, pair->bytes, pair->key_size);
     if (before == NULL || after == NULL) {
         map->news.count_changed = map->index;
     }
@@ -61,13 +61,13 @@ static void write_down(struct hashmap *map, struct pair *before, struct pair *af
 
 struct pair *hashmap_put(struct hashmap *map, struct pair *pair_take) {
     struct pair *before = cow_tree_put(&map->now.tree, pair_take);
-    if (before != NULL && is_mortal(before)) {
-        hashmap_dues_remove(&map->dues, before);
+    if (before != NULL && has_ttl(before)) {
+        hashmap_expiry_remove(&map->dues, before);
     }
-    if (is_mortal(pair_take)) {
-        hashmap_dues_add(&map->dues, pair_take);
+    if (has_ttl(pair_take)) {
+        hashmap_expiry_add(&map->dues, pair_take);
     }
-    write_down(map, before, pair_take);
+    record_change(map, before, pair_take);
     return before;
 }
 
@@ -76,10 +76,10 @@ struct pair *hashmap_take(struct hashmap *map, const char *key, size_t key_size)
     if (before == NULL) {
         return NULL;
     }
-    if (is_mortal(before)) {
-        hashmap_dues_remove(&map->dues, before);
+    if (has_ttl(before)) {
+        hashmap_expiry_remove(&map->dues, before);
     }
-    write_down(map, before, NULL);
+    record_change(map, before, NULL);
     return before;
 }
 

@@ -260,13 +260,13 @@ enum machine_verdict hashmap_query(const struct hashmap_view *view, const char *
 static bool key_may_have_changed(const struct hashmap *map, const struct operation *query, uint64_t since) {
     struct operation_text key;
     return !operation_text(query, OPERATION_KEY, &key, operation_nowhere()) ||
-           hashmap_news_of_key(&map->news, since, key.bytes, key.size);
+           hashmap_changes_affect_key(&map->news, since, key.bytes, key.size);
 }
 
 static bool page_may_have_changed(const struct hashmap *map, const struct operation *query, uint64_t since) {
     struct page page;
     return read_page(query, &page, operation_nowhere()) == MACHINE_REFUSED ||
-           hashmap_news_of_prefix(&map->news, since, page.query.prefix.data, page.query.prefix.size);
+           hashmap_changes_affect_prefix(&map->news, since, page.query.prefix.data, page.query.prefix.size);
 }
 
 /* That time goes on ("now_ms") is no change. */
@@ -277,5 +277,5 @@ bool hashmap_may_have_changed(const struct hashmap *map, const char *text, size_
     }
     return operation_is(&query, "get")    ? key_may_have_changed(map, &query, since)
            : operation_is(&query, "list") ? page_may_have_changed(map, &query, since)
-                                          : !operation_is(&query, "count") || hashmap_news_of_count(&map->news, since);
+                                          : !operation_is(&query, "count") || hashmap_changes_affect_count(&map->news, since);
 }

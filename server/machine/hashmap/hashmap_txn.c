@@ -1,11 +1,11 @@
-/* Transactions of `hashmap`: conditions, and then commands that all take effect or none. Nobody sees the state in between,
- * since one entry holds them all. What a command answers (a cas that does not swap) stops nothing. */
+/* Transactions of `hashmap`: conditions, followed by commands that take effect atomically. One log entry holds them all, so
+ * no client sees an intermediate state. No result of a command, such as a failed cas, aborts the transaction. */
 #include "server/machine/hashmap/hashmap.h"
 
 struct txn {
     struct hashmap *map;
     struct json_writer results;
-    struct machine_output output; /* Into `results`. */
+    struct machine_output output; /* Appends to `results`. */
     uint64_t read_before;
 };
 
@@ -14,7 +14,7 @@ static bool append_result(void *context, const void *bytes, size_t size) {
     return true;
 }
 
-static bool is_too_much(const struct txn *txn) {
+static bool exceeds_limit(const struct txn *txn) {
     return txn->results.size + (txn->map->read_bytes - txn->read_before) > HASHMAP_TXN_BYTES_MAX;
 }
 
@@ -23,7 +23,7 @@ static bool conditions_hold(const struct txn *txn, struct json_span conditions) 
         return true;
     }
     struct json_cursor cursor = json_open(conditions);
-    for (struct json_span element; !is_too_much(txn) && json_next_element(&cursor, &element);) {
+    for (struct json_span element; !exceeds_limit(txn) && json_next_element(&cursor, &element);) {
         struct hashmap_condition condition;
         struct operation_text key;
         hashmap_read_condition(element, &condition, &key);
@@ -34,8 +34,8 @@ static bool conditions_hold(const struct txn *txn, struct json_span conditions) 
     return true;
 }
 
-/* Ends early when it is too much. */
-static void run(struct txn *txn, const struct hashmap_command *command) {
+/* Evaluates the conditions and runs the chosen branch. Stops early if the transaction exceeds its limit. */
+static void run_branch(struct txn *txn, const struct hashmap_command *command) {
     bool succeeded = conditions_hold(txn, command->conditions);
     struct json_span commands = succeeded ? command->then : command->otherwise;
     operation_say(txn->output, succeeded ? "{\"succeeded\":true,\"results\":[" : "{\"succeeded\":false,\"results\":[");
@@ -45,9 +45,9 @@ static void run(struct txn *txn, const struct hashmap_command *command) {
         cursor = json_open(commands);
     }
     const char *comma = "";
-    for (struct json_span element; any && !is_too_much(txn) && json_next_element(&cursor, &element); comma = ",") {
+    for (struct json_span element; any && !exceeds_limit(txn) && json_next_element(&cursor, &element); comma = ",") {
         struct hashmap_command inner;
-        hashmap_read(element.data, element.size, &inner, txn->output); /* Accepted before: says nothing. */
+        hashmap_read(element.data, element.size, &inner, txn->output); /* Already validated, so it writes no error. */
         operation_say(txn->output, comma);
         hashmap_run(txn->map, &inner, txn->output);
     }
@@ -61,9 +61,9 @@ enum machine_verdict hashmap_run_txn(struct hashmap *map, const struct hashmap_c
     struct txn txn = {.map = map, .read_before = map->read_bytes};
     txn.output = (struct machine_output){.append = append_result, .context = &txn.results};
     map->undo = &undo;
-    run(&txn, command);
+    run_branch(&txn, command);
     map->undo = NULL;
-    bool done = !is_too_much(&txn);
+    bool done = !exceeds_limit(&txn);
     if (done) {
         operation_say_value(result, (struct json_span){.data = txn.results.data, .size = txn.results.size});
     } else {

@@ -4,7 +4,7 @@
 
 #include <assert.h>
 
-enum { NO_LETTER = 127, GROUP = 4 /* Letters that stand for three bytes. */ };
+enum { NO_LETTER = 127, GROUP = 4 /* Letters that encode three bytes. */ };
 
 static const char alphabet[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
 
@@ -29,27 +29,27 @@ static size_t skip_breaks(struct json_span text, size_t at) {
     return at;
 }
 
-/* Looks at the padding that begins at `at` after `letters` letters of a group. True: it is whole, and the text ends there.
- */
-static bool is_padding(struct json_span text, size_t at, size_t letters, size_t *out_fault) {
-    *out_fault = at;
+/* Checks the padding that starts at `at`, after `letters` letters of a group. Returns true if the padding is complete and
+ * ends the text. */
+static bool is_padding(struct json_span text, size_t at, size_t letters, size_t *out_error_offset) {
+    *out_error_offset = at;
     if (text.data[at] != '=' || letters < 2) {
         return false;
     }
     at++;
-    if (letters == 2) { /* Two of them. */
+    if (letters == 2) { /* A second '=' must follow. */
         at = skip_breaks(text, at);
         if (at == text.size || text.data[at] != '=') {
-            *out_fault = at == text.size ? at : at - 1;
+            *out_error_offset = at == text.size ? at : at - 1;
             return false;
         }
         at++;
     }
-    *out_fault = skip_breaks(text, at);
-    return *out_fault == text.size;
+    *out_error_offset = skip_breaks(text, at);
+    return *out_error_offset == text.size;
 }
 
-/* The groups of four letters that the text begins with: most often all but the last. Answers how many. */
+/* Decodes the leading groups of four plain letters, usually all groups but the last. Returns their number. */
 static size_t decode_groups(struct json_span text, char *out) {
     size_t count = 0;
     for (; (count + 1) * GROUP <= text.size; count++) {
@@ -69,7 +69,7 @@ static size_t decode_groups(struct json_span text, char *out) {
     return count;
 }
 
-bool base64_decode(struct json_span text, char *out, size_t *out_size, size_t *out_fault) {
+bool base64_decode(struct json_span text, char *out, size_t *out_size, size_t *out_error_offset) {
     size_t groups = decode_groups(text, out);
     size_t size = groups * 3;
     size_t at = groups * GROUP;
@@ -93,11 +93,11 @@ bool base64_decode(struct json_span text, char *out, size_t *out_size, size_t *o
             return true;
         }
         if (letters < GROUP) {
-            if (at == text.size) { /* It ends within the group, which is blamed. */
-                *out_fault = at - letters;
+            if (at == text.size) { /* The group is truncated: report its start. */
+                *out_error_offset = at - letters;
                 return false;
             }
-            if (!is_padding(text, at, letters, out_fault)) {
+            if (!is_padding(text, at, letters, out_error_offset)) {
                 return false;
             }
             group <<= 6 * (GROUP - letters);

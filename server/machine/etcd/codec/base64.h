@@ -1,15 +1,15 @@
-/* Keys and values as JSON carries them: base64 of the standard alphabet, padded. What is taken and where it stops being
- * base64 is as in Go's encoding/base64, which etcd reads with: line breaks between the letters are passed over. */
+/* Base64 for keys and values in JSON: the standard alphabet, with padding. The decoder accepts the same input and reports
+ * the same error offsets as Go's encoding/base64, which etcd uses. In particular, it skips line breaks. */
 #ifndef RAFTD_MACHINE_ETCD_BASE64_H
 #define RAFTD_MACHINE_ETCD_BASE64_H
 
 #include "server/json/json.h"
 
-/* Decodes `text` into `out`, which has room for as many bytes as the text. False: `*out_fault` is the offset of the byte
- * that cannot stand there. */
-bool base64_decode(struct json_span text, char *out, size_t *out_size, size_t *out_fault);
+/* Decodes `text` into `out`, which must hold `text.size` bytes. Returns false if the text is invalid, with the offset of
+ * the offending byte in `*out_error_offset`. */
+bool base64_decode(struct json_span text, char *out, size_t *out_size, size_t *out_error_offset);
 
-/* Writes the bytes as a string value. */
+/* Writes the bytes as a JSON string in base64. */
 void base64_write(struct json_writer *writer, struct json_span bytes);
 
 #endif

@@ -10,8 +10,8 @@
 #include <string.h>
 
 enum {
-    BLOCK_BYTES = 960,     /* malloc keeps what is no larger at hand. */
-    NAME_LITERAL_MAX = 192 /* Longer names are none of ours, however they are escaped. */
+    BLOCK_BYTES = 960,     /* Small enough for malloc's per-thread cache. */
+    NAME_LITERAL_MAX = 192 /* No field name is longer, however it is escaped. */
 };
 
 struct etcd_block {
@@ -21,18 +21,18 @@ struct etcd_block {
     max_align_t bytes[];
 };
 
-void *etcd_arena_take(struct etcd_arena *arena, size_t size) {
+void *etcd_arena_alloc(struct etcd_arena *arena, size_t size) {
     size = (size + sizeof(max_align_t) - 1) / sizeof(max_align_t) * sizeof(max_align_t);
     struct etcd_block *block = arena->newest;
     if (block == NULL || block->size - block->used < size) {
-        size_t room = size > BLOCK_BYTES ? size : BLOCK_BYTES;
-        block = memory_alloc(sizeof *block + room);
-        *block = (struct etcd_block){.older = arena->newest, .size = room};
+        size_t capacity = size > BLOCK_BYTES ? size : BLOCK_BYTES;
+        block = memory_alloc(sizeof *block + capacity);
+        *block = (struct etcd_block){.older = arena->newest, .size = capacity};
         arena->newest = block;
     }
-    char *taken = (char *)block->bytes + block->used;
+    char *memory = (char *)block->bytes + block->used;
     block->used += size;
-    return taken;
+    return memory;
 }
 
 void etcd_arena_free(struct etcd_arena *arena) {
@@ -49,7 +49,7 @@ static bool is_snake(const char *text, size_t size, const char *name) {
     return strlen(name) == size && memcmp(text, name, size) == 0;
 }
 
-/* `name` in camelCase: what follows an underscore is a capital. */
+/* Returns true if `text` is `name` in camelCase: without underscores, and with a capital letter after each. */
 static bool is_camel(const char *text, size_t size, const char *name) {
     size_t at = 0;
     for (; *name != '\0'; name++, at++) {
@@ -75,36 +75,36 @@ static const char *type_name(struct json_span value) {
     return names[json_type(value)];
 }
 
-static bool refuse_type(struct json_span value, const char *wanted, struct etcd_why *out_why) {
+static bool reject_type(struct json_span value, const char *wanted, struct etcd_why *out_why) {
     snprintf(out_why->text, sizeof out_why->text, "json: cannot unmarshal %s into Go value of type %s", type_name(value),
              wanted);
     return false;
 }
 
-static bool refuse_number(struct json_span number, const char *wanted, struct etcd_why *out_why) {
+static bool reject_number(struct json_span number, const char *wanted, struct etcd_why *out_why) {
     snprintf(out_why->text, sizeof out_why->text, "json: cannot unmarshal number %.*s into Go value of type %s",
              (int)(number.size < 60 ? number.size : 60), number.data, wanted);
     return false;
 }
 
-/* An integer literal between the bounds of the type. */
+/* Parses an integer literal. Returns false unless it is between `lowest` and `highest`. */
 static bool parse_integer(struct json_span number, int64_t lowest, int64_t highest, int64_t *out_number) {
     bool negative = number.data[0] == '-';
     struct json_span digits = {number.data + negative, number.size - negative};
-    uint64_t most = negative ? (uint64_t) - (lowest + 1) + 1 : (uint64_t)highest;
+    uint64_t magnitude_max = negative ? (uint64_t) - (lowest + 1) + 1 : (uint64_t)highest;
     uint64_t magnitude;
-    if (!json_number_uint64(digits, most, &magnitude)) {
+    if (!json_number_uint64(digits, magnitude_max, &magnitude)) {
         return false;
     }
     *out_number = negative ? (int64_t)(0 - magnitude) : (int64_t)magnitude;
     return true;
 }
 
-/* The literal of a number: by itself, or in a string. `*out_number` without bytes: it is null. */
+/* Extracts a number literal, which may be quoted. Sets `*out_number` to an empty span for null. */
 static bool read_literal(struct json_span value, const char *wanted, struct json_span *out_number,
                          struct etcd_why *out_why) {
     struct json_span number = value;
-    if (json_type(value) == JSON_STRING) { /* What stands between the quotes is read as JSON. */
+    if (json_type(value) == JSON_STRING) { /* Parse the text between the quotes as JSON. */
         size_t offset;
         struct json_span inside = {value.data + 1, value.size - 2};
         if (!json_scan(inside.data, inside.size, &number, &offset)) {
@@ -120,7 +120,7 @@ static bool read_literal(struct json_span value, const char *wanted, struct json
     }
     bool is_null = json_type(number) == JSON_NULL;
     if (!is_null && json_type(number) != JSON_NUMBER) {
-        return refuse_type(number, wanted, out_why);
+        return reject_type(number, wanted, out_why);
     }
     *out_number = is_null ? (struct json_span){0} : number;
     return true;
@@ -131,14 +131,14 @@ static bool read_integer(struct json_span value, int64_t lowest, int64_t highest
     struct json_span number;
     return read_literal(value, wanted, &number, out_why) &&
            (number.size == 0 || parse_integer(number, lowest, highest, out_number) ||
-            refuse_number(number, wanted, out_why));
+            reject_number(number, wanted, out_why));
 }
 
 static bool read_unsigned(struct json_span value, uint64_t highest, const char *wanted, uint64_t *out_number,
                           struct etcd_why *out_why) {
     struct json_span number;
     return read_literal(value, wanted, &number, out_why) &&
-           (number.size == 0 || json_number_uint64(number, highest, out_number) || refuse_number(number, wanted, out_why));
+           (number.size == 0 || json_number_uint64(number, highest, out_number) || reject_number(number, wanted, out_why));
 }
 
 static bool read_enum(const struct etcd_enum *names, struct json_span value, int32_t *out_number,
@@ -151,7 +151,7 @@ static bool read_enum(const struct etcd_enum *names, struct json_span value, int
             }
         }
         size_t size = value.size - 2 < 60 ? value.size - 2 : 60;
-        while (size < value.size - 2 && (value.data[1 + size] & 0xC0) == 0x80) { /* Not in the middle of a character. */
+        while (size < value.size - 2 && (value.data[1 + size] & 0xC0) == 0x80) { /* Do not split a UTF-8 character. */
             size--;
         }
         snprintf(out_why->text, sizeof out_why->text, "unknown value \"%.*s\" for enum %s", (int)size, value.data + 1,
@@ -178,13 +178,13 @@ static size_t count_elements(struct json_span array) {
 static bool read_bytes(struct json_span value, struct json_span *out_bytes, struct etcd_arena *arena,
                        struct etcd_why *out_why) {
     if (json_type(value) != JSON_STRING) {
-        return refuse_type(value, "[]uint8", out_why);
+        return reject_type(value, "[]uint8", out_why);
     }
-    char *text = etcd_arena_take(arena, value.size);
+    char *text = etcd_arena_alloc(arena, value.size);
     struct json_span letters = {text, json_string_decode(value, text)};
-    size_t fault;
-    if (!base64_decode(letters, text, &out_bytes->size, &fault)) { /* In place: three bytes for four letters. */
-        snprintf(out_why->text, sizeof out_why->text, "illegal base64 data at input byte %zu", fault);
+    size_t error_offset;
+    if (!base64_decode(letters, text, &out_bytes->size, &error_offset)) { /* In place: the output is shorter. */
+        snprintf(out_why->text, sizeof out_why->text, "illegal base64 data at input byte %zu", error_offset);
         return false;
     }
     out_bytes->data = text;
@@ -194,20 +194,20 @@ static bool read_bytes(struct json_span value, struct json_span *out_bytes, stru
 static bool read_text(struct json_span value, struct json_span *out_text, struct etcd_arena *arena,
                       struct etcd_why *out_why) {
     if (json_type(value) != JSON_STRING) {
-        return refuse_type(value, "string", out_why);
+        return reject_type(value, "string", out_why);
     }
-    char *text = etcd_arena_take(arena, value.size);
+    char *text = etcd_arena_alloc(arena, value.size);
     *out_text = (struct json_span){text, json_string_decode(value, text)};
     return true;
 }
 
-/* Each element by itself, as bytes or text. */
+/* Reads an array of strings, as text or as base64. */
 static bool read_spans(bool as_text, struct json_span value, struct etcd_list *out_list, struct etcd_arena *arena,
                        struct etcd_why *out_why) {
     if (json_type(value) != JSON_ARRAY) {
-        return refuse_type(value, "[]json.RawMessage", out_why);
+        return reject_type(value, "[]json.RawMessage", out_why);
     }
-    struct json_span *items = etcd_arena_take(arena, count_elements(value) * sizeof *items);
+    struct json_span *items = etcd_arena_alloc(arena, count_elements(value) * sizeof *items);
     *out_list = (struct etcd_list){.items = items};
     struct json_span item;
     for (struct json_cursor cursor = json_open(value); json_next_element(&cursor, &item); out_list->count++) {
@@ -219,17 +219,17 @@ static bool read_spans(bool as_text, struct json_span value, struct etcd_list *o
     return true;
 }
 
-static bool read_list(const struct etcd_message *shape, struct json_span value, struct etcd_list *out_list,
+static bool read_list(const struct etcd_message *schema, struct json_span value, struct etcd_list *out_list,
                       struct etcd_arena *arena, struct etcd_why *out_why) {
     if (json_type(value) != JSON_ARRAY) {
-        return refuse_type(value, "[]json.RawMessage", out_why);
+        return reject_type(value, "[]json.RawMessage", out_why);
     }
     struct json_span item;
     size_t count = count_elements(value);
-    char *items = etcd_arena_take(arena, count * shape->size);
+    char *items = etcd_arena_alloc(arena, count * schema->size);
     *out_list = (struct etcd_list){.items = items, .count = count};
-    for (struct json_cursor cursor = json_open(value); json_next_element(&cursor, &item); items += shape->size) {
-        if (!etcd_message_read_lenient(shape, item, items, arena, out_why)) {
+    for (struct json_cursor cursor = json_open(value); json_next_element(&cursor, &item); items += schema->size) {
+        if (!etcd_message_read_lenient(schema, item, items, arena, out_why)) {
             return false;
         }
     }
@@ -239,7 +239,7 @@ static bool read_list(const struct etcd_message *shape, struct json_span value, 
 static bool read_enums(const struct etcd_enum *names, struct json_span value, uint32_t *out_bits,
                        struct etcd_why *out_why) {
     if (json_type(value) != JSON_ARRAY) {
-        return refuse_type(value, "[]json.RawMessage", out_why);
+        return reject_type(value, "[]json.RawMessage", out_why);
     }
     struct json_span item;
     for (struct json_cursor cursor = json_open(value); json_next_element(&cursor, &item);) {
@@ -274,7 +274,7 @@ static bool read_field(const struct etcd_field *field, struct json_span value, c
         return read_integer(value, INT64_MIN, INT64_MAX, "int64", (int64_t *)(void *)place, out_why);
     case ETCD_BOOL:
         if (json_type(value) != JSON_TRUE && json_type(value) != JSON_FALSE) {
-            return refuse_type(value, "bool", out_why);
+            return reject_type(value, "bool", out_why);
         }
         *(bool *)place = json_type(value) == JSON_TRUE;
         return true;
@@ -283,12 +283,12 @@ static bool read_field(const struct etcd_field *field, struct json_span value, c
     case ETCD_ENUMS:
         return read_enums(field->names, value, (uint32_t *)(void *)place, out_why);
     case ETCD_MESSAGE: {
-        void *message = etcd_arena_take(arena, field->shape->size);
+        void *message = etcd_arena_alloc(arena, field->schema->size);
         *(void **)(void *)place = message;
-        return etcd_message_read_lenient(field->shape, value, message, arena, out_why);
+        return etcd_message_read_lenient(field->schema, value, message, arena, out_why);
     }
     case ETCD_LIST:
-        return read_list(field->shape, value, (struct etcd_list *)(void *)place, arena, out_why);
+        return read_list(field->schema, value, (struct etcd_list *)(void *)place, arena, out_why);
     case ETCD_BYTES_LIST:
     case ETCD_TEXT_LIST:
         return read_spans(field->kind == ETCD_TEXT_LIST, value, (struct etcd_list *)(void *)place, arena, out_why);
@@ -296,7 +296,8 @@ static bool read_field(const struct etcd_field *field, struct json_span value, c
     return false;
 }
 
-/* Which field a member is; `*out_camel` when it is named so, which counts more. NULL: none. */
+/* Returns the field with the JSON name `name`, or NULL. Sets `*out_camel` if the name is the camelCase form, which takes
+ * precedence over snake_case. */
 static const struct etcd_field *find_field(const struct etcd_message *message, struct json_span name, bool *out_camel) {
     char text[NAME_LITERAL_MAX];
     if (name.size > sizeof text) {
@@ -322,7 +323,7 @@ bool etcd_message_read_lenient(const struct etcd_message *message, struct json_s
         return true;
     }
     if (json_type(value) != JSON_OBJECT) {
-        return refuse_type(value, "map[string]json.RawMessage", out_why);
+        return reject_type(value, "map[string]json.RawMessage", out_why);
     }
     struct json_cursor cursor = json_open(value);
     struct json_span name;
@@ -336,7 +337,7 @@ bool etcd_message_read_lenient(const struct etcd_message *message, struct json_s
             by_camel[i] = camel;
         }
     }
-    /* In the order of the table: the first one that is wrong is told. */
+    /* Decode in schema order, and report the first invalid field. */
     for (size_t i = 0; i < message->count; i++) {
         const struct etcd_field *field = &message->fields[i];
         if (values[i].data != NULL && !read_field(field, values[i], (char *)out + field->offset, arena, out_why)) {
@@ -360,12 +361,12 @@ static bool check_oneofs(const struct etcd_message *message, const char *from, s
 /* Checks the messages that a field contains, if any. */
 static bool check_nested_oneofs(const struct etcd_field *field, const void *place, struct etcd_why *out_why) {
     if (field->kind == ETCD_MESSAGE) {
-        return !is_set(field, place) || check_oneofs(field->shape, *(const void *const *)place, out_why);
+        return !is_set(field, place) || check_oneofs(field->schema, *(const void *const *)place, out_why);
     }
     if (field->kind == ETCD_LIST) {
         const struct etcd_list *list = place;
         for (size_t i = 0; i < list->count; i++) {
-            if (!check_oneofs(field->shape, (const char *)list->items + i * field->shape->size, out_why)) {
+            if (!check_oneofs(field->schema, (const char *)list->items + i * field->schema->size, out_why)) {
                 return false;
             }
         }

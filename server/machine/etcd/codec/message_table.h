@@ -1,4 +1,4 @@
-/* How the tables of messages are written down: a line for each member, with its number in protobuf. */
+/* Macros that define the schema of a message: one line for each field, with its protobuf field number. */
 #ifndef RAFTD_MACHINE_ETCD_MESSAGE_TABLE_H
 #define RAFTD_MACHINE_ETCD_MESSAGE_TABLE_H
 
@@ -6,23 +6,23 @@
 
 #define ETCD_COUNT(array) (sizeof(array) / sizeof(array)[0])
 
-#define ETCD_FIELD(id, type, member, what)                                                                                 \
-    { .name = #member, .kind = what, .offset = offsetof(struct type, member), .number = id }
-/* One that the struct calls otherwise. */
-#define ETCD_NAMED(id, type, member, what, text)                                                                           \
-    { .name = text, .kind = what, .offset = offsetof(struct type, member), .number = id }
+#define ETCD_FIELD(id, type, member, field_kind)                                                                           \
+    { .name = #member, .kind = field_kind, .offset = offsetof(struct type, member), .number = id }
+/* A field whose JSON name differs from the name of the struct member. */
+#define ETCD_NAMED(id, type, member, field_kind, text)                                                                     \
+    { .name = text, .kind = field_kind, .offset = offsetof(struct type, member), .number = id }
 #define ETCD_ENUM_FIELD(id, type, member, list)                                                                            \
     { .name = #member, .kind = ETCD_ENUM, .offset = offsetof(struct type, member), .number = id, .names = &(list) }
-/* A message, or a list of them. */
-#define ETCD_PART(id, type, member, what, text, of)                                                                        \
-    { .name = text, .kind = what, .offset = offsetof(struct type, member), .number = id, .shape = &(of) }
+/* A field that holds a message or a list of messages. */
+#define ETCD_PART(id, type, member, field_kind, text, message_schema)                                                      \
+    { .name = text, .kind = field_kind, .offset = offsetof(struct type, member), .number = id, .schema = &(message_schema) }
 /* Members of a oneof: a scalar, and a message. */
-#define ETCD_ONEOF_FIELD(id, type, member, what)                                                                           \
-    { .name = #member, .kind = what, .offset = offsetof(struct type, member), .number = id, .oneof = true }
-#define ETCD_ONEOF_PART(id, type, member, text, of)                                                                        \
+#define ETCD_ONEOF_FIELD(id, type, member, field_kind)                                                                     \
+    { .name = #member, .kind = field_kind, .offset = offsetof(struct type, member), .number = id, .oneof = true }
+#define ETCD_ONEOF_PART(id, type, member, text, message_schema)                                                            \
     {                                                                                                                      \
-        .name = text, .kind = ETCD_MESSAGE, .offset = offsetof(struct type, member), .number = id, .shape = &(of),         \
-        .oneof = true                                                                                                      \
+        .name = text, .kind = ETCD_MESSAGE, .offset = offsetof(struct type, member), .number = id,                         \
+        .schema = &(message_schema), .oneof = true                                                                         \
     }
 
 #define ETCD_MESSAGE_OF(type, table)                                                                                       \

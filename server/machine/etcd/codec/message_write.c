@@ -61,7 +61,7 @@ static void write_list(const struct etcd_field *field, const struct etcd_list *l
     json_write_array_begin(writer);
     for (size_t i = 0; i < list->count; i++) {
         if (field->kind == ETCD_LIST) {
-            etcd_message_write(field->shape, (const char *)list->items + i * field->shape->size, writer);
+            etcd_message_write(field->schema, (const char *)list->items + i * field->schema->size, writer);
         } else {
             write_span(field->kind == ETCD_TEXT_LIST, ((const struct json_span *)list->items)[i], writer);
         }
@@ -111,7 +111,7 @@ static void write_field(const struct etcd_field *field, const void *place, struc
         const void *message = *(const void *const *)place;
         if (message != NULL) {
             json_write_name(writer, field->name);
-            etcd_message_write(field->shape, message, writer);
+            etcd_message_write(field->schema, message, writer);
         }
         return;
     }

@@ -1,31 +1,34 @@
-/* Messages in protobuf's encoding, by the tables of message.h.
+/* Reads and writes messages in the protobuf encoding, using the schemas of message.h.
  *
- * Reading: fields that a message does not have are skipped, a scalar that comes twice counts the last time, and so
- * does the last member of a oneof. Packed lists are taken as well as others. Bytes are borrowed from the text. Writing:
- * fields in the order of the table, and what is zero, false or empty is left out, but for messages that are there. */
+ * The reader skips unknown fields. If a scalar occurs twice, or a oneof has several members, the last one wins. Lists of
+ * enums may be packed or not. Bytes are borrowed from the input.
+ *
+ * The writer emits fields in schema order. It omits fields that are zero, false or empty, but writes every nested message
+ * that is not NULL. */
 #ifndef RAFTD_MACHINE_ETCD_PROTOBUF_H
 #define RAFTD_MACHINE_ETCD_PROTOBUF_H
 
 #include "server/machine/etcd/codec/message.h"
 
-enum { PROTOBUF_DEPTH_MAX = 300 /* Messages within messages: the log takes JSON of 512 levels. */ };
+/* Limit for the nesting of messages. The log accepts JSON that is nested up to 512 levels. */
+enum { PROTOBUF_DEPTH_MAX = 300 };
 
-/* Reads a message into `out`, a struct of that table. False: it is none, `out_why` says why. */
+/* Decodes `bytes` into `out`, a struct of the schema `message`. Returns false if the bytes are invalid, with the reason in
+ * `out_why`. */
 bool protobuf_read(const struct etcd_message *message, struct json_span bytes, void *out, struct etcd_arena *arena,
                    struct etcd_why *out_why);
 
-/* Bytes that are written from the end to the beginning, since a message stands behind its size. Zero-initialise to begin.
- */
+/* A buffer that is filled back to front, because the size of a message precedes it. Zero-initialise before use. */
 struct protobuf_writer {
-    char *data; /* Owned; what is written are the last `size` bytes of `capacity`. */
+    char *data; /* Owned. The output is the last `size` of its `capacity` bytes. */
     size_t size;
     size_t capacity;
-    bool counts; /* It keeps nothing, and tells by `size` how many bytes there would be. */
+    bool count_only; /* Store no bytes, and only add up `size`. */
 };
 
-/* Puts a message before what was written. */
+/* Prepends a message to the writer's output. */
 void protobuf_write(const struct etcd_message *message, const void *from, struct protobuf_writer *writer);
-/* Hands the bytes over; the caller frees them. The writer is empty again. */
+/* Returns the output, which the caller must free, and resets the writer. */
 char *protobuf_take(struct protobuf_writer *writer, size_t *out_size);
 
 #endif

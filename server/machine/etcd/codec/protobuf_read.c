@@ -13,7 +13,7 @@ struct reader {
     unsigned depth;
 };
 
-static bool refuse(const struct reader *reader, const char *why) {
+static bool reject_input(const struct reader *reader, const char *why) {
     snprintf(reader->why->text, sizeof reader->why->text, "%s", why);
     return false;
 }
@@ -22,7 +22,7 @@ static bool read_varint(struct reader *reader, uint64_t *out_number) {
     uint64_t number = 0;
     for (unsigned shift = 0; shift < 64; shift += 7) {
         if (reader->at == reader->end) {
-            return refuse(reader, "unexpected EOF");
+            return reject_input(reader, "unexpected EOF");
         }
         unsigned char byte = (unsigned char)*reader->at++;
         number |= (uint64_t)(byte & 0x7F) << shift;
@@ -31,7 +31,7 @@ static bool read_varint(struct reader *reader, uint64_t *out_number) {
             return true;
         }
     }
-    return refuse(reader, "proto: integer overflow");
+    return reject_input(reader, "proto: integer overflow");
 }
 
 static bool read_sized(struct reader *reader, struct json_span *out_bytes) {
@@ -40,7 +40,7 @@ static bool read_sized(struct reader *reader, struct json_span *out_bytes) {
         return false;
     }
     if (size > (size_t)(reader->end - reader->at)) {
-        return refuse(reader, "unexpected EOF");
+        return reject_input(reader, "unexpected EOF");
     }
     *out_bytes = (struct json_span){reader->at, (size_t)size};
     reader->at += size;
@@ -55,13 +55,13 @@ static bool read_tag(struct reader *reader, uint64_t *out_number, enum wire *out
     *out_number = tag >> 3;
     *out_wire = (enum wire)(tag & 7);
     if (*out_number == 0 || tag > UINT32_MAX) {
-        return refuse(reader, "proto: illegal tag");
+        return reject_input(reader, "proto: illegal tag");
     }
     return true;
 }
 
-/* Passes over the value of an unknown field. A group goes to its end, others within it included. */
-static bool skip(struct reader *reader, enum wire wire) {
+/* Skips the value of a field. Skips a group up to its end, including nested groups. */
+static bool skip_value(struct reader *reader, enum wire wire) {
     unsigned groups = 0;
     for (;;) {
         uint64_t ignored;
@@ -71,11 +71,11 @@ static bool skip(struct reader *reader, enum wire wire) {
             return false;
         }
         if (size > (size_t)(reader->end - reader->at)) {
-            return refuse(reader, "unexpected EOF");
+            return reject_input(reader, "unexpected EOF");
         }
         reader->at += size;
         if (wire > FIXED32 || (wire == GROUP_END && groups == 0)) {
-            return refuse(reader, "proto: illegal wire type");
+            return reject_input(reader, "proto: illegal wire type");
         }
         groups += wire == GROUP_BEGIN ? 1 : 0;
         groups -= wire == GROUP_END ? 1 : 0;
@@ -89,7 +89,7 @@ static bool skip(struct reader *reader, enum wire wire) {
 }
 
 static const struct etcd_field *find_field(const struct etcd_message *message, uint64_t number) {
-    if (number <= message->count && message->fields[number - 1].number == number) { /* As most tables have them. */
+    if (number <= message->count && message->fields[number - 1].number == number) { /* Most schemas are in numeric order. */
         return &message->fields[number - 1];
     }
     for (size_t i = 0; i < message->count; i++) {
@@ -114,14 +114,14 @@ static enum wire wire_of(const struct etcd_field *field) {
     }
 }
 
-/* -- Lists: counted first, so that each has one place -- */
+/* -- Lists: the elements are counted first, so that each list is one allocation -- */
 
 static bool is_list(const struct etcd_field *field) {
     return field->kind == ETCD_LIST || field->kind == ETCD_BYTES_LIST || field->kind == ETCD_TEXT_LIST;
 }
 
 static size_t element_size(const struct etcd_field *field) {
-    return field->kind == ETCD_LIST ? field->shape->size : sizeof(struct json_span);
+    return field->kind == ETCD_LIST ? field->schema->size : sizeof(struct json_span);
 }
 
 static bool has_lists(const struct etcd_message *message) {
@@ -133,12 +133,12 @@ static bool has_lists(const struct etcd_message *message) {
     return false;
 }
 
-static bool make_lists(struct reader reader, const struct etcd_message *message, char *out) {
+static bool allocate_lists(struct reader reader, const struct etcd_message *message, char *out) {
     size_t counts[ETCD_FIELDS_MAX] = {0};
     while (reader.at < reader.end) {
         uint64_t number;
         enum wire wire;
-        if (!read_tag(&reader, &number, &wire) || !skip(&reader, wire)) {
+        if (!read_tag(&reader, &number, &wire) || !skip_value(&reader, wire)) {
             return false;
         }
         const struct etcd_field *field = find_field(message, number);
@@ -148,7 +148,7 @@ static bool make_lists(struct reader reader, const struct etcd_message *message,
         const struct etcd_field *field = &message->fields[i];
         if (is_list(field) && counts[i] > 0) {
             struct etcd_list *list = (struct etcd_list *)(void *)(out + field->offset);
-            list->items = etcd_arena_take(reader.arena, counts[i] * element_size(field));
+            list->items = etcd_arena_alloc(reader.arena, counts[i] * element_size(field));
         }
     }
     return true;
@@ -158,12 +158,13 @@ static bool make_lists(struct reader reader, const struct etcd_message *message,
 
 static bool read_message(struct reader *reader, const struct etcd_message *message, void *out);
 
-static bool read_part(const struct reader *reader, struct json_span bytes, const struct etcd_message *message, void *out) {
-    struct reader part = *reader;
-    part.at = bytes.data;
-    part.end = bytes.data + bytes.size;
-    part.depth++;
-    return read_message(&part, message, out);
+static bool read_nested(const struct reader *reader, struct json_span bytes, const struct etcd_message *message,
+                        void *out) {
+    struct reader nested = *reader;
+    nested.at = bytes.data;
+    nested.end = bytes.data + bytes.size;
+    nested.depth++;
+    return read_message(&nested, message, out);
 }
 
 static void put_number(const struct etcd_field *field, uint64_t number, void *place) {
@@ -211,7 +212,7 @@ static bool read_element(const struct reader *reader, const struct etcd_field *f
                          struct etcd_list *list) {
     void *place = (char *)list->items + list->count++ * element_size(field);
     if (field->kind == ETCD_LIST) {
-        return read_part(reader, bytes, field->shape, place);
+        return read_nested(reader, bytes, field->schema, place);
     }
     *(struct json_span *)place = bytes;
     return true;
@@ -234,9 +235,9 @@ static bool read_value(struct reader *reader, const struct etcd_field *field, vo
         return read_element(reader, field, bytes, place);
     }
     if (field->kind == ETCD_MESSAGE) {
-        void *message = etcd_arena_take(reader->arena, field->shape->size);
+        void *message = etcd_arena_alloc(reader->arena, field->schema->size);
         *(void **)place = message;
-        return read_part(reader, bytes, field->shape, message);
+        return read_nested(reader, bytes, field->schema, message);
     }
     *(struct json_span *)place = bytes;
     return true;
@@ -257,9 +258,9 @@ static void clear_oneof(const struct etcd_message *message, char *out) {
 static bool read_message(struct reader *reader, const struct etcd_message *message, void *out) {
     memset(out, 0, message->size);
     if (reader->depth > PROTOBUF_DEPTH_MAX) {
-        return refuse(reader, "proto: exceeded maximum recursion depth");
+        return reject_input(reader, "proto: exceeded maximum recursion depth");
     }
-    if (has_lists(message) && !make_lists(*reader, message, out)) {
+    if (has_lists(message) && !allocate_lists(*reader, message, out)) {
         return false;
     }
     while (reader->at < reader->end) {
@@ -271,7 +272,7 @@ static bool read_message(struct reader *reader, const struct etcd_message *messa
         const struct etcd_field *field = find_field(message, number);
         bool good;
         if (field == NULL) {
-            good = skip(reader, wire);
+            good = skip_value(reader, wire);
         } else if (field->kind == ETCD_ENUMS && wire == SIZED) {
             good = read_packed(reader, field, (char *)out + field->offset);
         } else if (wire != wire_of(field)) {

@@ -5,11 +5,11 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum { VARINT = 0, SIZED = 2, FIRST_BYTES = 256 };
+enum { VARINT = 0, SIZED = 2, CAPACITY_MIN = 256 };
 
-static void grow(struct protobuf_writer *writer, size_t size) {
+static void grow_buffer(struct protobuf_writer *writer, size_t size) {
     size_t capacity = writer->capacity * 2 > writer->size + size ? writer->capacity * 2 : writer->size + size;
-    capacity = capacity > FIRST_BYTES ? capacity : FIRST_BYTES;
+    capacity = capacity > CAPACITY_MIN ? capacity : CAPACITY_MIN;
     char *data = memory_alloc(capacity);
     if (writer->size > 0) {
         memcpy(data + capacity - writer->size, writer->data + writer->capacity - writer->size, writer->size);
@@ -19,27 +19,27 @@ static void grow(struct protobuf_writer *writer, size_t size) {
     writer->capacity = capacity;
 }
 
-/* Room for bytes before the others; NULL: they are only counted. */
-static inline char *take(struct protobuf_writer *writer, size_t size) {
-    if (!writer->counts && writer->capacity - writer->size < size) {
-        grow(writer, size);
+/* Reserves `size` bytes in front of the output. Returns them, or NULL if the writer only counts. */
+static inline char *reserve_front(struct protobuf_writer *writer, size_t size) {
+    if (!writer->count_only && writer->capacity - writer->size < size) {
+        grow_buffer(writer, size);
     }
     writer->size += size;
-    return writer->counts ? NULL : writer->data + writer->capacity - writer->size;
+    return writer->count_only ? NULL : writer->data + writer->capacity - writer->size;
 }
 
-static void put(struct protobuf_writer *writer, const char *bytes, size_t size) {
-    char *room = size > 0 ? take(writer, size) : NULL;
-    if (room != NULL) {
-        memcpy(room, bytes, size);
+static void put_bytes(struct protobuf_writer *writer, const char *bytes, size_t size) {
+    char *space = size > 0 ? reserve_front(writer, size) : NULL;
+    if (space != NULL) {
+        memcpy(space, bytes, size);
     }
 }
 
 static void put_varint(struct protobuf_writer *writer, uint64_t number) {
-    if (number < 0x80) { /* Most are: tags, sizes, versions. */
-        char *room = take(writer, 1);
-        if (room != NULL) {
-            *room = (char)number;
+    if (number < 0x80) { /* The common case: tags, sizes and versions. */
+        char *space = reserve_front(writer, 1);
+        if (space != NULL) {
+            *space = (char)number;
         }
         return;
     }
@@ -47,9 +47,9 @@ static void put_varint(struct protobuf_writer *writer, uint64_t number) {
     for (uint64_t rest = number >> 7; rest > 0; rest >>= 7) {
         size++;
     }
-    char *room = take(writer, size);
-    for (size_t i = 0; room != NULL && i < size; i++, number >>= 7) {
-        room[i] = (char)((number & 0x7F) | (i + 1 < size ? 0x80 : 0));
+    char *space = reserve_front(writer, size);
+    for (size_t i = 0; space != NULL && i < size; i++, number >>= 7) {
+        space[i] = (char)((number & 0x7F) | (i + 1 < size ? 0x80 : 0));
     }
 }
 
@@ -65,14 +65,14 @@ static void put_number(struct protobuf_writer *writer, const struct etcd_field *
 }
 
 static void put_span(struct protobuf_writer *writer, const struct etcd_field *field, struct json_span bytes) {
-    put(writer, bytes.data, bytes.size);
+    put_bytes(writer, bytes.data, bytes.size);
     put_varint(writer, bytes.size);
     put_tag(writer, field, SIZED);
 }
 
 static void put_message(struct protobuf_writer *writer, const struct etcd_field *field, const void *message) {
     size_t before = writer->size;
-    protobuf_write(field->shape, message, writer);
+    protobuf_write(field->schema, message, writer);
     put_varint(writer, writer->size - before);
     put_tag(writer, field, SIZED);
 }
@@ -80,7 +80,7 @@ static void put_message(struct protobuf_writer *writer, const struct etcd_field 
 static void put_list(struct protobuf_writer *writer, const struct etcd_field *field, const struct etcd_list *list) {
     for (size_t i = list->count; i-- > 0;) {
         if (field->kind == ETCD_LIST) {
-            put_message(writer, field, (const char *)list->items + i * field->shape->size);
+            put_message(writer, field, (const char *)list->items + i * field->schema->size);
         } else {
             put_span(writer, field, ((const struct json_span *)list->items)[i]);
         }

@@ -11,10 +11,10 @@ static const struct {
 } writes[] = {
     {"/etcdserverpb.KV/Put", NULL, ETCD_CALL_PUT, "{\"key\":\"YQ==\"}"},
     {"/etcdserverpb.Lease/LeaseKeepAlive", NULL, ETCD_CALL_KEEPALIVE, "{\"ID\":9}"},
-    {"/etcdserverpb.Cluster/MemberRemove", &etcd_member_request_shape, 0, "{\"ID\":3}"},
-    {"/etcdserverpb.Maintenance/MoveLeader", &etcd_move_leader_request_shape, 0, "{\"targetID\":3}"},
-    {"/v3lockpb.Lock/Lock", &etcd_lock_request_shape, 0, "{\"name\":\"YQ==\"}"},
-    {"/v3lockpb.Lock/Unlock", &etcd_unlock_request_shape, 0, "{\"key\":\"YQ==\"}"},
+    {"/etcdserverpb.Cluster/MemberRemove", &etcd_member_request_schema, 0, "{\"ID\":3}"},
+    {"/etcdserverpb.Maintenance/MoveLeader", &etcd_move_leader_request_schema, 0, "{\"targetID\":3}"},
+    {"/v3lockpb.Lock/Lock", &etcd_lock_request_schema, 0, "{\"name\":\"YQ==\"}"},
+    {"/v3lockpb.Lock/Unlock", &etcd_unlock_request_schema, 0, "{\"key\":\"YQ==\"}"},
 };
 enum { WRITES = sizeof writes / sizeof writes[0], PUT = 0, LOCK = 4 };
 
@@ -42,7 +42,7 @@ static struct call_reply *begin_write(struct caller *caller, size_t row, const c
     size_t wanted = node->call_count + requests;
     size_t size;
     const struct etcd_message *schema = writes[row].schema;
-    char *message = encode(schema != NULL ? schema : etcd_request_shape(writes[row].call), writes[row].text, &size);
+    char *message = encode(schema != NULL ? schema : etcd_request_schema(writes[row].call), writes[row].text, &size);
     struct call_reply *reply = caller_begin(caller, writes[row].path, message, size, false, "hasleader", hasleader);
     free(message);
     for (int i = 0; i < 1000 && node->call_count < wanted; i++) {
@@ -122,7 +122,7 @@ START_TEST(a_dropped_response_reports_that_the_command_was_applied) {
     size_t held = 0;
     while (allowance_grow(&harness->api->answers, &held, held + 1024)) {
     }
-    struct call_reply *reply = begin_call(caller, writes[PUT].path, etcd_request_shape(ETCD_CALL_PUT),
+    struct call_reply *reply = begin_call(caller, writes[PUT].path, etcd_request_schema(ETCD_CALL_PUT),
                                           "{\"key\":\"YQ==\",\"prev_kv\":true}", true);
     caller_await(caller, reply);
     ck_assert_str_eq(reply->status, "2");

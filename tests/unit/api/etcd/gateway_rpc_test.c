@@ -11,11 +11,11 @@
 /* Makes a unary call to the state machine and checks its response. */
 static void check_machine(struct caller *caller, const char *path, enum etcd_call call, const char *text,
                           const char *expected) {
-    struct call_reply *reply = begin_call(caller, path, etcd_request_shape(call), text, true);
+    struct call_reply *reply = begin_call(caller, path, etcd_request_schema(call), text, true);
     size_t at = 0;
     caller_await(caller, reply);
     ck_assert_str_eq(reply->status, "0");
-    check_message(reply, &at, etcd_response_shape(call), expected);
+    check_message(reply, &at, etcd_response_schema(call), expected);
     ck_assert_uint_eq(at, reply->size);
 }
 
@@ -62,7 +62,7 @@ START_TEST(recorded_etcdctl_connection_is_served) {
     ck_assert_str_eq(reply->status, "0");
     ck_assert_str_eq(reply->type, "application/grpc");
     size_t at = 0;
-    check_message(reply, &at, etcd_response_shape(ETCD_CALL_PUT), "{" HEADER("2") "}");
+    check_message(reply, &at, etcd_response_schema(ETCD_CALL_PUT), "{" HEADER("2") "}");
     ck_assert_str_eq(fake_node_last(harness->node)->texts[0], "{\"put\":{\"key\":\"YQ==\",\"value\":\"MQ==\"}}");
     caller_close(caller);
     gateway_end(harness);
@@ -84,11 +84,11 @@ START_TEST(keys_and_leases_mean_the_same_as_in_json) {
                   "\"count_only\":true}},{\"request_delete_range\":{\"key\":\"YQ==\"}}]}",
                   "{" HEADER("3") ",\"responses\":[{\"response_range\":{\"header\":{\"revision\":\"2\"},\"count\":\"1\"}},"
                                   "{\"response_delete_range\":{\"header\":{\"revision\":\"3\"},\"deleted\":\"1\"}}]}");
-    check_failure(caller, "/etcdserverpb.KV/Range", etcd_request_shape(ETCD_CALL_RANGE), "{}", "3",
+    check_failure(caller, "/etcdserverpb.KV/Range", etcd_request_schema(ETCD_CALL_RANGE), "{}", "3",
                   "etcdserver: key is not provided");
-    check_failure(caller, "/etcdserverpb.KV/Range", etcd_request_shape(ETCD_CALL_RANGE),
+    check_failure(caller, "/etcdserverpb.KV/Range", etcd_request_schema(ETCD_CALL_RANGE),
                   "{\"key\":\"YQ==\",\"revision\":9}", "11", "etcdserver: mvcc: required revision is a future revision");
-    check_failure(caller, "/etcdserverpb.KV/Put", etcd_request_shape(ETCD_CALL_PUT), "{\"key\":\"YQ==\",\"lease\":8}", "5",
+    check_failure(caller, "/etcdserverpb.KV/Put", etcd_request_schema(ETCD_CALL_PUT), "{\"key\":\"YQ==\",\"lease\":8}", "5",
                   "etcdserver: requested lease not found");
     check_failure(caller, "/etcdserverpb.KV/RangeStream", &etcd_empty_request, "{}", "12",
                   "unknown method /etcdserverpb.KV/RangeStream");
@@ -106,7 +106,7 @@ START_TEST(write_size_limit_and_its_error_match_etcd) {
     for (size_t size = WRITE_BYTES_MAX - 8; size <= WRITE_BYTES_MAX + 1; size += 9) {
         struct protobuf_writer writer = {0};
         request.value = (struct json_span){value, size};
-        protobuf_write(etcd_request_shape(ETCD_CALL_PUT), &request, &writer);
+        protobuf_write(etcd_request_schema(ETCD_CALL_PUT), &request, &writer);
         size_t all;
         char *message = protobuf_take(&writer, &all);
         struct call_reply *reply = caller_begin(caller, "/etcdserverpb.KV/Put", message, all, true, NULL, NULL);
@@ -117,7 +117,7 @@ START_TEST(write_size_limit_and_its_error_match_etcd) {
     }
     harness->node->status.applied_index = harness->node->highest_index;
     struct call_reply *range =
-        begin_call(caller, "/etcdserverpb.KV/Range", etcd_request_shape(ETCD_CALL_RANGE), "{\"key\":\"YQ==\"}", true);
+        begin_call(caller, "/etcdserverpb.KV/Range", etcd_request_schema(ETCD_CALL_RANGE), "{\"key\":\"YQ==\"}", true);
     caller_await(caller, range);
     ck_assert_str_eq(range->status, "0");
     ck_assert_uint_gt(range->size, WRITE_BYTES_MAX - 8);
@@ -140,7 +140,7 @@ START_TEST(large_range_is_read_at_one_revision) {
         snprintf(text, 40100, "{\"key\":\"YWFh%c%c==\",\"value\":\"%s\"}", 'A' + i / 16, "AQgw"[i % 4], value);
         put(caller, text);
     }
-    struct call_reply *reply = begin_call(caller, "/etcdserverpb.KV/Range", etcd_request_shape(ETCD_CALL_RANGE),
+    struct call_reply *reply = begin_call(caller, "/etcdserverpb.KV/Range", etcd_request_schema(ETCD_CALL_RANGE),
                                           "{\"key\":\"YQ==\",\"range_end\":\"Yg==\"}", true);
     caller_await_bytes(caller, reply, 1000);
     ck_assert(!reply->closed);
@@ -150,7 +150,7 @@ START_TEST(large_range_is_read_at_one_revision) {
     struct etcd_arena arena = {0};
     struct etcd_why why;
     struct etcd_range_response response;
-    ck_assert(protobuf_read(&etcd_range_response_shape, (struct json_span){reply->bytes + PREFIX, reply->size - PREFIX},
+    ck_assert(protobuf_read(&etcd_range_response_schema, (struct json_span){reply->bytes + PREFIX, reply->size - PREFIX},
                             &response, &arena, &why));
     ck_assert_int_eq(response.header->revision, 41);
     ck_assert_int_eq(response.count, (int64_t)response.kvs.count);
@@ -173,8 +173,8 @@ END_TEST
 
 START_TEST(one_stream_has_several_watches) {
     static const char all[] = "{\"create_request\":{\"key\":\"AA==\",\"range_end\":\"AA==\",\"prev_kv\":true}}";
-    const struct etcd_message *request = &etcd_watch_message_shape;
-    const struct etcd_message *response = &etcd_watch_response_shape;
+    const struct etcd_message *request = &etcd_watch_message_schema;
+    const struct etcd_message *response = &etcd_watch_response_schema;
     struct harness *harness = gateway_begin();
     struct caller *caller = caller_open(harness);
     put(caller, "{\"key\":\"YQ==\"}");
@@ -207,11 +207,11 @@ END_TEST
 
 /* grpcurl half-closes the stream, as do other clients with a single request. */
 START_TEST(half_closed_watch_still_receives_events) {
-    const struct etcd_message *response = &etcd_watch_response_shape;
+    const struct etcd_message *response = &etcd_watch_response_schema;
     struct harness *harness = gateway_begin();
     struct caller *caller = caller_open(harness);
     size_t at = 0;
-    struct call_reply *reply = begin_call(caller, "/etcdserverpb.Watch/Watch", &etcd_watch_message_shape,
+    struct call_reply *reply = begin_call(caller, "/etcdserverpb.Watch/Watch", &etcd_watch_message_schema,
                                           "{\"create_request\":{\"key\":\"YQ==\"}}", true);
     next_message(caller, reply, &at, response, "{" HEADER("1") ",\"created\":true}");
     put(caller, "{\"key\":\"YQ==\"}");
@@ -227,12 +227,12 @@ START_TEST(large_deletion_is_fragmented_on_request) {
     enum { KEYS = 16, VALUE = 1400000 };
     struct harness *harness = gateway_begin();
     struct caller *caller = caller_open(harness);
-    struct call_reply *reply = begin_call(caller, "/etcdserverpb.Watch/Watch", &etcd_watch_message_shape,
+    struct call_reply *reply = begin_call(caller, "/etcdserverpb.Watch/Watch", &etcd_watch_message_schema,
                                           "{\"create_request\":{\"key\":\"AA==\",\"range_end\":\"AA==\",\"prev_kv\":true,"
                                           "\"fragment\":true,\"filters\":[\"NOPUT\"]}}",
                                           false);
     size_t at = 0;
-    next_message(caller, reply, &at, &etcd_watch_response_shape, "{" HEADER("1") ",\"created\":true}");
+    next_message(caller, reply, &at, &etcd_watch_response_schema, "{" HEADER("1") ",\"created\":true}");
     char *text = memory_alloc(VALUE + 100);
     for (int i = 0; i < KEYS; i++) {
         int head = snprintf(text, 100, "{\"key\":\"YW%c=\",\"value\":\"", "AEIMQUYcgkosw048"[i]);
@@ -254,7 +254,7 @@ START_TEST(large_deletion_is_fragmented_on_request) {
         struct etcd_why why;
         struct etcd_watch_response response;
         struct json_span bytes = {reply->bytes + at + PREFIX, size};
-        ck_assert(protobuf_read(&etcd_watch_response_shape, bytes, &response, &arena, &why));
+        ck_assert(protobuf_read(&etcd_watch_response_schema, bytes, &response, &arena, &why));
         events += response.events.count;
         more = response.fragment;
         at += PREFIX + size;
@@ -268,18 +268,18 @@ END_TEST
 
 /* A progress response must not precede the events of its revision. */
 START_TEST(progress_waits_for_all_watches) {
-    const struct etcd_message *response = &etcd_watch_response_shape;
+    const struct etcd_message *response = &etcd_watch_response_schema;
     struct harness *harness = gateway_begin();
     struct caller *caller = caller_open(harness);
     put(caller, "{\"key\":\"YQ==\"}");
     size_t at = 0;
-    struct call_reply *reply = begin_call(caller, "/etcdserverpb.Watch/Watch", &etcd_watch_message_shape,
+    struct call_reply *reply = begin_call(caller, "/etcdserverpb.Watch/Watch", &etcd_watch_message_schema,
                                           "{\"create_request\":{\"key\":\"Yg==\"}}", false);
     next_message(caller, reply, &at, response, "{" HEADER("2") ",\"created\":true}");
     struct caller *other = caller_open(harness);
     put(other, "{\"key\":\"Yg==\"}");
     harness->node->hold = true; /* The watch's query for events stays pending. */
-    send_request(caller, reply, &etcd_watch_message_shape, "{\"progress_request\":{}}");
+    send_request(caller, reply, &etcd_watch_message_schema, "{\"progress_request\":{}}");
     for (int i = 0; i < 20; i++) {
         caller_turn(caller);
     }
@@ -293,8 +293,8 @@ START_TEST(progress_waits_for_all_watches) {
 END_TEST
 
 START_TEST(keepalive_stream_renews_leases_until_half_close) {
-    const struct etcd_message *request = etcd_request_shape(ETCD_CALL_KEEPALIVE);
-    const struct etcd_message *response = etcd_response_shape(ETCD_CALL_KEEPALIVE);
+    const struct etcd_message *request = etcd_request_schema(ETCD_CALL_KEEPALIVE);
+    const struct etcd_message *response = etcd_response_schema(ETCD_CALL_KEEPALIVE);
     struct harness *harness = gateway_begin();
     struct caller *caller = caller_open(harness);
     check_machine(caller, "/etcdserverpb.Lease/LeaseGrant", ETCD_CALL_GRANT, "{\"TTL\":60,\"ID\":9}", NULL);
@@ -329,7 +329,7 @@ static struct call_reply *lock(struct caller *caller, int lease, int64_t revisio
     snprintf(text, sizeof text, "{\"TTL\":60,\"ID\":%d}", lease);
     check_machine(caller, "/etcdserverpb.Lease/LeaseGrant", ETCD_CALL_GRANT, text, NULL);
     snprintf(text, sizeof text, "{\"name\":\"YQ==\",\"lease\":%d}", lease);
-    struct call_reply *reply = begin_call(caller, "/v3lockpb.Lock/Lock", &etcd_lock_request_shape, text, true);
+    struct call_reply *reply = begin_call(caller, "/v3lockpb.Lock/Lock", &etcd_lock_request_schema, text, true);
     await_revision(caller, revision);
     return reply;
 }
@@ -348,13 +348,13 @@ START_TEST(lock_passes_to_the_next_connected_waiter) {
     caller_close(second); /* This deletes its key. */
     await_revision(third, 5);
     struct call_reply *reply =
-        begin_call(first, "/v3lockpb.Lock/Unlock", &etcd_unlock_request_shape, "{\"key\":\"YS8x\"}", true);
+        begin_call(first, "/v3lockpb.Lock/Unlock", &etcd_unlock_request_schema, "{\"key\":\"YS8x\"}", true);
     caller_await(first, reply);
     ck_assert_str_eq(reply->status, "0");
     caller_await(third, waiter);
     size_t at = 0;
     ck_assert_str_eq(waiter->status, "0");
-    check_message(waiter, &at, &etcd_lock_response_shape, "{" HEADER("6") ",\"key\":\"YS8z\"}");
+    check_message(waiter, &at, &etcd_lock_response_schema, "{" HEADER("6") ",\"key\":\"YS8z\"}");
     caller_close(third);
     caller_close(first);
     gateway_end(harness);
@@ -389,14 +389,14 @@ static const struct {
     {"/etcdserverpb.KV/Put", NULL, ETCD_CALL_PUT, "{\"key\":\"YQ==\"}"},
     {"/etcdserverpb.KV/Range", NULL, ETCD_CALL_RANGE, "{\"key\":\"YQ==\"}"},
     {"/etcdserverpb.Lease/LeaseKeepAlive", NULL, ETCD_CALL_KEEPALIVE, "{\"ID\":9}"},
-    {"/etcdserverpb.Watch/Watch", &etcd_watch_message_shape, 0, "{\"create_request\":{\"key\":\"YQ==\"}}"},
-    {"/etcdserverpb.Maintenance/HashKV", &etcd_hash_request_shape, 0, "{}"},
+    {"/etcdserverpb.Watch/Watch", &etcd_watch_message_schema, 0, "{\"create_request\":{\"key\":\"YQ==\"}}"},
+    {"/etcdserverpb.Maintenance/HashKV", &etcd_hash_request_schema, 0, "{}"},
     {"/etcdserverpb.Maintenance/Defragment", &etcd_empty_request, 0, "{}"},
-    {"/etcdserverpb.Maintenance/MoveLeader", &etcd_move_leader_request_shape, 0, "{\"targetID\":3}"},
+    {"/etcdserverpb.Maintenance/MoveLeader", &etcd_move_leader_request_schema, 0, "{\"targetID\":3}"},
     {"/etcdserverpb.Maintenance/Snapshot", &etcd_empty_request, 0, "{}"},
-    {"/etcdserverpb.Cluster/MemberRemove", &etcd_member_request_shape, 0, "{\"ID\":3}"},
-    {"/v3lockpb.Lock/Lock", &etcd_lock_request_shape, 0, "{\"name\":\"YQ==\"}"},
-    {"/v3electionpb.Election/Observe", &etcd_lock_request_shape, 0, "{\"name\":\"YQ==\"}"},
+    {"/etcdserverpb.Cluster/MemberRemove", &etcd_member_request_schema, 0, "{\"ID\":3}"},
+    {"/v3lockpb.Lock/Lock", &etcd_lock_request_schema, 0, "{\"name\":\"YQ==\"}"},
+    {"/v3electionpb.Election/Observe", &etcd_lock_request_schema, 0, "{\"name\":\"YQ==\"}"},
 };
 
 /* Disconnects during a call. If `adopted` is true, the pending request is the call's own; otherwise the adoption's. */
@@ -409,7 +409,7 @@ static void check_disconnect(size_t which, bool adopted) {
     size_t before = harness->node->call_count;
     const struct etcd_message *schema = calls[which].schema;
     harness->node->hold = true;
-    (void)begin_call(caller, calls[which].path, schema != NULL ? schema : etcd_request_shape(calls[which].call),
+    (void)begin_call(caller, calls[which].path, schema != NULL ? schema : etcd_request_schema(calls[which].call),
                      calls[which].text, false);
     for (int i = 0; i < 1000 && harness->node->call_count == before; i++) {
         caller_turn(caller);
@@ -473,7 +473,7 @@ START_TEST(call_without_a_leader_ends_as_unavailable) {
     problem_set(&harness->node->problem, PROBLEM_NO_LEADER, false, "nobody leads");
     const struct etcd_message *schema = calls[_i].schema;
     struct call_reply *reply = begin_call(
-        caller, calls[_i].path, schema != NULL ? schema : etcd_request_shape(calls[_i].call), calls[_i].text, false);
+        caller, calls[_i].path, schema != NULL ? schema : etcd_request_schema(calls[_i].call), calls[_i].text, false);
     caller_await(caller, reply);
     ck_assert_str_eq(reply->status, "14");
     caller_close(caller);

@@ -51,16 +51,16 @@ START_TEST(a_progress_request_waits_for_the_acknowledged_revision) {
     struct harness *harness = begin();
     struct caller *caller = caller_open(harness);
     size_t at = 0;
-    struct call_reply *reply = begin_call(caller, "/etcdserverpb.Watch/Watch", &etcd_watch_message_shape,
+    struct call_reply *reply = begin_call(caller, "/etcdserverpb.Watch/Watch", &etcd_watch_message_schema,
                                           "{\"create_request\":{\"key\":\"Yg==\"}}", false);
-    next_message(caller, reply, &at, &etcd_watch_response_shape, "{" HEADER("2") ",\"created\":true}");
+    next_message(caller, reply, &at, &etcd_watch_response_schema, "{" HEADER("2") ",\"created\":true}");
     put_unapplied(harness);
-    send_request(caller, reply, &etcd_watch_message_shape, "{\"progress_request\":{}}");
+    send_request(caller, reply, &etcd_watch_message_schema, "{\"progress_request\":{}}");
     for (int i = 0; i < 20; i++) {
         caller_turn(caller);
     }
     check_post(harness, "/v3/kv/put", PUT, 200, "{" HEADER("3") "}");
-    next_message(caller, reply, &at, &etcd_watch_response_shape, "{" HEADER("3") ",\"watch_id\":\"-1\"}");
+    next_message(caller, reply, &at, &etcd_watch_response_schema, "{" HEADER("3") ",\"watch_id\":\"-1\"}");
     caller_close(caller);
     gateway_end(harness);
 }

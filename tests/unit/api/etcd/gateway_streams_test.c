@@ -38,7 +38,7 @@ static char *join_blobs(const struct call_reply *reply, size_t *out_size) {
         const unsigned char *prefix = (const unsigned char *)reply->bytes + at;
         size_t length = (size_t)prefix[2] << 16 | (size_t)prefix[3] << 8 | prefix[4];
         struct json_span bytes = {reply->bytes + at + PREFIX, length};
-        ck_assert(protobuf_read(&etcd_snapshot_response_shape, bytes, &response, &arena, &why));
+        ck_assert(protobuf_read(&etcd_snapshot_response_schema, bytes, &response, &arena, &why));
         ck_assert_uint_le(response.blob.size, 32 * 1024);
         memcpy(all + size, response.blob.data, response.blob.size);
         size += response.blob.size;
@@ -150,12 +150,12 @@ static void post_and_apply(struct harness *harness, const char *path, const char
                          "\",\"version\":\"" version "\",\"value\":\"" value "\",\"lease\":\"9\"}}"
 
 START_TEST(observer_receives_each_leader_value) {
-    const struct etcd_message *response = &etcd_leader_response_shape;
+    const struct etcd_message *response = &etcd_leader_response_schema;
     struct harness *harness = gateway_begin();
     struct caller *caller = caller_open(harness);
     size_t at = 0;
     struct call_reply *reply =
-        begin_call(caller, "/v3electionpb.Election/Observe", &etcd_lock_request_shape, "{\"name\":\"YQ==\"}", true);
+        begin_call(caller, "/v3electionpb.Election/Observe", &etcd_lock_request_schema, "{\"name\":\"YQ==\"}", true);
     for (int i = 0; i < 20; i++) {
         caller_turn(caller);
     }

@@ -18,7 +18,7 @@ static inline char *encode(const struct etcd_message *schema, const char *text, 
     struct etcd_arena arena = {0};
     struct etcd_why why;
     struct protobuf_writer writer = {0};
-    void *message = etcd_arena_take(&arena, schema->size);
+    void *message = etcd_arena_alloc(&arena, schema->size);
     ck_assert_msg(etcd_message_read(schema, json_span_of(text), message, &arena, &why), "%s", why.text);
     protobuf_write(schema, message, &writer);
     etcd_arena_free(&arena);
@@ -35,7 +35,7 @@ static inline void check_message(const struct call_reply *reply, size_t *inout_a
     struct etcd_arena arena = {0};
     struct etcd_why why;
     struct json_writer writer = {0};
-    void *message = etcd_arena_take(&arena, schema->size);
+    void *message = etcd_arena_alloc(&arena, schema->size);
     struct json_span bytes = {reply->bytes + *inout_at + PREFIX, size};
     ck_assert_msg(protobuf_read(schema, bytes, message, &arena, &why), "%s", why.text);
     etcd_message_write(schema, message, &writer);

@@ -85,7 +85,7 @@ START_TEST(ignored_members_are_rejected_and_notes_accepted) {
         ck_assert_msg(check_name(&driver, _i, name) == MACHINE_REFUSED, "%s was accepted", name);
         ck_assert_msg(strstr(driver.why.data, name) != NULL && strstr(driver.why.data, cases[_i].hint) != NULL, "%s",
                       driver.why.data);
-        ck_assert_uint_lt(driver.why.size, 256); /* The detail of a problem is cut there. */
+        ck_assert_uint_lt(driver.why.size, 256); /* A problem's detail is truncated at this size. */
     }
     for (const char *list = notes; sscanf(list, "%63s%n", name, &size) == 1; list += size) {
         bool is_own = cases[_i].is_query && strcmp(name, "meta") == 0;

@@ -2,7 +2,7 @@
 
 #define BROWSE(rest) "{\"browse\":{" rest "}}"
 
-/* a/1, a/2, and a key of one byte that ends every order: ff. */
+/* The keys are a/1, a/2, and the single byte ff, which sorts last. */
 static const struct {
     const char *query;
     const char *answer;
@@ -22,7 +22,7 @@ static const struct {
      "{" HEADER("4") ",\"entries\":[{\"key\":\"YS8y\",\"mod_revision\":\"3\",\"value\":\"MTIz\"}],\"count\":\"3\"}"},
 };
 
-START_TEST(folders_are_told_with_the_keys_in_them) {
+START_TEST(browse_lists_folders_with_their_key_counts) {
     struct driver etcd = etcd_driver();
     driver_apply(&etcd, PUT("YS8x", "MTI="));
     driver_apply(&etcd, PUT("YS8y", "MTIz"));
@@ -32,7 +32,7 @@ START_TEST(folders_are_told_with_the_keys_in_them) {
 }
 END_TEST
 
-START_TEST(browsing_is_no_command) {
+START_TEST(browse_is_rejected_as_a_command) {
     struct driver etcd = etcd_driver();
     ck_assert_str_eq(driver_refusal(&etcd, BROWSE("")), "this only reads: it is a query");
     ck_assert_str_eq(driver_query_refusal(&etcd, BROWSE("\"limit\":1001")), "\"limit\" must be 1 to 1000");
@@ -41,8 +41,8 @@ START_TEST(browsing_is_no_command) {
 END_TEST
 
 static void add_tests(TCase *tcase) {
-    tcase_add_loop_test(tcase, folders_are_told_with_the_keys_in_them, 0, sizeof pages / sizeof pages[0]);
-    tcase_add_test(tcase, browsing_is_no_command);
+    tcase_add_loop_test(tcase, browse_lists_folders_with_their_key_counts, 0, sizeof pages / sizeof pages[0]);
+    tcase_add_test(tcase, browse_is_rejected_as_a_command);
 }
 
 CHECK_MAIN(add_tests)

@@ -7,15 +7,15 @@
 
 #include <stdio.h>
 
-enum { KEYS = 500, CHANGES = 3 * MARKS_DISTANCE + 1000, READS = 40 };
+enum { KEYS = 500, CHANGES = 3 * CHECKPOINTS_DISTANCE + 1000, READS = 40 };
 
 static struct json_span key_of(uint64_t number) {
     static char text[8];
     return (struct json_span){text, (size_t)snprintf(text, sizeof text, "%03d", (int)(number % KEYS))};
 }
 
-/* Changes of one to three keys each. */
-static void change(struct store *store, uint64_t *random, size_t changes) {
+/* Makes changes in transactions of one to three keys each. */
+static void make_changes(struct store *store, uint64_t *random, size_t changes) {
     for (size_t done = 0; done < changes;) {
         store_begin(store);
         for (uint64_t i = draw(random) % 3 + 1; i > 0; i--) {
@@ -26,7 +26,7 @@ static void change(struct store *store, uint64_t *random, size_t changes) {
                 store_delete(store, key);
             }
         }
-        done += store->history.count - store->begun;
+        done += store->history.count - store->txn_start;
         store_end(store);
     }
 }
@@ -50,36 +50,36 @@ static void check_equal(struct cow_tree *left, struct cow_tree *right, const str
     cow_tree_clear(right);
 }
 
-/* Reads old revisions with the marks and without them. */
+/* Compares reads of old revisions with and without checkpoints. */
 static void check_views(const struct store *store, uint64_t *random) {
-    const struct marks none = {0};
-    ck_assert_uint_gt(store->marks.count, 0);
+    const struct checkpoints none = {0};
+    ck_assert_uint_gt(store->checkpoints.count, 0);
     for (int i = 0; i < READS; i++) {
         int64_t oldest = store->compacted > 1 ? store->compacted : 1;
         int64_t revision = oldest + (int64_t)(draw(random) % (uint64_t)(store->revision - oldest + 1));
         struct key_range range = key_range_of((struct json_span){"100", 3}, (struct json_span){"3", 1});
         struct cow_tree view = store_view(store, revision, &range);
-        struct cow_tree plain = marks_view(&none, &store->keys, &store->history, revision, &range);
+        struct cow_tree plain = checkpoints_view(&none, &store->keys, &store->history, revision, &range);
         check_equal(&view, &plain, &range);
     }
 }
 
-START_TEST(old_revisions_are_the_same_with_marks_and_without) {
+START_TEST(old_revisions_are_equal_with_and_without_checkpoints) {
     struct driver etcd = etcd_driver_at(2);
     struct store *store = etcd.state;
     uint64_t random = 7;
-    change(store, &random, CHANGES);
-    ck_assert_uint_ge(store->marks.count, 3);
+    make_changes(store, &random, CHANGES);
+    ck_assert_uint_ge(store->checkpoints.count, 3);
     check_views(store, &random);
-    /* A node that begins with a snapshot has marks as well. */
+    /* Restoring a snapshot creates checkpoints too. */
     struct bytes snapshot = driver_snapshot(&etcd);
     struct driver other = etcd_driver();
     ck_assert(driver_restore(&other, snapshot.data, snapshot.size, SIZE_MAX));
-    ck_assert_uint_ge(((struct store *)other.state)->marks.count, 3);
+    ck_assert_uint_ge(((struct store *)other.state)->checkpoints.count, 3);
     check_views(other.state, &random);
     store_compact(store, store->revision / 2);
     check_views(store, &random);
-    change(store, &random, CHANGES);
+    make_changes(store, &random, CHANGES);
     check_views(store, &random);
     bytes_free(&snapshot);
     driver_destroy(&other);
@@ -87,21 +87,20 @@ START_TEST(old_revisions_are_the_same_with_marks_and_without) {
 }
 END_TEST
 
-/* However much was changed since. */
-START_TEST(a_mark_is_never_far) {
+START_TEST(checkpoints_cover_the_whole_history) {
     struct driver etcd = etcd_driver_at(2);
     struct store *store = etcd.state;
     uint64_t random = 7;
-    change(store, &random, store_limits(store)->changes + CHANGES);
+    make_changes(store, &random, store_limits(store)->changes + CHANGES);
     ck_assert_uint_eq(store->history.count, store_limits(store)->changes);
-    ck_assert_uint_ge(store->marks.count, store->history.count / MARKS_DISTANCE - 1);
+    ck_assert_uint_ge(store->checkpoints.count, store->history.count / CHECKPOINTS_DISTANCE - 1);
     driver_destroy(&etcd);
 }
 END_TEST
 
 static void add_tests(TCase *tcase) {
-    tcase_add_test(tcase, old_revisions_are_the_same_with_marks_and_without);
-    tcase_add_test(tcase, a_mark_is_never_far);
+    tcase_add_test(tcase, old_revisions_are_equal_with_and_without_checkpoints);
+    tcase_add_test(tcase, checkpoints_cover_the_whole_history);
 }
 
 CHECK_MAIN(add_tests)

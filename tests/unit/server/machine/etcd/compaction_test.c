@@ -76,13 +76,13 @@ END_TEST
 START_TEST(waiting_watcher_wakes_up_for_a_compacted_delete) {
     struct driver etcd = etcd_driver_at((uint32_t)_i);
     driver_apply(&etcd, PUT("YQ==", "MQ=="));
-    struct etcd_interests watchers = {0};
-    struct etcd_interest watcher = {.range = key_range_of(json_span_of("a"), json_span_of(""))};
-    etcd_interests_add(&watchers, etcd.state, &watcher, 3);
+    struct etcd_watcher_index watchers = {0};
+    struct etcd_watcher watcher = {.range = key_range_of(json_span_of("a"), json_span_of(""))};
+    etcd_watcher_index_add(&watchers, etcd.state, &watcher, 3);
     driver_apply(&etcd, PUT_B_DELETE_A);
     driver_apply(&etcd, COMPACT("3"));
-    etcd_interests_update(&watchers, etcd.state);
-    ck_assert_ptr_eq(etcd_interests_next(&watchers), &watcher);
+    etcd_watcher_index_update(&watchers, etcd.state);
+    ck_assert_ptr_eq(etcd_watcher_index_next(&watchers), &watcher);
     ck_assert_int_eq(watcher.from, 3);
     driver_destroy(&etcd);
 }

@@ -1,4 +1,4 @@
-/* What the tests of the machine `etcd` share. Keys: a is YQ==, b is Yg==, c is Yw==, d is ZA==. */
+/* Helpers for the tests of the state machine `etcd`. Keys in base64: a is YQ==, b is Yg==, c is Yw==, d is ZA==. */
 #ifndef RAFTD_TESTS_MACHINE_ETCD_H
 #define RAFTD_TESTS_MACHINE_ETCD_H
 
@@ -26,7 +26,7 @@ static inline struct driver etcd_driver(void) {
     return driver_create(machine_etcd());
 }
 
-/* In a cluster that has reached that level, which is 1 at least. */
+/* Returns a driver at the feature level `level`, which must be at least 1. */
 static inline struct driver etcd_driver_at(uint32_t level) {
     struct driver etcd = etcd_driver();
     for (uint32_t i = 1; i <= level; i++) {

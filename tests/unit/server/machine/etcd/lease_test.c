@@ -15,7 +15,7 @@ static uint64_t due(const struct driver *etcd) {
     return etcd->machine->due(etcd->state);
 }
 
-START_TEST(a_lease_ends_with_its_keys_in_one_revision) {
+START_TEST(expiry_deletes_the_keys_of_a_lease_in_one_revision) {
     struct driver etcd = etcd_driver();
     driver_advance(&etcd, 1000);
     ck_assert_uint_eq(due(&etcd), UINT64_MAX);
@@ -34,7 +34,7 @@ START_TEST(a_lease_ends_with_its_keys_in_one_revision) {
 }
 END_TEST
 
-START_TEST(a_renewal_that_comes_first_counts_however_late_it_is) {
+START_TEST(late_renewal_succeeds_if_applied_before_the_expiry) {
     struct driver etcd = etcd_driver();
     driver_apply(&etcd, GRANT("5", "7"));
     driver_advance(&etcd, 60000);
@@ -48,7 +48,7 @@ START_TEST(a_renewal_that_comes_first_counts_however_late_it_is) {
 }
 END_TEST
 
-START_TEST(a_put_moves_its_key_to_another_lease_or_out_of_all) {
+START_TEST(put_moves_a_key_to_another_lease_or_detaches_it) {
     struct driver etcd = etcd_driver();
     driver_apply(&etcd, GRANT("50", "7"));
     driver_apply(&etcd, GRANT("60", "8"));
@@ -69,7 +69,7 @@ START_TEST(a_put_moves_its_key_to_another_lease_or_out_of_all) {
 }
 END_TEST
 
-START_TEST(what_is_granted_has_limits) {
+START_TEST(grant_enforces_its_limits) {
     struct driver etcd = etcd_driver();
     ck_assert_str_eq(driver_apply(&etcd, GRANT("0", "7")), GRANTED("1", "7", "2"));
     ck_assert_str_eq(driver_apply(&etcd, GRANT("9", "7")), "{\"error\":\"etcdserver: lease already exists\",\"code\":9}");
@@ -79,8 +79,8 @@ START_TEST(what_is_granted_has_limits) {
 }
 END_TEST
 
-/* Numbers that nobody chose: others each time, and others in another cluster at the same index. */
-START_TEST(numbers_are_drawn_by_cluster_and_index) {
+/* Generated IDs differ between grants, and between clusters at the same index. */
+START_TEST(generated_ids_depend_on_cluster_and_index) {
     struct driver etcd = etcd_driver();
     char drawn[3][100];
     snprintf(drawn[0], sizeof drawn[0], "%s", driver_apply(&etcd, GRANT("5", "0")));
@@ -107,11 +107,11 @@ START_TEST(a_lease_has_a_limit_of_keys) {
         snprintf(text, sizeof text, "{\"put\":{\"key\":\"%08d\",\"lease\":7}}", i);
         driver_apply(&etcd, text);
     }
-    char refusal[100];
-    snprintf(refusal, sizeof refusal, "{\"error\":\"etcdserver: a lease may have at most %d keys\",\"code\":8}",
+    char rejection[100];
+    snprintf(rejection, sizeof rejection, "{\"error\":\"etcdserver: a lease may have at most %d keys\",\"code\":8}",
              keys_of_a_lease(_i));
-    ck_assert_str_eq(driver_apply(&etcd, PUT_IN("YQ==", "7")), refusal);
-    driver_apply(&etcd, text); /* One that it has. */
+    ck_assert_str_eq(driver_apply(&etcd, PUT_IN("YQ==", "7")), rejection);
+    driver_apply(&etcd, text); /* This key is already attached. */
     driver_advance(&etcd, 5000);
     driver_expire(&etcd);
     snprintf(text, sizeof text, AT("%d"), keys_of_a_lease(_i) + 3);
@@ -121,11 +121,11 @@ START_TEST(a_lease_has_a_limit_of_keys) {
 END_TEST
 
 static void add_tests(TCase *tcase) {
-    tcase_add_test(tcase, a_lease_ends_with_its_keys_in_one_revision);
-    tcase_add_test(tcase, a_renewal_that_comes_first_counts_however_late_it_is);
-    tcase_add_test(tcase, a_put_moves_its_key_to_another_lease_or_out_of_all);
-    tcase_add_test(tcase, what_is_granted_has_limits);
-    tcase_add_test(tcase, numbers_are_drawn_by_cluster_and_index);
+    tcase_add_test(tcase, expiry_deletes_the_keys_of_a_lease_in_one_revision);
+    tcase_add_test(tcase, late_renewal_succeeds_if_applied_before_the_expiry);
+    tcase_add_test(tcase, put_moves_a_key_to_another_lease_or_detaches_it);
+    tcase_add_test(tcase, grant_enforces_its_limits);
+    tcase_add_test(tcase, generated_ids_depend_on_cluster_and_index);
     tcase_add_loop_test(tcase, a_lease_has_a_limit_of_keys, 1, 3);
 }
 

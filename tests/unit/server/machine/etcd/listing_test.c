@@ -2,7 +2,7 @@
 
 #include "server/machine/etcd/listing.h"
 
-static const struct json_span zero = {.data = "", .size = 1}; /* As the end: all keys from there on. */
+static const struct json_span zero = {.data = "", .size = 1}; /* As `range_end`, selects all keys from `key` on. */
 
 static struct driver three_keys(void) {
     struct driver etcd = etcd_driver();
@@ -12,8 +12,8 @@ static struct driver three_keys(void) {
     return etcd;
 }
 
-/* The keys that are told, each one letter long. */
-static const char *told(struct etcd_listing *listing) {
+/* Returns the keys of one pass, concatenated. Each key is one letter. */
+static const char *list_keys(struct etcd_listing *listing) {
     static char keys[8];
     size_t count = 0;
     for (const struct pair *pair; (pair = etcd_listing_next(listing)) != NULL;) {
@@ -25,7 +25,7 @@ static const char *told(struct etcd_listing *listing) {
 }
 
 static const struct {
-    struct etcd_range request; /* Of all keys, unless it says otherwise. */
+    struct etcd_range request; /* Covers all keys unless it sets a range. */
     const char *keys;
     struct etcd_listing_head head;
 } listings[] = {
@@ -44,7 +44,7 @@ static const struct {
     {{.min_mod_revision = 9}, "", {.revision = 4, .count = 3}},
 };
 
-START_TEST(a_listing_tells_what_was_asked_for_as_often_as_one_likes) {
+START_TEST(listing_returns_the_requested_keys_on_every_pass) {
     struct driver etcd = three_keys();
     struct etcd_range request = listings[_i].request;
     if (request.key.size == 0) {
@@ -57,14 +57,14 @@ START_TEST(a_listing_tells_what_was_asked_for_as_often_as_one_likes) {
     ck_assert_int_eq(head.revision, listings[_i].head.revision);
     ck_assert_int_eq(head.count, listings[_i].head.count);
     ck_assert_int_eq(head.more, listings[_i].head.more);
-    ck_assert_str_eq(told(listing), listings[_i].keys);
-    ck_assert_str_eq(told(listing), listings[_i].keys);
+    ck_assert_str_eq(list_keys(listing), listings[_i].keys);
+    ck_assert_str_eq(list_keys(listing), listings[_i].keys);
     etcd_listing_close(listing);
     driver_destroy(&etcd);
 }
 END_TEST
 
-START_TEST(a_listing_keeps_what_is_changed_deleted_and_compacted_meanwhile) {
+START_TEST(listing_is_unaffected_by_later_writes_and_compaction) {
     struct driver etcd = three_keys();
     struct etcd_range request = {.key = zero, .range_end = zero};
     struct etcd_listing *listing;
@@ -78,22 +78,22 @@ START_TEST(a_listing_keeps_what_is_changed_deleted_and_compacted_meanwhile) {
     const struct pair *pair = etcd_listing_next(listing);
     ck_assert_int_eq(key_compare(kv_key(pair), json_span_of("b")), 0);
     ck_assert_int_eq(key_compare(kv_of(pair).value, json_span_of("1")), 0);
-    ck_assert_str_eq(told(listing), "c");
-    ck_assert_str_eq(told(listing), "abc");
+    ck_assert_str_eq(list_keys(listing), "c");
+    ck_assert_str_eq(list_keys(listing), "abc");
     etcd_listing_close(listing);
     driver_destroy(&etcd);
 }
 END_TEST
 
-START_TEST(what_cannot_be_read_opens_no_listing) {
+START_TEST(unreadable_revision_opens_no_listing) {
     struct driver etcd = three_keys();
     struct etcd_range request = {.key = zero, .range_end = zero, .revision = 5};
     struct etcd_listing *listing = NULL;
     struct etcd_listing_head head;
-    ck_assert_ptr_eq(etcd_listing_open(etcd.state, &request, &listing, &head), &fault_future);
+    ck_assert_ptr_eq(etcd_listing_open(etcd.state, &request, &listing, &head), &etcd_error_future);
     driver_apply(&etcd, "{\"compaction\":{\"revision\":\"3\"}}");
     request.revision = 2;
-    ck_assert_ptr_eq(etcd_listing_open(etcd.state, &request, &listing, &head), &fault_compacted);
+    ck_assert_ptr_eq(etcd_listing_open(etcd.state, &request, &listing, &head), &etcd_error_compacted);
     ck_assert_ptr_null(listing);
     etcd_listing_close(listing);
     driver_destroy(&etcd);
@@ -101,10 +101,10 @@ START_TEST(what_cannot_be_read_opens_no_listing) {
 END_TEST
 
 static void add_tests(TCase *tcase) {
-    tcase_add_loop_test(tcase, a_listing_tells_what_was_asked_for_as_often_as_one_likes, 0,
+    tcase_add_loop_test(tcase, listing_returns_the_requested_keys_on_every_pass, 0,
                         (int)(sizeof listings / sizeof listings[0]));
-    tcase_add_test(tcase, a_listing_keeps_what_is_changed_deleted_and_compacted_meanwhile);
-    tcase_add_test(tcase, what_cannot_be_read_opens_no_listing);
+    tcase_add_test(tcase, listing_is_unaffected_by_later_writes_and_compaction);
+    tcase_add_test(tcase, unreadable_revision_opens_no_listing);
 }
 
 CHECK_MAIN(add_tests)

@@ -47,14 +47,14 @@ static const struct {
     {RANGE(ALL ",\"revision\":5"), FUTURE},
 };
 
-START_TEST(ranges_are_answered_as_etcd_does) {
+START_TEST(range_responses_match_etcd) {
     struct driver etcd = three_keys();
     ck_assert_str_eq(driver_query(&etcd, ranges[_i].query), ranges[_i].answer);
     driver_destroy(&etcd);
 }
 END_TEST
 
-START_TEST(a_limit_without_an_order_cuts_before_the_keys_are_sorted) {
+START_TEST(limit_without_sort_order_applies_before_sorting) {
     struct driver etcd = three_keys();
     driver_apply(&etcd, PUT("ZA==", "MA=="));
     ck_assert_str_eq(driver_query(&etcd, RANGE(ALL ",\"limit\":1,\"sort_target\":\"VALUE\"")),
@@ -108,7 +108,7 @@ static const struct {
     {PUT("YQ==", ""), "this is a command, not a query"},
 };
 
-START_TEST(what_cannot_be_read_is_refused_in_the_words_of_go) {
+START_TEST(malformed_request_is_rejected_with_the_message_of_go) {
     struct driver etcd = etcd_driver();
     ck_assert_str_eq(driver_query_refusal(&etcd, refusals[_i].query), refusals[_i].sentence);
     driver_destroy(&etcd);
@@ -116,10 +116,10 @@ START_TEST(what_cannot_be_read_is_refused_in_the_words_of_go) {
 END_TEST
 
 static void add_tests(TCase *tcase) {
-    tcase_add_loop_test(tcase, ranges_are_answered_as_etcd_does, 0, (int)(sizeof ranges / sizeof ranges[0]));
-    tcase_add_test(tcase, a_limit_without_an_order_cuts_before_the_keys_are_sorted);
+    tcase_add_loop_test(tcase, range_responses_match_etcd, 0, (int)(sizeof ranges / sizeof ranges[0]));
+    tcase_add_test(tcase, limit_without_sort_order_applies_before_sorting);
     tcase_add_test(tcase, old_revisions_can_be_read_until_they_are_compacted);
-    tcase_add_loop_test(tcase, what_cannot_be_read_is_refused_in_the_words_of_go, 0,
+    tcase_add_loop_test(tcase, malformed_request_is_rejected_with_the_message_of_go, 0,
                         (int)(sizeof refusals / sizeof refusals[0]));
 }
 

@@ -7,7 +7,7 @@
 
 enum { KEYS = 12, COMMANDS = 3000 };
 
-/* A random command, the same for the same state of the draw. */
+/* Writes a random command. The same `state` yields the same command. */
 static void draw_command(uint64_t *state, char text[300]) {
     static const char *const keys[KEYS] = {
         "YQ==", "Yg==", "Yw==", "ZA==", "ZQ==", "Zg==", "YWE=", "YWI=", "YmE=", "YmI=", "eA==", "eXo="};
@@ -52,8 +52,8 @@ static void step(struct driver *etcd, uint64_t *state, int number) {
     }
 }
 
-/* All that a transaction can see is in a snapshot: who begins with one gives the same answers from there on. */
-START_TEST(who_begins_with_a_snapshot_goes_on_as_the_others_do) {
+/* A snapshot contains everything that a transaction can observe, so a restored node returns the same results. */
+START_TEST(restored_node_behaves_like_the_others) {
     struct driver one = etcd_driver_at(1 + (uint32_t)_i % 3);
     uint64_t state = (uint64_t)_i + 1;
     for (int i = 0; i < COMMANDS; i++) {
@@ -66,8 +66,8 @@ START_TEST(who_begins_with_a_snapshot_goes_on_as_the_others_do) {
     for (int revision = 0; revision < 3000; revision += 13) {
         char query[200];
         sprintf(query, "{\"range\":{" ALL ",\"revision\":%d}}", revision);
-        const char *said = driver_query(&one, query);
-        char *answer = memory_text(said, strlen(said));
+        const char *result = driver_query(&one, query);
+        char *answer = memory_text(result, strlen(result));
         ck_assert_str_eq(driver_query(&two, query), answer);
         free(answer);
     }
@@ -88,8 +88,8 @@ START_TEST(who_begins_with_a_snapshot_goes_on_as_the_others_do) {
 }
 END_TEST
 
-/* Views that are written whenever it suits, while history grows, is trimmed and compacted. */
-START_TEST(frozen_views_stay_as_they_were) {
+/* Writes frozen views at arbitrary times, while the history grows, is trimmed and is compacted. */
+START_TEST(frozen_views_survive_trimming_and_compaction) {
     enum { VIEWS = 5 };
     struct driver etcd = etcd_driver_at(2);
     void *frozen[VIEWS] = {0};
@@ -120,8 +120,8 @@ START_TEST(frozen_views_stay_as_they_were) {
 }
 END_TEST
 
-/* Older programs read what was written below level 2, and say of the rest that it is newer. */
-START_TEST(a_snapshot_tells_the_level) {
+/* Older versions can read a snapshot from below level 2, and report any other as too new. */
+START_TEST(snapshot_version_is_the_feature_level) {
     struct driver etcd = etcd_driver_at((uint32_t)_i);
     struct bytes snapshot = driver_snapshot(&etcd);
     ck_assert_mem_eq(snapshot.data, "raftdetc\0\0\0", 11);
@@ -135,8 +135,8 @@ START_TEST(a_snapshot_tells_the_level) {
 }
 END_TEST
 
-/* Two keys, one of them changed and in a lease, one deleted. */
-static struct driver small(void) {
+/* Returns a store with two keys: one was changed and has a lease, the other was deleted. */
+static struct driver small_store(void) {
     struct driver etcd = etcd_driver();
     driver_apply(&etcd, "{\"adopt\":{\"cluster\":\"YQ==\"}}");
     driver_apply(&etcd, "{\"grant\":{\"TTL\":9,\"ID\":5}}");
@@ -148,8 +148,8 @@ static struct driver small(void) {
     return etcd;
 }
 
-START_TEST(damaged_snapshots_are_refused_or_are_others) {
-    struct driver etcd = small();
+START_TEST(damaged_snapshot_is_rejected_or_restores_another_state) {
+    struct driver etcd = small_store();
     struct bytes snapshot = driver_snapshot(&etcd);
     snapshot_flip_all(etcd.machine, &snapshot);
     snapshot_cut_all(etcd.machine, &snapshot);
@@ -159,8 +159,8 @@ START_TEST(damaged_snapshots_are_refused_or_are_others) {
 }
 END_TEST
 
-START_TEST(a_frozen_view_stays_as_it_was) {
-    struct driver etcd = small();
+START_TEST(frozen_view_ignores_later_commands) {
+    struct driver etcd = small_store();
     struct bytes before = driver_snapshot(&etcd);
     void *frozen = etcd.machine->freeze(etcd.state);
     driver_apply(&etcd, DELETE(ALL));
@@ -177,11 +177,11 @@ START_TEST(a_frozen_view_stays_as_it_was) {
 END_TEST
 
 static void add_tests(TCase *tcase) {
-    tcase_add_loop_test(tcase, who_begins_with_a_snapshot_goes_on_as_the_others_do, 0, 6);
-    tcase_add_loop_test(tcase, frozen_views_stay_as_they_were, 0, 2);
-    tcase_add_loop_test(tcase, a_snapshot_tells_the_level, 1, 4);
-    tcase_add_test(tcase, damaged_snapshots_are_refused_or_are_others);
-    tcase_add_test(tcase, a_frozen_view_stays_as_it_was);
+    tcase_add_loop_test(tcase, restored_node_behaves_like_the_others, 0, 6);
+    tcase_add_loop_test(tcase, frozen_views_survive_trimming_and_compaction, 0, 2);
+    tcase_add_loop_test(tcase, snapshot_version_is_the_feature_level, 1, 4);
+    tcase_add_test(tcase, damaged_snapshot_is_rejected_or_restores_another_state);
+    tcase_add_test(tcase, frozen_view_ignores_later_commands);
 }
 
 CHECK_MAIN(add_tests)

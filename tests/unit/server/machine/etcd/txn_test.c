@@ -5,7 +5,7 @@
 #define CREATE(key)        "\"compare\":[{\"target\":\"CREATE\",\"create_revision\":\"0\",\"key\":\"" key "\"}]"
 #define DO_PUT(key, value) "{\"request_put\":{\"key\":\"" key "\",\"value\":\"" value "\"}}"
 
-START_TEST(a_key_is_taken_once) {
+START_TEST(create_if_absent_succeeds_only_once) {
     struct driver etcd = etcd_driver();
     const char *take = TXN(CREATE("YQ==") ",\"success\":[" DO_PUT("YQ==", "MQ==") "]");
     ck_assert_str_eq(driver_apply(&etcd, take),
@@ -15,7 +15,7 @@ START_TEST(a_key_is_taken_once) {
 }
 END_TEST
 
-/* Of the key `a`, put twice: created at 2, last changed at 3, of version 2 and value 5, in lease 7; `d` is not there. */
+/* The key `a` was put twice: created at 2, modified at 3, version 2, value 5, lease 7. The key `d` does not exist. */
 static const struct {
     const char *compare;
     bool holds;
@@ -33,7 +33,7 @@ static const struct {
     {KEY("YQ==") ",\"target\":9,\"result\":9", true},
     {KEY("ZA==") ",\"version\":0", true},
     {KEY("ZA==") ",\"target\":\"VALUE\",\"result\":\"NOT_EQUAL\"", false},
-    {ALL ",\"version\":2", false}, /* Not all of them. */
+    {ALL ",\"version\":2", false}, /* Not true for every key. */
     {ALL ",\"version\":0,\"result\":\"GREATER\"", true},
 };
 
@@ -65,8 +65,7 @@ START_TEST(a_put_can_keep_value_or_lease) {
 }
 END_TEST
 
-/* What nested transactions compare is the state before the whole. */
-START_TEST(branches_are_chosen_by_the_state_before) {
+START_TEST(nested_comparisons_see_the_state_before_the_transaction) {
     struct driver etcd = etcd_driver();
     ck_assert_str_eq(
         driver_apply(&etcd, TXN("\"success\":[" DO_PUT("YQ==", "MQ==") ",{\"request_txn\":{" CREATE(
@@ -77,7 +76,7 @@ START_TEST(branches_are_chosen_by_the_state_before) {
 }
 END_TEST
 
-/* One revision for all that a transaction writes; what it reads before its first write has the one before. */
+/* All writes of a transaction share one revision. Reads before its first write report the previous revision. */
 START_TEST(a_transaction_takes_one_revision) {
     struct driver etcd = etcd_driver();
     driver_apply(&etcd, PUT("YQ==", "MQ=="));
@@ -98,7 +97,7 @@ END_TEST
 static const struct {
     const char *command;
     const char *answer;
-} faults[] = {
+} errors[] = {
     {TXN("\"success\":[" DO_PUT("YQ==", "Mg==") ",{\"request_put\":{" KEY("Yg==") ",\"lease\":9}}]"), NO_LEASE},
     {TXN("\"success\":[" DO_PUT("YQ==", "Mg==") ",{\"request_put\":{" KEY("Yg==") ",\"ignore_value\":true}}]"), NO_KEY},
     {TXN("\"success\":[" DO_PUT("YQ==", "Mg==") ",{\"request_range\":{" KEY("Yg==") ",\"revision\":3}}]"), FUTURE},
@@ -106,12 +105,12 @@ static const struct {
     {"{\"put\":{" KEY("YQ==") ",\"lease\":9,\"ignore_value\":true}}", NO_LEASE},
 };
 
-START_TEST(a_fault_leaves_everything_as_it_was) {
+START_TEST(failed_transaction_changes_nothing) {
     struct driver etcd = etcd_driver();
     driver_apply(&etcd, PUT("YQ==", "MQ=="));
     driver_apply(&etcd, "{\"compaction\":{\"revision\":2}}");
     struct bytes before = driver_snapshot(&etcd);
-    ck_assert_str_eq(driver_apply(&etcd, faults[_i].command), faults[_i].answer);
+    ck_assert_str_eq(driver_apply(&etcd, errors[_i].command), errors[_i].answer);
     struct bytes after = driver_snapshot(&etcd);
     ck_assert(bytes_equal(&before, &after));
     bytes_free(&before);
@@ -120,8 +119,8 @@ START_TEST(a_fault_leaves_everything_as_it_was) {
 }
 END_TEST
 
-/* An answer that finds no room: what was written by then is taken back, with its leases. */
-START_TEST(too_large_an_answer_takes_back_what_was_done) {
+/* The rollback includes the keys' attachments to leases. */
+START_TEST(too_large_response_rolls_back_the_transaction) {
     enum { VALUE = 900 * 1024, KEYS = 18 };
     struct driver etcd = etcd_driver();
     char *put = memory_alloc(VALUE + 200);
@@ -147,7 +146,7 @@ START_TEST(too_large_an_answer_takes_back_what_was_done) {
 }
 END_TEST
 
-#define SHAPE     "this must be an object like {\"put\":{\"key\":\"YQ==\",\"value\":\"MQ==\"}}, named as in /v3/kv/put"
+#define USAGE     "this must be an object like {\"put\":{\"key\":\"YQ==\",\"value\":\"MQ==\"}}, named as in /v3/kv/put"
 #define DUPLICATE "etcdserver: duplicate key given in txn request"
 static const struct {
     const char *command;
@@ -163,8 +162,8 @@ static const struct {
     {TXN("\"success\":[{}]"), "etcdserver: key not found"},
     {TXN("\"success\":{}"), "json: cannot unmarshal object into Go value of type []json.RawMessage"},
     {TXN("\"success\":[1]"), "json: cannot unmarshal number into Go value of type map[string]json.RawMessage"},
-    {"{\"nothing\":{}}", SHAPE},
-    {"[]", SHAPE},
+    {"{\"nothing\":{}}", USAGE},
+    {"[]", USAGE},
     {"{\"adopt\":{}}", "\"cluster\" must be 1 to 64 bytes"},
     {TXN("\"success\":[{\"request_put\":{}}]"), "etcdserver: key is not provided"},
     {TXN("\"compare\":[{}]"), "etcdserver: key is not provided"},
@@ -173,14 +172,14 @@ static const struct {
     {RANGE(KEY("YQ==")), "this only reads: it is a query"},
 };
 
-START_TEST(what_makes_no_sense_enters_no_log) {
+START_TEST(check_rejects_invalid_requests) {
     struct driver etcd = etcd_driver();
     ck_assert_str_eq(driver_refusal(&etcd, refusals[_i].command), refusals[_i].sentence);
     driver_destroy(&etcd);
 }
 END_TEST
 
-/* Either branch may put the key, since one of them is taken. */
+/* Both branches may put the key, because only one of them runs. */
 START_TEST(both_branches_of_a_nested_transaction_may_put_a_key) {
     struct driver etcd = etcd_driver();
     driver_apply(&etcd, TXN("\"success\":[{\"request_txn\":{\"success\":[" DO_PUT("YQ==", "") "],\"failure\":[" DO_PUT(
@@ -189,7 +188,7 @@ START_TEST(both_branches_of_a_nested_transaction_may_put_a_key) {
 }
 END_TEST
 
-START_TEST(there_is_a_limit_of_operations) {
+START_TEST(number_of_operations_is_limited) {
     struct driver etcd = etcd_driver();
     for (int count = 128; count <= 129; count++) {
         char text[129 * 60];
@@ -209,16 +208,16 @@ START_TEST(there_is_a_limit_of_operations) {
 END_TEST
 
 static void add_tests(TCase *tcase) {
-    tcase_add_test(tcase, a_key_is_taken_once);
+    tcase_add_test(tcase, create_if_absent_succeeds_only_once);
     tcase_add_loop_test(tcase, comparisons_choose_the_branch, 0, (int)(sizeof compares / sizeof compares[0]));
     tcase_add_test(tcase, a_put_can_keep_value_or_lease);
-    tcase_add_test(tcase, branches_are_chosen_by_the_state_before);
+    tcase_add_test(tcase, nested_comparisons_see_the_state_before_the_transaction);
     tcase_add_test(tcase, a_transaction_takes_one_revision);
-    tcase_add_loop_test(tcase, a_fault_leaves_everything_as_it_was, 0, (int)(sizeof faults / sizeof faults[0]));
-    tcase_add_test(tcase, too_large_an_answer_takes_back_what_was_done);
-    tcase_add_loop_test(tcase, what_makes_no_sense_enters_no_log, 0, (int)(sizeof refusals / sizeof refusals[0]));
+    tcase_add_loop_test(tcase, failed_transaction_changes_nothing, 0, (int)(sizeof errors / sizeof errors[0]));
+    tcase_add_test(tcase, too_large_response_rolls_back_the_transaction);
+    tcase_add_loop_test(tcase, check_rejects_invalid_requests, 0, (int)(sizeof refusals / sizeof refusals[0]));
     tcase_add_test(tcase, both_branches_of_a_nested_transaction_may_put_a_key);
-    tcase_add_test(tcase, there_is_a_limit_of_operations);
+    tcase_add_test(tcase, number_of_operations_is_limited);
 }
 
 CHECK_MAIN(add_tests)

@@ -6,33 +6,33 @@
 
 #include <stdio.h>
 
-/* Watches of one letter each, named by their range. */
+/* A watcher with a name. All keys are one letter long. */
 struct watch {
-    struct etcd_interest interest;
+    struct etcd_watcher watcher;
     const char *name;
 };
 
 static struct watch watch_of(const char *name, const char *key, const char *end) {
     struct json_span range_end = end != NULL ? json_span_of(end) : (struct json_span){.data = "", .size = 1};
-    return (struct watch){.name = name, .interest.range = key_range_of(json_span_of(key), range_end)};
+    return (struct watch){.name = name, .watcher.range = key_range_of(json_span_of(key), range_end)};
 }
 
 static int compare_names(const void *left, const void *right) {
     return strcmp(*(const char *const *)left, *(const char *const *)right);
 }
 
-/* Who comes out, in the order of names, each with its revision. */
-static const char *who_comes_out(struct etcd_interests *all, const void *state) {
+/* Updates the index, and returns the ready watchers as " name:revision", sorted by name. */
+static const char *ready_watchers(struct etcd_watcher_index *index, const void *state) {
     static char text[256];
     static char names[8][32];
     const char *order[8];
     size_t count = 0;
-    struct etcd_interest *interest;
-    etcd_interests_update(all, state);
-    while ((interest = etcd_interests_next(all)) != NULL) {
+    struct etcd_watcher *watcher;
+    etcd_watcher_index_update(index, state);
+    while ((watcher = etcd_watcher_index_next(index)) != NULL) {
         ck_assert_uint_lt(count, 8);
-        snprintf(names[count], sizeof names[count], " %s:%lld", ((struct watch *)interest->owner)->name,
-                 (long long)interest->from);
+        snprintf(names[count], sizeof names[count], " %s:%lld", ((struct watch *)watcher->owner)->name,
+                 (long long)watcher->from);
         order[count] = names[count];
         count++;
     }
@@ -51,117 +51,117 @@ static void put(struct driver *etcd, const char *key) {
     store_end(store);
 }
 
-START_TEST(those_come_out_whose_range_was_changed) {
+START_TEST(write_wakes_only_the_watchers_of_its_key) {
     struct driver etcd = etcd_driver();
     struct watch watches[] = {watch_of("one", "b", ""), watch_of("some", "b", "d"), watch_of("rest", "c", NULL),
                               watch_of("other", "x", "y"), watch_of("none", "d", "b")};
     enum { COUNT = sizeof watches / sizeof watches[0] };
-    struct etcd_interests all = {0};
+    struct etcd_watcher_index index = {0};
     for (size_t i = 0; i < COUNT; i++) {
-        watches[i].interest.owner = &watches[i];
-        etcd_interests_add(&all, etcd.state, &watches[i].interest, 2);
+        watches[i].watcher.owner = &watches[i];
+        etcd_watcher_index_add(&index, etcd.state, &watches[i].watcher, 2);
     }
-    ck_assert_str_eq(who_comes_out(&all, etcd.state), "");
+    ck_assert_str_eq(ready_watchers(&index, etcd.state), "");
     put(&etcd, "a");
-    ck_assert_str_eq(who_comes_out(&all, etcd.state), "");
-    ck_assert_int_eq(etcd_interest_revision(&all, &watches[0].interest), 2);
+    ck_assert_str_eq(ready_watchers(&index, etcd.state), "");
+    ck_assert_int_eq(etcd_watcher_revision(&index, &watches[0].watcher), 2);
     put(&etcd, "b");
     put(&etcd, "c");
     put(&etcd, "b");
-    ck_assert_str_eq(who_comes_out(&all, etcd.state), " one:3 rest:4 some:3");
+    ck_assert_str_eq(ready_watchers(&index, etcd.state), " one:3 rest:4 some:3");
     put(&etcd, "b");
-    ck_assert_str_eq(who_comes_out(&all, etcd.state), "");
-    etcd_interests_add(&all, etcd.state, &watches[0].interest, 7);
-    etcd_interests_remove(&all, &watches[3].interest);
+    ck_assert_str_eq(ready_watchers(&index, etcd.state), "");
+    etcd_watcher_index_add(&index, etcd.state, &watches[0].watcher, 7);
+    etcd_watcher_index_remove(&index, &watches[3].watcher);
     put(&etcd, "b");
     put(&etcd, "x");
-    ck_assert_str_eq(who_comes_out(&all, etcd.state), " one:7");
+    ck_assert_str_eq(ready_watchers(&index, etcd.state), " one:7");
     driver_destroy(&etcd);
 }
 END_TEST
 
-START_TEST(what_is_behind_already_comes_out_at_once_and_can_be_taken_back) {
+START_TEST(lagging_watcher_is_ready_at_once_and_can_be_removed) {
     struct driver etcd = etcd_driver();
-    struct etcd_interests all = {0};
+    struct etcd_watcher_index index = {0};
     struct watch first = watch_of("first", "b", "");
     struct watch second = watch_of("second", "c", "");
     struct watch third = watch_of("third", "d", "");
-    first.interest.owner = &first;
-    second.interest.owner = &second;
-    third.interest.owner = &third;
+    first.watcher.owner = &first;
+    second.watcher.owner = &second;
+    third.watcher.owner = &third;
     put(&etcd, "a");
-    etcd_interests_add(&all, etcd.state, &first.interest, 2);
-    etcd_interests_add(&all, etcd.state, &second.interest, 1);
-    etcd_interests_add(&all, etcd.state, &third.interest, 2);
-    ck_assert_int_eq(etcd_interest_revision(&all, &first.interest), 1);
-    etcd_interests_remove(&all, &second.interest);
-    etcd_interests_remove(&all, &second.interest);
-    ck_assert_str_eq(who_comes_out(&all, etcd.state), " first:2 third:2");
+    etcd_watcher_index_add(&index, etcd.state, &first.watcher, 2);
+    etcd_watcher_index_add(&index, etcd.state, &second.watcher, 1);
+    etcd_watcher_index_add(&index, etcd.state, &third.watcher, 2);
+    ck_assert_int_eq(etcd_watcher_revision(&index, &first.watcher), 1);
+    etcd_watcher_index_remove(&index, &second.watcher);
+    etcd_watcher_index_remove(&index, &second.watcher);
+    ck_assert_str_eq(ready_watchers(&index, etcd.state), " first:2 third:2");
     driver_destroy(&etcd);
 }
 END_TEST
 
-START_TEST(a_later_revision_is_waited_for) {
+START_TEST(watcher_waits_for_its_start_revision) {
     struct driver etcd = etcd_driver();
-    struct etcd_interests all = {0};
+    struct etcd_watcher_index index = {0};
     struct watch watch = watch_of("watch", "b", "");
-    watch.interest.owner = &watch;
-    etcd_interests_add(&all, etcd.state, &watch.interest, 4);
+    watch.watcher.owner = &watch;
+    etcd_watcher_index_add(&index, etcd.state, &watch.watcher, 4);
     put(&etcd, "b");
     put(&etcd, "b");
-    ck_assert_str_eq(who_comes_out(&all, etcd.state), "");
-    ck_assert_int_eq(etcd_interest_revision(&all, &watch.interest), 3);
+    ck_assert_str_eq(ready_watchers(&index, etcd.state), "");
+    ck_assert_int_eq(etcd_watcher_revision(&index, &watch.watcher), 3);
     put(&etcd, "b");
-    ck_assert_str_eq(who_comes_out(&all, etcd.state), " watch:4");
+    ck_assert_str_eq(ready_watchers(&index, etcd.state), " watch:4");
     driver_destroy(&etcd);
 }
 END_TEST
 
-START_TEST(when_changes_were_forgotten_all_come_out_that_may_have_missed_some) {
+START_TEST(compaction_wakes_watchers_that_may_have_missed_changes) {
     struct driver etcd = etcd_driver();
-    struct etcd_interests all = {0};
+    struct etcd_watcher_index index = {0};
     struct watch watch = watch_of("watch", "b", "");
     struct watch later = watch_of("later", "b", "");
-    watch.interest.owner = &watch;
-    later.interest.owner = &later;
-    etcd_interests_add(&all, etcd.state, &watch.interest, 2);
-    etcd_interests_add(&all, etcd.state, &later.interest, 7);
+    watch.watcher.owner = &watch;
+    later.watcher.owner = &later;
+    etcd_watcher_index_add(&index, etcd.state, &watch.watcher, 2);
+    etcd_watcher_index_add(&index, etcd.state, &later.watcher, 7);
     for (int i = 0; i < 4; i++) {
         put(&etcd, "a");
     }
     store_compact(etcd.state, 4);
-    ck_assert_str_eq(who_comes_out(&all, etcd.state), " watch:2");
+    ck_assert_str_eq(ready_watchers(&index, etcd.state), " watch:2");
     put(&etcd, "b");
     put(&etcd, "b");
-    ck_assert_str_eq(who_comes_out(&all, etcd.state), " later:7");
+    ck_assert_str_eq(ready_watchers(&index, etcd.state), " later:7");
     driver_destroy(&etcd);
 }
 END_TEST
 
-/* -- Against a plain list -- */
+/* -- Comparison with a linear scan -- */
 
 enum { RANDOM_WATCHES = 200, RANDOM_STEPS = 4000 };
 
-START_TEST(random_watches_come_out_as_a_plain_list_says) {
+START_TEST(random_watchers_agree_with_a_linear_scan) {
     static const char letters[] = "abcdefghijklmnopqrstuvwxyz";
     struct driver etcd = etcd_driver();
     struct store *store = etcd.state;
-    struct etcd_interests all = {0};
-    static struct etcd_interest interests[RANDOM_WATCHES];
+    struct etcd_watcher_index index = {0};
+    static struct etcd_watcher watchers[RANDOM_WATCHES];
     bool waits[RANDOM_WATCHES] = {false};
-    memset(interests, 0, sizeof interests);
+    memset(watchers, 0, sizeof watchers);
     uint64_t seed = (uint64_t)_i + 1;
     for (int step = 0; step < RANDOM_STEPS; step++) {
         size_t at = draw(&seed) % RANDOM_WATCHES;
-        struct etcd_interest *interest = &interests[at];
+        struct etcd_watcher *watcher = &watchers[at];
         if (waits[at]) {
-            etcd_interests_remove(&all, interest);
+            etcd_watcher_index_remove(&index, watcher);
         } else {
             struct json_span begin = {.data = letters + draw(&seed) % 26, .size = 1};
             struct json_span end = {.data = letters + draw(&seed) % 26, .size = draw(&seed) % 3 > 0};
-            interest->range = draw(&seed) % 50 == 0 ? key_range_of(begin, (struct json_span){.data = "", .size = 1})
-                                                    : key_range_of(begin, end);
-            etcd_interests_add(&all, store, interest, store->revision + 1);
+            watcher->range = draw(&seed) % 50 == 0 ? key_range_of(begin, (struct json_span){.data = "", .size = 1})
+                                                   : key_range_of(begin, end);
+            etcd_watcher_index_add(&index, store, watcher, store->revision + 1);
         }
         waits[at] = !waits[at];
         if (draw(&seed) % 4 > 0) {
@@ -171,15 +171,15 @@ START_TEST(random_watches_come_out_as_a_plain_list_says) {
         store_begin(store);
         store_put(store, key, key, 0);
         store_end(store);
-        etcd_interests_update(&all, store);
+        etcd_watcher_index_update(&index, store);
         size_t expected = 0;
         for (size_t i = 0; i < RANDOM_WATCHES; i++) {
-            expected += waits[i] && key_range_has(&interests[i].range, key);
+            expected += waits[i] && key_range_has(&watchers[i].range, key);
         }
-        while ((interest = etcd_interests_next(&all)) != NULL) {
-            ck_assert(waits[interest - interests] && key_range_has(&interest->range, key));
-            ck_assert_int_eq(interest->from, store->revision);
-            waits[interest - interests] = false;
+        while ((watcher = etcd_watcher_index_next(&index)) != NULL) {
+            ck_assert(waits[watcher - watchers] && key_range_has(&watcher->range, key));
+            ck_assert_int_eq(watcher->from, store->revision);
+            waits[watcher - watchers] = false;
             expected--;
         }
         ck_assert_uint_eq(expected, 0);
@@ -189,11 +189,11 @@ START_TEST(random_watches_come_out_as_a_plain_list_says) {
 END_TEST
 
 static void add_tests(TCase *tcase) {
-    tcase_add_test(tcase, those_come_out_whose_range_was_changed);
-    tcase_add_test(tcase, what_is_behind_already_comes_out_at_once_and_can_be_taken_back);
-    tcase_add_test(tcase, a_later_revision_is_waited_for);
-    tcase_add_test(tcase, when_changes_were_forgotten_all_come_out_that_may_have_missed_some);
-    tcase_add_loop_test(tcase, random_watches_come_out_as_a_plain_list_says, 0, 5);
+    tcase_add_test(tcase, write_wakes_only_the_watchers_of_its_key);
+    tcase_add_test(tcase, lagging_watcher_is_ready_at_once_and_can_be_removed);
+    tcase_add_test(tcase, watcher_waits_for_its_start_revision);
+    tcase_add_test(tcase, compaction_wakes_watchers_that_may_have_missed_changes);
+    tcase_add_loop_test(tcase, random_watchers_agree_with_a_linear_scan, 0, 5);
 }
 
 CHECK_MAIN(add_tests)

@@ -14,7 +14,7 @@ static bool may_have_changed(const struct driver *map, const char *query, uint64
     return map->machine->may_have_changed(map->state, query, strlen(query), since);
 }
 
-START_TEST(only_what_a_command_changed_may_have_changed) {
+START_TEST(command_affects_only_queries_of_its_keys) {
     struct driver map = driver_create(machine_hashmap());
     driver_apply(&map, PUT("services/a", "1"));
     driver_apply(&map, PUT("other", "1"));
@@ -33,25 +33,25 @@ START_TEST(only_what_a_command_changed_may_have_changed) {
 }
 END_TEST
 
-START_TEST(in_doubt_it_may_have) {
+START_TEST(unknown_history_counts_as_changed) {
     struct driver map = driver_create(machine_hashmap());
-    ck_assert(may_have_changed(&map, GET("a"), 100)); /* Restored, perhaps, a moment ago. */
+    ck_assert(may_have_changed(&map, GET("a"), 100)); /* The state may just have been restored. */
     map.index = 100;
     driver_apply(&map, PUT("a", "1"));
-    ck_assert(may_have_changed(&map, GET("b"), 100)); /* What came before this state's first entry is not known. */
+    ck_assert(may_have_changed(&map, GET("b"), 100)); /* Changes before this state's first entry are unknown. */
     ck_assert(!may_have_changed(&map, GET("b"), 101));
     ck_assert(may_have_changed(&map, "{\"op\":\"list\",\"prefix\":1}", 101));
     ck_assert(may_have_changed(&map, "{\"op\":\"get\"}", 101));
     ck_assert(may_have_changed(&map, "{\"op\":\"else\"}", 101));
     ck_assert(may_have_changed(&map, "[]", 101));
-    driver_raise(&map); /* "meta" tells more from here on. */
+    driver_raise(&map); /* The new level changes the results of "meta". */
     ck_assert(may_have_changed(&map, GET("b"), 101));
     ck_assert(!may_have_changed(&map, GET("b"), 102));
     driver_destroy(&map);
 }
 END_TEST
 
-START_TEST(of_long_keys_the_beginning_decides) {
+START_TEST(long_keys_are_compared_by_their_first_bytes) {
     struct driver map = driver_create(machine_hashmap());
     driver_apply(&map, PUT("x", "1"));
     driver_apply(&map, PUT("a-key-of-more-than-23-letters", "1"));
@@ -64,11 +64,11 @@ START_TEST(of_long_keys_the_beginning_decides) {
 }
 END_TEST
 
-START_TEST(changes_that_are_not_kept_any_more_may_have_been_any) {
+START_TEST(overwritten_changes_affect_every_prefix) {
     struct driver map = driver_create(machine_hashmap());
     char command[100];
     driver_apply(&map, PUT("a", "1"));
-    for (int i = 0; i < HASHMAP_NEWS_RING - 1; i++) {
+    for (int i = 0; i < HASHMAP_CHANGES_RING - 1; i++) {
         snprintf(command, sizeof command, PUT("b%d", "1"), i);
         driver_apply(&map, command);
     }
@@ -80,7 +80,7 @@ START_TEST(changes_that_are_not_kept_any_more_may_have_been_any) {
 }
 END_TEST
 
-START_TEST(what_ends_or_lives_longer_has_changed) {
+START_TEST(expiry_and_touch_count_as_changes) {
     struct driver map = driver_create(machine_hashmap());
     driver_raise(&map);
     driver_apply(&map, "{\"op\":\"set\",\"key\":\"a\",\"value\":1,\"ttl_ms\":1}");
@@ -97,11 +97,11 @@ START_TEST(what_ends_or_lives_longer_has_changed) {
 END_TEST
 
 static void add_tests(TCase *tcase) {
-    tcase_add_test(tcase, only_what_a_command_changed_may_have_changed);
-    tcase_add_test(tcase, in_doubt_it_may_have);
-    tcase_add_test(tcase, of_long_keys_the_beginning_decides);
-    tcase_add_test(tcase, changes_that_are_not_kept_any_more_may_have_been_any);
-    tcase_add_test(tcase, what_ends_or_lives_longer_has_changed);
+    tcase_add_test(tcase, command_affects_only_queries_of_its_keys);
+    tcase_add_test(tcase, unknown_history_counts_as_changed);
+    tcase_add_test(tcase, long_keys_are_compared_by_their_first_bytes);
+    tcase_add_test(tcase, overwritten_changes_affect_every_prefix);
+    tcase_add_test(tcase, expiry_and_touch_count_as_changes);
 }
 
 CHECK_MAIN(add_tests)

@@ -5,57 +5,57 @@
 
 #include <stdio.h>
 
-static struct pair *mortal(unsigned key, uint64_t expires_ms) {
+static struct pair *pair_with_ttl(unsigned key, uint64_t expires_ms) {
     char text[16];
-    const struct hashmap_life life = {.expires_ms = expires_ms};
+    const struct hashmap_ttl_head head = {.expires_ms = expires_ms};
     int size = snprintf(text, sizeof text, "%05u", key);
-    return pair_create_headed(text, (size_t)size, (struct json_span){"1", 1}, &life, sizeof life);
+    return pair_create_headed(text, (size_t)size, (struct json_span){"1", 1}, &head, sizeof head);
 }
 
-/* Each parent is due before its children, and each pair knows its place. */
-static void look_over(const struct hashmap_dues *dues) {
-    for (size_t i = 0; i < dues->count; i++) {
-        const struct hashmap_life *life = pair_head(dues->heap[i].pair);
-        ck_assert_uint_eq(life->place, i);
-        ck_assert_uint_eq(life->expires_ms, dues->heap[i].expires_ms);
-        ck_assert_uint_ge(dues->heap[i].expires_ms, dues->heap[i == 0 ? 0 : (i - 1) / 2].expires_ms);
+/* Checks that no parent expires after its children, and that each pair records its position. */
+static void assert_heap_invariant(const struct hashmap_expiry *queue) {
+    for (size_t i = 0; i < queue->count; i++) {
+        const struct hashmap_ttl_head *head = pair_head(queue->heap[i].pair);
+        ck_assert_uint_eq(head->position, i);
+        ck_assert_uint_eq(head->expires_ms, queue->heap[i].expires_ms);
+        ck_assert_uint_ge(queue->heap[i].expires_ms, queue->heap[i == 0 ? 0 : (i - 1) / 2].expires_ms);
     }
 }
 
-START_TEST(what_is_due_comes_out_in_order_whatever_was_taken_out_between) {
+START_TEST(pairs_expire_in_order_after_arbitrary_removals) {
     enum { PAIRS = 2000 };
-    struct hashmap_dues dues = {0};
+    struct hashmap_expiry queue = {0};
     struct pair *pairs[PAIRS];
     uint64_t seed = 31 + (uint64_t)_i;
     for (unsigned i = 0; i < PAIRS; i++) {
-        pairs[i] = mortal(i, 1 + draw(&seed) % 300);
-        hashmap_dues_add(&dues, pairs[i]);
+        pairs[i] = pair_with_ttl(i, 1 + draw(&seed) % 300);
+        hashmap_expiry_add(&queue, pairs[i]);
     }
-    look_over(&dues);
+    assert_heap_invariant(&queue);
     for (unsigned i = 0; i < PAIRS; i += 3) {
-        hashmap_dues_remove(&dues, pairs[i]);
-        look_over(&dues);
+        hashmap_expiry_remove(&queue, pairs[i]);
+        assert_heap_invariant(&queue);
     }
-    ck_assert_uint_eq(dues.count, PAIRS - (PAIRS + 2) / 3);
+    ck_assert_uint_eq(queue.count, PAIRS - (PAIRS + 2) / 3);
     uint64_t last_ms = 0;
     const struct pair *last = NULL;
-    while (dues.count > 0) {
-        const struct hashmap_due first = dues.heap[0];
+    while (queue.count > 0) {
+        const struct hashmap_expiry_item first = queue.heap[0];
         ck_assert(first.expires_ms > last_ms ||
                   (first.expires_ms == last_ms && pair_compare(first.pair->bytes, first.pair->key_size, last) > 0));
         last_ms = first.expires_ms;
         last = first.pair;
-        hashmap_dues_remove(&dues, first.pair);
+        hashmap_expiry_remove(&queue, first.pair);
     }
     for (unsigned i = 0; i < PAIRS; i++) {
         pair_release(pairs[i]);
     }
-    hashmap_dues_clear(&dues);
+    hashmap_expiry_clear(&queue);
 }
 END_TEST
 
 static void add_tests(TCase *tcase) {
-    tcase_add_loop_test(tcase, what_is_due_comes_out_in_order_whatever_was_taken_out_between, 0, 5);
+    tcase_add_loop_test(tcase, pairs_expire_in_order_after_arbitrary_removals, 0, 5);
 }
 
 CHECK_MAIN(add_tests)

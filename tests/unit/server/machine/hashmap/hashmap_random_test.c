@@ -1,5 +1,5 @@
-/* Random commands at level 1 beside a naive map: keys with a time to live, conditions, transactions, expiry entries at any
- * time, and now and then a state that goes on from a snapshot. */
+/* Compares `hashmap` at level 1 with a naive model, under random commands: TTLs, conditions, transactions, expiry entries
+ * at any time, and occasional restarts from a snapshot. */
 
 #include "tests/support/check_main.h"
 #include "tests/unit/server/machine/driver.h"
@@ -11,7 +11,7 @@
 enum { KEYS = 40, VALUES = 5, STEPS = 4000, TEXT_SIZE = 4000 };
 
 struct model_key {
-    int value; /* -1: there is none. */
+    int value; /* -1 if the key does not exist. */
     uint64_t modified;
     uint64_t expires_ms; /* 0: never. */
 };
@@ -22,7 +22,7 @@ struct model {
     uint64_t time_ms;
 };
 
-/* Text that grows. */
+/* A buffer to which text is appended. */
 struct text {
     char bytes[TEXT_SIZE];
     size_t size;
@@ -38,7 +38,7 @@ static void add(struct text *text, const char *format, ...) {
     text->size += (size_t)size;
 }
 
-/* -- Conditions: written, and judged by the model -- */
+/* -- Conditions: generated, and evaluated on the model -- */
 
 static bool draw_condition(const struct model_key *key, uint64_t *seed, struct text *command) {
     int value = (int)(draw(seed) % VALUES);
@@ -56,21 +56,23 @@ static bool draw_condition(const struct model_key *key, uint64_t *seed, struct t
     }
 }
 
-/* -- Commands: each writes itself and what it is to answer, and changes the model -- */
+/* -- Commands: each function writes a command and its expected result, and updates the model -- */
 
 static void store(struct model *model, struct model_key *key, int value, uint64_t ttl_ms) {
     *key = (struct model_key){value, model->index, ttl_ms > 0 ? model->time_ms + ttl_ms : 0};
 }
 
-static void draw_put(struct model *model, unsigned number, uint64_t *seed, struct text *command, struct text *answer) {
+static void draw_put(struct model *model, unsigned number, uint64_t *seed, struct text *command,
+                     struct text *expected_result) {
     struct model_key *key = &model->keys[number];
     int value = (int)(draw(seed) % VALUES);
     add(command, "{\"op\":\"put\",\"key\":\"%u\",\"value\":%d}", number, value);
-    add(answer, key->value == -1 ? "{}" : "{\"previous\":%d}", key->value);
+    add(expected_result, key->value == -1 ? "{}" : "{\"previous\":%d}", key->value);
     store(model, key, value, 0);
 }
 
-static void draw_set(struct model *model, unsigned number, uint64_t *seed, struct text *command, struct text *answer) {
+static void draw_set(struct model *model, unsigned number, uint64_t *seed, struct text *command,
+                     struct text *expected_result) {
     struct model_key *key = &model->keys[number];
     int value = (int)(draw(seed) % VALUES);
     uint64_t ttl_ms = draw(seed) % 3 == 0 ? 0 : 1 + draw(seed) % 50;
@@ -86,41 +88,43 @@ static void draw_set(struct model *model, unsigned number, uint64_t *seed, struc
     }
     add(command, "}");
     if (holds) {
-        add(answer, "{\"done\":true}");
+        add(expected_result, "{\"done\":true}");
         store(model, key, value, ttl_ms);
     } else if (key->value == -1) {
-        add(answer, "{\"done\":false}");
+        add(expected_result, "{\"done\":false}");
     } else {
-        add(answer, "{\"done\":false,\"current\":%d,\"modified\":%" PRIu64 "}", key->value, key->modified);
+        add(expected_result, "{\"done\":false,\"current\":%d,\"modified\":%" PRIu64 "}", key->value, key->modified);
     }
 }
 
-static void draw_touch(struct model *model, unsigned number, uint64_t *seed, struct text *command, struct text *answer) {
+static void draw_touch(struct model *model, unsigned number, uint64_t *seed, struct text *command,
+                       struct text *expected_result) {
     struct model_key *key = &model->keys[number];
     uint64_t ttl_ms = 1 + draw(seed) % 50;
     add(command, "{\"op\":\"touch\",\"key\":\"%u\",\"ttl_ms\":%" PRIu64 "}", number, ttl_ms);
-    add(answer, "{\"found\":%s}", key->value == -1 ? "false" : "true");
+    add(expected_result, "{\"found\":%s}", key->value == -1 ? "false" : "true");
     if (key->value != -1) {
         key->expires_ms = model->time_ms + ttl_ms;
     }
 }
 
-static void draw_delete(struct model *model, unsigned number, uint64_t *seed, struct text *command, struct text *answer) {
+static void draw_delete(struct model *model, unsigned number, uint64_t *seed, struct text *command,
+                        struct text *expected_result) {
     struct model_key *key = &model->keys[number];
     (void)seed;
     add(command, "{\"op\":\"delete\",\"key\":\"%u\"}", number);
-    add(answer, key->value == -1 ? "{\"deleted\":false}" : "{\"deleted\":true,\"previous\":%d}", key->value);
+    add(expected_result, key->value == -1 ? "{\"deleted\":false}" : "{\"deleted\":true,\"previous\":%d}", key->value);
     *key = (struct model_key){.value = -1};
 }
 
-static void draw_single(struct model *model, uint64_t *seed, struct text *command, struct text *answer) {
+static void draw_single(struct model *model, uint64_t *seed, struct text *command, struct text *expected_result) {
     static void (*const kinds[])(struct model *, unsigned, uint64_t *, struct text *,
                                  struct text *) = {draw_put, draw_set, draw_set, draw_touch, draw_delete};
-    kinds[draw(seed) % 5](model, (unsigned)(draw(seed) % KEYS), seed, command, answer);
+    kinds[draw(seed) % 5](model, (unsigned)(draw(seed) % KEYS), seed, command, expected_result);
 }
 
-/* What the branch that is not taken says does not matter, so it is the other one's beginning that would show. */
-static void draw_txn(struct model *model, uint64_t *seed, struct text *command, struct text *answer) {
+/* The branch that must not run deletes a key, so running it by mistake would show. */
+static void draw_txn(struct model *model, uint64_t *seed, struct text *command, struct text *expected_result) {
     bool holds = true;
     add(command, "{\"op\":\"txn\",\"if\":[");
     for (uint64_t i = draw(seed) % 3; i > 0; i--) {
@@ -130,14 +134,14 @@ static void draw_txn(struct model *model, uint64_t *seed, struct text *command, 
         add(command, i == 1 ? "}" : "},");
     }
     add(command, "],\"%s\":[{\"op\":\"delete\",\"key\":\"1\"}],\"%s\":[", holds ? "else" : "then", holds ? "then" : "else");
-    add(answer, "{\"succeeded\":%s,\"results\":[", holds ? "true" : "false");
+    add(expected_result, "{\"succeeded\":%s,\"results\":[", holds ? "true" : "false");
     for (uint64_t i = draw(seed) % 5; i > 0; i--) {
-        draw_single(model, seed, command, answer);
+        draw_single(model, seed, command, expected_result);
         add(command, i == 1 ? "" : ",");
-        add(answer, i == 1 ? "" : ",");
+        add(expected_result, i == 1 ? "" : ",");
     }
     add(command, "]}");
-    add(answer, "]}");
+    add(expected_result, "]}");
 }
 
 /* -- Time -- */
@@ -163,8 +167,8 @@ static void expire(struct driver *map, struct model *model) {
 
 /* -- Comparing -- */
 
-/* Of each key the answer to a get, but for the time. */
-static void look_at_keys(struct driver *map, const struct model *model, const struct model *before) {
+/* Compares the result of a get for each key with the model, ignoring the current time. */
+static void assert_keys_match(struct driver *map, const struct model *model, const struct model *before) {
     for (unsigned i = 0; i < KEYS; i++) {
         const struct model_key *key = &model->keys[i];
         struct text query = {.size = 0}, expected = {.size = 0};
@@ -188,7 +192,7 @@ static void look_at_keys(struct driver *map, const struct model *model, const st
     ck_assert_uint_eq(map->machine->due(map->state), first == NULL ? UINT64_MAX : first->expires_ms);
 }
 
-/* The state goes on from its own snapshot. */
+/* Replaces the state with one restored from its own snapshot. */
 static void restart(struct driver *map) {
     struct bytes snapshot = driver_snapshot(map);
     map->machine->destroy(map->state);
@@ -214,16 +218,16 @@ START_TEST(random_commands_agree_with_a_naive_map) {
         if (kind < 4) {
             expire(&map, &model);
         } else {
-            struct text command = {.size = 0}, answer = {.size = 0};
+            struct text command = {.size = 0}, expected_result = {.size = 0};
             model.index = map.index + 1;
-            (kind < 8 ? draw_txn : draw_single)(&model, &seed, &command, &answer);
-            ck_assert_msg(strcmp(driver_apply(&map, command.bytes), answer.bytes) == 0, "%s\n%s\n%s", command.bytes,
-                          map.result.data, answer.bytes);
+            (kind < 8 ? draw_txn : draw_single)(&model, &seed, &command, &expected_result);
+            ck_assert_msg(strcmp(driver_apply(&map, command.bytes), expected_result.bytes) == 0, "%s\n%s\n%s",
+                          command.bytes, map.result.data, expected_result.bytes);
         }
         if (kind == 19) {
             restart(&map);
         }
-        look_at_keys(&map, &model, &before);
+        assert_keys_match(&map, &model, &before);
     }
     driver_destroy(&map);
 }

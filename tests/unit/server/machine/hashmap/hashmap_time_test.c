@@ -23,7 +23,7 @@ static uint64_t due(const struct driver *map) {
     return map->machine->due(map->state);
 }
 
-START_TEST(a_lock_is_taken_once_until_it_ends) {
+START_TEST(lock_is_exclusive_until_it_expires) {
     struct driver map = raised_map();
     driver_advance(&map, 1000);
     ck_assert_str_eq(driver_apply(&map, LOCK("\"a\"", "500")), "{\"done\":true}");
@@ -39,7 +39,7 @@ START_TEST(a_lock_is_taken_once_until_it_ends) {
 }
 END_TEST
 
-START_TEST(time_alone_ends_nothing) {
+START_TEST(keys_expire_only_by_an_expiry_entry) {
     struct driver map = raised_map();
     driver_apply(&map, LOCK("1", "10"));
     driver_advance(&map, 100000);
@@ -59,7 +59,7 @@ START_TEST(time_alone_ends_nothing) {
 }
 END_TEST
 
-START_TEST(a_renewal_is_no_change) {
+START_TEST(touch_keeps_the_modified_index) {
     struct driver map = raised_map();
     driver_apply(&map, LOCK("1", "10"));
     driver_advance(&map, 5);
@@ -70,8 +70,8 @@ START_TEST(a_renewal_is_no_change) {
 }
 END_TEST
 
-/* What writes a key anew decides whether it ends. */
-START_TEST(a_key_without_a_time_to_live_stays) {
+/* The latest write of a key determines whether it expires. */
+START_TEST(write_without_ttl_removes_the_ttl) {
     static const char *const writes[] = {PUT("lock", "2"), SET("lock", "\"value\":2"),
                                          "{\"op\":\"cas\",\"key\":\"lock\",\"expected\":1,\"value\":2}"};
     struct driver map = raised_map();
@@ -92,7 +92,7 @@ END_TEST
 static const struct {
     const char *condition;
     bool absent_key;
-    bool key; /* Of value 7, last changed at index 2. */
+    bool key; /* The key exists, with value 7, modified at index 2. */
 } conditions[] = {
     {"{\"absent\":true}", true, false},
     {"{\"absent\":false}", false, true},
@@ -108,7 +108,7 @@ static const struct {
     {"{\"absent\":true,\"equals\":7}", false, false},
 };
 
-START_TEST(a_set_is_done_when_its_condition_holds) {
+START_TEST(set_applies_only_if_its_condition_holds) {
     struct driver map = raised_map();
     char command[200];
     driver_apply(&map, PUT("k", "7"));
@@ -123,20 +123,20 @@ START_TEST(a_set_is_done_when_its_condition_holds) {
 }
 END_TEST
 
-#define TTL_SENTENCE "\"ttl_ms\" must be a whole number of milliseconds from 1 to 3153600000000, written in digits alone"
+#define TTL_MESSAGE "\"ttl_ms\" must be a whole number of milliseconds from 1 to 3153600000000, written in digits alone"
 static const struct {
     const char *command;
     const char *sentence;
 } refusals[] = {
     {SET("k", "\"ttl_ms\":1"), "\"value\" is missing: set needs one (it may be null)"},
     {"{\"op\":\"set\",\"value\":1}", "\"key\" is missing: it must be a string"},
-    {SET("k", "\"value\":1,\"ttl_ms\":0"), TTL_SENTENCE},
-    {SET("k", "\"value\":1,\"ttl_ms\":-1"), TTL_SENTENCE},
-    {SET("k", "\"value\":1,\"ttl_ms\":1.5"), TTL_SENTENCE},
-    {SET("k", "\"value\":1,\"ttl_ms\":\"10\""), TTL_SENTENCE},
-    {SET("k", "\"value\":1,\"ttl_ms\":null"), TTL_SENTENCE},
-    {SET("k", "\"value\":1,\"ttl_ms\":3153600000001"), TTL_SENTENCE},
-    {"{\"op\":\"touch\",\"key\":\"k\"}", TTL_SENTENCE},
+    {SET("k", "\"value\":1,\"ttl_ms\":0"), TTL_MESSAGE},
+    {SET("k", "\"value\":1,\"ttl_ms\":-1"), TTL_MESSAGE},
+    {SET("k", "\"value\":1,\"ttl_ms\":1.5"), TTL_MESSAGE},
+    {SET("k", "\"value\":1,\"ttl_ms\":\"10\""), TTL_MESSAGE},
+    {SET("k", "\"value\":1,\"ttl_ms\":null"), TTL_MESSAGE},
+    {SET("k", "\"value\":1,\"ttl_ms\":3153600000001"), TTL_MESSAGE},
+    {"{\"op\":\"touch\",\"key\":\"k\"}", TTL_MESSAGE},
     {"{\"op\":\"touch\",\"ttl_ms\":1}", "\"key\" is missing: it must be a string"},
     {SET("k", "\"value\":1,\"if\":true"), "\"if\" of a set must be an object like {\"absent\":true}"},
     {SET("k", "\"value\":1,\"if\":[]"), "\"if\" of a set must be an object like {\"absent\":true}"},
@@ -146,7 +146,7 @@ static const struct {
     {SET("k", "\"value\":1,\"if\":{\"modified\":-3}"), "\"modified\" must be a log index, written in digits alone"},
 };
 
-START_TEST(what_is_no_command_is_refused_with_a_sentence) {
+START_TEST(invalid_command_is_rejected_with_a_message) {
     struct driver map = raised_map();
     ck_assert_str_eq(driver_refusal(&map, refusals[_i].command), refusals[_i].sentence);
     ck_assert_str_eq(driver_query(&map, "{\"op\":\"count\"}"), "{\"count\":0}");
@@ -154,13 +154,13 @@ START_TEST(what_is_no_command_is_refused_with_a_sentence) {
 }
 END_TEST
 
-/* -- The order in which keys end -- */
+/* -- Order of expiry -- */
 
-START_TEST(one_entry_ends_a_fixed_number_of_keys_the_longest_due_first) {
+START_TEST(one_entry_expires_a_limited_number_of_keys_oldest_first) {
     enum { KEYS = 2 * HASHMAP_EXPIRE_KEYS_MAX + 1 };
     struct driver map = raised_map();
     char command[200];
-    for (int i = 0; i < KEYS; i++) { /* Two at each moment, put in from the end to the beginning. */
+    for (int i = 0; i < KEYS; i++) { /* Two keys per expiry time, inserted in reverse order. */
         snprintf(command, sizeof command, SET("%05d", "\"value\":1,\"ttl_ms\":%d"), KEYS - i, 1 + (KEYS - i) / 2);
         driver_apply(&map, command);
     }
@@ -199,7 +199,7 @@ END_TEST
 
 /* -- Levels -- */
 
-START_TEST(below_the_level_nothing_is_known_but_the_value) {
+START_TEST(keys_have_no_metadata_below_level_1) {
     struct driver map = driver_create(machine_hashmap());
     driver_advance(&map, 77);
     driver_apply(&map, PUT("k", "1"));
@@ -221,7 +221,7 @@ START_TEST(below_the_level_nothing_is_known_but_the_value) {
 }
 END_TEST
 
-START_TEST(commands_of_before_need_no_level) {
+START_TEST(original_commands_need_no_feature_level) {
     static const char *const commands[] = {PUT("set", "\"txn\""),
                                            "{\"op\":\"cas\",\"key\":\"k\",\"value\":1,\"if\":1}",
                                            "{\"op\":\"delete\",\"key\":\"k\"}",
@@ -235,13 +235,13 @@ START_TEST(commands_of_before_need_no_level) {
 }
 END_TEST
 
-START_TEST(older_keys_changed_last_when_the_level_was_reached) {
+START_TEST(older_keys_report_the_index_of_the_raise_as_modified) {
     struct driver map = driver_create(machine_hashmap());
     driver_apply(&map, PUT("a", "1"));
     driver_apply(&map, PUT("b", "1"));
     driver_raise(&map);
     driver_apply(&map, PUT("b", "2"));
-    map.machine->raise(map.state, 1, ++map.index); /* Told again, which changes nothing. */
+    map.machine->raise(map.state, 1, ++map.index); /* A repeated raise changes nothing. */
     ck_assert_str_eq(driver_query(&map, "{\"op\":\"list\",\"meta\":true}"),
                      "{\"entries\":[{\"key\":\"a\",\"value\":1,\"modified\":3},{\"key\":\"b\",\"value\":2,\"modified\":4}],"
                      "\"more\":false,\"now_ms\":0}");
@@ -255,17 +255,17 @@ START_TEST(older_keys_changed_last_when_the_level_was_reached) {
 END_TEST
 
 static void add_tests(TCase *tcase) {
-    tcase_add_test(tcase, a_lock_is_taken_once_until_it_ends);
-    tcase_add_test(tcase, time_alone_ends_nothing);
-    tcase_add_test(tcase, a_renewal_is_no_change);
-    tcase_add_loop_test(tcase, a_key_without_a_time_to_live_stays, 0, 3);
-    tcase_add_loop_test(tcase, a_set_is_done_when_its_condition_holds, 0, sizeof conditions / sizeof conditions[0]);
-    tcase_add_loop_test(tcase, what_is_no_command_is_refused_with_a_sentence, 0, sizeof refusals / sizeof refusals[0]);
-    tcase_add_test(tcase, one_entry_ends_a_fixed_number_of_keys_the_longest_due_first);
+    tcase_add_test(tcase, lock_is_exclusive_until_it_expires);
+    tcase_add_test(tcase, keys_expire_only_by_an_expiry_entry);
+    tcase_add_test(tcase, touch_keeps_the_modified_index);
+    tcase_add_loop_test(tcase, write_without_ttl_removes_the_ttl, 0, 3);
+    tcase_add_loop_test(tcase, set_applies_only_if_its_condition_holds, 0, sizeof conditions / sizeof conditions[0]);
+    tcase_add_loop_test(tcase, invalid_command_is_rejected_with_a_message, 0, sizeof refusals / sizeof refusals[0]);
+    tcase_add_test(tcase, one_entry_expires_a_limited_number_of_keys_oldest_first);
     tcase_add_test(tcase, the_longest_keys_fit_into_one_result);
-    tcase_add_test(tcase, below_the_level_nothing_is_known_but_the_value);
-    tcase_add_test(tcase, commands_of_before_need_no_level);
-    tcase_add_test(tcase, older_keys_changed_last_when_the_level_was_reached);
+    tcase_add_test(tcase, keys_have_no_metadata_below_level_1);
+    tcase_add_test(tcase, original_commands_need_no_feature_level);
+    tcase_add_test(tcase, older_keys_report_the_index_of_the_raise_as_modified);
 }
 
 CHECK_MAIN(add_tests)

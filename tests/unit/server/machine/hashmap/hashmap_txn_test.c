@@ -34,7 +34,7 @@ START_TEST(several_keys_change_together) {
 }
 END_TEST
 
-START_TEST(one_condition_that_does_not_hold_is_enough_for_else) {
+START_TEST(one_failed_condition_selects_else) {
     static const char *const conditions[] = {
         "{\"key\":\"a\",\"equals\":2},{\"key\":\"b\",\"equals\":2}",
         "{\"key\":\"a\",\"equals\":1},{\"key\":\"b\",\"equals\":3}",
@@ -50,7 +50,7 @@ START_TEST(one_condition_that_does_not_hold_is_enough_for_else) {
 }
 END_TEST
 
-START_TEST(parts_may_be_left_out) {
+START_TEST(conditions_and_branches_are_optional) {
     struct driver map = raised_map();
     ck_assert_str_eq(driver_apply(&map, TXN("\"then\":[]")), "{\"succeeded\":true,\"results\":[]}");
     ck_assert_str_eq(driver_apply(&map, TXN("\"else\":[" PUT("a", "0") "]")), "{\"succeeded\":true,\"results\":[]}");
@@ -81,7 +81,7 @@ static const struct {
     {TXN("\"then\":[" TXN("\"then\":[]") "]"), "number 1 of \"then\": a txn cannot hold another one"},
 };
 
-START_TEST(what_is_no_transaction_is_refused_whole) {
+START_TEST(invalid_transaction_is_rejected_entirely) {
     struct driver map = raised_map();
     struct bytes before = driver_snapshot(&map);
     ck_assert_str_eq(driver_refusal(&map, refusals[_i].command), refusals[_i].sentence);
@@ -93,7 +93,7 @@ START_TEST(what_is_no_transaction_is_refused_whole) {
 }
 END_TEST
 
-/* A key with a value of `size` bytes. */
+/* Puts a key with a value of `size` bytes. */
 static void put_large(struct driver *map, const char *key, int size) {
     char *command = memory_alloc((size_t)size + 100);
     sprintf(command, "{\"op\":\"put\",\"key\":\"%s\",\"value\":\"%0*d\"}", key, size - 2, 7);
@@ -101,18 +101,18 @@ static void put_large(struct driver *map, const char *key, int size) {
     free(command);
 }
 
-/* `head`, so many times `piece`, `tail`. */
-static char *repeated(const char *head, const char *piece, int times, const char *tail) {
-    char *text = memory_alloc(strlen(head) + (size_t)times * (strlen(piece) + 1) + strlen(tail) + 1);
+/* Returns `head`, then `times` copies of `item` separated by commas, then `tail`. */
+static char *repeated(const char *head, const char *item, int times, const char *tail) {
+    char *text = memory_alloc(strlen(head) + (size_t)times * (strlen(item) + 1) + strlen(tail) + 1);
     char *at = stpcpy(text, head);
     for (int i = 0; i < times; i++) {
-        at = stpcpy(stpcpy(at, i == 0 ? "" : ","), piece);
+        at = stpcpy(stpcpy(at, i == 0 ? "" : ","), item);
     }
     stpcpy(at, tail);
     return text;
 }
 
-/* Changes that come before what is too much, and each kind of it. */
+/* One change of each kind. They run before the limit is exceeded, and must be undone. */
 #define CHANGES                                                                                                            \
     PUT("a", "0")                                                                                                          \
     "," PUT(                                                                                                               \
@@ -126,7 +126,7 @@ static const char *const too_much[] = {
     "{\"op\":\"touch\",\"key\":\"large\",\"ttl_ms\":1}",
 };
 
-START_TEST(what_would_read_or_answer_too_much_changes_nothing) {
+START_TEST(transaction_over_the_byte_limit_changes_nothing) {
     struct driver map = raised_map();
     driver_apply(&map, "{\"op\":\"set\",\"key\":\"mortal\",\"value\":1,\"ttl_ms\":7}");
     put_large(&map, "large", 1000000);
@@ -153,8 +153,8 @@ START_TEST(what_would_read_or_answer_too_much_changes_nothing) {
 }
 END_TEST
 
-/* An array that is empty, however much white space there is in it. */
-START_TEST(conditions_count_for_what_they_read) {
+/* An array that contains only white space is empty. */
+START_TEST(conditions_count_towards_the_byte_limit) {
     static const char head[] = "{\"op\":\"put\",\"key\":\"large\",\"value\":[";
     static const char condition[] = "{\"key\":\"large\",\"equals\":[]}";
     struct driver map = raised_map();
@@ -176,11 +176,11 @@ END_TEST
 
 static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, several_keys_change_together);
-    tcase_add_loop_test(tcase, one_condition_that_does_not_hold_is_enough_for_else, 0, 3);
-    tcase_add_test(tcase, parts_may_be_left_out);
-    tcase_add_loop_test(tcase, what_is_no_transaction_is_refused_whole, 0, sizeof refusals / sizeof refusals[0]);
-    tcase_add_loop_test(tcase, what_would_read_or_answer_too_much_changes_nothing, 0, sizeof too_much / sizeof too_much[0]);
-    tcase_add_test(tcase, conditions_count_for_what_they_read);
+    tcase_add_loop_test(tcase, one_failed_condition_selects_else, 0, 3);
+    tcase_add_test(tcase, conditions_and_branches_are_optional);
+    tcase_add_loop_test(tcase, invalid_transaction_is_rejected_entirely, 0, sizeof refusals / sizeof refusals[0]);
+    tcase_add_loop_test(tcase, transaction_over_the_byte_limit_changes_nothing, 0, sizeof too_much / sizeof too_much[0]);
+    tcase_add_test(tcase, conditions_count_towards_the_byte_limit);
 }
 
 CHECK_MAIN(add_tests)

@@ -39,7 +39,7 @@ START_TEST(other_ambiguous_requests_are_rejected) {
     struct etcd_watch_message message;
     struct etcd_arena arena = {0};
     struct etcd_why why;
-    ck_assert(!etcd_message_read(&etcd_watch_message_shape, BYTES("{\"create_request\":{},\"progress_request\":{}}"),
+    ck_assert(!etcd_message_read(&etcd_watch_message_schema, BYTES("{\"create_request\":{},\"progress_request\":{}}"),
                                  &message, &arena, &why));
     etcd_arena_free(&arena);
     driver_destroy(&etcd);
@@ -79,8 +79,8 @@ static void assert_decoded_txn(struct json_span bytes, const char *expected, boo
     struct etcd_why why;
     struct json_writer writer = {0};
     size_t size;
-    ck_assert(protobuf_read(etcd_request_shape(request.call), bytes, &request.txn, &arena, &why));
-    ck_assert(etcd_reads(NULL, &request) == read_only);
+    ck_assert(protobuf_read(etcd_request_schema(request.call), bytes, &request.txn, &arena, &why));
+    ck_assert(etcd_is_query(NULL, &request) == read_only);
     etcd_request_write(&request, &writer);
     char *text = json_writer_take(&writer, &size);
     ck_assert_str_eq(text, expected);
@@ -97,7 +97,7 @@ START_TEST(last_member_counts_in_protobuf) {
     struct etcd_watch_message message;
     struct etcd_arena arena = {0};
     struct etcd_why why;
-    ck_assert(protobuf_read(&etcd_watch_message_shape, BYTES("\x0a\x00\x12\x00"), &message, &arena, &why));
+    ck_assert(protobuf_read(&etcd_watch_message_schema, BYTES("\x0a\x00\x12\x00"), &message, &arena, &why));
     ck_assert(message.create_request == NULL && message.cancel_request != NULL);
     etcd_arena_free(&arena);
 }
