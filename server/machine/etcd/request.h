@@ -171,7 +171,7 @@ bool etcd_request_read(const char *text, size_t size, struct etcd_request *out_r
 bool etcd_request_read_lenient(const char *text, size_t size, struct etcd_request *out_request, struct etcd_arena *arena,
                                struct etcd_why *out_why);
 
-/* The functions below are the steps of etcd_request_read, for a request that arrives in another encoding. */
+/* The functions below turn a request that arrives in another encoding into a command or query. */
 
 const char *etcd_call_name(enum etcd_call call);
 /* Returns the schema of a call's request. Decode into `range`: all members of the union start at its address. */

@@ -17,7 +17,7 @@
 enum {
     STORE_LEVEL = MACHINE_LEVEL_LIMITS, /* The feature level that raises the limits. */
     STORE_CLUSTER_SIZE_MAX = 64,
-    STORE_DELETED_MAX = 100000 /* Keys that one request may delete. The deletion blocks the node. */
+    STORE_DELETED_MAX = 100000 /* Keys that one DeleteRange may delete. The deletion blocks the node. */
 };
 /* Added to the revision when a cluster adopts the state of another cluster. */
 #define STORE_REVISION_JUMP INT64_C(1000000000)

@@ -67,9 +67,9 @@ START_TEST(restored_node_behaves_like_the_others) {
         char query[200];
         sprintf(query, "{\"range\":{" ALL ",\"revision\":%d}}", revision);
         const char *result = driver_query(&one, query);
-        char *answer = memory_text(result, strlen(result));
-        ck_assert_str_eq(driver_query(&two, query), answer);
-        free(answer);
+        char *expected = memory_text(result, strlen(result));
+        ck_assert_str_eq(driver_query(&two, query), expected);
+        free(expected);
     }
     for (int i = COMMANDS; i < 2 * COMMANDS; i++) {
         uint64_t same = state;
@@ -135,7 +135,7 @@ START_TEST(snapshot_version_is_the_feature_level) {
 }
 END_TEST
 
-/* Returns a store with two keys: one was changed and has a lease, the other was deleted. */
+/* Returns a store with two keys, one of them changed and attached to a lease. A third key was deleted. */
 static struct driver small_store(void) {
     struct driver etcd = etcd_driver();
     driver_apply(&etcd, "{\"adopt\":{\"cluster\":\"YQ==\"}}");

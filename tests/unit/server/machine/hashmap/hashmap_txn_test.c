@@ -112,7 +112,8 @@ static char *repeated(const char *head, const char *item, int times, const char 
     return text;
 }
 
-/* One change of each kind. They run before the limit is exceeded, and must be undone. */
+/* These changes run before the limit is exceeded, and must be undone. `too_much` has each kind of command that can exceed
+ * it. */
 #define CHANGES                                                                                                            \
     PUT("a", "0")                                                                                                          \
     "," PUT(                                                                                                               \
