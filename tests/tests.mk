@@ -7,7 +7,7 @@ define archive_tests
 $(1)_tests := $$(patsubst %.c,$$(BUILD)/%,$$(call unit_sources,$(1),*_test.c))
 $(1)_helpers := $$(patsubst %.c,$$(BUILD)/%.o,$$(filter-out %_test.c,$$(call unit_sources,$(1),*.c)))
 $$($(1)_tests): %: %.o $$($(1)_helpers) $$(uses_$(1):%=$$(LIB)/lib%.a)
-	$$(call say,link)$$(CC) $$(ALL_LDFLAGS) -o $$@ $$^ $$(LIBS) $$(CHECK_LIBS)
+	$$(call say,link)$$(CC) $$(ALL_LDFLAGS) $$(FAST_LINKER) -o $$@ $$^ $$(LIBS) $$(CHECK_LIBS)
 $$($(1)_tests:=.o) $$($(1)_helpers): | $$(SETUP)-test
 .PHONY: unit-$(1)
 unit-$(1): $$($(1)_tests)

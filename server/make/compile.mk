@@ -36,14 +36,15 @@ WARNINGS := -Wall -Wextra -Wpedantic -Wshadow -Wconversion
 ifneq ($(WERROR),)
 WARNINGS += -Werror
 endif
+# For the hundreds of test programs: gold links them in half the time.
+FAST_LINKER := $(if $(CROSS_COMPILE),,$(if $(shell command -v ld.gold),-fuse-ld=gold))
 ifneq ($(SANITIZE),)
 OPTIMIZE ?= -O1
 CFLAGS ?= -g1
 SANITIZE_FLAGS := -fsanitize=$(SANITIZE) -fno-omit-frame-pointer -fno-sanitize-recover=all
 # How deep the stack goes differs with where it begins: no measure of what an input reaches.
 SANITIZE_FLAGS += $(if $(findstring fuzzer,$(SANITIZE)),-fno-sanitize-coverage=stack-depth)
-# Hundreds of programs are linked; gold does it in half the time.
-SANITIZE_LINK := $(if $(findstring fuzzer,$(SANITIZE)),,$(if $(shell command -v ld.gold),-fuse-ld=gold))
+SANITIZE_LINK := $(if $(findstring fuzzer,$(SANITIZE)),,$(FAST_LINKER))
 endif
 OPTIMIZE ?= -O2
 CFLAGS ?= -g
@@ -59,9 +60,9 @@ HARDENED_LINK := -pie -Wl,-z,relro,-z,now,-z,noexecstack
 endif
 # Tests stand in for functions of the C library, which FORTIFY has inline forms of (of the system calls on files raftd and LevelDB use none), and
 # which libraries must find in the program, too.
-TEST_CFLAGS = $(if $(filter tests/%,$<),-isystem tests/support/check -U_FORTIFY_SOURCE -fvisibility=default) $(if $(SANITIZE)$(QUICKLY),$(if $(filter $(QUICKLY_COMPILED),$<),-O0))
-# Under sanitizers compiling these takes longer than running them; with QUICKLY=1, too, for who only wants their warnings.
-QUICKLY_COMPILED := tests/unit/% tests/raft/thesis/% tests/crash/%
+TEST_CFLAGS = $(if $(filter tests/%,$<),-isystem tests/support/check -U_FORTIFY_SOURCE -fvisibility=default) $(if $(UNOPTIMIZED),-O0)
+# Optimizing a unit test takes longer than running it. The randomized tests are the exception, unless sanitizers are on.
+UNOPTIMIZED = $(if $(SANITIZE),$(filter tests/unit/% tests/raft/thesis/% tests/crash/%,$<),$(filter-out %_random_test.c,$(filter tests/unit/%,$<)))
 ALL_CFLAGS := -std=c11 -D_GNU_SOURCE -DRAFTD_VERSION='"$(VERSION)"' '-ffile-prefix-map=$(CURDIR)=.' -I. $(WARNINGS) $(OPTIMIZE) $(HARDENING) $(SANITIZE_FLAGS) -pthread $(CFLAGS)
 ALL_LDFLAGS := $(HARDENED_LINK) $(SANITIZE_FLAGS) $(SANITIZE_LINK) -pthread $(LDFLAGS)
 LIBS := -lmicrohttpd -lnghttp2 -lcurl -lgnutls -lleveldb -lcjson
