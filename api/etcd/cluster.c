@@ -38,7 +38,7 @@ static struct etcd_member describe_member(const struct gateway_call *call, const
     };
 }
 
-static void respond_members(void *context, const struct ask_nodes *responses) {
+static void respond_members(void *context, const struct node_requests *responses) {
     (void)responses; /* The members were queried only to learn their client URLs. */
     struct gateway_call *call = context;
     struct node_status *status = memory_alloc(sizeof *status);
@@ -70,7 +70,7 @@ static bool knows_all_client_urls(const struct api *api) {
 }
 
 static void cancel_member_list(struct gateway_call *call) {
-    members_status_leave(call->api, call);
+    members_status_cancel(call->api, call);
 }
 
 void gateway_members(struct gateway_call *call, const void *message) {
@@ -79,7 +79,7 @@ void gateway_members(struct gateway_call *call, const void *message) {
         respond_members(call, NULL);
     } else {
         call->on_cancel = cancel_member_list;
-        members_status_ask(call->api, respond_members, call);
+        members_status_fetch(call->api, respond_members, call);
     }
 }
 

@@ -8,13 +8,13 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* Buffers above this are not kept while nothing waits to be sent. */
+/* A buffer with more capacity than this is freed when it becomes empty. */
 enum { BUFFER_KEPT_MAX = 4096 };
 #define UNSENT_UNKNOWN SIZE_MAX
 
 /* -- Writing -- */
 
-static size_t pending(const struct event_stream *stream) {
+static size_t pending_bytes(const struct event_stream *stream) {
     return stream->out.size - stream->sent;
 }
 
@@ -22,11 +22,11 @@ struct json_writer *event_stream_write(struct event_stream *stream) {
     assert(!stream->ended);
     uint64_t now_ms = stream->request->api->now_ms;
     stream->written_ms = now_ms;
-    if (pending(stream) == 0) {
-        stream->moved_ms = now_ms;
+    if (pending_bytes(stream) == 0) {
+        stream->progress_ms = now_ms;
     }
     if (stream->sent > 0) {
-        memmove(stream->out.data, stream->out.data + stream->sent, pending(stream));
+        memmove(stream->out.data, stream->out.data + stream->sent, pending_bytes(stream));
         stream->out.size -= stream->sent;
         stream->sent = 0;
     }
@@ -37,11 +37,11 @@ struct json_writer *event_stream_write(struct event_stream *stream) {
 bool event_stream_send(struct event_stream *stream) {
     json_write_bytes(&stream->out, "\n\n", 2);
     http_resume(stream->request);
-    stream->paused = pending(stream) >= EVENT_STREAM_PENDING_MAX;
+    stream->paused = pending_bytes(stream) >= EVENT_STREAM_PENDING_MAX;
     return !stream->paused;
 }
 
-/* A comment begins with a colon and nothing; a line with an id and nothing more is no event either. */
+/* Sends a comment (":") or a lone id line. Clients treat neither as an event. */
 static void write_line(struct event_stream *stream, const char *name, const char *text) {
     struct json_writer *out = event_stream_write(stream);
     json_write_bytes(out, name, strlen(name));
@@ -57,12 +57,12 @@ static void write_end(struct event_stream *stream, const struct problem *problem
     event_stream_send(stream);
     stream->paused = false;
     stream->ended = true;
-    stream->moved_ms = stream->request->api->now_ms; /* The last word has its own time to be heard. */
+    stream->progress_ms = stream->request->api->now_ms; /* The end event gets a full stall timeout of its own. */
 }
 
-/* -- Reading: what the HTTP library calls -- */
+/* -- Reading: called by the HTTP library -- */
 
-static void empty(struct event_stream *stream) {
+static void clear_buffer(struct event_stream *stream) {
     stream->out.size = stream->sent = 0;
     if (stream->out.capacity > BUFFER_KEPT_MAX) {
         json_writer_discard(&stream->out);
@@ -70,49 +70,49 @@ static void empty(struct event_stream *stream) {
     allowance_release(&stream->request->api->answers, &stream->request->answer_held);
 }
 
-static ssize_t read_on(struct request *request, char *buffer, size_t capacity) {
+static ssize_t on_read(struct request *request, char *buffer, size_t capacity) {
     struct event_stream *stream = request->state;
-    size_t size = pending(stream) < capacity ? pending(stream) : capacity;
+    size_t size = pending_bytes(stream) < capacity ? pending_bytes(stream) : capacity;
     if (size == 0) {
         return stream->ended ? HTTP_STREAM_END : 0;
     }
     memcpy(buffer, stream->out.data + stream->sent, size);
     stream->sent += size;
-    stream->moved_ms = request->api->now_ms;
+    stream->progress_ms = request->api->now_ms;
     stream->unsent = UNSENT_UNKNOWN;
-    if (pending(stream) == 0) {
-        empty(stream);
+    if (pending_bytes(stream) == 0) {
+        clear_buffer(stream);
     }
-    if (stream->paused && pending(stream) < EVENT_STREAM_PENDING_MAX / 2) {
+    if (stream->paused && pending_bytes(stream) < EVENT_STREAM_PENDING_MAX / 2) {
         stream->paused = false;
         stream->resume(request->api->node, request->ticket);
     }
     return (ssize_t)size;
 }
 
-/* -- Time -- */
+/* -- Keep-alive comments and stall detection -- */
 
-/* The reader, or the system on its behalf, has taken something since this was last asked. */
-static bool has_moved(struct event_stream *stream) {
+/* Returns true if the client, or its kernel, has received data since the last call. */
+static bool has_progressed(struct event_stream *stream) {
     size_t before = stream->unsent;
     stream->unsent = http_unsent(stream->request);
     return before != UNSENT_UNKNOWN && stream->unsent != before;
 }
 
-static void due(struct request *request) {
+static void on_timer(struct request *request) {
     struct event_stream *stream = request->state;
     uint64_t now_ms = request->api->now_ms;
-    if (pending(stream) == 0 && !stream->ended) {
+    if (pending_bytes(stream) == 0 && !stream->ended) {
         if (now_ms - stream->written_ms >= EVENT_STREAM_COMMENT_MS) {
             write_line(stream, ":", "");
         }
         http_set_due(request, stream->written_ms + EVENT_STREAM_COMMENT_MS - now_ms);
         return;
     }
-    if (has_moved(stream)) {
-        stream->moved_ms = now_ms;
+    if (has_progressed(stream)) {
+        stream->progress_ms = now_ms;
     }
-    if (now_ms - stream->moved_ms >= EVENT_STREAM_STALLED_MS) {
+    if (now_ms - stream->progress_ms >= EVENT_STREAM_STALLED_MS) {
         if (stream->ended) {
             http_cut(request);
             return;
@@ -126,9 +126,9 @@ static void due(struct request *request) {
     http_set_due(request, EVENT_STREAM_CHECK_MS);
 }
 
-/* -- Beginning and end -- */
+/* -- Opening and closing -- */
 
-static void forget(struct event_stream *stream) {
+static void destroy_stream(struct event_stream *stream) {
     http_release_stream(stream->request->api->http);
     stream->request->state = NULL;
     stream->request->revoke = NULL;
@@ -136,12 +136,12 @@ static void forget(struct event_stream *stream) {
     free(stream);
 }
 
-static void undo(struct request *request) {
+static void on_cancel(struct request *request) {
     struct event_stream *stream = request->state;
     if (!stream->ended) {
         node_cancel(request->api->node, request->ticket);
     }
-    forget(stream);
+    destroy_stream(stream);
 }
 
 static void on_revoked(struct request *request, const struct problem *problem) {
@@ -155,7 +155,7 @@ static void on_revoked(struct request *request, const struct problem *problem) {
 const char *event_stream_last_id(const struct request *request, size_t *out_size) {
     const char *id = http_field(request, "Last-Event-ID", out_size);
     while (id != NULL && *out_size > 0 && (id[*out_size - 1] == ' ' || id[*out_size - 1] == '\t')) {
-        --*out_size; /* White space around a value is no part of it; the library leaves what stands behind. */
+        --*out_size; /* Trailing whitespace is not part of the value, but the HTTP library keeps it. */
     }
     return id;
 }
@@ -171,7 +171,7 @@ struct event_stream *event_stream_begin(struct request *request, void (*resume)(
     stream->request = request;
     stream->resume = resume;
     stream->unsent = UNSENT_UNKNOWN;
-    request_wait(request, undo, stream);
+    request_wait(request, on_cancel, stream);
     request->revoke = on_revoked;
     return stream;
 }
@@ -182,16 +182,16 @@ bool event_stream_is_open(const struct event_stream *stream) {
 
 bool event_stream_open(struct event_stream *stream, const char *consistency, const char *id, const char *comment) {
     struct request *request = stream->request;
-    http_stream(request, read_on);
+    http_stream(request, on_read);
     answer_send(
         request,
         &(struct answer){.status = 200, .content_type = "text/event-stream", .fixed_body = "", .consistency = consistency});
     if (strcmp(request->method, "HEAD") == 0) {
         node_cancel(request->api->node, request->ticket);
-        forget(stream);
+        destroy_stream(stream);
         return false;
     }
-    request_stream(request, undo, due);
+    request_stream(request, on_cancel, on_timer);
     http_set_due(request, EVENT_STREAM_COMMENT_MS);
     write_line(stream, "id: ", id);
     write_line(stream, ": ", comment);
@@ -206,5 +206,5 @@ void event_stream_end(struct event_stream *stream, const struct problem *problem
         return;
     }
     answer_problem_with(request, problem, member, number);
-    forget(stream);
+    destroy_stream(stream);
 }

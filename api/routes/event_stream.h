@@ -1,56 +1,58 @@
-/* Server-Sent Events for one reader, whose source is a watch of the node's.
+/* Sends Server-Sent Events to one client. The source of the events is a watch in the node.
  *
- *     begin ---> [waiting] --- open ---> events --- end ---> the last bytes are read
+ *     begin ---> [waiting] --- open ---> events --- end ---> the client reads the last bytes
  *                    |
- *                    +--- refuse: an ordinary answer
+ *                    +--- end: an ordinary error response
  *
- * Little is kept for a reader: once EVENT_STREAM_PENDING_MAX bytes wait to be sent, the source is told that there is no
- * room, and looks the rest up again later. A reader that takes nothing for EVENT_STREAM_STALLED_MS is told so by an `end`
- * event, and cut off when it does not take that either. */
+ * The buffer is bounded. Once EVENT_STREAM_PENDING_MAX bytes are pending, the source pauses, and fetches the remaining
+ * events when it resumes. A client that reads nothing for EVENT_STREAM_STALLED_MS gets an `end` event, and is disconnected
+ * if it does not read that either. */
 #ifndef RAFTD_API_EVENT_STREAM_H
 #define RAFTD_API_EVENT_STREAM_H
 
 #include "api/http/answer.h"
 
 enum {
-    EVENT_STREAM_PENDING_MAX = 64 * 1024, /* One event more may come on top. */
-    EVENT_STREAM_COMMENT_MS = 10000,      /* After so much silence a comment shows that the stream lives. */
+    EVENT_STREAM_PENDING_MAX = 64 * 1024, /* May be exceeded by one event. */
+    EVENT_STREAM_COMMENT_MS = 10000,      /* After this idle time, the stream sends a keep-alive comment. */
     EVENT_STREAM_STALLED_MS = 30000,
-    EVENT_STREAM_CHECK_MS = 1000 /* How often a reader that is behind is looked at. */
+    EVENT_STREAM_CHECK_MS = 1000 /* Interval of the progress checks on a client that is behind. */
 };
 
 struct event_stream {
-    struct request *request; /* Borrowed; it holds this as its state, and the source's ticket. */
+    struct request *request; /* Borrowed. Its state is this stream, and its ticket is the source's. */
     void (*resume)(struct node *node, uint64_t ticket);
-    struct json_writer out; /* Events as they are sent; of these */
-    size_t sent;            /* so many bytes are with the HTTP library. */
-    size_t unsent;          /* With the system, and not with the reader, at the last check; or SIZE_MAX: unknown. */
-    uint64_t moved_ms;      /* When the reader last took something, or had nothing to take. */
-    uint64_t written_ms;    /* When something was last written for it. */
-    bool paused;            /* The source waits for room. */
-    bool ended;             /* Nothing follows on what is in `out`. */
+    struct json_writer out; /* The encoded events. */
+    size_t sent;            /* Bytes of `out` that were passed to the HTTP library. */
+    size_t unsent;          /* Bytes in the kernel's send queue at the last check; SIZE_MAX if unknown. */
+    uint64_t progress_ms;   /* When the client last read data, or had none to read. */
+    uint64_t written_ms;    /* When data was last added to `out`. */
+    bool paused;            /* The source waits for buffer space. */
+    bool ended;             /* No more data will be added to `out`. */
 };
 
-/* Last-Event-ID, with which browsers come back; borrowed until the request is answered. NULL: it is absent. */
+/* Returns the Last-Event-ID header, which browsers send when they reconnect, or NULL if it is absent. The text is borrowed
+ * until the response is sent. */
 const char *event_stream_last_id(const struct request *request, size_t *out_size);
 
-/* The request waits from now on. The caller starts the source, with the stream for its context, and puts its ticket into
- * the request; whoever goes cancels it. `resume` tells the source that there is room again. NULL: too many streams are
- * open, and the request is answered. */
+/* Suspends the request and creates its stream. The caller then starts the source with the stream as its context, and stores
+ * the source's ticket in the request. The stream cancels that ticket if the client disconnects, and calls `resume` when
+ * there is buffer space again. If too many streams are open, responds with an error and returns NULL. */
 struct event_stream *event_stream_begin(struct request *request, void (*resume)(struct node *node, uint64_t ticket));
-/* Sends the head, before any event the id to come back with, and a comment for people. False: the head was all (HEAD), and
- * the stream is gone. `consistency` NULL: there is none to tell. */
+/* Sends the response headers, the id to reconnect with before the first event, and a comment for human readers.
+ * `consistency` may be NULL to omit that header. For a HEAD request, sends only the headers, frees the stream and returns
+ * false. */
 bool event_stream_open(struct event_stream *stream, const char *consistency, const char *id, const char *comment);
-/* Whether the head is sent. */
+/* Returns true once the response headers are sent. */
 bool event_stream_is_open(const struct event_stream *stream);
 
-/* The fields of an event, line by line, go into what this answers; the last one without its end. */
+/* Returns the writer for the next event. The caller writes one field a line, and omits the last newline. */
 struct json_writer *event_stream_write(struct event_stream *stream);
-/* Sends what was written since. False: there is no room for more until `resume`. */
+/* Sends the event that was written. Returns false if the buffer is full; the source must then wait for `resume`. */
 bool event_stream_send(struct event_stream *stream);
 
-/* The source has ended: by an `end` event, or before the head was sent by an answer. `member` as for answer_problem_with.
- */
+/* Reports that the source has ended: with an `end` event, or with an error response if the headers are not sent yet.
+ * `member` and `number` are as in answer_problem_with. */
 void event_stream_end(struct event_stream *stream, const struct problem *problem, const char *member, uint64_t number);
 
 #endif

@@ -9,101 +9,102 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-struct ask_nodes *ask_nodes_create(struct api *api, size_t capacity, void (*done)(void *context), void *context) {
-    struct ask_nodes *ask = memory_zalloc(sizeof *ask + capacity * sizeof *ask->list);
-    ask->api = api;
-    ask->done = done;
-    ask->context = context;
-    ask->capacity = capacity;
-    return ask;
+struct node_requests *node_requests_create(struct api *api, size_t capacity, void (*done)(void *context), void *context) {
+    struct node_requests *requests = memory_zalloc(sizeof *requests + capacity * sizeof *requests->list);
+    requests->api = api;
+    requests->done = done;
+    requests->context = context;
+    requests->capacity = capacity;
+    return requests;
 }
 
-void ask_nodes_destroy(struct ask_nodes *ask) {
-    for (size_t i = 0; ask != NULL && i < ask->count; i++) {
-        if (ask->list[i].ticket != 0) {
-            peers_cancel(ask->api->peers, ask->list[i].ticket);
+void node_requests_destroy(struct node_requests *requests) {
+    for (size_t i = 0; requests != NULL && i < requests->count; i++) {
+        if (requests->list[i].ticket != 0) {
+            peers_cancel(requests->api->peers, requests->list[i].ticket);
         }
-        free(ask->list[i].body);
+        free(requests->list[i].body);
     }
-    free(ask);
+    free(requests);
 }
 
-/* Somebody else may be there by now. */
-static void read_object(struct ask_nodes_one *one) {
-    struct api *api = one->ask->api;
+/* Parses the body and checks the sender's identity, because another node may have the URL by now. */
+static void parse_body(struct node_request *request) {
+    struct api *api = request->requests->api;
     struct json_span value;
     size_t offset;
     char client_url[MEMBERS_URL_SIZE];
     struct node_brief brief;
     node_brief(api->node, &brief);
-    if (!json_scan(one->body, one->size, &value, &offset) || json_type(value) != JSON_OBJECT) {
+    if (!json_scan(request->body, request->size, &value, &offset) || json_type(value) != JSON_OBJECT) {
         return;
     }
-    one->stranger = !status_is_of(value, one->id, brief.cluster_id);
-    if (one->stranger) {
+    request->wrong_node = !status_is_of(value, request->id, brief.cluster_id);
+    if (request->wrong_node) {
         return;
     }
-    one->object = value;
+    request->object = value;
     if (client_urls_read(value, client_url)) {
-        client_urls_remember(&api->client_urls, one->id, one->url, client_url, api->now_ms);
+        client_urls_remember(&api->client_urls, request->id, request->url, client_url, api->now_ms);
     }
 }
 
-static void got(void *context, unsigned status, const char *body, size_t size, const char *why) {
-    struct ask_nodes_one *one = context;
-    struct ask_nodes *ask = one->ask;
-    one->ticket = 0;
-    one->status = status;
-    one->got_us = now_us(CLOCK_BOOTTIME);
-    one->got_wall_ms = now_us(CLOCK_REALTIME) / 1000;
-    snprintf(one->why, sizeof one->why, "%s", why);
+static void on_response(void *context, unsigned status, const char *body, size_t size, const char *why) {
+    struct node_request *request = context;
+    struct node_requests *requests = request->requests;
+    request->ticket = 0;
+    request->status = status;
+    request->got_us = now_us(CLOCK_BOOTTIME);
+    request->got_wall_ms = now_us(CLOCK_REALTIME) / 1000;
+    snprintf(request->why, sizeof request->why, "%s", why);
     if (status == 200) {
-        one->body = memory_copy(body, size);
-        one->size = size;
-        read_object(one);
+        request->body = memory_copy(body, size);
+        request->size = size;
+        parse_body(request);
     }
-    assert(ask->open > 0);
-    if (--ask->open == 0) {
-        ask->done(ask->context);
+    assert(requests->pending > 0);
+    if (--requests->pending == 0) {
+        requests->done(requests->context);
     }
 }
 
-static struct ask_nodes_one *include(struct ask_nodes *ask, raft_node_id id, const char *url) {
-    assert(ask->count < ask->capacity);
-    struct ask_nodes_one *one = &ask->list[ask->count++];
-    one->ask = ask;
-    one->id = id;
-    snprintf(one->url, sizeof one->url, "%s", url);
-    return one;
+static struct node_request *add_entry(struct node_requests *requests, raft_node_id id, const char *url) {
+    assert(requests->count < requests->capacity);
+    struct node_request *request = &requests->list[requests->count++];
+    request->requests = requests;
+    request->id = id;
+    snprintf(request->url, sizeof request->url, "%s", url);
+    return request;
 }
 
-void ask_nodes_add(struct ask_nodes *ask, raft_node_id id, const char *url, const char *path, uint32_t timeout_ms) {
-    struct ask_nodes_one *one = include(ask, id, url);
-    char whole[MEMBERS_URL_SIZE + ASK_NODES_PATH_SIZE];
-    snprintf(one->path, sizeof one->path, "%s", path);
-    snprintf(whole, sizeof whole, "%s%s", one->url, one->path);
-    one->sent_us = now_us(CLOCK_BOOTTIME);
-    one->ticket = peers_get(ask->api->peers, whole, timeout_ms, got, one);
-    ask->open++;
+void node_requests_add(struct node_requests *requests, raft_node_id id, const char *url, const char *path,
+                       uint32_t timeout_ms) {
+    struct node_request *request = add_entry(requests, id, url);
+    char full_url[MEMBERS_URL_SIZE + NODE_REQUESTS_PATH_SIZE];
+    snprintf(request->path, sizeof request->path, "%s", path);
+    snprintf(full_url, sizeof full_url, "%s%s", request->url, request->path);
+    request->sent_us = now_us(CLOCK_BOOTTIME);
+    request->ticket = peers_get(requests->api->peers, full_url, timeout_ms, on_response, request);
+    requests->pending++;
 }
 
-void ask_nodes_all(struct ask_nodes *ask, const char *path) {
+void node_requests_add_all(struct node_requests *requests, const char *path) {
     struct node_status *status = memory_alloc(sizeof *status);
-    node_status(ask->api->node, status);
+    node_status(requests->api->node, status);
     for (size_t i = 0; i < status->members.count; i++) {
         const struct members_member *member = &status->members.list[i];
         if (member->id == status->id) {
-            include(ask, member->id, member->url);
+            add_entry(requests, member->id, member->url);
         } else {
-            ask_nodes_add(ask, member->id, member->url, path, API_ASK_TIMEOUT_MS);
+            node_requests_add(requests, member->id, member->url, path, API_ASK_TIMEOUT_MS);
         }
     }
     if (members_find(&status->members, status->id) == NULL) {
-        include(ask, status->id, ask->api->options.advertise_url);
+        add_entry(requests, status->id, requests->api->options.advertise_url);
     }
     for (size_t i = 0; status->members.count == 0 && i < status->waiting_count; i++) {
         if (status->waiting[i].id != status->id) {
-            ask_nodes_add(ask, status->waiting[i].id, status->waiting[i].url, path, API_ASK_TIMEOUT_MS);
+            node_requests_add(requests, status->waiting[i].id, status->waiting[i].url, path, API_ASK_TIMEOUT_MS);
         }
     }
     free(status);

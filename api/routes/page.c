@@ -15,7 +15,7 @@ void page_handle(struct request *request) {
         answer_problem(request, &problem);
         return;
     }
-    /* Its scripts talk to this node, and ask the others whether they answer. */
+    /* The page's scripts call this node, and probe whether the other nodes respond. */
     char others[SOURCES_SIZE];
     char policy[POLICY_SIZE];
     guard_write_sources(&request->api->guard, others, sizeof others);
@@ -23,12 +23,12 @@ void page_handle(struct request *request) {
              "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src 'self'%s; "
              "base-uri 'none'; form-action 'none'; frame-ancestors 'none'",
              others);
-    bool known = head_has_etag(&request->head, asset->etag);
+    bool cached = head_has_etag(&request->head, asset->etag);
     answer_send(request, &(struct answer){
-                             .status = known ? MHD_HTTP_NOT_MODIFIED : MHD_HTTP_OK,
+                             .status = cached ? MHD_HTTP_NOT_MODIFIED : MHD_HTTP_OK,
                              .content_type = asset->content_type,
                              .fixed_body = asset->begin,
-                             .size = (size_t)(asset->end - asset->begin), /* A 304 tells the length, and has no body. */
+                             .size = (size_t)(asset->end - asset->begin), /* A 304 has the length, but no body. */
                              .etag = asset->etag,
                              .policy = policy,
                          });

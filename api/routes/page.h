@@ -1,4 +1,4 @@
-/* The page's files, and the description of this API. */
+/* Serves the files of the web page, and the description of this API. */
 #ifndef RAFTD_API_PAGE_H
 #define RAFTD_API_PAGE_H
 

@@ -1,4 +1,4 @@
-/* One command. Many at once are propose_lines.c. */
+/* POST /v1/propose with a single command. propose_lines.c handles batches. */
 #include "api/routes/propose.h"
 
 #include "api/http/answer.h"
@@ -8,27 +8,27 @@
 
 #include <assert.h>
 
-static void count(struct request *request, enum http_metrics_outcome outcome) {
+static void count_outcome(struct request *request, enum http_metrics_outcome outcome) {
     request->api->http_metrics.commands[outcome]++;
 }
 
-static void undo(struct request *request) {
-    count(request, HTTP_METRICS_GONE);
+static void on_cancel(struct request *request) {
+    count_outcome(request, HTTP_METRICS_GONE);
     node_cancel(request->api->node, request->ticket);
 }
 
-static void done(void *context, const struct message_outcome *outcomes, size_t outcome_count) {
+static void on_proposed(void *context, const struct message_outcome *outcomes, size_t outcome_count) {
     struct request *request = context;
     assert(outcome_count == 1);
     const struct problem *problem = &outcomes[0].problem;
-    count(request, http_metrics_outcome(problem, outcomes[0].duplicate));
+    count_outcome(request, http_metrics_outcome(problem, outcomes[0].duplicate));
     if (problem->code != PROBLEM_NONE) {
         redirect_or_problem(request, problem);
         return;
     }
-    uint64_t taken_us = propose_latency_now_us() - request->begun_us;
-    propose_latency_add(&request->api->propose_latency, request->api->now_ms, taken_us);
-    histogram_add(&request->api->http_metrics.propose, taken_us);
+    uint64_t latency_us = propose_latency_now_us() - request->begun_us;
+    propose_latency_add(&request->api->propose_latency, request->api->now_ms, latency_us);
+    histogram_add(&request->api->http_metrics.propose, latency_us);
     struct message_outcome outcome = outcomes[0];
     if (!answer_has_room(request, outcome.result.size + API_LINE_BYTES)) {
         outcome.omitted = true;
@@ -40,14 +40,14 @@ static void done(void *context, const struct message_outcome *outcomes, size_t o
                    &writer);
 }
 
-static void propose(struct request *request, struct buffer *body, struct json_span command) {
+static void propose_command(struct request *request, struct buffer *body, struct json_span command) {
     struct node *node = request->api->node;
     struct origin origin;
     struct buffer *kept = once_origin(request, body, &command, &origin);
     const struct node_proposal proposal = {
         .body = kept, .commands = &command, .count = 1, .origins = origin_is_plain(&origin) ? NULL : &origin};
-    request_wait(request, undo, NULL);
-    request->ticket = node_propose(node, &proposal, request->parameters.wait, done, request);
+    request_wait(request, on_cancel, NULL);
+    request->ticket = node_propose(node, &proposal, request->parameters.wait, on_proposed, request);
     buffer_release(kept);
     if (request->parameters.trace) {
         node_trace(node, request->ticket);
@@ -70,13 +70,13 @@ void propose_handle(struct request *request) {
     struct json_span command;
     size_t offset;
     if (!json_scan(body->data, body->size, &command, &offset)) {
-        count(request, HTTP_METRICS_INVALID);
+        count_outcome(request, HTTP_METRICS_INVALID);
         answer_bad_json(request, body->data, body->size, offset);
     } else if (!node_check(request->api->node, command, &problem)) {
-        count(request, HTTP_METRICS_INVALID);
+        count_outcome(request, HTTP_METRICS_INVALID);
         answer_problem(request, &problem);
     } else {
-        propose(request, body, command);
+        propose_command(request, body, command);
     }
     buffer_release(body);
 }

@@ -13,9 +13,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* -- The answer: 200 with the result and its ETag, or 304. -- */
+/* -- The response: 200 with the result and its ETag, or 304 -- */
 
-/* Weak, since index and term beside the result may have changed. */
+/* The ETag is weak, because the index and term in the body may change while the result stays the same. */
 enum { ETAG_SIZE = sizeof "W/\"0123456789abcdef0123456789abcdef\"" };
 
 const char *query_consistency_name(enum node_consistency consistency) {
@@ -35,8 +35,8 @@ static void write_etag(struct sessions_hash hash, char out_etag[ETAG_SIZE]) {
     snprintf(out_etag, ETAG_SIZE, "W/\"%016" PRIx64 "%016" PRIx64 "\"", hash.high, hash.low);
 }
 
-/* If-None-Match lists the result with this hash. */
-static bool has_result(const struct request *request, struct sessions_hash hash) {
+/* Returns true if If-None-Match lists the result with this hash. */
+static bool client_has_result(const struct request *request, struct sessions_hash hash) {
     char etag[ETAG_SIZE];
     write_etag(hash, etag);
     return head_has_etag(&request->head, etag + strlen("W/"));
@@ -63,8 +63,8 @@ static void close_nothing(void *context) {
     (void)context;
 }
 
-/* 304: the client has it. Of the result only the size is looked at. */
-static void answer_unchanged(struct request *request, const struct node_query_result *result) {
+/* Responds with 304. Uses the size of the result, but not its bytes. */
+static void respond_not_modified(struct request *request, const struct node_query_result *result) {
     static const struct answer_source none = {.read = read_nothing, .close = close_nothing};
     static const struct json_span null = {"null", 4};
     char etag[ETAG_SIZE];
@@ -72,7 +72,7 @@ static void answer_unchanged(struct request *request, const struct node_query_re
     write_etag(result->hash, etag);
     write_result(&writer, result, null);
     answer_send(request, &(struct answer){.status = MHD_HTTP_NOT_MODIFIED,
-                                          .source = &none, /* A 304 tells the length of what it does not send. */
+                                          .source = &none, /* A 304 has the length of the body that it omits. */
                                           .size = writer.size - null.size + result->result.size,
                                           .index = result->index,
                                           .consistency = query_consistency_name(request->parameters.consistency),
@@ -80,8 +80,8 @@ static void answer_unchanged(struct request *request, const struct node_query_re
     json_writer_discard(&writer);
 }
 
-/* 200 with the result. */
-static void answer_result(struct request *request, const struct node_query_result *result) {
+/* Responds with 200 and the result. */
+static void respond_with_result(struct request *request, const struct node_query_result *result) {
     char etag[ETAG_SIZE];
     struct json_writer writer = {0};
     write_etag(result->hash, etag);
@@ -95,52 +95,53 @@ static void answer_result(struct request *request, const struct node_query_resul
                    &writer);
 }
 
-/* -- One query -- */
+/* -- A single query -- */
 
-static void count(struct request *request, enum http_metrics_outcome outcome) {
+static void count_outcome(struct request *request, enum http_metrics_outcome outcome) {
     request->api->http_metrics.queries[outcome]++;
 }
 
-static void undo(struct request *request) {
-    count(request, HTTP_METRICS_GONE);
+static void on_cancel(struct request *request) {
+    count_outcome(request, HTTP_METRICS_GONE);
     node_cancel(request->api->node, request->ticket);
 }
 
-static void done(void *context, const struct node_query_answer *answer) {
+static void on_query_done(void *context, const struct node_query_answer *response) {
     struct request *request = context;
-    count(request, http_metrics_outcome(&answer->problem, false));
-    if (answer->problem.code != PROBLEM_NONE) {
-        redirect_or_problem(request, &answer->problem);
+    count_outcome(request, http_metrics_outcome(&response->problem, false));
+    if (response->problem.code != PROBLEM_NONE) {
+        redirect_or_problem(request, &response->problem);
         return;
     }
     histogram_add(&request->api->http_metrics.query[request->parameters.consistency],
                   propose_latency_now_us() - request->begun_us);
-    const struct node_query_result result = {answer->index, answer->term, answer->result,
-                                             sessions_hash_of_result(answer->result)};
+    const struct node_query_result result = {response->index, response->term, response->result,
+                                             sessions_hash_of_result(response->result)};
     bool conditional = request->route->body == ROUTE_NO_BODY && request->head.if_none_match.count > 0;
-    if (conditional && has_result(request, result.hash)) {
-        answer_unchanged(request, &result);
+    if (conditional && client_has_result(request, result.hash)) {
+        respond_not_modified(request, &result);
     } else {
-        answer_result(request, &result);
+        respond_with_result(request, &result);
     }
 }
 
-/* Takes one reference of `body` over, and drops it where this is no JSON: then the request is answered. */
-static bool scan(struct request *request, struct buffer *body, const char *what, struct json_span *out_query) {
+/* Parses `body`. If it is not JSON, releases the caller's reference, responds with an error and returns false. */
+static bool parse_query(struct request *request, struct buffer *body, const char *source_name,
+                        struct json_span *out_query) {
     size_t offset;
     if (json_scan(body->data, body->size, out_query, &offset)) {
         return true;
     }
     struct problem problem;
-    count(request, HTTP_METRICS_INVALID);
-    problem_set(&problem, PROBLEM_BAD_JSON, false, "%s stops being JSON at byte %zu%s", what, offset,
+    count_outcome(request, HTTP_METRICS_INVALID);
+    problem_set(&problem, PROBLEM_BAD_JSON, false, "%s stops being JSON at byte %zu%s", source_name, offset,
                 json_reason(body->data, body->size, offset));
     buffer_release(body);
     answer_problem_with(request, &problem, "offset", offset);
     return false;
 }
 
-static struct node_query query_of(const struct request *request, struct buffer *body, struct json_span query) {
+static struct node_query make_query(const struct request *request, struct buffer *body, struct json_span query) {
     const struct parameters *parameters = &request->parameters;
     return (struct node_query){.body = body,
                                .query = query,
@@ -149,25 +150,25 @@ static struct node_query query_of(const struct request *request, struct buffer *
                                .wait = parameters->wait};
 }
 
-/* Takes one reference of `body` over. */
-static void ask(struct request *request, struct buffer *body, struct json_span query) {
-    const struct node_query wanted = query_of(request, body, query);
-    request_wait(request, undo, NULL);
-    request->ticket = node_query(request->api->node, &wanted, done, request);
+/* Passes the query to the node, and releases the caller's reference to `body`. */
+static void start_query(struct request *request, struct buffer *body, struct json_span query) {
+    const struct node_query wanted = make_query(request, body, query);
+    request_wait(request, on_cancel, NULL);
+    request->ticket = node_query(request->api->node, &wanted, on_query_done, request);
     buffer_release(body);
 }
 
 void query_handle_post(struct request *request) {
     struct json_span query;
     struct problem problem;
-    if (target_has(&request->target, "wait")) { /* There are no conditional requests with a body. */
+    if (target_has(&request->target, "wait")) { /* Only GET requests can be conditional. */
         problem_set(&problem, PROBLEM_BAD_REQUEST, false, "the parameter wait works only with GET /v1/query?q=");
         answer_problem(request, &problem);
         return;
     }
     struct buffer *body = request_take_body(request);
-    if (scan(request, body, "the body", &query)) {
-        ask(request, body, query);
+    if (parse_query(request, body, "the body", &query)) {
+        start_query(request, body, query);
     }
 }
 
@@ -189,86 +190,86 @@ bool query_read(struct request *request, struct buffer **out_body, struct json_s
         return false;
     }
     *out_body = buffer_take(text, size);
-    return scan(request, *out_body, "q", out_query);
+    return parse_query(request, *out_body, "q", out_query);
 }
 
-/* -- GET with wait= and If-None-Match: the answer comes when the result is another one than the client has, or with 304
- * when the time is over. -- */
+/* -- Long polling: GET with wait= and If-None-Match. Responds when the result differs from the client's, or with 304 when
+ * the wait expires. -- */
 
 struct query_wait {
-    struct request *request;       /* Borrowed; it holds this as its state. */
-    bool known;                    /* The result has been read, and the client has it: */
-    struct node_query_result last; /* this one, without its bytes. */
-    bool over;                     /* The time is; the answer waits for the first result. */
+    struct request *request;       /* Borrowed. Its state is this struct. */
+    bool known;                    /* A result was read, and the client already has it. */
+    struct node_query_result last; /* The last result, without its bytes. Valid if `known` is set. */
+    bool expired;                  /* The wait has expired; the next result ends the request. */
 };
 
-/* Everybody gets a place: a wait lasts as long as some watches do. */
-static void forget(struct query_wait *wait) {
+/* Frees the wait and its stream slot. A wait needs a slot because it can last as long as a watch. */
+static void destroy_wait(struct query_wait *wait) {
     http_release_stream(wait->request->api->http);
     wait->request->state = NULL;
     wait->request->revoke = NULL;
     free(wait);
 }
 
-static void undo_wait(struct request *request) {
-    count(request, HTTP_METRICS_GONE);
+static void on_wait_cancel(struct request *request) {
+    count_outcome(request, HTTP_METRICS_GONE);
     node_cancel(request->api->node, request->ticket);
-    forget(request->state);
+    destroy_wait(request->state);
 }
 
-/* What the request waited for is no part of what its answer took. */
+/* Ends the wait. Resets the request's start time, so that waiting does not count as latency. */
 static void end_waiting(struct query_wait *wait) {
     struct request *request = wait->request;
-    count(request, HTTP_METRICS_DONE);
+    count_outcome(request, HTTP_METRICS_DONE);
     request->begun_us = propose_latency_now_us();
     node_cancel(request->api->node, request->ticket);
-    forget(wait);
+    destroy_wait(wait);
 }
 
 static void end_unchanged(struct query_wait *wait) {
     struct request *request = wait->request;
     const struct node_query_result last = wait->last;
     end_waiting(wait);
-    answer_unchanged(request, &last);
+    respond_not_modified(request, &last);
 }
 
-/* `If-None-Match: *` stands for what there is when the request comes. */
+/* Returns true if the client has this result. `If-None-Match: *` matches the first result that is read. */
 static bool is_known(const struct query_wait *wait, struct sessions_hash hash) {
     const struct head_value *listed = &wait->request->head.if_none_match;
     if (listed->size == 1 && listed->text[0] == '*') {
         return !wait->known || sessions_hash_equal(hash, wait->last.hash);
     }
-    return has_result(wait->request, hash);
+    return client_has_result(wait->request, hash);
 }
 
-static bool result(void *context, const struct node_query_result *told) {
+static bool on_result(void *context, const struct node_query_result *result) {
     struct query_wait *wait = context;
     struct request *request = wait->request;
-    if (!is_known(wait, told->hash)) {
+    if (!is_known(wait, result->hash)) {
         end_waiting(wait);
-        answer_result(request, told);
+        respond_with_result(request, result);
         return false;
     }
     wait->known = true;
-    wait->last = *told;
+    wait->last = *result;
     wait->last.result.data = NULL;
-    if (wait->over) {
+    if (wait->expired) {
         end_unchanged(wait);
         return false;
     }
     return true;
 }
 
-static void ended(void *context, const struct problem *problem) {
+static void on_watch_ended(void *context, const struct problem *problem) {
     struct query_wait *wait = context;
     struct request *request = wait->request;
-    count(request, http_metrics_outcome(problem, false));
-    forget(wait);
+    count_outcome(request, http_metrics_outcome(problem, false));
+    destroy_wait(wait);
     redirect_or_problem(request, problem);
 }
 
-/* The time is over. */
-static void due(struct request *request) {
+/* Called when the wait expires. */
+static void on_wait_expired(struct request *request) {
     struct query_wait *wait = request->state;
     raft_index index = node_watch_query_index(request->api->node, request->ticket);
     http_set_no_due(request);
@@ -276,7 +277,8 @@ static void due(struct request *request) {
         wait->last.index = index;
         end_unchanged(wait);
     } else {
-        wait->over = true; /* The read's own time goes on, or a state that differed is being repaired. */
+        wait->expired =
+            true; /* The first read, which has its own timeout, or the repair of a diverged state is in progress. */
     }
 }
 
@@ -290,12 +292,12 @@ static void begin_wait(struct request *request, struct buffer *body, struct json
     }
     struct query_wait *wait = memory_zalloc(sizeof *wait);
     wait->request = request;
-    request_wait(request, undo_wait, wait);
-    request_wait_due(request, due);
+    request_wait(request, on_wait_cancel, wait);
+    request_wait_due(request, on_wait_expired);
     request->revoke = revocation_abort;
     http_set_due(request, request->parameters.poll_ms);
-    const struct node_query wanted = query_of(request, body, query);
-    const struct node_query_watcher watcher = {.context = wait, .result = result, .ended = ended};
+    const struct node_query wanted = make_query(request, body, query);
+    const struct node_query_watcher watcher = {.context = wait, .result = on_result, .ended = on_watch_ended};
     request->ticket = node_watch_query(request->api->node, &wanted, NULL, &watcher);
     buffer_release(body);
 }
@@ -309,6 +311,6 @@ void query_handle_get(struct request *request) {
     if (request->parameters.poll_ms > 0 && request->head.if_none_match.count > 0) {
         begin_wait(request, body, query);
     } else {
-        ask(request, body, query);
+        start_query(request, body, query);
     }
 }

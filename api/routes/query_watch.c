@@ -10,11 +10,11 @@
 
 enum { CLUSTER_DIGITS = 8 };
 #define NOTHING_SEEN "0"
-/* 9007199254740991-, a hash, a hyphen and the cluster. */
+/* The longest index (9007199254740991), the hash and the cluster digits, with two hyphens and a NUL. */
 enum { ID_SIZE = 16 + 1 + 32 + 1 + CLUSTER_DIGITS + 1 };
 
 struct position {
-    raft_index index; /* 0: nothing was seen. */
+    raft_index index; /* 0 if the client has seen no result. */
     struct sessions_hash hash;
     char cluster[CLUSTER_DIGITS + 1];
 };
@@ -23,7 +23,7 @@ static void write_text(struct json_writer *out, const char *text) {
     json_write_bytes(out, text, strlen(text));
 }
 
-/* -- Ids -- */
+/* -- Event ids -- */
 
 static void write_id(struct json_writer *out, const struct request *request, raft_index index, struct sessions_hash hash) {
     char text[ID_SIZE];
@@ -34,11 +34,11 @@ static void write_id(struct json_writer *out, const struct request *request, raf
     json_write_bytes(out, text, (size_t)size);
 }
 
-/* Reads what write_id wrote, and nothing else: whatever it would write another way was not written here. */
+/* Parses an event id. Accepts only NOTHING_SEEN and the exact format of write_id; returns false for any other text. */
 static bool read_id(const char *text, size_t size, struct position *out_position) {
     struct position position = {.index = 0};
     char copy[ID_SIZE];
-    char again[ID_SIZE];
+    char canonical[ID_SIZE];
     if (size == strlen(NOTHING_SEEN) && memcmp(text, NOTHING_SEEN, size) == 0) {
         *out_position = position;
         return true;
@@ -52,14 +52,15 @@ static bool read_id(const char *text, size_t size, struct position *out_position
                &position.hash.low, position.cluster) != 4) {
         return false;
     }
-    snprintf(again, sizeof again, "%" PRIu64 "-%016" PRIx64 "%016" PRIx64 "-%s", position.index, position.hash.high,
+    snprintf(canonical, sizeof canonical, "%" PRIu64 "-%016" PRIx64 "%016" PRIx64 "-%s", position.index, position.hash.high,
              position.hash.low, position.cluster);
     *out_position = position;
-    return strcmp(copy, again) == 0 && position.index != 0 && position.index <= RAFT_NUMBER_MAX &&
+    return strcmp(copy, canonical) == 0 && position.index != 0 && position.index <= RAFT_NUMBER_MAX &&
            strlen(position.cluster) == CLUSTER_DIGITS;
 }
 
-/* Where the reader goes on. False: it cannot here, and the request is answered. */
+/* Finds the position at which the client resumes. If it cannot resume on this node, responds with an error and returns
+ * false. */
 static bool find_position(struct request *request, struct position *out_position) {
     size_t size = 0;
     struct problem problem;
@@ -87,7 +88,8 @@ static bool find_position(struct request *request, struct position *out_position
 
 /* -- The stream -- */
 
-/* Before any event the reader gets an id to come back with: the one that it came with. False: HEAD, it is over. */
+/* Opens the stream unless it is open. The initial event id is the one that the client sent. Returns false for a HEAD
+ * request, whose stream is then freed. */
 static bool open_stream(struct event_stream *stream) {
     size_t size = strlen(NOTHING_SEEN);
     if (event_stream_is_open(stream)) {
@@ -100,12 +102,12 @@ static bool open_stream(struct event_stream *stream) {
                              "the result, and each newer one");
 }
 
-static void known(void *context, raft_index index) {
+static void on_result_known(void *context, raft_index index) {
     (void)index;
     open_stream(context);
 }
 
-static void end_for_room(struct event_stream *stream) {
+static void end_overloaded(struct event_stream *stream) {
     struct problem problem;
     struct request *request = stream->request;
     problem_set(&problem, PROBLEM_OVERLOADED, false, "too many large responses are waiting to be read; try again soon");
@@ -113,34 +115,34 @@ static void end_for_room(struct event_stream *stream) {
     event_stream_end(stream, &problem, NULL, 0);
 }
 
-static bool result(void *context, const struct node_query_result *told) {
+static bool on_result(void *context, const struct node_query_result *result) {
     struct event_stream *stream = context;
     if (!open_stream(stream)) {
         return false;
     }
-    if (!answer_has_room(stream->request, told->result.size)) {
-        end_for_room(stream);
+    if (!answer_has_room(stream->request, result->result.size)) {
+        end_overloaded(stream);
         return false;
     }
     struct json_writer *out = event_stream_write(stream);
     write_text(out, "event: result\nid: ");
-    write_id(out, stream->request, told->index, told->hash);
+    write_id(out, stream->request, result->index, result->hash);
     write_text(out, "\ndata: ");
     json_write_object_begin(out);
-    json_write_member_uint64(out, "index", told->index);
-    json_write_member_uint64(out, "term", told->term);
+    json_write_member_uint64(out, "index", result->index);
+    json_write_member_uint64(out, "term", result->term);
     json_write_name(out, "result");
-    json_write_value_one_line(out, told->result);
+    json_write_value_one_line(out, result->result);
     json_write_object_end(out);
     return event_stream_send(stream);
 }
 
-static void ended(void *context, const struct problem *problem) {
+static void on_watch_ended(void *context, const struct problem *problem) {
     event_stream_end(context, problem, NULL, 0);
 }
 
-/* Who waits for long without a result sees at least that somebody is there. */
-static void due(struct request *request) {
+/* Opens the stream if the first result takes long, so that the client sees that the node is alive. */
+static void on_timer(struct request *request) {
     open_stream(request->state);
 }
 
@@ -155,11 +157,12 @@ void query_watch_handle(struct request *request) {
     }
     struct event_stream *stream = event_stream_begin(request, node_watch_query_resume);
     if (stream != NULL) {
-        request_wait_due(request, due);
+        request_wait_due(request, on_timer);
         http_set_due(request, QUERY_WATCH_OPEN_MS);
         query.body = body;
         query.min_index = position.index > query.min_index ? position.index : query.min_index;
-        const struct node_query_watcher watcher = {.context = stream, .known = known, .result = result, .ended = ended};
+        const struct node_query_watcher watcher = {
+            .context = stream, .known = on_result_known, .result = on_result, .ended = on_watch_ended};
         const struct sessions_hash *seen = position.index != 0 ? &position.hash : NULL;
         request->ticket = node_watch_query(request->api->node, &query, seen, &watcher);
     }

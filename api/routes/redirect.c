@@ -51,9 +51,9 @@ static void answer_no_leader(struct request *request) {
     answer_problem(request, &problem);
 }
 
-static void finish(struct ask_nodes *ask) {
+static void finish(struct node_requests *ask) {
     ask->api->redirects--;
-    ask_nodes_destroy(ask);
+    node_requests_destroy(ask);
 }
 
 static void undo(struct request *request) {
@@ -62,9 +62,9 @@ static void undo(struct request *request) {
 
 static void told(void *context) {
     struct request *request = context;
-    struct ask_nodes *ask = request->state;
-    const struct ask_nodes_one *leader = &ask->list[0];
-    if (leader->stranger) {
+    struct node_requests *ask = request->state;
+    const struct node_request *leader = &ask->list[0];
+    if (leader->wrong_node) {
         struct problem problem;
         problem_set(&problem, PROBLEM_NOT_LEADER, false,
                     "node %llu leads, but another node or cluster answers at its URL, %s", (unsigned long long)leader->id,
@@ -81,10 +81,10 @@ static void told(void *context) {
 
 static void ask(struct request *request, raft_node_id leader, const char *url) {
     uint32_t timeout_ms = request->parameters.wait.timeout_ms;
-    struct ask_nodes *ask = ask_nodes_create(request->api, 1, told, request);
+    struct node_requests *ask = node_requests_create(request->api, 1, told, request);
     request->api->redirects++;
     request_wait(request, undo, ask);
-    ask_nodes_add(ask, leader, url, "/raft/v1/status", timeout_ms < API_ASK_TIMEOUT_MS ? timeout_ms : API_ASK_TIMEOUT_MS);
+    node_requests_add(ask, leader, url, "/raft/v1/status", timeout_ms < API_ASK_TIMEOUT_MS ? timeout_ms : API_ASK_TIMEOUT_MS);
 }
 
 void redirect_or_problem(struct request *request, const struct problem *problem) {

@@ -19,20 +19,20 @@ void snapshot_write(const struct storage_snapshot *snapshot, struct json_writer 
     json_write_object_end(writer);
 }
 
-/* -- Taking -- */
+/* -- Taking a snapshot -- */
 
-static void taken(void *context, const struct node_snapshot_answer *answer) {
+static void on_snapshot_taken(void *context, const struct node_snapshot_answer *result) {
     struct request *request = context;
-    if (answer->problem.code != PROBLEM_NONE) {
-        answer_problem(request, &answer->problem);
+    if (result->problem.code != PROBLEM_NONE) {
+        answer_problem(request, &result->problem);
         return;
     }
     struct json_writer writer = {0};
-    snapshot_write(&answer->snapshot, &writer);
+    snapshot_write(&result->snapshot, &writer);
     answer_written(request, &(struct answer){.status = 200, .content_type = ANSWER_JSON}, &writer);
 }
 
-static void ask(struct request *request, bool open, node_snapshot_done done) {
+static void request_snapshot(struct request *request, bool open, node_snapshot_done done) {
     const struct parameters *parameters = &request->parameters;
     uint32_t timeout_ms = open && !parameters->has_timeout ? 0 : parameters->wait.timeout_ms;
     request_wait_node(request);
@@ -40,29 +40,29 @@ static void ask(struct request *request, bool open, node_snapshot_done done) {
 }
 
 void snapshot_handle_post(struct request *request) {
-    ask(request, false, taken);
+    request_snapshot(request, false, on_snapshot_taken);
 }
 
 /* -- Downloading -- */
 
-enum { DOWNLOAD_PIECE_BYTES = 256 * 1024 };
+enum { DOWNLOAD_CHUNK_BYTES = 256 * 1024 };
 
-/* What is being sent, from an open file, which stays readable when it is removed meanwhile. The disk's threads read and
- * close it. */
+/* A download in progress. Its file is open, so it stays readable even if it is deleted. The disk threads read and close the
+ * file. */
 struct download {
     struct api *api;
     struct request *request;
     struct snapshot_file *file;
     uint64_t size;
-    uint64_t offset; /* Of the piece that is here, or comes. */
-    size_t length;   /* 0: none is here. */
-    bool reading;    /* The piece is a disk thread's. */
+    uint64_t offset; /* File offset of the chunk that is buffered or being read. */
+    size_t length;   /* Length of that chunk; 0 before the first read. */
+    bool reading;    /* A disk thread owns `chunk`. */
     bool failed;
-    bool gone; /* Its client is, or has it all. */
-    char piece[DOWNLOAD_PIECE_BYTES];
+    bool closed; /* The client has disconnected, or has received the whole file. */
+    char chunk[DOWNLOAD_CHUNK_BYTES];
 };
 
-static bool refuse_more(struct request *request) {
+static bool reject_if_busy(struct request *request) {
     if (request->api->downloads < SNAPSHOT_DOWNLOADS_MAX) {
         return false;
     }
@@ -73,34 +73,34 @@ static bool refuse_more(struct request *request) {
     return true;
 }
 
-static void finish(struct download *download) {
+static void destroy_download(struct download *download) {
     node_snapshot_close(download->api->node, download->file);
     download->api->downloads--;
     free(download);
 }
 
-static void piece_read(void *context, bool read) {
+static void on_chunk_read(void *context, bool read) {
     struct download *download = context;
     download->reading = false;
     download->failed = !read;
-    if (download->gone) {
-        finish(download);
+    if (download->closed) {
+        destroy_download(download);
     } else {
         http_resume(download->request);
     }
 }
 
-static bool read_piece(struct download *download, uint64_t offset) {
+static bool read_chunk(struct download *download, uint64_t offset) {
     uint64_t left = download->size - offset;
     download->offset = offset;
-    download->length = left < DOWNLOAD_PIECE_BYTES ? (size_t)left : DOWNLOAD_PIECE_BYTES;
-    const struct node_snapshot_piece piece = {.file = download->file,
+    download->length = left < DOWNLOAD_CHUNK_BYTES ? (size_t)left : DOWNLOAD_CHUNK_BYTES;
+    const struct node_snapshot_piece chunk = {.file = download->file,
                                               .offset = offset,
-                                              .bytes = download->piece,
+                                              .bytes = download->chunk,
                                               .size = download->length,
-                                              .done = piece_read,
+                                              .done = on_chunk_read,
                                               .context = download};
-    download->reading = node_snapshot_read(download->api->node, &piece);
+    download->reading = node_snapshot_read(download->api->node, &chunk);
     return download->reading;
 }
 
@@ -109,59 +109,59 @@ static ssize_t read_file(void *context, uint64_t offset, char *bytes, size_t cap
     if (download->failed) {
         return ANSWER_SOURCE_FAILED;
     }
-    bool is_here = !download->reading && offset >= download->offset && offset < download->offset + download->length;
-    if (!is_here) {
-        return download->reading || read_piece(download, offset) ? 0 : ANSWER_SOURCE_FAILED;
+    bool is_buffered = !download->reading && offset >= download->offset && offset < download->offset + download->length;
+    if (!is_buffered) {
+        return download->reading || read_chunk(download, offset) ? 0 : ANSWER_SOURCE_FAILED;
     }
     size_t at = (size_t)(offset - download->offset);
     size_t size = download->length - at < capacity ? download->length - at : capacity;
-    memcpy(bytes, download->piece + at, size);
+    memcpy(bytes, download->chunk + at, size);
     return (ssize_t)size;
 }
 
 static void close_file(void *context) {
     struct download *download = context;
-    download->gone = true;
+    download->closed = true;
     if (!download->reading) {
-        finish(download);
+        destroy_download(download);
     }
 }
 
-static void opened(void *context, const struct node_snapshot_answer *answer) {
+static void on_snapshot_opened(void *context, const struct node_snapshot_answer *result) {
     struct request *request = context;
-    if (answer->problem.code != PROBLEM_NONE) {
-        answer_problem(request, &answer->problem);
+    if (result->problem.code != PROBLEM_NONE) {
+        answer_problem(request, &result->problem);
         return;
     }
-    if (refuse_more(request)) {
-        node_snapshot_close(request->api->node, answer->file);
+    if (reject_if_busy(request)) {
+        node_snapshot_close(request->api->node, result->file);
         return;
     }
     request->api->downloads++;
     struct download *download = memory_zalloc(sizeof *download);
     download->api = request->api;
     download->request = request;
-    download->file = answer->file;
-    download->size = answer->snapshot.length;
+    download->file = result->file;
+    download->size = result->snapshot.length;
     const struct answer_source source = {download, read_file, close_file};
     char disposition[128];
     snprintf(disposition, sizeof disposition, "attachment; filename=\"raftd-%" PRIu64 "-%" PRIu64 ".snapshot\"",
-             answer->snapshot.id.index, answer->snapshot.id.term);
-    const struct answer whole = {
+             result->snapshot.id.index, result->snapshot.id.term);
+    const struct answer response = {
         .status = 200,
         .content_type = "application/octet-stream",
-        .size = (size_t)answer->snapshot.length,
+        .size = (size_t)result->snapshot.length,
         .source = &source,
-        .index = answer->snapshot.id.index,
-        .consistency = answer->is_stale ? "stale" : "linearizable",
+        .index = result->snapshot.id.index,
+        .consistency = result->is_stale ? "stale" : "linearizable",
         .disposition = disposition,
     };
-    answer_send(request, &whole);
+    answer_send(request, &response);
 }
 
 void snapshot_handle_get(struct request *request) {
-    if (!refuse_more(request)) {
+    if (!reject_if_busy(request)) {
         request->revoke = revocation_abort;
-        ask(request, true, opened);
+        request_snapshot(request, true, on_snapshot_opened);
     }
 }

@@ -1,4 +1,4 @@
-/* POST /v1/leader/transfer: hands leadership over (§3.10). */
+/* POST /v1/leader/transfer: transfers leadership (§3.10). */
 #ifndef RAFTD_API_TRANSFER_H
 #define RAFTD_API_TRANSFER_H
 

@@ -6,7 +6,7 @@
 #include <assert.h>
 
 /* The result is {"level":N}. */
-static void done(void *context, const struct message_outcome *outcomes, size_t count) {
+static void on_upgraded(void *context, const struct message_outcome *outcomes, size_t count) {
     struct request *request = context;
     assert(count == 1);
     if (outcomes[0].problem.code != PROBLEM_NONE) {
@@ -14,8 +14,8 @@ static void done(void *context, const struct message_outcome *outcomes, size_t c
         return;
     }
     struct json_span level;
-    bool told = json_member(outcomes[0].result, "level", &level);
-    assert(told);
+    bool has_level = json_member(outcomes[0].result, "level", &level);
+    assert(has_level);
     struct json_writer writer = {0};
     json_write_object_begin(&writer);
     json_write_name(&writer, "level");
@@ -28,5 +28,5 @@ static void done(void *context, const struct message_outcome *outcomes, size_t c
 
 void upgrade_handle(struct request *request) {
     request_wait_node(request);
-    request->ticket = node_upgrade(request->api->node, request->parameters.wait, done, request);
+    request->ticket = node_upgrade(request->api->node, request->parameters.wait, on_upgraded, request);
 }

@@ -1,4 +1,4 @@
-/* POST /v1/upgrade: raises the cluster's level (server/node/clients/level_raise.h). */
+/* POST /v1/upgrade: raises the cluster's feature level (server/node/clients/level_raise.h). */
 #ifndef RAFTD_API_UPGRADE_H
 #define RAFTD_API_UPGRADE_H
 

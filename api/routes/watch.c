@@ -10,7 +10,7 @@ static void write_text(struct json_writer *out, const char *text) {
     json_write_bytes(out, text, strlen(text));
 }
 
-static bool command(void *context, const struct raft_entry *entry) {
+static bool on_command(void *context, const struct raft_entry *entry) {
     struct event_stream *stream = context;
     struct json_writer *out = event_stream_write(stream);
     write_text(out, "event: command\nid: ");
@@ -27,19 +27,20 @@ static bool command(void *context, const struct raft_entry *entry) {
     return event_stream_send(stream);
 }
 
-/* Without an id, a browser that has seen no event yet would begin at "now" again, and miss what was committed
- * meanwhile. */
-static void opened(void *context, raft_index next) {
+/* Opens the stream with an initial event id. Without it, a browser that reconnects before its first event would start at
+ * the current index again, and miss the commands in between. */
+static void on_watch_opened(void *context, raft_index next) {
     char id[sizeof "18446744073709551615"];
     snprintf(id, sizeof id, "%" PRIu64, next - 1);
     event_stream_open(context, NULL, id, "every committed command from here on");
 }
 
-static void ended(void *context, const struct problem *problem, raft_index first_index) {
+static void on_watch_ended(void *context, const struct problem *problem, raft_index first_index) {
     event_stream_end(context, problem, problem->code == PROBLEM_COMPACTED ? "first_index" : NULL, first_index);
 }
 
-/* 0: from the next command on. False: Last-Event-ID, with which browsers come back, is no id of ours. */
+/* Finds the first index to send; 0 means the next command. Returns false if Last-Event-ID, which browsers send when they
+ * reconnect, is not a valid index. */
 static bool find_start(struct request *request, raft_index *out_from) {
     size_t size = 0;
     const char *last = event_stream_last_id(request, &size);
@@ -49,7 +50,7 @@ static bool find_start(struct request *request, raft_index *out_from) {
             return false;
         }
         *out_from = last_seen + 1;
-    } else if (target_has(&request->target, "from")) { /* from=0 is from=1; without it it is the next command. */
+    } else if (target_has(&request->target, "from")) { /* from=0 means from=1. */
         *out_from = request->parameters.from == 0 ? 1 : request->parameters.from;
     } else {
         *out_from = 0;
@@ -68,7 +69,8 @@ void watch_handle(struct request *request) {
     }
     struct event_stream *stream = event_stream_begin(request, node_watch_resume);
     if (stream != NULL) {
-        const struct node_watcher watcher = {.context = stream, .opened = opened, .command = command, .ended = ended};
+        const struct node_watcher watcher = {
+            .context = stream, .opened = on_watch_opened, .command = on_command, .ended = on_watch_ended};
         request->ticket = node_watch(request->api->node, from, &watcher);
     }
 }

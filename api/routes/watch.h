@@ -1,4 +1,4 @@
-/* GET /v1/watch: every committed command as Server-Sent Events, for as long as the reader likes. */
+/* GET /v1/watch: streams every committed command as Server-Sent Events. */
 #ifndef RAFTD_API_WATCH_H
 #define RAFTD_API_WATCH_H
 

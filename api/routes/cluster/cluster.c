@@ -9,13 +9,13 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-static void write_node(const struct request *request, const struct ask_nodes_one *node, const struct node_status *status,
+static void write_node(const struct request *request, const struct node_request *node, const struct node_status *status,
                        struct json_writer *writer) {
     const struct api *api = request->api;
     bool self = node->id == status->id;
     const char *url = self ? api->options.advertise_url : node->url;
-    const char *client_url =
-        self ? api->options.client_url : client_urls_find(&api->client_urls, node->id, node->url, 0); /* Also while away. */
+    const char *client_url = self ? api->options.client_url
+                                  : client_urls_find(&api->client_urls, node->id, node->url, 0); /* Also if unreachable. */
     json_write_object_begin(writer);
     json_write_member_uint64(writer, "id", node->id);
     json_write_member_text(writer, "url", url);
@@ -33,7 +33,7 @@ static void write_node(const struct request *request, const struct ask_nodes_one
     json_write_object_end(writer);
 }
 
-static void answer_cluster(struct request *request, const struct ask_nodes *asked) {
+static void respond_with_cluster(struct request *request, const struct node_requests *requests) {
     struct node_status *status = memory_alloc(sizeof *status);
     node_status(request->api->node, status);
     struct json_writer writer = {0};
@@ -42,8 +42,8 @@ static void answer_cluster(struct request *request, const struct ask_nodes *aske
     json_write_member_uint64(&writer, "term", status->raft.hard_state.term);
     json_write_name(&writer, "nodes");
     json_write_array_begin(&writer);
-    for (size_t i = 0; i < asked->count; i++) {
-        write_node(request, &asked->list[i], status, &writer);
+    for (size_t i = 0; i < requests->count; i++) {
+        write_node(request, &requests->list[i], status, &writer);
     }
     json_write_array_end(&writer);
     json_write_object_end(&writer);
@@ -52,24 +52,24 @@ static void answer_cluster(struct request *request, const struct ask_nodes *aske
 }
 
 void cluster_handle(struct request *request) {
-    members_status_wait(request, answer_cluster);
+    members_status_wait(request, respond_with_cluster);
 }
 
-/* Whatever answers there is there: who it is, the doctor sees by itself. */
-static void write_reach(const struct ask_nodes_one *node, struct json_writer *writer) {
+/* Any 200 counts as reachable. The doctor checks the node's identity itself. */
+static void write_reach(const struct node_request *node, struct json_writer *writer) {
     bool reachable = node->status == 200;
     json_write_object_begin(writer);
     json_write_member_uint64(writer, "id", node->id);
     json_write_member_bool(writer, "reachable", reachable);
     if (!reachable) {
-        char answers[24];
-        snprintf(answers, sizeof answers, "answers %u", node->status);
-        json_write_member_text(writer, "why", node->status != 0 ? answers : node->why);
+        char status_text[24];
+        snprintf(status_text, sizeof status_text, "answers %u", node->status);
+        json_write_member_text(writer, "why", node->status != 0 ? status_text : node->why);
     }
     json_write_object_end(writer);
 }
 
-static void answer_reach(struct request *request, const struct ask_nodes *asked) {
+static void respond_with_reach(struct request *request, const struct node_requests *requests) {
     const struct node *node = request->api->node;
     struct node_brief brief;
     node_brief(node, &brief);
@@ -78,9 +78,9 @@ static void answer_reach(struct request *request, const struct ask_nodes *asked)
     json_write_member_uint64(&writer, "id", brief.id);
     json_write_name(&writer, "reach");
     json_write_array_begin(&writer);
-    for (size_t i = 0; i < asked->count; i++) {
-        if (asked->list[i].id != brief.id && node_member_url(node, asked->list[i].id) != NULL) {
-            write_reach(&asked->list[i], &writer);
+    for (size_t i = 0; i < requests->count; i++) {
+        if (requests->list[i].id != brief.id && node_member_url(node, requests->list[i].id) != NULL) {
+            write_reach(&requests->list[i], &writer);
         }
     }
     json_write_array_end(&writer);
@@ -89,5 +89,5 @@ static void answer_reach(struct request *request, const struct ask_nodes *asked)
 }
 
 void peers_reached_handle(struct request *request) {
-    members_status_wait(request, answer_reach);
+    members_status_wait(request, respond_with_reach);
 }

@@ -18,7 +18,7 @@ struct follower {
     bool inside;             /* As request_is_inside: the request's fields may be gone later. */
     bool begun;              /* The first update is written. */
     bool ended;
-    struct members_live_told told[RAFT_MEMBERS_MAX + 1];
+    struct members_live_sent told[RAFT_MEMBERS_MAX + 1];
 };
 
 static void write_text(struct follower *follower, const char *text) {
@@ -44,7 +44,7 @@ static void write_update(struct follower *follower) {
     struct json_span view = members_live_view(api, follower->inside);
     json_write_value(&follower->out, view);
     write_text(follower, "\n\n");
-    members_live_tell_events(api, follower->told, tell_events, follower);
+    members_live_send_events(api, follower->told, tell_events, follower);
     follower->begun = true;
     follower->unsent = 0;
     follower->moved_ms = api->now_ms;
@@ -95,7 +95,7 @@ static void due(struct request *request) {
         struct problem problem;
         problem_set(&problem, PROBLEM_SHUTTING_DOWN, false, "this node is shutting down");
         write_end(follower, &problem);
-    } else if (taken && !follower->ended && (follower->begun || members_live_is_whole(api))) {
+    } else if (taken && !follower->ended && (follower->begun || members_live_is_complete(api))) {
         write_update(follower);
     } else if (!taken && api->now_ms - follower->moved_ms >= CLUSTER_WATCH_STALLED_MS) {
         http_cut(request);

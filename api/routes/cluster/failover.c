@@ -10,7 +10,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* Each node has its own clock. What all understand is how long ago something was. */
+/* Writes each step with its age, because the clocks of different nodes cannot be compared. */
 static void write_steps(const struct failover *failover, uint64_t now_ms, struct json_writer *writer) {
     json_write_name(writer, "steps");
     json_write_array_begin(writer);
@@ -28,7 +28,7 @@ static void write_steps(const struct failover *failover, uint64_t now_ms, struct
     json_write_array_end(writer);
 }
 
-static void write_own(const struct request *request, struct json_writer *writer) {
+static void write_own_record(const struct request *request, struct json_writer *writer) {
     struct node_brief brief;
     struct failover *failover = memory_alloc(sizeof *failover);
     uint64_t now_ms;
@@ -48,17 +48,17 @@ static void write_own(const struct request *request, struct json_writer *writer)
 
 void failover_handle_own(struct request *request) {
     struct json_writer writer = {0};
-    write_own(request, &writer);
+    write_own_record(request, &writer);
     answer_written(request, &(struct answer){.status = 200, .content_type = ANSWER_JSON}, &writer);
 }
 
-static uint64_t number_of(struct json_span object, const char *name) {
+static uint64_t get_number(struct json_span object, const char *name) {
     uint64_t number = 0;
     return json_member_uint64(object, name, RAFT_NUMBER_MAX, &number) ? number : 0;
 }
 
-/* How long ago a step of that kind was; UINT64_MAX: there is none. */
-static uint64_t ago_ms(struct json_span recorded, enum failover_step_kind kind) {
+/* Returns the age of the last step of that kind, or UINT64_MAX if there is none. */
+static uint64_t find_step_age_ms(struct json_span recorded, enum failover_step_kind kind) {
     struct json_span steps, step;
     uint64_t found = UINT64_MAX;
     json_member(recorded, "steps", &steps);
@@ -66,19 +66,19 @@ static uint64_t ago_ms(struct json_span recorded, enum failover_step_kind kind) 
         char name[32];
         if (json_type(step) == JSON_OBJECT && json_member_text(step, "step", name, sizeof name) < sizeof name &&
             strcmp(name, failover_step_name(kind)) == 0) {
-            found = number_of(step, "ago_ms");
+            found = get_number(step, "ago_ms");
         }
     }
     return found;
 }
 
-/* The record that tells of the newest term; of those the new leader's own. NULL: nobody has any. */
-static const struct gather_node *find_best(const struct gather_node *nodes, size_t count) {
+/* Returns the record with the highest term, preferably the new leader's. Returns NULL if no node has a record. */
+static const struct gather_node *find_best_record(const struct gather_node *nodes, size_t count) {
     const struct gather_node *best = NULL;
     uint64_t best_term = 0;
     for (size_t i = 0; i < count; i++) {
-        uint64_t term = nodes[i].state == NULL ? number_of(nodes[i].recorded, "term") : 0;
-        bool own = term > 0 && number_of(nodes[i].recorded, "leader") == nodes[i].id;
+        uint64_t term = nodes[i].state == NULL ? get_number(nodes[i].recorded, "term") : 0;
+        bool own = term > 0 && get_number(nodes[i].recorded, "leader") == nodes[i].id;
         if (term > best_term || (term == best_term && own)) {
             best = &nodes[i];
             best_term = term;
@@ -87,14 +87,14 @@ static const struct gather_node *find_best(const struct gather_node *nodes, size
     return best;
 }
 
-/* When the leader was lost and for how long there was none, by the clock of one node. */
+/* Writes when the leader was lost and how long the cluster had none, by the clock of the node `best`. */
 static void write_summary(const struct gather_node *best, struct json_writer *writer) {
-    uint64_t lost_ms = ago_ms(best->recorded, FAILOVER_CONTACT);
-    uint64_t led_ms = ago_ms(best->recorded, FAILOVER_LEADS);
-    led_ms = led_ms == UINT64_MAX ? ago_ms(best->recorded, FAILOVER_FOLLOWS) : led_ms;
-    json_write_member_uint64(writer, "term", number_of(best->recorded, "term"));
-    json_write_member_uint64(writer, "before", number_of(best->recorded, "before"));
-    json_write_member_uint64(writer, "leader", number_of(best->recorded, "leader"));
+    uint64_t lost_ms = find_step_age_ms(best->recorded, FAILOVER_CONTACT);
+    uint64_t led_ms = find_step_age_ms(best->recorded, FAILOVER_LEADS);
+    led_ms = led_ms == UINT64_MAX ? find_step_age_ms(best->recorded, FAILOVER_FOLLOWS) : led_ms;
+    json_write_member_uint64(writer, "term", get_number(best->recorded, "term"));
+    json_write_member_uint64(writer, "before", get_number(best->recorded, "before"));
+    json_write_member_uint64(writer, "leader", get_number(best->recorded, "leader"));
     if (lost_ms != UINT64_MAX && led_ms <= lost_ms) {
         char time[UTC_TEXT_SIZE];
         utc_text(now_us(CLOCK_REALTIME) / 1000 - lost_ms, time);
@@ -103,8 +103,8 @@ static void write_summary(const struct gather_node *best, struct json_writer *wr
     }
 }
 
-static void tell(struct request *request, const struct gather_node *nodes, size_t count) {
-    const struct gather_node *best = find_best(nodes, count);
+static void respond_with_failover(struct request *request, const struct gather_node *nodes, size_t count) {
+    const struct gather_node *best = find_best_record(nodes, count);
     if (best == NULL) {
         struct problem problem;
         problem_set(&problem, PROBLEM_NOT_FOUND, false, "no leader has failed since the nodes started");
@@ -118,8 +118,8 @@ static void tell(struct request *request, const struct gather_node *nodes, size_
     json_write_array_begin(&writer);
     for (size_t i = 0; i < count; i++) {
         struct gather_node node = nodes[i];
-        /* A node that was away tells of an earlier one. */
-        if (node.state == NULL && number_of(node.recorded, "term") != number_of(best->recorded, "term")) {
+        /* A node that missed this failover reports an earlier one. */
+        if (node.state == NULL && get_number(node.recorded, "term") != get_number(best->recorded, "term")) {
             node.state = "unrecorded";
         }
         gather_write_node(&node, &writer);
@@ -130,5 +130,7 @@ static void tell(struct request *request, const struct gather_node *nodes, size_
 }
 
 void failover_handle(struct request *request) {
-    gather_begin(request, &(struct gather){.path = "/raft/v1/failover", .write_own = write_own, .tell = tell});
+    gather_begin(
+        request,
+        &(struct gather){.path = "/raft/v1/failover", .write_own = write_own_record, .respond = respond_with_failover});
 }

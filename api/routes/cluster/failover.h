@@ -1,5 +1,5 @@
-/* GET /v1/failover: the last change of leader that nobody asked for, as all members recorded it (server/node/failovers.h).
- * GET /raft/v1/failover: what this node recorded, for a node that gathers it. */
+/* GET /v1/failover: the last unplanned leader change, as all members recorded it (server/node/failovers.h).
+ * GET /raft/v1/failover: this node's record, for the node that gathers the records. */
 #ifndef RAFTD_API_FAILOVER_H
 #define RAFTD_API_FAILOVER_H
 

@@ -7,47 +7,47 @@
 
 #include <stdlib.h>
 
-/* One who wants to see it. */
-struct visit {
+/* The state of one client request. */
+struct gathering {
     struct request *request;
     struct gather gather;
-    struct ask_nodes *ask; /* Owned. */
+    struct node_requests *requests; /* Owned. */
 };
 
-static void finish(struct visit *visit) {
-    visit->request->api->traces--;
-    ask_nodes_destroy(visit->ask);
-    free(visit);
+static void destroy_gathering(struct gathering *gathering) {
+    gathering->request->api->traces--;
+    node_requests_destroy(gathering->requests);
+    free(gathering);
 }
 
-static struct gather_node read_node(const struct ask_nodes_one *one) {
+static struct gather_node read_node(const struct node_request *response) {
     struct json_span steps;
-    struct gather_node node = {.id = one->id, .recorded = one->object};
-    if (one->object.size == 0 || !json_member(one->object, "steps", &steps)) {
-        node.state = one->status == 0 ? "silent" : one->status == 404 ? "unsupported" : "refused";
+    struct gather_node node = {.id = response->id, .recorded = response->object};
+    if (response->object.size == 0 || !json_member(response->object, "steps", &steps)) {
+        node.state = response->status == 0 ? "silent" : response->status == 404 ? "unsupported" : "refused";
     }
     return node;
 }
 
-static void tell(void *context) {
-    struct visit *visit = context;
-    const struct ask_nodes *ask = visit->ask;
-    struct gather_node nodes[ASK_NODES_ALL];
+static void on_gathered(void *context) {
+    struct gathering *gathering = context;
+    const struct node_requests *requests = gathering->requests;
+    struct gather_node nodes[NODE_REQUESTS_ALL];
     struct json_writer own = {0};
-    visit->gather.write_own(visit->request, &own);
-    for (size_t i = 0; i < ask->count; i++) {
-        nodes[i] = read_node(&ask->list[i]);
-        if (ask->list[i].path[0] == '\0') {
-            nodes[i] = (struct gather_node){.id = ask->list[i].id, .recorded = {own.data, own.size}};
+    gathering->gather.write_own(gathering->request, &own);
+    for (size_t i = 0; i < requests->count; i++) {
+        nodes[i] = read_node(&requests->list[i]);
+        if (requests->list[i].path[0] == '\0') {
+            nodes[i] = (struct gather_node){.id = requests->list[i].id, .recorded = {own.data, own.size}};
         }
     }
-    visit->gather.tell(visit->request, nodes, ask->count);
+    gathering->gather.respond(gathering->request, nodes, requests->count);
     json_writer_discard(&own);
-    finish(visit);
+    destroy_gathering(gathering);
 }
 
-static void undo(struct request *request) {
-    finish(request->state);
+static void on_cancel(struct request *request) {
+    destroy_gathering(request->state);
 }
 
 void gather_begin(struct request *request, const struct gather *gather) {
@@ -61,16 +61,16 @@ void gather_begin(struct request *request, const struct gather *gather) {
         return;
     }
     api->traces++;
-    struct visit *visit = memory_zalloc(sizeof *visit);
-    visit->request = request;
-    visit->gather = *gather;
-    visit->ask = ask_nodes_create(api, ASK_NODES_ALL, tell, visit);
-    ask_nodes_all(visit->ask, gather->path);
-    visit->gather.path = NULL;
-    if (visit->ask->open > 0) {
-        request_wait(request, undo, visit);
+    struct gathering *gathering = memory_zalloc(sizeof *gathering);
+    gathering->request = request;
+    gathering->gather = *gather;
+    gathering->requests = node_requests_create(api, NODE_REQUESTS_ALL, on_gathered, gathering);
+    node_requests_add_all(gathering->requests, gather->path);
+    gathering->gather.path = NULL;
+    if (gathering->requests->pending > 0) {
+        request_wait(request, on_cancel, gathering);
     } else {
-        tell(visit);
+        on_gathered(gathering);
     }
 }
 

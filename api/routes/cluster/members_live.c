@@ -234,7 +234,7 @@ void members_live_turn(struct api *api) {
             ask(&live->places[i]); /* Who is new is asked at once. */
         }
     }
-    size_t asked = others > 3 * MEMBERS_LIVE_ASKED ? (others + 2) / 3 : MEMBERS_LIVE_ASKED;
+    size_t asked = others > 3 * MEMBERS_LIVE_POLLED ? (others + 2) / 3 : MEMBERS_LIVE_POLLED;
     for (asked = asked < others ? asked : others; asked > 0; live->turn = (live->turn + 1) % (RAFT_MEMBERS_MAX + 1)) {
         if (is_other(live, live->turn)) {
             asked--;
@@ -245,7 +245,7 @@ void members_live_turn(struct api *api) {
     }
 }
 
-bool members_live_is_whole(const struct api *api) {
+bool members_live_is_complete(const struct api *api) {
     for (size_t i = 0; i <= RAFT_MEMBERS_MAX; i++) {
         const struct place *place = &api->members_live->places[i];
         if (place->id != 0 && !place->told) {
@@ -314,9 +314,9 @@ struct json_span members_live_view(struct api *api, bool inside) {
     return (struct json_span){writer->data, writer->size};
 }
 
-static struct members_live_told *find_told(struct members_live_told told[RAFT_MEMBERS_MAX + 1],
+static struct members_live_sent *find_told(struct members_live_sent told[RAFT_MEMBERS_MAX + 1],
                                            const struct members_live *live, raft_node_id id) {
-    struct members_live_told *free_one = NULL;
+    struct members_live_sent *free_one = NULL;
     for (size_t i = 0; i <= RAFT_MEMBERS_MAX; i++) {
         if (told[i].id == id) {
             return &told[i];
@@ -325,11 +325,11 @@ static struct members_live_told *find_told(struct members_live_told told[RAFT_ME
         free_one = free_one == NULL && gone ? &told[i] : free_one;
     }
     assert(free_one != NULL);
-    *free_one = (struct members_live_told){.id = id};
+    *free_one = (struct members_live_sent){.id = id};
     return free_one;
 }
 
-void members_live_tell_events(struct api *api, struct members_live_told told[RAFT_MEMBERS_MAX + 1],
+void members_live_send_events(struct api *api, struct members_live_sent told[RAFT_MEMBERS_MAX + 1],
                               void (*tell)(void *context, raft_node_id id, uint64_t late_ms, struct json_span events),
                               void *context) {
     const struct members_live *live = api->members_live;
@@ -338,7 +338,7 @@ void members_live_tell_events(struct api *api, struct members_live_told told[RAF
         if (place->id == 0 || place->events == NULL) {
             continue;
         }
-        struct members_live_told *known = find_told(told, live, place->id);
+        struct members_live_sent *known = find_told(told, live, place->id);
         if (known->version != place->events_version) {
             known->version = place->events_version;
             tell(context, place->id, api->now_ms - place->events_ms, (struct json_span){place->events, place->events_size});

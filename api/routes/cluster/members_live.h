@@ -1,9 +1,10 @@
-/* What this node knows of all members, kept fresh while somebody follows the cluster: each member is asked for its status
- * again and again, and for its events when there are new ones, or the last are old. One round serves all who follow.
+/* Caches the status of all members while a client watches the cluster. Polls each member's status, and fetches its events
+ * if there are new ones or the cached ones are old. All watchers share the same rounds.
  *
- * Every MEMBERS_LIVE_ROUND_MS MEMBERS_LIVE_ASKED of them are asked, in turn, or a third of them when that is more: so the
- * cost of a round hardly grows with the cluster, and nobody is left alone for long. Nobody is asked twice at once: one that
- * hangs is not reachable from when a question has waited for API_ASK_TIMEOUT_MS until it answers again. */
+ * A round starts every MEMBERS_LIVE_ROUND_MS. It polls the next MEMBERS_LIVE_POLLED members, or a third of the members if
+ * that is more. So its cost hardly grows with the cluster, and every member is polled soon. A member has at most one status
+ * request in progress. If that times out after API_ASK_TIMEOUT_MS, the member counts as unreachable until it responds
+ * again. */
 #ifndef RAFTD_API_MEMBERS_LIVE_H
 #define RAFTD_API_MEMBERS_LIVE_H
 
@@ -11,31 +12,33 @@
 
 #include "server/json/json.h"
 
-enum { MEMBERS_LIVE_ROUND_MS = 200, MEMBERS_LIVE_ASKED = 3, MEMBERS_LIVE_EVENTS_MS = 4 * 60 * 1000 };
+enum { MEMBERS_LIVE_ROUND_MS = 200, MEMBERS_LIVE_POLLED = 3, MEMBERS_LIVE_EVENTS_MS = 4 * 60 * 1000 };
 
 struct members_live;
 
-/* Whoever follows begins once and ends once; the first begins the asking, the last ends it. */
+/* Each watcher calls both functions once. The first watcher starts the polling, and the last one stops it. */
 void members_live_begin(struct api *api);
 void members_live_end(struct api *api);
 
-/* Asks whom it is time to ask. */
+/* Starts a round of polling if one is due. */
 void members_live_turn(struct api *api);
-/* Everybody has answered, or did not in time. */
-bool members_live_is_whole(const struct api *api);
+/* Returns true once the first request to every member has completed or timed out. */
+bool members_live_is_complete(const struct api *api);
 
-/* {"leader","term","nodes":[...]} as in GET /v1/cluster, and in each node "round_trip_ms" of the last question. `inside` as
- * request_is_inside. Borrowed until the next call of this room. */
+/* Returns {"leader","term","nodes":[...]} as in GET /v1/cluster, with the "round_trip_ms" of the last request in each node.
+ * `inside` is the result of request_is_inside. The text is borrowed until the next call of a members_live function. */
 struct json_span members_live_view(struct api *api, bool inside);
 
-/* The events of each member that tells some, as GET /v1/events has them: calls `tell` for those whose newest are not in
- * `told`, and notes them there. `late_ms` is how long ago they were told. */
-struct members_live_told {
+/* The version of a member's events that a watcher has received. */
+struct members_live_sent {
     raft_node_id id;
     uint64_t version;
 };
-void members_live_tell_events(struct api *api, struct members_live_told told[RAFT_MEMBERS_MAX + 1],
-                              void (*tell)(void *context, raft_node_id id, uint64_t late_ms, struct json_span events),
+
+/* Calls `on_events` for each member whose cached events are newer than the version in `sent`, and updates `sent`.
+ * `events` has the format of GET /v1/events, and was fetched `age_ms` ago. */
+void members_live_send_events(struct api *api, struct members_live_sent sent[RAFT_MEMBERS_MAX + 1],
+                              void (*on_events)(void *context, raft_node_id id, uint64_t age_ms, struct json_span events),
                               void *context);
 
 #endif

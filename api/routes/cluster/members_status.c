@@ -6,112 +6,112 @@
 
 #include <stdlib.h>
 
-/* A request, or somebody else. */
-struct guest {
-    uint64_t ticket; /* Of the request; it finds none when the client has hung up. */
+/* A client request, or another caller, that waits for a round. */
+struct waiter {
+    uint64_t ticket; /* The request's ticket. It matches no request once the client has disconnected. */
     members_status_done done;
-    members_status_told told; /* NULL: it is a request, or has left. */
+    members_status_callback callback; /* NULL for a request, and after members_status_cancel. */
     void *context;
 };
 
 struct members_status {
     struct api *api;
-    struct members_status **place; /* In the api; NULL: it has not begun. */
-    struct guest *guests;          /* Owned. */
-    size_t guest_count;
-    size_t guest_capacity;
-    struct ask_nodes *ask; /* Owned; NULL: it has not begun. */
+    struct members_status **slot; /* The round's slot in api->statuses; NULL until the round starts. */
+    struct waiter *waiters;       /* Owned. */
+    size_t waiter_count;
+    size_t waiter_capacity;
+    struct node_requests *requests; /* Owned; NULL until the round starts. */
 };
 
-static void destroy(struct members_status *asked) {
-    ask_nodes_destroy(asked->ask);
-    free(asked->guests);
-    free(asked);
+static void destroy_round(struct members_status *round) {
+    node_requests_destroy(round->requests);
+    free(round->waiters);
+    free(round);
 }
 
-static void begin_next(struct api *api);
+static void start_next_round(struct api *api);
 
-static void end(void *context) {
-    struct members_status *asked = context;
-    struct api *api = asked->api;
-    for (size_t i = 0; i < asked->guest_count; i++) {
-        const struct guest *guest = &asked->guests[i];
-        struct request *request = guest->done != NULL ? http_find(api->http, guest->ticket) : NULL;
+static void on_round_done(void *context) {
+    struct members_status *round = context;
+    struct api *api = round->api;
+    for (size_t i = 0; i < round->waiter_count; i++) {
+        const struct waiter *waiter = &round->waiters[i];
+        struct request *request = waiter->done != NULL ? http_find(api->http, waiter->ticket) : NULL;
         if (request != NULL) {
-            guest->done(request, asked->ask);
-        } else if (guest->told != NULL) {
-            guest->told(guest->context, asked->ask);
+            waiter->done(request, round->requests);
+        } else if (waiter->callback != NULL) {
+            waiter->callback(waiter->context, round->requests);
         }
     }
-    *asked->place = NULL;
-    destroy(asked);
-    begin_next(api);
+    *round->slot = NULL;
+    destroy_round(round);
+    start_next_round(api);
 }
 
-static void begin_next(struct api *api) {
-    struct members_status *asked = api->next_status;
-    for (size_t i = 0; asked != NULL && i < API_STATUS_ROUNDS_MAX; i++) {
+static void start_next_round(struct api *api) {
+    struct members_status *round = api->next_status;
+    for (size_t i = 0; round != NULL && i < API_STATUS_ROUNDS_MAX; i++) {
         if (api->statuses[i] == NULL) {
             api->next_status = NULL;
-            api->statuses[i] = asked;
-            asked->place = &api->statuses[i];
-            asked->ask = ask_nodes_create(api, ASK_NODES_ALL, end, asked);
-            ask_nodes_all(asked->ask, "/raft/v1/status");
-            if (asked->ask->open == 0) {
-                end(asked);
+            api->statuses[i] = round;
+            round->slot = &api->statuses[i];
+            round->requests = node_requests_create(api, NODE_REQUESTS_ALL, on_round_done, round);
+            node_requests_add_all(round->requests, "/raft/v1/status");
+            if (round->requests->pending == 0) {
+                on_round_done(round);
             }
             return;
         }
     }
 }
 
-/* The others may wait for the same round: it goes on. */
-static void undo(struct request *request) {
+/* The round continues, because other callers may wait for it. */
+static void on_cancel(struct request *request) {
     request->ticket = 0;
 }
 
-static void join(struct api *api, struct guest guest) {
+static void add_waiter(struct api *api, struct waiter waiter) {
     if (api->next_status == NULL) {
         api->next_status = memory_zalloc(sizeof *api->next_status);
         api->next_status->api = api;
     }
-    struct members_status *asked = api->next_status;
-    asked->guests = memory_grow(asked->guests, &asked->guest_capacity, asked->guest_count + 1, sizeof *asked->guests);
-    asked->guests[asked->guest_count++] = guest;
-    begin_next(api);
+    struct members_status *round = api->next_status;
+    round->waiters = memory_grow(round->waiters, &round->waiter_capacity, round->waiter_count + 1, sizeof *round->waiters);
+    round->waiters[round->waiter_count++] = waiter;
+    start_next_round(api);
 }
 
 void members_status_wait(struct request *request, members_status_done done) {
-    request_wait(request, undo, NULL);
-    join(request->api, (struct guest){.ticket = http_ticket(request), .done = done});
+    request_wait(request, on_cancel, NULL);
+    add_waiter(request->api, (struct waiter){.ticket = http_ticket(request), .done = done});
 }
 
-void members_status_ask(struct api *api, members_status_told told, void *context) {
-    join(api, (struct guest){.told = told, .context = context});
+void members_status_fetch(struct api *api, members_status_callback callback, void *context) {
+    add_waiter(api, (struct waiter){.callback = callback, .context = context});
 }
 
-static void leave(struct members_status *asked, const void *context) {
-    for (size_t i = 0; asked != NULL && i < asked->guest_count; i++) {
-        if (asked->guests[i].context == context) {
-            asked->guests[i].told = NULL;
+static void cancel_waiter(struct members_status *round, const void *context) {
+    for (size_t i = 0; round != NULL && i < round->waiter_count; i++) {
+        if (round->waiters[i].context == context) {
+            round->waiters[i].callback = NULL;
         }
     }
 }
 
-void members_status_leave(struct api *api, const void *context) {
+void members_status_cancel(struct api *api, const void *context) {
     for (size_t i = 0; i < API_STATUS_ROUNDS_MAX; i++) {
-        leave(api->statuses[i], context);
+        cancel_waiter(api->statuses[i], context);
     }
-    leave(api->next_status, context);
+    cancel_waiter(api->next_status, context);
 }
 
 void members_status_end_all(struct api *api) {
     for (size_t i = 0; i < API_STATUS_ROUNDS_MAX; i++) {
         if (api->statuses[i] != NULL) {
-            destroy(api->statuses[i]);
+            destroy_round(api->statuses[i]);
         }
     }
     if (api->next_status != NULL) {
-        destroy(api->next_status);
+        destroy_round(api->next_status);
     }
 }

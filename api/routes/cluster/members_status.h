@@ -1,9 +1,9 @@
-/* What all members say of themselves, for requests that want to know: they are asked for their status at once, each for no
- * longer than API_ASK_TIMEOUT_MS, so that a dead one costs that much, not more.
+/* Fetches the status of all members in parallel. Each request times out after API_ASK_TIMEOUT_MS, so dead members delay the
+ * result by at most that long.
  *
- * A client must not be able to take this node's descriptors by asking again and again for those who do not answer. So no
- * more than API_STATUS_ROUNDS_MAX rounds are under way; who comes then waits for the next, which serves all who came
- * meanwhile. Everybody is told what was asked for after he came. */
+ * A client must not be able to exhaust this node's file descriptors by repeating requests while members do not respond. So
+ * at most API_STATUS_ROUNDS_MAX rounds are in progress, and further callers share the next round. Every caller gets the
+ * result of a round that started after its call. */
 #ifndef RAFTD_API_MEMBERS_STATUS_H
 #define RAFTD_API_MEMBERS_STATUS_H
 
@@ -11,18 +11,19 @@
 
 struct members_status;
 
-/* Answers a request that has waited. `asked` is borrowed for the call. */
-typedef void (*members_status_done)(struct request *request, const struct ask_nodes *asked);
+/* Responds to a request that has waited for a round. `requests` is borrowed for the call. */
+typedef void (*members_status_done)(struct request *request, const struct node_requests *requests);
 
-/* From a handler: the request waits, or is answered at once when there is nobody to ask. */
+/* For use in a handler. Suspends the request until a round completes; calls `done` at once if there is no other node. */
 void members_status_wait(struct request *request, members_status_done done);
 
-/* The same for who is no request: `told` is called once, perhaps at once, unless it leaves before. */
-typedef void (*members_status_told)(void *context, const struct ask_nodes *asked);
-void members_status_ask(struct api *api, members_status_told told, void *context);
-void members_status_leave(struct api *api, const void *context);
+/* The same for a caller without a request. `callback` is called once, possibly before members_status_fetch returns, unless
+ * members_status_cancel is called first with the same context. */
+typedef void (*members_status_callback)(void *context, const struct node_requests *requests);
+void members_status_fetch(struct api *api, members_status_callback callback, void *context);
+void members_status_cancel(struct api *api, const void *context);
 
-/* Ends those under way, which nobody waits for any more. */
+/* Destroys all rounds without calling back. No caller may be waiting for them. */
 void members_status_end_all(struct api *api);
 
 #endif

@@ -1,5 +1,5 @@
-/* GET /v1/trace/{id}: what all members noted of the traced write at that index (server/node/traces.h). GET
- * /raft/v1/trace/{id}: what this node did, for a node that gathers it. */
+/* GET /v1/trace/{id}: the steps that all members recorded for the traced write at that index (server/node/traces.h).
+ * GET /raft/v1/trace/{id}: this node's steps, for the node that gathers them. */
 #ifndef RAFTD_API_TRACE_H
 #define RAFTD_API_TRACE_H
 

@@ -7,8 +7,8 @@
 #include <string.h>
 #include <time.h>
 
-/* What is not there stays as it is, what is too long is cut, and what is not printable is a question mark: it goes to
- * terminals. */
+/* Copies a string member to `out`, truncated to fit. Leaves `out` unchanged if the member is missing or empty. Replaces
+ * unprintable bytes with '?', because the text is printed to terminals. */
 static void read_text(const cJSON *object, const char *name, char *out, size_t size) {
     const char *text = response_json_text(object, name);
     size_t length = 0;
@@ -21,14 +21,14 @@ static void read_text(const cJSON *object, const char *name, char *out, size_t s
     out[length] = '\0';
 }
 
-/* -- A status -- */
+/* -- Status -- */
 
 static void read_disk(const cJSON *status, struct checkup_node *node) {
     const cJSON *part = response_json_object(status, "disk_write_ms");
     response_json_number(status, "storage_bytes", &node->storage_bytes);
     if (part != NULL) {
         double p99_ms = cJSON_GetNumberValue(cJSON_GetObjectItemCaseSensitive(part, "p99"));
-        node->write_p99_ms = p99_ms > 0 ? p99_ms : 0; /* No number: not a number. */
+        node->write_p99_ms = p99_ms > 0 ? p99_ms : 0; /* NaN if it is missing. */
         node->write_count = 0;
         response_json_number(part, "count", &node->write_count);
     }
@@ -58,7 +58,7 @@ static void read_waiting(const cJSON *status, struct checkup_node *node) {
         read_text(element, "why", why, sizeof why);
         if (id != 0) {
             snprintf(name, sizeof name, "node %llu", (unsigned long long)id);
-        } else { /* Who joins knows a URL only. */
+        } else { /* A joining node knows only the URL. */
             read_text(element, "url", name, sizeof name);
         }
         int added =
@@ -76,10 +76,10 @@ static void read_token_warnings(const cJSON *status, struct checkup_node *node) 
 }
 
 static void read_clock(const cJSON *status, struct checkup_clock *clock) {
-    const cJSON *told = response_json_object(status, "clock");
-    clock->known = response_json_number(told, "elapsed_us", &clock->elapsed_us);
+    const cJSON *reported = response_json_object(status, "clock");
+    clock->known = response_json_number(reported, "elapsed_us", &clock->elapsed_us);
     if (clock->known) {
-        response_json_number(told, "wall_ms", &clock->wall_ms);
+        response_json_number(reported, "wall_ms", &clock->wall_ms);
     }
 }
 
@@ -143,10 +143,10 @@ bool checkup_take_status(struct checkup *checkup, size_t place, size_t time, con
     return true;
 }
 
-/* -- Whom it reaches -- */
+/* -- Reachability -- */
 
 enum checkup_reach checkup_why_not(const char *url, const char *why) {
-    /* A token that is known is enough between nodes: where there are certificates, 403 is about those. */
+    /* Any known token suffices between nodes, so over TLS a 403 is about the certificate. */
     bool forbidden = strncmp(why, "answers 403", 11) == 0;
     if (strncmp(why, "answers 401", 11) == 0 || (forbidden && strncmp(url, "https:", 6) != 0)) {
         return CHECKUP_TOKEN_REFUSED;
@@ -178,37 +178,37 @@ void checkup_take_reach(struct checkup *checkup, size_t place, const cJSON *reac
     }
 }
 
-/* -- What happened lately -- */
+/* -- Recent events -- */
 
 void checkup_take_events(struct checkup *checkup, const struct event *events, size_t count, uint64_t now_ms) {
-    raft_term led = 0; /* Who led when it came is no change. */
+    raft_term leader_term = 0; /* The first leader that the node saw does not count as a change. */
     size_t size = 0;
     for (size_t i = 0; i < count; i++) {
         const struct event *event = &events[i];
         uint64_t ago_ms = now_ms - event->at_ms;
         checkup->disk_stalled |= event->kind == EVENT_DISK_STALLED && ago_ms < CHECKUP_LEADER_CHANGES_MS;
-        if ((event->kind != EVENT_LEADER && event->kind != EVENT_FOLLOWS) || event->term == led) {
+        if ((event->kind != EVENT_LEADER && event->kind != EVENT_FOLLOWS) || event->term == leader_term) {
             continue;
         }
-        if (led != 0 && ago_ms < CHECKUP_LEADER_CHANGES_MS) {
+        if (leader_term != 0 && ago_ms < CHECKUP_LEADER_CHANGES_MS) {
             time_t at = (time_t)(checkup->now_s - ago_ms / 1000);
             struct tm utc;
             char text[16] = "";
             strftime(text, sizeof text, "%T", gmtime_r(&at, &utc));
-            size_t room = sizeof checkup->leader_changed_at - size;
-            int written = snprintf(checkup->leader_changed_at + size, room, "%s%s", size > 0 ? ", " : "", text);
-            size += (size_t)written < room ? (size_t)written : 0;
-            checkup->leader_changed_at[size] = '\0'; /* What is cut is left out. */
+            size_t space = sizeof checkup->leader_changed_at - size;
+            int written = snprintf(checkup->leader_changed_at + size, space, "%s%s", size > 0 ? ", " : "", text);
+            size += (size_t)written < space ? (size_t)written : 0;
+            checkup->leader_changed_at[size] = '\0'; /* Drops a truncated time. */
             checkup->leader_changes++;
             checkup->handed_over += event->handed_over ? 1 : 0;
         }
-        led = event->term;
+        leader_term = event->term;
     }
 }
 
-void checkup_take_told_events(struct checkup *checkup, const cJSON *told) {
+void checkup_take_told_events(struct checkup *checkup, const cJSON *reported) {
     const cJSON *element;
-    cJSON_ArrayForEach(element, response_json_array(told, "events")) {
+    cJSON_ArrayForEach(element, response_json_array(reported, "events")) {
         uint64_t ago_ms = 0;
         checkup->disk_stalled |= strcmp(response_json_text(element, "kind"), event_kind_name(EVENT_DISK_STALLED)) == 0 &&
                                  response_json_number(element, "age_ms", &ago_ms) && ago_ms < CHECKUP_LEADER_CHANGES_MS;

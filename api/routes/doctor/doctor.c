@@ -71,7 +71,7 @@ struct visit {
     struct request *request;
     uint64_t begun_ms;
     size_t time;           /* The first or the second. */
-    struct ask_nodes *ask; /* Owned; of that time. */
+    struct node_requests *ask; /* Owned; of that time. */
     struct checkup checkup;
 };
 
@@ -95,7 +95,7 @@ static void write_finding(const struct checkup_finding *finding, struct json_wri
 
 static void finish(struct visit *visit) {
     visit->request->api->doctors--;
-    ask_nodes_destroy(visit->ask);
+    node_requests_destroy(visit->ask);
     free(visit);
 }
 
@@ -131,7 +131,7 @@ static void again(struct request *request) {
     ask_all(visit);
 }
 
-static void take_status(struct visit *visit, const struct ask_nodes_one *one, const cJSON *value) {
+static void take_status(struct visit *visit, const struct node_request *one, const cJSON *value) {
     struct checkup *checkup = &visit->checkup;
     size_t place = (size_t)(checkup_find(checkup, one->id) - checkup->nodes);
     size_t self = (size_t)(checkup_find(checkup, checkup->self) - checkup->nodes);
@@ -151,7 +151,7 @@ static void take_status(struct visit *visit, const struct ask_nodes_one *one, co
     checkup->reach[self][place] = answered ? CHECKUP_REACHED : checkup_why_not(node->url, said);
 }
 
-static void take(struct visit *visit, const struct ask_nodes_one *one) {
+static void take(struct visit *visit, const struct node_request *one) {
     struct checkup *checkup = &visit->checkup;
     cJSON *value = one->body != NULL ? response_json_parse(one->body, one->size) : NULL;
     if (strcmp(one->path, REACH) == 0) {
@@ -171,7 +171,7 @@ static void all_told(void *context) {
     for (size_t i = 0; i < visit->ask->count; i++) {
         take(visit, &visit->ask->list[i]);
     }
-    ask_nodes_destroy(visit->ask);
+    node_requests_destroy(visit->ask);
     visit->ask = NULL;
     if (visit->time == 1) {
         tell(visit);
@@ -203,7 +203,7 @@ static void ask_self(struct visit *visit, size_t place) {
 }
 
 static void ask_all(struct visit *visit) {
-    visit->ask = ask_nodes_create(visit->request->api, 2 * CHECKUP_NODES_MAX, all_told, visit);
+    visit->ask = node_requests_create(visit->request->api, 2 * CHECKUP_NODES_MAX, all_told, visit);
     for (size_t i = 0; i < visit->checkup.count; i++) {
         struct checkup_node *node = &visit->checkup.nodes[i];
         node->answered = false;
@@ -211,12 +211,12 @@ static void ask_all(struct visit *visit) {
             ask_self(visit, i);
             continue;
         }
-        ask_nodes_add(visit->ask, node->id, node->url, STATUS, API_ASK_TIMEOUT_MS);
+        node_requests_add(visit->ask, node->id, node->url, STATUS, API_ASK_TIMEOUT_MS);
         if (visit->time == 0 && !node->awaited) {
-            ask_nodes_add(visit->ask, node->id, node->url, REACH, REACH_TIMEOUT_MS);
+            node_requests_add(visit->ask, node->id, node->url, REACH, REACH_TIMEOUT_MS);
         }
         if (visit->time == 1 && visit->checkup.leader_changes > CHECKUP_LEADER_CHANGES) {
-            ask_nodes_add(visit->ask, node->id, node->url, EVENTS, API_ASK_TIMEOUT_MS);
+            node_requests_add(visit->ask, node->id, node->url, EVENTS, API_ASK_TIMEOUT_MS);
         }
     }
 }
@@ -287,7 +287,7 @@ void doctor_handle(struct request *request) {
     visit->request = request;
     visit->begun_ms = api->now_ms;
     ask_all(visit);
-    if (visit->ask->open > 0) {
+    if (visit->ask->pending > 0) {
         request_wait(request, undo, visit);
     } else {
         tell(visit);
