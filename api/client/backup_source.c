@@ -40,15 +40,15 @@ static const struct raftclient_answer *send_request(struct search *search, struc
     uint64_t begun_ms = clock_ms();
     request.node_url = url;
     raftclient_set_timeout(search->client, (uint32_t)search->left_ms);
-    const struct raftclient_answer *answer =
+    const struct raftclient_answer *response =
         url != NULL ? client_call_once(search->client, &request) : raftclient_call(search->client, &request);
     uint64_t spent_ms = clock_ms() - begun_ms;
     search->left_ms = spent_ms < search->left_ms ? search->left_ms - spent_ms : 1;
-    return answer;
+    return response;
 }
 
-static bool is_final(const struct search *search, const struct raftclient_answer *answer) {
-    return answer->outcome == RAFTCLIENT_DONE || search->left_ms <= 1;
+static bool is_final(const struct search *search, const struct raftclient_answer *response) {
+    return response->outcome == RAFTCLIENT_DONE || search->left_ms <= 1;
 }
 
 /* Downloads from the node if it is up to date. Otherwise records it, learns the members from it, and returns NULL. */
@@ -56,26 +56,26 @@ static const struct raftclient_answer *try_node(struct search *search, struct no
     struct candidate candidate;
     memcpy(candidate.url, node->url, sizeof candidate.url);
     /* Reading a session is linearizable with every state machine. This session does not exist. */
-    const struct raftclient_answer *answer = probe_node(search, candidate.url, "/v1/sessions/9007199254740991", true);
-    if (answer->status == 0) {
+    const struct raftclient_answer *response = probe_node(search, candidate.url, "/v1/sessions/9007199254740991", true);
+    if (response->status == 0) {
         return NULL;
     }
-    nodes_answered(&search->nodes, node, answer->node, answer->leader);
-    candidate.index = answer->index;
-    if (strcmp(answer->code, "session_expired") == 0) {
-        search->confirmed_index = answer->index < search->confirmed_index ? answer->index : search->confirmed_index;
-        answer = send_request(search, *search->request, candidate.url);
-        if (is_final(search, answer)) {
-            return answer;
+    nodes_answered(&search->nodes, node, response->node, response->leader);
+    candidate.index = response->index;
+    if (strcmp(response->code, "session_expired") == 0) {
+        search->confirmed_index = response->index < search->confirmed_index ? response->index : search->confirmed_index;
+        response = send_request(search, *search->request, candidate.url);
+        if (is_final(search, response)) {
+            return response;
         }
-    } else if (strcmp(answer->code, "wrong_cluster") == 0) {
+    } else if (strcmp(response->code, "wrong_cluster") == 0) {
         return NULL;
     } else {
         search->candidates[search->candidate_count++] = candidate;
     }
-    answer = probe_node(search, candidate.url, "/v1/cluster", false);
-    if (answer->outcome == RAFTCLIENT_DONE) {
-        learn_from(&search->nodes, answer->body, answer->body_size);
+    response = probe_node(search, candidate.url, "/v1/cluster", false);
+    if (response->outcome == RAFTCLIENT_DONE) {
+        learn_from(&search->nodes, response->body, response->body_size);
     }
     return NULL;
 }
@@ -94,24 +94,24 @@ static struct candidate *find_newest(struct search *search) {
 static const struct raftclient_answer *run_search(struct search *search) {
     /* Waits until some node responds, and begins with that one. */
     const struct raftclient_request status = {.size = sizeof status, .method = "GET", .path = "/v1/status"};
-    const struct raftclient_answer *answer = send_request(search, status, NULL);
-    if (answer->outcome != RAFTCLIENT_DONE) {
-        return answer;
+    const struct raftclient_answer *response = send_request(search, status, NULL);
+    if (response->outcome != RAFTCLIENT_DONE) {
+        return response;
     }
-    nodes_list_add(&search->nodes, answer->node_url, answer->node);
-    search->nodes.leader = answer->node;
+    nodes_list_add(&search->nodes, response->node_url, response->node);
+    search->nodes.leader = response->node;
     struct nodes_entry *node;
     for (size_t i = 0; i < RAFTCLIENT_NODES_MAX && (node = nodes_choose(&search->nodes, false, 0)) != NULL; i++) {
-        answer = try_node(search, node);
-        if (answer != NULL) {
-            return answer;
+        response = try_node(search, node);
+        if (response != NULL) {
+            return response;
         }
     }
     search->left_ms += PROBE_MS; /* Each of these nodes first waits for a leader in vain. */
     for (struct candidate *newest; (newest = find_newest(search)) != NULL; newest->index = 0) {
-        answer = send_request(search, *search->request, newest->url);
-        if (is_final(search, answer)) {
-            return answer;
+        response = send_request(search, *search->request, newest->url);
+        if (is_final(search, response)) {
+            return response;
         }
     }
     return send_request(search, *search->request, NULL);
@@ -127,8 +127,8 @@ const struct raftclient_answer *backup_source_download(struct raftclient *client
                             .confirmed_index = UINT64_MAX};
     char error[1]; /* raftclient_create has accepted the URLs. */
     nodes_read(&search.nodes, urls, error, sizeof error);
-    const struct raftclient_answer *answer = run_search(&search);
+    const struct raftclient_answer *response = run_search(&search);
     *out_source = (struct backup_source){
-        .node = answer->node, .index = answer->index, .is_stale = answer->index < search.confirmed_index};
-    return answer;
+        .node = response->node, .index = response->index, .is_stale = response->index < search.confirmed_index};
+    return response;
 }

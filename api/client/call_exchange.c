@@ -6,14 +6,14 @@
 #include <stdio.h>
 #include <string.h>
 
-/* A node that is told how long it may take answers a little before we give up. */
-enum { GRACE_MS = 500, GRACE_PART = 10, ATTEMPT_MAX_MS = 60000, PATH_MAX_SIZE = 24 * 1024 };
+/* A node gets a slightly shorter timeout than the client's, so that its response arrives before the client gives up. */
+enum { GRACE_MS = 500, GRACE_DIVISOR = 10, ATTEMPT_MAX_MS = 60000, PATH_MAX_SIZE = 24 * 1024 };
 
-/* What the node is told: `left_ms` less what it takes for the answer to come back. */
+/* Returns the timeout to send to the node: `left_ms` minus a margin for the response to arrive. */
 static uint32_t node_timeout_ms(uint64_t left_ms) {
-    uint64_t grace = left_ms / GRACE_PART < GRACE_MS ? left_ms / GRACE_PART : GRACE_MS;
-    uint64_t told = left_ms - grace < ATTEMPT_MAX_MS ? left_ms - grace : ATTEMPT_MAX_MS;
-    return told > 0 ? (uint32_t)told : 1;
+    uint64_t grace = left_ms / GRACE_DIVISOR < GRACE_MS ? left_ms / GRACE_DIVISOR : GRACE_MS;
+    uint64_t timeout_ms = left_ms - grace < ATTEMPT_MAX_MS ? left_ms - grace : ATTEMPT_MAX_MS;
+    return timeout_ms > 0 ? (uint32_t)timeout_ms : 1;
 }
 
 void call_exchange(struct raftclient *client, struct nodes_entry *node, const struct call *call, uint64_t deadline_ms) {

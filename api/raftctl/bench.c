@@ -166,7 +166,7 @@ static void wait(struct bench *bench, uint64_t begun) {
     struct progress progress;
     uint64_t total = (uint64_t)bench->ctl->options->seconds * 1000000;
     progress_begin(&progress, "asking");
-    for (uint64_t past; (past = now_us(CLOCK_MONOTONIC) - begun) < total && !interrupt_came();) {
+    for (uint64_t past; (past = now_us(CLOCK_MONOTONIC) - begun) < total && !interrupt_is_pending();) {
         uint64_t left = total - past, look = (uint64_t)LOOK_MS * 1000;
         progress_show(&progress, past, total);
         uint64_t nap = left < look ? left : look;

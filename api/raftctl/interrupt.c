@@ -5,33 +5,33 @@
 #include <errno.h>
 #include <stdio.h>
 
-static struct raftclient *volatile held; /* NULL: nothing is to be told. */
-static volatile sig_atomic_t came;       /* The first signal; 0: none. */
+static struct raftclient *volatile held_client; /* NULL if signals end the process at once. */
+static volatile sig_atomic_t pending_signal;    /* The first signal received, or 0. */
 
-/* To stop a client is to set a flag and to write a byte: both are allowed here. */
-static void take(int number) {
+/* raftclient_stop only sets a flag and writes a byte, so it is async-signal-safe. */
+static void on_signal(int number) {
     int error = errno;
-    if (held == NULL || came != 0) {
+    if (held_client == NULL || pending_signal != 0) {
         end_by_signal(number);
     }
-    came = number;
-    raftclient_stop(held);
+    pending_signal = number;
+    raftclient_stop(held_client);
     errno = error;
 }
 
 void interrupt_hold(struct raftclient *client) {
-    held = client;
-    end_by_signal_handle(take);
+    held_client = client;
+    end_by_signal_handle(on_signal);
 }
 
-bool interrupt_came(void) {
-    return came != 0;
+bool interrupt_is_pending(void) {
+    return pending_signal != 0;
 }
 
 void interrupt_release(void) {
-    held = NULL;
-    if (came != 0) {
+    held_client = NULL;
+    if (pending_signal != 0) {
         fflush(stdout);
-        end_by_signal(came);
+        end_by_signal(pending_signal);
     }
 }

@@ -1,5 +1,5 @@
-/* Signals that come in the middle of a change. The process ends by them, as any other does, but first it tells what has
- * become of the change. A second signal ends it at once. */
+/* Defers signals that arrive during a change, so that raftctl can report the outcome of the change before it ends by the
+ * signal. A second signal ends the process at once. */
 #ifndef RAFTCTL_INTERRUPT_H
 #define RAFTCTL_INTERRUPT_H
 
@@ -7,11 +7,11 @@
 
 #include <stdbool.h>
 
-/* From here on a signal stops the client, whose call then answers soon, with the code "stopped". */
+/* Starts deferring. A signal now stops `client`, whose call soon returns with the code "stopped". */
 void interrupt_hold(struct raftclient *client);
-/* Whether one has come. */
-bool interrupt_came(void);
-/* All is told. Ends the process if a signal has come; from here on one does so at once. */
+/* Returns true if a signal has been deferred. */
+bool interrupt_is_pending(void);
+/* Stops deferring; call it after reporting the outcome. Ends the process if a signal was deferred. */
 void interrupt_release(void);
 
 #endif

@@ -52,8 +52,8 @@ uint64_t lease_now_ms(void) {
 
 /* -- Commands and queries -- */
 
-/* Text in memory of its own, to be freed. */
-__attribute__((format(printf, 1, 2))) static char *print(const char *format, ...) {
+/* Returns a formatted string, which the caller frees. */
+__attribute__((format(printf, 1, 2))) static char *format_text(const char *format, ...) {
     char *text = NULL;
     va_list arguments;
     va_start(arguments, format);
@@ -65,9 +65,9 @@ __attribute__((format(printf, 1, 2))) static char *print(const char *format, ...
     return text;
 }
 
-/* A command that may be sent again and again: what it does it does once, or to a lock that is held anyway. */
-static enum lease_end propose(const struct lease *lease, struct raftclient *client, const char *command,
-                              const struct raftclient_answer **out_answer) {
+/* Proposes a txn that is safe to retry: a repetition has no effect, or affects only a lock that this process holds. */
+static enum lease_result propose_txn(const struct lease *lease, struct raftclient *client, const char *command,
+                                     const struct raftclient_answer **out_response) {
     const struct raftclient_request request = {.size = sizeof request,
                                                .method = "POST",
                                                .path = "/v1/propose",
@@ -78,25 +78,26 @@ static enum lease_end propose(const struct lease *lease, struct raftclient *clie
                                                .attempt_ms = lease->ttl_ms / ATTEMPTS};
     struct json_span object, result;
     size_t offset;
-    const struct raftclient_answer *answer = raftclient_call(client, &request);
-    *out_answer = answer;
-    if (answer->outcome != RAFTCLIENT_DONE || !json_scan(answer->body, answer->body_size, &object, &offset) ||
+    const struct raftclient_answer *response = raftclient_call(client, &request);
+    *out_response = response;
+    if (response->outcome != RAFTCLIENT_DONE || !json_scan(response->body, response->body_size, &object, &offset) ||
         !json_member(object, "result", &result)) {
         return LEASE_FAILED;
     }
     return json_member_true(result, "succeeded") ? LEASE_HELD : LEASE_TAKEN;
 }
 
-/* Whose the lock is. */
-static enum lease_end look(struct lease *lease, struct raftclient *client, const struct raftclient_answer **out_answer) {
-    char *query = print("{\"op\":\"get\",\"key\":%s,\"meta\":true}", lease->key);
-    const struct raftclient_answer *answer = raftclient_query(client, query, strlen(query), RAFTCLIENT_LINEARIZABLE, 0);
+/* Queries who holds the lock. Sets `token` if this process holds it, and `other` if it does not. */
+static enum lease_result query_holder(struct lease *lease, struct raftclient *client,
+                                      const struct raftclient_answer **out_response) {
+    char *query = format_text("{\"op\":\"get\",\"key\":%s,\"meta\":true}", lease->key);
+    const struct raftclient_answer *response = raftclient_query(client, query, strlen(query), RAFTCLIENT_LINEARIZABLE, 0);
     free(query);
-    *out_answer = answer;
-    if (answer->outcome != RAFTCLIENT_DONE) {
+    *out_response = response;
+    if (response->outcome != RAFTCLIENT_DONE) {
         return LEASE_FAILED;
     }
-    struct json_span result = {answer->result, answer->result_size}, value = {0}, ignored;
+    struct json_span result = {response->result, response->result_size}, value = {0}, ignored;
     bool found = json_member(result, "value", &value);
     if (found && json_equal(value, json_span_of(lease->holder))) {
         return json_member_uint64(result, "modified", UINT64_MAX, &lease->token) ? LEASE_HELD : LEASE_TAKEN;
@@ -106,29 +107,30 @@ static enum lease_end look(struct lease *lease, struct raftclient *client, const
     return found && !json_member(result, "expires_ms", &ignored) ? LEASE_NO_LOCK : LEASE_TAKEN;
 }
 
-enum lease_end lease_take(struct lease *lease, struct raftclient *client, const struct raftclient_answer **out_answer) {
+enum lease_result lease_acquire(struct lease *lease, struct raftclient *client,
+                                const struct raftclient_answer **out_response) {
     char id[ID_SIZE];
     random_id(id);
-    char *command = print("{\"op\":\"set\",\"key\":%s,\"value\":%s,\"ttl_ms\":%" PRIu32 ",\"if\":{\"absent\":true}}",
-                          lease->key, lease->holder, lease->ttl_ms);
-    const struct raftclient_answer *answer = raftclient_propose_keyed(client, id, command, strlen(command));
+    char *command = format_text("{\"op\":\"set\",\"key\":%s,\"value\":%s,\"ttl_ms\":%" PRIu32 ",\"if\":{\"absent\":true}}",
+                                lease->key, lease->holder, lease->ttl_ms);
+    const struct raftclient_answer *response = raftclient_propose_keyed(client, id, command, strlen(command));
     free(command);
-    *out_answer = answer;
-    /* Where the outcome is unknown, it may be this one's, or become it. */
-    bool may_be_held = answer->outcome == RAFTCLIENT_DONE || answer->outcome == RAFTCLIENT_UNKNOWN;
-    return may_be_held ? look(lease, client, out_answer) : LEASE_FAILED;
+    *out_response = response;
+    /* If the outcome is unknown, this process may hold the lock already, or get it later. */
+    bool may_be_held = response->outcome == RAFTCLIENT_DONE || response->outcome == RAFTCLIENT_UNKNOWN;
+    return may_be_held ? query_holder(lease, client, out_response) : LEASE_FAILED;
 }
 
-static char *print_query(const struct lease *lease) {
-    return print("{\"op\":\"get\",\"key\":%s}", lease->key);
+static char *format_get_query(const struct lease *lease) {
+    return format_text("{\"op\":\"get\",\"key\":%s}", lease->key);
 }
 
 bool lease_is_free(const struct lease *lease, struct raftclient *client) {
-    char *query = print_query(lease);
-    const struct raftclient_answer *answer = raftclient_query(client, query, strlen(query), RAFTCLIENT_LINEARIZABLE, 0);
+    char *query = format_get_query(lease);
+    const struct raftclient_answer *response = raftclient_query(client, query, strlen(query), RAFTCLIENT_LINEARIZABLE, 0);
     free(query);
-    return answer->outcome != RAFTCLIENT_DONE ||
-           !json_member_true((struct json_span){answer->result, answer->result_size}, "found");
+    return response->outcome != RAFTCLIENT_DONE ||
+           !json_member_true((struct json_span){response->result, response->result_size}, "found");
 }
 
 static bool on_change(void *context, const struct raftclient_change *change) {
@@ -139,27 +141,28 @@ static bool on_change(void *context, const struct raftclient_change *change) {
 
 bool lease_await(const struct lease *lease, struct raftclient *client) {
     bool is_free = false;
-    char *query = print_query(lease);
+    char *query = format_get_query(lease);
     raftclient_watch_query(client, query, strlen(query), RAFTCLIENT_LINEARIZABLE, on_change, &is_free);
     free(query);
     return is_free;
 }
 
-enum lease_end lease_renew(const struct lease *lease, struct raftclient *client,
-                           const struct raftclient_answer **out_answer) {
-    char *command = print("{\"op\":\"txn\",\"if\":[{\"key\":%s,\"modified\":%" PRIu64
-                          "}],\"then\":[{\"op\":\"touch\",\"key\":%s,\"ttl_ms\":%" PRIu32 "}]}",
-                          lease->key, lease->token, lease->key, lease->ttl_ms);
-    enum lease_end end = propose(lease, client, command, out_answer);
+enum lease_result lease_renew(const struct lease *lease, struct raftclient *client,
+                              const struct raftclient_answer **out_response) {
+    char *command = format_text("{\"op\":\"txn\",\"if\":[{\"key\":%s,\"modified\":%" PRIu64
+                                "}],\"then\":[{\"op\":\"touch\",\"key\":%s,\"ttl_ms\":%" PRIu32 "}]}",
+                                lease->key, lease->token, lease->key, lease->ttl_ms);
+    enum lease_result outcome = propose_txn(lease, client, command, out_response);
     free(command);
-    return end;
+    return outcome;
 }
 
-enum lease_end lease_release(const struct lease *lease, struct raftclient *client) {
+enum lease_result lease_release(const struct lease *lease, struct raftclient *client) {
     const struct raftclient_answer *ignored;
-    char *command = print("{\"op\":\"txn\",\"if\":[{\"key\":%s,\"equals\":%s}],\"then\":[{\"op\":\"delete\",\"key\":%s}]}",
-                          lease->key, lease->holder, lease->key);
-    enum lease_end end = propose(lease, client, command, &ignored);
+    char *command =
+        format_text("{\"op\":\"txn\",\"if\":[{\"key\":%s,\"equals\":%s}],\"then\":[{\"op\":\"delete\",\"key\":%s}]}",
+                    lease->key, lease->holder, lease->key);
+    enum lease_result outcome = propose_txn(lease, client, command, &ignored);
     free(command);
-    return end;
+    return outcome;
 }

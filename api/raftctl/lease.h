@@ -1,10 +1,10 @@
 /* A lock in the cluster: a key of `hashmap` that expires unless its holder renews it.
  *
- * Model. The key is the lock's name, its value tells who holds it and is different each time. What the key's last change
- * was is the fencing token: whoever takes the lock later has a higher one, and a renewal does not change it.
+ * The key is the lock's name. Its value identifies the holder, and is unique for each run. The index of the key's last
+ * change is the fencing token: every later holder has a higher one, and a renewal does not change it.
  *
- * Until when it is held counts by a clock of this machine, from before the renewal was sent: the cluster counts from when
- * it was applied, which is later. The clock also counts while the machine sleeps. */
+ * The holder measures the TTL on the local clock, from before it sent the renewal. The cluster measures it from when the
+ * renewal was applied, which is later. The local clock keeps running while the machine is suspended. */
 #ifndef RAFTCTL_LEASE_H
 #define RAFTCTL_LEASE_H
 
@@ -13,37 +13,39 @@
 #include <stdint.h>
 
 struct lease {
-    char *key;       /* Owned: the name as JSON, */
-    char *holder;    /* and the value. */
-    uint32_t ttl_ms; /* That each renewal gives it. */
+    char *key;       /* Owned. The lock's name, as JSON. */
+    char *holder;    /* Owned. The value that identifies this process, as JSON. */
+    uint32_t ttl_ms; /* The TTL that each renewal sets. */
     uint64_t token;
-    char *other; /* Owned: the value of whoever else was last seen to have it; NULL: nobody. */
+    char *other; /* Owned. The value of the other holder at the last check; NULL if there was none. */
 };
 
-enum lease_end {
+enum lease_result {
     LEASE_HELD,
-    LEASE_TAKEN,   /* Somebody else has it, or nobody. */
-    LEASE_NO_LOCK, /* The key is there, and does not expire. */
-    LEASE_FAILED   /* Whether it is held is not known: the client's answer says why. */
+    LEASE_TAKEN,   /* Another client holds the lock, or none does. */
+    LEASE_NO_LOCK, /* The key exists, but has no expiry. */
+    LEASE_FAILED   /* It is unknown whether the lock is held. The client's response has the reason. */
 };
 
 void lease_create(struct lease *lease, const char *name, uint32_t ttl_ms);
 void lease_discard(struct lease *lease);
 
-/* By the clock that leases live by. */
+/* Returns the time on the clock that measures leases. */
 uint64_t lease_now_ms(void);
 
-/* Takes the lock if it is free, or finds out that this one has it already. With LEASE_HELD `token` is told, and the lock
- * has still to be renewed: a command that was sent again is answered as the first one was, and that may be long ago. */
-enum lease_end lease_take(struct lease *lease, struct raftclient *client, const struct raftclient_answer **out_answer);
-/* Whether a lock that is not free is free now; in doubt it is. */
+/* Acquires the lock if it is free, or detects that this process already holds it. With LEASE_HELD, sets `token`. The caller
+ * must then still renew the lock: a retried command gets the response of the first attempt, which may be long ago. */
+enum lease_result lease_acquire(struct lease *lease, struct raftclient *client,
+                                const struct raftclient_answer **out_response);
+/* Returns true if the lock is free now, or if the query fails. */
 bool lease_is_free(const struct lease *lease, struct raftclient *client);
-/* Waits until it is free, or until raftclient_stop, or until the client cannot find out. True: it was free just now. */
+/* Blocks until the lock is free, raftclient_stop is called, or the watch fails. Returns true if the lock was seen free. */
 bool lease_await(const struct lease *lease, struct raftclient *client);
-/* The lock is held for `ttl_ms` from the call on. */
-enum lease_end lease_renew(const struct lease *lease, struct raftclient *client,
-                           const struct raftclient_answer **out_answer);
-/* Gives it back, unless it is another's by now; also one that is only being taken. */
-enum lease_end lease_release(const struct lease *lease, struct raftclient *client);
+/* Renews the lock. With LEASE_HELD, it is held for `ttl_ms` from the start of the call. */
+enum lease_result lease_renew(const struct lease *lease, struct raftclient *client,
+                              const struct raftclient_answer **out_response);
+/* Releases the lock, unless another client holds it by now. Needs no token, so it also works after an interrupted
+ * lease_acquire. */
+enum lease_result lease_release(const struct lease *lease, struct raftclient *client);
 
 #endif

@@ -1,20 +1,20 @@
-/* The command that runs while a lock is held, and the lock that is held while it runs.
+/* Runs a command while a lock is held, and renews the lock while the command runs.
  *
- * One thread renews the lock, the other looks after the command. Of the time that a renewal gives, a third passes before
- * the next one is sent. When four fifths have passed without one, the command is told to end, and killed when all of it
- * has: so it has ended before anybody else can have the lock. Who looks after it may be asleep meanwhile, as the whole
- * machine may: that is what the fencing token is for. */
-#ifndef RAFTCTL_KEEPER_H
-#define RAFTCTL_KEEPER_H
+ * One thread renews the lock after each third of its TTL. The other thread supervises the command. If four fifths of the
+ * TTL pass without a renewal, the command gets SIGTERM, and at the end of the TTL it gets SIGKILL. So it has ended before
+ * another client can acquire the lock. The supervisor, or the whole machine, may be suspended past that time; the fencing
+ * token protects against that. */
+#ifndef RAFTCTL_LOCK_HOLDER_H
+#define RAFTCTL_LOCK_HOLDER_H
 
 #include "api/raftctl/ctl.h"
 #include "api/raftctl/lease.h"
 
-enum { KEEPER_LOOK_MS = 500 /* Between two looks at what tells nobody that it has changed, such as a clock. */ };
+enum { LOCK_HOLDER_POLL_MS = 500 /* Interval for polling state that sends no notification, such as the clock. */ };
 
-/* Runs the command of ctl's options and gives the lock back. `ctl` has no client, since the command inherits no connection;
- * the lock is held until `until_ms`. Answers with an exit code: the command's, or CTL_UNKNOWN when the lock was lost; or
- * ends by the signal that ended the command. */
-int keeper_run(struct ctl *ctl, const struct lease *lease, uint64_t until_ms);
+/* Runs the command in ctl's options, then releases the lock, which is initially held until `until_ms`. `ctl` must have no
+ * client, so that the command inherits no connection. Returns the command's exit code, or CTL_UNKNOWN if the lock was lost.
+ * If a signal ended the command, ends the process by the same signal. */
+int lock_holder_run(struct ctl *ctl, const struct lease *lease, uint64_t until_ms);
 
 #endif

@@ -22,7 +22,7 @@ static int lose(int code, bool changed) {
         fprintf(stderr, "raftctl: it was done, but its result could not be written\n");
         return CTL_UNKNOWN;
     }
-    if (unread_is() && code != CTL_UNKNOWN) {
+    if (closed_output_detected() && code != CTL_UNKNOWN) {
         end_by_signal(SIGPIPE);
     }
     fprintf(stderr, "raftctl: the output could not be written\n");

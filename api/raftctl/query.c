@@ -42,7 +42,7 @@ static int watch(struct ctl *ctl, const char *query, size_t size) {
     if (!json_scan(query, size, &value, &offset)) {
         return ctl_bad_json("query", offset, ctl_hint(query, offset));
     }
-    unread_ends();
+    closed_output_start_monitor();
     int code = ctl_judge(raftclient_watch_query(ctl->client, query, size, ctl->options->consistency, tell, &tale));
     return tale.unread ? CTL_FAILED : code;
 }

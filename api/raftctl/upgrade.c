@@ -23,10 +23,10 @@ static void warn_of_old_leader(const struct raftclient_answer *response) {
     }
 }
 
-static int show(const struct ctl *ctl, const struct raftclient_answer *answer) {
-    warn_of_old_leader(answer);
+static int print_result(const struct ctl *ctl, const struct raftclient_answer *response) {
+    warn_of_old_leader(response);
     if (ctl->options->json) {
-        return ctl_line(answer->body, answer->body_size) ? CTL_DONE : CTL_FAILED;
+        return ctl_line(response->body, response->body_size) ? CTL_DONE : CTL_FAILED;
     }
     static const char line[] = "the cluster uses all features of its leader's version; no node can go back to an older one";
     return ctl_line(line, sizeof line - 1) ? CTL_DONE : CTL_FAILED;
@@ -39,15 +39,15 @@ int upgrade_run(struct ctl *ctl) {
     const struct raftclient_request request = {.size = sizeof request,
                                                .method = "POST",
                                                .path = "/v1/upgrade",
-                                               .repeatable = true, /* What is reached stays so. */
+                                               .repeatable = true, /* An upgrade is idempotent. */
                                                .takes_timeout = true};
-    const struct raftclient_answer *answer = raftclient_call(ctl->client, &request);
-    if (strcmp(answer->code, "not_found") == 0) { /* It is from before there were levels. */
+    const struct raftclient_answer *response = raftclient_call(ctl->client, &request);
+    if (strcmp(response->code, "not_found") == 0) { /* The node predates feature levels. */
         fprintf(stderr, "raftctl: level_too_low: %s runs an older raftd: install this version on every node first\n",
-                answer->node_url);
+                response->node_url);
         return CTL_FAILED;
     }
-    int code = ctl_judge(answer);
+    int code = ctl_judge(response);
     ctl->changed = code == CTL_DONE;
-    return code == CTL_DONE ? show(ctl, answer) : code;
+    return code == CTL_DONE ? print_result(ctl, response) : code;
 }

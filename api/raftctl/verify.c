@@ -1,4 +1,4 @@
-/* A backup as it lies on a disk: whether all of it is there, what it holds, and how to begin a cluster with it. */
+/* Verifies a backup file, prints what it contains, and explains how to create a cluster from it. */
 #include "api/raftctl/ctl.h"
 
 #include "server/base/shell_word.h"
@@ -16,7 +16,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-enum { PIECE_BYTES = 64 << 10 };
+enum { CHUNK_BYTES = 64 << 10 };
 
 struct backup {
     struct snapshot_head head;
@@ -24,55 +24,56 @@ struct backup {
     bool state_loaded;
 };
 
-/* Where it ends: etcdctl puts something behind it. */
-static uint64_t length_of(FILE *file) {
-    struct stat about;
+/* Returns the length of the backup, without the trailer that a download by etcdctl has. */
+static uint64_t backup_length(FILE *file) {
+    struct stat info;
     char end[SNAPSHOT_ENVELOPE_END];
-    uint64_t size = fstat(fileno(file), &about) == 0 ? (uint64_t)about.st_size : 0;
+    uint64_t size = fstat(fileno(file), &info) == 0 ? (uint64_t)info.st_size : 0;
     uint64_t at = snapshot_envelope_find(size);
     return at != 0 && pread(fileno(file), end, sizeof end, (off_t)at) == sizeof end ? snapshot_envelope_read(end, size)
                                                                                     : size;
 }
 
-/* The checksum of all before the last four bytes, which are it; `out_end` gets them. False: a read failed. */
-static bool read_all(FILE *file, struct backup *backup, uint32_t *out_crc, char out_end[SNAPSHOT_FORMAT_END]) {
-    char piece[SNAPSHOT_FORMAT_END + PIECE_BYTES];
+/* Reads the whole backup. Stores its last four bytes, the recorded checksum, in `out_end`, and the checksum of all bytes
+ * before them in `out_crc`. Returns false if a read fails. */
+static bool compute_checksum(FILE *file, struct backup *backup, uint32_t *out_crc, char out_end[SNAPSHOT_FORMAT_END]) {
+    char chunk[SNAPSHOT_FORMAT_END + CHUNK_BYTES];
     size_t held = 0, got;
-    uint64_t left = length_of(file);
+    uint64_t left = backup_length(file);
     *out_crc = 0;
-    while ((got = fread(piece + held, 1, left < PIECE_BYTES ? (size_t)left : PIECE_BYTES, file)) > 0) {
+    while ((got = fread(chunk + held, 1, left < CHUNK_BYTES ? (size_t)left : CHUNK_BYTES, file)) > 0) {
         left -= got;
         backup->bytes += got;
         held += got;
-        if (held > SNAPSHOT_FORMAT_END) { /* What may be the end waits for more. */
-            *out_crc = crc32c_extend(*out_crc, piece, held - SNAPSHOT_FORMAT_END);
-            memmove(piece, piece + held - SNAPSHOT_FORMAT_END, SNAPSHOT_FORMAT_END);
+        if (held > SNAPSHOT_FORMAT_END) { /* Holds back the bytes that may be the last four. */
+            *out_crc = crc32c_extend(*out_crc, chunk, held - SNAPSHOT_FORMAT_END);
+            memmove(chunk, chunk + held - SNAPSHOT_FORMAT_END, SNAPSHOT_FORMAT_END);
             held = SNAPSHOT_FORMAT_END;
         }
     }
-    memcpy(out_end, piece, SNAPSHOT_FORMAT_END);
+    memcpy(out_end, chunk, SNAPSHOT_FORMAT_END);
     return ferror(file) == 0;
 }
 
-static const char *unreadable(void) {
+static const char *describe_read_error(void) {
     static char why[128];
     snprintf(why, sizeof why, "cannot be read: %s", strerror(errno));
     return why;
 }
 
-static const char *foreign(const char head[SNAPSHOT_FORMAT_HEAD]) {
+static const char *describe_unknown_format(const char head[SNAPSHOT_FORMAT_HEAD]) {
     static char why[64];
     const char *unpacker = snapshot_format_unpacker(head);
     snprintf(why, sizeof why, "is compressed: unpack it first, with %s", unpacker != NULL ? unpacker : "");
     return unpacker != NULL ? why : "is not a backup";
 }
 
-/* NULL, or what is wrong with it. */
-static const char *examine(FILE *file, struct backup *backup) {
+/* Checks the header and the checksum. Returns NULL, or the error. */
+static const char *check_file(FILE *file, struct backup *backup) {
     char head[SNAPSHOT_FORMAT_HEAD] = "", end[SNAPSHOT_FORMAT_END];
     uint32_t crc;
     if (fread(head, 1, sizeof head, file) != sizeof head && snapshot_format_unpacker(head) == NULL) {
-        return ferror(file) ? unreadable() : "is not a backup: it is too short";
+        return ferror(file) ? describe_read_error() : "is not a backup: it is too short";
     }
     switch (snapshot_format_parse_head(head, &backup->head)) {
     case SNAPSHOT_FORMAT_OK:
@@ -80,13 +81,13 @@ static const char *examine(FILE *file, struct backup *backup) {
     case SNAPSHOT_FORMAT_VERSION:
         return "was written by a newer raftd, whose backups this one cannot read";
     case SNAPSHOT_FORMAT_MAGIC:
-        return foreign(head);
+        return describe_unknown_format(head);
     case SNAPSHOT_FORMAT_VALUE:
         return "has a damaged header";
     }
     rewind(file);
-    if (!read_all(file, backup, &crc, end)) {
-        return unreadable();
+    if (!compute_checksum(file, backup, &crc, end)) {
+        return describe_read_error();
     }
     if (backup->bytes < SNAPSHOT_FORMAT_MIN || crc != bytes_get_u32(end)) {
         return "is cut off or damaged; use another one";
@@ -140,62 +141,62 @@ static const char *check_contents(const char *path, struct backup *backup) {
     return failure;
 }
 
-static int tell(const struct ctl *ctl, const struct backup *backup, const char *path) {
-    static const char all[] = "--listen 0.0.0.0:8001 --token-file TOKENS"
-                              " --cluster 1=http://node1:8001,2=http://node2:8001,3=http://node3:8001";
+static int print_report(const struct ctl *ctl, const struct backup *backup, const char *path) {
+    static const char common_flags[] = "--listen 0.0.0.0:8001 --token-file TOKENS"
+                                       " --cluster 1=http://node1:8001,2=http://node2:8001,3=http://node3:8001";
     const struct snapshot_head *head = &backup->head;
     char file[SHELL_WORD_SIZE(PATH_MAX)];
-    bool said;
+    bool printed;
     shell_word(path, file, sizeof file);
     if (ctl->options->json) {
-        said = printf("{\"index\":%" PRIu64 ",\"term\":%" PRIu64
-                      ",\"machine\":\"%s\",\"cluster_id\":\"%s\",\"size_bytes\":%" PRIu64 ",\"state_loaded\":%s}\n",
-                      head->id.index, head->id.term, head->machine, head->cluster_id, backup->bytes,
-                      backup->state_loaded ? "true" : "false") > 0;
-        return said ? CTL_DONE : CTL_FAILED;
+        printed = printf("{\"index\":%" PRIu64 ",\"term\":%" PRIu64
+                         ",\"machine\":\"%s\",\"cluster_id\":\"%s\",\"size_bytes\":%" PRIu64 ",\"state_loaded\":%s}\n",
+                         head->id.index, head->id.term, head->machine, head->cluster_id, backup->bytes,
+                         backup->state_loaded ? "true" : "false") > 0;
+        return printed ? CTL_DONE : CTL_FAILED;
     }
-    said =
+    printed =
         printf("%s is complete: %" PRIu64 " bytes, everything up to index %" PRIu64
                " of the state machine %s, from cluster %s.\n"
                "%s\n",
                path, backup->bytes, head->id.index, head->machine, head->cluster_id,
                backup->state_loaded ? ""
                                     : "The state itself was not loaded, because this state machine is not built in.\n") > 0;
-    said = said && printf("It creates a new cluster with a new id; the old one, if it still runs, is not affected. "
-                          "Start nodes with empty\n"
-                          "data directories and the same list, and one of them (or all) with the file:\n"
-                          "\n") > 0;
-    for (int id = 1; said && id <= 3; id++) {
-        said = printf("  raftd --id %d --data-dir DIRECTORY --machine %s %s%s%s\n", id, head->machine, all,
-                      id == 1 ? " --restore " : "", id == 1 ? file : "") > 0;
+    printed = printed && printf("It creates a new cluster with a new id; the old one, if it still runs, is not affected. "
+                                "Start nodes with empty\n"
+                                "data directories and the same list, and one of them (or all) with the file:\n"
+                                "\n") > 0;
+    for (int id = 1; printed && id <= 3; id++) {
+        printed = printf("  raftd --id %d --data-dir DIRECTORY --machine %s %s%s%s\n", id, head->machine, common_flags,
+                         id == 1 ? " --restore " : "", id == 1 ? file : "") > 0;
     }
-    said = said && printf("\n"
-                          "The others get the state from the first. Until all listed nodes have joined, the cluster "
-                          "answers queries but rejects\n"
-                          "commands. Without tokens, use --insecure instead of --token-file TOKENS. For a state "
-                          "machine of your own, give its\n"
-                          "file to --machine. On a data directory that is not empty, --restore does nothing.\n") > 0;
-    return said ? CTL_DONE : CTL_FAILED;
+    printed = printed && printf("\n"
+                                "The others get the state from the first. Until all listed nodes have joined, the cluster "
+                                "answers queries but rejects\n"
+                                "commands. Without tokens, use --insecure instead of --token-file TOKENS. For a state "
+                                "machine of your own, give its\n"
+                                "file to --machine. On a data directory that is not empty, --restore does nothing.\n") > 0;
+    return printed ? CTL_DONE : CTL_FAILED;
 }
 
 int snapshot_verify(struct ctl *ctl, const char *path) {
     struct backup backup = {.bytes = 0};
-    char whole[PATH_MAX];
-    struct stat about;
+    char absolute_path[PATH_MAX];
+    struct stat info;
     FILE *file = fopen(path, "r");
-    bool is_pipe = file != NULL && fstat(fileno(file), &about) == 0 && !S_ISREG(about.st_mode) && !S_ISDIR(about.st_mode);
-    const char *wrong = is_pipe ? "is not a file: save the backup to a regular file first"
-                        : file == NULL || realpath(path, whole) == NULL ? unreadable()
-                                                                        : examine(file, &backup);
+    bool is_pipe = file != NULL && fstat(fileno(file), &info) == 0 && !S_ISREG(info.st_mode) && !S_ISDIR(info.st_mode);
+    const char *error = is_pipe ? "is not a file: save the backup to a regular file first"
+                        : file == NULL || realpath(path, absolute_path) == NULL ? describe_read_error()
+                                                                                : check_file(file, &backup);
     if (file != NULL) {
         fclose(file);
     }
-    if (wrong == NULL) {
-        wrong = check_contents(path, &backup);
+    if (error == NULL) {
+        error = check_contents(path, &backup);
     }
-    if (wrong != NULL) {
-        fprintf(stderr, "raftctl: %s %s\n", path, wrong);
+    if (error != NULL) {
+        fprintf(stderr, "raftctl: %s %s\n", path, error);
         return CTL_FAILED;
     }
-    return tell(ctl, &backup, whole);
+    return print_report(ctl, &backup, absolute_path);
 }

@@ -66,7 +66,7 @@ int watch_run(struct ctl *ctl) {
     if (code != CTL_DONE) {
         return code;
     }
-    unread_ends();
+    closed_output_start_monitor();
     code = ctl_judge(raftclient_watch(ctl->client, ctl->options->from, tell, &tale));
     return tale.unread ? CTL_FAILED : code;
 }

@@ -13,11 +13,12 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-enum { LOOK_MS = 10 };
+enum { POLL_MS = 10 };
 
-/* Under another name than raftctl: who ends all that are called so still has somebody who tidies up. A work that SIGKILL
- * has ended is told by its code, since that signal means that this process was killed. */
-_Noreturn static void work_apart(apart_work work, void *context, const struct apart *apart) {
+/* Runs the work in the forked process. Renames the process, so that it survives to clean up if the user kills every
+ * "raftctl". Reports a SIGKILL of the work as an exit code, because the parent takes that signal to mean that this process
+ * was killed. */
+_Noreturn static void run_work(background_work work, void *context, const struct background *background) {
     sigset_t stopping;
     sigemptyset(&stopping);
     sigaddset(&stopping, SIGTSTP);
@@ -28,7 +29,7 @@ _Noreturn static void work_apart(apart_work work, void *context, const struct ap
     setpgid(0, 0);
     prctl(PR_SET_NAME, "lock-keeper");
     prctl(PR_SET_PDEATHSIG, SIGALRM);
-    int status = work(context, apart);
+    int status = work(context, background);
     fflush(NULL);
     if (WIFSIGNALED(status) && WTERMSIG(status) != SIGKILL) {
         end_by_signal(WTERMSIG(status));
@@ -36,8 +37,8 @@ _Noreturn static void work_apart(apart_work work, void *context, const struct ap
     _exit(WIFSIGNALED(status) ? 128 + SIGKILL : WEXITSTATUS(status));
 }
 
-/* Until it has ended; answers how. */
-static int accompany(pid_t id, const sigset_t *signals) {
+/* Forwards signals to the process `id` until it ends. Returns its wait status. */
+static int wait_and_forward_signals(pid_t id, const sigset_t *signals) {
     int status = 0;
     for (pid_t ended; (ended = waitpid(-1, &status, WNOHANG)) != id;) {
         siginfo_t info;
@@ -48,32 +49,32 @@ static int accompany(pid_t id, const sigset_t *signals) {
     return status;
 }
 
-static void end_what_is_left(void) {
+static void kill_descendants(void) {
     while (descendants_signal(SIGKILL, 0) > 0) {
-        poll(NULL, 0, LOOK_MS);
+        poll(NULL, 0, POLL_MS);
     }
 }
 
-int apart_run(apart_work work, void *context, int if_killed) {
-    struct apart apart = {.front = getpid(), .group = getpgrp()};
+int background_run(background_work work, void *context, int if_killed) {
+    struct background background = {.foreground = getpid(), .group = getpgrp()};
     sigset_t signals = child_signals();
     sigaddset(&signals, SIGCHLD);
-    sigprocmask(SIG_BLOCK, &signals, &apart.mask);
+    sigprocmask(SIG_BLOCK, &signals, &background.mask);
     descendants_adopt();
     fflush(NULL);
     pid_t id = fork();
     if (id == 0) {
-        work_apart(work, context, &apart);
+        run_work(work, context, &background);
     }
     if (id < 0) {
         fprintf(stderr, "raftctl: cannot start a process: %s\n", strerror(errno));
         return CHILD_CANNOT_BE_RUN;
     }
-    int status = accompany(id, &signals);
+    int status = wait_and_forward_signals(id, &signals);
     if (!WIFSIGNALED(status)) {
         return WEXITSTATUS(status);
     }
-    end_what_is_left();
+    kill_descendants();
     if (WTERMSIG(status) == SIGKILL) {
         fprintf(stderr, "raftctl: lock-keeper, which supervises the command, was killed, so the command is terminated\n");
         return if_killed;
@@ -81,6 +82,6 @@ int apart_run(apart_work work, void *context, int if_killed) {
     end_by_signal(WTERMSIG(status));
 }
 
-bool apart_is_alone(const struct apart *apart) {
-    return getppid() != apart->front;
+bool background_is_orphaned(const struct background *background) {
+    return getppid() != background->foreground;
 }

@@ -1,30 +1,31 @@
-/* Work in a process of its own that goes on whatever is done in the terminal.
+/* Runs work in a background process that the terminal cannot stop or interrupt.
  *
- * Model. The process that the shell has started stays in front: Ctrl-Z stops it, and it ends as the work does, with its
- * exit code or by its signal. The work is in a process group that the terminal knows nothing of, so it cannot be stopped
- * there. It gets the signals that somebody sends to the one in front. Those that come from the terminal it does not get:
- * they reach all that is in front. When one of the two is killed, the other knows. */
-#ifndef RAFTCTL_APART_H
-#define RAFTCTL_APART_H
+ * The process that the shell started stays in the foreground. Ctrl-Z stops it, and it ends with the exit code or signal of
+ * the work. The work runs in its own process group, which gets no signals from the terminal. The foreground process
+ * forwards the signals that other processes send to it. It does not forward those from the terminal, which reach the whole
+ * foreground group anyway. If either of the two processes is killed, the other one detects it. */
+#ifndef RAFTCTL_BACKGROUND_H
+#define RAFTCTL_BACKGROUND_H
 
 #include <signal.h>
 #include <stdbool.h>
 #include <sys/types.h>
 
-struct apart {
-    pid_t front;   /* The process that the shell has started, */
-    pid_t group;   /* and its group. */
-    sigset_t mask; /* Its signal mask as it was started. */
+struct background {
+    pid_t foreground; /* The process that the shell started. */
+    pid_t group;      /* The process group of `foreground`. */
+    sigset_t mask;    /* The signal mask that `foreground` started with. */
 };
 
-/* Answers as waitpid does how the work has ended. */
-typedef int (*apart_work)(void *context, const struct apart *apart);
+/* Returns the outcome of the work as a wait status, as from waitpid. */
+typedef int (*background_work)(void *context, const struct background *background);
 
-/* Answers with the exit code of the work, or ends by its signal. Of what the work has started nothing is left when it was
- * killed; then `if_killed` is the answer. Call it before any thread is started. */
-int apart_run(apart_work work, void *context, int if_killed);
+/* Runs `work` in a background process. Returns its exit code, or ends this process by its signal. If the background process
+ * is killed, kills all its descendants and returns `if_killed`. Call it before starting any thread. */
+int background_run(background_work work, void *context, int if_killed);
 
-/* For the work: whether the process in front was killed. Who waits for signals is woken by SIGALRM. */
-bool apart_is_alone(const struct apart *apart);
+/* For use by the work. Returns true if the foreground process was killed. The background process also gets SIGALRM then,
+ * which wakes it if it waits for signals. */
+bool background_is_orphaned(const struct background *background);
 
 #endif

@@ -10,21 +10,21 @@
 #include <time.h>
 #include <unistd.h>
 
-/* Those that ask it to end are for all that it has started, the others for the program. */
+/* Termination signals go to the program and all its descendants, the others only to the program. */
 static const struct {
     int number;
     bool for_all;
-} passed_on[] = {{SIGTERM, true},  {SIGINT, true},   {SIGHUP, true},  {SIGQUIT, true},
+} forwarded[] = {{SIGTERM, true},  {SIGINT, true},   {SIGHUP, true},  {SIGQUIT, true},
                  {SIGUSR1, false}, {SIGUSR2, false}, {SIGCONT, false}};
-enum { PASSED_ON = sizeof passed_on / sizeof passed_on[0], WAKE = SIGALRM };
+enum { FORWARDED_COUNT = sizeof forwarded / sizeof forwarded[0], WAKE_SIGNAL = SIGALRM };
 
 sigset_t child_signals(void) {
     sigset_t set;
     sigemptyset(&set);
-    for (size_t i = 0; i < PASSED_ON; i++) {
-        struct sigaction usual;
-        if (sigaction(passed_on[i].number, NULL, &usual) == 0 && usual.sa_handler != SIG_IGN) {
-            sigaddset(&set, passed_on[i].number);
+    for (size_t i = 0; i < FORWARDED_COUNT; i++) {
+        struct sigaction action;
+        if (sigaction(forwarded[i].number, NULL, &action) == 0 && action.sa_handler != SIG_IGN) {
+            sigaddset(&set, forwarded[i].number);
         }
     }
     return set;
@@ -33,15 +33,15 @@ sigset_t child_signals(void) {
 static sigset_t watched_signals(void) {
     sigset_t set = child_signals();
     sigaddset(&set, SIGCHLD);
-    sigaddset(&set, WAKE);
+    sigaddset(&set, WAKE_SIGNAL);
     return set;
 }
 
-_Noreturn static void become(const char *const *arguments, pid_t parent, pid_t group, const sigset_t *mask) {
+_Noreturn static void exec_program(const char *const *arguments, pid_t parent, pid_t group, const sigset_t *mask) {
     setpgid(0, group);
     prctl(PR_SET_PDEATHSIG, SIGKILL);
     if (getppid() != parent) {
-        _exit(128 + SIGKILL); /* It went before it could be told. */
+        _exit(128 + SIGKILL); /* The parent ended before PR_SET_PDEATHSIG took effect. */
     }
     signal(SIGPIPE, SIG_DFL);
     sigprocmask(SIG_SETMASK, mask, NULL);
@@ -60,7 +60,7 @@ void child_start(struct child *child, const char *const *arguments, pid_t group,
     fflush(NULL);
     child->id = fork();
     if (child->id == 0) {
-        become(arguments, self, group, mask);
+        exec_program(arguments, self, group, mask);
     }
     if (child->id < 0) {
         fprintf(stderr, "raftctl: cannot start a process: %s\n", strerror(errno));
@@ -69,8 +69,8 @@ void child_start(struct child *child, const char *const *arguments, pid_t group,
     }
 }
 
-/* Also what was left to us by others that have ended. */
-static void look(struct child *child) {
+/* Records state changes of the program. Also reaps the orphans that this process has adopted. */
+static void reap_children(struct child *child) {
     int status;
     for (pid_t id; (id = waitpid(-1, &status, WNOHANG | WUNTRACED | WCONTINUED)) > 0;) {
         if (id != child->id) {
@@ -89,11 +89,11 @@ static void look(struct child *child) {
     }
 }
 
-static void pass_on(const struct child *child, int number) {
-    for (size_t i = 0; i < PASSED_ON; i++) {
-        if (passed_on[i].number == number && passed_on[i].for_all) {
+static void forward_signal(const struct child *child, int number) {
+    for (size_t i = 0; i < FORWARDED_COUNT; i++) {
+        if (forwarded[i].number == number && forwarded[i].for_all) {
             child_signal(child, number);
-        } else if (passed_on[i].number == number && !child->ended) {
+        } else if (forwarded[i].number == number && !child->ended) {
             kill(child->id, number);
         }
     }
@@ -102,19 +102,19 @@ static void pass_on(const struct child *child, int number) {
 void child_wait(struct child *child, uint64_t wait_ms) {
     const struct timespec wait = {.tv_sec = (time_t)(wait_ms / 1000), .tv_nsec = (long)(wait_ms % 1000) * 1000000};
     sigset_t set = watched_signals();
-    look(child);
-    if (!child_lives(child)) {
+    reap_children(child);
+    if (!child_is_running(child)) {
         return;
     }
     int number = sigtimedwait(&set, NULL, &wait);
     if (number > 0) {
-        pass_on(child, number);
+        forward_signal(child, number);
     }
-    look(child);
+    reap_children(child);
 }
 
 void child_wake(void) {
-    kill(getpid(), WAKE);
+    kill(getpid(), WAKE_SIGNAL);
 }
 
 void child_signal(const struct child *child, int signal) {
@@ -124,6 +124,6 @@ void child_signal(const struct child *child, int signal) {
     descendants_signal(signal, child->id);
 }
 
-bool child_lives(const struct child *child) {
+bool child_is_running(const struct child *child) {
     return !child->ended || (WIFSIGNALED(child->status) && descendants_signal(0, child->id) > 0);
 }

@@ -1,11 +1,10 @@
-/* A program that is run for somebody, and what it has started: it gets the signals that are meant for it, and all of it can
- * be ended.
+/* Runs a program as a child process, forwards signals to it, and can end it together with its descendants.
  *
- * Model. The program stays in the process group that it is given, which is the one that the shell has made for the whole
- * pipeline: so it has the terminal as if it had been called there, and Ctrl-C and Ctrl-Z reach it without our help. What it
- * starts is found by who started it (api/raftctl/process/descendants.h). The system kills the program when we are killed.
+ * The program joins the given process group, which the shell created for the whole pipeline. So it has the terminal as if
+ * the shell had started it, and gets Ctrl-C and Ctrl-Z directly. Its descendants are found by their parent ids
+ * (api/raftctl/process/descendants.h). The kernel kills the program if this process is killed.
  *
- * Signals are blocked from child_start on, and taken by child_wait: start it before any thread. */
+ * child_start blocks the signals, and child_wait receives them. Call child_start before starting any thread. */
 #ifndef RAFTCTL_CHILD_H
 #define RAFTCTL_CHILD_H
 
@@ -14,35 +13,35 @@
 #include <stdint.h>
 #include <sys/types.h>
 
-enum { CHILD_CANNOT_BE_RUN = 126, CHILD_NOT_FOUND = 127 }; /* Exit codes, as a shell has them. */
+enum { CHILD_CANNOT_BE_RUN = 126, CHILD_NOT_FOUND = 127 }; /* The exit codes that a shell uses. */
 
-/* The status, as waitpid has it, of what ended with an exit code. */
+/* The wait status of a process that exited with `code`. */
 #define CHILD_EXITED(code) ((code) << 8)
 
 struct child {
     pid_t id; /* 0 once it has ended. */
     bool ended;
-    pid_t companion; /* It is stopped, and goes on, when the program is and does by itself; 0: nobody. */
-    int status;      /* Once it has ended: as waitpid has it. */
-    int stopped_by;  /* The signal that has stopped it; 0: it runs. */
+    pid_t companion; /* A process that is stopped and continued whenever the program is; 0 for none. */
+    int status;      /* The wait status. Valid once `ended` is set. */
+    int stopped_by;  /* The signal that stopped the program; 0 while it runs. */
 };
 
-/* The signals that are passed on to a program, but for those that the process was started to ignore, as with nohup. */
+/* Returns the signals that are forwarded to the program. Omits those that this process ignores, as under nohup. */
 sigset_t child_signals(void);
 
-/* `arguments` begin with the program's name and end with NULL. It begins with the signal mask `mask`. What cannot be run
- * has ended with one of the codes above, and a line on standard error says why. */
+/* Starts the program with the signal mask `mask`. `arguments` begins with the program's name and ends with NULL. If the
+ * program cannot be run, the child ends with one of the codes above, and the reason goes to standard error. */
 void child_start(struct child *child, const char *const *arguments, pid_t group, const sigset_t *mask);
 
-/* Waits until something becomes of it, or for so long, or until child_wake; passes on the signals that come meanwhile. */
+/* Waits until the child changes state, a signal arrives, `wait_ms` passes, or child_wake is called. Forwards the signal. */
 void child_wait(struct child *child, uint64_t wait_ms);
-/* From another thread: child_wait returns soon. */
+/* Makes child_wait return soon. For use by another thread. */
 void child_wake(void);
 
-/* To the program and all that it has started. */
+/* Sends a signal to the program and all its descendants. */
 void child_signal(const struct child *child, int signal);
-/* Whether something of it is left that has to end before it is over. A program that ended by itself knows what it has left
- * behind; one that a signal ended does not. */
-bool child_lives(const struct child *child);
+/* Returns true while the program runs. If a signal ended it, returns true while any descendant runs. The descendants of a
+ * program that exited normally do not count, because it left them running on purpose. */
+bool child_is_running(const struct child *child);
 
 #endif

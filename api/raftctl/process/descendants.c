@@ -13,7 +13,7 @@
 
 struct process {
     pid_t id, parent, group, session;
-    bool dead; /* And not yet waited for. */
+    bool dead; /* A zombie: ended, but not yet reaped. */
 };
 
 struct processes {
@@ -25,8 +25,8 @@ void descendants_adopt(void) {
     prctl(PR_SET_CHILD_SUBREAPER, 1);
 }
 
-/* False: it has ended, or `name` is no process. */
-static bool read_one(const char *name, struct process *out_process) {
+/* Reads /proc/NAME/stat. Returns false if the process is gone, or `name` is not a process id. */
+static bool read_process(const char *name, struct process *out_process) {
     char path[64], text[512] = "", state;
     int id, parent, group, session;
     if (sscanf(name, "%d", &id) != 1) {
@@ -34,13 +34,13 @@ static bool read_one(const char *name, struct process *out_process) {
     }
     snprintf(path, sizeof path, "/proc/%d/stat", id);
     FILE *file = fopen(path, "re");
-    size_t got = file != NULL ? fread(text, 1, sizeof text - 1, file) : 0;
+    size_t size = file != NULL ? fread(text, 1, sizeof text - 1, file) : 0;
     if (file != NULL) {
         fclose(file);
     }
-    text[got] = '\0';
-    const char *behind = strrchr(text, ')'); /* The program's name may have anything in it. */
-    if (behind == NULL || sscanf(behind + 1, " %c %d %d %d", &state, &parent, &group, &session) != 4) {
+    text[size] = '\0';
+    const char *name_end = strrchr(text, ')'); /* The program's name may contain any character. */
+    if (name_end == NULL || sscanf(name_end + 1, " %c %d %d %d", &state, &parent, &group, &session) != 4) {
         return false;
     }
     *out_process = (struct process){
@@ -48,14 +48,14 @@ static bool read_one(const char *name, struct process *out_process) {
     return true;
 }
 
-static struct processes read_all(void) {
+static struct processes read_processes(void) {
     struct processes all = {0};
-    struct process one;
+    struct process process;
     DIR *directory = opendir("/proc");
     for (const struct dirent *entry; directory != NULL && (entry = readdir(directory)) != NULL;) {
-        if (read_one(entry->d_name, &one)) {
+        if (read_process(entry->d_name, &process)) {
             all.list = memory_grow(all.list, &all.capacity, all.count + 1, sizeof *all.list);
-            all.list[all.count++] = one;
+            all.list[all.count++] = process;
         }
     }
     if (directory != NULL) {
@@ -64,10 +64,10 @@ static struct processes read_all(void) {
     return all;
 }
 
-/* Puts the descendants in front of all others; answers how many they are. */
-static size_t find(struct processes *all) {
-    size_t found = 0, looked_at = 0;
-    for (pid_t parent = getpid();; parent = all->list[looked_at++].id) {
+/* Moves the descendants of this process to the front of the list. Returns their number. */
+static size_t partition_descendants(struct processes *all) {
+    size_t found = 0, visited = 0;
+    for (pid_t parent = getpid();; parent = all->list[visited++].id) {
         for (size_t i = found; i < all->count; i++) {
             if (all->list[i].parent == parent) {
                 struct process child = all->list[i];
@@ -75,20 +75,20 @@ static size_t find(struct processes *all) {
                 all->list[found++] = child;
             }
         }
-        if (looked_at == found) {
+        if (visited == found) {
             return found;
         }
     }
 }
 
-/* Whether it is the parent of a member of the group from outside, in the same session. */
+/* Returns true if `process` is the parent of `member`, in the same session but another group, and is not this process. */
 static bool is_shell_of(const struct process *process, const struct process *member) {
     return process->id == member->parent && process->id != getpid() && process->session == member->session &&
            process->group != member->group;
 }
 
 bool descendants_have_shell(pid_t group) {
-    struct processes all = read_all();
+    struct processes all = read_processes();
     bool found = false;
     for (size_t i = 0; i < all.count; i++) {
         for (size_t j = 0; all.list[i].group == group && !all.list[i].dead && j < all.count; j++) {
@@ -100,8 +100,8 @@ bool descendants_have_shell(pid_t group) {
 }
 
 size_t descendants_signal(int number, pid_t except) {
-    struct processes all = read_all();
-    size_t found = find(&all), count = 0;
+    struct processes all = read_processes();
+    size_t found = partition_descendants(&all), count = 0;
     for (size_t i = 0; i < found; i++) {
         const struct process *process = &all.list[i];
         if (!process->dead && process->id != except && process->session == getsid(0)) {

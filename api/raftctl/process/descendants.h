@@ -1,5 +1,5 @@
-/* The processes that this one has started, and those that they have started, from /proc. Those in another session are left
- * out: who calls setsid wants to live on by itself. */
+/* Finds the descendants of this process in /proc. Omits those in another session, because a process that calls setsid
+ * intends to run independently. */
 #ifndef RAFTCTL_DESCENDANTS_H
 #define RAFTCTL_DESCENDANTS_H
 
@@ -7,15 +7,15 @@
 #include <stddef.h>
 #include <sys/types.h>
 
-/* From now on they stay descendants when the process that started them has ended. */
+/* Makes this process a subreaper, so that descendants stay descendants when their parent ends. */
 void descendants_adopt(void);
 
-/* Sends them a signal, or none for 0; answers how many there are, dead ones left out. `except` is one that is not meant, or
- * 0. */
+/* Sends the signal `number` to all descendants; 0 sends none. Skips zombies and the process `except`, which may be 0.
+ * Returns the number of the remaining descendants. */
 size_t descendants_signal(int number, pid_t except);
 
-/* Whether somebody could continue the process group once it is stopped. Where nobody can, the system does not let the
- * terminal stop it, but it takes this process for a shell. */
+/* Returns true if a shell could continue the process group after a stop. The kernel does not let the terminal stop a group
+ * without one (an orphaned group), but it mistakes this process for a shell. */
 bool descendants_have_shell(pid_t group);
 
 #endif
