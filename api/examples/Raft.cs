@@ -1,11 +1,11 @@
-// A client for raftd with nothing but .NET. It keeps trying while nodes fail, and a command takes effect once however often it is sent.
+// A client for raftd that needs only .NET. It keeps trying while nodes fail, and a command takes effect once however often it is sent.
 //
 //   Raft propose <FILE    each line is a command in JSON; prints the response to each
 //   Raft query <FILE      each line is a query
 //   Raft follow QUERY     prints the result of a query, and each new one when it changes
 //   Raft watch [INDEX]    prints every committed command, from this log index on (1)
 //
-// RAFTD_URLS lists the nodes, separated by spaces; RAFTD_TOKEN is the access token. Exit codes: 1 refused, 2 wrong use, 3 gave up.
+// RAFTD_URLS lists the nodes, separated by spaces; RAFTD_TOKEN is the access token. Exit codes: 1 rejected, 2 usage error, 3 gave up.
 using System;
 using System.Collections.Generic;
 using System.IO;
@@ -14,7 +14,7 @@ using System.Net.Http;
 using System.Threading;
 using System.Threading.Tasks;
 
-/// <summary>A response that every retry would get again.</summary>
+/// <summary>The node rejected the request; a retry would be rejected too.</summary>
 public class RefusedException : Exception {
     public RefusedException(string problem) : base(problem) { }
 }
@@ -28,14 +28,14 @@ public class Raft {
     readonly string token;
     readonly Random random = new Random();
 
-    /// <summary>The URLs of all nodes, and an access token or null.</summary>
+    /// <summary>Takes the URLs of all nodes, and an access token or null.</summary>
     public Raft(IEnumerable<string> urls, string token) {
         nodes = new Queue<string>(urls);
         this.token = token;
     }
 
-    /// <summary>The response to a command ("propose") or a query ("query"): JSON with a member "result". Every attempt has the same key, so
-    /// a command is applied once.</summary>
+    /// <summary>Returns the response to a command ("propose") or a query ("query"): JSON with a member "result". Every attempt has the same
+    /// key, so a command is applied once.</summary>
     public async Task<string> Call(string what, string body, string key, TimeSpan patience) {
         var end = DateTime.UtcNow + patience;
         var problem = "";
@@ -67,10 +67,10 @@ public class Raft {
         throw new TimeoutException($"gave up; to retry it, use the same key ({key}): {problem}");
     }
 
-    /// <summary>Passes on every committed command from this log index on, once each, in order.</summary>
+    /// <summary>Delivers every committed command from this log index on, once each, in order.</summary>
     public Task Watch(long index, Action<string> onEvent) => Stream("/v1/watch", (index - 1).ToString(), onEvent);
 
-    /// <summary>Passes on the result of a query, then each new one. Some in between may be left out, the last one never.</summary>
+    /// <summary>Delivers the result of a query, then each new one. May skip intermediate results, but never the latest.</summary>
     public Task Follow(string query, Action<string> onEvent) => Stream("/v1/query/watch?q=" + Uri.EscapeDataString(query), "0", onEvent);
 
     HttpRequestMessage Request(HttpMethod method, string path) {
@@ -83,13 +83,13 @@ public class Raft {
 
     static bool IsRefused(HttpResponseMessage response) => (int)response.StatusCode != 429 && (int)response.StatusCode < 500;
 
-    /// <summary>There is no response, or an incomplete one.</summary>
+    /// <summary>Returns true if the response is missing or incomplete.</summary>
     static bool IsBroken(Exception error) =>
         error is HttpRequestException || error is IOException || error is OperationCanceledException || error is ObjectDisposedException;
 
     void NextNode() => nodes.Enqueue(nodes.Dequeue());
 
-    /// <summary>Passes on the events behind the one with this id, from one node after the other. Only a refusal ends it.</summary>
+    /// <summary>Delivers the events after the given id, and fails over to the next node on errors. Ends only if a node rejects it.</summary>
     async Task Stream(string path, string last, Action<string> onEvent) {
         string cluster = null;
         for (;; NextNode(), await Task.Delay(200)) {
@@ -117,7 +117,7 @@ public class Raft {
                                     seen = line.Substring(4);
                                 } else if (line.StartsWith("data: {\"index\":")) {
                                     data = line.Substring(6);
-                                } else if (line == "" && data != null) { // It is whole.
+                                } else if (line == "" && data != null) { // The event is complete.
                                     onEvent(data);
                                     last = seen;
                                     data = null;
@@ -127,7 +127,7 @@ public class Raft {
                     }
                 }
             } catch (Exception error) when (IsBroken(error)) {
-                // The next node goes on where this one ended.
+                // The next node resumes after the last event.
             }
         }
     }

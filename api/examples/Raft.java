@@ -1,11 +1,11 @@
-// A client for raftd with nothing but Java 17. It keeps trying while nodes fail, and a command takes effect once however often it is sent.
+// A client for raftd that needs only Java 17. It keeps trying while nodes fail, and a command takes effect once however often it is sent.
 //
 //   java Raft.java propose <FILE    each line is a command in JSON; prints the response to each
 //   java Raft.java query <FILE      each line is a query
 //   java Raft.java follow QUERY     prints the result of a query, and each new one when it changes
 //   java Raft.java watch [INDEX]    prints every committed command, from this log index on (1)
 //
-// RAFTD_URLS lists the nodes, separated by spaces; RAFTD_TOKEN is the access token. Exit codes: 1 refused, 2 wrong use, 3 gave up.
+// RAFTD_URLS lists the nodes, separated by spaces; RAFTD_TOKEN is the access token. Exit codes: 1 rejected, 2 usage error, 3 gave up.
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import java.io.BufferedReader;
@@ -31,7 +31,7 @@ import java.util.function.Consumer;
 
 /** A client of one cluster, for one thread at a time. */
 public class Raft {
-    /** A response that every retry would get again. */
+    /** The node rejected the request; a retry would be rejected too. */
     public static class Refused extends Exception {
         private static final long serialVersionUID = 1;
 
@@ -51,7 +51,7 @@ public class Raft {
     private final Deque<String> nodes;
     private final String token;
 
-    /** The URLs of all nodes, and an access token or null. */
+    /** Takes the URLs of all nodes, and an access token or null. */
     public Raft(List<String> urls, String token) {
         this.nodes = new ArrayDeque<>(urls);
         this.token = token;
@@ -87,12 +87,12 @@ public class Raft {
         throw new TimeoutException("gave up; to retry it, use the same key (" + key + "): " + problem);
     }
 
-    /** Passes on every committed command from this log index on, once each, in order. */
+    /** Delivers every committed command from this log index on, once each, in order. */
     public void watch(long index, Consumer<String> event) throws Refused, InterruptedException {
         stream("/v1/watch", Long.toString(index - 1), event);
     }
 
-    /** Passes on the result of a query, then each new one. Some in between may be left out, the last one never. */
+    /** Delivers the result of a query, then each new one. May skip intermediate results, but never the latest. */
     public void follow(String query, Consumer<String> event) throws Refused, InterruptedException {
         stream("/v1/query/watch?q=" + URLEncoder.encode(query, UTF_8), "0", event);
     }
@@ -110,7 +110,7 @@ public class Raft {
         nodes.addLast(nodes.removeFirst());
     }
 
-    /** Passes on the events behind the one with this id, from one node after the other. */
+    /** Delivers the events after the given id, and fails over to the next node on errors. */
     private void stream(String path, String last, Consumer<String> event) throws Refused, InterruptedException {
         String[] seen = {last};
         for (String cluster = null;; nextNode(), Thread.sleep(200)) {
@@ -129,16 +129,16 @@ public class Raft {
                     }
                 }
             } catch (IOException error) {
-                // The next node goes on where this one ended.
+                // The next node resumes after the last event.
             }
         }
     }
 
-    /** Ends with the stream, or when it is silent for longer than a living node ever is. */
+    /** Reads events until the stream ends, or is idle for longer than a live node ever is. */
     private void read(InputStream body, String[] seen, Consumer<String> event) throws IOException {
         BufferedReader lines = new BufferedReader(new InputStreamReader(body, UTF_8));
         String id = seen[0];
-        String data = null; // Of an event that counts when the empty line behind it is there.
+        String data = null; // Delivered when the empty line that ends the event arrives.
         for (;;) {
             var silent = alarm.schedule(() -> {
                 body.close();

@@ -1,4 +1,4 @@
-// A client for raftd with nothing but Go's standard library. It keeps trying while nodes fail, and a command takes effect once however
+// A client for raftd that needs only Go's standard library. It keeps trying while nodes fail, and a command takes effect once however
 // often it is sent.
 //
 //	go run raft.go propose <FILE    each line is a command in JSON; prints the result of each
@@ -6,7 +6,7 @@
 //	go run raft.go follow QUERY     prints the result of a query, and each new one when it changes
 //	go run raft.go watch [INDEX]    prints every committed command, from this log index on (1)
 //
-// RAFTD_URLS lists the nodes, separated by spaces; RAFTD_TOKEN is the access token. Exit codes: 1 refused, 2 wrong use, 3 gave up.
+// RAFTD_URLS lists the nodes, separated by spaces; RAFTD_TOKEN is the access token. Exit codes: 1 rejected, 2 usage error, 3 gave up.
 package main
 
 import (
@@ -27,12 +27,12 @@ import (
 
 // Raft is a client of one cluster, for one goroutine at a time.
 type Raft struct {
-	Nodes []string // Their URLs; the first one is asked next.
-	Token string   // Empty: none.
+	Nodes []string // Node URLs; the first gets the next request.
+	Token string   // The access token; may be empty.
 	HTTP  http.Client
 }
 
-// Refused is a response to a request that every retry would get again.
+// Refused means that the node rejected the request; a retry would be rejected too.
 type Refused struct{ Problem string }
 
 func (refused Refused) Error() string { return refused.Problem }
@@ -61,7 +61,7 @@ func (raft *Raft) Call(what, body, key string, patience time.Duration) (json.Raw
 		if seconds, err := strconv.Atoi(header.Get("Retry-After")); err == nil {
 			time.Sleep(time.Duration(seconds) * time.Second)
 		} else {
-			time.Sleep(pause/2 + time.Duration(time.Now().UnixNano())%(pause/2)) // Clients that failed together come back one by one.
+			time.Sleep(pause/2 + time.Duration(time.Now().UnixNano())%(pause/2)) // Jitter spreads the retries.
 		}
 		if pause *= 2; pause > time.Second {
 			pause = time.Second
@@ -105,17 +105,17 @@ func (raft *Raft) authorize(request *http.Request) {
 	}
 }
 
-// Watch passes on every committed command from this log index on, once each, in order.
+// Watch delivers every committed command from this log index on, once each, in order.
 func (raft *Raft) Watch(index int, event func(json.RawMessage)) error {
 	return raft.stream("watch", strconv.Itoa(index-1), event)
 }
 
-// Follow passes on the result of a query, then each new one. Some in between may be left out, the last one never.
+// Follow delivers the result of a query, then each new one. May skip intermediate results, but never the latest.
 func (raft *Raft) Follow(query string, event func(json.RawMessage)) error {
 	return raft.stream("query/watch?q="+url.QueryEscape(query), "0", event)
 }
 
-// stream passes on the events behind the one with this id, from one node after the other. It only returns when it is refused.
+// stream delivers the events after the given id, and fails over to the next node on errors. It returns only if a node rejects it.
 func (raft *Raft) stream(path, last string, event func(json.RawMessage)) error {
 	cluster := ""
 	for {
@@ -143,7 +143,7 @@ func (raft *Raft) stream(path, last string, event func(json.RawMessage)) error {
 	}
 }
 
-// read returns the id of the last event when the stream ends, or has been silent for longer than a living node ever is.
+// read returns the id of the last event when the stream ends, or has been idle for longer than a live node ever is.
 func read(body io.ReadCloser, last string, event func(json.RawMessage)) string {
 	const silence = 30 * time.Second
 	silent := time.AfterFunc(silence, func() { body.Close() })

@@ -1,22 +1,22 @@
 #!/usr/bin/env node
-// A client for raftd with nothing but Node 18. It keeps trying while nodes fail, and a command takes effect once however often it is sent.
+// A client for raftd that needs only Node 18. It keeps trying while nodes fail, and a command takes effect once however often it is sent.
 //
 //   node raft.mjs propose <FILE    each line is a command in JSON; prints the result of each
 //   node raft.mjs query <FILE      each line is a query
 //   node raft.mjs follow QUERY     prints the result of a query, and each new one when it changes
 //   node raft.mjs watch [INDEX]    prints every committed command, from this log index on (1)
 //
-// RAFTD_URLS lists the nodes, separated by spaces; RAFTD_TOKEN is the access token. Exit codes: 1 refused, 2 wrong use, 3 gave up.
+// RAFTD_URLS lists the nodes, separated by spaces; RAFTD_TOKEN is the access token. Exit codes: 1 rejected, 2 usage error, 3 gave up.
 import { randomUUID } from "node:crypto";
 import { createInterface } from "node:readline";
 
 const nodes = (process.env.RAFTD_URLS ?? "http://127.0.0.1:8001 http://127.0.0.1:8002 http://127.0.0.1:8003").split(" ");
 const headers = process.env.RAFTD_TOKEN ? { Authorization: `Bearer ${process.env.RAFTD_TOKEN}` } : {};
-class Refused extends Error {} // A retry would be refused as well.
+class Refused extends Error {} // A retry would be rejected too.
 const sleep = (ms) => new Promise((wake) => setTimeout(wake, ms));
 const nextNode = () => nodes.push(nodes.shift());
 
-// The result of a command ("propose") or a query ("query"). Every attempt has the same key, so a command is applied once.
+// Returns the result of a command ("propose") or a query ("query"). Every attempt has the same key, so a command is applied once.
 async function call(what, body, key = randomUUID(), ms = 60_000) {
   const end = Date.now() + ms;
   let problem;
@@ -32,7 +32,7 @@ async function call(what, body, key = randomUUID(), ms = 60_000) {
       wait = 1000 * Number(response.headers.get("Retry-After"));
     } catch (error) {
       if (error instanceof Refused) throw error;
-      problem = error; // No answer, or an incomplete one.
+      problem = error; // No response, or an incomplete one.
     }
     nextNode();
     await sleep(wait || pause * (0.5 + Math.random() / 2));
@@ -40,13 +40,13 @@ async function call(what, body, key = randomUUID(), ms = 60_000) {
   throw new Error(`gave up; to retry it, use the same key (${key}): ${problem.message}`);
 }
 
-// Every committed command from this log index on, once each, in order.
+// Yields every committed command from this log index on, once each, in order.
 const watch = (index = 1) => stream("watch", String(index - 1));
 
-// The result of a query, then each new one. Some in between may be left out, the last one never.
+// Yields the result of a query, then each new one. May skip intermediate results, but never the latest.
 const follow = (query) => stream(`query/watch?q=${encodeURIComponent(query)}`, "0");
 
-// The events behind the one with this id, from one node after the other.
+// Yields the events after the given id, and fails over to the next node on errors.
 async function* stream(path, last) {
   let seen = last;
   for (;; nextNode(), await sleep(200)) {

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""A client for raftd with nothing but Python's standard library. It keeps trying while nodes fail, and a command takes effect once
+"""A client for raftd that needs only Python's standard library. It keeps trying while nodes fail, and a command takes effect once
 however often it is sent.
 
     raft.py propose <FILE    each line is a command in JSON; prints the result of each
@@ -7,7 +7,7 @@ however often it is sent.
     raft.py follow QUERY     prints the result of a query, and each new one when it changes
     raft.py watch [INDEX]    prints every committed command, from this log index on (1)
 
-RAFTD_URLS lists the nodes, separated by spaces; RAFTD_TOKEN is the access token. Exit codes: 1 refused, 2 wrong use, 3 gave up."""
+RAFTD_URLS lists the nodes, separated by spaces; RAFTD_TOKEN is the access token. Exit codes: 1 rejected, 2 usage error, 3 gave up."""
 import http.client
 import json
 import os
@@ -25,7 +25,7 @@ HEADERS = {"Authorization": "Bearer " + os.environ["RAFTD_TOKEN"]} if "RAFTD_TOK
 
 
 class Refused(Exception):
-    """A retry would be refused as well."""
+    """A retry would be rejected too."""
 
 
 def next_node() -> None:
@@ -33,7 +33,7 @@ def next_node() -> None:
 
 
 def call(what: str, body: str, key: str | None = None, seconds: float = 60) -> Any:
-    """The result of a command ("propose") or a query ("query"). Every attempt has the same key, so a command is applied once."""
+    """Returns the result of a command ("propose") or a query ("query"). Every attempt has the same key, so a command is applied once."""
     headers = {**HEADERS, "Idempotency-Key": key or str(uuid.uuid4())}
     end, pause = time.monotonic() + seconds, 0.02
     problem: object = None
@@ -49,7 +49,7 @@ def call(what: str, body: str, key: str | None = None, seconds: float = 60) -> A
                 raise Refused(problem) from None
             wait = float(error.headers.get("Retry-After", 0))
         except (OSError, http.client.HTTPException, ValueError) as error:
-            problem = error  # No answer, or an incomplete one.
+            problem = error  # No response, or an incomplete one.
         next_node()
         time.sleep(wait or pause * random.uniform(0.5, 1))
         pause = min(2 * pause, 1)
@@ -57,17 +57,17 @@ def call(what: str, body: str, key: str | None = None, seconds: float = 60) -> A
 
 
 def watch(index: int = 1) -> Iterator[dict[str, Any]]:
-    """Every committed command from this log index on, once each, in order."""
+    """Yields every committed command from this log index on, once each, in order."""
     return stream("watch", str(index - 1))
 
 
 def follow(query: str) -> Iterator[dict[str, Any]]:
-    """The result of a query, then each new one. Some in between may be left out, the last one never."""
+    """Yields the result of a query, then each new one. May skip intermediate results, but never the latest."""
     return stream("query/watch?" + urllib.parse.urlencode({"q": query}), "0")
 
 
 def stream(path: str, last: str) -> Iterator[dict[str, Any]]:
-    """The events behind the one with this id, from one node after the other."""
+    """Yields the events after the given id, and fails over to the next node on errors."""
     seen = last
     while True:
         try:

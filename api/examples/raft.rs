@@ -6,18 +6,18 @@
 //   raft follow QUERY     prints the result of a query, and each new one when it changes
 //   raft watch [INDEX]    prints every committed command, from this log index on (1)
 //
-// RAFTD_URLS lists the nodes, separated by spaces; RAFTD_TOKEN is the access token. Exit codes: 1 refused, 2 wrong use, 3 gave up.
+// RAFTD_URLS lists the nodes, separated by spaces; RAFTD_TOKEN is the access token. Exit codes: 1 rejected, 2 usage error, 3 gave up.
 use std::io::{BufRead, BufReader, Read};
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
 /// A client of one cluster, for one thread at a time.
 pub struct Raft {
-    pub nodes: Vec<String>, // Their URLs; the first one is asked next.
+    pub nodes: Vec<String>, // Node URLs; the first gets the next request.
     pub token: Option<String>,
 }
 
 pub enum Failure {
-    Refused(String), // Every retry would get this response again.
+    Refused(String), // The node rejected the request; a retry would be rejected too.
     GaveUp(String),
 }
 
@@ -30,7 +30,7 @@ fn is_refused(status: u16) -> bool {
 }
 
 impl Raft {
-    /// The response to a command ("propose") or a query ("query"): JSON with a member "result". Every attempt has the same key, so a
+    /// Returns the response to a command ("propose") or a query ("query"): JSON with a member "result". Every attempt has the same key, so a
     /// command is applied once.
     pub fn call(&mut self, what: &str, body: &str, key: &str, patience: Duration) -> Result<String, Failure> {
         let (agent, begin) = (agent(6), Instant::now());
@@ -41,7 +41,7 @@ impl Raft {
             match request.send_string(body) {
                 Ok(response) => match response.into_string() {
                     Ok(text) => return Ok(text),
-                    Err(error) => problem = error.to_string(), // It is incomplete.
+                    Err(error) => problem = error.to_string(), // The response is incomplete.
                 },
                 Err(ureq::Error::Status(status, response)) => {
                     let again = response.header("Retry-After").and_then(|seconds| seconds.parse::<u64>().ok());
@@ -60,12 +60,12 @@ impl Raft {
         Err(Failure::GaveUp(format!("gave up; to retry it, use the same key ({key}): {problem}")))
     }
 
-    /// Passes on every committed command from this log index on, once each, in order.
+    /// Delivers every committed command from this log index on, once each, in order.
     pub fn watch(&mut self, index: u64, event: impl FnMut(&str)) -> Failure {
         self.stream("/v1/watch", None, index - 1, event)
     }
 
-    /// Passes on the result of a query, then each new one. Some in between may be left out, the last one never.
+    /// Delivers the result of a query, then each new one. May skip intermediate results, but never the latest.
     pub fn follow(&mut self, query: &str, event: impl FnMut(&str)) -> Failure {
         self.stream("/v1/query/watch", Some(query), 0, event)
     }
@@ -78,7 +78,7 @@ impl Raft {
         }
     }
 
-    /// Passes on the events behind the one with this id, from one node after the other. Only a refusal ends it.
+    /// Delivers the events after the given id, and fails over to the next node on errors. Ends only if a node rejects it.
     fn stream(&mut self, path: &str, query: Option<&str>, after: u64, mut event: impl FnMut(&str)) -> Failure {
         let agent = agent(30); // A node sends something at least every 15 s.
         let (mut last, mut cluster) = (after.to_string(), None::<String>);
@@ -107,7 +107,7 @@ impl Raft {
     }
 }
 
-/// Leaves the id of the last event in `last`.
+/// Reads events until the stream ends. Stores the id of the last one in `last`.
 fn read(body: impl Read, last: &mut String, event: &mut impl FnMut(&str)) {
     let (mut lines, mut seen, mut line) = (BufReader::new(body), last.clone(), String::new());
     while matches!(lines.read_line(&mut line), Ok(size) if size > 0) && line.ends_with('\n') {
@@ -126,7 +126,7 @@ fn jitter() -> u64 {
     SystemTime::now().duration_since(UNIX_EPOCH).map_or(0, |now| u64::from(now.subsec_nanos()))
 }
 
-/// A key for one command and all its retries: nobody else may have the same.
+/// Returns a unique key for one command and all its retries.
 pub fn new_key() -> String {
     let mut bytes = [0; 16];
     std::fs::File::open("/dev/urandom").and_then(|mut file| file.read_exact(&mut bytes)).expect("random numbers");

@@ -1,12 +1,12 @@
 #!/usr/bin/env bash
 # A client for raftd in bash and curl. It keeps trying while nodes fail, and a command takes effect once however often it is sent.
 #
-#   raft.sh propose <FILE    each line is a command in JSON; prints the answer to each
+#   raft.sh propose <FILE    each line is a command in JSON; prints the response to each
 #   raft.sh query <FILE      each line is a query
 #   raft.sh follow QUERY     prints the result of a query, and each new one when it changes
 #   raft.sh watch [INDEX]    prints every committed command, from this log index on (1)
 #
-# RAFTD_URLS lists the nodes, separated by spaces; RAFTD_TOKEN is the access token. Exit codes: 1 refused, 2 wrong use, 3 gave up.
+# RAFTD_URLS lists the nodes, separated by spaces; RAFTD_TOKEN is the access token. Exit codes: 1 rejected, 2 usage error, 3 gave up.
 set -euo pipefail
 read -ra nodes <<<"${RAFTD_URLS:-http://127.0.0.1:8001 http://127.0.0.1:8002 http://127.0.0.1:8003}"
 node=0
@@ -18,7 +18,7 @@ jitter() { printf '%d.%03d' $((pause / 1000)) $((pause % 1000 * (50 + RANDOM % 5
 call() { # WHAT BODY KEY
     local end=$((SECONDS + 60)) pause=20 answer told status again
     while :; do
-        # curl fails when an answer is incomplete. It appends a last line: the status, and how long to wait.
+        # curl fails when a response is incomplete. It appends a last line: the status, and how long to wait.
         if answer=$(curl -sS --connect-timeout 1 --max-time 6 -H @<(headers "Idempotency-Key: $3") --data-binary @- \
             -w '\n%{http_code} %header{retry-after}' "${nodes[node]}/v1/$1" 2>&1 <<<"$2"); then
             told=${answer##*$'\n'} answer=${answer%$'\n'*}
@@ -26,7 +26,7 @@ call() { # WHAT BODY KEY
             case $status in
             200) printf '%s\n' "$answer" && return ;;
             429 | 5??) ;;                                 # Try again, at another node.
-            *) printf '%s\n' "$answer" >&2 && return 1 ;; # A retry would be refused as well.
+            *) printf '%s\n' "$answer" >&2 && return 1 ;; # A retry would be rejected too.
             esac
         fi
         if ((SECONDS >= end)); then
