@@ -169,7 +169,7 @@ class Page {
         this.time.age();
         this.doctor.forget("This node is not responding. Try another.");
         this.drawOthers();
-        const next = this.leaving.look([...element("other-links").querySelectorAll("a")]);
+        const next = this.leaving.check([...element("other-links").querySelectorAll("a")]);
         this.setBanner({
             tone: "bad",
             state: "silent",
@@ -235,9 +235,9 @@ class Page {
         say("version", own?.version ?? "–");
         say("seen-from", selfId > 0 ? `node ${selfId}` : "–");
         this.operate.see(cluster);
-        this.data.see(cluster.leader > 0, own?.first_index, this.time.lostMs(selfId));
+        this.data.update(cluster.leader > 0, own?.first_index, this.time.lostMs(selfId));
         if (own?.machine) for (const box of this.boxes) box.useMachine(own.machine);
-        this.failover.see(cluster.leader, cluster.term);
+        this.failover.update(cluster.leader, cluster.term);
         yield;
         drawRing(cluster, selfId);
         yield;

@@ -1,4 +1,4 @@
-// The last failover: one sentence in the banner, and below, for who asks, each step as the nodes recorded it (GET /v1/failover).
+// The last failover (GET /v1/failover): a sentence in the banner, and on demand each step that the nodes recorded.
 
 import { element, makeHead, say, setText, updateRows } from "./dom.js";
 import { wholeMilliseconds } from "./format.js";
@@ -7,20 +7,20 @@ import { circle, draw, label, makeSvg, path, rect, scale, setSize } from "./svg.
 import { authorization } from "./token.js";
 
 const laneHeight = 42;
-// So much of the width that two numbers can be read beside each other on a phone; ten times as long is 3.3 more.
-const apart = 12;
-// The new leader's first entry and answer come a moment after it leads.
+// Keeps two numbers legible on a phone. A tenfold wait adds 3.3.
+const minGap = 12;
+// A new leader's first commit and response follow shortly after its election.
 const settleMs = 3000;
 const why = { silent: "no response", unsupported: "older version", refused: "rejected the request", unrecorded: "no record" };
 const named = (text) => withNames(text, false);
 
-// With a space at the end: of, or for, which node.
+// A trailing space is followed by a node.
 const acts = {
     last_contact: "receives the last message from ", led: "stops leading", asks_for_votes: "requests votes", votes: "votes for ", leads: "leads",
     follows: "follows ", commits: "commits its first entry", answers: "responds to its first command",
 };
 
-function act({ step, node, by }) {
+function stepText({ step, node, by }) {
     const words = acts[step] ?? step.replaceAll("_", " ");
     return words.endsWith(" ") ? `${words}${node === by ? "itself" : `node ${node}`}` : words;
 }
@@ -28,11 +28,11 @@ function act({ step, node, by }) {
 const columns = [
     { name: "number", label: "No.", fill: (cell, { number }) => setText(cell, String(number)) },
     { name: "node", label: "Node", fill: (cell, { id }) => setText(cell, named(`node ${id.split(" ")[0]}`)) },
-    { name: "state", label: "Step", fill: (cell, moment) => setText(cell, named(act(moment))) },
+    { name: "state", label: "Step", fill: (cell, moment) => setText(cell, named(stepText(moment))) },
     { name: "at", label: "After", fill: (cell, { after }) => setText(cell, wholeMilliseconds(after)) },
 ];
 
-// All steps in order, each with x from 0 to 1: what follows at once stands apart, and long waits are shortened.
+// Returns all steps in order, each with x from 0 to 1. Spreads close steps, and compresses long waits.
 export function placeSteps(nodes) {
     const found = nodes.flatMap(({ id, steps = [] }) => steps.map((one, at) => ({ ...one, by: id, id: `${id} ${at}` })));
     found.sort((a, b) => b.ago_ms - a.ago_ms);
@@ -40,7 +40,7 @@ export function placeSteps(nodes) {
     for (const [at, moment] of found.entries()) {
         moment.number = at + 1; // In the drawing and in the table.
         moment.after = found[0].ago_ms - moment.ago_ms;
-        if (at > 0) x += apart + Math.log2(1 + (moment.after - found[at - 1].after) / 5);
+        if (at > 0) x += minGap + Math.log2(1 + (moment.after - found[at - 1].after) / 5);
         moment.x = x;
     }
     for (const moment of found) moment.x /= x || 1;
@@ -63,25 +63,25 @@ export class FailoverPanel {
         this.seen = "";
         addEventListener("hashchange", () => {
             this.show(true);
-            if (location.hash === "#/failover") this.ask(); // Nodes may have come back, or recorded more.
+            if (location.hash === "#/failover") this.load(); // Nodes may have returned, or recorded more.
         });
         new ResizeObserver(() => this.draw()).observe(this.svg);
     }
 
-    // Called with each picture of the cluster.
-    see(leader, term) {
+    // Called with each cluster update.
+    update(leader, term) {
         const seen = `${leader} ${term}`;
         const isFirst = this.seen === "";
         if ((leader === 0 && !isFirst) || seen === this.seen) return;
         this.seen = seen;
         clearTimeout(this.timer);
-        this.timer = setTimeout(() => this.ask(), isFirst ? 0 : settleMs);
+        this.timer = setTimeout(() => this.load(), isFirst ? 0 : settleMs);
     }
 
-    async ask() {
+    async load() {
         const response = await fetch("v1/failover", { headers: authorization(), cache: "no-store" }).catch(() => null);
         if (!response?.ok) {
-            if (response?.status !== 404) this.seen = "failed"; // The next picture asks again.
+            if (response?.status !== 404) this.seen = "failed"; // The next update retries.
             return;
         }
         this.found = await response.json();
@@ -90,8 +90,8 @@ export class FailoverPanel {
         this.show(false);
     }
 
-    // The address of the page says whether it is open, so that it can be shared.
-    show(isAsked) {
+    // The URL decides whether the panel is open, so it can be shared.
+    show(byUser) {
         const panel = element("failover");
         panel.hidden = this.found === null || location.hash !== "#/failover";
         if (panel.hidden) return;
@@ -100,7 +100,7 @@ export class FailoverPanel {
         say("failover-more", [`Term ${this.found.term}`, ...away].join("; "));
         updateRows(element("failover-table"), columns, this.moments, "nothing");
         this.draw();
-        if (isAsked) panel.scrollIntoView({ block: "nearest" });
+        if (byUser) panel.scrollIntoView({ block: "nearest" });
     }
 
     draw() {
@@ -118,7 +118,7 @@ export class FailoverPanel {
         ]);
     }
 
-    // Whom the node had as its leader, and the steps on it.
+    // Draws a node's role over time, and its steps.
     lane({ id }, x, y, width) {
         const shapes = [];
         const own = this.moments.filter(({ by }) => by === id);

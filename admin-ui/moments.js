@@ -1,7 +1,7 @@
-// What nodes noted of one write (GET /v1/trace/{id}), in one order. Each has its own clock, and only this is certain: what it
-// received was sent before, and what it answered was heard after. So its times are moved together, into the middle of that.
+// Orders the steps of one write (GET /v1/trace/{id}). Each node has its own clock, and it is only certain that a message arrives
+// after it is sent. So a node's times are shifted to the middle of the range that this allows.
 
-// With a space at the end: to or from whom.
+// A trailing space is followed by the peer.
 const acts = {
     asked: "receives the request from ", passed_on: "forwards it to ", appended: "appends it to its log", sent: "sends it to ",
     received: "receives it from ", writing: "starts writing it", stored: "has it on disk",
@@ -9,13 +9,13 @@ const acts = {
     told: "receives the result from ", answered: "responds to ", cut: "has another entry in its place", covered: "has a snapshot in its place",
 };
 
-export function act({ step, node }) {
+export function stepText({ step, node }) {
     const words = acts[step] ?? step;
     return words.endsWith(" ") ? `${words}${node ? `node ${node}` : "the client"}` : words;
 }
 
-// How much later the leader's clock is, as if both had begun together.
-function ahead(leader, node) {
+// Estimates the offset from the node's times to the leader's.
+function clockOffset(leader, node) {
     const at = (one, step, other) => one?.steps?.find((seen) => seen.step === step && (!other || seen.node === other))?.at_us;
     const gaps = (pairs) => pairs.map(([step, other, own]) => at(leader, step, other) - at(node, own)).filter((gap) => !Number.isNaN(gap));
     const least = Math.max(...gaps([["sent", node.id, "received"], ["committed", 0, "committed"], ["answered", node.id, "told"]]));
@@ -23,12 +23,12 @@ function ahead(leader, node) {
     return [(least + most) / 2, least, most, 0].find(Number.isFinite);
 }
 
-// All steps in order, each with x from 0 to 1: what follows at once stands apart, and long waits are shortened.
+// Returns all steps in order, each with x from 0 to 1. Spreads close steps, and compresses long waits.
 export function place(nodes) {
     const leader = nodes.find((node) => node.steps?.some(({ step }) => step === "appended"));
     const found = nodes.flatMap((node) => {
-        const later = node === leader ? 0 : ahead(leader, node);
-        return (node.steps ?? []).map((seen) => ({ ...seen, id: node.id, us: seen.at_us + later }));
+        const offset = node === leader ? 0 : clockOffset(leader, node);
+        return (node.steps ?? []).map((seen) => ({ ...seen, id: node.id, us: seen.at_us + offset }));
     });
     found.sort((a, b) => a.us - b.us);
     let x = 0;

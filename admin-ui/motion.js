@@ -1,8 +1,8 @@
-// One write in slow motion, as the nodes noted it: a lane for each, and what they say to each other.
+// Replays one traced write in slow motion: a lane for each node, and the messages between them.
 
 import { element, make, makeHead, say, setText, updateRows } from "./dom.js";
 import { milliseconds } from "./format.js";
-import { act, place } from "./moments.js";
+import { stepText, place } from "./moments.js";
 import { withNames } from "./names.js";
 import { circle, draw, label, makeSvg, path, rect, scale, setSize } from "./svg.js";
 import { authorization } from "./token.js";
@@ -10,23 +10,23 @@ import { authorization } from "./token.js";
 const laneHeight = 42;
 const stepMs = 380;
 const pauseMs = 200;
-const mostQuestions = 12;
+const maxTries = 12;
 const still = matchMedia("(prefers-reduced-motion: reduce)");
 const why = { untraced: "no record", silent: "no response", unsupported: "older version", refused: "rejected the request" };
-// A message that one node noted, and what the other noted of it.
+// Maps a step to the matching step on the other node.
 const links = { asked: "passed_on", sent: "received", confirmed: "stored", answered: "told" };
-// How it stands in a node's log; without a word: no more.
+// The entry's state in a node's log; empty if it is gone.
 const spells = { appended: "in memory", received: "in memory", stored: "on disk", committed: "committed", cut: "", covered: "" };
 const named = (text) => withNames(text, false);
 const clock = (moment) => milliseconds(moment.at_us / 1000);
 const columns = [
     { name: "node", label: "Node", fill: (cell, { moment }) => setText(cell, named(`node ${moment.id}`)) },
-    { name: "state", label: "Step", fill: (cell, { moment }) => setText(cell, named(act(moment))) },
+    { name: "state", label: "Step", fill: (cell, { moment }) => setText(cell, named(stepText(moment))) },
     { name: "at", label: "By its clock", fill: (cell, { moment }) => setText(cell, clock(moment)) },
 ];
 
 // Followers learn of the commit with the leader's next message, and a slow disk may confirm an entry after it was applied.
-function isWhole(nodes) {
+function isComplete(nodes) {
     const has = ({ steps }, ...kinds) => steps?.some(({ step }) => kinds.includes(step));
     const isConfirmed = (id) => nodes.some(({ steps }) => steps?.some(({ step, node }) => step === "confirmed" && node === id));
     const isDone = (one) => has(one, "applied") && has(one, "stored") && (has(one, "appended") || isConfirmed(one.id));
@@ -49,8 +49,8 @@ export class SlowMotion {
     async follow(index) {
         this.index = index;
         let nodes = [];
-        for (let asked = 0; asked < mostQuestions && (nodes.length === 0 || !isWhole(nodes)); asked += 1) {
-            if (asked > 0) await new Promise((done) => setTimeout(done, pauseMs));
+        for (let tries = 0; tries < maxTries && (nodes.length === 0 || !isComplete(nodes)); tries += 1) {
+            if (tries > 0) await new Promise((done) => setTimeout(done, pauseMs));
             const response = await fetch(`v1/trace/${index}`, { headers: authorization() }).catch(() => null);
             if (response?.ok) ({ nodes } = await response.json());
             if (this.index !== index) return;
@@ -59,7 +59,7 @@ export class SlowMotion {
         this.moments = place(nodes);
         this.leader = this.moments.find(({ step }) => step === "appended")?.id;
         element("motion").hidden = false;
-        this.tell();
+        this.describe();
         this.layOut();
         this.play();
         element("motion").scrollIntoView({ block: "nearest" });
@@ -69,7 +69,7 @@ export class SlowMotion {
         return this.moments.find((moment) => moment.id === id && moment.step === step && (!other || !moment.node || moment.node === other));
     }
 
-    tell() {
+    describe() {
         const answered = this.moments.find(({ step, node }) => step === "answered" && !node);
         const words = this.nodes.filter(({ state }) => why[state]).map(({ id, state }) => named(`node ${id}: ${why[state]}`));
         if (answered) words.unshift(`${clock(answered)} from request to response`);
@@ -82,8 +82,8 @@ export class SlowMotion {
         const left = width < 480 ? 78 : 100;
         this.size = [width, laneHeight * (this.nodes.length + 1)];
         this.x = (x) => left + 18 + x * (width - left - 36);
-        this.y = (id) => 12 + laneHeight * (1 + this.nodes.findIndex((node) => node.id === id)); // The client's is the first.
-        this.ways = this.moments.flatMap((moment) => this.wayOf(moment));
+        this.y = (id) => 12 + laneHeight * (1 + this.nodes.findIndex((node) => node.id === id)); // The first lane is the client's.
+        this.ways = this.moments.flatMap((moment) => this.lineOf(moment));
         const rail = (y) => path("rule", `M${left} ${y}H${width}`);
         setSize(this.svg, ...this.size);
         draw(this.svg.firstChild, [label("who", 0, 16, "client"), rail(12), ...this.nodes.flatMap((node) => [rail(this.y(node.id)), ...this.lane(node)]),
@@ -91,18 +91,18 @@ export class SlowMotion {
         this.show(this.at);
     }
 
-    // What a step has to do with another one, as a line between their lanes. Who noted nothing is met beside it.
-    wayOf({ id, step, node, x }) {
-        const heard = step === "committed" && id !== this.leader;
-        const other = heard ? this.find(this.leader, step) : this.find(node, links[step], id);
-        if (!(heard ? other : links[step])) return [];
+    // Returns the line between a step and its match in another lane. Without a match, it ends beside the step.
+    lineOf({ id, step, node, x }) {
+        const learned = step === "committed" && id !== this.leader;
+        const other = learned ? this.find(this.leader, step) : this.find(node, links[step], id);
+        if (!(learned ? other : links[step])) return [];
         const out = step === "sent" || step === "answered";
         const here = { x: this.x(x), y: this.y(id) };
         const there = other ? { x: this.x(other.x), y: this.y(other.id) } : { x: here.x + (out ? 14 : -14), y: this.y(node) };
         const down = 8 * Math.sign(there.y - here.y);
         here.y += down;
         there.y -= down;
-        const kind = heard ? "probe" : step === "sent" && !this.find(id, "confirmed", node) ? "cut" : "";
+        const kind = learned ? "probe" : step === "sent" && !this.find(id, "confirmed", node) ? "cut" : "";
         return [out ? { from: here, to: there, kind } : { from: there, to: here, kind }];
     }
 
@@ -136,7 +136,7 @@ export class SlowMotion {
         next();
     }
 
-    // What is still to come is covered; what is under way between two nodes is a dot.
+    // Covers the future, and draws each message in flight as a dot.
     show(at) {
         this.at = at;
         const x = this.x(at);
@@ -145,6 +145,6 @@ export class SlowMotion {
         draw(this.svg.lastChild, at === 1 ? [] : [rect("chip", x, 0, width - x, height), path("now", `M${x} 0V${height}`),
             ...under.map(({ from, to }) => circle("tip", x, from.y + ((x - from.x) / (to.x - from.x)) * (to.y - from.y), 5))]);
         const last = this.moments.findLast((moment) => moment.x <= at);
-        if (last) element("motion-step").replaceChildren(make("b", {}, named(`node ${last.id}`)), ` ${named(act(last))}, ${clock(last)} by its clock`);
+        if (last) element("motion-step").replaceChildren(make("b", {}, named(`node ${last.id}`)), ` ${named(stepText(last))}, ${clock(last)} by its clock`);
     }
 }

@@ -1,5 +1,5 @@
-// What nodes are called. An id of few digits is a name. Identical nodes choose one of nine digits, which says nothing to
-// anybody: its end stands for it, and the host beside it leads to the machine or container.
+// Display names of nodes. A short id is its own name. Identical nodes choose ids of nine digits, which are hard to read: the page
+// shows their last digits, and the host to identify the machine or container.
 
 const longestId = 4;
 const endDigits = 3;
@@ -21,7 +21,7 @@ export function learnNames(nodes) {
     }
 }
 
-// The first part of a name that is not an address, the whole of it, and it with its port.
+// Returns the first label (all of an IP address), the host name, and the host with its port.
 function readUrl(url) {
     try {
         const { host, hostname } = new URL(url);
@@ -39,7 +39,7 @@ export function hostOf(id) {
     return known.get(String(id))?.host ?? "";
 }
 
-// A sentence in which long ids are names: "node 482193789" becomes "node …789 (172.18.0.3)".
+// Replaces long ids by names: "node 482193789" becomes "node …789 (172.18.0.3)".
 export function withNames(text, hosts = true) {
     for (const [id, { short, host }] of known)
         if (short !== id && text.includes(id)) text = text.replace(new RegExp(`\\b${id}\\b`, "g"), hosts && host ? `${short} (${host})` : short);

@@ -1,4 +1,4 @@
-// What more than one part of the page is made of.
+// Elements that several panels use.
 
 import { make } from "./dom.js";
 

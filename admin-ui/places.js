@@ -1,11 +1,11 @@
-// The places of the page. Each has an address of its own (#/data/KEY, #/history), so that it can be shared and the browser's
-// "back" works; the bar at the top leads to all of them.
+// The page's tabs. Each has its own URL (#/data/KEY, #/history), so it can be shared and the browser's "back" works. The top bar
+// links to all of them.
 
 import { element, setAttribute } from "./dom.js";
 
 const homes = new Map([["", "overview"], ["data", "data"], ["history", "history"], ["failover", "history"], ["operate", "operate"], ["all", "all"]]);
 
-// {place, rest}, rest being what follows the place, as somebody wrote it. null: the address names no place.
+// Returns {place, rest}, where rest is the decoded remainder, or null if the hash names no tab.
 export function readAddress(hash) {
     const [, name = "", rest = ""] = hash.match(/^#\/([^/]*)\/?(.*)$/s) ?? [];
     if ((hash !== "" && !hash.startsWith("#/")) || !homes.has(name)) return null;
@@ -16,7 +16,7 @@ export function readAddress(hash) {
     }
 }
 
-// Slashes stay, so that the address of a key looks like the key. null: half a character, which no address can hold.
+// Keeps slashes, so that the URL looks like the key. Returns null if the key has a lone surrogate.
 export function keyAddress(key) {
     try {
         return `#/data/${encodeURIComponent(key).replaceAll("%2F", "/")}`;
@@ -26,14 +26,14 @@ export function keyAddress(key) {
 }
 
 export class Places {
-    // onChange({place, rest}) is called for the first one, too.
+    // onChange({place, rest}) is also called for the initial tab.
     constructor(onChange) {
         this.onChange = onChange;
         addEventListener("hashchange", () => this.go());
         this.go();
     }
 
-    // An address of something else, such as a heading, leaves the place as it is.
+    // Any other hash, such as a heading's, keeps the current tab.
     go() {
         const found = readAddress(location.hash) ?? (document.body.dataset.place ? null : readAddress(""));
         if (!found) return;

@@ -1,4 +1,4 @@
-// JSON in parts, each as it stands there, so that numbers keep all their digits; and texts in which nothing is hidden.
+// Splits JSON without parsing it, so that numbers keep all their digits, and escapes invisible characters.
 
 const longestLaidOut = 64 * 1024;
 const longestLine = 76;
@@ -6,9 +6,9 @@ const deepestIndent = 40;
 const token = /"[^"\\]*(?:\\.[^"\\]*)*"|[[\]{},]/g;
 const literal = /"[^"\\]*(?:\\.[^"\\]*)*"/g;
 const member = /^("[^"\\]*(?:\\.[^"\\]*)*")\s*:\s*/;
-// What nobody sees, or what turns the order of others around.
+// Characters that are invisible or change the text direction.
 const unseen = /[\0-\x08\x0b\x0c\x0e-\x1f\x7f-\xa0\u2028\u2029\p{Cf}\p{Cs}\p{Co}]/u;
-// But what joins the parts of an emoji or a flag, or letters in Persian or Hindi, is seen.
+// Exceptions: joiners in emoji, flags, Persian and Hindi.
 const joined = [
     /\p{Extended_Pictographic}[\ufe0f\p{Emoji_Modifier}]*(?:\u200d\p{Extended_Pictographic}[\ufe0f\p{Emoji_Modifier}]*)+/u,
     /\u{1f3f4}[\u{e0061}-\u{e007a}]+\u{e007f}/u,
@@ -16,7 +16,7 @@ const joined = [
 ];
 const joinedOrUnseen = new RegExp(`(${joined.map(({ source }) => source).join("|")})|${unseen.source}`, "gu");
 
-// The first items of an array, or the members of an object with their names.
+// Returns the first items of an array, or members of an object with their names.
 export function items(text, most = Infinity) {
     const found = [];
     let depth = 0;
@@ -34,8 +34,7 @@ export function members(text) {
     return Object.fromEntries(items(text).map((item) => [JSON.parse(member.exec(item)[1]), item.replace(member, "")]));
 }
 
-// JSON over several lines where it is long: only the space between tokens changes. What is very long, on several lines or no
-// JSON comes back as it is.
+// Wraps long JSON, changing only whitespace. Returns very long, multi-line or invalid text unchanged.
 export function layOut(text, longest = longestLine) {
     const whole = text.trim();
     return whole.length > longestLaidOut || whole.includes("\n") || !isJson(whole) ? text : wrap(whole, "", longest);
@@ -50,26 +49,26 @@ function wrap(text, indent, longest) {
     return `${text[0]}\n${lines.join(",\n")}\n${indent}${text.at(-1)}`;
 }
 
-// JSON stays the same JSON.
+// Escapes invisible characters. JSON keeps its value.
 export function reveal(text) {
     const escape = (one) => one.split("").map((unit) => `\\u${unit.charCodeAt(0).toString(16).padStart(4, "0")}`).join("");
     return text.replace(joinedOrUnseen, (one, whole) => whole ?? escape(one));
 }
 
-// JSON for people: characters that a client wrote as \\u0041 are themselves, as far as they can be seen.
+// Decodes escapes such as \u0041, unless the character is invisible.
 export function readable(json) {
     return reveal(json.replace(literal, (one) => (one.includes("\\u") ? JSON.stringify(JSON.parse(one)) : one)));
 }
 
-// Without the space between tokens.
+// Removes whitespace between tokens.
 export function squeeze(json) {
     return json.replace(/("[^"\\]*(?:\\.[^"\\]*)*")|\s+/g, "$1");
 }
 
-// A text as it is, or as JSON writes it if something in it would be missed.
+// Returns the text, or a JSON string if it would be ambiguous.
 export function textWords(text) {
-    const told = reveal(JSON.stringify(text));
-    return told === `"${text}"` && text.trim() === text && text !== "" ? text : told;
+    const json = reveal(JSON.stringify(text));
+    return json === `"${text}"` && text.trim() === text && text !== "" ? text : json;
 }
 
 export function isJson(text) {

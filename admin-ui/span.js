@@ -1,4 +1,4 @@
-// The stretch of time that History shows, the same in the time line and in the charts, and the moment under the pointer.
+// The time range and the pointer position that History's time line and charts share.
 
 import { element } from "./dom.js";
 import { roundDuration } from "./format.js";
@@ -6,24 +6,24 @@ import { path, scale } from "./svg.js";
 
 const minuteMs = 60000;
 export const dayMs = 1440 * minuteMs;
-// In minutes, and into how many parts each is cut.
+// Maps a range in minutes to its number of divisions.
 const spans = new Map([[1, 4], [5, 5], [15, 3], [60, 4], [360, 3], [1440, 4]]);
 const right = 10;
 
-let part = null; // Where the pointer is: 0 to 1, from the left.
+let part = null; // Pointer position, 0 to 1 from the left.
 
-// Of a moment on this page's clock (performance.now), as the reader's watch shows it.
+// Formats a performance.now() time as local time.
 export function clockTime(atMs, digits = 8) {
     return new Date(Date.now() - performance.now() + atMs).toLocaleTimeString("en-GB").slice(0, digits);
 }
 
-// What somebody has chosen, or the shortest that has everything since `oldestMs`.
+// Returns the chosen range, or the shortest one that covers `oldestMs`.
 export function spanMs(oldestMs) {
     const wanted = Number(element("time-span").value) || [...spans.keys()].find((minutes) => performance.now() - oldestMs < minutes * minuteMs);
     return (wanted ?? 1440) * minuteMs;
 }
 
-// A drawing of that width, from `span` ago until now.
+// A time axis across the svg, from `span` ago until now.
 export class Axis {
     constructor(svg, span) {
         this.width = Math.max(200, svg.clientWidth / scale());
@@ -36,7 +36,7 @@ export class Axis {
         return this.left + Math.min(1, Math.max(0, 1 - (this.now - atMs) / this.span)) * (this.width - this.left - right);
     }
 
-    // Ages, and the clock below them.
+    // Returns the ticks, labelled with age and time.
     marks(height) {
         const isNarrow = this.width < 480;
         const parts = isNarrow && this.span <= 5 * minuteMs ? 2 : spans.get(this.span / minuteMs);
@@ -54,7 +54,7 @@ export class Axis {
         }).flat();
     }
 
-    // The moment under the pointer; null: it is elsewhere.
+    // Returns the time under the pointer, or null.
     pointed() {
         return part === null ? null : this.now - (1 - part) * this.span;
     }
@@ -64,17 +64,17 @@ export class Axis {
     }
 }
 
-// Whoever points at one drawing sees the same moment in all: they listen for "moment".
+// Shares the pointer position with all charts through the "moment" event.
 export function followPointer(svg) {
-    const tell = (value) => {
+    const notify = (value) => {
         part = value;
         document.dispatchEvent(new Event("moment"));
     };
     svg.addEventListener("pointermove", ({ clientX }) => {
         const { left, width } = new Axis(svg, dayMs);
         const x = (clientX - svg.getBoundingClientRect().left) / scale();
-        tell(Math.min(1, Math.max(0, (x - left) / (width - left - right))));
+        notify(Math.min(1, Math.max(0, (x - left) / (width - left - right))));
     });
-    // A finger that is lifted leaves what it has found.
-    svg.addEventListener("pointerleave", ({ pointerType }) => pointerType === "touch" || tell(null));
+    // Lifting a finger keeps the position.
+    svg.addEventListener("pointerleave", ({ pointerType }) => pointerType === "touch" || notify(null));
 }

@@ -1,11 +1,11 @@
-// What machines that have keys are asked, and what they are told. An id is what the machine calls a key: a text, or bytes in
-// base64. path is the key as a text, null if it is none.
+// Queries and commands for each state machine that has keys. id is the key as the machine encodes it: text or base64. path is the
+// key as text, or null if it is binary.
 //
-// An entry: {id, path, isFolder, count, shown, size, version, endsMs, lease}; shown is undefined where the value is too long.
+// An entry: {id, path, isFolder, count, shown, size, version, endsMs, lease}; shown is undefined if the value is too long.
 
 import { items, members, readable, reveal } from "../raw.js";
 
-const longestShown = 500; // Bytes of a value in a list: longer ones are fetched when somebody wants to see them.
+const longestShown = 500; // Bytes of a value in a list. Longer values are fetched on demand.
 
 const hashmap = {
     columns: ["Changed by entry", "Time left"],
@@ -20,19 +20,19 @@ const hashmap = {
         const found = items(entries).map((item) => {
             const { key, folder, value, bytes, count: inside, modified, expires_ms: ends } = members(item);
             const id = JSON.parse(key ?? folder);
-            return { id, path: id, isFolder: !key, count: Number(inside), shown: value && readable(value), size: Number(bytes), version: modified, endsMs: endOf(ends, now) };
+            return { id, path: id, isFolder: !key, count: Number(inside), shown: value && readable(value), size: Number(bytes), version: modified, endsMs: toPageMs(ends, now) };
         });
-        // Older nodes know neither.
+        // Older nodes omit after and count.
         return { entries: found, more: more === "true", after: after ? JSON.parse(after) : found.at(-1)?.id, count: count && Number(count) };
     },
 
-    // undefined: there is no such key.
+    // Returns undefined if the key is absent.
     readOne(result) {
         const { found, value, modified, expires_ms: ends, now_ms: now } = members(result);
-        return found === "true" ? { shown: readable(value), version: modified, endsMs: endOf(ends, now) } : undefined;
+        return found === "true" ? { shown: readable(value), version: modified, endsMs: toPageMs(ends, now) } : undefined;
     },
 
-    // A change only if the key still is what somebody has seen; undefined: if there is none. Older members do not know `set`.
+    // Writes only if the key still matches `seen`, or is absent if that is undefined. Older members lack `set`.
     save(id, text, seen, lifeMs) {
         const pair = `"key":${reveal(JSON.stringify(id))},"value":${text}`;
         if (!lifeMs && !seen?.version) return `{"op":"cas",${pair}${seen ? `,"expected":${seen.shown}` : ""}}`;
@@ -48,8 +48,8 @@ function condition(seen) {
     return !seen ? '"absent":true' : seen.version ? `"modified":${seen.version}` : `"equals":${seen.shown}`;
 }
 
-// Cluster time as this page's.
-function endOf(ends, now) {
+// Converts cluster time to the page's clock.
+function toPageMs(ends, now) {
     return ends && performance.now() + (ends - now);
 }
 
@@ -62,7 +62,7 @@ export function encode(text) {
     return btoa(binary);
 }
 
-// null: it is no text.
+// Returns null unless it is UTF-8.
 function decode(base64 = "") {
     try {
         return new TextDecoder("utf-8", { fatal: true, ignoreBOM: true }).decode(Uint8Array.from(atob(base64), (one) => one.charCodeAt(0)));
@@ -97,13 +97,13 @@ const etcd = {
 
     // A key keeps its lease.
     save(id, text, seen, lifeMs, value = encode(text)) {
-        return when(id, seen, { request_put: { key: id, value, ...(seen && { ignore_lease: true }) } });
+        return txnIf(id, seen, { request_put: { key: id, value, ...(seen && { ignore_lease: true }) } });
     },
-    remove: (id, seen) => when(id, seen, { request_delete_range: { key: id } }),
+    remove: (id, seen) => txnIf(id, seen, { request_delete_range: { key: id } }),
 };
 
-// A key that is not there has the revision 0.
-function when(key, seen, operation) {
+// An absent key has revision 0.
+function txnIf(key, seen, operation) {
     return JSON.stringify({ txn: { compare: [{ key, target: "MOD", mod_revision: seen?.version ?? "0" }], success: [operation] } });
 }
 

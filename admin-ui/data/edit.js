@@ -1,4 +1,4 @@
-// One key: looked at, edited, deleted or made. It is changed only if it still is what somebody here has seen.
+// Shows, edits, deletes or creates one key. A write applies only if the key has not changed since it was read.
 
 import { RequestBox } from "../box.js";
 import { setPlain, setText } from "../dom.js";
@@ -10,9 +10,9 @@ const newerWords = "The earlier raftd that created this cluster lacks this comma
 const fixedWords = "It cannot be edited here: it is binary, in base64, or has carriage returns.";
 
 export class KeyEditor {
-    // ask(query) fetches a result; describe(entry) tells what else is known of a key.
-    constructor(node, dialect, ask, describe) {
-        Object.assign(this, { node, dialect, ask, describe });
+    // runQuery(query) fetches a result; describe(entry) formats a key's metadata.
+    constructor(node, dialect, runQuery, describe) {
+        Object.assign(this, { node, dialect, runQuery, describe });
         [this.title, this.facts] = node.children;
         this.fields = node.querySelector("form").elements;
         this.fields.life.parentElement.hidden = !dialect.isJson;
@@ -23,12 +23,12 @@ export class KeyEditor {
         this.open(undefined, "");
     }
 
-    // {seen, lostWords}; null: another key was asked for meanwhile.
+    // Returns {seen, lostWords}, or null if a newer read has started.
     async read(id) {
         const found = (this.newest = { lostWords: "There is no such key." });
         this.node.ariaBusy = "true";
         try {
-            if (id !== undefined) found.seen = this.dialect.readOne(await this.ask(this.dialect.get(id)));
+            if (id !== undefined) found.seen = this.dialect.readOne(await this.runQuery(this.dialect.get(id)));
         } catch (error) {
             found.lostWords = `It could not be read. ${error.message}`;
         }
@@ -37,7 +37,7 @@ export class KeyEditor {
         return found;
     }
 
-    // id undefined: a new key, which may begin with path. What was written for another one can be found again.
+    // An undefined id opens a new key, prefilled with path. Unsaved text goes into the history.
     async open(id, path) {
         const { text } = this.fields;
         if (text.value !== (this.shown ?? "")) this.box.remember(text.value);
@@ -46,15 +46,15 @@ export class KeyEditor {
         const { seen, lostWords } = found;
         this.id = id;
         this.fields.key.value = path ?? id ?? "";
-        this.see(seen);
+        this.showValue(seen);
         setPlain(this.title, id === undefined ? "New key" : textWords(path ?? id));
         if (id !== undefined && !seen) setPlain(this.facts, lostWords);
         this.box.view.result.removeAttribute("data-used");
         this.check();
     }
 
-    // On a phone it stands below the list.
-    bring() {
+    // On a phone the editor is below the list.
+    scrollTo() {
         if (this.node.getBoundingClientRect().top > innerHeight - 200) this.node.scrollIntoView();
     }
 
@@ -63,20 +63,20 @@ export class KeyEditor {
         return text.value !== this.shown || text.form.contains(document.activeElement) || this.isSure;
     }
 
-    // What nobody has touched is the key as it is now.
-    async hear(version) {
+    // Loads a newer version, unless the user is editing.
+    async refresh(version) {
         if (!version || Number(version) <= Number(this.seen?.version) || this.node.ariaBusy || this.isTouched()) return;
         const found = await this.read(this.id);
         if (!found?.seen || this.isTouched()) return;
-        this.see(found.seen);
+        this.showValue(found.seen);
         this.check();
     }
 
-    see(seen) {
+    showValue(seen) {
         const { text, life } = this.fields;
-        this.seen = seen; // undefined: there is none.
+        this.seen = seen; // undefined if the key is absent.
         text.value = this.shown = seen ? (this.dialect.isJson ? layOut(seen.shown, longestLine) : seen.shown) : "";
-        // A text field has line ends of its own.
+        // A textarea normalizes line ends.
         this.isFixed = Boolean(seen?.isBinary) || text.value !== this.shown;
         this.shown = text.value;
         // While the field has this text, it stands for the stored bytes.
@@ -85,7 +85,7 @@ export class KeyEditor {
         setPlain(this.facts, seen ? `${this.describe(seen)}${this.isFixed ? ` · ${fixedWords}` : ""}` : "");
     }
 
-    check(isSure = false, isAsked = isSure) {
+    check(isSure = false, byUser = isSure) {
         const { key, text, life, main, other } = this.fields;
         this.isSure = isSure;
         key.readOnly = this.id !== undefined;
@@ -98,10 +98,10 @@ export class KeyEditor {
         text.setCustomValidity(!this.dialect.isJson || isJson(text.value) ? "" : 'This is not JSON. Strings need double quotes: "hello"');
         this.box.useNewKey();
         const isNew = this.dialect.isJson && (isSure || life.value) && document.body.dataset.level === "0";
-        if (isAsked && isNew) this.box.view.show("warn", "not sent yet", newerWords, "");
+        if (byUser && isNew) this.box.view.show("warn", "not sent yet", newerWords, "");
     }
 
-    // The first click shows the command, another one sends it.
+    // The first click shows the command, the second sends it.
     remove(event) {
         if (!this.isSure) this.check(true);
         else if (event.detail < 2) this.box.send();
@@ -127,8 +127,8 @@ export class KeyEditor {
         if (!found) return;
         if (!isDone) show(found.seen?.shown ?? found.lostWords);
         const [typed, stored] = [text.value, this.stored];
-        this.see(found.seen);
-        // What somebody wrote stays, also to bring back what was deleted.
+        this.showValue(found.seen);
+        // Keeps the user's text, also to undo a delete.
         if (!isDone || isRemoved || typed !== written) [text.value, this.stored] = [typed, stored];
         setPlain(this.title, textWords(key.value));
         if (!found.seen && isDone && !isRemoved) setPlain(this.facts, found.lostWords);

@@ -1,4 +1,4 @@
-// All keys of a folder as a file of commands, one a line, for `raftctl propose --file`.
+// Exports a folder's keys as commands, one a line, for `raftctl propose --file`.
 
 import { offerFile } from "../download.js";
 import { setText } from "../dom.js";
@@ -6,13 +6,13 @@ import { items, members } from "../raw.js";
 
 const pageKeys = 1000;
 
-// Between tokens of JSON a line end is as good as a space.
+// JSON has line ends only between tokens.
 const oneLine = (json) => json.replace(/[\r\n]/g, " ");
 
-// What expires goes on with the time that it has left.
-async function* readMap({ prefix, contains }, ask) {
+// An expiring key keeps its remaining TTL.
+async function* readMap({ prefix, contains }, runQuery) {
     for (let after, more = "true"; more === "true"; ) {
-        const result = members(await ask(JSON.stringify({ op: "list", prefix, after, folders: "", ...(contains && { contains }), limit: pageKeys, meta: true })));
+        const result = members(await runQuery(JSON.stringify({ op: "list", prefix, after, folders: "", ...(contains && { contains }), limit: pageKeys, meta: true })));
         const entries = items(result.entries).map(members);
         const life = (ends) => (ends ? `,"ttl_ms":${Math.max(1, ends - result.now_ms)}` : "");
         yield entries.map(({ key, value, expires_ms: ends }) => `{"op":"${ends ? "set" : "put"}","key":${key},"value":${oneLine(value)}${life(ends)}}\n`);
@@ -21,16 +21,16 @@ async function* readMap({ prefix, contains }, ask) {
     }
 }
 
-// Each lease stands before its first key.
-async function* readEtcd({ prefix, contains }, ask, toBase64) {
+// Each lease precedes its first key.
+async function* readEtcd({ prefix, contains }, runQuery, toBase64) {
     const leases = new Set();
     for (let after, more = true; more; ) {
-        const result = JSON.parse(await ask(JSON.stringify({ browse: { prefix, after, contains: toBase64(contains), limit: pageKeys } })));
+        const result = JSON.parse(await runQuery(JSON.stringify({ browse: { prefix, after, contains: toBase64(contains), limit: pageKeys } })));
         const lines = [];
         for (const { key, value = "", lease } of result.entries) {
             if (lease && !leases.has(lease)) {
                 leases.add(lease);
-                const { TTL: left = "0" } = JSON.parse(await ask(JSON.stringify({ timetolive: { ID: lease } })));
+                const { TTL: left = "0" } = JSON.parse(await runQuery(JSON.stringify({ timetolive: { ID: lease } })));
                 lines.push(`${JSON.stringify({ grant: { ID: lease, TTL: String(Math.max(1, left)) } })}\n`);
             }
             lines.push(`${JSON.stringify({ put: { key, value, lease } })}\n`);
@@ -41,29 +41,29 @@ async function* readEtcd({ prefix, contains }, ask, toBase64) {
 }
 
 export class KeyExport {
-    // what(): {prefix, contains} of the keys that are wanted.
-    constructor(button, dialect, ask, what) {
+    // getFilter() returns {prefix, contains}.
+    constructor(button, dialect, runQuery, getFilter) {
         this.button = button;
         button.addEventListener("click", () => {
             if (this.isRunning) this.isRunning = false;
-            else this.run(dialect, ask, what());
+            else this.run(dialect, runQuery, getFilter());
         });
     }
 
-    async run(dialect, ask, what) {
+    async run(dialect, runQuery, filter) {
         this.isRunning = true;
-        const pieces = [];
+        const chunks = [];
         let words = "Export";
         let count = 0;
         try {
             setText(this.button, "Stop");
-            for await (const lines of dialect.isJson ? readMap(what, ask) : readEtcd(what, ask, dialect.toId)) {
+            for await (const lines of dialect.isJson ? readMap(filter, runQuery) : readEtcd(filter, runQuery, dialect.toId)) {
                 if (!this.isRunning) return;
-                pieces.push(new Blob(lines));
+                chunks.push(new Blob(lines));
                 count += lines.length;
                 setText(this.button, `Stop, ${count.toLocaleString("en")} so far`);
             }
-            offerFile(new Blob(pieces, { type: "application/x-ndjson" }), "raftd-keys.ndjson");
+            offerFile(new Blob(chunks, { type: "application/x-ndjson" }), "raftd-keys.ndjson");
         } catch {
             words = "Export failed: retry";
         } finally {

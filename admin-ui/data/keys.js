@@ -1,5 +1,4 @@
-// Keys by folder, or searched for; one of them is edited beside the list. The page's address tells which, so that links, back
-// and forward work.
+// Lists keys by folder or search, with an editor beside the list. The URL holds the selection, so links, back and forward work.
 
 import { element, make, setPlain, setText } from "../dom.js";
 import { duration } from "../format.js";
@@ -10,7 +9,7 @@ import { KeyEditor } from "./edit.js";
 import { KeyExport } from "./export.js";
 import { fillLink, KeyList } from "./list.js";
 
-const pieceKeys = 100;
+const chunkKeys = 100;
 const mostSorted = 1000;
 const typingMs = 250;
 const longestPreview = 200;
@@ -27,9 +26,9 @@ const digits = (count) => count.toLocaleString("en");
 const countWords = (count) => `${digits(count)} ${count === 1 ? "key" : "keys"}`;
 
 export class KeysView {
-    // ask(query) fetches one result, follow() is called when the list has other queries.
-    constructor(dialect, follow, ask) {
-        Object.assign(this, { dialect, ask });
+    // runQuery(query) fetches one result; follow() is called when the list's queries change.
+    constructor(dialect, follow, runQuery) {
+        Object.assign(this, { dialect, runQuery });
         this.node = element("data-keys").content.firstChild.cloneNode(true);
         const part = (name) => this.node.querySelector(`[name=${name}]`);
         [this.search, this.separator, this.order] = ["search", "separator", "order"].map(part);
@@ -42,9 +41,9 @@ export class KeysView {
             { name: "more", label: dialect.columns[1], fill: (cell, entry) => setPlain(cell, moreWords(entry)) },
         ];
         this.list = new KeyList(this.node.querySelector(".rows"), columns, follow);
-        this.editor = new KeyEditor(this.node.querySelector(".editor"), dialect, ask, (entry) => this.factsOf(entry));
+        this.editor = new KeyEditor(this.node.querySelector(".editor"), dialect, runQuery, (entry) => this.factsOf(entry));
         this.box = this.editor.box;
-        this.export = new KeyExport(part("export"), dialect, ask, () => ({ prefix: this.folder, contains: this.search.value }));
+        this.export = new KeyExport(part("export"), dialect, runQuery, () => ({ prefix: this.folder, contains: this.search.value }));
         if (!dialect.isJson) this.order.querySelector("[value=ends]").remove();
         this.search.addEventListener("input", () => {
             clearTimeout(this.typing);
@@ -59,12 +58,12 @@ export class KeysView {
         this.choose("");
     }
 
-    // What all keys beside this one begin with.
+    // Returns the prefix of the key's folder.
     folderOf(path) {
         return this.separator.value ? path.slice(0, path.lastIndexOf(this.separator.value) + 1) : "";
     }
 
-    // By the address of the page: a folder, or a key in it.
+    // Opens the folder or key from the URL.
     choose(path) {
         if (this.list.entries.length === 0 && !this.isChosen && path.includes(":") && !path.includes("/")) this.separator.value = ":";
         const folder = this.folderOf(path);
@@ -80,12 +79,12 @@ export class KeysView {
     startKey(isWanted) {
         this.editor.open(undefined, this.path ?? "");
         this.list.tick();
-        if (isWanted) this.editor.bring();
+        if (isWanted) this.editor.scrollTo();
     }
 
-    // path is null for a folder whose name is no text.
+    // path is null if the folder's name is binary.
     openFolder(path, id = this.dialect.toId(path)) {
-        this.folder = id; // What all keys of the list begin with.
+        this.folder = id; // The prefix of all listed keys.
         this.path = path;
         const sign = this.separator.value;
         const names = sign && path ? path.split(sign).slice(0, -1) : [];
@@ -99,28 +98,28 @@ export class KeysView {
         this.words = "";
         const isSorted = this.order.value !== "name";
         const contains = this.search.value;
-        const what = { prefix: this.folder, folders: contains ? "" : this.separator.value, contains, limit: isSorted ? mostSorted : pieceKeys };
-        this.list.show((after) => this.dialect.list({ ...what, after }), contains ? "No key matches." : "No keys.");
+        const filter = { prefix: this.folder, folders: contains ? "" : this.separator.value, contains, limit: isSorted ? mostSorted : chunkKeys };
+        this.list.show((after) => this.dialect.list({ ...filter, after }), contains ? "No key matches." : "No keys.");
     }
 
     async edit(id, path) {
         await this.editor.open(id, path);
         this.list.tick();
-        this.editor.bring();
+        this.editor.scrollTo();
         if (path !== null && !this.editor.seen) this.findFolder(id, path + this.separator.value);
     }
 
-    // Somebody may have left out the sign at the end of its address.
+    // The URL may name a folder without the final separator.
     async findFolder(id, path) {
         const query = this.dialect.list({ prefix: this.dialect.toId(path), after: null, folders: "", contains: "", limit: 1 });
-        const result = await this.ask(query).catch(() => null);
+        const result = await this.runQuery(query).catch(() => null);
         if (result && this.dialect.read(result).entries.length > 0 && this.editor.id === id) location.replace(keyAddress(path) ?? "#/data");
     }
 
     fillKey(cell, { id, path, isFolder }) {
         const name = path === null ? `binary, in base64: ${id}` : textWords(path.slice((this.path ?? "").length) || path);
         const act = () => (isFolder ? this.openFolder(null, id) : this.edit(id, path));
-        // A key that is called like its folder has no address of its own.
+        // A key with its folder's name has no URL of its own.
         fillLink(cell, name, path === null || (path === this.path && !isFolder) ? null : keyAddress(path), act);
         cell.parentNode.classList.toggle("chosen", id === this.editor.id);
     }
@@ -135,12 +134,12 @@ export class KeysView {
         return `${version}: ${this.versionWords(entry)}${moreWords(entry) && ` · ${more}: ${moreWords(entry)}`}`;
     }
 
-    // Keys from before an upgrade have its entry as their last change.
+    // Keys older than an upgrade have its index as their version.
     versionWords({ version }) {
         return version && version === this.upgrade ? `before ${version}` : (version ?? "–");
     }
 
-    // Such keys have the lowest index of all. An entry that is no command, and changed keys, was the upgrade.
+    // Finds the upgrade's index: the lowest version, if that log entry is not a command.
     async findUpgrade() {
         const oldest = Math.min(...this.list.entries.map(({ version }) => Number(version ?? Infinity)));
         if (!this.dialect.isJson || !Number.isFinite(oldest) || oldest === this.oldest || !(oldest >= this.firstIndex)) return;
@@ -156,7 +155,7 @@ export class KeysView {
         return this.list.queries;
     }
 
-    // What there is to say of it.
+    // Shows a result. Returns a notice, or "".
     take(result, query) {
         const found = this.dialect.read(result);
         const isFirst = this.list.pieces[0].query === query;
@@ -173,14 +172,14 @@ export class KeysView {
         this.list.take(query, found);
         const shown = this.list.entries;
         const more = this.list.pieces.every(({ entries }) => entries) ? "" : " or more";
-        const inAll = found.count === undefined ? "" : countWords(found.count); // Older nodes do not tell.
+        const inAll = found.count === undefined ? "" : countWords(found.count); // Older nodes omit it.
         setText(this.countText, this.search.value ? `${digits(shown.length)}${more} found in ${inAll}` : inAll);
-        this.tellEditor();
+        this.syncEditor();
         this.findUpgrade();
         return this.words || (shown.some(({ isFolder, version }) => !isFolder && !version) ? upgradeWords : "");
     }
 
-    // Names such as users:7 have their folders at colons.
+    // Switches to ":" if most keys are like users:7.
     guessSeparator({ entries }) {
         const isPlain = this.separator.value === "/" && this.path === "" && !this.search.value && !entries.some(({ isFolder }) => isFolder);
         if (this.isChosen || !isPlain || entries.filter(({ path }) => path?.includes(":")).length * 2 <= entries.length) return false;
@@ -190,13 +189,13 @@ export class KeysView {
         return true;
     }
 
-    tellEditor() {
-        this.editor.hear(this.list.entries.find(({ id }) => id === this.editor.id)?.version);
+    syncEditor() {
+        this.editor.refresh(this.list.entries.find(({ id }) => id === this.editor.id)?.version);
     }
 
     tick() {
         this.list.tick();
-        this.tellEditor();
+        this.syncEditor();
     }
 }
 

@@ -1,8 +1,8 @@
-// The rows of a long list. It comes in pieces: each is asked for while it can be seen, and has rows only then.
+// A long list in chunks. A chunk is polled, and has rows, only while it is visible.
 
 import { make, setPlain } from "../dom.js";
 
-const ahead = "400px 0px";
+const margin = "400px 0px";
 
 function makeRow(columns, id) {
     const cells = columns.map(({ name, label }, at) => make("span", { role: at === 0 ? "rowheader" : "cell", class: `cell-${name}`, "data-label": label }));
@@ -10,7 +10,7 @@ function makeRow(columns, id) {
 }
 
 export class KeyList {
-    // columns: [{name, label, fill(cell, entry)}]. changed() is called when there are other queries.
+    // columns: [{name, label, fill(cell, entry)}]. changed() is called when the queries change.
     constructor(frame, columns, changed) {
         this.frame = frame;
         this.columns = columns;
@@ -20,12 +20,12 @@ export class KeyList {
         const heads = columns.map(({ name, label }) => make("span", { role: "columnheader", class: `cell-${name}` }, label));
         this.table.append(make("div", { role: "rowgroup", class: "head" }, make("div", { role: "row" }, ...heads)));
         frame.append(this.table);
-        this.sight = new IntersectionObserver((news) => this.look(news), { root: frame, rootMargin: ahead });
+        this.sight = new IntersectionObserver((changes) => this.onIntersect(changes), { root: frame, rootMargin: margin });
     }
 
-    // ask(after) is the query for what follows that key; null: for the first ones.
-    show(ask, emptyWords) {
-        this.ask = ask;
+    // makeQuery(after) returns the query for the keys after that one; null means from the start.
+    show(makeQuery, emptyWords) {
+        this.makeQuery = makeQuery;
         this.emptyWords = emptyWords;
         this.drop(0);
         this.add(null);
@@ -36,7 +36,7 @@ export class KeyList {
     add(after) {
         const node = make("div", { role: "rowgroup", class: "piece" });
         node.style.height = "3rem"; // Until it has rows.
-        this.pieces.push({ node, after, query: this.ask(after), entries: null, isSeen: this.pieces.length === 0 });
+        this.pieces.push({ node, after, query: this.makeQuery(after), entries: null, isSeen: this.pieces.length === 0 });
         this.table.append(node);
         this.sight.observe(node);
     }
@@ -48,19 +48,19 @@ export class KeyList {
         }
     }
 
-    look(news) {
-        if (this.frame.offsetHeight === 0) return; // Nothing of the page's place is seen.
-        for (const { target, isIntersecting } of news) {
-            const piece = this.pieces.find(({ node }) => node === target);
-            if (!piece || piece.isSeen === isIntersecting) continue;
-            piece.isSeen = isIntersecting;
-            if (isIntersecting) this.fill(piece);
-            else this.fold(piece);
+    onIntersect(changes) {
+        if (this.frame.offsetHeight === 0) return; // The tab is hidden.
+        for (const { target, isIntersecting } of changes) {
+            const chunk = this.pieces.find(({ node }) => node === target);
+            if (!chunk || chunk.isSeen === isIntersecting) continue;
+            chunk.isSeen = isIntersecting;
+            if (isIntersecting) this.fill(chunk);
+            else this.fold(chunk);
         }
         this.changed();
     }
 
-    // A piece of a search without a find was looked at once and for all.
+    // An empty chunk of a search is not polled again, unless it is the last.
     get queries() {
         return this.pieces.filter(({ isSeen, entries }, at) => isSeen && (entries?.length !== 0 || at === this.pieces.length - 1)).map(({ query }) => query);
     }
@@ -70,32 +70,32 @@ export class KeyList {
     }
 
     take(query, { entries, more, after }) {
-        const at = this.pieces.findIndex((piece) => piece.query === query);
+        const at = this.pieces.findIndex((chunk) => chunk.query === query);
         if (at < 0) return;
-        const piece = this.pieces[at];
-        piece.entries = entries;
-        if (piece.isSeen) this.fill(piece);
+        const chunk = this.pieces[at];
+        chunk.entries = entries;
+        if (chunk.isSeen) this.fill(chunk);
         const next = this.pieces[at + 1];
         if (!more) this.drop(at + 1);
         else if (!next) this.add(after);
-        else if (next.after !== after) Object.assign(next, { after, query: this.ask(after) });
+        else if (next.after !== after) Object.assign(next, { after, query: this.makeQuery(after) });
         this.changed();
     }
 
-    fill(piece) {
-        if (!piece.entries) return;
-        piece.node.style.height = "";
-        const old = new Map([...piece.node.children].map((row) => [row.dataset.key, row]));
-        const rows = piece.entries.map((entry) => {
+    fill(chunk) {
+        if (!chunk.entries) return;
+        chunk.node.style.height = "";
+        const old = new Map([...chunk.node.children].map((row) => [row.dataset.key, row]));
+        const rows = chunk.entries.map((entry) => {
             const row = old.get(entry.id) ?? makeRow(this.columns, entry.id);
             row.classList.toggle("folder", entry.isFolder);
             for (const [at, { fill }] of this.columns.entries()) fill(row.children[at], entry);
             return row;
         });
         if (rows.length === 0 && this.pieces.length === 1) rows.push(make("div", { role: "row" }, make("span", { role: "cell" }, this.emptyWords)));
-        if (rows.length === piece.node.children.length && rows.every((row, at) => row === piece.node.children[at])) return;
+        if (rows.length === chunk.node.children.length && rows.every((row, at) => row === chunk.node.children[at])) return;
         const focused = document.activeElement;
-        piece.node.replaceChildren(...rows);
+        chunk.node.replaceChildren(...rows);
         if (focused !== document.activeElement) focused.focus({ preventScroll: true }); // Its row moved.
     }
 
@@ -105,13 +105,13 @@ export class KeyList {
         node.replaceChildren();
     }
 
-    // Time goes on.
+    // Updates the remaining times.
     tick() {
-        for (const piece of this.pieces) if (piece.isSeen) this.fill(piece);
+        for (const chunk of this.pieces) if (chunk.isSeen) this.fill(chunk);
     }
 }
 
-// A link where there is an address, else a button.
+// Fills in a link, or a button if there is no address.
 export function fillLink(cell, words, address, act) {
     const before = cell.firstChild;
     if (!before || before.getAttribute("href") !== address) {

@@ -1,5 +1,4 @@
-// What the state machine holds, live. The queries of one view are asked again and again, and only while somebody can see their
-// results.
+// Shows the state machine's data live. Polls the queries of the current view, only while it is visible.
 
 import { problemWords } from "../answer.js";
 import { element, say, setAttribute } from "../dom.js";
@@ -16,13 +15,13 @@ const tickMs = 1000;
 
 export class DataPanel {
     constructor() {
-        this.polls = new Map(); // By their queries.
-        this.lostMs = null; // Since when there is no leader; null: there is one.
-        const see = (changes) => {
+        this.polls = new Map(); // By query.
+        this.lostMs = null; // When the leader was lost; null if there is one.
+        const onIntersect = (changes) => {
             this.isSeen = changes.at(-1).isIntersecting;
             this.follow();
         };
-        new IntersectionObserver(see).observe(element("data-view"));
+        new IntersectionObserver(onIntersect).observe(element("data-view"));
         document.addEventListener("visibilitychange", () => this.follow());
         setInterval(() => this.polls.size > 0 && this.view.tick?.(), tickMs);
     }
@@ -32,7 +31,7 @@ export class DataPanel {
         this.machine = machine;
         const follow = () => this.follow();
         const views = {};
-        if (dialects.has(machine)) views.Keys = new KeysView(dialects.get(machine), follow, (query) => this.ask(query));
+        if (dialects.has(machine)) views.Keys = new KeysView(dialects.get(machine), follow, (query) => this.runQuery(query));
         if (machine.startsWith("sqlite")) views.SQL = new PromptView(machine, follow, true);
         views["Any query"] = new PromptView(machine, follow, false);
         const buttons = Object.keys(views).map((name) => makeButton(name, (event) => this.show(views[name], event.target)));
@@ -41,7 +40,7 @@ export class DataPanel {
         if (this.chosen) this.view.choose?.(this.chosen);
     }
 
-    // By the address of the page: a key or a folder.
+    // Opens the key or folder from the URL.
     choose(path) {
         this.chosen = path;
         this.view?.choose?.(path);
@@ -54,22 +53,22 @@ export class DataPanel {
         this.restart();
     }
 
-    // Another token may be allowed what the one before was not.
+    // A new token may have other permissions.
     updateCurl() {
         this.view?.box?.updateCurl();
         this.restart();
     }
 
-    // Without a leader this node shows what it has. recordedMs: when it lost the leader, which may be long before the page was opened.
-    see(hasLeader, firstIndex, recordedMs) {
+    // Without a leader, reads are stale. recordedMs is when the node lost the leader, possibly before the page was opened.
+    update(hasLeader, firstIndex, recordedMs) {
         this.recordedMs = recordedMs;
         this.firstIndex = firstIndex;
-        if (hasLeader === (this.lostMs === null)) return this.sayAge();
+        if (hasLeader === (this.lostMs === null)) return this.showAge();
         this.lostMs = hasLeader ? null : performance.now();
         this.restart();
     }
 
-    sayAge() {
+    showAge() {
         if (this.lostMs === null) return;
         const ago = (performance.now() - Math.min(this.lostMs, this.recordedMs)) / 1000;
         say("data-words", `This node has had no leader for ${roundDuration(ago)}. These are its own data: newer writes may be missing.`);
@@ -79,8 +78,8 @@ export class DataPanel {
         return `v1/query?consistency=${this.lostMs === null ? "linearizable" : "stale"}`;
     }
 
-    // The result of one query, once.
-    async ask(query) {
+    // Runs one query and returns its result.
+    async runQuery(query) {
         const response = await fetch(this.path, { method: "POST", body: query, headers: authorization(), cache: "no-store" });
         const text = await response.text();
         if (!response.ok) throw new Error(problemWords(text, false));
@@ -102,7 +101,7 @@ export class DataPanel {
         }
         for (const query of queries) {
             if (this.polls.has(query)) continue;
-            const poll = new Poll((text) => this.take(text, query), (text) => this.refuse(text, query));
+            const poll = new Poll((text) => this.take(text, query), (text) => this.onError(text, query));
             this.polls.set(query, poll);
             poll.open(`${this.path}&q=${encodeURIComponent(query)}`);
         }
@@ -112,11 +111,11 @@ export class DataPanel {
         this.answered = query;
         this.view.firstIndex = this.firstIndex;
         say("data-words", this.view.take(members(text).result, query) ?? "");
-        this.sayAge();
+        this.showAge();
     }
 
-    refuse(text, query) {
+    onError(text, query) {
         say("data-words", problemWords(text, false));
-        if (this.answered !== query) this.view.forget?.();
+        if (this.answered !== query) this.view.clear?.();
     }
 }

@@ -1,14 +1,14 @@
-// A query that is asked again and again. Not a stream: a browser opens six connections to a node, for all of its windows
-// together, and each window has one stream already (app.js).
+// Polls a query. It does not stream, because a browser opens only six connections to a node for all its windows, and each window
+// already has one stream (app.js).
 
 import { authorization } from "../token.js";
 
 const pauseMs = 1000;
-const refusedPauseMs = 5000;
-const giveUpMs = 8000;
+const errorPauseMs = 5000;
+const timeoutMs = 8000;
 
 export class Poll {
-    // result(text) is called when there is another one, problem(text) when the node refuses.
+    // Calls result(text) for each new result, and problem(text) if the node rejects the query.
     constructor(result, problem) {
         this.result = result;
         this.problem = problem;
@@ -27,7 +27,7 @@ export class Poll {
             let ok = true;
             try {
                 const headers = { ...authorization(), ...(seen && { "If-None-Match": seen }) };
-                const response = await fetch(path, { headers, cache: "no-store", signal: AbortSignal.any([stop.signal, AbortSignal.timeout(giveUpMs)]) });
+                const response = await fetch(path, { headers, cache: "no-store", signal: AbortSignal.any([stop.signal, AbortSignal.timeout(timeoutMs)]) });
                 const text = await response.text();
                 if (this.stop !== stop) return;
                 ok = response.ok || response.status === 304;
@@ -35,9 +35,9 @@ export class Poll {
                 if (response.ok) this.result(text);
                 else if (!ok) this.problem(text);
             } catch {
-                // What went wrong does not matter: it is asked again.
+                // Retried after any error.
             }
-            await new Promise((done) => setTimeout(done, ok ? pauseMs : refusedPauseMs));
+            await new Promise((done) => setTimeout(done, ok ? pauseMs : errorPauseMs));
         }
     }
 }

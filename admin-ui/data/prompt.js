@@ -1,4 +1,4 @@
-// A query that somebody writes, and its result, live. With SQL that is a table, and a statement that writes is proposed.
+// Shows the live result of the user's query. SQL results are tables, and SQL writes are proposed.
 
 import { RequestBox, findExamples } from "../box.js";
 import { element, make, makeHead, setPlain, setText, updateRows } from "../dom.js";
@@ -10,19 +10,19 @@ const longestShown = 256 * 1024;
 const mostRows = 500;
 const longestCell = 160;
 
-// What a row has: null, numbers, {"blob":"00ff"} and texts.
+// A cell is null, a number, {"blob":"00ff"} or a string.
 function cellText(json) {
     return json.startsWith('"') ? reveal(JSON.parse(json)) : json;
 }
 
-// A table, and a form without a request box. The words say what is written there.
+// Returns a table and a form without a request box. `words` labels the input.
 function makeBox(words) {
     const box = element("data-box").content.firstChild.cloneNode(true);
     setText(box.querySelector("label span"), words);
     return box;
 }
 
-// A long text is cut until somebody asks for all of it.
+// Truncates long text, with a button that expands it.
 function fillText(cell, text) {
     if (cell.whole === text) return;
     cell.whole = text;
@@ -60,8 +60,8 @@ export class PromptView {
         return [this.query];
     }
 
-    // What stands there answers another query.
-    forget() {
+    // Clears the previous query's result.
+    clear() {
         if (this.text) this.text.textContent = "";
         else this.table.tBodies[0].replaceChildren();
     }
