@@ -6,8 +6,8 @@
 #include <signal.h>
 #include <unistd.h>
 
-/* Standard output is a pipe; answers its other end. */
-static int read_from(void) {
+/* Redirects standard output to a pipe. Returns the read end. */
+static int redirect_stdout(void) {
     int ends[2];
     ck_assert_int_eq(pipe2(ends, O_CLOEXEC), 0);
     ck_assert_int_eq(dup2(ends[1], STDOUT_FILENO), STDOUT_FILENO);
@@ -15,20 +15,20 @@ static int read_from(void) {
     return ends[0];
 }
 
-START_TEST(it_is_unread_once_the_reader_has_gone) {
-    int reader = read_from();
-    ck_assert(!unread_is());
+START_TEST(detects_closed_reader_but_not_full_device) {
+    int reader = redirect_stdout();
+    ck_assert(!closed_output_detected());
     close(reader);
-    ck_assert(unread_is());
+    ck_assert(closed_output_detected());
     ck_assert_int_eq(dup2(open("/dev/full", O_WRONLY | O_CLOEXEC), STDOUT_FILENO), STDOUT_FILENO);
-    ck_assert(!unread_is());
+    ck_assert(!closed_output_detected());
 }
 END_TEST
 
-START_TEST(who_has_nothing_to_write_ends_all_the_same) {
-    int reader = read_from();
+START_TEST(idle_process_ends_when_reader_closes) {
+    int reader = redirect_stdout();
     signal(SIGPIPE, SIG_IGN);
-    unread_ends();
+    closed_output_start_monitor();
     close(reader);
     for (;;) {
         pause();
@@ -37,8 +37,8 @@ START_TEST(who_has_nothing_to_write_ends_all_the_same) {
 END_TEST
 
 static void add_tests(TCase *tcase) {
-    tcase_add_test(tcase, it_is_unread_once_the_reader_has_gone);
-    tcase_add_test_raise_signal(tcase, who_has_nothing_to_write_ends_all_the_same, SIGPIPE);
+    tcase_add_test(tcase, detects_closed_reader_but_not_full_device);
+    tcase_add_test_raise_signal(tcase, idle_process_ends_when_reader_closes, SIGPIPE);
 }
 
 CHECK_MAIN_APART(add_tests)

@@ -5,14 +5,14 @@
 
 #define TARGET "/v1/query?q=1&wait=10s"
 
-/* The ETag of a result, as the server sends it. */
+/* Formats the ETag of a result as the server sends it. */
 static void etag_of(const char *result, char out_etag[64]) {
     struct sessions_hash hash = sessions_hash_of(json_span_of(result));
     snprintf(out_etag, 64, "W/\"%016llx%016llx\"", (unsigned long long)hash.high, (unsigned long long)hash.low);
 }
 
-/* Waits for another result than "old". */
-static void begin(struct stream *stream, struct harness *harness, const char *target) {
+/* Starts a long poll for a result other than "old". */
+static void start_wait(struct stream *stream, struct harness *harness, const char *target) {
     char etag[64];
     char head[128];
     etag_of("\"old\"", etag);
@@ -25,10 +25,10 @@ static struct reply read_reply(struct stream *stream) {
     return reply;
 }
 
-START_TEST(the_answer_comes_when_the_result_is_another_one) {
+START_TEST(responds_when_result_changes) {
     struct harness *harness = harness_begin();
     struct stream stream;
-    begin(&stream, harness, TARGET "&consistency=stale&min_index=12&timeout=2s&forward=false");
+    start_wait(&stream, harness, TARGET "&consistency=stale&min_index=12&timeout=2s&forward=false");
     ck_assert_str_eq(stream.call->texts[0], "1");
     ck_assert_int_eq(stream.call->consistency, NODE_STALE);
     ck_assert_uint_eq(stream.call->min_index, 12);
@@ -52,10 +52,10 @@ START_TEST(the_answer_comes_when_the_result_is_another_one) {
 }
 END_TEST
 
-START_TEST(who_has_an_older_one_is_answered_at_once) {
+START_TEST(outdated_etag_gets_response_at_once) {
     struct harness *harness = harness_begin();
     struct stream stream;
-    begin(&stream, harness, TARGET);
+    start_wait(&stream, harness, TARGET);
     ck_assert(!stream_tell(&stream, 12, "\"new\""));
     struct reply reply = read_reply(&stream);
     check_reply(&reply, 200, "{\"index\":12,\"term\":7,\"result\":\"new\"}");
@@ -64,10 +64,10 @@ START_TEST(who_has_an_older_one_is_answered_at_once) {
 }
 END_TEST
 
-START_TEST(when_the_time_is_over_it_is_304_with_how_far_that_is_known) {
+START_TEST(expired_wait_is_304_with_checked_index) {
     struct harness *harness = harness_begin();
     struct stream stream;
-    begin(&stream, harness, TARGET);
+    start_wait(&stream, harness, TARGET);
     stream_tell(&stream, 12, "\"old\"");
     harness->node->checked = 30;
     pass(harness, 9999);
@@ -84,7 +84,7 @@ START_TEST(when_the_time_is_over_it_is_304_with_how_far_that_is_known) {
     snprintf(length, sizeof length, "%zu", strlen("{\"index\":30,\"term\":7,\"result\":\"old\"}"));
     ck_assert(reply_has(&reply, "Content-Length", length));
     reply_free(&reply);
-    /* The connection goes on. */
+    /* The connection stays usable. */
     client_send_text(harness, stream.client, "GET /healthz HTTP/1.1\r\nHost: localhost\r\n\r\n");
     reply = client_read(harness, stream.client);
     ck_assert_uint_eq(reply.status, 200);
@@ -94,10 +94,10 @@ START_TEST(when_the_time_is_over_it_is_304_with_how_far_that_is_known) {
 }
 END_TEST
 
-START_TEST(before_the_first_result_nobody_can_say_that_nothing_changed) {
+START_TEST(expired_wait_delays_304_until_first_result) {
     struct harness *harness = harness_begin();
     struct stream stream;
-    begin(&stream, harness, TARGET);
+    start_wait(&stream, harness, TARGET);
     pass(harness, 15000);
     ck_assert(client_is_open(harness, stream.client));
     ck_assert(!stream.call->cancelled);
@@ -111,7 +111,7 @@ START_TEST(before_the_first_result_nobody_can_say_that_nothing_changed) {
 }
 END_TEST
 
-START_TEST(an_asterisk_stands_for_what_there_is) {
+START_TEST(asterisk_matches_first_result) {
     struct harness *harness = harness_begin();
     struct stream stream;
     stream_ask(&stream, harness, "1.1", TARGET, "If-None-Match: *\r\n", FAKE_WATCH_QUERY);
@@ -125,7 +125,7 @@ START_TEST(an_asterisk_stands_for_what_there_is) {
 }
 END_TEST
 
-START_TEST(what_the_node_refuses_is_a_problem) {
+START_TEST(rejected_query_returns_problem) {
     struct harness *harness = harness_begin();
     problem_set(&harness->node->problem, PROBLEM_SHUTTING_DOWN, false, "it ends");
     struct reply reply = ask(harness, "GET", TARGET, "If-None-Match: \"x\"\r\n", NULL);
@@ -138,7 +138,7 @@ START_TEST(what_the_node_refuses_is_a_problem) {
 }
 END_TEST
 
-START_TEST(without_an_etag_or_a_time_it_is_an_ordinary_query) {
+START_TEST(query_without_etag_or_wait_does_not_wait) {
     struct harness *harness = harness_begin();
     struct reply reply = get(harness, TARGET);
     check_reply(&reply, 200, "{\"index\":40,\"term\":7,\"result\":{}}");
@@ -149,7 +149,7 @@ START_TEST(without_an_etag_or_a_time_it_is_an_ordinary_query) {
 }
 END_TEST
 
-START_TEST(a_time_that_is_none_is_400_and_so_is_one_for_post) {
+START_TEST(invalid_wait_or_wait_with_post_is_400) {
     struct harness *harness = harness_begin();
     static const char *const targets[] = {"/v1/query?q=1&wait=0", "/v1/query?q=1&wait=61s",
                                           "/v1/query?q=1&wait=", "/v1/query?q=1&wait=1s&wait=1s"};
@@ -164,20 +164,20 @@ START_TEST(a_time_that_is_none_is_400_and_so_is_one_for_post) {
 }
 END_TEST
 
-START_TEST(who_hangs_up_is_cancelled_and_leaves_a_place) {
+START_TEST(disconnect_cancels_wait_and_frees_slot) {
     struct harness *harness = harness_create();
     harness->options.connections_max = 4;
     harness_start(harness);
     struct stream streams[4];
     for (size_t i = 0; i < 4; i++) {
-        begin(&streams[i], harness, TARGET);
+        start_wait(&streams[i], harness, TARGET);
     }
     struct reply reply = ask(harness, "GET", TARGET, "If-None-Match: \"x\"\r\n", NULL);
     check_problem(&reply, 429, "overloaded", NULL);
     free(streams[0].bytes);
     harness_hang_up(harness, streams[0].client);
     ck_assert(streams[0].call->cancelled);
-    begin(&streams[0], harness, TARGET);
+    start_wait(&streams[0], harness, TARGET);
     for (size_t i = 0; i < 4; i++) {
         stream_close(&streams[i]);
     }
@@ -186,15 +186,15 @@ START_TEST(who_hangs_up_is_cancelled_and_leaves_a_place) {
 END_TEST
 
 static void add_tests(TCase *tcase) {
-    tcase_add_test(tcase, the_answer_comes_when_the_result_is_another_one);
-    tcase_add_test(tcase, who_has_an_older_one_is_answered_at_once);
-    tcase_add_test(tcase, when_the_time_is_over_it_is_304_with_how_far_that_is_known);
-    tcase_add_test(tcase, before_the_first_result_nobody_can_say_that_nothing_changed);
-    tcase_add_test(tcase, an_asterisk_stands_for_what_there_is);
-    tcase_add_test(tcase, what_the_node_refuses_is_a_problem);
-    tcase_add_test(tcase, without_an_etag_or_a_time_it_is_an_ordinary_query);
-    tcase_add_test(tcase, a_time_that_is_none_is_400_and_so_is_one_for_post);
-    tcase_add_test(tcase, who_hangs_up_is_cancelled_and_leaves_a_place);
+    tcase_add_test(tcase, responds_when_result_changes);
+    tcase_add_test(tcase, outdated_etag_gets_response_at_once);
+    tcase_add_test(tcase, expired_wait_is_304_with_checked_index);
+    tcase_add_test(tcase, expired_wait_delays_304_until_first_result);
+    tcase_add_test(tcase, asterisk_matches_first_result);
+    tcase_add_test(tcase, rejected_query_returns_problem);
+    tcase_add_test(tcase, query_without_etag_or_wait_does_not_wait);
+    tcase_add_test(tcase, invalid_wait_or_wait_with_post_is_400);
+    tcase_add_test(tcase, disconnect_cancels_wait_and_frees_slot);
 }
 
 CHECK_MAIN(add_tests)

@@ -7,15 +7,15 @@
 
 #define TARGET  "/v1/query/watch?q=1"
 #define OPENING "\r\n\r\nid: 0\n\n: the result, and each newer one\n\n"
-/* Of the result 1, in the fake node's cluster. */
+/* An event id with an arbitrary hash, in the fake node's cluster. */
 #define HASH "0123456789abcdef00000000000000ff"
 #define ID   "12-" HASH "-00112233"
 
-static void begin(struct stream *stream, struct harness *harness) {
+static void start_watch(struct stream *stream, struct harness *harness) {
     stream_ask(stream, harness, "1.0", TARGET, "", FAKE_WATCH_QUERY);
 }
 
-START_TEST(the_result_then_each_newer_one) {
+START_TEST(streams_result_and_each_change) {
     struct harness *harness = harness_begin();
     struct stream stream;
     stream_ask(&stream, harness, "1.0", TARGET "&consistency=lease&min_index=5", "", FAKE_WATCH_QUERY);
@@ -38,10 +38,10 @@ START_TEST(the_result_then_each_newer_one) {
 }
 END_TEST
 
-START_TEST(who_comes_back_with_an_id_says_what_it_has) {
+START_TEST(reconnect_with_id_skips_known_result) {
     struct harness *harness = harness_begin();
     struct stream stream;
-    begin(&stream, harness);
+    start_watch(&stream, harness);
     stream_tell(&stream, 12, "1");
     until_text(&stream, "\"result\":1}\n\n");
     char head[128];
@@ -53,7 +53,7 @@ START_TEST(who_comes_back_with_an_id_says_what_it_has) {
     ck_assert(back.call->knows);
     ck_assert(sessions_hash_equal(back.call->known, sessions_hash_of((struct json_span){"1", 1})));
     ck_assert_uint_eq(back.call->min_index, 12);
-    /* The same result is none to tell; the id stays. */
+    /* An unchanged result causes no event, and the id stays the same. */
     back.call->query_watcher.known(back.call->context, 40);
     until_text(&back, "\n\n: the result, and each newer one\n\n");
     snprintf(head, sizeof head, "\r\n\r\nid: %.*s\n\n:", size, id);
@@ -65,7 +65,7 @@ START_TEST(who_comes_back_with_an_id_says_what_it_has) {
 }
 END_TEST
 
-START_TEST(who_has_seen_nothing_says_so) {
+START_TEST(id_zero_means_no_known_result) {
     struct harness *harness = harness_begin();
     struct stream stream;
     stream_ask(&stream, harness, "1.0", TARGET, "Last-Event-ID: 0\r\n", FAKE_WATCH_QUERY);
@@ -75,7 +75,7 @@ START_TEST(who_has_seen_nothing_says_so) {
 }
 END_TEST
 
-START_TEST(an_id_of_another_kind_is_400_and_one_of_another_cluster_421) {
+START_TEST(malformed_id_is_400_and_foreign_cluster_id_is_421) {
     struct harness *harness = harness_begin();
     static const char *const bad[] = {"",
                                       "12",
@@ -106,7 +106,7 @@ START_TEST(an_id_of_another_kind_is_400_and_one_of_another_cluster_421) {
 }
 END_TEST
 
-START_TEST(what_is_refused_soon_is_an_answer_and_later_an_event) {
+START_TEST(error_is_response_before_open_and_event_after) {
     struct harness *harness = harness_begin();
     struct reply reply = get(harness, "/v1/query/watch");
     check_problem(&reply, 400, "bad_request", NULL);
@@ -117,7 +117,7 @@ START_TEST(what_is_refused_soon_is_an_answer_and_later_an_event) {
     check_problem(&reply, 422, "invalid_command", NULL);
     harness->node->problem.code = PROBLEM_NONE;
     struct stream stream;
-    begin(&stream, harness);
+    start_watch(&stream, harness);
     pass(harness, QUERY_WATCH_OPEN_MS + 1000);
     until_text(&stream, OPENING);
     stream_tell_end(&stream, PROBLEM_NO_LEADER);
@@ -128,7 +128,7 @@ START_TEST(what_is_refused_soon_is_an_answer_and_later_an_event) {
 }
 END_TEST
 
-START_TEST(head_answers_the_fields_and_ends) {
+START_TEST(head_sends_headers_and_ends) {
     struct harness *harness = harness_begin();
     int client = client_open(harness);
     client_send_text(harness, client, "HEAD " TARGET " HTTP/1.1\r\nHost: localhost\r\n\r\n");
@@ -154,10 +154,10 @@ static char *big_result(size_t size) {
     return text;
 }
 
-START_TEST(a_slow_reader_gets_the_newest_when_there_is_room) {
+START_TEST(slow_client_pauses_watch_until_buffer_drains) {
     struct harness *harness = harness_begin();
     struct stream stream;
-    begin(&stream, harness);
+    start_watch(&stream, harness);
     char *text = big_result(8 * 1024 * 1024);
     ck_assert(!stream_tell(&stream, 12, text));
     pass(harness, 1000);
@@ -178,13 +178,13 @@ START_TEST(large_results_together_are_bounded) {
     static struct stream streams[COUNT + 1];
     char *text = big_result(SIZE);
     for (size_t i = 0; i <= COUNT; i++) {
-        begin(&streams[i], harness);
+        start_watch(&streams[i], harness);
         ck_assert(!stream_tell(&streams[i], 12, text));
         ck_assert(streams[i].call->cancelled == (i == COUNT));
     }
     until_end(&streams[COUNT]);
     ck_assert_ptr_nonnull(strstr(streams[COUNT].bytes, "\"code\":\"overloaded\""));
-    /* What is read makes room. */
+    /* Reading a result frees capacity. */
     until_text(&streams[0], "x\"}\n\n");
     ck_assert(!stream_tell(&streams[0], 13, text));
     ck_assert(!streams[0].call->cancelled);
@@ -197,13 +197,13 @@ START_TEST(large_results_together_are_bounded) {
 END_TEST
 
 static void add_tests(TCase *tcase) {
-    tcase_add_test(tcase, the_result_then_each_newer_one);
-    tcase_add_test(tcase, who_comes_back_with_an_id_says_what_it_has);
-    tcase_add_test(tcase, who_has_seen_nothing_says_so);
-    tcase_add_test(tcase, an_id_of_another_kind_is_400_and_one_of_another_cluster_421);
-    tcase_add_test(tcase, what_is_refused_soon_is_an_answer_and_later_an_event);
-    tcase_add_test(tcase, head_answers_the_fields_and_ends);
-    tcase_add_test(tcase, a_slow_reader_gets_the_newest_when_there_is_room);
+    tcase_add_test(tcase, streams_result_and_each_change);
+    tcase_add_test(tcase, reconnect_with_id_skips_known_result);
+    tcase_add_test(tcase, id_zero_means_no_known_result);
+    tcase_add_test(tcase, malformed_id_is_400_and_foreign_cluster_id_is_421);
+    tcase_add_test(tcase, error_is_response_before_open_and_event_after);
+    tcase_add_test(tcase, head_sends_headers_and_ends);
+    tcase_add_test(tcase, slow_client_pauses_watch_until_buffer_drains);
     tcase_add_test(tcase, large_results_together_are_bounded);
 }
 

@@ -3,7 +3,7 @@
 #include "tests/support/check_main.h"
 #include "tests/unit/api/harness.h"
 
-START_TEST(the_answer_tells_the_level_and_that_there_is_no_way_back) {
+START_TEST(response_has_level_and_downgrade_warning) {
     struct harness *harness = harness_begin();
     harness->node->result = "{\"level\":1}";
     struct reply reply = post(harness, "/v1/upgrade?timeout=250ms&forward=false", NULL);
@@ -17,7 +17,7 @@ START_TEST(the_answer_tells_the_level_and_that_there_is_no_way_back) {
 }
 END_TEST
 
-START_TEST(who_is_in_the_way_is_a_problem_and_nothing_has_changed) {
+START_TEST(older_node_causes_409_rejected) {
     struct harness *harness = harness_begin();
     problem_set(&harness->node->problem, PROBLEM_LEVEL_TOO_LOW, false, "node 3 runs an older raftd");
     struct reply reply = post(harness, "/v1/upgrade", NULL);
@@ -27,8 +27,8 @@ START_TEST(who_is_in_the_way_is_a_problem_and_nothing_has_changed) {
 END_TEST
 
 static void add_tests(TCase *tcase) {
-    tcase_add_test(tcase, the_answer_tells_the_level_and_that_there_is_no_way_back);
-    tcase_add_test(tcase, who_is_in_the_way_is_a_problem_and_nothing_has_changed);
+    tcase_add_test(tcase, response_has_level_and_downgrade_warning);
+    tcase_add_test(tcase, older_node_causes_409_rejected);
 }
 
 CHECK_MAIN(add_tests)

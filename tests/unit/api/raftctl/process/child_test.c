@@ -12,8 +12,8 @@ static void start(struct child *child, const char *const *arguments) {
     child_start(child, arguments, getpgrp(), &none);
 }
 
-/* Waits for its end; answers as a shell does. */
-static int ended(struct child *child) {
+/* Waits until the child ends. Returns its exit code as a shell reports it. */
+static int wait_for_exit(struct child *child) {
     while (!child->ended) {
         child_wait(child, 1000);
     }
@@ -24,23 +24,23 @@ static int run(const char *script) {
     const char *const arguments[] = {"sh", "-c", script, NULL};
     struct child child;
     start(&child, arguments);
-    return ended(&child);
+    return wait_for_exit(&child);
 }
 
-START_TEST(the_code_is_the_programs_or_its_signals) {
+START_TEST(status_reports_exit_code_or_signal) {
     const char *const nowhere[] = {"/nowhere/program", NULL}, *const folder[] = {"/", NULL};
     struct child child;
     ck_assert_int_eq(run("exit 0"), 0);
     ck_assert_int_eq(run("exit 7"), 7);
     ck_assert_int_eq(run("kill -TERM $$"), 128 + SIGTERM);
     start(&child, nowhere);
-    ck_assert_int_eq(ended(&child), 127);
+    ck_assert_int_eq(wait_for_exit(&child), 127);
     start(&child, folder);
-    ck_assert_int_eq(ended(&child), 126);
+    ck_assert_int_eq(wait_for_exit(&child), 126);
 }
 END_TEST
 
-START_TEST(a_signal_reaches_what_the_program_has_started) {
+START_TEST(signal_reaches_descendants) {
     int pipes[2];
     char byte;
     ck_assert_int_eq(pipe(pipes), 0);
@@ -50,32 +50,32 @@ START_TEST(a_signal_reaches_what_the_program_has_started) {
     start(&child, arguments);
     close(STDOUT_FILENO);
     close(pipes[1]);
-    ck_assert_int_eq(read(pipes[0], &byte, 1), 1); /* It sleeps. */
+    ck_assert_int_eq(read(pipes[0], &byte, 1), 1); /* The shell has started sleep. */
     child_signal(&child, SIGTERM);
-    ck_assert_int_eq(ended(&child), 128 + SIGTERM);
-    ck_assert_int_eq(read(pipes[0], &byte, 1), 0); /* Nobody has the other end any more. */
+    ck_assert_int_eq(wait_for_exit(&child), 128 + SIGTERM);
+    ck_assert_int_eq(read(pipes[0], &byte, 1), 0); /* All writers have ended. */
 }
 END_TEST
 
-START_TEST(what_a_program_left_lives_when_it_ended_by_itself_and_ends_when_a_signal_ended_it) {
+START_TEST(descendants_count_as_running_only_after_death_by_signal) {
     const char *const leaves[] = {"sh", "-c", "sleep 1000 &", NULL}, *const dies[] = {"sh", "-c",
                                                                                       "sleep 1000 & kill -KILL $$", NULL};
     struct child child;
     start(&child, leaves);
-    ck_assert_int_eq(ended(&child), 0);
-    ck_assert(!child_lives(&child));
-    child_signal(&child, SIGKILL); /* All the same it can be ended. */
+    ck_assert_int_eq(wait_for_exit(&child), 0);
+    ck_assert(!child_is_running(&child));
+    child_signal(&child, SIGKILL); /* The descendants can still be killed. */
     start(&child, dies);
-    ck_assert_int_eq(ended(&child), 128 + SIGKILL);
-    ck_assert(child_lives(&child));
+    ck_assert_int_eq(wait_for_exit(&child), 128 + SIGKILL);
+    ck_assert(child_is_running(&child));
     child_signal(&child, SIGTERM);
-    while (child_lives(&child)) {
+    while (child_is_running(&child)) {
         child_wait(&child, 1000);
     }
 }
 END_TEST
 
-START_TEST(another_session_is_left_alone) {
+START_TEST(other_session_gets_no_signal) {
     int pipes[2];
     char byte;
     ck_assert_int_eq(pipe(pipes), 0);
@@ -88,48 +88,48 @@ START_TEST(another_session_is_left_alone) {
     ck_assert_int_eq(read(pipes[0], &byte, 1), 1);
     child_signal(&child, SIGKILL);
     ck_assert_int_eq(read(pipes[0], &byte, 1), 1);
-    ck_assert_int_eq(ended(&child), 128 + SIGKILL);
+    ck_assert_int_eq(wait_for_exit(&child), 128 + SIGKILL);
 }
 END_TEST
 
-START_TEST(signals_for_us_are_passed_on) {
+START_TEST(received_signals_are_forwarded) {
     const char *const arguments[] = {"sleep", "1000", NULL};
     struct child child;
     start(&child, arguments);
     kill(getpid(), SIGHUP);
-    ck_assert_int_eq(ended(&child), 128 + SIGHUP);
+    ck_assert_int_eq(wait_for_exit(&child), 128 + SIGHUP);
 }
 END_TEST
 
 START_TEST(the_program_begins_with_no_signal_blocked_or_ignored) {
     signal(SIGPIPE, SIG_IGN);
-    /* Without a process in between, for which a shell blocks them. */
+    /* Uses only builtins, because a shell blocks signals while it forks. */
     ck_assert_int_eq(
         run("while read name mask; do [ $name != SigBlk: ] || exit $((0x$mask != 0)); done </proc/$$/status; exit 2"), 0);
     ck_assert_int_eq(run("kill -PIPE $$"), 128 + SIGPIPE);
 }
 END_TEST
 
-START_TEST(a_wait_ends_when_somebody_wakes_it) {
+START_TEST(child_wake_ends_wait) {
     const char *const arguments[] = {"sleep", "1000", NULL};
     struct child child;
     start(&child, arguments);
     child_wake();
-    child_wait(&child, 1000000); /* Else the test's time is over. */
+    child_wait(&child, 1000000); /* Without the wake-up, the test times out. */
     ck_assert(!child.ended);
     child_signal(&child, SIGKILL);
-    ck_assert_int_eq(ended(&child), 128 + SIGKILL);
+    ck_assert_int_eq(wait_for_exit(&child), 128 + SIGKILL);
 }
 END_TEST
 
 static void add_tests(TCase *tcase) {
-    tcase_add_test(tcase, the_code_is_the_programs_or_its_signals);
-    tcase_add_test(tcase, a_signal_reaches_what_the_program_has_started);
-    tcase_add_test(tcase, what_a_program_left_lives_when_it_ended_by_itself_and_ends_when_a_signal_ended_it);
-    tcase_add_test(tcase, another_session_is_left_alone);
-    tcase_add_test(tcase, signals_for_us_are_passed_on);
+    tcase_add_test(tcase, status_reports_exit_code_or_signal);
+    tcase_add_test(tcase, signal_reaches_descendants);
+    tcase_add_test(tcase, descendants_count_as_running_only_after_death_by_signal);
+    tcase_add_test(tcase, other_session_gets_no_signal);
+    tcase_add_test(tcase, received_signals_are_forwarded);
     tcase_add_test(tcase, the_program_begins_with_no_signal_blocked_or_ignored);
-    tcase_add_test(tcase, a_wait_ends_when_somebody_wakes_it);
+    tcase_add_test(tcase, child_wake_ends_wait);
 }
 
 CHECK_MAIN_APART(add_tests)

@@ -23,7 +23,7 @@ static const struct failover led = {
               {.at_ms = 1250, .kind = FAILOVER_LEADS, .term = 7}},
 };
 
-START_TEST(without_a_failover_there_is_nothing_to_see) {
+START_TEST(no_failover_is_404) {
     struct harness *harness = harness_begin();
     struct reply reply = get(harness, "/v1/failover");
     check_problem(&reply, 404, "not_found", NULL);
@@ -31,7 +31,7 @@ START_TEST(without_a_failover_there_is_nothing_to_see) {
 }
 END_TEST
 
-START_TEST(what_the_members_recorded_stands_together) {
+START_TEST(response_combines_records_of_all_members) {
     struct harness *first = harness_begin();
     struct harness *second = harness_create();
     second->node->status.id = 2;
@@ -39,7 +39,7 @@ START_TEST(what_the_members_recorded_stands_together) {
     first->other = second;
     struct members *members = &first->node->status.members;
     snprintf(members->list[1].url, sizeof members->list[1].url, "http://127.0.0.1:%u", api_port(second->api));
-    strcpy(members->list[2].url, "http://127.0.0.1:1"); /* Nobody listens there. */
+    strcpy(members->list[2].url, "http://127.0.0.1:1"); /* Nothing listens on this port. */
     first->node->failover = followed;
     first->node->events_ms = 5000;
     second->node->failover = led;
@@ -52,7 +52,7 @@ START_TEST(what_the_members_recorded_stands_together) {
     ck_assert_ptr_nonnull(strstr(reply.body, "{\"step\":\"leads\",\"term\":7,\"ago_ms\":7750}]}"));
     ck_assert_ptr_nonnull(strstr(reply.body, "{\"id\":3,\"state\":\"silent\"}]}"));
     reply_free(&reply);
-    /* This one was away, and tells of an earlier failover. */
+    /* This node missed the failover, and reports an earlier one. */
     first->node->failover.term = 5;
     reply = get(first, "/v1/failover");
     ck_assert_ptr_nonnull(strstr(reply.body, "\"nodes\":[{\"id\":1,\"state\":\"unrecorded\"},{\"id\":2,"));
@@ -63,8 +63,8 @@ START_TEST(what_the_members_recorded_stands_together) {
 END_TEST
 
 static void add_tests(TCase *tcase) {
-    tcase_add_test(tcase, without_a_failover_there_is_nothing_to_see);
-    tcase_add_test(tcase, what_the_members_recorded_stands_together);
+    tcase_add_test(tcase, no_failover_is_404);
+    tcase_add_test(tcase, response_combines_records_of_all_members);
 }
 
 CHECK_MAIN(add_tests)

@@ -8,29 +8,29 @@
 #include <string.h>
 #include <unistd.h>
 
-/* Node 2 is a second server; node 3 is whatever its URL says. */
+/* Node 2 is a second server. Node 3 has no server unless a test changes its URL. */
 struct pair {
     struct harness *first;
     struct harness *second;
 };
 
-static struct pair begin(void) {
+static struct pair start_pair(void) {
     struct pair pair = {harness_begin(), harness_create()};
     pair.second->node->status.id = 2;
     harness_start(pair.second);
     pair.first->other = pair.second;
     struct members *members = &pair.first->node->status.members;
     snprintf(members->list[1].url, sizeof members->list[1].url, "http://127.0.0.1:%u", api_port(pair.second->api));
-    strcpy(members->list[2].url, "http://127.0.0.1:1"); /* Nobody listens there. */
+    strcpy(members->list[2].url, "http://127.0.0.1:1"); /* Nothing listens on this port. */
     return pair;
 }
 
-static void end(struct pair *pair) {
+static void stop_pair(struct pair *pair) {
     harness_end(pair->first);
     harness_end(pair->second);
 }
 
-/* What GET /v1/trace/57 says of the nodes. */
+/* Checks the "nodes" in the response to GET /v1/trace/57. */
 static void check_nodes(struct harness *harness, const char *nodes) {
     char body[1024];
     struct reply reply = get(harness, "/v1/trace/57");
@@ -43,15 +43,15 @@ static void check_nodes(struct harness *harness, const char *nodes) {
     "{\"id\":2," CLUSTER ",\"state\":\"traced\",\"term\":7,\"steps\":[{\"step\":\"received\",\"node\":1,\"at_us\":0},"     \
     "{\"step\":\"stored\",\"at_us\":1500}]}"
 
-START_TEST(each_member_tells_its_steps_by_its_own_clock_or_why_there_are_none) {
-    struct pair pair = begin();
+START_TEST(trace_lists_steps_or_state_of_each_member) {
+    struct pair pair = start_pair();
     struct trace trace = {.id = {.index = 57, .term = 7}, .count = 2};
     trace.steps[0] = (struct trace_step){.at_us = 9000000, .node = 1, .kind = TRACE_RECEIVED};
     trace.steps[1] = (struct trace_step){.at_us = 9001500, .kind = TRACE_STORED};
     pair.second->node->trace = &trace;
     check_nodes(pair.first, "{\"id\":1," CLUSTER ",\"state\":\"untraced\",\"term\":0,\"steps\":[]}," SECOND
                             ",{\"id\":3,\"state\":\"silent\"}");
-    /* An older program knows no such path; and somebody else's answer is not taken for the member's. */
+    /* Node 3 lacks the path, as an older version does. A response from another node does not count for node 2. */
     struct members *members = &pair.first->node->status.members;
     snprintf(members->list[2].url, sizeof members->list[2].url, "http://127.0.0.1:%u/elsewhere",
              api_port(pair.second->api));
@@ -59,28 +59,28 @@ START_TEST(each_member_tells_its_steps_by_its_own_clock_or_why_there_are_none) {
     check_nodes(pair.first, "{\"id\":1," CLUSTER ",\"state\":\"untraced\",\"term\":0,\"steps\":[]},"
                             "{\"id\":2,\"state\":\"refused\"},{\"id\":3,\"state\":\"unsupported\"}");
     ck_assert_uint_eq(pair.first->api->traces, 0);
-    end(&pair);
+    stop_pair(&pair);
 }
 END_TEST
 
-static int open_asking(struct harness *harness) {
+static int send_trace_request(struct harness *harness) {
     int client = client_open(harness);
     client_send_text(harness, client, "GET /v1/trace/57 HTTP/1.1\r\nHost: localhost\r\n\r\n");
     return client;
 }
 
-static bool all_are_asked_for(void *context) {
+static bool is_at_trace_limit(void *context) {
     return ((struct harness *)context)->api->traces == API_TRACES_MAX;
 }
 
-START_TEST(a_few_may_ask_at_once_and_who_hangs_up_makes_room) {
-    struct pair pair = begin();
+START_TEST(concurrent_traces_are_limited_and_disconnect_frees_slot) {
+    struct pair pair = start_pair();
     int silent = silent_open(pair.first->node->status.members.list[2].url);
     int clients[API_TRACES_MAX];
     for (size_t i = 0; i < API_TRACES_MAX; i++) {
-        clients[i] = open_asking(pair.first);
+        clients[i] = send_trace_request(pair.first);
     }
-    harness_until(pair.first, all_are_asked_for, pair.first);
+    harness_until(pair.first, is_at_trace_limit, pair.first);
     struct reply reply = get(pair.first, "/v1/trace/57");
     check_problem(&reply, 429, "overloaded", NULL);
     harness_hang_up(pair.first, clients[0]);
@@ -89,11 +89,11 @@ START_TEST(a_few_may_ask_at_once_and_who_hangs_up_makes_room) {
         close(clients[i]);
     }
     close(silent);
-    end(&pair);
+    stop_pair(&pair);
 }
 END_TEST
 
-START_TEST(an_index_is_a_number_above_zero) {
+START_TEST(index_zero_is_400) {
     struct harness *harness = harness_begin();
     struct reply reply = get(harness, "/v1/trace/0");
     check_problem(&reply, 400, "bad_request", NULL);
@@ -102,9 +102,9 @@ START_TEST(an_index_is_a_number_above_zero) {
 END_TEST
 
 static void add_tests(TCase *tcase) {
-    tcase_add_test(tcase, each_member_tells_its_steps_by_its_own_clock_or_why_there_are_none);
-    tcase_add_test(tcase, a_few_may_ask_at_once_and_who_hangs_up_makes_room);
-    tcase_add_test(tcase, an_index_is_a_number_above_zero);
+    tcase_add_test(tcase, trace_lists_steps_or_state_of_each_member);
+    tcase_add_test(tcase, concurrent_traces_are_limited_and_disconnect_frees_slot);
+    tcase_add_test(tcase, index_zero_is_400);
 }
 
 CHECK_MAIN(add_tests)
