@@ -87,7 +87,7 @@ static enum lease_result propose_txn(const struct lease *lease, struct raftclien
     return json_member_true(result, "succeeded") ? LEASE_HELD : LEASE_TAKEN;
 }
 
-/* Queries who holds the lock. Sets `token` if this process holds it, and `other` if it does not. */
+/* Queries the holder of the lock. Sets `token` if this process holds it, and `other` if it does not. */
 static enum lease_result query_holder(struct lease *lease, struct raftclient *client,
                                       const struct raftclient_answer **out_response) {
     char *query = format_text("{\"op\":\"get\",\"key\":%s,\"meta\":true}", lease->key);

@@ -277,8 +277,8 @@ static void on_wait_expired(struct request *request) {
         wait->last.index = index;
         end_unchanged(wait);
     } else {
-        wait->expired =
-            true; /* The first read, which has its own timeout, or the repair of a diverged state is in progress. */
+        /* The first read, which has its own timeout, or the repair of a diverged state is in progress. */
+        wait->expired = true;
     }
 }
 
