@@ -9,9 +9,9 @@
 /* Who is not found, or not reached, may run: whoever recovers a survivor then has two clusters. */
 static void say_whom_to_start(const struct checkup_voters *voters, struct checkup_finding *found) {
     if (voters->without_name > 0) {
-        checkup_say(found->command, "raftd doctor URL-OF-ANOTHER   # host names are not resolved here: fix DNS or "
-                                    "/etc/hosts, or start the containers with these names; until then, do not recover "
-                                    "anything");
+        checkup_say(found->command, "raftd doctor URL-OF-ANOTHER   # other voters are probably stopped; start them: a "
+                                    "stopped container has no host name; if they are running, fix DNS or /etc/hosts "
+                                    "here; until then, do not recover anything");
         return;
     }
     checkup_say(found->command,

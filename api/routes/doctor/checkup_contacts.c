@@ -172,10 +172,11 @@ static void tell_silent(const struct checkup *checkup, size_t place, const struc
         return;
     }
     if (checkup_has_no_name(why)) {
+        checkup_say(found->problem, "node %" PRIu64 " does not respond; it is probably stopped", node->id);
         checkup_say(found->command,
-                    "curl -v %s/healthz   # on %s: fix DNS or /etc/hosts; a stopped container has no name "
-                    "either: start it",
-                    node->url, view->missed_by);
+                    "docker ps -a   # on its machine; start it: a stopped container has no host name; if it is running, "
+                    "fix DNS or /etc/hosts on %s",
+                    view->missed_by);
         return;
     }
     if (checkup_has_no_way(why)) {

@@ -384,7 +384,9 @@ START_TEST(who_is_not_found_or_not_reached_may_run) {
     not_answered(3, "name not resolved");
     checkup->reach[1][2] = CHECKUP_NOT_REACHED;
     const struct checkup_finding *finding = found("member_silent", CHECKUP_PROBLEM, 3);
-    says(finding->command, "on node 1, node 2: fix DNS or /etc/hosts");
+    says(finding->problem, "node 3 does not respond; it is probably stopped");
+    says(finding->command, "start it: a stopped container has no host name; if it is running, fix DNS or /etc/hosts on "
+                           "node 1, node 2");
     ck_assert_ptr_null(strstr(finding->command, "systemctl"));
     ck_assert_ptr_null(strstr(finding->command, "DELETE"));
     static const char *const reasons[] = {"timed out", "host not reachable"};
@@ -398,7 +400,8 @@ START_TEST(who_is_not_found_or_not_reached_may_run) {
     says(findings->list[0].command, "a firewall or a route that cuts them off; otherwise start 1 more");
     strcpy(checkup->nodes[2].why, "name not resolved");
     checkup_judge(checkup, findings);
-    says(findings->list[0].command, "fix DNS or /etc/hosts");
+    says(findings->list[0].command, "# other voters are probably stopped; start them");
+    says(findings->list[0].command, "if they are running, fix DNS or /etc/hosts");
     says(findings->list[0].command, "do not recover anything");
     end();
 }
