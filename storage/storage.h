@@ -128,7 +128,7 @@ enum storage_error storage_visit(struct storage *storage, raft_index first,
                                  struct storage_message *out_message);
 
 /* On disk when it answers STORAGE_OK; else STORAGE_FAILED. Where there is no room the reserve is let go and the log opened
- * anew first, which waits for readers (storage/README.md). */
+ * anew first, which waits for readers (storage/leveldb/README.md). */
 enum storage_error storage_write(struct storage *storage, const struct storage_write *write,
                                  struct storage_message *out_message);
 

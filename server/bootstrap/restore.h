@@ -1,4 +1,5 @@
-/* `--restore FILE`: a new cluster that begins with the state of a backup (what GET /v1/snapshot gives, storage/README.md).
+/* `--restore FILE`: a new cluster that begins with the state of a backup (what GET /v1/snapshot gives,
+ * storage/snapshot/README.md).
  *
  * Model. Before anything else runs, a blank data directory is made that of a formed cluster of one: a new cluster id, the
  * backup's state and exactly-once table as the snapshot that counts, the log empty after it, this node its only voter, in

@@ -145,7 +145,7 @@ void database_flush(struct database *database) {
     if (!may_flush) {
         return;
     }
-    /* The range must overlap no table (storage/README.md). The empty key sorts before all records. */
+    /* The range must overlap no table (storage/leveldb/README.md). The empty key sorts before all records. */
     leveldb_compact_range(database->handle, "", 0, "", 0);
     pthread_mutex_lock(&database->writing);
     database->flushing = false;

@@ -1,4 +1,4 @@
-/* Frees the space of deleted entries without LevelDB's manual compaction, which can crash (storage/README.md). */
+/* Frees the space of deleted entries without LevelDB's manual compaction, which can crash (storage/leveldb/README.md). */
 #ifndef RAFTD_RECLAIM_H
 #define RAFTD_RECLAIM_H
 

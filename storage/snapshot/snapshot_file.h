@@ -2,8 +2,8 @@
  *
  * Model. A file is made under a temporary name, by writing it (snapshot_writer_*) or by receiving it in pieces
  * (snapshot_incoming_*), and gets its name when it is whole, checked and synced; then the directory is synced. It counts
- * only from the storage_write that names it. What the format is stands in storage/README.md; the sections' bytes are opaque
- * here.
+ * only from the storage_write that names it. What the format is stands in storage/snapshot/README.md; the sections'
+ * bytes are opaque here.
  *
  *     head      magic, version, index, term, configuration's index, cluster id, machine's name, hash and its index
  *     sections  configuration (JSON) | exactly-once table | state, each in frames of up to 64 KiB, ended by an empty frame

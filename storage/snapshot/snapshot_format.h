@@ -1,5 +1,5 @@
 /* The bytes of a snapshot file: the one place that knows them, for writing and for checking. The format is drawn, with an
- * example, in storage/README.md. */
+ * example, in storage/snapshot/README.md. */
 #ifndef RAFTD_SNAPSHOT_FORMAT_H
 #define RAFTD_SNAPSHOT_FORMAT_H
 

@@ -91,7 +91,7 @@ END_TEST
 static size_t read_example(char *bytes, size_t capacity) {
     char line[200];
     size_t size = 0;
-    FILE *file = fopen("storage/README.md", "r");
+    FILE *file = fopen("storage/snapshot/README.md", "r");
     ck_assert_ptr_nonnull(file);
     while (fgets(line, sizeof line, file) != NULL) {
         unsigned offset = 0;
@@ -122,7 +122,7 @@ START_TEST(the_example_of_the_readme_comes_out) {
         for (size_t i = 0; i < snapshot.length; i++) {
             fprintf(stderr, "%s%02x", i % 16 == 0 ? "\n    " : " ", (unsigned char)bytes[i]);
         }
-        ck_abort_msg("storage/README.md has other bytes than those above");
+        ck_abort_msg("storage/snapshot/README.md has other bytes than those above");
     }
     free(bytes);
     snapshots_destroy(&snapshots);
