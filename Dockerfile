@@ -19,6 +19,9 @@ RUN apt-get update && apt-get install -y --no-install-recommends libmicrohttpd12
     && install -d -o raftd -g raftd -m 700 /var/lib/raftd /backups
 COPY --from=build /build/raftd /build/raftctl /usr/bin/
 COPY server/package/container.sh /usr/bin/raftd-container
+# These precede /usr/bin in PATH, and supply the token that the container has created.
+COPY server/package/container-token.sh /usr/local/bin/raftctl
+COPY server/package/container-token.sh /usr/local/bin/raftd
 USER raftd
 # The data of a node: each container needs a volume of its own, and a volume belongs to one node id for good.
 ENV RAFTD_DATA_DIR=/var/lib/raftd

@@ -21,31 +21,37 @@ x-node: &node
   cap_drop: [ALL]
   security_opt: ["no-new-privileges:true"]
 
+# Compose passes these variables from the shell, or from the file .env beside this one, to the nodes. It ignores all others.
+x-options: &options {
+  RAFTD_MACHINE, RAFTD_LOG_LEVEL, RAFTD_LOG_FORMAT, RAFTD_REPLACE, RAFTD_HEARTBEAT, RAFTD_ELECTION_TIMEOUT, RAFTD_SNAPSHOT_ENTRIES,
+  RAFTD_ALLOW_HOST, RAFTD_ALLOW_ORIGIN, RAFTD_MAX_COMMAND_BYTES, RAFTD_MAX_QUERY_BYTES, RAFTD_MAX_NDJSON_BYTES, RAFTD_MAX_CONNECTIONS,
+  RAFTD_IDLE_TIMEOUT, RAFTD_MAX_QUEUED_BYTES, RAFTD_MAX_QUEUED_COMMANDS, RAFTD_CACHE_BYTES}
+
 # RAFTD_REPLACE=true docker compose up -d --no-deps node2 replaces a node whose volume is lost.
 services:
   node1:
     <<: *node
     build: . # Once, for all nodes.
     environment:
+      <<: *options
       RAFTD_ID: 1
       RAFTD_CLIENT_URL: http://localhost:8001
-      RAFTD_REPLACE: ${RAFTD_REPLACE:-}
     ports: ["127.0.0.1:8001:8001"]
     volumes: ["node1:/var/lib/raftd"]
   node2:
     <<: *node
     environment:
+      <<: *options
       RAFTD_ID: 2
       RAFTD_CLIENT_URL: http://localhost:8002
-      RAFTD_REPLACE: ${RAFTD_REPLACE:-}
     ports: ["127.0.0.1:8002:8001"]
     volumes: ["node2:/var/lib/raftd"]
   node3:
     <<: *node
     environment:
+      <<: *options
       RAFTD_ID: 3
       RAFTD_CLIENT_URL: http://localhost:8003
-      RAFTD_REPLACE: ${RAFTD_REPLACE:-}
     ports: ["127.0.0.1:8003:8001"]
     volumes: ["node3:/var/lib/raftd"]
 

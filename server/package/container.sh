@@ -1,9 +1,9 @@
 #!/bin/sh
-# What a container of the image runs: a node, when it gets options or nothing; else a subcommand of raftd, or another program.
+# Entry point of the image. Runs a node if it gets options or no arguments; otherwise a subcommand of raftd, or another program.
 set -eu
 
-# Whether an option or its variable is there. Arguments: the names, --, and the container's arguments.
-given() {
+# Succeeds if one of the options is set, as an argument or a variable. Arguments: the names, --, and the container's arguments.
+has_any_option() {
     names=
     while [ "$1" != -- ]; do
         names="$names $1"
@@ -30,8 +30,9 @@ case ${1:-} in
 health | doctor | inspect | recover | --help | --version) exec raftd "$@" ;;
 esac
 
-# On the loopback address nobody would reach it from outside of the container.
-if ! given listen advertise cluster join discover token-file insecure tls-cert -- "$@"; then
+# The default address, loopback, is unreachable from outside the container, and any other address needs a token.
+# container-token.sh finds the token by its name, `container`.
+if ! has_any_option listen advertise cluster join discover token-file insecure tls-cert -- "$@"; then
     tokens=$RAFTD_DATA_DIR/tokens
     if [ ! -s "$tokens" ]; then
         (umask 077 && echo "admin $(od -An -N16 -tx1 /dev/urandom | tr -d ' \n') container" >"$tokens") || {
@@ -40,8 +41,8 @@ if ! given listen advertise cluster join discover token-file insecure tls-cert -
         }
     fi
     export RAFTD_LISTEN=0.0.0.0:8001 RAFTD_ADVERTISE=http://localhost:8001 RAFTD_TOKEN_FILE="$tokens"
-    token=$(cut -d ' ' -f 2 "$tokens")
+    token=$(awk '$1 == "admin" && $3 == "container" { print $2; exit }' "$tokens") # Tokens that the user has added stay out of the log.
     echo "This node asks for a token, which is kept in $tokens:"
-    echo "    curl -H 'Authorization: Bearer $token' http://localhost:8001/v1/status"
+    echo "    curl -H 'Authorization: Bearer ${token:-TOKEN}' http://localhost:8001/v1/status"
 fi
 exec raftd "$@"

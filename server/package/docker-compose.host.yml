@@ -1,27 +1,33 @@
-# One node of a cluster on several hosts: the same file on each, and a file .env beside it with what differs.
+# One node of a cluster on several hosts: the same file on each, and a file .env beside it with the settings of that host.
 #
 #     ID=1                                                                                      # another one on each host
 #     CLUSTER=1=http://10.0.0.1:8001,2=http://10.0.0.2:8001,3=http://10.0.0.3:8001              # the same on all
+#     RAFTD_MACHINE=etcd                                                                        # optional: any variable of x-options
 #
 # Tokens: the folder secrets/ beside this file, with a file `tokens` that user 8001 can read, the same on all hosts (docs/tokens.md). The folder
 # is mounted, not the file: a container does not see when a mounted file is replaced.
 #
 #     docker compose up -d
+
+# Compose passes these variables from the shell, or from the file .env beside this one, to the nodes. It ignores all others.
+x-options: &options {
+  RAFTD_MACHINE, RAFTD_LOG_LEVEL, RAFTD_LOG_FORMAT, RAFTD_REPLACE, RAFTD_HEARTBEAT, RAFTD_ELECTION_TIMEOUT, RAFTD_SNAPSHOT_ENTRIES,
+  RAFTD_ALLOW_HOST, RAFTD_ALLOW_ORIGIN, RAFTD_MAX_COMMAND_BYTES, RAFTD_MAX_QUERY_BYTES, RAFTD_MAX_NDJSON_BYTES, RAFTD_MAX_CONNECTIONS,
+  RAFTD_IDLE_TIMEOUT, RAFTD_MAX_QUEUED_BYTES, RAFTD_MAX_QUEUED_COMMANDS, RAFTD_CACHE_BYTES,
+  RAFTD_ADVERTISE, RAFTD_CLIENT_URL, RAFTD_JOIN, RAFTD_LEARNER, RAFTD_RESTORE, RAFTD_DISCOVER, RAFTD_EXPECT, RAFTD_BACKUP_EVERY,
+  RAFTD_BACKUP_KEEP, RAFTD_TOKENS_OPTIONAL, RAFTD_AUDIT_LOG, RAFTD_TLS_CERT, RAFTD_TLS_KEY, RAFTD_TLS_CA, RAFTD_TLS_OPTIONAL,
+  RAFTCTL_ENDPOINTS}
+
 services:
   raftd:
     image: raftd:${VERSION:-latest}
     pull_policy: never # Built on each host by `make image`, or brought there with `docker save` and `docker load`.
     command: --id ${ID:?another one on each host} --listen 0.0.0.0:8001 --cluster ${CLUSTER:?all nodes, the same list on each host}
     environment:
+      <<: *options
       RAFTD_TOKEN_FILE: /secrets/tokens
       RAFTD_BACKUP_DIR: /backups
-      # You may set these in .env (docs/containers.md). An empty one has no effect.
-      RAFTD_REPLACE: ${RAFTD_REPLACE:-}
-      RAFTD_TLS_CERT: ${RAFTD_TLS_CERT:-}
-      RAFTD_TLS_KEY: ${RAFTD_TLS_KEY:-}
-      RAFTD_TLS_CA: ${RAFTD_TLS_CA:-}
       RAFTCTL_TLS_CA: ${RAFTD_TLS_CA:-}
-      RAFTCTL_ENDPOINTS: ${RAFTCTL_ENDPOINTS:-}
     healthcheck:
       test: [CMD, raftd, health, --ready]
       interval: 5s

@@ -4,7 +4,7 @@
 #     docker compose -p raftd-patroni -f server/package/docker-compose.patroni.yml exec postgres1 patronictl list
 #     psql 'postgresql://postgres@localhost:5432,localhost:5433/postgres?target_session_attrs=read-write'
 #
-# --insecure, and no passwords: the ports are on this machine's loopback address only. docs/patroni.md tells how it is done for real.
+# --insecure, and no passwords: the ports are on this machine's loopback address only. docs/patroni.md describes a setup for production.
 x-raftd: &raftd
   image: raftd
   pull_policy: never # It is built here, not in a registry.
@@ -23,6 +23,12 @@ x-raftd: &raftd
   cap_drop: [ALL]
   security_opt: ["no-new-privileges:true"]
 
+# Compose passes these variables from the shell, or from the file .env beside this one, to the nodes. It ignores all others.
+x-options: &options {
+  RAFTD_LOG_LEVEL, RAFTD_LOG_FORMAT, RAFTD_REPLACE, RAFTD_HEARTBEAT, RAFTD_ELECTION_TIMEOUT, RAFTD_SNAPSHOT_ENTRIES,
+  RAFTD_ALLOW_HOST, RAFTD_ALLOW_ORIGIN, RAFTD_MAX_COMMAND_BYTES, RAFTD_MAX_QUERY_BYTES, RAFTD_MAX_NDJSON_BYTES, RAFTD_MAX_CONNECTIONS,
+  RAFTD_IDLE_TIMEOUT, RAFTD_MAX_QUEUED_BYTES, RAFTD_MAX_QUEUED_COMMANDS, RAFTD_CACHE_BYTES}
+
 x-postgres: &postgres
   image: raftd-patroni
   pull_policy: never
@@ -33,17 +39,17 @@ x-postgres: &postgres
 services:
   raftd1:
     <<: *raftd
-    build: ../.. # Of all: built by each at the same time, one image would be in the way of the others.
-    environment: {RAFTD_ID: 1}
+    build: ../.. # Once, for all nodes: concurrent builds of one image would conflict.
+    environment: {<<: *options, RAFTD_ID: 1}
     ports: ["127.0.0.1:8001:8001"]
     volumes: ["raftd1:/var/lib/raftd"]
   raftd2:
     <<: *raftd
-    environment: {RAFTD_ID: 2}
+    environment: {<<: *options, RAFTD_ID: 2}
     volumes: ["raftd2:/var/lib/raftd"]
   raftd3:
     <<: *raftd
-    environment: {RAFTD_ID: 3}
+    environment: {<<: *options, RAFTD_ID: 3}
     volumes: ["raftd3:/var/lib/raftd"]
   postgres1:
     <<: *postgres

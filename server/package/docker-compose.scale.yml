@@ -5,6 +5,13 @@
 #
 # NODES in the environment or in server/package/.env says how many (3). To change it later: server/package/scale.sh NODES, which writes that
 # file. Do not start more than five empty nodes together, and later one or two at a time (docs/containers.md).
+
+# Compose passes these variables from the shell, or from the file .env beside this one, to the nodes. It ignores all others.
+x-options: &options {
+  RAFTD_MACHINE, RAFTD_LOG_LEVEL, RAFTD_LOG_FORMAT, RAFTD_HEARTBEAT, RAFTD_ELECTION_TIMEOUT, RAFTD_SNAPSHOT_ENTRIES,
+  RAFTD_ALLOW_HOST, RAFTD_ALLOW_ORIGIN, RAFTD_MAX_COMMAND_BYTES, RAFTD_MAX_QUERY_BYTES, RAFTD_MAX_NDJSON_BYTES, RAFTD_MAX_CONNECTIONS,
+  RAFTD_IDLE_TIMEOUT, RAFTD_MAX_QUEUED_BYTES, RAFTD_MAX_QUEUED_COMMANDS, RAFTD_CACHE_BYTES}
+
 services:
   raftd:
     build: ../..
@@ -13,6 +20,7 @@ services:
     scale: ${NODES:-3}
     # --insecure: no passwords; the ports are open on this machine's loopback address only.
     command: --listen 0.0.0.0:8001 --insecure --discover raftd:8001 --expect 3
+    environment: *options
     healthcheck:
       test: [CMD, raftd, health, --ready]
       interval: 5s

@@ -24,11 +24,17 @@ x-node: &node
   cap_drop: [ALL]
   security_opt: ["no-new-privileges:true"]
 
+# Compose passes these variables from the shell, or from the file .env beside this one, to the nodes. It ignores all others.
+x-options: &options {
+  RAFTD_MACHINE, RAFTD_LOG_LEVEL, RAFTD_LOG_FORMAT, RAFTD_REPLACE, RAFTD_HEARTBEAT, RAFTD_ELECTION_TIMEOUT, RAFTD_SNAPSHOT_ENTRIES,
+  RAFTD_ALLOW_HOST, RAFTD_ALLOW_ORIGIN, RAFTD_MAX_COMMAND_BYTES, RAFTD_MAX_QUERY_BYTES, RAFTD_MAX_NDJSON_BYTES, RAFTD_MAX_CONNECTIONS,
+  RAFTD_IDLE_TIMEOUT, RAFTD_MAX_QUEUED_BYTES, RAFTD_MAX_QUEUED_COMMANDS, RAFTD_CACHE_BYTES}
+
 x-environment: &environment
+  <<: *options
   RAFTD_TLS_CERT: /certs/node.pem
   RAFTD_TLS_KEY: /certs/node.key
   RAFTD_TLS_CA: /certs/ca.pem
-  RAFTD_REPLACE: ${RAFTD_REPLACE:-}
   RAFTCTL_ENDPOINTS: https://node1:8001,https://node2:8001,https://node3:8001
   RAFTCTL_TLS_CA: /certs/ca.pem
 

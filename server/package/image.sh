@@ -5,21 +5,21 @@
 set -eu
 version=$1
 shift
-# Whoever has the image can read its labels. So the URL loses its user, password and query.
+# Every user of the image can read its labels, so remove user, password and query from the URL.
 source=$(git config remote.origin.url 2>/dev/null | sed -E 's|^([^/]*://).*@|\1|; s|\?.*||')
-build() {
+build_image() {
     docker build ${DEBIAN:+--build-arg "DEBIAN=$DEBIAN"} --build-arg "VERSION=$version" --build-arg "REVISION=$(git rev-parse HEAD 2>/dev/null || true)" \
         --build-arg "SOURCE=$source" "$@" .
 }
-build_own() {
-    build "$@" -t raftd -t "raftd:$version" -t "raftd:${version%.*}"
+build_native() {
+    build_image "$@" -t raftd -t "raftd:$version" -t "raftd:${version%.*}"
 }
 if [ $# = 0 ]; then
-    build_own "$@"
+    build_native "$@"
 fi
 export DOCKER_BUILDKIT="${DOCKER_BUILDKIT:-1}" # Docker 20.10 builds for its own platform alone without it.
 for platform; do
-    how=build
-    [ "$platform" != "linux/$(docker version -f '{{.Server.Arch}}')" ] || how=build_own
-    $how --platform "$platform" -t "raftd:$version-${platform##*/}"
+    builder=build_image
+    [ "$platform" != "linux/$(docker version -f '{{.Server.Arch}}')" ] || builder=build_native
+    $builder --platform "$platform" -t "raftd:$version-${platform##*/}"
 done

@@ -1,12 +1,12 @@
 #!/usr/bin/env bash
 # Changes how many nodes docker-compose.scale.yml runs, without losing data: server/package/scale.sh NODES. It removes each node from the cluster
-# before it deletes the container, and it starts at most two new nodes together. It keeps NODES true in the file .env beside it, where a plain
-# `up` reads the number. PROJECT is what `docker compose -p` was given (raftd-scale).
+# before it deletes the container, and it starts at most two new nodes together. It updates NODES in the file .env beside it, where a plain
+# `up` reads the number. PROJECT is the name from `docker compose -p` (raftd-scale).
 set -euo pipefail
 cd "$(dirname "$0")"
 wanted=${1:?usage: server/package/scale.sh NODES}
 project=${PROJECT:-raftd-scale}
-expect=3 # As in the compose file: so many empty nodes create a cluster.
+expect=3 # As in the compose file: this many empty nodes create a cluster.
 compose=(docker compose)
 "${compose[@]}" version >/dev/null 2>&1 || compose=(docker-compose)
 compose+=(-p "$project" -f "$PWD/docker-compose.scale.yml")
@@ -21,25 +21,25 @@ fail() {
     exit 1
 }
 
-# The containers, by the number at the end of their names: compose removes those with the highest numbers first.
-containers() {
+# Prints the containers, sorted by the number at the end of their names: compose removes those with the highest numbers first.
+list_containers() {
     docker ps -a --filter "label=com.docker.compose.project=$project" --filter label=com.docker.compose.service=raftd \
         --filter label=com.docker.compose.oneoff=False --format '{{.Label "com.docker.compose.container-number"}} {{.Names}}' |
         sort -n | cut -d ' ' -f 2
 }
 
-# ask CONTAINER PATH [CURL ARGUMENT...]: sets `answer` to the node's response. If the request fails, `answer` is the reason.
-ask() {
+# request_node CONTAINER PATH [CURL ARGUMENT...]: sets `response` to the node's response, or to the reason if the request fails.
+request_node() {
     local address status
     address=$(docker port "$1" 8001/tcp 2>/dev/null | head -n 1) || true
-    answer="container $1 does not run: start it first"
+    response="container $1 does not run: start it first"
     [ -n "$address" ] || return 1
-    answer=$(curl -sS -m 10 -w '%{http_code}' "${@:3}" "http://$address$2" 2>&1) && status=${answer: -3} || status=
-    answer=${answer%???}
+    response=$(curl -sS -m 10 -w '%{http_code}' "${@:3}" "http://$address$2" 2>&1) && status=${response: -3} || status=
+    response=${response%???}
     [[ $status == 2?? ]]
 }
 
-record() { # NODES: writes the number to .env, and keeps the other lines.
+save_node_count() { # NODES: writes the number to .env, and keeps the other lines.
     local others
     others=$(sed -E '/^[[:space:]]*(export[[:space:]]+)?NODES[[:space:]]*=/d' .env)
     printf '%s\n' ${others:+"$others"} "NODES=$1" >.env
@@ -47,15 +47,15 @@ record() { # NODES: writes the number to .env, and keeps the other lines.
 
 wait_until_ready() {
     local name end=$((SECONDS + 120))
-    for name in $(containers); do
-        until ask "$name" /readyz; do
-            [ $SECONDS -lt $end ] || fail "container $name is not ready: $answer"
+    for name in $(list_containers); do
+        until request_node "$name" /readyz; do
+            [ $SECONDS -lt $end ] || fail "container $name is not ready: $response"
             sleep 0.2
         done
     done
 }
 
-listed=$(containers)
+listed=$(list_containers)
 mapfile -t names < <(printf %s "$listed")
 count=${#names[@]}
 [ "$count" -gt 0 ] || [ "$wanted" -ge $expect ] || fail "project $project has no containers, and a new cluster needs $expect nodes"
@@ -64,18 +64,18 @@ count=${#names[@]}
 while [ "$count" -gt "$wanted" ]; do
     count=$((count - 1))
     name=${names[count]}
-    ask "$name" /v1/status || fail "cannot tell which node $name is: $answer"
-    id=$(sed -n 's/^{"id":\([0-9]*\).*/\1/p' <<<"$answer")
+    request_node "$name" /v1/status || fail "cannot tell which node $name is: $response"
+    id=$(sed -n 's/^{"id":\([0-9]*\).*/\1/p' <<<"$response")
     echo "removing node ${id:?cannot tell which node $name is}, container $name"
-    ask "${names[0]}" "/v1/members/$id" -m 70 -X DELETE || fail "cannot remove node $id, so container $name stays: $answer"
+    request_node "${names[0]}" "/v1/members/$id" -m 70 -X DELETE || fail "cannot remove node $id, so container $name stays: $response"
     docker rm -f -v "$name" >/dev/null
-    record "$count"
+    save_node_count "$count"
 done
 
 # If as many empty nodes as --expect reach only each other, they create a second cluster. So all nodes must be ready before further ones start.
 [ "$count" -ge $expect ] || count=$((wanted < expect ? wanted : expect))
 while true; do
-    record "$count"
+    save_node_count "$count"
     # Without --no-recreate, compose restarts all nodes at once if the image has changed.
     NODES=$count "${compose[@]}" up -d --no-build --no-recreate --scale raftd="$count"
     wait_until_ready

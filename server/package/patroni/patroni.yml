@@ -1,5 +1,5 @@
-# What all servers have in common. Name and addresses of each come from its environment (PATRONI_NAME, ...).
-# For trying: whoever is on the containers' network is believed. docs/patroni.md has passwords.
+# Settings of all servers. Each server takes its name and addresses from its environment (PATRONI_NAME, ...).
+# Only for a trial: PostgreSQL trusts every client on the containers' network. docs/patroni.md has passwords.
 scope: postgres
 etcd3:
   hosts: [raftd1:8001, raftd2:8001, raftd3:8001]

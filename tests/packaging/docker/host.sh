@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# The compose file for several hosts, on one of them, as docs/containers.md says: tokens in a mounted folder, status and a backup by `exec`,
-# a revoked token, and TLS.
+# The compose file for several hosts, on one of them, as docs/containers.md describes: tokens in a mounted folder, an option in .env, status
+# and a backup by `exec`, a revoked token, and TLS.
 set -euo pipefail
 cd "$(dirname "$0")/../../.."
 host=$(mktemp -d)
@@ -18,16 +18,18 @@ make image >"$log" 2>&1 || { tail -n 30 "$log" >&2; fail "make image builds it";
 check "make image builds it"
 server/certs.sh "$host/certs" 1 >/dev/null
 cd "$host"
-printf 'ID=1\nCLUSTER=1=http://127.0.0.1:8001\n' >.env
+printf 'ID=1\nCLUSTER=1=http://127.0.0.1:8001\nRAFTD_MACHINE=etcd\n' >.env
 from_page 'openssl rand'
 RAFTCTL_TOKEN=$(sed -n 's/^admin //p' secrets/tokens)
 export RAFTCTL_TOKEN
 from_page 'chmod 400 secrets/tokens'
 until_true 60 "it is healthy" healthy 1
-[ "$(curl -s -o /dev/null -w '%{http_code}' http://127.0.0.1:8001/v1/status)" = 401 ] || fail "it asks for a token"
-check "it asks for a token"
-"${compose[@]}" exec -T -e RAFTCTL_TOKEN raftd raftctl status >"$log" 2>&1 || fail "raftctl has one by exec"
-check "raftctl has one by exec"
+[ "$(curl -s -o /dev/null -w '%{http_code}' http://127.0.0.1:8001/v1/status)" = 401 ] || fail "it requires a token"
+check "it requires a token"
+"${compose[@]}" exec -T -e RAFTCTL_TOKEN raftd raftctl status >"$log" 2>&1 || fail "raftctl gets a token through exec"
+check "raftctl gets a token through exec"
+[ "$("${compose[@]}" exec -T raftd cat /var/lib/raftd/machine)" = etcd ] || fail "RAFTD_MACHINE in .env takes effect"
+check "RAFTD_MACHINE in .env takes effect"
 "${compose[@]}" exec -T -e RAFTCTL_TOKEN raftd raftctl snapshot save - >raftd.snapshot 2>"$log" || fail "it is backed up"
 [ -s raftd.snapshot ] || fail "it is backed up"
 check "it is backed up"
@@ -43,7 +45,7 @@ until_true 20 "a revoked token stops working" reader_gets 401
 "${compose[@]}" down --volumes >"$log" 2>&1 || fail "the container is removed"
 cp certs/node1/* secrets
 from_page RAFTD_TLS_CERT
-until_true 60 "with a certificate beside the tokens, it speaks TLS" curl -sf -m 10 --cacert certs/ca.pem https://127.0.0.1:8001/readyz
-"${compose[@]}" exec -T -e RAFTCTL_TOKEN raftd raftctl status >"$log" 2>&1 || fail "raftctl speaks TLS by exec"
-check "raftctl speaks TLS by exec"
+until_true 60 "with a certificate beside the tokens, it serves TLS" curl -sf -m 10 --cacert certs/ca.pem https://127.0.0.1:8001/readyz
+"${compose[@]}" exec -T -e RAFTCTL_TOKEN raftd raftctl status >"$log" 2>&1 || fail "raftctl uses TLS through exec"
+check "raftctl uses TLS through exec"
 echo "the container of one host: $checks checks passed"

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# A change to the manual, or to what starts a cluster, compiles nothing. It builds a copy of the tree, and moves no tag.
+# A change to the manual or to a compose file compiles nothing. The test builds a copy of the tree, and changes no tag.
 set -euo pipefail
 cd "$(dirname "$0")/../../.."
 # shellcheck source=tests/packaging/docker/common.sh
@@ -10,15 +10,15 @@ diagnose() {
     tail -n 30 "$log"
 }
 
-layers() { # Of the stage that compiles.
+build_layers() { # Builds the stage that compiles, and prints its layers.
     docker build -q --target build ${DEBIAN:+--build-arg "DEBIAN=$DEBIAN"} . 2>"$log" | xargs docker image inspect -f '{{.RootFS.Layers}}'
 }
 
 cp -a Dockerfile .dockerignore Makefile VERSION README.md .ci admin-ui api docs server storage "$copy"
 cd "$copy"
-before=$(layers) || fail "the image builds"
+before=$(build_layers) || fail "the image builds"
 find . -name '*.md' -print0 | xargs -0 sed -i '1i changed'
 echo '# changed' | tee -a server/package/{.env,*.yml,man/*.in} >/dev/null
-[ "$(layers)" = "$before" ] || fail "a changed page of the manual compiles nothing"
+[ "$(build_layers)" = "$before" ] || fail "a changed page of the manual compiles nothing"
 check "a changed page of the manual compiles nothing"
 echo "the image: $checks checks passed"

@@ -13,10 +13,10 @@ for port in 8001 5432 5433; do
     fi
 done
 
-listed() { # WHAT IN
+patroni_lists() { # PATTERN SERVICE
     "${compose[@]}" exec -T "$2" patronictl list | grep -Eq "$1"
 }
-primary() { # The name of the service that leads.
+find_primary() { # SERVICE: queries it, and prints the name of the primary's service.
     "${compose[@]}" exec -T "$1" patronictl list -f json | python3 -c '
 import json, sys
 print(*[member["Member"] for member in json.load(sys.stdin) if member["Role"] == "Leader"])'
@@ -24,9 +24,9 @@ print(*[member["Member"] for member in json.load(sys.stdin) if member["Role"] ==
 
 build_image
 "${compose[@]}" up -d >"$log" 2>&1 || fail "the containers start"
-until_true 120 "there is a synchronous replica" listed 'Sync Standby' postgres1
-leader=$(primary postgres1)
+until_true 120 "there is a synchronous replica" patroni_lists 'Sync Standby' postgres1
+leader=$(find_primary postgres1)
 other=postgres$((3 - ${leader#postgres}))
 "${compose[@]}" kill "$leader" >"$log" 2>&1
-until_true 60 "the replica takes over" listed "$other .*Leader" "$other"
+until_true 60 "the replica takes over" patroni_lists "$other .*Leader" "$other"
 echo "containers with PostgreSQL: $checks checks passed"

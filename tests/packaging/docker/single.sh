@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# One container without options: it has a token, its health check finds another port, and other programs run. A token file that is
-# replaced outside is reported.
+# One container without options: it creates a token, which its own clients use. Its health check finds another port, and other programs run.
+# The node logs an error if a mounted token file is replaced on the host.
 set -euo pipefail
 cd "$(dirname "$0")/../../.."
 # shellcheck disable=SC2034
@@ -12,11 +12,11 @@ name=raftd-test-$$
 secret=$(mktemp -d)
 trap 'docker rm -f -v "$name" >/dev/null 2>&1 || true; finish; rm -rf "$log" "$secret"' EXIT
 
-url() {
+node_url() {
     echo "http://$(docker port "$name" 8001/tcp | head -n 1)"
 }
 
-start() { # Arguments of docker run.
+start_container() { # Arguments of docker run.
     docker rm -f -v "$name" >/dev/null 2>&1 || true
     docker run -d --name "$name" "$@" >/dev/null
 }
@@ -26,14 +26,41 @@ is_healthy() {
 }
 
 build_image
-start -p 127.0.0.1::8001 raftd
-answers() {
+start_container -p 127.0.0.1::8001 raftd
+requires_logged_token() {
     token=$(docker logs "$name" 2>/dev/null | sed -n 's/.*Bearer \([0-9a-f]*\).*/\1/p' | tail -n 1)
-    [ "$(curl -s -o /dev/null -w '%{http_code}' "$(url)/v1/status")" = 401 ] && curl -sf -H "Authorization: Bearer $token" "$(url)/v1/status"
+    [ "$(curl -s -o /dev/null -w '%{http_code}' "$(node_url)/v1/status")" = 401 ] && curl -sf -H "Authorization: Bearer $token" "$(node_url)/v1/status"
 }
-until_true 30 "without options it takes requests with the token that it has printed" answers
+until_true 30 "without options it accepts requests with the token that it has printed" requires_logged_token
 docker restart "$name" >/dev/null
-until_true 30 "the token stays" answers
+until_true 30 "the token stays" requires_logged_token
+succeeds() { # DESCRIPTION COMMAND...
+    "${@:2}" >"$log" 2>&1 || fail "$1: $(cat "$log")"
+    check "$1"
+}
+gets_401() { # DESCRIPTION COMMAND...
+    if "${@:2}" >"$log" 2>&1 || ! grep -q 'RAFTCTL_TOKEN or\|401' "$log"; then
+        fail "$1: $(cat "$log")"
+    fi
+    check "$1"
+}
+until_true 30 "the node is ready" docker exec "$name" raftd health --ready
+succeeds "raftctl uses the container's token" docker exec "$name" raftctl status
+succeeds "the doctor uses the container's token" grep -q '"findings"' <<<"$(docker exec "$name" raftd doctor --json)"
+gets_401 "RAFTCTL_TOKEN takes precedence" docker exec -e RAFTCTL_TOKEN=wrong "$name" raftctl status
+gets_401 "--token-file takes precedence" docker exec "$name" sh -c 'echo wrong >/tmp/token && raftctl --token-file /tmp/token status'
+gets_401 "RAFTD_TOKEN takes precedence" docker exec -e RAFTD_TOKEN=wrong "$name" raftd doctor
+gets_401 "a node in --endpoints is not sent the token" docker exec "$name" raftctl --endpoints http://127.0.0.1:8001 status
+gets_401 "a node in RAFTCTL_ENDPOINTS is not sent the token" docker exec -e RAFTCTL_ENDPOINTS=http://127.0.0.1:8001 "$name" raftctl status
+gets_401 "a node that the doctor is given is not sent the token" docker exec "$name" raftd doctor http://127.0.0.1:8001
+gets_401 "another user in the container has no token" docker exec --user 1234 "$name" raftctl status
+! grep -qF "$token" <<<"$(docker inspect "$name")" || fail "the container's metadata has no token"
+check "the container's metadata has no token"
+docker exec "$name" sh -c 'echo "read added-by-the-user-0123456789 shop" >>/var/lib/raftd/tokens'
+docker restart "$name" >/dev/null
+until_true 30 "raftctl finds the container's token among others" docker exec "$name" raftctl status
+! grep -q added-by-the-user <<<"$(docker logs "$name" 2>&1)" || fail "the log has no token that the user added"
+check "the log has no token that the user added"
 docker exec -e RAFTCTL_TOKEN="$token" "$name" raftctl snapshot save - >"$secret/backup" || fail "a backup goes to standard output"
 [ -s "$secret/backup" ] || fail "a backup goes to standard output"
 check "a backup goes to standard output"
@@ -46,18 +73,18 @@ check "a program can be named"
 ! docker run --rm raftd health >/dev/null 2>&1 || fail "a subcommand of raftd can be given"
 check "a subcommand of raftd can be given"
 
-start raftd --listen 0.0.0.0:9001 --advertise http://localhost:9001 --insecure
+start_container raftd --listen 0.0.0.0:9001 --advertise http://localhost:9001 --insecure
 until_true 30 "the health check finds another port" is_healthy
 
 echo "admin first" >"$secret/tokens"
 chmod -R a+rX "$secret"
-start -v "$secret/tokens:/tokens" raftd --token-file /tokens --listen 0.0.0.0:8001 --advertise http://localhost:8001
+start_container -v "$secret/tokens:/tokens" raftd --token-file /tokens --listen 0.0.0.0:8001 --advertise http://localhost:8001
 until_true 30 "it starts with a mounted token file" is_healthy
 echo "admin second" >"$secret/new"
 chmod a+r "$secret/new"
 mv "$secret/new" "$secret/tokens"
-says_so() {
+logs_stale_mount() {
     docker logs "$name" 2>&1 | grep -q "mount the folder that it is in"
 }
-until_true 10 "it says that it does not see the new one" says_so
+until_true 10 "it logs that it still reads the old file" logs_stale_mount
 echo "one container: $checks checks passed"

@@ -59,11 +59,15 @@ until_true 20 "a client inside the network is told the members' URLs" named node
 until_true 20 "a client on this machine is told this machine's URLs" named localhost http://localhost:8002
 until_true 20 "a node answers to the name host.docker.internal" named host.docker.internal http://localhost:8002
 
+doctor_suspects_stop() {
+    curl -sf -m 20 http://localhost:8001/v1/doctor | grep -q "node 2 does not respond; it is probably stopped"
+}
 for id in 1 2 3; do
     container=$(containers | sed -n "${id}p")
     docker kill "$container" >/dev/null
     other=$((8001 + id % 3))
     until_true 30 "two nodes go on without node $id" put $other "without$id" yes
+    [ $id != 2 ] || until_true 60 "the doctor reports that node 2 is probably stopped" doctor_suspects_stop
     docker start "$container" >/dev/null
     until_true 60 "node $id is ready again" ready $((8000 + id))
     until_true 20 "node $id has what it missed" holds $((8000 + id)) "without$id" yes

@@ -1,0 +1,37 @@
+#!/bin/sh
+# Installed in the image as /usr/local/bin/raftctl and /usr/local/bin/raftd. Runs the program of that name in /usr/bin. If container.sh has
+# created a token, `raftctl` and `raftd doctor` use it, so that `docker exec` needs none. Only a user who can read the data directory gets it.
+# A token of the user takes precedence. If the user names a node, no token is supplied: that node may belong to another cluster.
+set -eu
+program=${0##*/}
+tokens=${RAFTD_DATA_DIR:-}/tokens
+
+supply_raftctl_token() { # ARGUMENT...; raftctl itself prefers --token-file and RAFTCTL_TOKEN_FILE to RAFTCTL_TOKEN.
+    [ -z "${RAFTCTL_TOKEN:-}${RAFTCTL_ENDPOINTS:-}" ] || return 0
+    for argument; do
+        case $argument in
+        --) break ;;
+        --endpoints | --endpoints=*) return 0 ;;
+        esac
+    done
+    RAFTCTL_TOKEN=$(awk '$1 == "admin" && $3 == "container" { print $2; exit }' "$tokens")
+    export RAFTCTL_TOKEN
+}
+
+supply_doctor_token() { # ARGUMENT...; the doctor itself prefers RAFTD_TOKEN to RAFTD_TOKEN_FILE.
+    for argument; do
+        case $argument in
+        doctor | --json) ;;
+        *) return 0 ;; # A URL, or --token-file.
+        esac
+    done
+    export RAFTD_TOKEN_FILE="${RAFTD_TOKEN_FILE:-$tokens}"
+}
+
+if [ -r "$tokens" ]; then
+    case $program:${1:-} in
+    raftctl:*) supply_raftctl_token "$@" ;;
+    raftd:doctor) supply_doctor_token "$@" ;;
+    esac
+fi
+exec "/usr/bin/$program" "$@"
