@@ -1,4 +1,4 @@
-"""Real kube-apiservers on a store, requests to them, and clients that follow their objects as controllers do."""
+"""Runs real kube-apiservers on a store, and provides clients that write objects, or watch them as controllers do."""
 
 import http.client
 import json
@@ -13,11 +13,11 @@ from harness import free_ports, wait_for
 
 TOKEN = "let-me-in"
 CONFIGMAPS = "/api/v1/namespaces/default/configmaps"
-NOWHERE = "192.0.2."  # Addresses of no machine: an API server notes its own, and nobody calls it there.
+UNUSED_NETWORK = "192.0.2."  # Reserved for documentation. An API server publishes its address, but no client connects to it.
 
 
-def insecure():
-    """They make certificates of their own. To read all authorities of the system takes longer than a request."""
+def unverified_context():
+    """Returns a TLS context without verification: the servers sign their own certificates, and loading the system's authorities is slow."""
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
     context.check_hostname = False
     context.verify_mode = ssl.CERT_NONE
@@ -47,7 +47,7 @@ class Program:
 
 
 class ApiServer(Program):
-    """`options` are more of its options."""
+    """A kube-apiserver. `options` are added to its command line."""
 
     count = 0
 
@@ -63,7 +63,7 @@ class ApiServer(Program):
                 file.write(f'{TOKEN},admin,admin,"system:masters"\n')
         self.command = [os.path.join(programs, "kube-apiserver"), "--etcd-servers", ",".join(f"http://127.0.0.1:{port}" for port in store_ports),
                         "--bind-address", "127.0.0.1", "--secure-port", str(self.port), "--cert-dir", os.path.join(directory, f"certs{self.port}"),
-                        "--advertise-address", f"{NOWHERE}{ApiServer.count}", "--service-cluster-ip-range", "10.0.0.0/24",
+                        "--advertise-address", f"{UNUSED_NETWORK}{ApiServer.count}", "--service-cluster-ip-range", "10.0.0.0/24",
                         "--service-account-issuer", "raftd-test", "--service-account-signing-key-file", key, "--service-account-key-file", key,
                         "--token-auth-file", tokens, "--disable-admission-plugins", "ServiceAccount", *options]
 
@@ -73,13 +73,13 @@ class ApiServer(Program):
 
     def ready(self):
         assert self.process.poll() is None, self.last_lines()
-        return self.ask("GET", "/readyz", timeout=5)[0] == 200
+        return self.request("GET", "/readyz", timeout=5)[0] == 200
 
     def connect(self, timeout):
-        return http.client.HTTPSConnection("127.0.0.1", self.port, timeout=timeout, context=insecure())
+        return http.client.HTTPSConnection("127.0.0.1", self.port, timeout=timeout, context=unverified_context())
 
-    def ask(self, method, path, body=None, timeout=60, connection=None):
-        """Status and answer; the connection is the caller's, if there is one."""
+    def request(self, method, path, body=None, timeout=60, connection=None):
+        """Returns the status and the body. Uses the caller's connection if there is one, and leaves that open."""
         own = connection or self.connect(timeout)
         try:
             own.request(method, path, body and json.dumps(body), {"Authorization": f"Bearer {TOKEN}", "Content-Type": "application/json"})
@@ -91,7 +91,7 @@ class ApiServer(Program):
                 own.close()
 
     def kubectl(self, *arguments):
-        """What it prints."""
+        """Runs kubectl, and returns its standard output."""
         command = [os.path.join(self.programs, "kubectl"), "--server", f"https://127.0.0.1:{self.port}", "--token", TOKEN,
                    "--insecure-skip-tls-verify", *arguments]
         return subprocess.run(command, check=True, capture_output=True, text=True, timeout=120).stdout
@@ -102,29 +102,29 @@ def wait_ready(servers):
         wait_for(server.ready, "the API server is ready", 180)
 
 
-def version_of(thing):
-    return int(thing["metadata"]["resourceVersion"])
+def version_of(resource):
+    return int(resource["metadata"]["resourceVersion"])
 
 
 def config_map(name, text):
     return {"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": name}, "data": {"text": text}}
 
 
-class Follower(threading.Thread):
-    """Lists the ConfigMaps once, and then watches them: again from where it was whenever a watch ends."""
+class Watcher(threading.Thread):
+    """Lists the ConfigMaps once, and then watches them. If a watch ends, resumes at the last version."""
 
     def __init__(self, server):
         super().__init__(daemon=True)
         self.server = server
-        self.changes = []  # Version, kind and name, in the order in which they came.
-        self.faults = []
+        self.changes = []  # Version, kind and name, in order of arrival.
+        self.errors = []
         self.watches = 0
-        self.over = threading.Event()
-        self.version = version_of(server.ask("GET", CONFIGMAPS)[1])
+        self.stopping = threading.Event()
+        self.version = version_of(server.request("GET", CONFIGMAPS)[1])
         self.start()
 
     def run(self):
-        while not self.over.is_set():
+        while not self.stopping.is_set():
             try:
                 self.watch()
             except (OSError, http.client.HTTPException):
@@ -137,70 +137,71 @@ class Follower(threading.Thread):
                                headers={"Authorization": f"Bearer {TOKEN}"})
             response = connection.getresponse()
             self.watches += 1
-            while not self.over.is_set():
+            while not self.stopping.is_set():
                 line = response.readline()
                 if not line:
                     return
-                self.take(json.loads(line))
+                self.record_event(json.loads(line))
         finally:
             connection.close()
 
-    def take(self, event):
+    def record_event(self, event):
         if event["type"] == "ERROR":
             code = event["object"].get("code")
             if code == 410:
-                self.faults.append(event["object"])
-                self.over.set()
+                self.errors.append(event["object"])
+                self.stopping.set()
             raise http.client.HTTPException(str(event["object"]))
         self.version = version_of(event["object"])
         self.changes.append((self.version, event["type"], event["object"]["metadata"]["name"]))
 
     def stop(self):
-        self.over.set()
+        self.stopping.set()
         self.join(20)
 
 
 class Writer(threading.Thread):
-    """Creates ConfigMaps through one API server, changes each, deletes every third, and notes what was acknowledged."""
+    """Creates ConfigMaps through one API server, changes each, deletes every third, and records what was acknowledged."""
 
     def __init__(self, server, name):
         super().__init__(daemon=True)
         self.server = server
         self.label = name
-        self.over = threading.Event()
-        self.there, self.gone, self.unknown = {}, set(), set()  # The first with the version of its last change.
+        self.stopping = threading.Event()
+        self.existing = {}  # Maps each name to the version of its last change.
+        self.deleted, self.unknown = set(), set()
         self.versions = set()
         self.start()
 
     def run(self):
         connection, number = self.server.connect(60), 0
-        while not self.over.is_set():
+        while not self.stopping.is_set():
             number += 1
             name = f"{self.label}-{number}"
             steps = [("POST", CONFIGMAPS, config_map(name, "first")), ("PUT", f"{CONFIGMAPS}/{name}", config_map(name, "second"))]
             steps += [("DELETE", f"{CONFIGMAPS}/{name}", None)] if number % 3 == 0 else []
             for method, path, body in steps:
                 try:
-                    status, answer = self.server.ask(method, path, body, connection=connection)
+                    status, response = self.server.request(method, path, body, connection=connection)
                 except (OSError, http.client.HTTPException):
                     connection.close()
-                    status, answer = 0, None
+                    status, response = 0, None
                 if status not in (200, 201):
                     self.unknown.add(name)
                     time.sleep(0.05)
                     break
-                self.note(name, method, answer)
+                self.record_write(name, method, response)
         connection.close()
 
-    def note(self, name, method, answer):
+    def record_write(self, name, method, response):
         if method == "DELETE":
-            del self.there[name]
-            self.gone.add(name)
+            del self.existing[name]
+            self.deleted.add(name)
         else:
-            self.there[name] = version_of(answer)
-            self.versions.add(version_of(answer))
+            self.existing[name] = version_of(response)
+            self.versions.add(version_of(response))
 
     def stop(self):
-        self.over.set()
+        self.stopping.set()
         self.join(90)
         assert not self.is_alive()

@@ -1,4 +1,4 @@
-"""How fast 32 clients create ConfigMaps through one kube-apiserver, on raftd and on etcd in turn: KUBERNETES=FOLDER creations.py [ROUNDS]"""
+"""Measures how fast 32 clients create ConfigMaps through one kube-apiserver, on raftd and on etcd in turn: KUBERNETES=FOLDER creations.py [ROUNDS]"""
 
 import os
 import statistics
@@ -8,7 +8,7 @@ import threading
 import time
 
 HERE = os.path.dirname(os.path.abspath(__file__))
-sys.path[:0] = [HERE, os.path.join(HERE, "..", "bench"), os.path.join(HERE, "..", "..", "cluster")]
+sys.path[:0] = [HERE, os.path.join(HERE, "..", "..", "bench"), os.path.join(HERE, "..", "..", "cluster")]
 # pylint: disable=wrong-import-position
 from apiserver import CONFIGMAPS, ApiServer, config_map, wait_ready  # noqa: E402
 from servers import Etcd, Raftd  # noqa: E402
@@ -22,14 +22,14 @@ def create(server, label, end, latencies):
     while time.monotonic() < end:
         number += 1
         begun = time.monotonic()
-        status, answer = server.ask("POST", CONFIGMAPS, config_map(f"{label}-{number}", "x" * 500), connection=connection)
-        assert status == 201, answer
+        status, response = server.request("POST", CONFIGMAPS, config_map(f"{label}-{number}", "x" * 500), connection=connection)
+        assert status == 201, response
         latencies.append(time.monotonic() - begun)
     connection.close()
 
 
-def cpu(pids):
-    """Seconds that these processes have run."""
+def cpu_seconds(pids):
+    """Returns the CPU time of these processes together."""
     ticks = 0
     for pid in pids:
         with open(f"/proc/{pid}/stat", encoding="ascii", errors="replace") as stat:
@@ -38,21 +38,21 @@ def cpu(pids):
 
 
 def measure(store):
-    """Creations a second, median latency in ms, and ms of CPU for each: of the store's nodes and of the API server."""
+    """Returns creations a second, the median latency in ms, and the ms of CPU per creation in the store's nodes and in the API server."""
     store.start()
-    with tempfile.TemporaryDirectory(prefix="raftd-kubernetes-") as room:
-        server = ApiServer(os.environ["KUBERNETES"], room, store.ports()).start()
+    with tempfile.TemporaryDirectory(prefix="raftd-kubernetes-") as directory:
+        server = ApiServer(os.environ["KUBERNETES"], directory, store.ports()).start()
         try:
             wait_ready([server])
             create(server, "warm", time.monotonic() + 2, [])
             latencies = []
-            before = cpu(store.pids()), cpu([server.process.pid])
+            before = cpu_seconds(store.pids()), cpu_seconds([server.process.pid])
             threads = [threading.Thread(target=create, args=(server, f"c{i}", time.monotonic() + SECONDS, latencies)) for i in range(CLIENTS)]
             for thread in threads:
                 thread.start()
             for thread in threads:
                 thread.join()
-            after = cpu(store.pids()), cpu([server.process.pid])
+            after = cpu_seconds(store.pids()), cpu_seconds([server.process.pid])
             count = len(latencies)
             return count / SECONDS, statistics.median(latencies) * 1000, *[(late - early) * 1000 / count for early, late in zip(before, after)]
         finally:

@@ -1,6 +1,6 @@
-"""A whole Kubernetes of one machine on three raftd, whose pods are those of server/package/kubernetes.yml: started by tests/packaging/kubernetes/pods.
+"""Runs the pods of server/package/kubernetes.yml on a one-machine Kubernetes whose store is three raftd nodes.
 
-It runs in a sandbox (tests/cluster/network.py), which ends every process and mount of it."""
+tests/packaging/kubernetes/pods starts it. It runs in a sandbox (tests/cluster/network.py), which ends all its processes and mounts."""
 
 import json
 import os
@@ -22,16 +22,16 @@ KUBECONFIG = {"clusters": [{"name": "here", "cluster": {"insecure-skip-tls-verif
               "contexts": [{"name": "here", "context": {"cluster": "here", "user": "admin"}}], "current-context": "here"}
 CONTAINERD = """
 version = 2
-root = "{room}/containerd"
-state = "{room}/run"
+root = "{directory}/containerd"
+state = "{directory}/run"
 [grpc]
-address = "{room}/socket"
+address = "{directory}/socket"
 [plugins."io.containerd.grpc.v1.cri"]
 sandbox_image = "docker.io/library/pause:test"
 restrict_oom_score_adj = true
 [plugins."io.containerd.grpc.v1.cri".cni]
 bin_dir = "/usr/lib/cni"
-conf_dir = "{room}/network"
+conf_dir = "{directory}/network"
 """
 NETWORK = {"cniVersion": "0.3.1", "name": "pods", "plugins": [{"type": "bridge", "bridge": "pods", "isGateway": True, "hairpinMode": True, "ipam": {
     "type": "host-local", "subnet": "10.244.0.0/24", "routes": [{"dst": "0.0.0.0/0"}]}}]}
@@ -39,7 +39,7 @@ KUBELET = {"apiVersion": "kubelet.config.k8s.io/v1beta1", "kind": "KubeletConfig
            "failCgroupV1": False, "clusterDNS": [ADDRESS], "clusterDomain": "cluster.local", "evictionHard": {"memory.available": "1Mi"},
            "authentication": {"anonymous": {"enabled": True}, "webhook": {"enabled": False}}, "authorization": {"mode": "AlwaysAllow"},
            "localStorageCapacityIsolation": False}
-NAMES = f""".:53 {{
+COREFILE = f""".:53 {{
     bind {ADDRESS}
     kubernetes cluster.local {{
         kubeconfig kubeconfig here
@@ -47,9 +47,9 @@ NAMES = f""".:53 {{
 }}"""
 
 
-def volume(room, number):
-    """A disk of this machine, which gets the pod's group."""
-    folder = os.path.join(room, f"disk{number}")
+def volume(directory, number):
+    """Returns a local PersistentVolume. Kubernetes gives such a volume the pod's group."""
+    folder = os.path.join(directory, f"disk{number}")
     os.makedirs(folder)
     return {"apiVersion": "v1", "kind": "PersistentVolume", "metadata": {"name": f"disk{number}"}, "spec": {
         "capacity": {"storage": "10Gi"}, "accessModes": ["ReadWriteOnce"], "local": {"path": folder}, "nodeAffinity": {"required": {
@@ -57,24 +57,24 @@ def volume(room, number):
 
 
 class Writer(threading.Thread):
-    """One write after the other through the clients' service, each by a connection of its own, as curl makes them."""
+    """Writes sequentially through the clients' service with curl, on a new connection each time."""
 
     def __init__(self, host):
         super().__init__(daemon=True)
-        self.url, self.done, self.failed, self.over = f"http://{host}:8001/v1/propose", 0, [], threading.Event()
+        self.url, self.done, self.failed, self.stopping = f"http://{host}:8001/v1/propose", 0, [], threading.Event()
         self.start()
 
     def run(self):
-        while not self.over.is_set():
-            answer = subprocess.run(["curl", "-sS", "--fail-with-body", "--max-time", "10", "-H", "Authorization: Bearer change-me-write", "-d",
+        while not self.stopping.is_set():
+            result = subprocess.run(["curl", "-sS", "--fail-with-body", "--max-time", "10", "-H", "Authorization: Bearer change-me-write", "-d",
                                      json.dumps({"op": "put", "key": f"key-{self.done}", "value": self.done}), self.url],
                                     capture_output=True, text=True, check=False)
             self.done += 1
-            if answer.returncode:
-                self.failed.append(answer.stdout + answer.stderr)
+            if result.returncode:
+                self.failed.append(result.stdout + result.stderr)
 
     def stop(self):
-        self.over.set()
+        self.stopping.set()
         self.join(20)
 
 
@@ -87,25 +87,25 @@ class PodsTest(ClusterTest):
         network.shell("ip", "route", "add", "default", "dev", "machine")
         network.shell("sysctl", "-qw", "net.ipv4.ip_forward=1")
         store = self.cluster(3, heartbeat="100ms", election="1s", extra=["--machine", "etcd"]).start()
-        self.room = store.directory
-        self.server = ApiServer(PROGRAMS, self.room, [node.port for node in store.nodes],
+        self.directory = store.directory
+        self.server = ApiServer(PROGRAMS, self.directory, [node.port for node in store.nodes],
                                 ["--allow-privileged", "--kubelet-preferred-address-types", "InternalIP"]).start()
         self.addCleanup(self.server.stop)
         wait_ready([self.server])
         self.start_machine()
 
     def write(self, name, content):
-        path = os.path.join(self.room, name)
+        path = os.path.join(self.directory, name)
         os.makedirs(os.path.dirname(path), exist_ok=True)
         with open(path, "w", encoding="utf-8") as file:
             file.write(content if isinstance(content, str) else json.dumps(content))
         return path
 
-    def begin(self, *command):
-        program = Program(self.room, os.path.basename(command[0]))
+    def start_program(self, *command):
+        program = Program(self.directory, os.path.basename(command[0]))
         self.addCleanup(program.stop)
         self.addCleanup(lambda: self.has_failed() and print(f"--- {command[0]}\n{program.last_lines()}"))
-        program.run(["env", "-C", self.room, *command])
+        program.run(["env", "-C", self.directory, *command])
 
     def has_failed(self):
         result = getattr(self._outcome, "result", None)
@@ -115,44 +115,44 @@ class PodsTest(ClusterTest):
         KUBECONFIG["clusters"][0]["cluster"]["server"] = f"https://127.0.0.1:{self.server.port}"
         access = ["--kubeconfig", self.write("kubeconfig", KUBECONFIG)]
         self.write("network/pods.conflist", NETWORK)
-        self.begin("containerd", "--config", self.write("containerd.toml", CONTAINERD.format(room=self.room)))
-        ctr = ["ctr", "--address", f"{self.room}/socket", "--namespace", "k8s.io"]
-        wait_for(lambda: subprocess.run([*ctr, "version"], capture_output=True, check=False).returncode == 0, "containerd answers")
+        self.start_program("containerd", "--config", self.write("containerd.toml", CONTAINERD.format(directory=self.directory)))
+        ctr = ["ctr", "--address", f"{self.directory}/socket", "--namespace", "k8s.io"]
+        wait_for(lambda: subprocess.run([*ctr, "version"], capture_output=True, check=False).returncode == 0, "containerd responds")
         subprocess.run([*ctr, "images", "import", IMAGES], check=True, capture_output=True)
-        self.begin(f"{PROGRAMS}/kube-controller-manager", *access, "--leader-elect=false")
-        self.begin(f"{PROGRAMS}/kube-scheduler", *access, "--leader-elect=false")
-        self.begin(f"{PROGRAMS}/kube-proxy", *access, "--hostname-override", "machine", "--conntrack-max-per-core", "0",
-                   "--conntrack-tcp-timeout-established", "0", "--conntrack-tcp-timeout-close-wait", "0")
-        self.begin(f"{PROGRAMS}/kubelet", *access, "--hostname-override", "machine", "--node-ip", ADDRESS, "--root-dir", f"{self.room}/kubelet",
-                   "--cert-dir", f"{self.room}/kubelet", "--config", self.write("kubelet.json", {
-                       **KUBELET, "containerRuntimeEndpoint": f"unix://{self.room}/socket", "podLogsDir": f"{self.room}/logs",
-                       "volumePluginDir": f"{self.room}/plugins"}))
-        self.write("Corefile", NAMES)
-        self.begin(COREDNS, "-conf", "Corefile")
+        self.start_program(f"{PROGRAMS}/kube-controller-manager", *access, "--leader-elect=false")
+        self.start_program(f"{PROGRAMS}/kube-scheduler", *access, "--leader-elect=false")
+        self.start_program(f"{PROGRAMS}/kube-proxy", *access, "--hostname-override", "machine", "--conntrack-max-per-core", "0",
+                           "--conntrack-tcp-timeout-established", "0", "--conntrack-tcp-timeout-close-wait", "0")
+        config = self.write("kubelet.json", {**KUBELET, "containerRuntimeEndpoint": f"unix://{self.directory}/socket",
+                                             "podLogsDir": f"{self.directory}/logs", "volumePluginDir": f"{self.directory}/plugins"})
+        self.start_program(f"{PROGRAMS}/kubelet", *access, "--hostname-override", "machine", "--node-ip", ADDRESS,
+                           "--root-dir", f"{self.directory}/kubelet", "--cert-dir", f"{self.directory}/kubelet", "--config", config)
+        self.write("Corefile", COREFILE)
+        self.start_program(COREDNS, "-conf", "Corefile")
         wait_for(lambda: "Ready" in self.server.kubectl("get", "nodes").split(), "the machine is ready", 60)
         for number in range(5):
-            self.server.ask("POST", "/api/v1/persistentvolumes", volume(self.room, number))
+            self.server.request("POST", "/api/v1/persistentvolumes", volume(self.directory, number))
 
     def wait_pods(self, count):
         def ready():
-            said = self.server.ask("GET", "/apis/apps/v1/namespaces/default/statefulsets/raftd")[1]
-            status = said["status"]
+            stateful_set = self.server.request("GET", "/apis/apps/v1/namespaces/default/statefulsets/raftd")[1]
+            status = stateful_set["status"]
             return (status.get("readyReplicas"), status.get("updatedReplicas"), status.get("observedGeneration"), status["replicas"]) == (
-                count, count, said["metadata"]["generation"], count)
+                count, count, stateful_set["metadata"]["generation"], count)
         wait_for(ready, f"{count} pods are ready", 180)
 
-    def inside(self, *command):
+    def exec_in_pod(self, *command):
         return self.server.kubectl("exec", "raftd-0", "--", *command)
 
     def members(self):
-        return [int(line.split()[0]) for line in self.inside("env", "RAFTCTL_TOKEN=change-me-admin", "raftctl", "members").splitlines()[1:]]
+        return [int(line.split()[0]) for line in self.exec_in_pod("env", "RAFTCTL_TOKEN=change-me-admin", "raftctl", "members").splitlines()[1:]]
 
     def test_the_manifest_serves_while_it_is_updated_grows_and_loses_a_disk(self):
         with open(MANIFEST, encoding="utf-8") as file:
             manifest = file.read().replace("image: raftd:latest", "image: raftd:latest\n          imagePullPolicy: Never")
         self.server.kubectl("apply", "-f", self.write("raftd.yml", manifest))
         self.wait_pods(3)
-        host = self.server.ask("GET", "/api/v1/namespaces/default/services/raftd-client")[1]["spec"]["clusterIP"]
+        host = self.server.request("GET", "/api/v1/namespaces/default/services/raftd-client")[1]["spec"]["clusterIP"]
         writer = Writer(host)
         wait_for(lambda: writer.done > 20, "some writes")
 
@@ -162,20 +162,21 @@ class PodsTest(ClusterTest):
         self.wait_pods(4)
         self.assertEqual(self.members(), [1, 2, 3, 4])
 
-        lost = self.server.ask("GET", f"{CLAIMS}/data-raftd-1")[1]["spec"]["volumeName"]
+        lost = self.server.request("GET", f"{CLAIMS}/data-raftd-1")[1]["spec"]["volumeName"]
         self.server.kubectl("delete", "persistentvolumeclaim", "data-raftd-1", "--wait=false")
         self.server.kubectl("delete", "pod", "raftd-1")
         self.wait_pods(4)
-        self.assertNotEqual(self.server.ask("GET", f"{CLAIMS}/data-raftd-1")[1]["spec"]["volumeName"], lost)
+        self.assertNotEqual(self.server.request("GET", f"{CLAIMS}/data-raftd-1")[1]["spec"]["volumeName"], lost)
         self.assertEqual(self.members(), [1, 2, 3, 4])
         writer.stop()
         self.assertEqual(writer.failed, [])
 
-        self.inside("env", "RAFTCTL_TOKEN=change-me-admin", "raftctl", "members", "remove", "4")
+        self.exec_in_pod("env", "RAFTCTL_TOKEN=change-me-admin", "raftctl", "members", "remove", "4")
         self.server.kubectl("scale", "statefulset", "raftd", "--replicas", "3")
         self.wait_pods(3)
-        self.assertIn("nothing wrong", self.inside("raftd", "doctor", "--token-file", "/run/raftd/tokens"))
-        held = json.loads(self.inside("env", "RAFTCTL_TOKEN=change-me-read", "raftctl", "query", '{"op":"get","key":"key-%d"}' % (writer.done - 1)))
+        self.assertIn("nothing wrong", self.exec_in_pod("raftd", "doctor", "--token-file", "/run/raftd/tokens"))
+        query = '{"op":"get","key":"key-%d"}' % (writer.done - 1)
+        held = json.loads(self.exec_in_pod("env", "RAFTCTL_TOKEN=change-me-read", "raftctl", "query", query))
         self.assertEqual(held["value"], writer.done - 1)
         print(f"{writer.done} writes through the service, none failed")
 
