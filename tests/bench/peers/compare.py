@@ -42,7 +42,7 @@ def ratio(mine, theirs):
 
 
 def table(part):
-    """In Markdown, as docs/performance.md has it."""
+    """In Markdown. docs/performance.md has the ratios."""
     names = list(part[ONE.name])
     divided = [name for name in DIVIDED if name in names]
     columns = ["", *(TITLES.get(name, name) for name in names), *(f"raftd / {TITLES[name]}" for name in divided)]
