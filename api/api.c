@@ -25,19 +25,19 @@ static size_t connection_count(const struct api *api) {
 
 static bool has_room(void *context) {
     const struct api *api = context;
-    return connection_count(api) + door_waiting(api->door) < http_connections_most(api->http);
+    return connection_count(api) + acceptor_pending_count(api->acceptor) < http_connections_most(api->http);
 }
 
-static void take(void *context, const struct door_guest *guest, enum greeting greeting) {
+static void take(void *context, const struct accepted_connection *guest, enum protocol greeting) {
     struct api *api = context;
-    bool says_tls = greeting == GREETING_TLS || greeting == GREETING_TLS_HTTP2;
+    bool says_tls = greeting == PROTOCOL_TLS || greeting == PROTOCOL_TLS_HTTP2;
     struct tls *tls = api->options.tls;
     bool secured = tls != NULL && (says_tls || !tls_is_optional(tls));
     if (tls != NULL && !secured) {
         tls_count_plain(tls, &guest->address, guest->address_size);
     }
-    if (api->grpc != NULL && greeting == (secured ? GREETING_TLS_HTTP2 : GREETING_HTTP2)) {
-        grpc_take(api->grpc, guest, secured);
+    if (api->grpc != NULL && greeting == (secured ? PROTOCOL_TLS_HTTP2 : PROTOCOL_HTTP2)) {
+        grpc_add_connection(api->grpc, guest, secured);
     } else {
         http_take(api->http, guest, secured);
     }
@@ -45,25 +45,25 @@ static void take(void *context, const struct door_guest *guest, enum greeting gr
 
 /* False: one of them did not start. */
 static bool start(struct api *api, int listening) {
-    const struct other_api *other_api = api->options.other_api;
+    const struct extension_api *other_api = api->options.extension_api;
     bool grpc = other_api != NULL && other_api->find_method != NULL;
     api->http = http_create(api);
     api->grpc = grpc ? grpc_create(api, other_api->find_method) : NULL;
-    const struct door_options options = {.listening = listening,
-                                         .looks = grpc || tls_is_optional(api->options.tls),
-                                         .waiting_max = api->options.connections_max,
+    const struct acceptor_options options = {.listening = listening,
+                                         .detect_protocol = grpc || tls_is_optional(api->options.tls),
+                                         .pending_max = api->options.connections_max,
                                          .context = api,
-                                         .has_room = has_room,
-                                         .take = take};
-    api->door = door_open(&options);
-    if (api->http != NULL && api->door != NULL && (api->grpc != NULL || !grpc)) {
+                                         .has_capacity = has_room,
+                                         .on_connection = take};
+    api->acceptor = acceptor_open(&options);
+    if (api->http != NULL && api->acceptor != NULL && (api->grpc != NULL || !grpc)) {
         return true;
     }
     grpc_destroy(api->grpc);
-    if (api->door != NULL) {
-        door_close(api->door, api->now_ms);
+    if (api->acceptor != NULL) {
+        acceptor_close(api->acceptor, api->now_ms);
     }
-    door_destroy(api->door);
+    acceptor_destroy(api->acceptor);
     http_destroy(api->http);
     return false;
 }
@@ -94,8 +94,8 @@ struct api *api_create(const struct api_options *options, const struct api_host 
         .allow_origins = options->allow_origins,
     };
     api->bodies.max = limit_of(options->unread_bytes_max, API_BODIES_MAX);
-    api->coming.max = SIZE_MAX;
-    api->answers.max = limit_of(options->unread_bytes_max, API_ANSWERS_MAX);
+    api->arriving.max = SIZE_MAX;
+    api->responses.max = limit_of(options->unread_bytes_max, API_RESPONSES_MAX);
     api->now_ms = options->started_ms;
     api->started_wall_ms = now_us(CLOCK_REALTIME) / 1000;
     api->find_route = route_find;
@@ -106,19 +106,19 @@ struct api *api_create(const struct api_options *options, const struct api_host 
         free(api);
         return NULL;
     }
-    api->other_api = options->other_api != NULL ? options->other_api->create(api) : NULL;
+    api->extension_state = options->extension_api != NULL ? options->extension_api->create(api) : NULL;
     return api;
 }
 
 void api_destroy(struct api *api) {
     if (api != NULL) {
         api_stop_accepting(api);
-        door_destroy(api->door);
+        acceptor_destroy(api->acceptor);
         grpc_destroy(api->grpc);
         http_destroy(api->http);
         members_status_end_all(api);
-        if (api->other_api != NULL) {
-            api->options.other_api->destroy(api->other_api);
+        if (api->extension_state != NULL) {
+            api->options.extension_api->destroy(api->extension_state);
         }
         free(api);
     }
@@ -131,7 +131,7 @@ uint16_t api_port(const struct api *api) {
 unsigned api_descriptors(const struct api *api, int *out_descriptors, unsigned capacity) {
     unsigned count = http_descriptors(api->http, out_descriptors, capacity);
     assert(capacity >= count + 2);
-    out_descriptors[count++] = door_descriptor(api->door);
+    out_descriptors[count++] = acceptor_descriptor(api->acceptor);
     if (api->grpc != NULL) {
         out_descriptors[count++] = grpc_descriptor(api->grpc);
     }
@@ -140,7 +140,7 @@ unsigned api_descriptors(const struct api *api, int *out_descriptors, unsigned c
 
 uint64_t api_timeout_ms(const struct api *api, uint64_t now_ms) {
     uint64_t http = http_timeout_ms(api->http, now_ms);
-    uint64_t door = door_timeout_ms(api->door, now_ms);
+    uint64_t door = acceptor_timeout_ms(api->acceptor, now_ms);
     uint64_t grpc = api->grpc != NULL ? grpc_timeout_ms(api->grpc, now_ms) : UINT64_MAX;
     uint64_t least = http < door ? http : door;
     return least < grpc ? least : grpc;
@@ -189,11 +189,11 @@ void api_run(struct api *api, uint64_t now_ms, unsigned ready) {
     api->now_ms = now_ms;
     recheck_access(api);
     take_sample(api);
-    if (api->other_api != NULL) {
-        api->options.other_api->turn(api->other_api);
+    if (api->extension_state != NULL) {
+        api->options.extension_api->turn(api->extension_state);
     }
-    if ((ready & READY_DOOR) != 0 || door_timeout_ms(api->door, now_ms) == 0) {
-        door_run(api->door, now_ms);
+    if ((ready & READY_DOOR) != 0 || acceptor_timeout_ms(api->acceptor, now_ms) == 0) {
+        acceptor_run(api->acceptor, now_ms);
     }
     if ((ready & READY_HTTP) != 0 || http_timeout_ms(api->http, now_ms) == 0) {
         http_run(api->http, ready);
@@ -208,7 +208,7 @@ void api_reply(void *context, uint64_t ticket, const struct message_answer *answ
 }
 
 void api_refuse_callers(const struct api *api) {
-    door_hide(api->door);
+    acceptor_reject_new(api->acceptor);
 }
 
 void api_stop_accepting(struct api *api) {
@@ -216,7 +216,7 @@ void api_stop_accepting(struct api *api) {
         return;
     }
     api->stopping = true;
-    door_close(api->door, api->now_ms);
+    acceptor_close(api->acceptor, api->now_ms);
     http_close_idle(api->http);
     if (api->grpc != NULL) {
         grpc_stop(api->grpc);

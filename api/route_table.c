@@ -28,21 +28,23 @@
 #define QUERYING (WAITING | PARAMETER_CONSISTENCY | PARAMETER_MIN_INDEX)
 #define PATIENT  (WAITING | PARAMETER_PATIENT)
 
-#define ROW(verb, where, what, counted, who, knows, reads, changes)                                                        \
+#define ROW(verb, route_path, handler, metrics_class, needed_role, parameter_bits, body_kind, changes)                     \
     {                                                                                                                      \
-        .method = verb, .path = where, .handle = what, .class = ROUTE_CLASS_##counted, .role = TOKENS_##who,               \
-        .parameters = knows, .body = ROUTE_##reads, .changing = changes                                                    \
+        .method = verb, .path = route_path, .handle = handler, .class = ROUTE_CLASS_##metrics_class,                       \
+        .role = TOKENS_##needed_role, .parameters = parameter_bits, .body = ROUTE_##body_kind, .changing = changes         \
     }
-#define GET(where, what, counted, who, knows)                 ROW("GET", where, what, counted, who, knows, NO_BODY, false)
-#define CHANGE(verb, where, what, counted, who, knows, reads) ROW(verb, where, what, counted, who, knows, reads, true)
-#define PEER(name, what, reads, message)                                                                                   \
+#define GET(route_path, handler, metrics_class, needed_role, parameter_bits)                                               \
+    ROW("GET", route_path, handler, metrics_class, needed_role, parameter_bits, NO_BODY, false)
+#define CHANGE(verb, route_path, handler, metrics_class, needed_role, parameter_bits, body_kind)                           \
+    ROW(verb, route_path, handler, metrics_class, needed_role, parameter_bits, body_kind, true)
+#define PEER(name, handler, body_kind, message)                                                                            \
     {                                                                                                                      \
-        .method = "POST", .path = "/raft/v1/" name, .handle = what, .class = ROUTE_CLASS_PEER, .role = TOKENS_PEER,        \
-        .body = ROUTE_##reads, .kind = message                                                                             \
+        .method = "POST", .path = "/raft/v1/" name, .handle = handler, .class = ROUTE_CLASS_PEER, .role = TOKENS_PEER,     \
+        .body = ROUTE_##body_kind, .kind = message                                                                         \
     }
 
-/* Method, path, handler; what it is counted by, who may ask, which parameters and what kind of body it knows. Those that
- * are asked most come first. */
+/* Columns: method, path, handler, metrics class, required role, query parameters, kind of body. The most frequent routes
+ * come first. */
 const struct route route_table[] = {
     CHANGE("POST", "/v1/propose", propose_handle, PROPOSE, WRITE, WAITING | PARAMETER_SESSION | PARAMETER_TRACE, COMMAND),
     ROW("POST", "/v1/query", query_handle_post, QUERY, READ, QUERYING, QUERY, false),

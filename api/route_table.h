@@ -1,4 +1,4 @@
-/* Everything that can be asked of this node: one row a method and path. */
+/* The routes of raftd's own HTTP API: one row for each method and path. */
 #ifndef RAFTD_API_ROUTE_TABLE_H
 #define RAFTD_API_ROUTE_TABLE_H
 
@@ -7,7 +7,7 @@
 extern const struct route route_table[];
 extern const size_t route_count;
 
-/* route_search in this table. */
+/* Looks up a route in route_table; see route_search. */
 const struct route *route_find(const char *method, const char *path, size_t size, char out_allow[ROUTE_ALLOW_SIZE]);
 
 #endif

@@ -245,7 +245,7 @@ static bool start_api(struct reactor *reactor, uint64_t now_ms, struct storage_m
         .connections_max = (unsigned)options->connections_max,
         .idle_timeout_ms = options->idle_timeout_ms,
         .machine_name = options->machine->name,
-        .other_api = options->machine == machine_etcd() ? &gateway_api : NULL,
+        .extension_api = options->machine == machine_etcd() ? &gateway_api : NULL,
         .election_timeout_ms = options->election_timeout_ms,
         .started_ms = now_ms,
     };

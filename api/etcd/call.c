@@ -49,7 +49,7 @@ void gateway_call_cancel(struct gateway_call *call) {
 /* -- Responses -- */
 
 bool gateway_is_isolated(const struct api *api) {
-    const struct gateway *gateway = api->other_api;
+    const struct gateway *gateway = api->extension_state;
     struct node_brief brief;
     node_brief(api->node, &brief);
     return brief.removed ||
@@ -82,7 +82,7 @@ uint64_t gateway_result_revision(struct json_span result) {
 }
 
 struct etcd_header gateway_header(const struct api *api, uint64_t revision) {
-    struct gateway *gateway = api->other_api;
+    struct gateway *gateway = api->extension_state;
     struct node_brief brief;
     node_brief(api->node, &brief);
     gateway->served_revision = revision > gateway->served_revision ? revision : gateway->served_revision;
@@ -93,7 +93,7 @@ struct etcd_header gateway_header(const struct api *api, uint64_t revision) {
 }
 
 uint64_t gateway_revision(const struct api *api) {
-    const struct gateway *gateway = api->other_api;
+    const struct gateway *gateway = api->extension_state;
     struct node_brief brief;
     node_brief(api->node, &brief);
     uint64_t revision = etcd_revision_in(node_machine_state(api->node), brief.cluster_id);

@@ -90,7 +90,7 @@ static bool check_outcome(struct gateway_call *call, const struct message_outcom
 /* -- Candidates -- */
 
 static void stop_waiting(struct gateway_candidate *candidate) {
-    struct gateway *gateway = candidate->call->api->other_api;
+    struct gateway *gateway = candidate->call->api->extension_state;
     if (!candidate->waiting) {
         return;
     }
@@ -105,7 +105,7 @@ static void free_candidate(void *state) {
 }
 
 static void wait_for_change(struct gateway_candidate *candidate, const struct store *store) {
-    struct gateway *gateway = candidate->call->api->other_api;
+    struct gateway *gateway = candidate->call->api->extension_state;
     if (!candidate->waiting) {
         candidate->waiting = true;
         LIST_PUSH(gateway->candidates, candidate);

@@ -44,11 +44,11 @@ static void run_turn(void *state) {
     gateway_elections_turn(gateway, ends ? &error : NULL);
 }
 
-const struct other_api gateway_api = {
+const struct extension_api gateway_api = {
     .owns = gateway_owns,
     .find = gateway_find_route,
     .find_method = gateway_find_method,
-    .answer_problem = gateway_json_problem,
+    .respond_problem = gateway_json_problem,
     .create = create_gateway,
     .destroy = destroy_gateway,
     .turn = run_turn,

@@ -24,6 +24,6 @@ enum {
 /* The etcd version that is reported to clients. */
 #define GATEWAY_VERSION "3.5.24"
 
-extern const struct other_api gateway_api;
+extern const struct extension_api gateway_api;
 
 #endif

@@ -83,7 +83,7 @@ struct gateway_call {
     struct request *request;                 /* Borrowed; NULL for a gRPC call. */
     struct grpc_call *rpc;                   /* Borrowed; NULL for a JSON call. */
     struct gateway_json_stream *json_stream; /* NULL unless the response is a JSON stream. */
-    struct access_who principal;
+    struct access_principal principal;
     struct json_span request_json; /* The request's text while the handler runs; empty for gRPC. */
     uint64_t begun_us;
     struct gateway_pending pending;
@@ -170,7 +170,7 @@ bool gateway_read_error(struct json_span result, char text[PROBLEM_DETAIL_SIZE],
 /* Returns the error for a request that has taken effect, or still may (api/grpc/outcome.h). */
 struct gateway_error gateway_leave_outcome_open(struct gateway_error error);
 /* Returns the etcd error for a problem. `has_token` is true if the client sent a token. */
-struct gateway_error gateway_error_of(const struct problem *problem, const struct access_who *principal, bool has_token);
+struct gateway_error gateway_error_of(const struct problem *problem, const struct access_principal *principal, bool has_token);
 
 /* -- adoption.c -- */
 

@@ -52,7 +52,7 @@ static void fail_stream(struct grpc_call *rpc, const struct gateway_error *error
 
 static void fail_problem(struct renewal *renewal, const struct problem *problem) {
     struct grpc_call *rpc = renewal->rpc;
-    struct gateway_error error = gateway_error_of(problem, &rpc->who, true);
+    struct gateway_error error = gateway_error_of(problem, &rpc->principal, true);
     free_renewal(renewal); /* Its request is complete, and must not be withdrawn. */
     fail_stream(rpc, &error);
 }

@@ -215,7 +215,7 @@ static struct gateway_call *create_call(struct grpc_call *rpc) {
         .method = gateway_method_of_rpc(rpc->method),
         .transport = &rpc_transport,
         .rpc = rpc,
-        .principal = rpc->who,
+        .principal = rpc->principal,
         .begun_us = rpc->begun_us,
         .pending = {.wait = {gateway_rpc_timeout_ms(rpc), true}},
     };

@@ -28,7 +28,7 @@ struct gateway_stream_transport {
 struct gateway_stream {
     struct gateway *gateway;
     const struct gateway_stream_transport *transport;
-    const struct access_who *principal; /* Borrowed. */
+    const struct access_principal *principal; /* Borrowed. */
     bool has_token;
     uint32_t timeout_ms; /* How long a new watch waits for a leader. */
 

@@ -80,7 +80,7 @@ static void open_stream(struct request *request, const struct etcd_watch_create 
         free(json);
         return;
     }
-    json->stream.gateway = request->api->other_api;
+    json->stream.gateway = request->api->extension_state;
     json->stream.transport = &json_transport;
     json->stream.principal = &request->who;
     json->stream.has_token = request->head.authorization.count > 0;

@@ -88,9 +88,9 @@ static const struct gateway_stream_transport rpc_transport = {
 void gateway_watch_begin(struct grpc_call *call) {
     struct rpc_stream *rpc = memory_zalloc(sizeof *rpc);
     rpc->rpc = call;
-    rpc->stream.gateway = call->api->other_api;
+    rpc->stream.gateway = call->api->extension_state;
     rpc->stream.transport = &rpc_transport;
-    rpc->stream.principal = &call->who;
+    rpc->stream.principal = &call->principal;
     rpc->stream.has_token = call->has_token;
     rpc->stream.timeout_ms = gateway_rpc_timeout_ms(call);
     call->state = rpc;

@@ -1,4 +1,4 @@
-/* What became of calls, for /metrics and the audit log: the same as of a request over HTTP/1 that ends so. */
+/* Records the outcome of calls in /metrics and the audit log, like that of the equivalent HTTP/1 request. */
 #include "api/grpc/internal.h"
 
 #include "api/http/access.h"
@@ -35,15 +35,15 @@ unsigned grpc_http_status(enum grpc_code code) {
     return 500;
 }
 
-static bool is(const char *problem, enum problem_code code) {
+static bool is_problem(const char *problem, enum problem_code code) {
     return problem != NULL && strcmp(problem, problem_name(code)) == 0;
 }
 
-static void audit(const struct grpc_stream *stream, unsigned status, const char *problem) {
+static void audit_call(const struct grpc_stream *stream, unsigned status, const char *problem) {
     const struct grpc_call *call = &stream->call;
-    bool refused = is(problem, PROBLEM_UNAUTHORIZED) || is(problem, PROBLEM_FORBIDDEN);
-    bool wanted = call->method != NULL && (refused || call->method->role == TOKENS_ADMIN);
-    if (call->api->options.audit == NULL || !wanted) {
+    bool denied = is_problem(problem, PROBLEM_UNAUTHORIZED) || is_problem(problem, PROBLEM_FORBIDDEN);
+    bool audited = call->method != NULL && (denied || call->method->role == TOKENS_ADMIN);
+    if (call->api->options.audit == NULL || !audited) {
         return;
     }
     struct audit_request line = {
@@ -51,37 +51,37 @@ static void audit(const struct grpc_stream *stream, unsigned status, const char 
         .target = call->method->path,
         .status = status,
         .code = problem,
-        .who = call->who.name,
-        .role = access_role_name(&call->who),
+        .who = call->principal.name,
+        .role = access_role_name(&call->principal),
     };
     auditing_write(call->api, stream->connection->channel.descriptor, &line);
 }
 
-void grpc_stream_note(struct grpc_stream *stream, enum grpc_code code, const char *problem) {
+void grpc_stream_record(struct grpc_stream *stream, enum grpc_code code, const char *problem) {
     struct grpc_call *call = &stream->call;
-    if (stream->noted) {
+    if (stream->recorded) {
         return;
     }
-    stream->noted = true;
+    stream->recorded = true;
     uint64_t taken_us = call->begun_us != 0 ? propose_latency_now_us() - call->begun_us : 0;
     enum route_class class = call->method != NULL ? call->method->class : ROUTE_CLASS_NONE;
     unsigned status = grpc_http_status(code);
-    http_metrics_answered(&call->api->http_metrics, class, status, taken_us);
-    audit(stream, status, problem);
+    http_metrics_count_response(&call->api->http_metrics, class, status, taken_us);
+    audit_call(stream, status, problem);
 }
 
-void grpc_stream_note_rejected(struct grpc_stream *stream, enum grpc_code code, const char *problem) {
-    if (stream->noted) {
-        audit(stream, grpc_http_status(code), problem);
+void grpc_stream_record_rejected(struct grpc_stream *stream, enum grpc_code code, const char *problem) {
+    if (stream->recorded) {
+        audit_call(stream, grpc_http_status(code), problem);
     } else {
-        grpc_stream_note(stream, code, problem);
+        grpc_stream_record(stream, code, problem);
     }
 }
 
-void grpc_stream_note_gone(struct grpc_stream *stream) {
-    if (!stream->noted) {
-        stream->noted = true;
+void grpc_stream_record_abandoned(struct grpc_stream *stream) {
+    if (!stream->recorded) {
+        stream->recorded = true;
         stream->call.api->http_metrics.abandoned++;
-        audit(stream, 0, "client_gone");
+        audit_call(stream, 0, "client_gone");
     }
 }

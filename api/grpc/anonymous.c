@@ -41,7 +41,7 @@ struct grpc_stream *grpc_anonymous_excess_call(const struct grpc *grpc) {
     if (grpc->anonymous.open <= GRPC_ANONYMOUS_OPEN_MAX) {
         return NULL;
     }
-    /* The list begins with the newest connection. Of equal ones, the oldest is chosen. */
+    /* The list begins with the newest connection, so a tie goes to the oldest. */
     const struct grpc_connection *largest = grpc->connections;
     assert(largest != NULL);
     for (const struct grpc_connection *at = largest; at != NULL; at = at->next) {

@@ -42,8 +42,8 @@ static bool begin_tls(struct grpc_channel *channel, const struct grpc_identity *
 bool grpc_channel_open(struct grpc_channel *channel, int descriptor, const struct grpc_identity *identity) {
     int on = 1;
     (void)setsockopt(descriptor, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
-    *channel =
-        (struct grpc_channel){.descriptor = descriptor, .shaking = identity != NULL, .readable = true, .writable = true};
+    *channel = (struct grpc_channel){
+        .descriptor = descriptor, .handshaking = identity != NULL, .readable = true, .writable = true};
     return identity == NULL || begin_tls(channel, identity);
 }
 
@@ -54,19 +54,19 @@ void grpc_channel_close(struct grpc_channel *channel) {
     close(channel->descriptor);
 }
 
-bool grpc_channel_shake(struct grpc_channel *channel) {
+bool grpc_channel_handshake(struct grpc_channel *channel) {
     int result;
     do {
         result = gnutls_handshake(channel->session);
     } while (result != GNUTLS_E_AGAIN && result < 0 &&
-             gnutls_error_is_fatal(result) == 0); /* A warning came, or a signal. */
-    channel->shaking = result != GNUTLS_E_SUCCESS;
+             gnutls_error_is_fatal(result) == 0); /* Retries after a warning alert or a signal. */
+    channel->handshaking = result != GNUTLS_E_SUCCESS;
     return result == GNUTLS_E_SUCCESS || result == GNUTLS_E_AGAIN;
 }
 
-/* -- Out -- */
+/* -- Sending -- */
 
-/* As send(2); what could not be sent is said again with the same bytes, as the library wants it. */
+/* Sends like send(2). After EAGAIN or EINTR, GnuTLS requires the caller to retry with the same bytes. */
 static ssize_t send_some(struct grpc_channel *channel, const char *bytes, size_t size) {
     if (channel->session == NULL) {
         return send(channel->descriptor, bytes, size, MSG_NOSIGNAL | MSG_DONTWAIT);
@@ -91,16 +91,16 @@ bool grpc_channel_send(struct grpc_channel *channel, const char *bytes, size_t s
     return true;
 }
 
-void grpc_channel_finish(struct grpc_channel *channel) {
-    if (channel->session != NULL && !channel->shaking) {
+void grpc_channel_shutdown(struct grpc_channel *channel) {
+    if (channel->session != NULL && !channel->handshaking) {
         (void)gnutls_bye(channel->session, GNUTLS_SHUT_WR);
     }
     shutdown(channel->descriptor, SHUT_WR);
 }
 
-/* -- In -- */
+/* -- Receiving -- */
 
-/* Each call gives one record at most. */
+/* Reads in a loop, because gnutls_record_recv returns at most one record. */
 static bool receive_records(struct grpc_channel *channel, char *bytes, size_t capacity, size_t *out_size) {
     while (*out_size < capacity) {
         ssize_t size = gnutls_record_recv(channel->session, bytes + *out_size, capacity - *out_size);
@@ -111,7 +111,7 @@ static bool receive_records(struct grpc_channel *channel, char *bytes, size_t ca
         if (size > 0) {
             *out_size += (size_t)size;
         } else if (size != GNUTLS_E_INTERRUPTED) {
-            return *out_size > 0; /* The end is found again the next time. */
+            return *out_size > 0; /* The next call detects the end of the stream again. */
         }
     }
     return true;
@@ -127,7 +127,8 @@ bool grpc_channel_receive(struct grpc_channel *channel, char *bytes, size_t capa
         channel->readable = size < 0 && errno == EINTR;
         return size < 0 && (errno == EAGAIN || errno == EINTR);
     }
-    /* A short read was all there is; but an end that has been told of is not told of again. */
+    /* A short read has emptied the socket. After a hang-up the channel stays readable, because epoll does not report the
+     * hang-up again. */
     channel->readable = (size_t)size == capacity || channel->hung_up;
     *out_size = (size_t)size;
     return true;

@@ -1,6 +1,6 @@
-/* Bytes from and to a client: its socket, inside TLS where this node has that. Nothing here waits.
+/* Non-blocking I/O on a client's socket, with or without TLS.
  *
- * The socket is in an epoll set that tells each change once: `readable` and `writable` are what is known since. */
+ * The socket is in an edge-triggered epoll set, so `readable` and `writable` remember its last known state. */
 #ifndef RAFTD_API_GRPC_CHANNEL_H
 #define RAFTD_API_GRPC_CHANNEL_H
 
@@ -9,7 +9,7 @@
 #include <stdbool.h>
 #include <stddef.h>
 
-/* What handshakes need; zero-initialised without TLS. */
+/* The server's TLS credentials and priorities. All zero if TLS is off. */
 struct grpc_identity {
     gnutls_certificate_credentials_t credentials;
     gnutls_priority_t priorities;
@@ -18,27 +18,27 @@ struct grpc_identity {
 struct grpc_channel {
     int descriptor;           /* Owned. */
     gnutls_session_t session; /* Owned; NULL: there is no TLS. */
-    bool shaking;             /* The handshake is not over. */
+    bool handshaking;         /* The TLS handshake is in progress. */
     bool readable;
     bool writable;
     bool hung_up; /* The client has closed its side. */
 };
 
-/* False: out of memory. */
+/* Initializes a zeroed identity. Returns false if out of memory. */
 bool grpc_identity_open(struct grpc_identity *identity);
 void grpc_identity_close(struct grpc_identity *identity);
 
-/* Takes the descriptor over. `identity` NULL: without TLS. False: out of memory. */
+/* Takes ownership of `descriptor`. Uses TLS unless `identity` is NULL. Returns false if out of memory. */
 bool grpc_channel_open(struct grpc_channel *channel, int descriptor, const struct grpc_identity *identity);
 void grpc_channel_close(struct grpc_channel *channel);
 
-/* Goes on with the handshake; `shaking` tells whether it is over. False: it has failed. */
-bool grpc_channel_shake(struct grpc_channel *channel);
-/* Sends what the system takes. False: the client is gone. */
+/* Continues the TLS handshake, and clears `handshaking` when it is complete. Returns false if it has failed. */
+bool grpc_channel_handshake(struct grpc_channel *channel);
+/* Sends as many bytes as the socket accepts. Returns false if the connection is closed. */
 bool grpc_channel_send(struct grpc_channel *channel, const char *bytes, size_t size, size_t *out_sent);
-/* False: the client is gone, or has said all. */
+/* Receives the available bytes, possibly none. Returns false at the end of the stream, or on an error. */
 bool grpc_channel_receive(struct grpc_channel *channel, char *bytes, size_t capacity, size_t *out_size);
-/* Says that nothing more will be sent. */
-void grpc_channel_finish(struct grpc_channel *channel);
+/* Shuts down the sending side. */
+void grpc_channel_shutdown(struct grpc_channel *channel);
 
 #endif

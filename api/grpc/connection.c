@@ -1,4 +1,4 @@
-/* One connection: its socket, and when it is over. */
+/* The life cycle of a gRPC connection: reading, writing, timeouts and closing. */
 #include "api/grpc/internal.h"
 
 #include "api/http/connections.h"
@@ -9,68 +9,69 @@
 
 #include <stdlib.h>
 
-enum { WRITES_AT_ONCE = 8 }; /* Others wait meanwhile. */
+enum { WRITES_AT_ONCE = 8 }; /* Limits one turn, because other connections wait for theirs. */
 
 void grpc_connection_destroy(struct grpc_connection *connection) {
     struct grpc *grpc = connection->grpc;
     while (connection->streams != NULL) {
         grpc_stream_destroy(connection->streams);
     }
-    grpc_connection_rest(connection);
+    grpc_connection_unschedule(connection);
     nghttp2_session_del(connection->session);
     LIST_UNLINK(grpc->connections, connection);
     grpc->api->grpc_connections--;
     certificate_identity_clear(&connection->certified);
     grpc_channel_close(&connection->channel);
-    free(connection->rest);
+    free(connection->backlog);
     free(connection);
 }
 
-/* -- Out -- */
+/* -- Sending -- */
 
-/* What the system takes. False: it is gone. */
-static bool push(struct grpc_connection *connection, const char *bytes, size_t size, size_t *out_sent) {
-    bool there = grpc_channel_send(&connection->channel, bytes, size, out_sent);
+/* Sends as many bytes as the socket accepts. Returns false if the connection is closed. */
+static bool send_bytes(struct grpc_connection *connection, const char *bytes, size_t size, size_t *out_sent) {
+    bool alive = grpc_channel_send(&connection->channel, bytes, size, out_sent);
     if (*out_sent > 0) {
-        connection->taken_ms = connection->grpc->api->now_ms;
+        connection->sent_ms = connection->grpc->api->now_ms;
     }
-    return there;
+    return alive;
 }
 
-static bool push_rest(struct grpc_connection *connection) {
+static bool send_backlog(struct grpc_connection *connection) {
     size_t sent;
-    if (!push(connection, connection->rest + connection->rest_sent, connection->rest_size - connection->rest_sent, &sent)) {
+    if (!send_bytes(connection, connection->backlog + connection->backlog_sent,
+                    connection->backlog_size - connection->backlog_sent, &sent)) {
         return false;
     }
-    connection->rest_sent += sent;
-    if (connection->rest_sent == connection->rest_size) {
-        free(connection->rest);
-        connection->rest = NULL;
+    connection->backlog_sent += sent;
+    if (connection->backlog_sent == connection->backlog_size) {
+        free(connection->backlog);
+        connection->backlog = NULL;
     }
     return true;
 }
 
-/* One piece of what the library has to say. */
-static bool push_piece(struct grpc_connection *connection) {
+/* Sends one buffer of nghttp2's frames, and keeps what the socket does not accept. Returns false on an error. */
+static bool send_frames(struct grpc_connection *connection) {
     struct grpc *grpc = connection->grpc;
     grpc->output_size = 0;
     if (nghttp2_session_send(connection->session) != 0) {
         return false;
     }
     size_t sent;
-    if (!push(connection, grpc->output, grpc->output_size, &sent)) {
+    if (!send_bytes(connection, grpc->output, grpc->output_size, &sent)) {
         return false;
     }
     if (sent < grpc->output_size) {
-        connection->rest_sent = 0;
-        grpc_sweep_by(grpc, grpc->api->now_ms + GRPC_SILENCE_MS);
-        connection->rest_size = grpc->output_size - sent;
-        connection->rest = memory_copy(grpc->output + sent, connection->rest_size);
+        connection->backlog_sent = 0;
+        grpc_schedule_sweep(grpc, grpc->api->now_ms + GRPC_SILENCE_MS);
+        connection->backlog_size = grpc->output_size - sent;
+        connection->backlog = memory_copy(grpc->output + sent, connection->backlog_size);
     }
     return true;
 }
 
-static void tell_drained(struct grpc_connection *connection) {
+static void notify_drained(struct grpc_connection *connection) {
     struct grpc_stream *list = connection->drained;
     connection->drained = NULL;
     while (list != NULL) {
@@ -83,30 +84,31 @@ static void tell_drained(struct grpc_connection *connection) {
     }
 }
 
-/* There is something to say, and the system takes it. */
+/* Returns true if nghttp2 has frames to send, and no earlier output is waiting for the socket. */
 static bool wants_write(const struct grpc_connection *connection) {
-    return connection->rest == NULL && nghttp2_session_want_write(connection->session) != 0;
+    return connection->backlog == NULL && nghttp2_session_want_write(connection->session) != 0;
 }
 
-static bool write_out(struct grpc_connection *connection) {
-    if (connection->rest != NULL && !push_rest(connection)) {
+static bool write_output(struct grpc_connection *connection) {
+    if (connection->backlog != NULL && !send_backlog(connection)) {
         return false;
     }
     for (int i = 0; i < WRITES_AT_ONCE && wants_write(connection); i++) {
-        if (!push_piece(connection)) {
+        if (!send_frames(connection)) {
             return false;
         }
-        tell_drained(connection);
+        notify_drained(connection);
     }
     return true;
 }
 
-/* -- In -- */
+/* -- Receiving -- */
 
-/* Whoever does not read its answers is not read from either: so what waits for it stays bounded. */
-static bool read_in(struct grpc_connection *connection) {
+/* Reads once and passes the bytes to nghttp2. Reads nothing while output waits for the socket, which bounds the responses
+ * to a client that does not read. Returns false if the connection must be closed. */
+static bool read_input(struct grpc_connection *connection) {
     struct grpc *grpc = connection->grpc;
-    if (!connection->channel.readable || connection->rest != NULL) {
+    if (!connection->channel.readable || connection->backlog != NULL) {
         return true;
     }
     size_t size;
@@ -116,78 +118,80 @@ static bool read_in(struct grpc_connection *connection) {
     if (size == 0) {
         return true;
     }
-    connection->heard_ms = grpc->api->now_ms;
-    connection->asked_ms = 0;
+    connection->received_ms = grpc->api->now_ms;
+    connection->ping_sent_ms = 0;
     return connection->closing || nghttp2_session_mem_recv(connection->session, (const uint8_t *)grpc->input, size) >= 0;
 }
 
-/* -- Its end -- */
+/* -- Closing -- */
 
-void grpc_connection_leave(struct grpc_connection *connection) {
+void grpc_connection_send_goaway(struct grpc_connection *connection) {
     nghttp2_submit_goaway(connection->session, NGHTTP2_FLAG_NONE,
                           nghttp2_session_get_last_proc_stream_id(connection->session), NGHTTP2_NO_ERROR, NULL, 0);
     grpc_connection_wake(connection);
 }
 
-void grpc_connection_end(struct grpc_connection *connection) {
-    if (!connection->channel.shaking) {
-        grpc_connection_leave(connection);
-        (void)write_out(connection);
+void grpc_connection_evict(struct grpc_connection *connection) {
+    if (!connection->channel.handshaking) {
+        grpc_connection_send_goaway(connection);
+        (void)write_output(connection);
     }
     grpc_connection_destroy(connection);
 }
 
-/* -- Its turn -- */
+/* -- Turns and timeouts -- */
 
-/* Asked when nothing is left to write. */
-static bool is_over(const struct grpc_connection *connection) {
-    return connection->expelled || nghttp2_session_want_read(connection->session) == 0;
+/* Returns true if the connection can be closed. The caller has checked that nothing is left to write. */
+static bool is_finished(const struct grpc_connection *connection) {
+    return connection->too_many_pings || nghttp2_session_want_read(connection->session) == 0;
 }
 
 /* Returns true if an anonymous client causes many frames, such as acknowledgements or errors, and does not read them. */
 static bool is_flooding(const struct grpc_connection *connection) {
-    return !connection->authenticated && connection->rest != NULL &&
+    return !connection->authenticated && connection->backlog != NULL &&
            nghttp2_session_get_outbound_queue_size(connection->session) > GRPC_ANONYMOUS_FRAMES_MAX;
 }
 
 void grpc_connection_turn(struct grpc_connection *connection) {
     struct grpc_channel *channel = &connection->channel;
-    bool there = !channel->shaking || grpc_channel_shake(channel);
-    if (there && channel->shaking) {
+    bool alive = !channel->handshaking || grpc_channel_handshake(channel);
+    if (alive && channel->handshaking) {
         return;
     }
-    if (!there || !write_out(connection) || is_flooding(connection) || !read_in(connection)) {
+    if (!alive || !write_output(connection) || is_flooding(connection) || !read_input(connection)) {
         grpc_connection_destroy(connection);
         return;
     }
     bool writes = wants_write(connection);
-    /* Closing at once would take back what the client has not read, if it has sent more. */
-    if (!connection->closing && connection->rest == NULL && !writes && is_over(connection)) {
+    /* Closes only the sending side. If the client has sent more, close(2) would reset the connection and discard responses
+     * that the client has not read. */
+    if (!connection->closing && connection->backlog == NULL && !writes && is_finished(connection)) {
         connection->closing = true;
-        connection->heard_ms = connection->grpc->api->now_ms;
-        grpc_sweep_by(connection->grpc, connection->heard_ms + CONNECTIONS_FAREWELL_MS);
-        grpc_channel_finish(channel);
+        connection->received_ms = connection->grpc->api->now_ms;
+        grpc_schedule_sweep(connection->grpc, connection->received_ms + CONNECTIONS_FAREWELL_MS);
+        grpc_channel_shutdown(channel);
     }
-    if (!connection->closing && (writes || (channel->readable && connection->rest == NULL))) {
+    if (!connection->closing && (writes || (channel->readable && connection->backlog == NULL))) {
         grpc_connection_wake(connection);
     }
 }
 
-/* When it is given up if nothing happens, or is asked whether it is there. */
-static uint64_t due_ms(const struct grpc_connection *connection) {
+/* Returns when the connection times out, or is due for a PING, if nothing happens before. */
+static uint64_t next_deadline_ms(const struct grpc_connection *connection) {
     if (connection->closing) {
-        return connection->heard_ms + CONNECTIONS_FAREWELL_MS;
+        return connection->received_ms + CONNECTIONS_FAREWELL_MS;
     }
-    if (!connection->greeted) {
-        return connection->begun_ms + GRPC_HELLO_MS;
+    if (!connection->established) {
+        return connection->begun_ms + GRPC_HANDSHAKE_MS;
     }
     if (connection->header_ms != 0) {
-        return connection->header_ms + GRPC_HELLO_MS;
+        return connection->header_ms + GRPC_HANDSHAKE_MS;
     }
-    if (connection->rest != NULL) {
-        return connection->taken_ms + GRPC_SILENCE_MS;
+    if (connection->backlog != NULL) {
+        return connection->sent_ms + GRPC_SILENCE_MS;
     }
-    return connection->asked_ms != 0 ? connection->asked_ms + GRPC_ANSWER_MS : connection->heard_ms + GRPC_SILENCE_MS;
+    return connection->ping_sent_ms != 0 ? connection->ping_sent_ms + GRPC_PING_TIMEOUT_MS
+                                         : connection->received_ms + GRPC_SILENCE_MS;
 }
 
 uint64_t grpc_connection_sweep(struct grpc_connection *connection, uint64_t now_ms) {
@@ -196,18 +200,18 @@ uint64_t grpc_connection_sweep(struct grpc_connection *connection, uint64_t now_
         uint64_t due = grpc_stream_sweep(stream, now_ms);
         next = due < next ? due : next;
     }
-    if (due_ms(connection) <= now_ms) {
-        bool asks = !connection->closing && connection->greeted && connection->header_ms == 0 && connection->rest == NULL &&
-                    connection->asked_ms == 0;
-        if (!asks) {
+    if (next_deadline_ms(connection) <= now_ms) {
+        bool needs_ping = !connection->closing && connection->established && connection->header_ms == 0 &&
+                          connection->backlog == NULL && connection->ping_sent_ms == 0;
+        if (!needs_ping) {
             grpc_connection_destroy(connection);
             return next;
         }
-        connection->asked_ms = now_ms;
+        connection->ping_sent_ms = now_ms;
         nghttp2_submit_ping(connection->session, NGHTTP2_FLAG_NONE, NULL);
         grpc_connection_wake(connection);
     }
-    uint64_t due = due_ms(connection);
+    uint64_t due = next_deadline_ms(connection);
     return due < next ? due : next;
 }
 
@@ -225,7 +229,7 @@ struct grpc_connection *grpc_connection_create(struct grpc *grpc, int descriptor
         abort();
     }
     connection->grpc = grpc;
-    connection->begun_ms = connection->heard_ms = grpc->api->now_ms;
+    connection->begun_ms = connection->received_ms = grpc->api->now_ms;
     LIST_PUSH(grpc->connections, connection);
     grpc->api->grpc_connections++;
     return connection;

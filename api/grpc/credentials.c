@@ -5,7 +5,7 @@
 
 #include <stdio.h>
 
-/* Returns NULL if the call has a token, or if no certificate could count. */
+/* Returns the client's certificate identity, or NULL if the call has a token, or authentication or TLS is off. */
 static const struct certificate_identity *find_certificate(struct grpc_stream *stream) {
     struct grpc_connection *connection = stream->connection;
     const struct api *api = stream->call.api;
@@ -27,7 +27,7 @@ static enum tokens_role role_to_check(const struct grpc_method *method) {
 
 static void log_certificate(const struct grpc_stream *stream) {
     const struct grpc_connection *connection = stream->connection;
-    if (stream->call.who.certificate_rejected) {
+    if (stream->call.principal.certificate_rejected) {
         access_log_certificate(stream->call.api, connection->channel.descriptor, &connection->certified,
                                access_certificate_reason(&connection->certified));
     }
@@ -37,11 +37,11 @@ bool grpc_stream_authenticate(struct grpc_stream *stream, const struct grpc_meth
     struct grpc_call *call = &stream->call;
     struct grpc_connection *connection = stream->connection;
     const struct route route = {.role = role_to_check(method), .plain_token = true};
-    const struct head head = {.authorization = connection->head.authorization};
+    const struct head head = {.authorization = connection->headers.authorization};
     call->has_token = head.authorization.count > 0;
     bool allowed =
-        access_check(call->api->options.tokens, find_certificate(stream), &route, &head, &call->who, out_problem);
-    if (allowed && (needs_role(method) || (call->who.role != TOKENS_NO_ROLE && !call->who.missing))) {
+        access_check(call->api->options.tokens, find_certificate(stream), &route, &head, &call->principal, out_problem);
+    if (allowed && (needs_role(method) || (call->principal.role != TOKENS_NO_ROLE && !call->principal.missing))) {
         grpc_anonymous_remove(stream);
         connection->authenticated = true;
     }
@@ -49,8 +49,8 @@ bool grpc_stream_authenticate(struct grpc_stream *stream, const struct grpc_meth
         return true;
     }
     log_certificate(stream);
-    if (call->who.missing) {
-        auditing_missing_at(call->api, connection->channel.descriptor, "POST", method->path);
+    if (call->principal.missing) {
+        auditing_count_missing_token_at(call->api, connection->channel.descriptor, "POST", method->path);
     }
     return allowed;
 }
@@ -58,9 +58,9 @@ bool grpc_stream_authenticate(struct grpc_stream *stream, const struct grpc_meth
 bool grpc_stream_reauthenticate(struct grpc_stream *stream, struct problem *out_problem) {
     struct grpc_call *call = &stream->call;
     const struct grpc_method *method = call->method;
-    bool completes = stream->heard && !method->streams && !method->endless && !call->long_lived;
+    bool completes = stream->has_message && !method->streams && !method->endless && !call->long_lived;
     if (stream->anonymous || completes ||
-        access_recheck(call->api->options.tokens, find_certificate(stream), role_to_check(method), &call->who,
+        access_recheck(call->api->options.tokens, find_certificate(stream), role_to_check(method), &call->principal,
                        out_problem)) {
         return true;
     }
@@ -68,22 +68,22 @@ bool grpc_stream_reauthenticate(struct grpc_stream *stream, struct problem *out_
     return false;
 }
 
-const char *grpc_format_no_token(const struct api *api, const struct access_who *who, const struct problem *problem,
-                                 char out_text[GRPC_UNAUTHORIZED_TEXT_SIZE]) {
-    bool explains = who->certificate_rejected && tokens_has_certificates(api->options.tokens);
+const char *grpc_format_no_token(const struct api *api, const struct access_principal *principal,
+                                 const struct problem *problem, char out_text[GRPC_UNAUTHORIZED_TEXT_SIZE]) {
+    bool explains = principal->certificate_rejected && tokens_has_certificates(api->options.tokens);
     snprintf(out_text, GRPC_UNAUTHORIZED_TEXT_SIZE, "etcdserver: user name is empty%s%s", explains ? ": " : "",
              explains ? problem->detail : "");
     return out_text;
 }
 
 /* The texts are etcd's: its clients match them. */
-enum grpc_code grpc_stream_note_denied(struct grpc_stream *stream, const struct problem *problem,
-                                       char buffer[GRPC_UNAUTHORIZED_TEXT_SIZE], const char **out_text) {
+enum grpc_code grpc_stream_record_denied(struct grpc_stream *stream, const struct problem *problem,
+                                         char buffer[GRPC_UNAUTHORIZED_TEXT_SIZE], const char **out_text) {
     const struct grpc_call *call = &stream->call;
     enum grpc_code code = problem->code == PROBLEM_FORBIDDEN ? GRPC_PERMISSION_DENIED : GRPC_UNAUTHENTICATED;
-    grpc_stream_note_rejected(stream, code, problem_name(problem->code));
+    grpc_stream_record_rejected(stream, code, problem_name(problem->code));
     if (code == GRPC_UNAUTHENTICATED && !call->has_token) {
-        *out_text = grpc_format_no_token(call->api, &call->who, problem, buffer);
+        *out_text = grpc_format_no_token(call->api, &call->principal, problem, buffer);
         return GRPC_INVALID_ARGUMENT;
     }
     *out_text = code == GRPC_PERMISSION_DENIED ? "etcdserver: permission denied" : "etcdserver: invalid auth token";

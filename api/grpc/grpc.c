@@ -9,11 +9,11 @@
 #include <unistd.h>
 
 enum {
-    SWEEP_MS = 50, /* Sweeps are no closer together than this. */
+    SWEEP_MS = 50, /* Minimum interval between sweeps. */
     EVENTS_AT_ONCE = 64,
-    TURNS_US = 5000,                    /* Other nodes wait for their answers. */
-    MORE_US = 1000,                     /* So long who has its answer may ask again in the same run. */
-    ACKS_MAX = 2 * GRPC_INPUT_BYTES / 9 /* As many as clients can ask for before we write. */
+    TURNS_US = 5000,                    /* Time limit for the turns of one run: peers are waiting for responses. */
+    POLL_US = 1000,                     /* A run keeps polling this long for clients' next requests. */
+    ACKS_MAX = 2 * GRPC_INPUT_BYTES / 9 /* Most acknowledgements that clients can cause before the next write. */
 };
 
 struct grpc *grpc_create(struct api *api, grpc_find_method find) {
@@ -29,7 +29,7 @@ struct grpc *grpc_create(struct api *api, grpc_find_method find) {
         grpc_destroy(grpc);
         return NULL;
     }
-    /* It refuses an :authority with a scheme, which clients send. */
+    /* nghttp2's HTTP validation rejects an :authority with a scheme, which clients send. */
     nghttp2_option_set_no_http_messaging(grpc->options, 1);
     nghttp2_option_set_no_closed_streams(grpc->options, 1);
     nghttp2_option_set_max_outbound_ack(grpc->options, ACKS_MAX);
@@ -52,43 +52,44 @@ void grpc_destroy(struct grpc *grpc) {
     free(grpc);
 }
 
-/* Returns the connection that has been silent longest and has only anonymous calls, if any. NULL: there is none. */
-static struct grpc_connection *quietest(const struct grpc *grpc, bool greeted) {
+/* Returns the longest silent connection that has no calls except anonymous ones, or NULL. Considers only connections whose
+ * `established` equals the argument. */
+static struct grpc_connection *find_longest_idle(const struct grpc *grpc, bool established) {
     struct grpc_connection *found = NULL;
     for (struct grpc_connection *at = grpc->connections; at != NULL; at = at->next) {
-        if (at->greeted == greeted && at->stream_count == at->anonymous.streams &&
-            (found == NULL || at->heard_ms < found->heard_ms)) {
+        if (at->established == established && at->stream_count == at->anonymous.streams &&
+            (found == NULL || at->received_ms < found->received_ms)) {
             found = at;
         }
     }
     return found;
 }
 
-/* False: all are busy. */
-static bool make_room(struct grpc *grpc) {
+/* Closes an idle connection if the limit is reached. Returns false if the limit is reached and none is idle. */
+static bool make_space(struct grpc *grpc) {
     if (grpc->api->grpc_connections < grpc->api->options.connections_max) {
         return true;
     }
-    struct grpc_connection *victim = quietest(grpc, false);
-    victim = victim != NULL ? victim : quietest(grpc, true);
+    struct grpc_connection *victim = find_longest_idle(grpc, false);
+    victim = victim != NULL ? victim : find_longest_idle(grpc, true);
     if (victim != NULL) {
-        grpc_connection_end(victim);
+        grpc_connection_evict(victim);
     }
     return victim != NULL;
 }
 
-void grpc_take(struct grpc *grpc, const struct door_guest *guest, bool secured) {
-    if (!make_room(grpc)) {
-        close(guest->descriptor);
+void grpc_add_connection(struct grpc *grpc, const struct accepted_connection *accepted, bool secured) {
+    if (!make_space(grpc)) {
+        close(accepted->descriptor);
         return;
     }
-    struct grpc_connection *connection = grpc_connection_create(grpc, guest->descriptor, secured);
+    struct grpc_connection *connection = grpc_connection_create(grpc, accepted->descriptor, secured);
     struct epoll_event event = {.events = EPOLLIN | EPOLLOUT | EPOLLRDHUP | EPOLLET, .data.ptr = connection};
-    if (epoll_ctl(grpc->events, EPOLL_CTL_ADD, guest->descriptor, &event) != 0) {
+    if (epoll_ctl(grpc->events, EPOLL_CTL_ADD, accepted->descriptor, &event) != 0) {
         grpc_connection_destroy(connection);
         return;
     }
-    grpc_sweep_by(grpc, connection->begun_ms + GRPC_HELLO_MS);
+    grpc_schedule_sweep(grpc, connection->begun_ms + GRPC_HANDSHAKE_MS);
     grpc_connection_wake(connection);
 }
 
@@ -106,8 +107,8 @@ uint64_t grpc_timeout_ms(const struct grpc *grpc, uint64_t now_ms) {
     return grpc->next_sweep_ms > now_ms ? grpc->next_sweep_ms - now_ms : 0;
 }
 
-/* False: there is no news. */
-static bool collect(const struct grpc *grpc) {
+/* Polls the sockets, and wakes the connections that have events. Returns false if there were none. */
+static bool poll_events(const struct grpc *grpc) {
     struct epoll_event events[EVENTS_AT_ONCE];
     int count;
     bool any = false;
@@ -127,34 +128,34 @@ static bool collect(const struct grpc *grpc) {
     return any;
 }
 
-static void end_calls(const struct grpc *grpc, bool (*is_meant)(const struct grpc_call *call), const char *text) {
+static void end_calls(const struct grpc *grpc, bool (*matches)(const struct grpc_call *call), const char *text) {
     for (struct grpc_connection *connection = grpc->connections; connection != NULL; connection = connection->next) {
         for (struct grpc_stream *stream = connection->streams; stream != NULL; stream = stream->next) {
-            if (stream->open && is_meant(&stream->call)) {
+            if (stream->open && matches(&stream->call)) {
                 grpc_stream_fail(stream, GRPC_UNAVAILABLE, text);
             }
         }
     }
 }
 
-static bool wants_leader(const struct grpc_call *call) {
-    return call->has_leader;
+static bool needs_leader(const struct grpc_call *call) {
+    return call->requires_leader;
 }
 
 static bool is_stream(const struct grpc_call *call) {
     return call->method->streams || call->method->endless;
 }
 
-static void sweep(struct grpc *grpc) {
+static void sweep_deadlines(struct grpc *grpc) {
     uint64_t now_ms = grpc->api->now_ms;
     if (now_ms < grpc->next_sweep_ms) {
         return;
     }
     grpc->next_sweep_ms = UINT64_MAX;
     if (grpc_is_leaderless(grpc)) {
-        end_calls(grpc, wants_leader, GRPC_NO_LEADER);
+        end_calls(grpc, needs_leader, GRPC_NO_LEADER);
     } else if (grpc->leaderless_ms != 0) {
-        grpc_sweep_by(grpc, grpc->leaderless_ms + GRPC_LEADERLESS_MS);
+        grpc_schedule_sweep(grpc, grpc->leaderless_ms + GRPC_LEADERLESS_MS);
     }
     uint64_t next = UINT64_MAX;
     struct grpc_connection *following;
@@ -163,31 +164,32 @@ static void sweep(struct grpc *grpc) {
         uint64_t due = grpc_connection_sweep(connection, now_ms);
         next = due < next ? due : next;
     }
-    grpc_sweep_by(grpc, next);
+    grpc_schedule_sweep(grpc, next);
     if (grpc->next_sweep_ms < now_ms + SWEEP_MS) {
         grpc->next_sweep_ms = now_ms + SWEEP_MS;
     }
 }
 
-static void look_for_leader(struct grpc *grpc) {
+static void check_leader(struct grpc *grpc) {
     struct node_brief brief;
     node_brief(grpc->api->node, &brief);
     if (brief.leader != 0) {
         grpc->leaderless_ms = 0;
     } else if (grpc->leaderless_ms == 0) {
         grpc->leaderless_ms = grpc->api->now_ms;
-        grpc_sweep_by(grpc, grpc->leaderless_ms + GRPC_LEADERLESS_MS);
+        grpc_schedule_sweep(grpc, grpc->leaderless_ms + GRPC_LEADERLESS_MS);
     }
 }
 
-/* Those that are busy now, each once: who has more to do wakes again, behind the others. */
-static void turn_busy(const struct grpc *grpc, uint64_t end_us) {
+/* Gives one turn to each connection that is in the run queue now, until `end_us`. A connection with more work joins the end
+ * of the queue again. */
+static void run_busy_connections(const struct grpc *grpc, uint64_t end_us) {
     const struct grpc_connection *last = grpc->last_busy;
     bool more = grpc->busy != NULL;
     while (more) {
         struct grpc_connection *connection = grpc->busy;
         more = connection != last && now_us(CLOCK_BOOTTIME) < end_us;
-        grpc_connection_rest(connection);
+        grpc_connection_unschedule(connection);
         grpc_connection_turn(connection);
     }
 }
@@ -204,16 +206,16 @@ static void enforce_anonymous_budget(const struct grpc *grpc) {
 }
 
 void grpc_run(struct grpc *grpc, bool ready) {
-    look_for_leader(grpc);
+    check_leader(grpc);
     if (ready) {
-        collect(grpc);
+        poll_events(grpc);
     }
-    sweep(grpc);
-    /* The more requests a run takes, the more of them one write to the disk holds. */
+    sweep_deadlines(grpc);
+    /* The more requests a run accepts, the more of them share one disk write. */
     const uint64_t begin_us = now_us(CLOCK_BOOTTIME);
     do {
-        turn_busy(grpc, begin_us + TURNS_US);
-    } while (now_us(CLOCK_BOOTTIME) < begin_us + MORE_US && collect(grpc));
+        run_busy_connections(grpc, begin_us + TURNS_US);
+    } while (now_us(CLOCK_BOOTTIME) < begin_us + POLL_US && poll_events(grpc));
     enforce_anonymous_budget(grpc);
 }
 
@@ -231,10 +233,10 @@ void grpc_stop(struct grpc *grpc) {
     struct grpc_connection *following;
     for (struct grpc_connection *connection = grpc->connections; connection != NULL; connection = following) {
         following = connection->next;
-        if (connection->channel.shaking) {
+        if (connection->channel.handshaking) {
             grpc_connection_destroy(connection);
         } else {
-            grpc_connection_leave(connection);
+            grpc_connection_send_goaway(connection);
         }
     }
 }

@@ -1,11 +1,12 @@
-/* gRPC over HTTP/2, for the state machine whose other_api names methods (api/http/extension_api.h). libnghttp2 reads and
- * writes the frames; what is added here is the calls, their deadlines, and what keeps one client from taking all there is.
+/* The gRPC server, for a state machine whose extension API has gRPC methods (api/http/extension_api.h). libnghttp2 reads
+ * and writes the HTTP/2 frames. This module adds calls, their deadlines, and the limits that keep one client from
+ * exhausting the node.
  *
- * A connection that has said hello stays for as long as its client is there: clients hold dozens that are silent for hours.
- * Who is gone is found by a PING of ours. There are as many as --max-connections; one more closes the one that has been
- * without a call for the longest.
+ * Once its first frame has arrived, a connection has no idle timeout: clients keep dozens that are silent for hours. The
+ * server sends a PING to detect a dead client. At --max-connections, a new connection replaces the longest silent one that
+ * has no authenticated call.
  *
- * Threads: the reactor's only. */
+ * Threads: only the reactor's thread may call these functions. */
 #ifndef RAFTD_API_GRPC_H
 #define RAFTD_API_GRPC_H
 
@@ -13,22 +14,22 @@
 #include "api/http/acceptor.h"
 
 enum {
-    GRPC_STREAMS_MAX = 10000,  /* Open calls of all clients, except anonymous ones. */
-    GRPC_HELLO_MS = 10000,     /* For the client's first frame, and for a header to end that has begun. */
-    GRPC_MESSAGE_MS = 60000,   /* For a message to come whole, */
-    GRPC_STALLED_MS = 60000,   /* and for a client to take something of what waits for it. */
-    GRPC_SILENCE_MS = 60000,   /* After which a client is asked whether it is there, */
-    GRPC_ANSWER_MS = 20000,    /* and given up when it says nothing for so long. */
-    GRPC_LEADERLESS_MS = 3000, /* After which calls end that want a node with a leader. */
-    GRPC_PINGS_MAX = 1000      /* In GRPC_SILENCE_MS, while neither side says anything else. */
+    GRPC_STREAMS_MAX = 10000,     /* Open calls of all clients, except anonymous ones. */
+    GRPC_HANDSHAKE_MS = 10000,    /* Timeout for the client's first frame, and for a header block to end. */
+    GRPC_MESSAGE_MS = 60000,      /* Timeout for a whole request message to arrive. */
+    GRPC_STALLED_MS = 60000,      /* Timeout for a client to read any of a stream's unsent bytes. */
+    GRPC_SILENCE_MS = 60000,      /* Silence after which the server sends a PING. */
+    GRPC_PING_TIMEOUT_MS = 20000, /* Further silence after which the server closes the connection. */
+    GRPC_LEADERLESS_MS = 3000,    /* Time without a leader after which calls that require one end. */
+    GRPC_PINGS_MAX = 1000         /* Client PINGs per GRPC_SILENCE_MS with no HEADERS or DATA between them. */
 };
 
 /* The budget of anonymous calls: those without valid credentials, whether their method needs none or they are rejected.
- * They take nothing of the limits above. */
+ * They do not count toward GRPC_STREAMS_MAX. */
 enum {
     GRPC_ANONYMOUS_CONNECTION_MAX = 256, /* Open calls on a connection. */
     GRPC_ANONYMOUS_OPEN_MAX = 2048,      /* Open calls of all connections. */
-    GRPC_ANONYMOUS_STREAMS_MAX = 8192,   /* The same, with ended calls whose response is not sent yet. */
+    GRPC_ANONYMOUS_STREAMS_MAX = 8192,   /* Open calls, plus ended calls whose response is not sent yet. */
     GRPC_ANONYMOUS_MESSAGE_MAX = 1024,   /* Bytes of a request. */
     GRPC_ANONYMOUS_BYTES_MAX = 16 << 20, /* Incomplete requests, and large unsent responses. */
     GRPC_ANONYMOUS_FRAMES_MAX = 1024     /* Queued frames for a client that does not read, and has never authenticated. */
@@ -36,24 +37,24 @@ enum {
 
 struct grpc;
 
-/* NULL: no epoll descriptor is to be had. */
+/* Creates the server. Returns NULL if its epoll descriptor or library state cannot be allocated. */
 struct grpc *grpc_create(struct api *api, grpc_find_method find);
-/* Cancels every call. NULL is a no-op. */
+/* Cancels every call and frees the server. Does nothing if `grpc` is NULL. */
 void grpc_destroy(struct grpc *grpc);
 
-/* Serves a connection that was accepted, and owns it from then on. `secured`: its client speaks TLS. */
-void grpc_take(struct grpc *grpc, const struct door_guest *guest, bool secured);
+/* Takes ownership of an accepted connection and serves it, with TLS if `secured` is set. */
+void grpc_add_connection(struct grpc *grpc, const struct accepted_connection *accepted, bool secured);
 
 int grpc_descriptor(const struct grpc *grpc);
 uint64_t grpc_timeout_ms(const struct grpc *grpc, uint64_t now_ms);
-/* `ready`: the descriptor may be. What methods have sent goes out either way. */
+/* Runs one turn. `ready` means that the descriptor may be readable. Queued responses are sent in either case. */
 void grpc_run(struct grpc *grpc, bool ready);
 
 /* Checks the credentials of all open calls again. Ends those that are no longer allowed, except for a unary call that is
  * being handled and has a timeout. */
 void grpc_recheck_access(struct grpc *grpc);
 
-/* Shutdown: clients are told to go elsewhere, streams end, single requests are still answered. */
+/* Begins the shutdown: sends GOAWAY to all clients and ends streaming calls. Open unary calls still complete. */
 void grpc_stop(struct grpc *grpc);
 bool grpc_is_idle(const struct grpc *grpc);
 

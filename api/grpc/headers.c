@@ -4,11 +4,11 @@
 
 enum { FIELD_BYTES = 32, TIMEOUT_DIGITS_MAX = 8 };
 
-static bool is(const char *text, size_t size, const char *wanted) {
+static bool equals(const char *text, size_t size, const char *wanted) {
     return size == strlen(wanted) && memcmp(text, wanted, size) == 0;
 }
 
-bool grpc_timeout_read(const char *text, size_t size, uint64_t *out_ms) {
+bool grpc_parse_timeout(const char *text, size_t size, uint64_t *out_ms) {
     static const struct {
         char name;
         uint64_t ns;
@@ -39,48 +39,49 @@ bool grpc_timeout_read(const char *text, size_t size, uint64_t *out_ms) {
     return false;
 }
 
-static void take_token(struct grpc_head *head, const char *value, size_t size) {
-    size_t kept = size < sizeof head->token ? size : sizeof head->token; /* Longer than any: nobody's. */
-    memcpy(head->token, value, kept);
-    head->authorization.text = head->token;
-    head->authorization.size = kept;
-    head->authorization.count++;
+static void store_token(struct grpc_headers *headers, const char *value, size_t size) {
+    size_t kept = size < sizeof headers->token ? size : sizeof headers->token; /* A truncated token matches none. */
+    memcpy(headers->token, value, kept);
+    headers->authorization.text = headers->token;
+    headers->authorization.size = kept;
+    headers->authorization.count++;
 }
 
-/* kube-apiserver sends it with a scheme. */
-static void take_authority(struct grpc_head *head, const char *value, size_t size) {
+/* Stores :authority without the scheme that kube-apiserver puts before it. */
+static void store_authority(struct grpc_headers *headers, const char *value, size_t size) {
     const char *slash = memrchr(value, '/', size);
     const char *host = slash != NULL ? slash + 1 : value;
     size -= (size_t)(host - value);
-    if (size <= sizeof head->authority) {
-        memcpy(head->authority, host, size);
-        head->authority_size = size;
+    if (size <= sizeof headers->authority) {
+        memcpy(headers->authority, host, size);
+        headers->authority_size = size;
     }
 }
 
-bool grpc_head_add(struct grpc_head *head, const char *name, size_t name_size, const char *value, size_t value_size) {
-    head->bytes += name_size + value_size + FIELD_BYTES;
-    if (head->bytes > GRPC_HEAD_MAX) {
+bool grpc_headers_add(struct grpc_headers *headers, const char *name, size_t name_size, const char *value,
+                      size_t value_size) {
+    headers->bytes += name_size + value_size + FIELD_BYTES;
+    if (headers->bytes > GRPC_HEADERS_MAX) {
         return false;
     }
-    if (is(name, name_size, ":path")) {
-        memcpy(head->path, value, value_size < GRPC_PATH_MAX ? value_size : GRPC_PATH_MAX);
-        head->path_size = value_size;
-    } else if (is(name, name_size, ":authority")) {
-        take_authority(head, value, value_size);
-    } else if (is(name, name_size, ":method")) {
-        head->posts = is(value, value_size, "POST");
-    } else if (is(name, name_size, "content-type")) {
-        static const char type[] = "application/grpc"; /* What may follow names the encoding: "+proto", ";charset". */
+    if (equals(name, name_size, ":path")) {
+        memcpy(headers->path, value, value_size < GRPC_PATH_MAX ? value_size : GRPC_PATH_MAX);
+        headers->path_size = value_size;
+    } else if (equals(name, name_size, ":authority")) {
+        store_authority(headers, value, value_size);
+    } else if (equals(name, name_size, ":method")) {
+        headers->is_post = equals(value, value_size, "POST");
+    } else if (equals(name, name_size, "content-type")) {
+        static const char type[] = "application/grpc"; /* A suffix names the encoding: "+proto", ";charset". */
         const size_t size = sizeof type - 1;
-        head->is_grpc = value_size >= size && memcmp(value, type, size) == 0 &&
-                        (value_size == size || value[size] == '+' || value[size] == ';');
-    } else if (is(name, name_size, "grpc-timeout")) {
-        head->bad_timeout = !grpc_timeout_read(value, value_size, &head->timeout_ms);
-    } else if (is(name, name_size, "hasleader")) {
-        head->has_leader = is(value, value_size, "true");
-    } else if (is(name, name_size, "token") || is(name, name_size, "authorization")) {
-        take_token(head, value, value_size);
+        headers->is_grpc = value_size >= size && memcmp(value, type, size) == 0 &&
+                           (value_size == size || value[size] == '+' || value[size] == ';');
+    } else if (equals(name, name_size, "grpc-timeout")) {
+        headers->bad_timeout = !grpc_parse_timeout(value, value_size, &headers->timeout_ms);
+    } else if (equals(name, name_size, "hasleader")) {
+        headers->requires_leader = equals(value, value_size, "true");
+    } else if (equals(name, name_size, "token") || equals(name, name_size, "authorization")) {
+        store_token(headers, value, value_size);
     }
     return true;
 }

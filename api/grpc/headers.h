@@ -1,35 +1,37 @@
-/* What stands in the header of a call: names and values as HPACK gave them, one after the other. */
-#ifndef RAFTD_API_GRPC_HEAD_H
-#define RAFTD_API_GRPC_HEAD_H
+/* Parses the request headers of a call, one field at a time as HPACK decodes them. */
+#ifndef RAFTD_API_GRPC_HEADERS_H
+#define RAFTD_API_GRPC_HEADERS_H
 
 #include "api/grpc/call.h"
 
 enum {
     GRPC_PATH_MAX = 128,
     GRPC_AUTHORITY_MAX = 256,
-    GRPC_HEAD_MAX = 32 * 1024 /* Names and values, and 32 bytes for each, as RFC 9113 §6.5.2 counts them. */
+    GRPC_HEADERS_MAX = 32 * 1024 /* Names, values and 32 bytes for each field (RFC 9113 §6.5.2). */
 };
 
-/* Zero-initialise to begin. */
-struct grpc_head {
+/* Must be zero-initialized. */
+struct grpc_headers {
     size_t bytes;
     char path[GRPC_PATH_MAX];
-    size_t path_size;                   /* Above GRPC_PATH_MAX: the rest was left out. */
-    char authority[GRPC_AUTHORITY_MAX]; /* The node as its client calls it. */
-    size_t authority_size;              /* 0: it was longer, or there was none. */
+    size_t path_size;                   /* Above GRPC_PATH_MAX: `path` is truncated. */
+    char authority[GRPC_AUTHORITY_MAX]; /* The host by which the client addresses this node. */
+    size_t authority_size;              /* 0: :authority is missing or too long. */
     char token[TOKENS_TOKEN_MAX + sizeof "Bearer "];
     struct head_value authorization; /* Points to `token`. */
-    bool posts;
+    bool is_post;
     bool is_grpc;
-    bool has_leader;
+    bool requires_leader;
     bool bad_timeout;
     uint64_t timeout_ms; /* 0: none. */
 };
 
-/* False: it is longer than headers may be. */
-bool grpc_head_add(struct grpc_head *head, const char *name, size_t name_size, const char *value, size_t value_size);
+/* Adds one field. Returns false if the headers exceed GRPC_HEADERS_MAX. */
+bool grpc_headers_add(struct grpc_headers *headers, const char *name, size_t name_size, const char *value,
+                      size_t value_size);
 
-/* "5S", "4988156u": up to eight digits and a unit, in milliseconds and at least one. False: it is something else. */
-bool grpc_timeout_read(const char *text, size_t size, uint64_t *out_ms);
+/* Parses a "grpc-timeout" value such as "5S" or "4988156u": up to eight digits and a unit. Stores milliseconds, at least 1.
+ * Returns false if the value is malformed. */
+bool grpc_parse_timeout(const char *text, size_t size, uint64_t *out_ms);
 
 #endif

@@ -23,7 +23,7 @@ bool grpc_incoming_is_empty(const struct grpc_incoming *incoming) {
                                           incoming->size == grpc_incoming_length(incoming));
 }
 
-static bool take_prefix(struct grpc_incoming *incoming, const char **inout_bytes, size_t *inout_size) {
+static bool read_prefix(struct grpc_incoming *incoming, const char **inout_bytes, size_t *inout_size) {
     size_t missing = sizeof incoming->prefix - incoming->prefix_size;
     size_t taken = *inout_size < missing ? *inout_size : missing;
     memcpy(incoming->prefix + incoming->prefix_size, *inout_bytes, taken);
@@ -33,8 +33,8 @@ static bool take_prefix(struct grpc_incoming *incoming, const char **inout_bytes
     return taken == missing;
 }
 
-/* Room for what comes, and for as much again, but for no more than the message has. */
-static bool reserve(struct grpc_incoming *incoming, struct allowance *allowance, size_t needed, size_t length) {
+/* Grows the buffer to twice `needed`, but not beyond the message's `length`. Returns false if the budget is used up. */
+static bool grow_buffer(struct grpc_incoming *incoming, struct allowance *allowance, size_t needed, size_t length) {
     if (needed <= incoming->capacity) {
         return true;
     }
@@ -48,14 +48,14 @@ static bool reserve(struct grpc_incoming *incoming, struct allowance *allowance,
     return true;
 }
 
-enum grpc_incoming_found grpc_incoming_next(struct grpc_incoming *incoming, struct allowance *allowance, size_t limit,
-                                            const char **inout_bytes, size_t *inout_size, const char **out_message,
-                                            size_t *out_size) {
+enum grpc_incoming_result grpc_incoming_next(struct grpc_incoming *incoming, struct allowance *allowance, size_t limit,
+                                             const char **inout_bytes, size_t *inout_size, const char **out_message,
+                                             size_t *out_size) {
     if (incoming->bytes != NULL && grpc_incoming_is_empty(incoming)) {
-        grpc_incoming_clear(incoming, allowance); /* The last one was borrowed until here. */
+        grpc_incoming_clear(incoming, allowance); /* The caller has borrowed the previous message until now. */
     }
-    if (!take_prefix(incoming, inout_bytes, inout_size)) {
-        return GRPC_INCOMING_CUT;
+    if (!read_prefix(incoming, inout_bytes, inout_size)) {
+        return GRPC_INCOMING_PARTIAL;
     }
     size_t length = grpc_incoming_length(incoming);
     if (incoming->prefix[0] != 0) {
@@ -76,12 +76,12 @@ enum grpc_incoming_found grpc_incoming_next(struct grpc_incoming *incoming, stru
         return GRPC_INCOMING_MESSAGE;
     }
     if (taken > 0) {
-        if (!reserve(incoming, allowance, incoming->size + taken, length)) {
-            return GRPC_INCOMING_NO_ROOM;
+        if (!grow_buffer(incoming, allowance, incoming->size + taken, length)) {
+            return GRPC_INCOMING_NO_SPACE;
         }
         memcpy(incoming->bytes + incoming->size, bytes, taken);
         incoming->size += taken;
     }
     *out_message = incoming->bytes;
-    return incoming->size == length ? GRPC_INCOMING_MESSAGE : GRPC_INCOMING_CUT;
+    return incoming->size == length ? GRPC_INCOMING_MESSAGE : GRPC_INCOMING_PARTIAL;
 }

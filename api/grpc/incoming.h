@@ -1,6 +1,6 @@
-/* Messages put together from what comes in on a stream: a byte that says whether it is compressed, four for its length, and
- * the message. Frames end anywhere. One that lies whole in a frame is not copied; of the others only what has come takes
- * memory, and all of that together is bounded. */
+/* Reassembles the request messages of a stream. Each has a prefix: one byte for the compression flag and four for the
+ * length. A frame may end anywhere. A message that lies within one frame is not copied. For the others, memory grows with
+ * the bytes received, and counts in a shared budget. */
 #ifndef RAFTD_API_GRPC_INCOMING_H
 #define RAFTD_API_GRPC_INCOMING_H
 
@@ -10,31 +10,32 @@
 
 enum { GRPC_MESSAGE_MAX = 2 * 1024 * 1024 };
 
-/* Zero-initialise to begin. */
+/* Must be zero-initialized. */
 struct grpc_incoming {
     unsigned char prefix[5];
-    size_t prefix_size; /* So much of it has come. */
-    char *bytes;        /* Owned; of a message that is not whole. */
+    size_t prefix_size; /* Bytes of `prefix` received so far. */
+    char *bytes;        /* Owned; buffer for a message that spans frames. */
     size_t size;
     size_t capacity;
-    size_t held; /* Of the allowance. */
+    size_t held; /* Bytes reserved in the budget. */
 };
 
-enum grpc_incoming_found {
-    GRPC_INCOMING_CUT, /* More has to come. */
+enum grpc_incoming_result {
+    GRPC_INCOMING_PARTIAL, /* More bytes are needed. */
     GRPC_INCOMING_MESSAGE,
     GRPC_INCOMING_COMPRESSED,
     GRPC_INCOMING_TOO_LARGE,
-    GRPC_INCOMING_NO_ROOM
+    GRPC_INCOMING_NO_SPACE
 };
 
-/* The next message in `*inout_bytes`, which moves behind what was read. The message is borrowed until the next call. */
-enum grpc_incoming_found grpc_incoming_next(struct grpc_incoming *incoming, struct allowance *allowance, size_t limit,
-                                            const char **inout_bytes, size_t *inout_size, const char **out_message,
-                                            size_t *out_size);
-/* The message that is coming is longer than any may be: so long. */
+/* Reads the next message from `*inout_bytes`, and advances the input past the consumed bytes. With GRPC_INCOMING_MESSAGE,
+ * `*out_message` is valid until the next call. */
+enum grpc_incoming_result grpc_incoming_next(struct grpc_incoming *incoming, struct allowance *allowance, size_t limit,
+                                             const char **inout_bytes, size_t *inout_size, const char **out_message,
+                                             size_t *out_size);
+/* Returns the length that the current message's prefix declares, as needed after GRPC_INCOMING_TOO_LARGE. */
 size_t grpc_incoming_length(const struct grpc_incoming *incoming);
-/* True: the last message was whole. */
+/* Returns true if no message is partly received. */
 bool grpc_incoming_is_empty(const struct grpc_incoming *incoming);
 void grpc_incoming_clear(struct grpc_incoming *incoming, struct allowance *allowance);
 

@@ -1,6 +1,6 @@
-/* What the files of this room share. */
-#ifndef RAFTD_API_GRPC_INSIDE_H
-#define RAFTD_API_GRPC_INSIDE_H
+/* Types and functions that the files of the gRPC server share. */
+#ifndef RAFTD_API_GRPC_INTERNAL_H
+#define RAFTD_API_GRPC_INTERNAL_H
 
 #include "api/grpc/channel.h"
 #include "api/grpc/grpc.h"
@@ -10,52 +10,52 @@
 #include <nghttp2/nghttp2.h>
 
 enum {
-    GRPC_INPUT_BYTES = 64 * 1024,  /* Read at once, */
-    GRPC_OUTPUT_BYTES = 64 * 1024, /* and written at once, and the frame that goes beyond it. */
+    GRPC_INPUT_BYTES = 64 * 1024,  /* Maximum size of one read. */
+    GRPC_OUTPUT_BYTES = 64 * 1024, /* Size of one write; the last frame may extend beyond it. */
     GRPC_FRAME_BYTES = 16 * 1024 + 9,
-    GRPC_WINDOW_BYTES = 1024 * 1024 /* Clients may send so much before they hear from us. */
+    GRPC_WINDOW_BYTES = 1024 * 1024 /* Flow control window of each stream and each connection. */
 };
 
-/* A message that is to go out. */
+/* A queued response message. */
 struct grpc_outgoing {
     struct grpc_outgoing *next;
     unsigned char prefix[5];
-    size_t sent; /* Of prefix and message. */
-    size_t size; /* Of the message. */
-    char *bytes; /* Owned; NULL: it is read from `source`. */
+    size_t sent; /* Bytes sent so far, including the prefix. */
+    size_t size; /* Size of the message without the prefix. */
+    char *bytes; /* Owned; NULL: the message is read from `source`. */
     struct grpc_source source;
 };
 
 struct grpc_stream {
-    struct grpc_call call; /* First: a call is its stream. */
+    struct grpc_call call; /* Must be first: a pointer to the call is cast to its stream. */
     struct grpc_connection *connection;
     struct grpc_stream *previous;
     struct grpc_stream *next;
     struct grpc_stream *next_drained;
     int32_t id;
-    bool open;        /* The method has the call. */
-    bool half_closed; /* The client says no more. */
-    bool heard;       /* The one message of a call that does not stream has come. */
-    bool answered;    /* The header of the answer has been handed over, */
-    bool deferred;    /* and the library waits for more after it. */
-    bool drained;     /* In the connection's list. */
-    bool ended;       /* `code` and `text` follow what is still to go out. */
-    bool noted;       /* What became of it has been counted. */
-    bool overflowed;  /* There was no room for a message: it fails. */
-    bool anonymous;   /* It counts in the budget of anonymous calls. */
-    bool admitted;    /* It counts as an open one there. */
+    bool open;         /* The method has begun, and has neither ended nor been cancelled. */
+    bool half_closed;  /* The client has closed its side of the stream. */
+    bool has_message;  /* At least one request message has arrived. */
+    bool headers_sent; /* The response headers have been submitted to nghttp2. */
+    bool deferred;     /* nghttp2 has paused the stream until there is more to send. */
+    bool drained;      /* The stream is in the connection's `drained` list. */
+    bool ended;        /* The call has ended; `code` and `text` follow the queued messages. */
+    bool recorded;     /* The outcome has been recorded in the metrics and the audit log. */
+    bool overflowed;   /* A response message exceeded the budget, so the call fails. */
+    bool anonymous;    /* The stream counts in the budget of anonymous calls. */
+    bool admitted;     /* The stream counts as an open call in that budget. */
     enum grpc_code code;
     char *text; /* Owned; NULL: none. */
     struct grpc_incoming incoming;
     struct grpc_outgoing *first;
     struct grpc_outgoing *last;
-    struct grpc_outgoing alone; /* The place of one that comes while none waits, as most do. */
+    struct grpc_outgoing inline_message; /* Holds a message that finds the queue empty, as most do. */
     size_t unsent;
-    size_t owned;         /* Bytes of messages that are kept here, */
-    size_t held;          /* and of the allowance for them. */
-    uint64_t moved_ms;    /* When something of it went out, or it began to wait for that. */
-    uint64_t message_ms;  /* By when the message that is coming must be whole; UINT64_MAX: none is. */
-    uint64_t deadline_ms; /* UINT64_MAX: none. */
+    size_t owned;            /* Memory that the queued messages take. */
+    size_t held;             /* Bytes reserved in the budget for unsent responses. */
+    uint64_t progress_ms;    /* When bytes were last sent, or the queue became non-empty. */
+    uint64_t message_due_ms; /* Deadline for the expected request message; UINT64_MAX: none. */
+    uint64_t deadline_ms;    /* UINT64_MAX: none. */
 };
 
 /* The use of the budget of anonymous calls. */
@@ -69,113 +69,113 @@ struct grpc_connection {
     struct grpc_connection *previous;
     struct grpc_connection *next;
     struct grpc_connection *next_busy;
-    bool busy; /* In the list of those to be looked at. */
+    bool busy; /* The connection is in the run queue. */
     struct grpc_channel channel;
     nghttp2_session *session;
     struct grpc_stream *streams;
-    struct grpc_stream *drained; /* Their methods are to hear of it. */
+    struct grpc_stream *drained; /* Streams whose `drained` callback is due. */
     size_t stream_count;
-    struct grpc_head head; /* Of the header that is coming. */
+    struct grpc_headers headers; /* The header block being received. */
     struct certificate_identity certified;
     struct grpc_anonymous_use anonymous;
-    bool authenticated; /* It has had a call that was not anonymous. */
-    bool greeted;       /* Its first frame has come. */
-    bool expelled;      /* It has asked too much of us. */
-    bool closing;       /* All is said; it waits for the client to close. */
-    char *rest;         /* Owned; what the system did not take; NULL: nothing. */
-    size_t rest_size;
-    size_t rest_sent;
+    bool authenticated;  /* The connection has had a call that was not anonymous. */
+    bool established;    /* The client's first frame has arrived. */
+    bool too_many_pings; /* The client has sent too many PINGs, and gets GOAWAY. */
+    bool closing;        /* Everything is sent; the server waits for the client to close. */
+    char *backlog;       /* Owned; output that the socket did not accept; NULL: none. */
+    size_t backlog_size;
+    size_t backlog_sent;
     uint64_t begun_ms;
-    uint64_t heard_ms;  /* When its client last said something, */
-    uint64_t taken_ms;  /* and took something. */
-    uint64_t header_ms; /* Since when a header is coming; 0: none is. */
-    uint64_t asked_ms;  /* When it was asked whether it is there; 0: it has answered. */
-    unsigned pings;     /* Of its client, without a word of anybody else, */
-    uint64_t pings_ms;  /* since then. */
+    uint64_t received_ms;  /* When bytes were last received. */
+    uint64_t sent_ms;      /* When the socket last accepted bytes. */
+    uint64_t header_ms;    /* When the incomplete header block began; 0: there is none. */
+    uint64_t ping_sent_ms; /* When the server sent its PING; 0: bytes have arrived since. */
+    unsigned pings;        /* Client PINGs since the last HEADERS or DATA frame. */
+    uint64_t pings_ms;     /* Start of the period in which `pings` is counted. */
 };
 
 struct grpc {
     struct api *api;
     grpc_find_method find;
-    int events;                    /* Our epoll descriptor. */
-    struct grpc_identity identity; /* Of this node, where it has TLS. */
+    int events;                    /* The epoll descriptor for all connections. */
+    struct grpc_identity identity; /* This node's TLS credentials, if TLS is on. */
     nghttp2_session_callbacks *callbacks;
     nghttp2_option *options;
     struct grpc_connection *connections;
-    struct grpc_connection *busy; /* In the order in which they came to be. */
+    struct grpc_connection *busy; /* Run queue: connections with work to do, oldest first. */
     struct grpc_connection *last_busy;
     size_t stream_count;
     struct grpc_anonymous_use anonymous;
     struct allowance anonymous_bytes;
     uint64_t next_sweep_ms;
-    uint64_t leaderless_ms; /* Since when no leader is known here; 0: one is. */
+    uint64_t leaderless_ms; /* Since when this node has known no leader; 0: it knows one. */
     bool stopping;
     char input[GRPC_INPUT_BYTES];
-    char output[GRPC_OUTPUT_BYTES + GRPC_FRAME_BYTES]; /* Of the connection that is being written to. */
+    char output[GRPC_OUTPUT_BYTES + GRPC_FRAME_BYTES]; /* Shared: holds the output of one connection at a time. */
     size_t output_size;
 };
 
 #define GRPC_TOO_MANY_ANONYMOUS "etcdserver: too many requests without a token"
 
 #define GRPC_NO_LEADER "etcdserver: no leader"
-/* No leader has been known here for GRPC_LEADERLESS_MS. */
+/* Returns true if this node has known no leader for GRPC_LEADERLESS_MS. */
 static inline bool grpc_is_leaderless(const struct grpc *grpc) {
     return grpc->leaderless_ms != 0 && grpc->api->now_ms - grpc->leaderless_ms >= GRPC_LEADERLESS_MS;
 }
 
-/* -- turns.c -- */
+/* -- scheduler.c -- */
 
-/* There is something to read or to write: it has its turn in this run of the loop, or the next. */
+/* Adds the connection to the run queue. It gets its turn in this run of the loop, or in the next. */
 void grpc_connection_wake(struct grpc_connection *connection);
-/* There is not. */
-void grpc_connection_rest(struct grpc_connection *connection);
-/* Deadlines are looked at by then. */
-void grpc_sweep_by(struct grpc *grpc, uint64_t at_ms);
+/* Removes the connection from the run queue, if it is there. */
+void grpc_connection_unschedule(struct grpc_connection *connection);
+/* Schedules a sweep, which checks all deadlines, for `at_ms` unless an earlier one is scheduled. */
+void grpc_schedule_sweep(struct grpc *grpc, uint64_t at_ms);
 
 /* -- connection.c -- */
 
-/* Writes and reads for a while. What was read is answered in its next turn, together with what the node says to it. May
- * free the connection. */
+/* Writes and reads a bounded amount. Responses to the input go out in the connection's next turn, together with those that
+ * the node has produced by then. May free the connection. */
 void grpc_connection_turn(struct grpc_connection *connection);
 struct grpc_connection *grpc_connection_create(struct grpc *grpc, int descriptor, bool secured);
 void grpc_connection_destroy(struct grpc_connection *connection);
-/* Tells its client to call elsewhere, or on a new one: calls that have begun go on. */
-void grpc_connection_leave(struct grpc_connection *connection);
-/* The same, and ends it at once. */
-void grpc_connection_end(struct grpc_connection *connection);
-/* Ends what is late, and answers when the next of it is. May free the connection. */
+/* Queues GOAWAY, so that the client uses another connection for new calls. Open calls continue. */
+void grpc_connection_send_goaway(struct grpc_connection *connection);
+/* Tries to send GOAWAY, and frees the connection at once. */
+void grpc_connection_evict(struct grpc_connection *connection);
+/* Handles the expired deadlines of the connection and its calls. Returns the next deadline. May free the connection. */
 uint64_t grpc_connection_sweep(struct grpc_connection *connection, uint64_t now_ms);
 
-/* -- session.c: what the library calls -- */
+/* -- session.c: nghttp2 callbacks -- */
 
-/* NULL: out of memory. */
+/* Returns a new set of callbacks, or NULL if out of memory. */
 nghttp2_session_callbacks *grpc_session_callbacks(void);
 
 /* -- stream.c -- */
 
 struct grpc_stream *grpc_stream_create(struct grpc_connection *connection, int32_t id);
 void grpc_stream_destroy(struct grpc_stream *stream);
-/* The whole header is in connection->head. */
+/* Begins the call, or rejects it. connection->headers must hold its complete header block. */
 void grpc_stream_begin(struct grpc_stream *stream);
-void grpc_stream_data(struct grpc_stream *stream, const char *bytes, size_t size);
+void grpc_stream_receive(struct grpc_stream *stream, const char *bytes, size_t size);
 void grpc_stream_half_close(struct grpc_stream *stream);
-/* Takes the call from its method, and ends it. */
+/* Cancels the call's method, and ends the call with this status. */
 void grpc_stream_fail(struct grpc_stream *stream, enum grpc_code code, const char *text);
 /* Ends the call if its credentials no longer allow it. */
 void grpc_stream_recheck_access(struct grpc_stream *stream);
-/* The deadlines of its call. Answers the next one. */
+/* Handles the expired deadlines of the call. Returns the next deadline. */
 uint64_t grpc_stream_sweep(struct grpc_stream *stream, uint64_t now_ms);
 
 /* -- credentials.c -- */
 
-/* Finds the client's role from the header. Returns false with the problem if the call may not begin. `method` may be NULL.
- */
+/* Finds the client's role from the headers. Returns false and sets the problem if the call may not begin. `method` may be
+ * NULL. */
 bool grpc_stream_authenticate(struct grpc_stream *stream, const struct grpc_method *method, struct problem *out_problem);
 /* Checks the credentials of an open call again. Returns false with the problem if the call must end. */
 bool grpc_stream_reauthenticate(struct grpc_stream *stream, struct problem *out_problem);
 /* Audits the problem, and returns the status for it. The text may be written to `buffer`. */
-enum grpc_code grpc_stream_note_denied(struct grpc_stream *stream, const struct problem *problem,
-                                       char buffer[GRPC_UNAUTHORIZED_TEXT_SIZE], const char **out_text);
+enum grpc_code grpc_stream_record_denied(struct grpc_stream *stream, const struct problem *problem,
+                                         char buffer[GRPC_UNAUTHORIZED_TEXT_SIZE], const char **out_text);
 
 /* -- anonymous.c: the budget of anonymous calls -- */
 
@@ -194,25 +194,25 @@ struct grpc_connection *grpc_anonymous_excess_connection(const struct grpc *grpc
 /* Returns the budget for the bytes of this stream: `shared`, unless it is anonymous. */
 struct allowance *grpc_stream_budget(const struct grpc_stream *stream, struct allowance *shared);
 
-/* -- noting.c -- */
+/* -- accounting.c: metrics and audit log -- */
 
-/* Its answer begins, or it ends without one; the first time counts. `problem`: why its client is refused; NULL: it is not.
- */
-void grpc_stream_note(struct grpc_stream *stream, enum grpc_code code, const char *problem);
+/* Records the outcome when the response begins, or when the call ends without one. Does nothing if it is already recorded.
+ * `problem` is the error code for the audit log, or NULL. */
+void grpc_stream_record(struct grpc_stream *stream, enum grpc_code code, const char *problem);
 /* Audits a call that ends because of its credentials, even if it has sent responses. */
-void grpc_stream_note_rejected(struct grpc_stream *stream, enum grpc_code code, const char *problem);
-/* Its client is gone before that. */
-void grpc_stream_note_gone(struct grpc_stream *stream);
+void grpc_stream_record_rejected(struct grpc_stream *stream, enum grpc_code code, const char *problem);
+/* Records that the client has abandoned the call, unless an outcome is already recorded. */
+void grpc_stream_record_abandoned(struct grpc_stream *stream);
 
-/* -- outgoing.c: what is to go out on a stream -- */
+/* -- outgoing.c: responses -- */
 
-/* The library writes the trailers, or the whole answer where nothing was sent. */
+/* Sends the status: in trailers after the queued messages, or as a trailers-only response if there was no message. */
 void grpc_stream_finish(struct grpc_stream *stream);
-/* The next `size` bytes of its messages; there are as many. */
+/* Moves the next `size` queued bytes into `bytes`. At least that many must be queued. */
 void grpc_stream_write(struct grpc_stream *stream, char *bytes, size_t size);
-/* Forgets what has not gone out. */
-void grpc_stream_drop(struct grpc_stream *stream);
-/* An answer to who asks for something else than gRPC. */
-void grpc_stream_refuse(struct grpc_stream *stream);
+/* Discards the queued messages. */
+void grpc_stream_drop_output(struct grpc_stream *stream);
+/* Responds with HTTP 415 to an HTTP/2 request that is not gRPC. */
+void grpc_stream_reject_non_grpc(struct grpc_stream *stream);
 
 #endif

@@ -6,7 +6,7 @@ static bool has_prefix(const char *text, const char *prefix) {
     return text != NULL && strncmp(text, prefix, strlen(prefix)) == 0;
 }
 
-/* Lists the statuses that promise nothing, so that a new error is safe by default. */
+/* Returns true if the status leaves the outcome open. Only listed statuses do, so a new error is safe by default. */
 static bool is_outcome_open(struct grpc_status status) {
     switch (status.code) {
     case GRPC_OK:

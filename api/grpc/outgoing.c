@@ -1,4 +1,4 @@
-/* What goes out on a stream: messages, whole or read while they are sent, and the status behind them. */
+/* Sends the response of a call: its messages, from a buffer or a grpc_source, and then its status. */
 #include "api/grpc/internal.h"
 
 #include "api/grpc/status_text.h"
@@ -13,10 +13,10 @@
 enum {
     PREFIX_BYTES = 5,
     MALLOC_OVERHEAD = 16,
-    SMALL_BYTES = 4096 /* There may be thousands of calls on a connection. */
+    SMALL_BYTES = 4096 /* Exempt from the budget. Small, since a connection may have thousands of calls. */
 };
 
-static size_t whole_size(const struct grpc_outgoing *message) {
+static size_t framed_size(const struct grpc_outgoing *message) {
     return PREFIX_BYTES + message->size;
 }
 
@@ -27,30 +27,31 @@ static struct grpc_stream *stream_of(const struct grpc_call *call) {
 #define FIELD(name, value, size)                                                                                           \
     { (uint8_t *)(uintptr_t)(name), (uint8_t *)(uintptr_t)(value), sizeof(name) - 1, size, NGHTTP2_NV_FLAG_NO_COPY_NAME }
 
-static const nghttp2_nv head_fields[] = {FIELD(":status", "200", 3), FIELD("content-type", "application/grpc", 16)};
+static const nghttp2_nv response_headers[] = {FIELD(":status", "200", 3), FIELD("content-type", "application/grpc", 16)};
 
-enum { HEAD_FIELDS = sizeof head_fields / sizeof head_fields[0] };
+enum { RESPONSE_HEADER_COUNT = sizeof response_headers / sizeof response_headers[0] };
 
 static void submit_trailers(struct grpc_stream *stream) {
     const char code[] = {(char)('0' + stream->code / 10), (char)('0' + stream->code % 10)};
     size_t code_at = stream->code < 10 ? 1 : 0;
-    char text[GRPC_TEXT_SIZE];
-    size_t text_size = grpc_text_encode(stream->text != NULL ? stream->text : "", text);
-    const nghttp2_nv fields[HEAD_FIELDS + 2] = {head_fields[0], head_fields[1],
-                                                FIELD("grpc-status", code + code_at, sizeof code - code_at),
-                                                FIELD("grpc-message", text, text_size)};
-    size_t count = HEAD_FIELDS + (text_size > 0 ? 2 : 1);
-    if (stream->answered) {
-        nghttp2_submit_trailer(stream->connection->session, stream->id, fields + HEAD_FIELDS, count - HEAD_FIELDS);
+    char text[GRPC_STATUS_TEXT_SIZE];
+    size_t text_size = grpc_status_text_encode(stream->text != NULL ? stream->text : "", text);
+    const nghttp2_nv fields[RESPONSE_HEADER_COUNT + 2] = {response_headers[0], response_headers[1],
+                                                          FIELD("grpc-status", code + code_at, sizeof code - code_at),
+                                                          FIELD("grpc-message", text, text_size)};
+    size_t count = RESPONSE_HEADER_COUNT + (text_size > 0 ? 2 : 1);
+    if (stream->headers_sent) {
+        nghttp2_submit_trailer(stream->connection->session, stream->id, fields + RESPONSE_HEADER_COUNT,
+                               count - RESPONSE_HEADER_COUNT);
     } else {
-        stream->answered = true;
+        stream->headers_sent = true;
         nghttp2_submit_response(stream->connection->session, stream->id, fields, count, NULL);
     }
 }
 
-/* The library asks for the next frame: answers its size. */
-static ssize_t read_frame(nghttp2_session *session, int32_t id, uint8_t *buffer, size_t capacity, uint32_t *out_flags,
-                          nghttp2_data_source *source, void *context) {
+/* Returns the size of the next DATA frame to nghttp2. on_send_data in session.c writes the bytes. */
+static ssize_t on_read_data(nghttp2_session *session, int32_t id, uint8_t *buffer, size_t capacity, uint32_t *out_flags,
+                            nghttp2_data_source *source, void *context) {
     (void)session;
     (void)id;
     (void)buffer;
@@ -68,13 +69,13 @@ static ssize_t read_frame(nghttp2_session *session, int32_t id, uint8_t *buffer,
     return (ssize_t)(stream->unsent < capacity ? stream->unsent : capacity);
 }
 
-/* There is something new for the library. */
-static void go_on(struct grpc_stream *stream) {
+/* Starts or resumes the response in nghttp2, and wakes the connection. */
+static void resume_response(struct grpc_stream *stream) {
     nghttp2_session *session = stream->connection->session;
-    if (!stream->answered) {
-        stream->answered = true;
-        const nghttp2_data_provider provider = {.source.ptr = stream, .read_callback = read_frame};
-        nghttp2_submit_response(session, stream->id, head_fields, HEAD_FIELDS, &provider);
+    if (!stream->headers_sent) {
+        stream->headers_sent = true;
+        const nghttp2_data_provider provider = {.source.ptr = stream, .read_callback = on_read_data};
+        nghttp2_submit_response(session, stream->id, response_headers, RESPONSE_HEADER_COUNT, &provider);
     } else if (stream->deferred) {
         stream->deferred = false;
         nghttp2_session_resume_data(session, stream->id);
@@ -83,8 +84,8 @@ static void go_on(struct grpc_stream *stream) {
 }
 
 void grpc_stream_finish(struct grpc_stream *stream) {
-    if (stream->answered) {
-        go_on(stream);
+    if (stream->headers_sent) {
+        resume_response(stream);
     } else {
         submit_trailers(stream);
         grpc_connection_wake(stream->connection);
@@ -98,53 +99,54 @@ static size_t message_footprint(char *bytes) {
     return sizeof(struct grpc_outgoing) + 2 * MALLOC_OVERHEAD + malloc_usable_size(bytes);
 }
 
-/* What is large counts in what all answers together may hold: clients may ask for much, and read nothing. */
-static bool has_room(struct grpc_stream *stream, size_t size) {
-    struct allowance *allowance = grpc_stream_budget(stream, &stream->call.api->answers);
+/* Accounts for `size` more queued bytes. Above SMALL_BYTES they count in the shared budget, because clients may request
+ * much and read nothing. Returns false and marks the call as overflowed if the budget is used up. */
+static bool reserve_space(struct grpc_stream *stream, size_t size) {
+    struct allowance *allowance = grpc_stream_budget(stream, &stream->call.api->responses);
     size_t owned = stream->owned + size;
     if (!stream->overflowed && (owned <= SMALL_BYTES || allowance_grow(allowance, &stream->held, owned))) {
         stream->owned = owned;
         return true;
     }
     stream->overflowed = true;
-    grpc_sweep_by(stream->connection->grpc, stream->call.api->now_ms);
+    grpc_schedule_sweep(stream->connection->grpc, stream->call.api->now_ms);
     return false;
 }
 
-static void append(struct grpc_stream *stream, const struct grpc_outgoing *given) {
+static void enqueue_message(struct grpc_stream *stream, const struct grpc_outgoing *given) {
     assert(stream->open && given->size <= UINT32_MAX);
-    struct grpc_outgoing *message = stream->first == NULL ? &stream->alone : memory_alloc(sizeof *message);
+    struct grpc_outgoing *message = stream->first == NULL ? &stream->inline_message : memory_alloc(sizeof *message);
     *message = *given;
     if (stream->unsent == 0) {
-        stream->moved_ms = stream->call.api->now_ms;
-        grpc_sweep_by(stream->connection->grpc, stream->moved_ms + GRPC_STALLED_MS);
+        stream->progress_ms = stream->call.api->now_ms;
+        grpc_schedule_sweep(stream->connection->grpc, stream->progress_ms + GRPC_STALLED_MS);
     }
-    grpc_stream_note(stream, GRPC_OK, NULL);
+    grpc_stream_record(stream, GRPC_OK, NULL);
     for (size_t i = 0; i < 4; i++) {
         message->prefix[1 + i] = (unsigned char)(message->size >> (8 * (3 - i)));
     }
     *(stream->last != NULL ? &stream->last->next : &stream->first) = message;
     stream->last = message;
-    stream->unsent += whole_size(message);
-    go_on(stream);
+    stream->unsent += framed_size(message);
+    resume_response(stream);
 }
 
 void grpc_send(struct grpc_call *call, char *bytes, size_t size) {
-    if (!has_room(stream_of(call), message_footprint(bytes))) {
+    if (!reserve_space(stream_of(call), message_footprint(bytes))) {
         free(bytes);
         return;
     }
-    append(stream_of(call), &(struct grpc_outgoing){.bytes = bytes, .size = size});
+    enqueue_message(stream_of(call), &(struct grpc_outgoing){.bytes = bytes, .size = size});
 }
 
 void grpc_send_source(struct grpc_call *call, size_t size, const struct grpc_source *source) {
-    if (!has_room(stream_of(call), message_footprint(NULL))) {
+    if (!reserve_space(stream_of(call), message_footprint(NULL))) {
         if (source->close != NULL) {
             source->close(source->context);
         }
         return;
     }
-    append(stream_of(call), &(struct grpc_outgoing){.source = *source, .size = size});
+    enqueue_message(stream_of(call), &(struct grpc_outgoing){.source = *source, .size = size});
 }
 
 size_t grpc_unsent(const struct grpc_call *call) {
@@ -153,29 +155,29 @@ size_t grpc_unsent(const struct grpc_call *call) {
 
 static void drop_first(struct grpc_stream *stream) {
     struct grpc_outgoing *message = stream->first;
-    stream->unsent -= whole_size(message) - message->sent;
+    stream->unsent -= framed_size(message) - message->sent;
     stream->owned -= message_footprint(message->bytes);
     stream->first = message->next;
     if (stream->first == NULL) {
         stream->last = NULL;
-        allowance_release(grpc_stream_budget(stream, &stream->call.api->answers), &stream->held);
+        allowance_release(grpc_stream_budget(stream, &stream->call.api->responses), &stream->held);
     }
     if (message->source.close != NULL) {
         message->source.close(message->source.context);
     }
     free(message->bytes);
-    if (message != &stream->alone) {
+    if (message != &stream->inline_message) {
         free(message);
     }
 }
 
-void grpc_stream_drop(struct grpc_stream *stream) {
+void grpc_stream_drop_output(struct grpc_stream *stream) {
     while (stream->first != NULL) {
         drop_first(stream);
     }
 }
 
-/* The next bytes of a message, at least one. */
+/* Writes the next bytes of a message, at least one. Returns their number. */
 static size_t write_some(struct grpc_outgoing *message, char *bytes, size_t capacity) {
     if (message->sent < PREFIX_BYTES) {
         size_t left = PREFIX_BYTES - message->sent;
@@ -183,7 +185,7 @@ static size_t write_some(struct grpc_outgoing *message, char *bytes, size_t capa
         memcpy(bytes, message->prefix + message->sent, size);
         return size;
     }
-    size_t left = whole_size(message) - message->sent;
+    size_t left = framed_size(message) - message->sent;
     size_t size = left < capacity ? left : capacity;
     if (message->source.read != NULL) {
         size = message->source.read(message->source.context, bytes, size);
@@ -196,7 +198,7 @@ static size_t write_some(struct grpc_outgoing *message, char *bytes, size_t capa
 
 void grpc_stream_write(struct grpc_stream *stream, char *bytes, size_t size) {
     assert(size <= stream->unsent);
-    stream->moved_ms = stream->call.api->now_ms;
+    stream->progress_ms = stream->call.api->now_ms;
     while (size > 0) {
         struct grpc_outgoing *message = stream->first;
         size_t written = write_some(message, bytes, size);
@@ -204,7 +206,7 @@ void grpc_stream_write(struct grpc_stream *stream, char *bytes, size_t size) {
         stream->unsent -= written;
         bytes += written;
         size -= written;
-        if (message->sent == whole_size(message)) {
+        if (message->sent == framed_size(message)) {
             drop_first(stream);
         }
     }
@@ -215,30 +217,30 @@ void grpc_stream_write(struct grpc_stream *stream, char *bytes, size_t size) {
     }
 }
 
-/* -- For who speaks HTTP/2 but no gRPC -- */
+/* -- HTTP/2 requests that are not gRPC -- */
 
-static const char sentence[] = "This is gRPC. For everything else use HTTP/1.1 on the same port.\n";
+static const char non_grpc_text[] = "This is gRPC. For everything else use HTTP/1.1 on the same port.\n";
 
-static ssize_t read_sentence(nghttp2_session *session, int32_t id, uint8_t *buffer, size_t capacity, uint32_t *out_flags,
-                             nghttp2_data_source *source, void *context) {
+static ssize_t on_read_non_grpc_text(nghttp2_session *session, int32_t id, uint8_t *buffer, size_t capacity,
+                                     uint32_t *out_flags, nghttp2_data_source *source, void *context) {
     (void)session;
     (void)id;
     (void)source;
     (void)context;
-    size_t size = sizeof sentence - 1 < capacity ? sizeof sentence - 1 : capacity;
-    memcpy(buffer, sentence, size);
+    size_t size = sizeof non_grpc_text - 1 < capacity ? sizeof non_grpc_text - 1 : capacity;
+    memcpy(buffer, non_grpc_text, size);
     *out_flags |= NGHTTP2_DATA_FLAG_EOF;
     return (ssize_t)size;
 }
 
-void grpc_stream_refuse(struct grpc_stream *stream) {
+void grpc_stream_reject_non_grpc(struct grpc_stream *stream) {
     static const nghttp2_nv fields[] = {FIELD(":status", "415", 3), FIELD("content-type", "text/plain", 10)};
-    const nghttp2_data_provider provider = {.read_callback = read_sentence};
+    const nghttp2_data_provider provider = {.read_callback = on_read_non_grpc_text};
     stream->ended = true;
-    stream->answered = true;
+    stream->headers_sent = true;
     stream->deadline_ms = stream->call.api->now_ms + GRPC_STALLED_MS;
-    grpc_sweep_by(stream->connection->grpc, stream->deadline_ms);
-    grpc_stream_note(stream, GRPC_INVALID_ARGUMENT, NULL);
+    grpc_schedule_sweep(stream->connection->grpc, stream->deadline_ms);
+    grpc_stream_record(stream, GRPC_INVALID_ARGUMENT, NULL);
     nghttp2_submit_response(stream->connection->session, stream->id, fields, 2, &provider);
     grpc_connection_wake(stream->connection);
 }

@@ -1,4 +1,4 @@
-/* Who has something to do, and when deadlines are looked at next. */
+/* Maintains the run queue of connections, and the time of the next sweep of deadlines. */
 #include "api/grpc/internal.h"
 
 void grpc_connection_wake(struct grpc_connection *connection) {
@@ -11,7 +11,7 @@ void grpc_connection_wake(struct grpc_connection *connection) {
     }
 }
 
-void grpc_connection_rest(struct grpc_connection *connection) {
+void grpc_connection_unschedule(struct grpc_connection *connection) {
     if (!connection->busy) {
         return;
     }
@@ -27,6 +27,6 @@ void grpc_connection_rest(struct grpc_connection *connection) {
     connection->busy = false;
 }
 
-void grpc_sweep_by(struct grpc *grpc, uint64_t at_ms) {
+void grpc_schedule_sweep(struct grpc *grpc, uint64_t at_ms) {
     grpc->next_sweep_ms = at_ms < grpc->next_sweep_ms ? at_ms : grpc->next_sweep_ms;
 }

@@ -1,18 +1,18 @@
-/* What libnghttp2 calls while it reads and writes frames. Nothing here may free the connection. */
+/* The callbacks that libnghttp2 invokes while it reads and writes frames. None of them may free the connection. */
 #include "api/grpc/internal.h"
 
 #include <string.h>
 
-static struct grpc_stream *find(nghttp2_session *session, int32_t id) {
+static struct grpc_stream *find_stream(nghttp2_session *session, int32_t id) {
     return nghttp2_session_get_stream_user_data(session, id);
 }
 
-/* -- In -- */
+/* -- Receiving -- */
 
 static int on_begin_headers(nghttp2_session *session, const nghttp2_frame *frame, void *context) {
     struct grpc_connection *connection = context;
     connection->header_ms = connection->grpc->api->now_ms;
-    connection->head = (struct grpc_head){0};
+    connection->headers = (struct grpc_headers){0};
     if (frame->headers.cat == NGHTTP2_HCAT_REQUEST) {
         nghttp2_session_set_stream_user_data(session, frame->hd.stream_id,
                                              grpc_stream_create(connection, frame->hd.stream_id));
@@ -26,36 +26,37 @@ static int on_header(nghttp2_session *session, const nghttp2_frame *frame, const
     (void)frame;
     (void)flags;
     struct grpc_connection *connection = context;
-    return grpc_head_add(&connection->head, (const char *)name, name_size, (const char *)value, value_size)
+    return grpc_headers_add(&connection->headers, (const char *)name, name_size, (const char *)value, value_size)
                ? 0
                : NGHTTP2_ERR_TEMPORAL_CALLBACK_FAILURE; /* The stream is reset. */
 }
 
-static bool is_said(const nghttp2_frame *frame) {
+static bool is_headers_or_data(const nghttp2_frame *frame) {
     return frame->hd.type == NGHTTP2_HEADERS || frame->hd.type == NGHTTP2_DATA;
 }
 
-/* Clients measure the line with one for nearly every message, and ask every few seconds whether we are there. */
+/* Sends GOAWAY after too many PINGs. The limit is high, because clients send one with nearly every message to measure the
+ * link, and one every few seconds as a keepalive. */
 static void count_ping(struct grpc_connection *connection) {
-    static const char why[] = "too_many_pings"; /* Clients that read this ask less often from then on. */
+    static const char reason[] = "too_many_pings"; /* This text makes clients send PINGs less often. */
     uint64_t now_ms = connection->grpc->api->now_ms;
     if (now_ms - connection->pings_ms >= GRPC_SILENCE_MS) {
         connection->pings_ms = now_ms;
         connection->pings = 0;
     }
-    if (++connection->pings > GRPC_PINGS_MAX && !connection->expelled) {
-        connection->expelled = true;
+    if (++connection->pings > GRPC_PINGS_MAX && !connection->too_many_pings) {
+        connection->too_many_pings = true;
         nghttp2_submit_goaway(connection->session, NGHTTP2_FLAG_NONE,
                               nghttp2_session_get_last_proc_stream_id(connection->session), NGHTTP2_ENHANCE_YOUR_CALM,
-                              (const uint8_t *)why, sizeof why - 1);
+                              (const uint8_t *)reason, sizeof reason - 1);
     }
 }
 
 static int on_frame(nghttp2_session *session, const nghttp2_frame *frame, void *context) {
     struct grpc_connection *connection = context;
-    connection->greeted = true;
+    connection->established = true;
     bool headers = frame->hd.type == NGHTTP2_HEADERS;
-    if (is_said(frame)) {
+    if (is_headers_or_data(frame)) {
         connection->pings = 0;
     } else if (frame->hd.type == NGHTTP2_PING && (frame->hd.flags & NGHTTP2_FLAG_ACK) == 0) {
         count_ping(connection);
@@ -63,7 +64,7 @@ static int on_frame(nghttp2_session *session, const nghttp2_frame *frame, void *
     if (headers) {
         connection->header_ms = 0;
     }
-    struct grpc_stream *stream = is_said(frame) ? find(session, frame->hd.stream_id) : NULL;
+    struct grpc_stream *stream = is_headers_or_data(frame) ? find_stream(session, frame->hd.stream_id) : NULL;
     if (stream == NULL) {
         return 0;
     }
@@ -79,9 +80,9 @@ static int on_frame(nghttp2_session *session, const nghttp2_frame *frame, void *
 static int on_data(nghttp2_session *session, uint8_t flags, int32_t id, const uint8_t *bytes, size_t size, void *context) {
     (void)flags;
     (void)context;
-    struct grpc_stream *stream = find(session, id);
+    struct grpc_stream *stream = find_stream(session, id);
     if (stream != NULL) {
-        grpc_stream_data(stream, (const char *)bytes, size);
+        grpc_stream_receive(stream, (const char *)bytes, size);
     }
     return 0;
 }
@@ -89,17 +90,17 @@ static int on_data(nghttp2_session *session, uint8_t flags, int32_t id, const ui
 static int on_close(nghttp2_session *session, int32_t id, uint32_t code, void *context) {
     (void)code;
     struct grpc_connection *connection = context;
-    struct grpc_stream *stream = find(session, id);
+    struct grpc_stream *stream = find_stream(session, id);
     if (stream != NULL) {
-        connection->header_ms = 0; /* Of one that was refused for its header. */
+        connection->header_ms = 0; /* A stream that was reset for its headers never completes them. */
         grpc_stream_destroy(stream);
     }
     return 0;
 }
 
-/* -- Out -- */
+/* -- Sending -- */
 
-static bool has_room(const struct grpc *grpc) {
+static bool has_output_space(const struct grpc *grpc) {
     return grpc->output_size < GRPC_OUTPUT_BYTES;
 }
 
@@ -107,42 +108,42 @@ static ssize_t on_send(nghttp2_session *session, const uint8_t *bytes, size_t si
     (void)session;
     (void)flags;
     struct grpc *grpc = ((struct grpc_connection *)context)->grpc;
-    if (!has_room(grpc)) {
+    if (!has_output_space(grpc)) {
         return NGHTTP2_ERR_WOULDBLOCK;
     }
-    size_t room = sizeof grpc->output - grpc->output_size;
-    size_t taken = size < room ? size : room;
+    size_t space = sizeof grpc->output - grpc->output_size;
+    size_t taken = size < space ? size : space;
     memcpy(grpc->output + grpc->output_size, bytes, taken);
     grpc->output_size += taken;
     return (ssize_t)taken;
 }
 
-/* A frame with data of a stream: it is written where it goes out from, without another copy. */
-static int on_send_data(nghttp2_session *session, nghttp2_frame *frame, const uint8_t *head, size_t size,
+/* Writes a DATA frame directly into the output buffer, which saves a copy. */
+static int on_send_data(nghttp2_session *session, nghttp2_frame *frame, const uint8_t *header, size_t size,
                         nghttp2_data_source *source, void *context) {
     (void)session;
     (void)frame;
-    enum { HEAD_BYTES = 9 };
+    enum { FRAME_HEADER_BYTES = 9 };
     struct grpc *grpc = ((struct grpc_connection *)context)->grpc;
-    if (!has_room(grpc)) {
+    if (!has_output_space(grpc)) {
         return NGHTTP2_ERR_WOULDBLOCK;
     }
     char *at = grpc->output + grpc->output_size;
-    memcpy(at, head, HEAD_BYTES);
-    grpc_stream_write(source->ptr, at + HEAD_BYTES, size);
-    grpc->output_size += HEAD_BYTES + size;
+    memcpy(at, header, FRAME_HEADER_BYTES);
+    grpc_stream_write(source->ptr, at + FRAME_HEADER_BYTES, size);
+    grpc->output_size += FRAME_HEADER_BYTES + size;
     return 0;
 }
 
-/* The answer is whole, and its client may go on sending for ever. */
+/* Resets a stream whose response is complete if its client has not half-closed: the client could send forever. */
 static int on_sent(nghttp2_session *session, const nghttp2_frame *frame, void *context) {
     struct grpc_connection *connection = context;
-    if (!is_said(frame)) {
+    if (!is_headers_or_data(frame)) {
         return 0;
     }
     connection->pings = 0;
     if ((frame->hd.flags & NGHTTP2_FLAG_END_STREAM) != 0) {
-        const struct grpc_stream *stream = find(session, frame->hd.stream_id);
+        const struct grpc_stream *stream = find_stream(session, frame->hd.stream_id);
         if (stream != NULL && !stream->half_closed) {
             nghttp2_submit_rst_stream(session, NGHTTP2_FLAG_NONE, frame->hd.stream_id, NGHTTP2_NO_ERROR);
         }

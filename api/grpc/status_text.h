@@ -1,12 +1,13 @@
-/* "grpc-message": what is not printable ASCII is written as a percent sign and two digits. */
-#ifndef RAFTD_API_GRPC_TEXT_H
-#define RAFTD_API_GRPC_TEXT_H
+/* Percent-encodes the status text for the "grpc-message" trailer. */
+#ifndef RAFTD_API_GRPC_STATUS_TEXT_H
+#define RAFTD_API_GRPC_STATUS_TEXT_H
 
 #include <stddef.h>
 
-enum { GRPC_TEXT_SIZE = 1024 };
+enum { GRPC_STATUS_TEXT_SIZE = 1024 };
 
-/* Answers how long it is. What there is no room for is left out. */
-size_t grpc_text_encode(const char *text, char out[GRPC_TEXT_SIZE]);
+/* Encodes '%' and each byte that is not printable ASCII as %XX. Truncates what does not fit, and writes no terminating NUL.
+ * Returns the encoded length. */
+size_t grpc_status_text_encode(const char *text, char out[GRPC_STATUS_TEXT_SIZE]);
 
 #endif

@@ -1,4 +1,4 @@
-/* A call as it comes in: who may, which method, its messages, its deadlines. */
+/* The request side of a call: admission, method lookup, request messages and deadlines. */
 #include "api/grpc/internal.h"
 
 #include "api/grpc/outcome.h"
@@ -21,7 +21,7 @@ struct grpc_stream *grpc_stream_create(struct grpc_connection *connection, int32
         .call = {.api = connection->grpc->api},
         .connection = connection,
         .id = id,
-        .message_ms = UINT64_MAX,
+        .message_due_ms = UINT64_MAX,
         .deadline_ms = UINT64_MAX,
     };
     LIST_PUSH(connection->streams, stream);
@@ -31,8 +31,8 @@ struct grpc_stream *grpc_stream_create(struct grpc_connection *connection, int32
     return stream;
 }
 
-/* The method has undone all it began when this returns. */
-static void take_back(struct grpc_stream *stream) {
+/* Cancels the method if the call is open. On return, the method has undone all that it began. */
+static void cancel_method(struct grpc_stream *stream) {
     if (stream->open) {
         stream->open = false;
         grpc_anonymous_close(stream);
@@ -42,7 +42,7 @@ static void take_back(struct grpc_stream *stream) {
     }
 }
 
-static void leave_drained(struct grpc_stream *stream) {
+static void unlink_drained(struct grpc_stream *stream) {
     struct grpc_stream **at = &stream->connection->drained;
     while (*at != stream) {
         at = &(*at)->next_drained;
@@ -53,13 +53,13 @@ static void leave_drained(struct grpc_stream *stream) {
 void grpc_stream_destroy(struct grpc_stream *stream) {
     struct grpc_connection *connection = stream->connection;
     if (stream->open) {
-        grpc_stream_note_gone(stream);
+        grpc_stream_record_abandoned(stream);
     }
-    take_back(stream);
+    cancel_method(stream);
     if (stream->drained) {
-        leave_drained(stream);
+        unlink_drained(stream);
     }
-    grpc_stream_drop(stream);
+    grpc_stream_drop_output(stream);
     grpc_incoming_clear(&stream->incoming, grpc_stream_budget(stream, &connection->grpc->api->bodies));
     grpc_anonymous_remove(stream);
     LIST_UNLINK(connection->streams, stream);
@@ -69,7 +69,7 @@ void grpc_stream_destroy(struct grpc_stream *stream) {
     free(stream);
 }
 
-static void end(struct grpc_stream *stream, enum grpc_code code, const char *text) {
+static void end_call(struct grpc_stream *stream, enum grpc_code code, const char *text) {
     if (stream->overflowed) {
         bool changes = stream->call.method->class == ROUTE_CLASS_PROPOSE;
         code = changes ? GRPC_UNKNOWN : GRPC_UNAVAILABLE;
@@ -80,34 +80,34 @@ static void end(struct grpc_stream *stream, enum grpc_code code, const char *tex
         code = status.code;
         text = status.text;
     }
-    grpc_stream_note(stream, code, stream->call.problem);
+    grpc_stream_record(stream, code, stream->call.problem);
     stream->open = false;
     grpc_anonymous_close(stream);
     stream->ended = true;
     stream->code = code;
     stream->text = text != NULL ? memory_text(text, strlen(text)) : NULL;
     stream->deadline_ms = stream->call.api->now_ms + connections_time_for(stream->unsent);
-    grpc_sweep_by(stream->connection->grpc, stream->deadline_ms);
+    grpc_schedule_sweep(stream->connection->grpc, stream->deadline_ms);
     grpc_stream_finish(stream);
 }
 
 void grpc_stream_fail(struct grpc_stream *stream, enum grpc_code code, const char *text) {
-    take_back(stream);
+    cancel_method(stream);
     if (!stream->ended) {
-        end(stream, code, text);
+        end_call(stream, code, text);
     }
 }
 
 void grpc_end(struct grpc_call *call, enum grpc_code code, const char *text) {
-    end((struct grpc_stream *)(void *)call, code, text);
+    end_call((struct grpc_stream *)(void *)call, code, text);
 }
 
-/* -- The header -- */
+/* -- Headers -- */
 
 static void deny_call(struct grpc_stream *stream, const struct problem *problem) {
     char buffer[GRPC_UNAUTHORIZED_TEXT_SIZE];
     const char *text;
-    enum grpc_code code = grpc_stream_note_denied(stream, problem, buffer, &text);
+    enum grpc_code code = grpc_stream_record_denied(stream, problem, buffer, &text);
     grpc_stream_fail(stream, code, text);
 }
 
@@ -119,10 +119,10 @@ void grpc_stream_recheck_access(struct grpc_stream *stream) {
 }
 
 static void reject_unknown_method(struct grpc_stream *stream) {
-    const struct grpc_head *head = &stream->connection->head;
-    size_t size = head->path_size < GRPC_PATH_MAX ? head->path_size : GRPC_PATH_MAX;
+    const struct grpc_headers *headers = &stream->connection->headers;
+    size_t size = headers->path_size < GRPC_PATH_MAX ? headers->path_size : GRPC_PATH_MAX;
     char text[TEXT_SIZE];
-    snprintf(text, sizeof text, "unknown method %.*s", (int)size, head->path);
+    snprintf(text, sizeof text, "unknown method %.*s", (int)size, headers->path);
     grpc_stream_fail(stream, GRPC_UNIMPLEMENTED, text);
 }
 
@@ -140,18 +140,18 @@ static bool admit_call(struct grpc_stream *stream, bool allowed, const struct pr
     return false;
 }
 
-static bool is_call(struct grpc_stream *stream) {
-    const struct grpc_head *head = &stream->connection->head;
+static bool check_preconditions(struct grpc_stream *stream) {
+    const struct grpc_headers *headers = &stream->connection->headers;
     struct grpc *grpc = stream->connection->grpc;
     if (grpc->stopping) {
         grpc_stream_fail(stream, GRPC_UNAVAILABLE, "etcdserver: server stopped");
-    } else if (stream->connection->expelled) { /* GOAWAY reports this stream as not processed. */
+    } else if (stream->connection->too_many_pings) { /* GOAWAY reports this stream as not processed. */
         grpc_stream_fail(stream, GRPC_UNAVAILABLE, "grpc: the connection is closing");
     } else if (!stream->anonymous && grpc->stream_count - grpc->anonymous.streams > GRPC_STREAMS_MAX) {
         grpc_stream_fail(stream, GRPC_RESOURCE_EXHAUSTED, "etcdserver: too many requests");
-    } else if (head->bad_timeout) {
+    } else if (headers->bad_timeout) {
         grpc_stream_fail(stream, GRPC_INTERNAL, "malformed grpc-timeout");
-    } else if (head->has_leader && grpc_is_leaderless(grpc)) {
+    } else if (headers->requires_leader && grpc_is_leaderless(grpc)) {
         grpc_stream_fail(stream, GRPC_UNAVAILABLE, GRPC_NO_LEADER);
     } else {
         return true;
@@ -159,40 +159,40 @@ static bool is_call(struct grpc_stream *stream) {
     return false;
 }
 
-/* A message that has begun has to end: it holds what others need as well. */
+/* Sets a deadline for the next message, since an incomplete one holds shared resources. */
 static void await_message(struct grpc_stream *stream) {
-    if (stream->message_ms == UINT64_MAX) {
-        stream->message_ms = stream->call.api->now_ms + GRPC_MESSAGE_MS;
-        grpc_sweep_by(stream->connection->grpc, stream->message_ms);
+    if (stream->message_due_ms == UINT64_MAX) {
+        stream->message_due_ms = stream->call.api->now_ms + GRPC_MESSAGE_MS;
+        grpc_schedule_sweep(stream->connection->grpc, stream->message_due_ms);
     }
 }
 
 void grpc_stream_begin(struct grpc_stream *stream) {
-    const struct grpc_head *head = &stream->connection->head;
+    const struct grpc_headers *headers = &stream->connection->headers;
     struct grpc_call *call = &stream->call;
-    if (!head->posts || !head->is_grpc) {
-        grpc_stream_refuse(stream);
+    if (!headers->is_post || !headers->is_grpc) {
+        grpc_stream_reject_non_grpc(stream);
         return;
     }
     call->begun_us = propose_latency_now_us();
     const struct grpc_method *method =
-        head->path_size <= GRPC_PATH_MAX ? stream->connection->grpc->find(head->path, head->path_size) : NULL;
+        headers->path_size <= GRPC_PATH_MAX ? stream->connection->grpc->find(headers->path, headers->path_size) : NULL;
     struct problem problem;
     bool allowed = grpc_stream_authenticate(stream, method, &problem);
-    if (!is_call(stream)) {
+    if (!check_preconditions(stream)) {
         return;
     }
     call->method = method;
     if (!admit_call(stream, allowed, &problem)) {
         return;
     }
-    call->inside = method->class == ROUTE_CLASS_STATUS && /* Others are told no URL. */
-                   guard_host_is_for_members(&call->api->guard, head->authority, head->authority_size);
-    call->has_leader = head->has_leader;
-    call->timeout_ms = head->timeout_ms;
+    call->inside = method->class == ROUTE_CLASS_STATUS && /* Only these methods return URLs. */
+                   guard_host_is_for_members(&call->api->guard, headers->authority, headers->authority_size);
+    call->requires_leader = headers->requires_leader;
+    call->timeout_ms = headers->timeout_ms;
     if (call->timeout_ms > 0) {
         stream->deadline_ms = call->api->now_ms + call->timeout_ms;
-        grpc_sweep_by(stream->connection->grpc, stream->deadline_ms);
+        grpc_schedule_sweep(stream->connection->grpc, stream->deadline_ms);
     }
     if (!method->streams) {
         await_message(stream);
@@ -209,9 +209,9 @@ static size_t message_limit(const struct grpc_stream *stream) {
     return stream->anonymous ? GRPC_ANONYMOUS_MESSAGE_MAX : GRPC_MESSAGE_MAX;
 }
 
-static void refuse_message(struct grpc_stream *stream, enum grpc_incoming_found found) {
+static void reject_message(struct grpc_stream *stream, enum grpc_incoming_result result) {
     char text[TEXT_SIZE];
-    switch (found) {
+    switch (result) {
     case GRPC_INCOMING_COMPRESSED:
         grpc_stream_fail(stream, GRPC_UNIMPLEMENTED, "grpc: messages must not be compressed");
         break;
@@ -220,29 +220,29 @@ static void refuse_message(struct grpc_stream *stream, enum grpc_incoming_found 
                  grpc_incoming_length(&stream->incoming), message_limit(stream));
         grpc_stream_fail(stream, GRPC_RESOURCE_EXHAUSTED, text);
         break;
-    case GRPC_INCOMING_NO_ROOM:
+    case GRPC_INCOMING_NO_SPACE:
         grpc_stream_fail(stream, GRPC_RESOURCE_EXHAUSTED, "etcdserver: too many requests");
         break;
-    case GRPC_INCOMING_CUT:
+    case GRPC_INCOMING_PARTIAL:
     case GRPC_INCOMING_MESSAGE:
         break;
     }
 }
 
-void grpc_stream_data(struct grpc_stream *stream, const char *bytes, size_t size) {
+void grpc_stream_receive(struct grpc_stream *stream, const char *bytes, size_t size) {
     struct allowance *allowance = grpc_stream_budget(stream, &stream->call.api->bodies);
-    enum grpc_incoming_found found = GRPC_INCOMING_MESSAGE;
-    while (stream->open && found == GRPC_INCOMING_MESSAGE) {
+    enum grpc_incoming_result result = GRPC_INCOMING_MESSAGE;
+    while (stream->open && result == GRPC_INCOMING_MESSAGE) {
         const char *message;
         size_t length;
-        found = grpc_incoming_next(&stream->incoming, allowance, message_limit(stream), &bytes, &size, &message, &length);
-        if (found != GRPC_INCOMING_MESSAGE) {
-            refuse_message(stream, found);
-        } else if (!stream->call.method->streams && stream->heard) {
+        result = grpc_incoming_next(&stream->incoming, allowance, message_limit(stream), &bytes, &size, &message, &length);
+        if (result != GRPC_INCOMING_MESSAGE) {
+            reject_message(stream, result);
+        } else if (!stream->call.method->streams && stream->has_message) {
             grpc_stream_fail(stream, GRPC_INTERNAL, "grpc: this method takes one message");
         } else {
-            stream->heard = true;
-            stream->message_ms = UINT64_MAX;
+            stream->has_message = true;
+            stream->message_due_ms = UINT64_MAX;
             stream->call.method->message(&stream->call, message, length);
         }
     }
@@ -256,7 +256,7 @@ void grpc_stream_half_close(struct grpc_stream *stream) {
     if (!stream->open) {
         return;
     }
-    if (!grpc_incoming_is_empty(&stream->incoming) || (!stream->call.method->streams && !stream->heard)) {
+    if (!grpc_incoming_is_empty(&stream->incoming) || (!stream->call.method->streams && !stream->has_message)) {
         grpc_stream_fail(stream, GRPC_INTERNAL, "grpc: the request ends before its message does");
     } else if (stream->call.method->half_closed != NULL) {
         stream->call.method->half_closed(&stream->call);
@@ -265,41 +265,41 @@ void grpc_stream_half_close(struct grpc_stream *stream) {
 
 /* -- Deadlines -- */
 
-/* Its client does not read, or not in time. */
-static void reset(struct grpc_stream *stream) {
+/* Resets a stream whose client does not read the response, or not in time. */
+static void reset_stream(struct grpc_stream *stream) {
     if (stream->open) {
-        grpc_stream_note_gone(stream);
+        grpc_stream_record_abandoned(stream);
     }
-    take_back(stream);
+    cancel_method(stream);
     stream->deadline_ms = UINT64_MAX;
     nghttp2_submit_rst_stream(stream->connection->session, NGHTTP2_FLAG_NONE, stream->id, NGHTTP2_CANCEL);
     grpc_connection_wake(stream->connection);
 }
 
-static uint64_t stalled_ms(const struct grpc_stream *stream) {
-    return stream->open && stream->unsent > 0 ? stream->moved_ms + GRPC_STALLED_MS : UINT64_MAX;
+static uint64_t stall_deadline_ms(const struct grpc_stream *stream) {
+    return stream->open && stream->unsent > 0 ? stream->progress_ms + GRPC_STALLED_MS : UINT64_MAX;
 }
 
 static void end_if_late(struct grpc_stream *stream, uint64_t now_ms) {
-    if (stalled_ms(stream) <= now_ms || (stream->deadline_ms <= now_ms && (!stream->open || stream->unsent > 0))) {
-        reset(stream);
+    if (stall_deadline_ms(stream) <= now_ms || (stream->deadline_ms <= now_ms && (!stream->open || stream->unsent > 0))) {
+        reset_stream(stream);
     } else if (!stream->open) {
         return;
     } else if (stream->overflowed) {
         grpc_stream_fail(stream, GRPC_UNAVAILABLE, NULL);
     } else if (stream->deadline_ms <= now_ms) {
         grpc_stream_fail(stream, GRPC_DEADLINE_EXCEEDED, "context deadline exceeded");
-    } else if (stream->message_ms <= now_ms) {
+    } else if (stream->message_due_ms <= now_ms) {
         grpc_stream_fail(stream, GRPC_DEADLINE_EXCEEDED, "grpc: the message did not arrive in time");
     }
 }
 
-static uint64_t least(uint64_t left, uint64_t right) {
+static uint64_t earliest(uint64_t left, uint64_t right) {
     return left < right ? left : right;
 }
 
 uint64_t grpc_stream_sweep(struct grpc_stream *stream, uint64_t now_ms) {
     end_if_late(stream, now_ms);
-    uint64_t next = least(stream->deadline_ms, stalled_ms(stream));
-    return stream->open ? least(next, stream->message_ms) : next;
+    uint64_t next = earliest(stream->deadline_ms, stall_deadline_ms(stream));
+    return stream->open ? earliest(next, stream->message_due_ms) : next;
 }

@@ -13,223 +13,225 @@
 #include <unistd.h>
 
 enum {
-    ACCEPTED_AT_ONCE = 64, /* Others wait meanwhile. */
+    ACCEPTED_AT_ONCE = 64, /* Limits one run, because other work is waiting. */
     EVENTS_AT_ONCE = 64,
-    PAUSE_MS = 100 /* When the system has no descriptor, or there is no room. */
+    PAUSE_MS = 100 /* Pause in accepting when descriptors, memory or connection slots run out. */
 };
 
-struct waiting {
-    struct door_guest guest;
+struct pending {
+    struct accepted_connection accepted;
     uint64_t until_ms;
-    struct waiting *previous;
-    struct waiting *next;
+    struct pending *previous;
+    struct pending *next;
 };
 
-struct door {
-    struct door_options options;
-    int events;               /* Our epoll descriptor; -1: closed. */
-    uint64_t paused_until_ms; /* Nobody is accepted before; 0: the listening descriptor is in the set. */
+struct acceptor {
+    struct acceptor_options options;
+    int events;               /* The acceptor's epoll descriptor; -1: closed. */
+    uint64_t paused_until_ms; /* End of the pause; 0: the listening socket is in the epoll set. */
     size_t count;
-    struct waiting *first; /* Who came first. */
-    struct waiting *last;
+    struct pending *first; /* Connections whose protocol is not known yet, oldest first. */
+    struct pending *last;
 };
 
-static bool listen_again(struct door *door) {
+static bool resume_listening(struct acceptor *acceptor) {
     struct epoll_event event = {.events = EPOLLIN, .data.ptr = NULL};
-    return epoll_ctl(door->events, EPOLL_CTL_ADD, door->options.listening, &event) == 0;
+    return epoll_ctl(acceptor->events, EPOLL_CTL_ADD, acceptor->options.listening, &event) == 0;
 }
 
-struct door *door_open(const struct door_options *options) {
-    struct door *door = memory_zalloc(sizeof *door);
-    door->options = *options;
-    door->events = epoll_create1(EPOLL_CLOEXEC);
-    if (door->events < 0 || !listen_again(door)) {
-        if (door->events >= 0) {
-            close(door->events);
+struct acceptor *acceptor_open(const struct acceptor_options *options) {
+    struct acceptor *acceptor = memory_zalloc(sizeof *acceptor);
+    acceptor->options = *options;
+    acceptor->events = epoll_create1(EPOLL_CLOEXEC);
+    if (acceptor->events < 0 || !resume_listening(acceptor)) {
+        if (acceptor->events >= 0) {
+            close(acceptor->events);
         }
         close(options->listening);
-        free(door);
+        free(acceptor);
         return NULL;
     }
-    return door;
+    return acceptor;
 }
 
-static void forget(struct door *door, struct waiting *waiting) {
-    QUEUE_UNLINK(door->first, door->last, waiting);
-    door->count--;
-    free(waiting);
+static void remove_pending(struct acceptor *acceptor, struct pending *pending) {
+    QUEUE_UNLINK(acceptor->first, acceptor->last, pending);
+    acceptor->count--;
+    free(pending);
 }
 
-static void turn_away(struct door *door, struct waiting *waiting) {
-    close(waiting->guest.descriptor);
-    forget(door, waiting);
+static void close_pending(struct acceptor *acceptor, struct pending *pending) {
+    close(pending->accepted.descriptor);
+    remove_pending(acceptor, pending);
 }
 
-static void turn_away_first(struct door *door) {
-    if (door->first != NULL) {
-        turn_away(door, door->first);
+static void close_oldest_pending(struct acceptor *acceptor) {
+    if (acceptor->first != NULL) {
+        close_pending(acceptor, acceptor->first);
     }
 }
 
-static void pause_listening(struct door *door, uint64_t now_ms) {
-    if (door->paused_until_ms == 0) {
-        (void)epoll_ctl(door->events, EPOLL_CTL_DEL, door->options.listening, NULL);
+static void pause_listening(struct acceptor *acceptor, uint64_t now_ms) {
+    if (acceptor->paused_until_ms == 0) {
+        (void)epoll_ctl(acceptor->events, EPOLL_CTL_DEL, acceptor->options.listening, NULL);
     }
-    door->paused_until_ms = now_ms + PAUSE_MS;
+    acceptor->paused_until_ms = now_ms + PAUSE_MS;
 }
 
-/* What the guest has said, left where it is. False: it is gone. */
-static bool look(const struct door_guest *guest, enum greeting *out_greeting) {
-    char bytes[GREETING_BYTES_MAX];
-    ssize_t size = recv(guest->descriptor, bytes, sizeof bytes, MSG_PEEK | MSG_DONTWAIT);
+/* Detects the protocol from the received bytes without consuming them. Returns false if the connection is closed. */
+static bool peek_protocol(const struct accepted_connection *accepted, enum protocol *out_protocol) {
+    char bytes[PROTOCOL_DETECT_BYTES_MAX];
+    ssize_t size = recv(accepted->descriptor, bytes, sizeof bytes, MSG_PEEK | MSG_DONTWAIT);
     if (size <= 0) {
-        *out_greeting = GREETING_CUT;
+        *out_protocol = PROTOCOL_UNDECIDED;
         return size < 0 && (errno == EAGAIN || errno == EINTR);
     }
-    *out_greeting = greeting_read(bytes, (size_t)size);
+    *out_protocol = protocol_detect(bytes, (size_t)size);
     return true;
 }
 
-/* Edge-triggered: each time more has come, and not all the time because what was looked at is still there. */
-static void let_wait(struct door *door, const struct door_guest *guest, uint64_t now_ms) {
-    struct waiting *waiting = memory_zalloc(sizeof *waiting);
-    *waiting = (struct waiting){.guest = *guest, .until_ms = now_ms + CONNECTIONS_HEAD_MS};
-    QUEUE_APPEND(door->first, door->last, waiting);
-    door->count++;
-    struct epoll_event event = {.events = EPOLLIN | EPOLLRDHUP | EPOLLET, .data.ptr = waiting};
-    if (epoll_ctl(door->events, EPOLL_CTL_ADD, guest->descriptor, &event) != 0) {
-        turn_away(door, waiting);
-    } else if (door->count > door->options.waiting_max) {
-        turn_away_first(door);
+/* Queues a connection until more bytes arrive. Uses edge-triggered epoll, because the peeked bytes stay in the socket and
+ * keep it readable. */
+static void add_pending(struct acceptor *acceptor, const struct accepted_connection *accepted, uint64_t now_ms) {
+    struct pending *pending = memory_zalloc(sizeof *pending);
+    *pending = (struct pending){.accepted = *accepted, .until_ms = now_ms + CONNECTIONS_HEAD_MS};
+    QUEUE_APPEND(acceptor->first, acceptor->last, pending);
+    acceptor->count++;
+    struct epoll_event event = {.events = EPOLLIN | EPOLLRDHUP | EPOLLET, .data.ptr = pending};
+    if (epoll_ctl(acceptor->events, EPOLL_CTL_ADD, accepted->descriptor, &event) != 0) {
+        close_pending(acceptor, pending);
+    } else if (acceptor->count > acceptor->options.pending_max) {
+        close_oldest_pending(acceptor);
     }
 }
 
-static void receive(struct door *door, const struct door_guest *guest, uint64_t now_ms) {
-    enum greeting greeting = GREETING_CUT;
-    if (door->options.looks && !look(guest, &greeting)) {
-        close(guest->descriptor);
-    } else if (door->options.looks && greeting == GREETING_CUT) {
-        let_wait(door, guest, now_ms);
+static void dispatch_connection(struct acceptor *acceptor, const struct accepted_connection *accepted, uint64_t now_ms) {
+    enum protocol protocol = PROTOCOL_UNDECIDED;
+    if (acceptor->options.detect_protocol && !peek_protocol(accepted, &protocol)) {
+        close(accepted->descriptor);
+    } else if (acceptor->options.detect_protocol && protocol == PROTOCOL_UNDECIDED) {
+        add_pending(acceptor, accepted, now_ms);
     } else {
-        door->options.take(door->options.context, guest, greeting);
+        acceptor->options.on_connection(acceptor->options.context, accepted, protocol);
     }
 }
 
-/* Whoever has said too little makes room for others. */
-static bool accept_one(struct door *door, struct door_guest *out_guest, uint64_t now_ms) {
-    bool has_room = door->options.has_room(door->options.context);
-    if (!has_room && door->first == NULL) {
-        pause_listening(door, now_ms);
+/* Accepts one connection. Without capacity, closes the oldest pending connection for it, or pauses if there is none.
+ * Returns false if no connection was accepted. */
+static bool accept_one(struct acceptor *acceptor, struct accepted_connection *out_accepted, uint64_t now_ms) {
+    bool has_capacity = acceptor->options.has_capacity(acceptor->options.context);
+    if (!has_capacity && acceptor->first == NULL) {
+        pause_listening(acceptor, now_ms);
         return false;
     }
-    out_guest->address_size = sizeof out_guest->address;
-    out_guest->descriptor = accept4(door->options.listening, (struct sockaddr *)&out_guest->address,
-                                    &out_guest->address_size, SOCK_NONBLOCK | SOCK_CLOEXEC);
-    if (out_guest->descriptor < 0 && (errno == EMFILE || errno == ENFILE || errno == ENOBUFS || errno == ENOMEM)) {
-        pause_listening(door, now_ms);
+    out_accepted->address_size = sizeof out_accepted->address;
+    out_accepted->descriptor = accept4(acceptor->options.listening, (struct sockaddr *)&out_accepted->address,
+                                       &out_accepted->address_size, SOCK_NONBLOCK | SOCK_CLOEXEC);
+    if (out_accepted->descriptor < 0 && (errno == EMFILE || errno == ENFILE || errno == ENOBUFS || errno == ENOMEM)) {
+        pause_listening(acceptor, now_ms);
     }
-    if (out_guest->descriptor >= 0 && !has_room) {
-        turn_away_first(door);
+    if (out_accepted->descriptor >= 0 && !has_capacity) {
+        close_oldest_pending(acceptor);
     }
-    return out_guest->descriptor >= 0;
+    return out_accepted->descriptor >= 0;
 }
 
-static void accept_some(struct door *door, uint64_t now_ms) {
-    struct door_guest guest = {0};
-    for (int i = 0; i < ACCEPTED_AT_ONCE && accept_one(door, &guest, now_ms); i++) {
-        receive(door, &guest, now_ms);
+static void accept_some(struct acceptor *acceptor, uint64_t now_ms) {
+    struct accepted_connection accepted = {0};
+    for (int i = 0; i < ACCEPTED_AT_ONCE && accept_one(acceptor, &accepted, now_ms); i++) {
+        dispatch_connection(acceptor, &accepted, now_ms);
     }
 }
 
-/* More has come from one that waits, or its end. */
-static void hear(struct door *door, struct waiting *waiting, bool ended) {
-    enum greeting greeting;
-    if (!look(&waiting->guest, &greeting) || (greeting == GREETING_CUT && ended)) {
-        turn_away(door, waiting);
+/* Retries the detection after a pending connection has received bytes or a hang-up. */
+static void on_pending_readable(struct acceptor *acceptor, struct pending *pending, bool ended) {
+    enum protocol protocol;
+    if (!peek_protocol(&pending->accepted, &protocol) || (protocol == PROTOCOL_UNDECIDED && ended)) {
+        close_pending(acceptor, pending);
         return;
     }
-    if (greeting == GREETING_CUT) {
+    if (protocol == PROTOCOL_UNDECIDED) {
         return;
     }
-    struct door_guest guest = waiting->guest;
-    (void)epoll_ctl(door->events, EPOLL_CTL_DEL, guest.descriptor, NULL);
-    forget(door, waiting);
-    door->options.take(door->options.context, &guest, greeting);
+    struct accepted_connection accepted = pending->accepted;
+    (void)epoll_ctl(acceptor->events, EPOLL_CTL_DEL, accepted.descriptor, NULL);
+    remove_pending(acceptor, pending);
+    acceptor->options.on_connection(acceptor->options.context, &accepted, protocol);
 }
 
-void door_run(struct door *door, uint64_t now_ms) {
-    if (door->events < 0) {
+void acceptor_run(struct acceptor *acceptor, uint64_t now_ms) {
+    if (acceptor->events < 0) {
         return;
     }
-    while (door->first != NULL && door->first->until_ms <= now_ms) {
-        turn_away(door, door->first);
+    while (acceptor->first != NULL && acceptor->first->until_ms <= now_ms) {
+        close_pending(acceptor, acceptor->first);
     }
-    if (door->paused_until_ms != 0 && now_ms >= door->paused_until_ms) {
-        door->paused_until_ms = listen_again(door) ? 0 : now_ms + PAUSE_MS;
+    if (acceptor->paused_until_ms != 0 && now_ms >= acceptor->paused_until_ms) {
+        acceptor->paused_until_ms = resume_listening(acceptor) ? 0 : now_ms + PAUSE_MS;
     }
     struct epoll_event events[EVENTS_AT_ONCE];
-    int count = epoll_wait(door->events, events, EVENTS_AT_ONCE, 0);
-    bool knocks = false;
+    int count = epoll_wait(acceptor->events, events, EVENTS_AT_ONCE, 0);
+    bool can_accept = false;
     for (int i = 0; i < count; i++) {
-        struct waiting *waiting = events[i].data.ptr;
-        if (waiting != NULL) {
-            hear(door, waiting, (events[i].events & EPOLLRDHUP) != 0);
+        struct pending *pending = events[i].data.ptr;
+        if (pending != NULL) {
+            on_pending_readable(acceptor, pending, (events[i].events & EPOLLRDHUP) != 0);
         }
-        knocks = knocks || waiting == NULL;
+        can_accept = can_accept || pending == NULL;
     }
-    if (knocks) { /* Last: it may turn away one that is in the list above. */
-        accept_some(door, now_ms);
+    if (can_accept) { /* Last, because it may free a connection that `events` points to. */
+        accept_some(acceptor, now_ms);
     }
 }
 
-int door_descriptor(const struct door *door) {
-    return door->events;
+int acceptor_descriptor(const struct acceptor *acceptor) {
+    return acceptor->events;
 }
 
-uint64_t door_timeout_ms(const struct door *door, uint64_t now_ms) {
-    uint64_t due_ms = door->first != NULL ? door->first->until_ms : UINT64_MAX;
-    if (door->paused_until_ms != 0 && door->paused_until_ms < due_ms) {
-        due_ms = door->paused_until_ms;
+uint64_t acceptor_timeout_ms(const struct acceptor *acceptor, uint64_t now_ms) {
+    uint64_t due_ms = acceptor->first != NULL ? acceptor->first->until_ms : UINT64_MAX;
+    if (acceptor->paused_until_ms != 0 && acceptor->paused_until_ms < due_ms) {
+        due_ms = acceptor->paused_until_ms;
     }
     return due_ms == UINT64_MAX ? UINT64_MAX : due_ms > now_ms ? due_ms - now_ms : 0;
 }
 
-void door_hide(const struct door *door) {
-    /* The system looks for a listener that may hear the caller's network device. There is none of this number. Where
-     * Linux is older than 5.7 this takes a permission, and then callers come in until the door is closed. */
+void acceptor_reject_new(const struct acceptor *acceptor) {
+    /* Binds the listening socket to a network device that does not exist, so the kernel finds no listener for new
+     * connections. Before Linux 5.7 this needs a capability; without it, clients can connect until acceptor_close. */
     const int no_device = INT_MAX;
-    (void)setsockopt(door->options.listening, SOL_SOCKET, SO_BINDTOIFINDEX, &no_device, sizeof no_device);
+    (void)setsockopt(acceptor->options.listening, SOL_SOCKET, SO_BINDTOIFINDEX, &no_device, sizeof no_device);
 }
 
-void door_close(struct door *door, uint64_t now_ms) {
-    if (door->events < 0) {
+void acceptor_close(struct acceptor *acceptor, uint64_t now_ms) {
+    if (acceptor->events < 0) {
         return;
     }
-    /* Whom the system has let in already is served, too: closing would cut them off in the middle of their request. */
-    struct door_guest guest = {0};
-    while (accept_one(door, &guest, now_ms)) {
-        receive(door, &guest, now_ms);
+    /* Serves the connections in the kernel's backlog too: closing the socket would reset them in mid-request. */
+    struct accepted_connection accepted = {0};
+    while (accept_one(acceptor, &accepted, now_ms)) {
+        dispatch_connection(acceptor, &accepted, now_ms);
     }
-    while (door->first != NULL) {
-        struct waiting *waiting = door->first;
-        guest = waiting->guest;
-        forget(door, waiting);
-        door->options.take(door->options.context, &guest, GREETING_CUT);
+    while (acceptor->first != NULL) {
+        struct pending *pending = acceptor->first;
+        accepted = pending->accepted;
+        remove_pending(acceptor, pending);
+        acceptor->options.on_connection(acceptor->options.context, &accepted, PROTOCOL_UNDECIDED);
     }
-    shutdown(door->options.listening, SHUT_RDWR); /* A child of the program that embeds us may have it open as well. */
-    close(door->options.listening);
-    close(door->events);
-    door->events = -1;
-    door->paused_until_ms = 0;
+    shutdown(acceptor->options.listening, SHUT_RDWR); /* A child of the embedding program may share the socket. */
+    close(acceptor->options.listening);
+    close(acceptor->events);
+    acceptor->events = -1;
+    acceptor->paused_until_ms = 0;
 }
 
-void door_destroy(struct door *door) {
-    if (door != NULL) {
-        assert(door->events < 0);
-        free(door);
+void acceptor_destroy(struct acceptor *acceptor) {
+    if (acceptor != NULL) {
+        assert(acceptor->events < 0);
+        free(acceptor);
     }
 }
 
-size_t door_waiting(const struct door *door) {
-    return door->count;
+size_t acceptor_pending_count(const struct acceptor *acceptor) {
+    return acceptor->count;
 }

@@ -1,10 +1,10 @@
-/* Where connections come in. Each is accepted here and handed to whoever speaks what its first bytes say; nobody has read
- * them then. One that says too little waits here, for CONNECTIONS_HEAD_MS at most, and as many as may be connected: one
- * more closes the one that came first.
+/* Accepts connections, detects each one's protocol from its first bytes without consuming them, and hands it to the
+ * matching server. A connection that has sent too few bytes stays pending for at most CONNECTIONS_HEAD_MS. Beyond
+ * `pending_max` pending connections, the oldest is closed.
  *
- * Where there is no choice nobody looks: a connection goes on as soon as it is accepted. */
-#ifndef RAFTD_API_DOOR_H
-#define RAFTD_API_DOOR_H
+ * If the port serves only one protocol, detection is off and each connection is handed over as soon as it is accepted. */
+#ifndef RAFTD_API_ACCEPTOR_H
+#define RAFTD_API_ACCEPTOR_H
 
 #include "api/http/protocol_detection.h"
 
@@ -12,39 +12,39 @@
 #include <stdint.h>
 #include <sys/socket.h>
 
-struct door_guest {
-    int descriptor; /* Non-blocking. Whoever takes the guest in owns it. */
+struct accepted_connection {
+    int descriptor; /* Non-blocking. The receiver of the connection owns it. */
     struct sockaddr_storage address;
     socklen_t address_size;
 };
 
-struct door_options {
-    int listening; /* Taken over. */
-    bool looks;    /* What comes first makes a difference. */
-    size_t waiting_max;
+struct acceptor_options {
+    int listening;        /* The listening socket. The acceptor takes ownership. */
+    bool detect_protocol; /* The port serves several protocols. */
+    size_t pending_max;
     void *context;
-    bool (*has_room)(void *context); /* False: new ones stay with the system. */
-    /* `greeting` is GREETING_CUT for one that was not looked at, or said no more before the door was closed. */
-    void (*take)(void *context, const struct door_guest *guest, enum greeting greeting);
+    bool (*has_capacity)(void *context); /* If it returns false, new connections stay in the backlog. */
+    /* Receives a connection. `protocol` is PROTOCOL_UNDECIDED if detection is off, or was unfinished at acceptor_close. */
+    void (*on_connection)(void *context, const struct accepted_connection *accepted, enum protocol protocol);
 };
 
-struct door;
+struct acceptor;
 
-/* NULL: no epoll descriptor is to be had; the listening one is closed. */
-struct door *door_open(const struct door_options *options);
-/* NULL is a no-op. */
-void door_destroy(struct door *door);
+/* Creates the acceptor. Returns NULL, and closes the listening socket, if epoll cannot be set up. */
+struct acceptor *acceptor_open(const struct acceptor_options *options);
+/* Frees the acceptor, which must be closed. Does nothing if it is NULL. */
+void acceptor_destroy(struct acceptor *acceptor);
 
-/* To be polled for reading; -1: closed. */
-int door_descriptor(const struct door *door);
-uint64_t door_timeout_ms(const struct door *door, uint64_t now_ms);
-/* Accepts, looks, and hands on. */
-void door_run(struct door *door, uint64_t now_ms);
-/* Whoever calls from now on is refused. Those whose connection the system is still making come in: closing would reset
- * them, and they could not tell whether they were heard. */
-void door_hide(const struct door *door);
-/* Takes in all who have come, whatever they have said, and nobody from then on. */
-void door_close(struct door *door, uint64_t now_ms);
-size_t door_waiting(const struct door *door);
+/* Returns the descriptor to poll for reading, or -1 after acceptor_close. */
+int acceptor_descriptor(const struct acceptor *acceptor);
+uint64_t acceptor_timeout_ms(const struct acceptor *acceptor, uint64_t now_ms);
+/* Accepts connections, detects their protocols and hands them over. */
+void acceptor_run(struct acceptor *acceptor, uint64_t now_ms);
+/* Makes the kernel reject new connection attempts. TCP handshakes in progress still complete: closing the socket would
+ * reset them, and those clients could not know whether their request had arrived. */
+void acceptor_reject_new(const struct acceptor *acceptor);
+/* Hands over all pending and backlogged connections, even with an undecided protocol, and stops listening. */
+void acceptor_close(struct acceptor *acceptor, uint64_t now_ms);
+size_t acceptor_pending_count(const struct acceptor *acceptor);
 
 #endif

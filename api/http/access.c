@@ -13,7 +13,8 @@
 #include <strings.h>
 #include <sys/socket.h>
 
-/* What follows the word Bearer. False: it is another scheme, or nothing follows. */
+/* Extracts the token after "Bearer". If `plain` is set, a value without that scheme is the token itself. Returns false if
+ * there is no token. */
 static bool find_token(const struct head_value *authorization, bool plain, const char **out_text, size_t *out_size) {
     static const char scheme[] = "Bearer ";
     const size_t begin = sizeof scheme - 1;
@@ -43,9 +44,9 @@ static bool has_role(enum tokens_role held, const char *what, enum tokens_role n
     return true;
 }
 
-bool access_check_role(const struct tokens *tokens, const struct access_who *who, enum tokens_role needed,
+bool access_check_role(const struct tokens *tokens, const struct access_principal *principal, enum tokens_role needed,
                        struct problem *out_problem) {
-    return tokens == NULL || has_role(who->role, "token", needed, out_problem);
+    return tokens == NULL || has_role(principal->role, "token", needed, out_problem);
 }
 
 const char *access_certificate_reason(const struct certificate_identity *certified) {
@@ -64,25 +65,26 @@ static void append_names(const struct certificate_identity *certified, struct pr
     }
 }
 
-/* Nodes show a token in any case. */
+/* Authorizes a request without a token by its certificate. A certificate never grants the peer role: nodes always send a
+ * token. */
 static bool check_certificate(const struct tokens *tokens, const struct certificate_identity *certified, enum tokens_role needed,
-                              struct access_who *out_who, struct problem *out_problem) {
+                              struct access_principal *out_principal, struct problem *out_problem) {
     bool usable = certified != NULL && needed != TOKENS_PEER;
     bool counts = usable && tokens_has_certificates(tokens);
     bool presented = usable && certified->presented;
     const char *role = tokens_role_name(needed);
-    *out_who = (struct access_who){.role = TOKENS_NO_ROLE};
-    out_who->role = counts ? certificate_identity_role(certified, tokens, out_who->name) : TOKENS_NO_ROLE;
-    if (out_who->role != TOKENS_NO_ROLE) {
-        return has_role(out_who->role, "certificate", needed, out_problem);
+    *out_principal = (struct access_principal){.role = TOKENS_NO_ROLE};
+    out_principal->role = counts ? certificate_identity_role(certified, tokens, out_principal->name) : TOKENS_NO_ROLE;
+    if (out_principal->role != TOKENS_NO_ROLE) {
+        return has_role(out_principal->role, "certificate", needed, out_problem);
     }
     if (tokens_are_optional(tokens)) {
-        *out_who = (struct access_who){.role = needed == TOKENS_PEER ? TOKENS_PEER : TOKENS_ADMIN,
-                                       .missing = true,
-                                       .certificate_rejected = counts && presented};
+        *out_principal = (struct access_principal){.role = needed == TOKENS_PEER ? TOKENS_PEER : TOKENS_ADMIN,
+                                                   .missing = true,
+                                                   .certificate_rejected = counts && presented};
         return true;
     }
-    out_who->certificate_rejected = presented;
+    out_principal->certificate_rejected = presented;
     if (counts || presented) {
         problem_set(out_problem, PROBLEM_UNAUTHORIZED, false, "this needs a token with the role %s%s, or a certificate: %s",
                     role, presented ? "" : " (Authorization: Bearer TOKEN)", access_certificate_reason(certified));
@@ -95,50 +97,51 @@ static bool check_certificate(const struct tokens *tokens, const struct certific
 }
 
 static bool check_token(const struct tokens *tokens, enum tokens_role needed, const char *if_unknown,
-                        struct access_who *who, struct problem *out_problem) {
+                        struct access_principal *principal, struct problem *out_problem) {
     char name[TOKENS_NAME_MAX + 1];
-    who->role = tokens_role_by_id(tokens, who->token_id, name);
-    if (who->role == TOKENS_NO_ROLE) { /* A removed token keeps its name, for the audit log. */
+    principal->role = tokens_role_by_id(tokens, principal->token_id, name);
+    if (principal->role == TOKENS_NO_ROLE) { /* A removed token keeps its name, for the audit log. */
         problem_set(out_problem, PROBLEM_UNAUTHORIZED, false, "%s", if_unknown);
         return false;
     }
-    memcpy(who->name, name, strlen(name) + 1);
-    return has_role(who->role, "token", needed, out_problem);
+    memcpy(principal->name, name, strlen(name) + 1);
+    return has_role(principal->role, "token", needed, out_problem);
 }
 
 bool access_check(const struct tokens *tokens, const struct certificate_identity *certified, const struct route *route,
-                  const struct head *head, struct access_who *out_who, struct problem *out_problem) {
-    *out_who = (struct access_who){.role = TOKENS_NO_ROLE};
+                  const struct head *head, struct access_principal *out_principal, struct problem *out_problem) {
+    *out_principal = (struct access_principal){.role = TOKENS_NO_ROLE};
     if (tokens == NULL || route->role == TOKENS_NO_ROLE) {
         return true;
     }
     const char *text;
     size_t size;
     if (head->authorization.count == 0) {
-        return check_certificate(tokens, certified, route->role, out_who, out_problem);
+        return check_certificate(tokens, certified, route->role, out_principal, out_problem);
     }
     if (head->authorization.count > 1 || !find_token(&head->authorization, route->plain_token, &text, &size)) {
         problem_set(out_problem, PROBLEM_UNAUTHORIZED, false,
                     "the header Authorization must be given once, as: Bearer TOKEN");
         return false;
     }
-    out_who->token_id = tokens_find(tokens, text, size);
-    return check_token(tokens, route->role, "the token is unknown", out_who, out_problem);
+    out_principal->token_id = tokens_find(tokens, text, size);
+    return check_token(tokens, route->role, "the token is unknown", out_principal, out_problem);
 }
 
 bool access_recheck(const struct tokens *tokens, const struct certificate_identity *certified, enum tokens_role needed,
-                    struct access_who *who, struct problem *out_problem) {
+                    struct access_principal *principal, struct problem *out_problem) {
     if (tokens == NULL || needed == TOKENS_NO_ROLE) {
         return true;
     }
-    return who->token_id != 0 ? check_token(tokens, needed, "the token was removed from the token file", who, out_problem)
-                              : check_certificate(tokens, certified, needed, who, out_problem);
+    return principal->token_id != 0
+               ? check_token(tokens, needed, "the token was removed from the token file", principal, out_problem)
+               : check_certificate(tokens, certified, needed, principal, out_problem);
 }
 
 bool access_check_node(struct request *request, uint64_t id, struct problem *out_problem) {
     const struct tls *tls = request->api->options.tls;
-    bool changes_over = tls_is_optional(request->api->options.tls) && !http_is_secured(request);
-    if (tls == NULL || tls_files(tls)->authority == NULL || changes_over) {
+    bool migrating_to_tls = tls_is_optional(request->api->options.tls) && !http_is_secured(request);
+    if (tls == NULL || tls_files(tls)->authority == NULL || migrating_to_tls) {
         return true;
     }
     const char *why;
@@ -162,14 +165,14 @@ bool access_check_node(struct request *request, uint64_t id, struct problem *out
     return false;
 }
 
-/* etcd's gateway answers 400 to who has no token, or a wrong password. */
+/* Checks the error code, because etcd's gateway responds with 400 to a missing token or a wrong password. */
 static bool is_unauthorized(const struct answer *answer) {
     return answer->code != NULL && strcmp(answer->code, problem_name(PROBLEM_UNAUTHORIZED)) == 0;
 }
 
-static bool is_wanted(const struct request *request, const struct answer *answer) {
-    bool refused = answer->status == 401 || answer->status == 403 || answer->status == 421 || is_unauthorized(answer);
-    return refused || (request->route != NULL && request->route->role == TOKENS_ADMIN);
+static bool should_audit(const struct request *request, const struct answer *answer) {
+    bool denied = answer->status == 401 || answer->status == 403 || answer->status == 421 || is_unauthorized(answer);
+    return denied || (request->route != NULL && request->route->role == TOKENS_ADMIN);
 }
 
 static void read_address(int descriptor, char *out_text, size_t size) {
@@ -201,7 +204,7 @@ void auditing_write(const struct api *api, int descriptor, struct audit_request 
     line->address = NULL;
 }
 
-static void write_line(const struct request *request, unsigned status, const char *code) {
+static void audit_http_request(const struct request *request, unsigned status, const char *code) {
     struct audit_request line = {
         .method = request->method,
         .target = request->text,
@@ -213,31 +216,32 @@ static void write_line(const struct request *request, unsigned status, const cha
     auditing_write(request->api, request->connection->descriptor, &line);
 }
 
-void auditing_missing_at(const struct api *api, int descriptor, const char *method, const char *path) {
+void auditing_count_missing_token_at(const struct api *api, int descriptor, const char *method, const char *path) {
     char address[NI_MAXHOST];
     read_address(descriptor, address, sizeof address);
     tokens_count_missing(api->options.tokens, method, path, address);
 }
 
-void auditing_missing(const struct request *request) {
-    auditing_missing_at(request->api, request->connection->descriptor, request->route->method, request->route->path);
+void auditing_count_missing_token(const struct request *request) {
+    auditing_count_missing_token_at(request->api, request->connection->descriptor, request->route->method,
+                                    request->route->path);
 }
 
-void auditing_answer(const struct request *request, const struct answer *answer) {
-    if (request->api->options.audit != NULL && is_wanted(request, answer)) {
-        write_line(request, answer->status, answer->code);
+void auditing_record_response(const struct request *request, const struct answer *answer) {
+    if (request->api->options.audit != NULL && should_audit(request, answer)) {
+        audit_http_request(request, answer->status, answer->code);
     }
 }
 
-void auditing_revoked(const struct request *request, const struct problem *problem) {
+void auditing_record_revocation(const struct request *request, const struct problem *problem) {
     if (request->api->options.audit != NULL) {
-        write_line(request, problem_status(problem->code), problem_name(problem->code));
+        audit_http_request(request, problem_status(problem->code), problem_name(problem->code));
     }
 }
 
-void auditing_gone(const struct request *request) {
+void auditing_record_disconnect(const struct request *request) {
     static const struct answer none = {0};
-    if (request->api->options.audit != NULL && is_wanted(request, &none)) {
-        write_line(request, 0, "client_gone");
+    if (request->api->options.audit != NULL && should_audit(request, &none)) {
+        audit_http_request(request, 0, "client_gone");
     }
 }

@@ -1,5 +1,5 @@
-/* Who asks, and whether that may be (docs/tokens.md): the token of a request, or the certificate of its connection, against
- * the role that its route needs. */
+/* Authentication, authorization and auditing of requests (docs/tokens.md). Compares the role of a request's token, or of
+ * its connection's certificate, with the role that its route requires. */
 #ifndef RAFTD_API_ACCESS_H
 #define RAFTD_API_ACCESS_H
 
@@ -13,61 +13,62 @@ struct answer;
 struct api;
 struct request;
 
-/* Whose token or certificate it is. */
-struct access_who {
-    enum tokens_role role;           /* TOKENS_NO_ROLE: nobody's, or nobody is asked. */
-    char name[TOKENS_TOKEN_MAX + 1]; /* The token's, or the one by which the certificate is known. Empty: it has none. */
-    bool missing;                    /* There is neither, and tokens are optional: the role was given for nothing. */
+/* The identity behind a token or certificate. */
+struct access_principal {
+    enum tokens_role role;           /* TOKENS_NO_ROLE: no valid credentials, or none are required. */
+    char name[TOKENS_TOKEN_MAX + 1]; /* Name of the token, or the certificate's matching name. May be empty. */
+    bool missing;                    /* Tokens are optional, and the role was granted without credentials. */
     bool certificate_rejected;       /* The client has a certificate and no token, and the certificate has no role. */
     uint64_t token_id;               /* See tokens_find; 0: the client has no valid token. */
 };
 
-static inline const char *access_role_name(const struct access_who *who) {
-    return who->missing ? "" : tokens_role_name(who->role);
+static inline const char *access_role_name(const struct access_principal *principal) {
+    return principal->missing ? "" : tokens_role_name(principal->role);
 }
 
-/* True: go on. False: `out_problem` is `unauthorized` (no token, or none of ours) or `forbidden` (too small a role). With
- * `tokens` NULL nobody is asked. `certified` counts for who shows no token; NULL: there is no TLS. `out_who` is filled in
- * either way. */
+/* Returns true if the request may proceed. Otherwise sets `out_problem` to `unauthorized` (missing or unknown token) or
+ * `forbidden` (insufficient role). Allows everything if `tokens` is NULL. Uses `certified`, which is NULL without TLS, only
+ * if the request has no token. Always fills in `out_principal`. */
 bool access_check(const struct tokens *tokens, const struct certificate_identity *certified, const struct route *route,
-                  const struct head *head, struct access_who *out_who, struct problem *out_problem);
+                  const struct head *head, struct access_principal *out_principal, struct problem *out_problem);
 
 /* Checks a request that access_check has accepted against the present token file, and updates its role. Returns false as
  * access_check does. */
 bool access_recheck(const struct tokens *tokens, const struct certificate_identity *certified, enum tokens_role needed,
-                    struct access_who *who, struct problem *out_problem);
+                    struct access_principal *principal, struct problem *out_problem);
 
 /* Logs why the certificate on this socket was not accepted, and its names. The rate is limited. */
 void access_log_certificate(struct api *api, int descriptor, const struct certificate_identity *certified, const char *why);
 /* Returns why a certificate has no role. */
 const char *access_certificate_reason(const struct certificate_identity *certified);
 
-/* For what needs a larger role than its route, which the body tells. False: `out_problem` is `forbidden`. */
-bool access_check_role(const struct tokens *tokens, const struct access_who *who, enum tokens_role needed,
+/* Checks a request whose body requires a higher role than its route. Returns false and sets `out_problem` to `forbidden` if
+ * the principal lacks that role. */
+bool access_check_role(const struct tokens *tokens, const struct access_principal *principal, enum tokens_role needed,
                        struct problem *out_problem);
 
-/* The same for who says that it is node `id`: where nodes have certificates, by the one of its connection. `id` 0: any
- * node. */
+/* Checks that the connection's certificate belongs to node `id`, or to any node if `id` is 0. Allows everything if nodes
+ * have no certificates. Returns false and sets `out_problem` to `forbidden` on a mismatch. */
 bool access_check_node(struct request *request, uint64_t id, struct problem *out_problem);
 
-/* Which answers stand in the audit log (server/access/audit.h): those of routes that need the role admin, and refusals of
- * whoever may not ask. */
+/* The audit log (server/access/audit.h) records the responses of routes that require the admin role, and all denials of
+ * access. */
 
-/* An answer is about to leave. */
-void auditing_answer(const struct request *request, const struct answer *answer);
+/* Audits a response that is about to be sent, if it is of such a kind. */
+void auditing_record_response(const struct request *request, const struct answer *answer);
 
-/* Whoever waited has hung up: what was asked may go on all the same. */
-void auditing_gone(const struct request *request);
+/* Audits a request whose client has disconnected before the response. The request may still take effect. */
+void auditing_record_disconnect(const struct request *request);
 
-/* A response that had begun was ended, because its credentials are no longer valid. */
-void auditing_revoked(const struct request *request, const struct problem *problem);
+/* Audits a response that was cut short because its credentials are no longer valid. */
+void auditing_record_revocation(const struct request *request, const struct problem *problem);
 
-/* A line about whoever is at the other end of that socket: `line` has all but the address. */
+/* Writes an audit record with the peer address of the socket. The caller fills in all other members of `line`. */
 void auditing_write(const struct api *api, int descriptor, struct audit_request *line);
 
-/* The request was let in without a token, since tokens are optional. */
-void auditing_missing(const struct request *request);
-/* The same for whoever is at the other end of that socket. */
-void auditing_missing_at(const struct api *api, int descriptor, const char *method, const char *path);
+/* Counts a request that was accepted without a token because tokens are optional. */
+void auditing_count_missing_token(const struct request *request);
+/* Counts such a request for the client at the other end of the socket. */
+void auditing_count_missing_token_at(const struct api *api, int descriptor, const char *method, const char *path);
 
 #endif

@@ -163,11 +163,11 @@ static struct MHD_Response *respond(struct request *request, const struct answer
 /* To those who send many requests whose answers are alike: clients with commands, and other nodes. */
 static struct MHD_Response *respond_alike(struct request *request, const struct answer *answer,
                                           const struct fields *fields) {
-    struct kept_answer *kept = &request->connection->kept_answer;
-    struct MHD_Response *response = kept_answer_use(kept, fields, answer->body, answer->size);
+    struct response_cache *kept = &request->connection->kept_answer;
+    struct MHD_Response *response = response_cache_reuse(kept, fields, answer->body, answer->size);
     if (response == NULL) {
         response = respond(request, answer, fields);
-        kept_answer_keep(kept, response, fields, answer->body, answer->size);
+        response_cache_store(kept, response, fields, answer->body, answer->size);
     }
     return response;
 }
@@ -194,7 +194,7 @@ static bool is_changing(const struct request *request) {
 
 bool answer_has_room(struct request *request, size_t size) {
     bool counts = size > API_SMALL_BODY && (request->route == NULL || request->route->role != TOKENS_PEER);
-    return !counts || allowance_grow(&request->api->answers, &request->answer_held, size);
+    return !counts || allowance_grow(&request->api->responses, &request->answer_held, size);
 }
 
 static void refuse_for_room(struct request *request, const struct answer *answer) {
@@ -207,7 +207,7 @@ static void refuse_for_room(struct request *request, const struct answer *answer
 void answer_count(const struct request *request, unsigned status) {
     uint64_t taken_us = request->begun_us == 0 ? 0 : propose_latency_now_us() - request->begun_us;
     enum route_class class = request->route == NULL ? ROUTE_CLASS_NONE : request->route->class;
-    http_metrics_answered(&request->api->http_metrics, class, status, taken_us);
+    http_metrics_count_response(&request->api->http_metrics, class, status, taken_us);
 }
 
 void answer_send(struct request *request, const struct answer *answer) {
@@ -218,7 +218,7 @@ void answer_send(struct request *request, const struct answer *answer) {
     }
     struct fields fields;
     answer_count(request, answer->status);
-    auditing_answer(request, answer);
+    auditing_record_response(request, answer);
     collect(&fields, request, answer);
     bool waiting = request->stage == REQUEST_WAITING;
     if (request->stage == REQUEST_BODY) {
@@ -257,7 +257,7 @@ bool answer_retry(enum problem_code code) {
 
 void answer_problem_with(struct request *request, const struct problem *problem, const char *member, uint64_t number) {
     if (request->other_api != NULL) {
-        request->other_api->answer_problem(request, problem);
+        request->other_api->respond_problem(request, problem);
         return;
     }
     struct json_writer writer = {0};

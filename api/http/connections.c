@@ -174,7 +174,7 @@ void connections_remove(struct connection *connection) {
     connections->open--;
     end_draining(connection);
     connections->closing -= connection->closing ? 1 : 0;
-    kept_answer_clear(&connection->kept_answer);
+    response_cache_clear(&connection->kept_answer);
     certificate_identity_clear(&connection->certified);
     free(connection);
 }

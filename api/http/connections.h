@@ -48,7 +48,7 @@ struct connection {
     bool kept;                     /* and before that, too. */
     struct certificate_identity certified;
     ssize_t (*stream)(struct request *request, char *buffer, size_t capacity); /* NULL: the answer has an end. */
-    struct kept_answer kept_answer;
+    struct response_cache kept_answer;
     struct request request;
 };
 

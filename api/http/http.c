@@ -67,7 +67,7 @@ static void complete(struct connection *connection) {
     connection->stream = NULL;
     let_go(connection);
     if (connection->response != NULL) {
-        kept_answer_release(&connection->kept_answer, connection->response);
+        response_cache_release(&connection->kept_answer, connection->response);
         connection->response = NULL;
     }
     if (connection->busy) {
@@ -142,7 +142,7 @@ static enum MHD_Result on_ask(struct connection *connection) {
         connection->response = NULL;
         connection->all->woken = true; /* The library writes it in its next run. */
         enum MHD_Result result = MHD_queue_response(connection->mhd, connection->status, response);
-        kept_answer_release(&connection->kept_answer, response);
+        response_cache_release(&connection->kept_answer, response);
         return result;
     }
     if (connection->request.stage != REQUEST_WAITING || connection->request.gone) {
@@ -406,7 +406,7 @@ void http_run(struct http *http, unsigned ready) {
     }
 }
 
-void http_take(struct http *http, const struct door_guest *guest, bool secured) {
+void http_take(struct http *http, const struct accepted_connection *guest, bool secured) {
     http->connections.woken = true;
     /* It closes what it does not take. */
     (void)MHD_add_connection(http->daemons[secured ? SECURED : PLAIN], guest->descriptor,

@@ -21,7 +21,7 @@ uint64_t http_timeout_ms(struct http *http, uint64_t now_ms);
 void http_run(struct http *http, unsigned ready);
 
 /* Serves a connection that was accepted, and owns it from then on. `secured`: its client speaks TLS. */
-void http_take(struct http *http, const struct door_guest *guest, bool secured);
+void http_take(struct http *http, const struct accepted_connection *guest, bool secured);
 /* At most so many: at the library's own limit it would close them. */
 size_t http_connections_most(const struct http *http);
 /* Closes the connections on which nobody asks anything, when no more are accepted. */

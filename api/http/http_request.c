@@ -1,4 +1,4 @@
-/* What a request asks of the connection it came on; the server itself is http.c. */
+/* The operations of a request on its HTTP/1 connection. The server itself is in http.c. */
 #include "api/http/http.h"
 
 #include "api/http/connections.h"
@@ -38,7 +38,7 @@ const char *http_field(const struct request *request, const char *name, size_t *
     return value != NULL ? value : "";
 }
 
-/* What a chunked body brings after its last chunk. */
+/* Adds the size of one trailer field of a chunked body to `*context`. */
 static enum MHD_Result add_trailer(void *context, enum MHD_ValueKind kind, const char *name, size_t name_size,
                                    const char *value, size_t value_size) {
     (void)kind;
@@ -53,7 +53,7 @@ bool http_has_room(const struct request *request, size_t size) {
     size_t text = MHD_get_connection_info(mhd, MHD_CONNECTION_INFO_REQUEST_HEADER_SIZE)->header_size;
     size_t fields = (size_t)MHD_get_connection_values(mhd, MHD_HEADER_KIND, NULL, NULL);
     fields += (size_t)MHD_get_connection_values_n(mhd, MHD_FOOTER_KIND, add_trailer, &text);
-    size_t cookies = 0; /* The library takes them apart, in a copy, into fields of their own. */
+    size_t cookies = 0; /* libmicrohttpd copies the cookies and splits them into separate fields. */
     (void)http_field(request, MHD_HTTP_HEADER_COOKIE, &cookies);
     fields += (size_t)MHD_get_connection_values(mhd, MHD_COOKIE_KIND, NULL, NULL);
     text += cookies;
@@ -107,7 +107,7 @@ uint64_t http_ticket(struct request *request) {
     return request->ticket;
 }
 
-/* -- Answers -- */
+/* -- Responses -- */
 
 void http_suspend(struct request *request) {
     request->connection->all->vain = 0;
@@ -149,7 +149,7 @@ static enum MHD_Result copy_field(void *context, enum MHD_ValueKind kind, const 
     return MHD_add_response_header(context, name, value);
 }
 
-/* A response with the same fields, whose body is the connection's stream. Takes over the other. */
+/* Returns a response with the fields of `response`, whose body is the connection's stream. Destroys `response`. */
 static struct MHD_Response *make_stream(struct connection *connection, struct MHD_Response *response) {
     struct MHD_Response *stream =
         MHD_create_response_from_callback(MHD_SIZE_UNKNOWN, STREAM_BLOCK_BYTES, on_stream, connection, NULL);
@@ -158,11 +158,11 @@ static struct MHD_Response *make_stream(struct connection *connection, struct MH
         abort();
     }
     if (strcmp(connection->request.method, "HEAD") == 0) {
-        /* Else the library sends the last chunk of a body that is not there. */
+        /* Otherwise libmicrohttpd sends the last chunk of a body that HEAD does not have. */
         MHD_set_response_options(stream, MHD_RF_HTTP_1_0_COMPATIBLE_STRICT, MHD_RO_END);
     }
     MHD_get_response_headers(response, copy_field, stream);
-    MHD_add_response_header(stream, "X-Accel-Buffering", "no"); /* Else nginx holds back what is small. */
+    MHD_add_response_header(stream, "X-Accel-Buffering", "no"); /* Otherwise nginx buffers small chunks. */
     MHD_add_response_header(stream, MHD_HTTP_HEADER_CONNECTION, "close");
     MHD_destroy_response(response);
     return stream;
@@ -173,14 +173,14 @@ void http_queue(struct request *request, unsigned status, struct MHD_Response *r
     if (connection->stream != NULL) {
         response = make_stream(connection, response);
     }
-    if (connection->asked > 0) { /* The library takes it when it asks, or from who is suspended. */
+    if (connection->asked > 0) { /* libmicrohttpd accepts it only in its callback, or while suspended. */
         connection->status = status;
         connection->response = response;
     } else {
         if (MHD_queue_response(connection->mhd, status, response) != MHD_YES) {
             request->gone = true;
         }
-        kept_answer_release(&connection->kept_answer, response);
+        response_cache_release(&connection->kept_answer, response);
     }
     connection->all->answered++;
     connections_set_deadline_bytes(connection, size);

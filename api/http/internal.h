@@ -1,6 +1,6 @@
-/* What the files of this room share: one api, as handlers see it. */
-#ifndef RAFTD_API_INSIDE_H
-#define RAFTD_API_INSIDE_H
+/* The state of the API server, as its handlers see it, and its fixed limits. */
+#ifndef RAFTD_API_HTTP_INTERNAL_H
+#define RAFTD_API_HTTP_INTERNAL_H
 
 #include "api/http/allowance.h"
 #include "api/http/api_options.h"
@@ -11,26 +11,26 @@
 #include "api/metrics/samples.h"
 #include "server/access/log_limit.h"
 
-struct door;
+struct acceptor;
 struct grpc;
 struct http;
 
-/* Limits that are not flags, each tested at its edge. */
+/* Limits that no flag changes. Each is tested at its boundary. */
 enum {
-    API_NDJSON_LINES_MAX = 100000,       /* Commands in one NDJSON body: answers are larger than lines can be small. */
-    API_DROPPED_BODY_MAX = 64 * 1024,    /* A refused request's body up to this is read, so that its connection lives on. */
-    API_ANONYMOUS_BODY_MAX = 4096,       /* A body for a route that needs no token. */
-    API_RECHECK_MS = 10000,              /* Interval at which open requests are checked for an expired certificate. */
-    API_BODIES_MAX = 256 * 1024 * 1024,  /* All bodies being read at once; small ones and peers' are not held back. */
-    API_ANSWERS_MAX = 256 * 1024 * 1024, /* All answers not yet read, but for small ones and peers'. */
-    API_SMALL_BODY = 64 * 1024,          /* What counts as small. */
-    API_COMING_MAX = 1024 * 1024,        /* What a body being read takes at most of the room for commands that wait. */
-    API_LINE_BYTES = 512,                /* What the answer to a line takes without its result, at most. */
-    API_DOCTORS_MAX = 4,                 /* GET /v1/doctor at once: each asks all members, and each of these all others. */
-    API_TRACES_MAX = 4,                  /* GET /v1/trace at once: each asks all members. */
-    API_STATUS_ROUNDS_MAX = 4,           /* Of all members for /v1/cluster, at once: each asks every one of them. */
-    API_REDIRECTS_MAX = 32,              /* Questions to the leader where its clients reach it, at once. */
-    API_ASK_TIMEOUT_MS = 1000            /* Of the questions to other nodes behind /v1/cluster and redirects. */
+    API_NDJSON_LINES_MAX = 100000,         /* Commands in one NDJSON body: a tiny line has a larger response. */
+    API_DROPPED_BODY_MAX = 64 * 1024,      /* A rejected body up to this size is read, to keep the connection. */
+    API_ANONYMOUS_BODY_MAX = 4096,         /* A body for a route that needs no token. */
+    API_RECHECK_MS = 10000,                /* Interval at which open requests are checked for an expired certificate. */
+    API_BODIES_MAX = 256 * 1024 * 1024,    /* All bodies being read, except small ones and peers'. */
+    API_RESPONSES_MAX = 256 * 1024 * 1024, /* All unread responses, except small ones and peers'. */
+    API_SMALL_BODY = 64 * 1024,            /* Size up to which a body or response is small. */
+    API_ARRIVING_MAX = 1024 * 1024,        /* Most that a body being read takes of the space for waiting commands. */
+    API_LINE_BYTES = 512,                  /* Maximum size of the response to one line, without its result. */
+    API_DOCTORS_MAX = 4,                   /* Concurrent GET /v1/doctor: each queries all members, and they each other. */
+    API_TRACES_MAX = 4,                    /* Concurrent GET /v1/trace: each queries all members. */
+    API_STATUS_ROUNDS_MAX = 4,             /* Concurrent status rounds for /v1/cluster: each queries all members. */
+    API_REDIRECTS_MAX = 32,                /* Concurrent requests to the leader for its client URL. */
+    API_NODE_REQUEST_TIMEOUT_MS = 1000     /* Timeout of requests to other nodes, for /v1/cluster and redirects. */
 };
 
 struct api {
@@ -40,33 +40,33 @@ struct api {
     struct peers *peers;
     struct guard guard;
     struct client_urls client_urls;
-    struct allowance bodies;                /* API_BODIES_MAX: being read. */
-    struct allowance coming;                /* The same bodies, each up to API_COMING_MAX; without a limit of its own. */
-    struct allowance answers;               /* API_ANSWERS_MAX. */
-    struct propose_latency propose_latency; /* Of proposals that were asked of this node. */
+    struct allowance bodies;                /* Bodies being read, up to API_BODIES_MAX. */
+    struct allowance arriving;              /* Bodies being read, each capped at API_ARRIVING_MAX; no total limit. */
+    struct allowance responses;             /* Unread responses, up to API_RESPONSES_MAX. */
+    struct propose_latency propose_latency; /* Latency of the proposals that this node received. */
     struct http_metrics http_metrics;
     struct samples samples;
-    struct members_live *members_live;                      /* Owned; NULL while nobody follows the cluster. */
-    struct members_status *statuses[API_STATUS_ROUNDS_MAX]; /* Under way; owned; NULL: none. */
-    struct members_status *next_status;                     /* Waits for one of these to end; owned; NULL: nobody waits. */
-    struct door *door;                                      /* Owned. */
+    struct members_live *members_live;                      /* Owned; NULL while no client watches the cluster. */
+    struct members_status *statuses[API_STATUS_ROUNDS_MAX]; /* Owned; the rounds in progress; NULL: free. */
+    struct members_status *next_status;                     /* Owned; waits for a free slot in `statuses`; NULL: none. */
+    struct acceptor *acceptor;                              /* Owned. */
     struct http *http;                                      /* Owned. */
-    struct grpc *grpc;                                      /* Owned; NULL: nobody speaks it here. */
-    size_t grpc_connections;                                /* Open; they count with those of HTTP/1. */
-    uint16_t port;                                          /* On which it listens. */
-    /* As route_search, in the table of all routes. */
+    struct grpc *grpc;                                      /* Owned; NULL: gRPC is not served. */
+    size_t grpc_connections;                                /* Open now; they count together with those of HTTP/1. */
+    uint16_t port;                                          /* The listening port. */
+    /* Looks up a route in the table of all routes, like route_search. */
     const struct route *(*find_route)(const char *method, const char *path, size_t size, char out_allow[ROUTE_ALLOW_SIZE]);
-    void *other_api;  /* Of options.other_api; NULL: there is none. */
-    size_t watches;   /* Of its clients. */
-    size_t doctors;   /* Under way, */
-    size_t traces;    /* as these, */
-    size_t redirects; /* and these, while the leader is asked. */
+    void *extension_state; /* State of options.extension_api; NULL: there is none. */
+    size_t watches;        /* Open watches of this node's clients. */
+    size_t doctors;        /* GET /v1/doctor requests in progress. */
+    size_t traces;         /* GET /v1/trace requests in progress. */
+    size_t redirects;      /* Redirects that wait for the leader's client URL. */
     uint64_t now_ms;
-    bool stopping;            /* No more connections are taken. */
-    uint64_t started_wall_ms; /* By the wall clock, which may have been set since. */
-    unsigned downloads;       /* Of snapshots: each holds a file open. */
+    bool stopping;            /* No more connections are accepted. */
+    uint64_t started_wall_ms; /* Start time by the wall clock, which may have been set since. */
+    unsigned downloads;       /* Snapshot downloads in progress: each holds a file open. */
 
-    uint64_t tokens_generation; /* Of the token file against which all open requests were last checked. */
+    uint64_t tokens_generation; /* Version of the token file against which open requests were last checked. */
     uint64_t next_recheck_ms;
     struct log_limit certificate_log;
 };

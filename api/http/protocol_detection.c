@@ -8,16 +8,16 @@ static const char preface[] = "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n";
 
 enum { RECORD_HANDSHAKE = 22, RECORD_HEAD_BYTES = 5, CLIENT_HELLO = 1, RANDOM_BYTES = 32, EXTENSION_ALPN = 16 };
 
-/* What is left to read. Once more was asked for than there is, it stays empty and `cut`. */
+/* The unread input. After a read beyond its end, it stays empty and `truncated`. */
 struct cursor {
     const unsigned char *at;
     size_t left;
-    bool cut;
+    bool truncated;
 };
 
-static const unsigned char *take(struct cursor *cursor, size_t size) {
-    if (cursor->cut || size > cursor->left) {
-        cursor->cut = true;
+static const unsigned char *take_bytes(struct cursor *cursor, size_t size) {
+    if (cursor->truncated || size > cursor->left) {
+        cursor->truncated = true;
         cursor->left = 0;
         return NULL;
     }
@@ -27,9 +27,9 @@ static const unsigned char *take(struct cursor *cursor, size_t size) {
     return begin;
 }
 
-/* A number of `bytes` bytes, the most significant one first; 0 when it is cut. */
+/* Reads a big-endian number of `bytes` bytes. Returns 0 if the input is truncated. */
 static size_t take_number(struct cursor *cursor, size_t bytes) {
-    const unsigned char *at = take(cursor, bytes);
+    const unsigned char *at = take_bytes(cursor, bytes);
     size_t number = 0;
     for (size_t i = 0; at != NULL && i < bytes; i++) {
         number = number << 8 | at[i];
@@ -37,87 +37,87 @@ static size_t take_number(struct cursor *cursor, size_t bytes) {
     return number;
 }
 
-/* What a length of `bytes` bytes stands before. */
-static struct cursor take_part(struct cursor *cursor, size_t bytes) {
+/* Reads a length of `bytes` bytes, and returns a cursor over the data of that length that follows. */
+static struct cursor take_vector(struct cursor *cursor, size_t bytes) {
     size_t size = take_number(cursor, bytes);
-    const unsigned char *at = take(cursor, size);
-    return (struct cursor){at, at != NULL ? size : 0, cursor->cut};
+    const unsigned char *at = take_bytes(cursor, size);
+    return (struct cursor){at, at != NULL ? size : 0, cursor->truncated};
 }
 
-static bool is(const struct cursor *name, const char *text) {
+static bool equals(const struct cursor *name, const char *text) {
     return name->left == strlen(text) && memcmp(name->at, text, name->left) == 0;
 }
 
 static bool prefers_http2(struct cursor extension) {
-    struct cursor names = take_part(&extension, 2);
+    struct cursor names = take_vector(&extension, 2);
     bool http2 = false;
     bool http1 = false;
     while (names.left > 0) {
-        struct cursor name = take_part(&names, 1);
-        http2 = http2 || is(&name, "h2");
-        http1 = http1 || is(&name, "http/1.1");
+        struct cursor name = take_vector(&names, 1);
+        http2 = http2 || equals(&name, "h2");
+        http1 = http1 || equals(&name, "http/1.1");
     }
     return http2 && !http1;
 }
 
-static enum greeting read_hello(struct cursor hello) {
-    take(&hello, 2 + RANDOM_BYTES); /* The version comes first. */
-    take_part(&hello, 1);           /* The session to go on with, */
-    take_part(&hello, 2);           /* ciphers, */
-    take_part(&hello, 1);           /* and ways to compress. */
-    struct cursor extensions = take_part(&hello, 2);
+static enum protocol read_client_hello(struct cursor hello) {
+    take_bytes(&hello, 2 + RANDOM_BYTES); /* Version and random. */
+    take_vector(&hello, 1);               /* Session ID. */
+    take_vector(&hello, 2);               /* Cipher suites. */
+    take_vector(&hello, 1);               /* Compression methods. */
+    struct cursor extensions = take_vector(&hello, 2);
     while (extensions.left > 0) {
         size_t type = take_number(&extensions, 2);
-        struct cursor extension = take_part(&extensions, 2);
+        struct cursor extension = take_vector(&extensions, 2);
         if (type == EXTENSION_ALPN) {
-            return prefers_http2(extension) ? GREETING_TLS_HTTP2 : GREETING_TLS;
+            return prefers_http2(extension) ? PROTOCOL_TLS_HTTP2 : PROTOCOL_TLS;
         }
     }
-    return GREETING_TLS;
+    return PROTOCOL_TLS;
 }
 
-/* The message may stand in several records. */
-static enum greeting read_records(struct cursor records) {
-    unsigned char message[GREETING_BYTES_MAX];
+/* Reassembles the ClientHello, which may span several TLS records, and returns its protocol. */
+static enum protocol read_records(struct cursor records) {
+    unsigned char message[PROTOCOL_DETECT_BYTES_MAX];
     size_t size = 0;
     while (records.left > 0) {
         size_t type = take_number(&records, 1);
-        take(&records, 2); /* A version, which says nothing. */
+        take_bytes(&records, 2); /* The record version is irrelevant. */
         size_t length = take_number(&records, 2);
-        if (records.cut) {
+        if (records.truncated) {
             break;
         }
         if (type != RECORD_HANDSHAKE || length == 0) {
-            return GREETING_TLS;
+            return PROTOCOL_TLS;
         }
-        size_t there = length < records.left ? length : records.left;
-        memcpy(message + size, take(&records, there), there);
-        size += there;
+        size_t available = length < records.left ? length : records.left;
+        memcpy(message + size, take_bytes(&records, available), available);
+        size += available;
         if (size > 0 && message[0] != CLIENT_HELLO) {
-            return GREETING_TLS;
+            return PROTOCOL_TLS;
         }
         struct cursor whole = {message, size, false};
-        take(&whole, 1);
-        struct cursor hello = take_part(&whole, 3);
-        if (!hello.cut) {
-            return read_hello(hello);
+        take_bytes(&whole, 1);
+        struct cursor hello = take_vector(&whole, 3);
+        if (!hello.truncated) {
+            return read_client_hello(hello);
         }
     }
-    return GREETING_CUT;
+    return PROTOCOL_UNDECIDED;
 }
 
-enum greeting greeting_read(const char *bytes, size_t size) {
+enum protocol protocol_detect(const char *bytes, size_t size) {
     if (size == 0) {
-        return GREETING_CUT;
+        return PROTOCOL_UNDECIDED;
     }
     if (bytes[0] == RECORD_HANDSHAKE) {
-        size_t looked = size < GREETING_BYTES_MAX ? size : GREETING_BYTES_MAX;
-        enum greeting greeting = read_records((struct cursor){(const unsigned char *)bytes, looked, false});
-        return greeting == GREETING_CUT && size >= GREETING_BYTES_MAX ? GREETING_TLS : greeting;
+        size_t examined = size < PROTOCOL_DETECT_BYTES_MAX ? size : PROTOCOL_DETECT_BYTES_MAX;
+        enum protocol protocol = read_records((struct cursor){(const unsigned char *)bytes, examined, false});
+        return protocol == PROTOCOL_UNDECIDED && size >= PROTOCOL_DETECT_BYTES_MAX ? PROTOCOL_TLS : protocol;
     }
     const size_t whole = sizeof preface - 1;
     if (memcmp(bytes, preface, size < whole ? size : whole) != 0) {
-        return GREETING_HTTP;
+        return PROTOCOL_HTTP;
     }
-    return size < whole ? GREETING_CUT : GREETING_HTTP2;
+    return size < whole ? PROTOCOL_UNDECIDED : PROTOCOL_HTTP2;
 }

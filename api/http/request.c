@@ -48,7 +48,7 @@ static void judge_target(struct request *request, const char *version) {
     const struct target *target = &request->target;
     request->v1 = route_is_v1(target->path, target->path_size);
     request->allow[0] = '\0';
-    const struct other_api *other_api = request->api->options.other_api;
+    const struct extension_api *other_api = request->api->options.extension_api;
     request->other_api = other_api != NULL && other_api->owns(target->path, target->path_size) ? other_api : NULL;
     const struct route *(*find)(const char *method, const char *path, size_t size, char out_allow[ROUTE_ALLOW_SIZE]) =
         request->other_api != NULL ? other_api->find : request->api->find_route;
@@ -123,7 +123,7 @@ static void judge_access(struct request *request) {
                                access_certificate_reason(certified));
     }
     if (request->who.missing) {
-        auditing_missing(request);
+        auditing_count_missing_token(request);
     }
 }
 
@@ -185,12 +185,12 @@ static bool reserve(struct request *request, size_t size) {
         return true;
     }
     return allowance_grow(&request->api->bodies, &request->body.held, size) &&
-           allowance_grow(&request->api->coming, &request->body.coming, size < API_COMING_MAX ? size : API_COMING_MAX);
+           allowance_grow(&request->api->arriving, &request->body.coming, size < API_ARRIVING_MAX ? size : API_ARRIVING_MAX);
 }
 
 static void release(struct request *request) {
     allowance_release(&request->api->bodies, &request->body.held);
-    allowance_release(&request->api->coming, &request->body.coming);
+    allowance_release(&request->api->arriving, &request->body.coming);
 }
 
 /* A large body that would be refused afterwards is not read: those who flood a node with them shall not keep it from its
@@ -199,7 +199,7 @@ static void release(struct request *request) {
 static bool has_room(const struct request *request) {
     uint64_t size = request->head.body_bytes;
     bool command = request->route->body == ROUTE_COMMAND || request->route->body == ROUTE_MESSAGE;
-    return size <= API_SMALL_BODY || !command || node_has_room(request->api->node, size, request->api->coming.used);
+    return size <= API_SMALL_BODY || !command || node_has_room(request->api->node, size, request->api->arriving.used);
 }
 
 static void judge_body(struct request *request) {
@@ -213,7 +213,7 @@ static void judge_body(struct request *request) {
                     (unsigned long long)request->head.body_bytes, body->limit);
     } else if (!body->drop && !has_room(request)) {
         refuse(request, PROBLEM_OVERLOADED, "too many commands are queued on this node; try again soon");
-    } else if (!body->drop && !reserve(request, least(request->head.body_bytes, API_COMING_MAX))) {
+    } else if (!body->drop && !reserve(request, least(request->head.body_bytes, API_ARRIVING_MAX))) {
         refuse(request, PROBLEM_OVERLOADED, "too many large bodies are being received; try again soon");
     }
 }
@@ -231,7 +231,7 @@ void request_head(struct request *request, struct MHD_Connection *mhd, const cha
     request->stage = REQUEST_HEAD;
     request->method = method;
     request->refused = false;
-    request->who = (struct access_who){.role = TOKENS_NO_ROLE};
+    request->who = (struct access_principal){.role = TOKENS_NO_ROLE};
     head_read(mhd, method, &request->head);
     judge_target(request, version);
     judge_sender(request);
@@ -365,7 +365,7 @@ void request_handle(struct request *request) {
 static void forget_body(struct request *request) {
     free(request->body.data);
     release(request);
-    allowance_release(&request->api->answers, &request->answer_held);
+    allowance_release(&request->api->responses, &request->answer_held);
     request->body = (struct request_body){0};
 }
 
@@ -373,7 +373,7 @@ static void cancel(struct request *request) {
     void (*undo)(struct request * request) = request->cancel;
     request->cancel = NULL;
     if (undo != NULL && request->stage == REQUEST_WAITING) {
-        auditing_gone(request);
+        auditing_record_disconnect(request);
     }
     if (undo != NULL) {
         request->api->http_metrics.abandoned += request->stage == REQUEST_WAITING ? 1 : 0;

@@ -45,12 +45,12 @@ struct request {
     enum request_stage stage;
     const char *method;
     const struct route *route;         /* NULL: none. */
-    const struct other_api *other_api; /* Whose business the path is; NULL: this interface's own. */
+    const struct extension_api *other_api; /* Whose business the path is; NULL: this interface's own. */
     char allow[ROUTE_ALLOW_SIZE];
     char *text; /* Owned; the raw target, and after it the decoded path. Kept from request to request. */
     size_t text_capacity;
     const char *target_end; /* Where the target ends for the library. */
-    struct access_who who;
+    struct access_principal who;
     struct target target;
     struct head head;
     struct parameters parameters;

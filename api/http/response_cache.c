@@ -4,8 +4,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* All but Raft-Index, each with its end; 0: too long to be kept. */
-static size_t join(const struct fields *fields, char out_text[KEPT_ANSWER_TEXT_SIZE]) {
+/* Writes the NUL-terminated names and values of all fields except Raft-Index. Returns their size, or 0 if they do not
+ * fit. */
+static size_t join_fields(const struct fields *fields, char out_text[RESPONSE_CACHE_TEXT_SIZE]) {
     size_t size = 0;
     for (size_t i = 0; i < fields->count; i++) {
         size_t name = strlen(fields->names[i]) + 1;
@@ -13,7 +14,7 @@ static size_t join(const struct fields *fields, char out_text[KEPT_ANSWER_TEXT_S
         if (i == fields->index) {
             continue;
         }
-        if (name + value > KEPT_ANSWER_TEXT_SIZE - size) {
+        if (name + value > RESPONSE_CACHE_TEXT_SIZE - size) {
             return 0;
         }
         memcpy(out_text + size, fields->names[i], name);
@@ -23,57 +24,58 @@ static size_t join(const struct fields *fields, char out_text[KEPT_ANSWER_TEXT_S
     return size;
 }
 
-static const char *index_of(const struct fields *fields) {
+static const char *raft_index_of(const struct fields *fields) {
     return fields->index < fields->count ? fields->values[fields->index] : "";
 }
 
-static bool set_index(struct kept_answer *kept, const struct fields *fields) {
-    const char *value = index_of(fields);
-    if (strcmp(kept->index, value) == 0) {
+static bool set_index(struct response_cache *cache, const struct fields *fields) {
+    const char *value = raft_index_of(fields);
+    if (strcmp(cache->index, value) == 0) {
         return true;
     }
-    if (kept->index[0] == '\0' || value[0] == '\0') {
+    if (cache->index[0] == '\0' || value[0] == '\0') {
         return false;
     }
     const char *name = fields->names[fields->index];
-    bool set = MHD_del_response_header(kept->response, name, kept->index) == MHD_YES &&
-               MHD_add_response_header(kept->response, name, value) == MHD_YES;
-    strcpy(kept->index, value);
+    bool set = MHD_del_response_header(cache->response, name, cache->index) == MHD_YES &&
+               MHD_add_response_header(cache->response, name, value) == MHD_YES;
+    strcpy(cache->index, value);
     return set;
 }
 
-struct MHD_Response *kept_answer_use(struct kept_answer *kept, const struct fields *fields, char *body, size_t size) {
-    char text[KEPT_ANSWER_TEXT_SIZE];
-    if (kept->response == NULL || size != kept->size || join(fields, text) != kept->text_size ||
-        memcmp(text, kept->text, kept->text_size) != 0 || !set_index(kept, fields)) {
+struct MHD_Response *response_cache_reuse(struct response_cache *cache, const struct fields *fields, char *body,
+                                          size_t size) {
+    char text[RESPONSE_CACHE_TEXT_SIZE];
+    if (cache->response == NULL || size != cache->size || join_fields(fields, text) != cache->text_size ||
+        memcmp(text, cache->text, cache->text_size) != 0 || !set_index(cache, fields)) {
         return NULL;
     }
-    memcpy(kept->body, body, size);
+    memcpy(cache->body, body, size);
     free(body);
-    return kept->response;
+    return cache->response;
 }
 
-void kept_answer_keep(struct kept_answer *kept, struct MHD_Response *response, const struct fields *fields, char *body,
-                      size_t size) {
-    kept_answer_clear(kept);
-    kept->text_size = size <= KEPT_ANSWER_SIZE_MAX ? join(fields, kept->text) : 0;
-    if (kept->text_size > 0) {
-        kept->response = response;
-        kept->body = body;
-        kept->size = size;
-        strcpy(kept->index, index_of(fields));
+void response_cache_store(struct response_cache *cache, struct MHD_Response *response, const struct fields *fields,
+                          char *body, size_t size) {
+    response_cache_clear(cache);
+    cache->text_size = size <= RESPONSE_CACHE_BODY_MAX ? join_fields(fields, cache->text) : 0;
+    if (cache->text_size > 0) {
+        cache->response = response;
+        cache->body = body;
+        cache->size = size;
+        strcpy(cache->index, raft_index_of(fields));
     }
 }
 
-void kept_answer_release(const struct kept_answer *kept, struct MHD_Response *response) {
-    if (response != kept->response) {
+void response_cache_release(const struct response_cache *cache, struct MHD_Response *response) {
+    if (response != cache->response) {
         MHD_destroy_response(response);
     }
 }
 
-void kept_answer_clear(struct kept_answer *kept) {
-    if (kept->response != NULL) {
-        MHD_destroy_response(kept->response);
-        kept->response = NULL;
+void response_cache_clear(struct response_cache *cache) {
+    if (cache->response != NULL) {
+        MHD_destroy_response(cache->response);
+        cache->response = NULL;
     }
 }

@@ -1,8 +1,8 @@
-/* The last answer on a connection, kept for the next one: most answers to commands, and to other nodes, have the same
- * header fields but for Raft-Index, and a body of the same length. The library allocates and frees three pieces of memory
- * for each field. */
-#ifndef RAFTD_API_KEPT_ANSWER_H
-#define RAFTD_API_KEPT_ANSWER_H
+/* Caches the last response of a connection for reuse. Most responses to commands and to peers have the same body length
+ * and, except for Raft-Index, the same header fields. Reuse saves the three allocations that libmicrohttpd makes for each
+ * field. */
+#ifndef RAFTD_API_RESPONSE_CACHE_H
+#define RAFTD_API_RESPONSE_CACHE_H
 
 #include <microhttpd.h>
 #include <stddef.h>
@@ -11,38 +11,39 @@ enum {
     FIELDS_MAX = 20,
     FIELD_NUMBER_SIZE = 21,
     FIELD_NUMBERS_MAX = 4,
-    KEPT_ANSWER_SIZE_MAX = 1024, /* Of its body, */
-    KEPT_ANSWER_TEXT_SIZE = 480  /* and of its fields. */
+    RESPONSE_CACHE_BODY_MAX = 1024, /* Maximum size of a cached body. */
+    RESPONSE_CACHE_TEXT_SIZE = 480  /* Maximum size of the cached fields. */
 };
 
-/* The header fields of one answer. Names and values are borrowed but for the numbers. */
+/* The header fields of one response. Names and values are borrowed, except for the values in `numbers`. */
 struct fields {
     size_t count;
-    size_t index; /* Which one is Raft-Index; FIELDS_MAX: it is not there. */
+    size_t index; /* Position of Raft-Index; FIELDS_MAX: absent. */
     const char *names[FIELDS_MAX];
     const char *values[FIELDS_MAX];
     size_t number_count;
     char numbers[FIELD_NUMBERS_MAX][FIELD_NUMBER_SIZE];
 };
 
-/* Zero-initialise to begin. */
-struct kept_answer {
+/* Must be zero-initialized. */
+struct response_cache {
     struct MHD_Response *response; /* One reference is owned; NULL: there is none. */
-    char *body;                    /* The library's, which reads it only while the answer is sent. */
+    char *body;                    /* Owned by libmicrohttpd, which reads it only while sending. */
     size_t size;
-    char index[FIELD_NUMBER_SIZE]; /* Its Raft-Index, */
-    size_t text_size;              /* and the names and values of the others. */
-    char text[KEPT_ANSWER_TEXT_SIZE];
+    char index[FIELD_NUMBER_SIZE]; /* The value of Raft-Index. */
+    size_t text_size;              /* Size of `text`: the names and values of the other fields. */
+    char text[RESPONSE_CACHE_TEXT_SIZE];
 };
 
-/* What was kept, with this body, which is taken over then; NULL: it has other fields, or another length. To be called only
- * when the last answer has been sent. */
-struct MHD_Response *kept_answer_use(struct kept_answer *kept, const struct fields *fields, char *body, size_t size);
-/* Keeps a new answer instead, with its creator's reference, unless it is too long. */
-void kept_answer_keep(struct kept_answer *kept, struct MHD_Response *response, const struct fields *fields, char *body,
-                      size_t size);
-/* Its creator's reference is needed no more: gives it back, or keeps it. */
-void kept_answer_release(const struct kept_answer *kept, struct MHD_Response *response);
-void kept_answer_clear(struct kept_answer *kept);
+/* Copies `body` into the cached response, frees `body`, and returns that response. Returns NULL and leaves `body` to the
+ * caller if the fields or the length differ. The previous response must have been sent completely. */
+struct MHD_Response *response_cache_reuse(struct response_cache *cache, const struct fields *fields, char *body,
+                                          size_t size);
+/* Clears the cache. Then stores `response` and takes over its creator's reference, unless it is too large. */
+void response_cache_store(struct response_cache *cache, struct MHD_Response *response, const struct fields *fields,
+                          char *body, size_t size);
+/* Drops the creator's reference to `response`, unless the cache has taken it over. */
+void response_cache_release(const struct response_cache *cache, struct MHD_Response *response);
+void response_cache_clear(struct response_cache *cache);
 
 #endif

@@ -24,7 +24,7 @@ void revocation_check(struct request *request) {
         return;
     }
     if (request->stage != REQUEST_WAITING) { /* Otherwise the response is audited. */
-        auditing_revoked(request, &problem);
+        auditing_record_revocation(request, &problem);
     }
     void (*revoke)(struct request *, const struct problem *) = request->revoke;
     request->revoke = NULL;

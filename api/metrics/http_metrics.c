@@ -15,7 +15,7 @@ const char *route_class_name(enum route_class class) {
     return names[class];
 }
 
-void http_metrics_answered(struct http_metrics *metrics, enum route_class class, unsigned status, uint64_t taken_us) {
+void http_metrics_count_response(struct http_metrics *metrics, enum route_class class, unsigned status, uint64_t taken_us) {
     assert(status >= 200 && status < 600);
     histogram_add(&metrics->http[class][status / 100 - 2], taken_us);
     metrics->overloaded += status == 429 ? 1 : 0;
@@ -46,12 +46,12 @@ uint64_t propose_latency_now_us(void) {
 }
 
 void propose_latency_add(struct propose_latency *latency, uint64_t now_ms, uint64_t taken_us) {
-    uint64_t place = latency->count++ % LATENCY_KEPT;
-    latency->at_ms[place] = now_ms;
-    latency->taken_us[place] = taken_us < UINT32_MAX ? (uint32_t)taken_us : UINT32_MAX;
+    uint64_t slot = latency->count++ % LATENCY_KEPT;
+    latency->at_ms[slot] = now_ms;
+    latency->taken_us[slot] = taken_us < UINT32_MAX ? (uint32_t)taken_us : UINT32_MAX;
 }
 
-static int compare(const void *left, const void *right) {
+static int compare_uint32(const void *left, const void *right) {
     uint32_t a = *(const uint32_t *)left;
     uint32_t b = *(const uint32_t *)right;
     return (a > b) - (a < b);
@@ -68,7 +68,7 @@ bool propose_latency_read(const struct propose_latency *latency, uint64_t now_ms
     if (count == 0) {
         return false;
     }
-    qsort(sorted, count, sizeof *sorted, compare);
+    qsort(sorted, count, sizeof *sorted, compare_uint32);
     const size_t p50 = (count - 1) / 2;
     const size_t p99 = (count - 1) * 99 / 100;
     *out_p50_ms = sorted[p50] / 1000.0;

@@ -1,5 +1,5 @@
-/* What the API counts of its own work for /metrics: requests, and what became of commands and queries. All of it belongs to
- * the reactor; counting is an index and an addition. */
+/* The API's own figures for /metrics: requests, and the outcomes of commands and queries. Only the reactor's thread uses
+ * them, so counting is a plain addition. */
 #ifndef RAFTD_API_HTTP_METRICS_H
 #define RAFTD_API_HTTP_METRICS_H
 
@@ -8,9 +8,9 @@
 
 enum { HTTP_METRICS_STATUS_COUNT = 4 /* 2xx to 5xx */, HTTP_METRICS_CONSISTENCY_COUNT = NODE_STALE + 1 };
 
-/* What requests are counted by. */
+/* The label by which requests are counted. */
 enum route_class {
-    ROUTE_CLASS_NONE, /* Nothing takes them: an unknown path, or a method that it does not take. */
+    ROUTE_CLASS_NONE, /* No route matches the path and method. */
     ROUTE_CLASS_PROPOSE,
     ROUTE_CLASS_QUERY,
     ROUTE_CLASS_SESSION,
@@ -24,51 +24,51 @@ enum route_class {
 };
 const char *route_class_name(enum route_class class);
 
-/* What became of a command or of a query, as its client was told. */
+/* The outcome of a command or query, as reported to the client. */
 enum http_metrics_outcome {
-    HTTP_METRICS_DONE,      /* Applied; answered. */
-    HTTP_METRICS_DUPLICATE, /* A retry, answered as the first attempt was. Commands only. */
-    HTTP_METRICS_INVALID,   /* Refused for what it is: the client's to mend. */
-    HTTP_METRICS_REJECTED,  /* Refused for the state of node or cluster; it never takes effect. */
+    HTTP_METRICS_DONE,      /* The command was applied, or the query returned a result. */
+    HTTP_METRICS_DUPLICATE, /* A retry that got the first attempt's response. Commands only. */
+    HTTP_METRICS_INVALID,   /* Rejected for its content; the client must correct it. */
+    HTTP_METRICS_REJECTED,  /* Rejected for the state of the node or cluster; it never takes effect. */
     HTTP_METRICS_UNKNOWN,   /* A command that may still take effect. */
-    HTTP_METRICS_GONE,      /* The client hung up before the answer. */
+    HTTP_METRICS_GONE,      /* The client disconnected before the response. */
     HTTP_METRICS_OUTCOME_COUNT
 };
 
-/* Zero-initialise to begin. */
+/* Must be zero-initialized. */
 struct http_metrics {
-    struct histogram http[ROUTE_CLASS_COUNT][HTTP_METRICS_STATUS_COUNT]; /* From the whole request to its answer. */
-    struct histogram propose;                                            /* The same, of single commands that were done. */
-    struct histogram query[HTTP_METRICS_CONSISTENCY_COUNT];              /* Of queries that were answered. */
+    struct histogram http[ROUTE_CLASS_COUNT][HTTP_METRICS_STATUS_COUNT]; /* Time from complete request to response. */
+    struct histogram propose;                                            /* Latency of successful single commands. */
+    struct histogram query[HTTP_METRICS_CONSISTENCY_COUNT];              /* Latency of successful queries. */
     uint64_t commands[HTTP_METRICS_OUTCOME_COUNT];
     uint64_t queries[HTTP_METRICS_OUTCOME_COUNT];
-    uint64_t abandoned;  /* Requests whose client hung up before the answer. */
-    uint64_t overloaded; /* Requests that were answered 429, or had a line that was. */
+    uint64_t abandoned;  /* Requests whose client disconnected before the response. */
+    uint64_t overloaded; /* Requests that got status 429, as a whole or for one line. */
 };
 
-/* An answer of `status` is handed to the library. */
-void http_metrics_answered(struct http_metrics *metrics, enum route_class class, unsigned status, uint64_t taken_us);
-/* How a command or query ended, by its problem; PROBLEM_NONE: none. */
+/* Counts a response with this status, when it is handed to the HTTP library. */
+void http_metrics_count_response(struct http_metrics *metrics, enum route_class class, unsigned status, uint64_t taken_us);
+/* Returns the outcome of a command or query that ended with `problem`. PROBLEM_NONE means success. */
 enum http_metrics_outcome http_metrics_outcome(const struct problem *problem, bool duplicate);
 const char *http_metrics_outcome_name(enum http_metrics_outcome outcome);
 
-/* How long proposals took, of late: from when a request was whole until its answer was known. */
+/* Limits of the window of recent proposal latencies, measured from the complete request to its result. */
 enum {
-    LATENCY_KEPT = 512,     /* So many of the newest, */
-    LATENCY_KEPT_MS = 10000 /* and none that is older. */
+    LATENCY_KEPT = 512,     /* Number of newest samples kept. */
+    LATENCY_KEPT_MS = 10000 /* Maximum age of a sample. */
 };
 
-/* Zero-initialise to begin. */
+/* Must be zero-initialized. */
 struct propose_latency {
-    uint64_t count; /* Added so far. */
+    uint64_t count; /* Samples added so far. */
     uint64_t at_ms[LATENCY_KEPT];
     uint32_t taken_us[LATENCY_KEPT];
 };
 
-/* On a clock of its own that only runs forward. */
+/* Returns the time of the monotonic clock, for measuring latencies. */
 uint64_t propose_latency_now_us(void);
 void propose_latency_add(struct propose_latency *latency, uint64_t now_ms, uint64_t taken_us);
-/* False: there were none lately. */
+/* Computes the median and the 99th percentile. Returns false if there are no recent samples. */
 bool propose_latency_read(const struct propose_latency *latency, uint64_t now_ms, double *out_p50_ms, double *out_p99_ms);
 
 #endif

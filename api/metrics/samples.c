@@ -6,23 +6,23 @@ bool samples_are_due(const struct samples *samples, uint64_t now_ms) {
     return now_ms >= samples->spans[0].due_ms;
 }
 
-static uint64_t larger(uint64_t a, uint64_t b) {
+static uint64_t max_uint64(uint64_t a, uint64_t b) {
     return a > b ? a : b;
 }
 
-static double longer(double a, double b) {
+static double max_double(double a, double b) {
     return a > b ? a : b;
 }
 
-static void fold(struct sample *into, const struct sample *sample) {
+static void merge_sample(struct sample *into, const struct sample *sample) {
     into->at_ms = sample->at_ms;
     into->commit_index = sample->commit_index;
-    into->waiting = larger(into->waiting, sample->waiting);
-    into->storage_bytes = larger(into->storage_bytes, sample->storage_bytes);
-    into->snapshot_bytes = larger(into->snapshot_bytes, sample->snapshot_bytes);
+    into->waiting = max_uint64(into->waiting, sample->waiting);
+    into->storage_bytes = max_uint64(into->storage_bytes, sample->storage_bytes);
+    into->snapshot_bytes = max_uint64(into->snapshot_bytes, sample->snapshot_bytes);
     for (size_t i = 0; i < 2; i++) {
-        into->latency_ms[i] = longer(into->latency_ms[i], sample->latency_ms[i]);
-        into->disk_ms[i] = longer(into->disk_ms[i], sample->disk_ms[i]);
+        into->latency_ms[i] = max_double(into->latency_ms[i], sample->latency_ms[i]);
+        into->disk_ms[i] = max_double(into->disk_ms[i], sample->disk_ms[i]);
     }
 }
 
@@ -30,11 +30,11 @@ void samples_add(struct samples *samples, const struct sample *sample) {
     for (unsigned i = 0; i < SAMPLES_SPANS; i++) {
         struct samples_span *span = &samples->spans[i];
         if (sample->at_ms < span->due_ms) {
-            fold(&span->kept[(span->count - 1) % SAMPLES_KEPT], sample);
+            merge_sample(&span->kept[(span->count - 1) % SAMPLES_KEPT], sample);
             continue;
         }
         span->kept[span->count++ % SAMPLES_KEPT] = *sample;
-        /* In step, unless it was away for longer. */
+        /* Keeps a fixed rhythm, unless a whole step was missed. */
         span->due_ms += step_ms[i];
         if (span->due_ms <= sample->at_ms) {
             span->due_ms = sample->at_ms + step_ms[i];
@@ -56,27 +56,27 @@ static const char *const column_names[COLUMNS] = {
 };
 
 static void write_value(const struct sample *sample, enum column column, uint64_t now_ms, struct json_writer *writer) {
-    const uint64_t whole[] = {now_ms - sample->at_ms, sample->commit_index, sample->waiting, sample->storage_bytes,
-                              sample->snapshot_bytes};
-    const double parts[] = {sample->latency_ms[0], sample->latency_ms[1], sample->disk_ms[0], sample->disk_ms[1]};
+    const uint64_t integers[] = {now_ms - sample->at_ms, sample->commit_index, sample->waiting, sample->storage_bytes,
+                                 sample->snapshot_bytes};
+    const double reals[] = {sample->latency_ms[0], sample->latency_ms[1], sample->disk_ms[0], sample->disk_ms[1]};
     if (column < LATENCY_P50) {
-        json_write_uint64(writer, whole[column]);
-    } else if (parts[column - LATENCY_P50] < 0) {
+        json_write_uint64(writer, integers[column]);
+    } else if (reals[column - LATENCY_P50] < 0) {
         json_write_null(writer);
     } else {
-        json_write_double(writer, parts[column - LATENCY_P50], 3);
+        json_write_double(writer, reals[column - LATENCY_P50], 3);
     }
 }
 
 void samples_write(const struct samples *samples, unsigned span, uint64_t now_ms, struct json_writer *writer) {
-    const struct samples_span *of = &samples->spans[span];
-    uint64_t kept = of->count < SAMPLES_KEPT ? of->count : SAMPLES_KEPT;
+    const struct samples_span *ring = &samples->spans[span];
+    uint64_t kept = ring->count < SAMPLES_KEPT ? ring->count : SAMPLES_KEPT;
     json_write_object_begin(writer);
     for (enum column column = 0; column < COLUMNS; column++) {
         json_write_name(writer, column_names[column]);
         json_write_array_begin(writer);
-        for (uint64_t i = of->count - kept; i < of->count; i++) {
-            write_value(&of->kept[i % SAMPLES_KEPT], column, now_ms, writer);
+        for (uint64_t i = ring->count - kept; i < ring->count; i++) {
+            write_value(&ring->kept[i % SAMPLES_KEPT], column, now_ms, writer);
         }
         json_write_array_end(writer);
     }

@@ -1,4 +1,4 @@
-/* One look a second at what the page charts, for those who come later: the last day of this node, the older the coarser. */
+/* This node's history for the charts of the admin UI: one sample a second, kept for a day at decreasing resolution. */
 #ifndef RAFTD_API_SAMPLES_H
 #define RAFTD_API_SAMPLES_H
 
@@ -7,37 +7,38 @@
 #include <stdint.h>
 
 enum {
-    SAMPLES_KEPT = 300, /* Of each span: */
-    SAMPLES_SPANS = 3,  /* five minutes, an hour and a day. */
+    SAMPLES_KEPT = 300, /* Samples in each span. */
+    SAMPLES_SPANS = 3,  /* The spans are five minutes, an hour and a day. */
     SAMPLES_MS = 1000
 };
 
 struct sample {
     uint64_t at_ms;
     uint64_t commit_index;
-    uint64_t waiting; /* Commands proposed here and not answered. */
+    uint64_t waiting; /* Commands proposed on this node that have no response yet. */
     uint64_t storage_bytes;
     uint64_t snapshot_bytes;
-    double latency_ms[2]; /* Of proposals, p50 and p99; negative: there were none lately. */
-    double disk_ms[2];    /* Of writes, the same. */
+    double latency_ms[2]; /* Proposal latency, p50 and p99; negative: no recent proposals. */
+    double disk_ms[2];    /* Disk write latency, p50 and p99. */
 };
 
-/* A sample of a longer span has the newest index and, of all else, the largest of the looks in its step. */
+/* A ring of samples. One that covers several seconds has their newest time and commit index, and the maximum of every other
+ * figure. */
 struct samples_span {
     struct sample kept[SAMPLES_KEPT];
-    uint64_t count; /* Begun; the newest is kept[(count - 1) % SAMPLES_KEPT]. */
+    uint64_t count; /* Samples begun so far; the newest is kept[(count - 1) % SAMPLES_KEPT]. */
     uint64_t due_ms;
 };
 
-/* Zero-initialise to begin. */
+/* Must be zero-initialized. */
 struct samples {
     struct samples_span spans[SAMPLES_SPANS];
 };
 
-/* Whether it is time for the next look. Nothing is woken for it: a node that sleeps has nothing to chart. */
+/* Returns true if the next sample is due. No timer wakes the node for it, since an idle node has nothing to chart. */
 bool samples_are_due(const struct samples *samples, uint64_t now_ms);
 void samples_add(struct samples *samples, const struct sample *sample);
-/* {"age_ms":[],"commit_index":[],...}: a list of each, oldest first. */
+/* Writes one span as {"age_ms":[],"commit_index":[],...}: an array for each figure, oldest first. */
 void samples_write(const struct samples *samples, unsigned span, uint64_t now_ms, struct json_writer *writer);
 
 #endif

@@ -67,7 +67,7 @@ static void clear_buffer(struct event_stream *stream) {
     if (stream->out.capacity > BUFFER_KEPT_MAX) {
         json_writer_discard(&stream->out);
     }
-    allowance_release(&stream->request->api->answers, &stream->request->answer_held);
+    allowance_release(&stream->request->api->responses, &stream->request->answer_held);
 }
 
 static ssize_t on_read(struct request *request, char *buffer, size_t capacity) {

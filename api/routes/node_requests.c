@@ -96,7 +96,7 @@ void node_requests_add_all(struct node_requests *requests, const char *path) {
         if (member->id == status->id) {
             add_entry(requests, member->id, member->url);
         } else {
-            node_requests_add(requests, member->id, member->url, path, API_ASK_TIMEOUT_MS);
+            node_requests_add(requests, member->id, member->url, path, API_NODE_REQUEST_TIMEOUT_MS);
         }
     }
     if (members_find(&status->members, status->id) == NULL) {
@@ -104,7 +104,7 @@ void node_requests_add_all(struct node_requests *requests, const char *path) {
     }
     for (size_t i = 0; status->members.count == 0 && i < status->waiting_count; i++) {
         if (status->waiting[i].id != status->id) {
-            node_requests_add(requests, status->waiting[i].id, status->waiting[i].url, path, API_ASK_TIMEOUT_MS);
+            node_requests_add(requests, status->waiting[i].id, status->waiting[i].url, path, API_NODE_REQUEST_TIMEOUT_MS);
         }
     }
     free(status);

@@ -171,20 +171,20 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
                       .now_ms = 1000000,
                       .options = {.connections_max = 2},
                       .bodies = {.max = 100000},
-                      .answers = {.max = 100000}};
+                      .responses = {.max = 100000}};
     int sockets[2];
     require(socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0, sockets) == 0, "no sockets");
     struct world world = {.api = &api, .client = sockets[0]};
     api.grpc = grpc_create(&api, find);
     open_calls = 0;
-    grpc_take(api.grpc, &(struct door_guest){.descriptor = sockets[1]}, false);
+    grpc_add_connection(api.grpc, &(struct accepted_connection){.descriptor = sockets[1]}, false);
     say(&world, hello, sizeof hello - 1, sizeof hello);
     play(&world, data + 1, size - 1, data[0] != 0 ? data[0] : size);
     check_frames(&world);
     close(world.client);
     turn(&world);
     require(api.grpc_connections == 0 && open_calls == 0, "something is left of a client that has gone");
-    require(api.bodies.used == 0 && api.answers.used == 0, "some of an allowance is gone");
+    require(api.bodies.used == 0 && api.responses.used == 0, "some of an allowance is gone");
     grpc_destroy(api.grpc);
     fake_node_destroy(api.node);
     free(world.got);

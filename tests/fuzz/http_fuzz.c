@@ -144,7 +144,7 @@ static void check_authorization(const char *text, size_t size) {
     for (size_t i = 0; i < route_count; i++) {
         const struct route *route = &route_table[i];
         struct head head = {.authorization = {text, size, 1}};
-        struct access_who who;
+        struct access_principal who;
         struct problem problem = {0};
         bool let = access_check(tokens_held_list(), NULL, route, &head, &who, &problem);
         require(!let || may(route, held), "somebody was let in who may not");

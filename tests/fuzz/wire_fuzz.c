@@ -27,16 +27,16 @@ static void require(bool truth, const char *what) {
 
 /* What is found once is found in all that begins so. */
 static void check_greeting(const char *bytes, size_t size, size_t piece) {
-    enum greeting found = GREETING_CUT;
+    enum protocol found = PROTOCOL_UNDECIDED;
     for (size_t at = 0; at < size; at += piece) {
         size_t there = at + piece < size ? at + piece : size;
         char *copy = memory_copy(bytes, there); /* Reading beyond it is noticed. */
-        enum greeting greeting = greeting_read(copy, there);
+        enum protocol protocol = protocol_detect(copy, there);
         free(copy);
-        require(found == GREETING_CUT || greeting == found, "more bytes made it another greeting");
-        found = greeting;
+        require(found == PROTOCOL_UNDECIDED || protocol == found, "more bytes made it another greeting");
+        found = protocol;
     }
-    require(size < GREETING_BYTES_MAX || found != GREETING_CUT, "as many bytes as may be, and no greeting");
+    require(size < PROTOCOL_DETECT_BYTES_MAX || found != PROTOCOL_UNDECIDED, "as many bytes as may be, and no greeting");
 }
 
 /* The next message in whole bytes, read in the plainest way. False: there is none. */
@@ -59,11 +59,11 @@ static bool read_plainly(const char *bytes, size_t size, size_t *inout_at, const
 static void check_messages(const char *bytes, size_t size, size_t piece) {
     struct grpc_incoming incoming = {0};
     struct allowance allowance = {.max = ALLOWED};
-    enum grpc_incoming_found found = GRPC_INCOMING_CUT;
+    enum grpc_incoming_result found = GRPC_INCOMING_PARTIAL;
     size_t plain = 0;
     const char *wanted;
     size_t wanted_size;
-    for (size_t at = 0; at < size && found == GRPC_INCOMING_CUT; at += piece) {
+    for (size_t at = 0; at < size && found == GRPC_INCOMING_PARTIAL; at += piece) {
         const char *left = bytes + at;
         size_t left_size = piece < size - at ? piece : size - at;
         const char *message;
@@ -73,10 +73,10 @@ static void check_messages(const char *bytes, size_t size, size_t piece) {
             require(read_plainly(bytes, size, &plain, &wanted, &wanted_size), "a message that is not there");
             require(length == wanted_size && memcmp(message, wanted, length) == 0, "another message");
         }
-        require(found != GRPC_INCOMING_CUT || left_size == 0, "bytes that nobody took");
+        require(found != GRPC_INCOMING_PARTIAL || left_size == 0, "bytes that nobody took");
         require(allowance.used <= ALLOWED, "more than is allowed");
     }
-    require(found != GRPC_INCOMING_CUT || !read_plainly(bytes, size, &plain, &wanted, &wanted_size),
+    require(found != GRPC_INCOMING_PARTIAL || !read_plainly(bytes, size, &plain, &wanted, &wanted_size),
             "a message was missed");
     grpc_incoming_clear(&incoming, &allowance);
     require(allowance.used == 0, "some of the allowance is gone");
@@ -84,26 +84,26 @@ static void check_messages(const char *bytes, size_t size, size_t piece) {
 
 /* Fields are lines: a name, a colon, a value. */
 static void check_head(const char *bytes, size_t size) {
-    struct grpc_head head = {0};
+    struct grpc_headers head = {0};
     const char *end = bytes + size;
     for (const char *line = bytes; line < end;) {
         const char *stop = memchr(line, '\n', (size_t)(end - line));
         stop = stop != NULL ? stop : end;
         const char *colon = stop > line ? memchr(line + 1, ':', (size_t)(stop - line - 1)) : NULL;
-        if (colon != NULL && !grpc_head_add(&head, line, (size_t)(colon - line), colon + 1, (size_t)(stop - colon - 1))) {
-            require(head.bytes > GRPC_HEAD_MAX, "a short header was refused");
+        if (colon != NULL && !grpc_headers_add(&head, line, (size_t)(colon - line), colon + 1, (size_t)(stop - colon - 1))) {
+            require(head.bytes > GRPC_HEADERS_MAX, "a short header was refused");
         }
         line = stop + 1;
     }
     require(head.authorization.size <= sizeof head.token, "a token that is too long");
     uint64_t timeout_ms = 0;
-    require(!grpc_timeout_read(bytes, size, &timeout_ms) || timeout_ms >= 1, "no time at all");
+    require(!grpc_parse_timeout(bytes, size, &timeout_ms) || timeout_ms >= 1, "no time at all");
 }
 
 static void check_text(const char *bytes, size_t size) {
     char *text = memory_text(bytes, size);
-    char encoded[GRPC_TEXT_SIZE];
-    size_t length = grpc_text_encode(text, encoded);
+    char encoded[GRPC_STATUS_TEXT_SIZE];
+    size_t length = grpc_status_text_encode(text, encoded);
     require(length <= sizeof encoded, "a text that is too long");
     for (size_t i = 0; i < length; i++) {
         require(encoded[i] >= ' ' && encoded[i] <= '~', "a byte that may not stand in a field");

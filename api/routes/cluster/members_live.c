@@ -158,7 +158,7 @@ static void ask_events(struct place *place) {
     char url[MEMBERS_URL_SIZE + 24];
     snprintf(url, sizeof url, "%s/raft/v1/events", place->url);
     place->events_noted = place->noted;
-    place->events_ticket = peers_get(place->live->api->peers, url, API_ASK_TIMEOUT_MS, got_events, place);
+    place->events_ticket = peers_get(place->live->api->peers, url, API_NODE_REQUEST_TIMEOUT_MS, got_events, place);
 }
 
 /* A node that has started anew counts from the beginning: different is what counts. */
@@ -195,7 +195,7 @@ static void ask(struct place *place) {
     char url[MEMBERS_URL_SIZE + 24];
     snprintf(url, sizeof url, "%s/raft/v1/status", place->url);
     place->asked_us = propose_latency_now_us();
-    place->ticket = peers_get(place->live->api->peers, url, API_ASK_TIMEOUT_MS, got_status, place);
+    place->ticket = peers_get(place->live->api->peers, url, API_NODE_REQUEST_TIMEOUT_MS, got_status, place);
 }
 
 static void ask_self(struct place *place) {

@@ -60,7 +60,7 @@ void checkup_judge(const struct checkup *checkup, struct checkup_findings *out_f
     }
 }
 
-enum { REACH_TIMEOUT_MS = 2 * API_ASK_TIMEOUT_MS }; /* Whoever is asked asks others first. */
+enum { REACH_TIMEOUT_MS = 2 * API_NODE_REQUEST_TIMEOUT_MS }; /* Whoever is asked asks others first. */
 
 #define STATUS "/raft/v1/status"
 #define REACH  "/raft/v1/reach"
@@ -211,12 +211,12 @@ static void ask_all(struct visit *visit) {
             ask_self(visit, i);
             continue;
         }
-        node_requests_add(visit->ask, node->id, node->url, STATUS, API_ASK_TIMEOUT_MS);
+        node_requests_add(visit->ask, node->id, node->url, STATUS, API_NODE_REQUEST_TIMEOUT_MS);
         if (visit->time == 0 && !node->awaited) {
             node_requests_add(visit->ask, node->id, node->url, REACH, REACH_TIMEOUT_MS);
         }
         if (visit->time == 1 && visit->checkup.leader_changes > CHECKUP_LEADER_CHANGES) {
-            node_requests_add(visit->ask, node->id, node->url, EVENTS, API_ASK_TIMEOUT_MS);
+            node_requests_add(visit->ask, node->id, node->url, EVENTS, API_NODE_REQUEST_TIMEOUT_MS);
         }
     }
 }

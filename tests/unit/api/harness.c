@@ -117,7 +117,7 @@ static uint64_t wall_ms(void) {
     return (uint64_t)now.tv_sec * 1000 + (uint64_t)now.tv_nsec / 1000000;
 }
 
-/* Other members have API_ASK_TIMEOUT_MS to answer, and count as silent after that. */
+/* Other members have API_NODE_REQUEST_TIMEOUT_MS to answer, and count as silent after that. */
 uint64_t __real_peers_get(struct peers *peers, const char *url, uint32_t timeout_ms, peers_got got, void *context);
 uint64_t __wrap_peers_get(struct peers *peers, const char *url, uint32_t timeout_ms, peers_got got, void *context);
 uint64_t __wrap_peers_get(struct peers *peers, const char *url, uint32_t timeout_ms, peers_got got, void *context) {

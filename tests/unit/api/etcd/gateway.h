@@ -12,7 +12,7 @@
 
 static inline struct harness *gateway_create(void) {
     struct harness *harness = harness_create();
-    harness->options.other_api = &gateway_api;
+    harness->options.extension_api = &gateway_api;
     harness->options.machine_name = "etcd";
     harness->node->machine = machine_etcd();
     harness->node->machine_state = machine_etcd()->create();

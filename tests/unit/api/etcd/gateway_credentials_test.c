@@ -183,7 +183,7 @@ START_TEST(read_token_cannot_hide_a_put_in_a_oneof) {
 END_TEST
 
 static bool waits_for_lock(const struct caller *caller) {
-    return ((const struct gateway *)caller->harness->api->other_api)->candidates != NULL;
+    return ((const struct gateway *)caller->harness->api->extension_state)->candidates != NULL;
 }
 
 START_TEST(revoked_call_stops_waiting_for_a_lock_or_an_election) {
@@ -329,7 +329,7 @@ START_TEST(small_unread_responses_count_with_their_memory) {
         send_message(client, 1, RENEW_LEASE, 2);
         harness_until(harness, has_unread, &i);
     }
-    ck_assert_uint_ge(harness->api->answers.used, count * sizeof(struct grpc_outgoing));
+    ck_assert_uint_ge(harness->api->responses.used, count * sizeof(struct grpc_outgoing));
     close(client);
 }
 END_TEST

@@ -124,13 +124,13 @@ static void nothing(void *state) {
     (void)state;
 }
 
-const struct other_api calls_api = {
+const struct extension_api calls_api = {
     .owns = owns, .create = create, .destroy = nothing, .turn = nothing, .find_method = find_method};
 
 struct harness *calls_create(void) {
     calls_seen = (struct calls_seen){0};
     struct harness *harness = harness_create();
-    harness->options.other_api = &calls_api;
+    harness->options.extension_api = &calls_api;
     return harness;
 }
 

@@ -60,7 +60,7 @@ extern struct calls_seen calls_seen;
 /* /test.Echo/One: a message for a message. /test.Echo/Stream: the same, until the client has said all. /test.Echo/Silent:
  * nothing. /test.Echo/Big: the message is a number: so many bytes, read piece by piece. /test.Echo/Whole: as many at once.
  * /test.Echo/Fail: code 11 and the message as text. /test.Echo/Admin: as One, for admins. /etcdserverpb.KV/Put: as One. */
-extern const struct other_api calls_api;
+extern const struct extension_api calls_api;
 
 /* A server with that other_api, not started. */
 struct harness *calls_create(void);

@@ -67,7 +67,7 @@ START_TEST(a_silent_client_stays_for_hours_while_it_is_there) {
     }
     ck_assert(!caller->ended && !caller->leaves && !reply->closed);
     caller->deaf = true; /* It does not hear that it is asked. */
-    pass(caller, GRPC_SILENCE_MS / 1000 + GRPC_ANSWER_MS / 1000 + 2);
+    pass(caller, GRPC_SILENCE_MS / 1000 + GRPC_PING_TIMEOUT_MS / 1000 + 2);
     ck_assert_uint_eq(calls_seen.cancelled, 1);
     ck_assert_uint_eq(caller->harness->api->grpc_connections, 0);
     end(caller);
@@ -96,7 +96,7 @@ START_TEST(who_says_no_more_than_hello_is_closed) {
         int client = client_open(harness);
         client_send(harness, client, preface, size);
         ck_assert(client_is_open(harness, client));
-        harness->now_ms += GRPC_HELLO_MS + 1000;
+        harness->now_ms += GRPC_HANDSHAKE_MS + 1000;
         client_sees_end(harness, client);
         close(client);
     }
@@ -118,7 +118,7 @@ START_TEST(a_header_without_an_end_ends_the_connection) {
     for (int i = 0; _i == 1 && i < 100 && client_send(harness, client, more, sizeof more); i++) {
     }
     ck_assert_uint_eq(calls_seen.begun, 0);
-    harness->now_ms += GRPC_HELLO_MS + 1000;
+    harness->now_ms += GRPC_HANDSHAKE_MS + 1000;
     client_sees_end(harness, client);
     ck_assert_uint_eq(harness->api->grpc_connections, 0);
     close(client);
@@ -130,7 +130,7 @@ END_TEST
 
 START_TEST(large_answers_that_nobody_reads_are_bounded) {
     struct harness *harness = begin();
-    harness->api->answers.max = 1000000;
+    harness->api->responses.max = 1000000;
     struct caller *caller = caller_open(harness);
     caller->deaf = true;
     for (int i = 0; i < 60; i++) {
@@ -139,8 +139,8 @@ START_TEST(large_answers_that_nobody_reads_are_bounded) {
     for (int i = 0; i < 2000; i++) {
         caller_turn(caller);
     }
-    ck_assert_uint_gt(harness->api->answers.used, 0);
-    ck_assert_uint_le(harness->api->answers.used, 1000000);
+    ck_assert_uint_gt(harness->api->responses.used, 0);
+    ck_assert_uint_le(harness->api->responses.used, 1000000);
     ck_assert_uint_gt(api_timeout_ms(harness->api, harness->now_ms), 0); /* And it keeps nobody busy. */
     /* Others are answered, as long as they ask for little. */
     struct caller *other = caller_open(harness);
@@ -151,7 +151,7 @@ START_TEST(large_answers_that_nobody_reads_are_bounded) {
     ck_assert_uint_eq(reply->size, 0);
     caller_close(other);
     pass(caller, 120);
-    ck_assert_uint_eq(harness->api->answers.used, 0);
+    ck_assert_uint_eq(harness->api->responses.used, 0);
     end(caller);
 }
 END_TEST

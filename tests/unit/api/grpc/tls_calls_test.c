@@ -156,7 +156,7 @@ START_TEST(a_certificate_stands_for_a_token) {
         ck_assert_str_eq(reply->status, shown[_i].status);
         ck_assert_str_eq(reply->text, shown[_i].text);
     }
-    ck_assert_str_eq(calls_seen.last.who.name, _i == 0 ? "kube-apiserver" : "");
+    ck_assert_str_eq(calls_seen.last.principal.name, _i == 0 ? "kube-apiserver" : "");
     caller_close(caller);
     end(&secured);
 }

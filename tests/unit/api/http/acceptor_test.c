@@ -12,27 +12,27 @@ enum { GUESTS_MAX = 8 };
 
 /* A door on a loopback port, and who has come through it. */
 static struct {
-    struct door *door;
+    struct acceptor *acceptor;
     uint64_t now_ms;
     struct sockaddr_in at;
     size_t room; /* For so many guests. */
     int taken[GUESTS_MAX];
-    enum greeting greetings[GUESTS_MAX];
+    enum protocol greetings[GUESTS_MAX];
     size_t count;
 } house;
 
-static bool has_room(void *context) {
+static bool has_capacity(void *context) {
     (void)context;
-    return house.count + door_waiting(house.door) < house.room;
+    return house.count + acceptor_pending_count(house.acceptor) < house.room;
 }
 
-static void take(void *context, const struct door_guest *guest, enum greeting greeting) {
+static void on_connection(void *context, const struct accepted_connection *accepted, enum protocol protocol) {
     (void)context;
-    house.taken[house.count] = guest->descriptor;
-    house.greetings[house.count++] = greeting;
+    house.taken[house.count] = accepted->descriptor;
+    house.greetings[house.count++] = protocol;
 }
 
-static void begin(bool looks, size_t waiting_max) {
+static void begin(bool detect_protocol, size_t pending_max) {
     memset(&house, 0, sizeof house);
     house.now_ms = 1000;
     house.room = GUESTS_MAX;
@@ -42,15 +42,15 @@ static void begin(bool looks, size_t waiting_max) {
     ck_assert_int_eq(bind(listening, (struct sockaddr *)&house.at, size), 0);
     ck_assert_int_eq(listen(listening, 16), 0);
     ck_assert_int_eq(getsockname(listening, (struct sockaddr *)&house.at, &size), 0);
-    const struct door_options options = {
-        .listening = listening, .looks = looks, .waiting_max = waiting_max, .has_room = has_room, .take = take};
-    house.door = door_open(&options);
-    ck_assert_ptr_nonnull(house.door);
+    const struct acceptor_options options = {
+        .listening = listening, .detect_protocol = detect_protocol, .pending_max = pending_max, .has_capacity = has_capacity, .on_connection = on_connection};
+    house.acceptor = acceptor_open(&options);
+    ck_assert_ptr_nonnull(house.acceptor);
 }
 
 static void end(void) {
-    door_close(house.door, house.now_ms);
-    door_destroy(house.door);
+    acceptor_close(house.acceptor, house.now_ms);
+    acceptor_destroy(house.acceptor);
     for (size_t i = 0; i < house.count; i++) {
         close(house.taken[i]);
     }
@@ -65,11 +65,11 @@ static int come(const char *text) {
 
 /* Runs while somebody knocks. */
 static void run(void) {
-    struct pollfd ready = {.fd = door_descriptor(house.door), .events = POLLIN};
+    struct pollfd ready = {.fd = acceptor_descriptor(house.acceptor), .events = POLLIN};
     while (poll(&ready, 1, 20) > 0) {
-        door_run(house.door, house.now_ms);
+        acceptor_run(house.acceptor, house.now_ms);
     }
-    door_run(house.door, house.now_ms);
+    acceptor_run(house.acceptor, house.now_ms);
 }
 
 static bool is_closed(int client) {
@@ -83,14 +83,14 @@ START_TEST(whoever_says_enough_goes_on_unread) {
     int clients[] = {come("P"), come("GET /"), come("")};
     run();
     ck_assert_uint_eq(house.count, 1);
-    ck_assert_int_eq(house.greetings[0], GREETING_HTTP);
-    ck_assert_uint_eq(door_waiting(house.door), 2);
-    ck_assert_uint_eq(door_timeout_ms(house.door, house.now_ms), CONNECTIONS_HEAD_MS); /* Nobody is kept busy. */
+    ck_assert_int_eq(house.greetings[0], PROTOCOL_HTTP);
+    ck_assert_uint_eq(acceptor_pending_count(house.acceptor), 2);
+    ck_assert_uint_eq(acceptor_timeout_ms(house.acceptor, house.now_ms), CONNECTIONS_HEAD_MS); /* Nobody is kept busy. */
     static const char rest[] = "RI * HTTP/2.0\r\n\r\nSM\r\n\r\n";
     ck_assert_int_gt(send(clients[0], rest, sizeof rest - 1, 0), 0);
     run();
     ck_assert_uint_eq(house.count, 2);
-    ck_assert_int_eq(house.greetings[1], GREETING_HTTP2);
+    ck_assert_int_eq(house.greetings[1], PROTOCOL_HTTP2);
     char bytes[64];
     ck_assert_int_eq(recv(house.taken[1], bytes, sizeof bytes, 0), (ssize_t)sizeof rest);
     for (size_t i = 0; i < 3; i++) {
@@ -105,7 +105,7 @@ START_TEST(where_there_is_no_choice_nobody_looks) {
     int client = come("");
     run();
     ck_assert_uint_eq(house.count, 1);
-    ck_assert_int_eq(house.greetings[0], GREETING_CUT);
+    ck_assert_int_eq(house.greetings[0], PROTOCOL_UNDECIDED);
     close(client);
     end();
 }
@@ -140,11 +140,11 @@ START_TEST(without_room_new_ones_stay_with_the_system_for_a_moment) {
     run();
     ck_assert_uint_eq(house.count, 0);
     ck_assert(!is_closed(client));
-    uint64_t pause_ms = door_timeout_ms(house.door, house.now_ms);
+    uint64_t pause_ms = acceptor_timeout_ms(house.acceptor, house.now_ms);
     ck_assert_uint_gt(pause_ms, 0);
     house.room = 1;
     house.now_ms += pause_ms;
-    door_run(house.door, house.now_ms);
+    acceptor_run(house.acceptor, house.now_ms);
     run();
     ck_assert_uint_eq(house.count, 1);
     close(client);
@@ -158,7 +158,7 @@ START_TEST(hidden_it_refuses_callers_and_takes_in_who_has_come) {
     }
     begin(false, 4);
     int first = come("GET /");
-    door_hide(house.door);
+    acceptor_reject_new(house.acceptor);
     int second = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
     ck_assert_int_eq(connect(second, (struct sockaddr *)&house.at, sizeof house.at), -1);
     ck_assert_int_eq(errno, ECONNREFUSED);
@@ -175,9 +175,9 @@ START_TEST(when_it_closes_all_who_are_there_come_in) {
     int first = come("P");
     run();
     int second = come("GET /");
-    door_close(house.door, house.now_ms);
+    acceptor_close(house.acceptor, house.now_ms);
     ck_assert_uint_eq(house.count, 2);
-    ck_assert_int_eq(door_descriptor(house.door), -1);
+    ck_assert_int_eq(acceptor_descriptor(house.acceptor), -1);
     close(first);
     close(second);
     end();

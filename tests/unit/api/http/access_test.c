@@ -107,7 +107,7 @@ static bool check(const struct tokens *tokens, const struct route *route, const 
     if (field != NULL) {
         head.authorization = (struct head_value){field, strlen(field), 1};
     }
-    struct access_who who;
+    struct access_principal who;
     return access_check(tokens, NULL, route, &head, &who, out_problem);
 }
 
@@ -182,7 +182,7 @@ START_TEST(the_field_is_read_as_the_standard_says) {
         ck_assert_int_eq(problem.code, PROBLEM_UNAUTHORIZED);
     }
     struct head twice = {.authorization = {"Bearer r-token", 14, 2}};
-    struct access_who who;
+    struct access_principal who;
     ck_assert(!access_check(tokens, NULL, route, &twice, &who, &problem));
     ck_assert_int_eq(who.role, TOKENS_NO_ROLE);
     tokens_close(tokens);

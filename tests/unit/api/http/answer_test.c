@@ -118,7 +118,7 @@ END_TEST
 
 START_TEST(large_answers_together_are_bounded_and_none_is_lost_that_changed_something) {
     struct harness *harness = harness_begin();
-    const size_t size = API_ANSWERS_MAX / 2;
+    const size_t size = API_RESPONSES_MAX / 2;
     char *result = memory_alloc(size + 1);
     memset(result, 'x', size);
     result[0] = result[size - 1] = '"';

@@ -43,46 +43,46 @@ static struct hello make(const char *names) {
 }
 
 /* What begins with `bytes` is cut until it is whole. */
-static void check_pieces(const char *bytes, size_t size, enum greeting greeting) {
+static void check_pieces(const char *bytes, size_t size, enum protocol protocol) {
     for (size_t i = 0; i < size; i++) {
-        ck_assert_int_eq(greeting_read(bytes, i), GREETING_CUT);
+        ck_assert_int_eq(protocol_detect(bytes, i), PROTOCOL_UNDECIDED);
     }
-    ck_assert_int_eq(greeting_read(bytes, size), greeting);
+    ck_assert_int_eq(protocol_detect(bytes, size), protocol);
 }
 
 START_TEST(http_1_is_known_by_its_first_byte_that_is_not_in_the_preface) {
     static const char *const begins[] = {"G", "PO", "PU", "PR0", "PRI * HTTP/1"};
     for (size_t i = 0; i < sizeof begins / sizeof begins[0]; i++) {
-        check_pieces(begins[i], strlen(begins[i]), GREETING_HTTP);
+        check_pieces(begins[i], strlen(begins[i]), PROTOCOL_HTTP);
     }
 }
 END_TEST
 
 START_TEST(http_2_is_known_by_its_whole_preface) {
     static const char preface[] = "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n";
-    check_pieces(preface, sizeof preface - 1, GREETING_HTTP2);
+    check_pieces(preface, sizeof preface - 1, PROTOCOL_HTTP2);
 }
 END_TEST
 
 static const struct {
     const char *names;
-    enum greeting greeting;
+    enum protocol protocol;
 } offers[] = {
-    {"\002h2", GREETING_TLS_HTTP2},
-    {"\002h2\010http/1.1", GREETING_TLS},
-    {"\010http/1.1\002h2", GREETING_TLS},
-    {"\010http/1.1", GREETING_TLS},
-    {"\002h3\002h2", GREETING_TLS_HTTP2},
-    {"\003h2c", GREETING_TLS},
-    {"\010http/1.0", GREETING_TLS},
-    {"", GREETING_TLS},
-    {NULL, GREETING_TLS},
-    {"\377h2", GREETING_TLS},
+    {"\002h2", PROTOCOL_TLS_HTTP2},
+    {"\002h2\010http/1.1", PROTOCOL_TLS},
+    {"\010http/1.1\002h2", PROTOCOL_TLS},
+    {"\010http/1.1", PROTOCOL_TLS},
+    {"\002h3\002h2", PROTOCOL_TLS_HTTP2},
+    {"\003h2c", PROTOCOL_TLS},
+    {"\010http/1.0", PROTOCOL_TLS},
+    {"", PROTOCOL_TLS},
+    {NULL, PROTOCOL_TLS},
+    {"\377h2", PROTOCOL_TLS},
 };
 
 START_TEST(inside_tls_it_is_what_the_client_offers) {
     struct hello hello = make(offers[_i].names);
-    check_pieces(hello.bytes, hello.size, offers[_i].greeting);
+    check_pieces(hello.bytes, hello.size, offers[_i].protocol);
 }
 END_TEST
 
@@ -95,17 +95,17 @@ START_TEST(the_first_message_may_lie_in_several_records) {
         bytes[size + 5] = hello.bytes[at];
         size += 6;
     }
-    check_pieces(bytes, size, GREETING_TLS_HTTP2);
+    check_pieces(bytes, size, PROTOCOL_TLS_HTTP2);
 }
 END_TEST
 
 START_TEST(what_is_no_first_message_is_left_to_tls) {
-    ck_assert_int_eq(greeting_read("\x16\x03\x01\x00\x00", 5), GREETING_TLS);          /* An empty record. */
-    ck_assert_int_eq(greeting_read("\x16\x03\x01\x00\x05\x02", 6), GREETING_TLS);      /* A ServerHello. */
-    ck_assert_int_eq(greeting_read("\x15\x03\x01\x00\x02\x01\x00", 7), GREETING_HTTP); /* An alert. */
-    static char endless[GREETING_BYTES_MAX] = "\x16\x03\x01\xff\xff\x01\xff\xff\xff";
-    ck_assert_int_eq(greeting_read(endless, sizeof endless - 1), GREETING_CUT);
-    ck_assert_int_eq(greeting_read(endless, sizeof endless), GREETING_TLS);
+    ck_assert_int_eq(protocol_detect("\x16\x03\x01\x00\x00", 5), PROTOCOL_TLS);          /* An empty record. */
+    ck_assert_int_eq(protocol_detect("\x16\x03\x01\x00\x05\x02", 6), PROTOCOL_TLS);      /* A ServerHello. */
+    ck_assert_int_eq(protocol_detect("\x15\x03\x01\x00\x02\x01\x00", 7), PROTOCOL_HTTP); /* An alert. */
+    static char endless[PROTOCOL_DETECT_BYTES_MAX] = "\x16\x03\x01\xff\xff\x01\xff\xff\xff";
+    ck_assert_int_eq(protocol_detect(endless, sizeof endless - 1), PROTOCOL_UNDECIDED);
+    ck_assert_int_eq(protocol_detect(endless, sizeof endless), PROTOCOL_TLS);
 }
 END_TEST
 

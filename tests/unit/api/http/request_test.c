@@ -726,11 +726,11 @@ START_TEST(large_bodies_together_are_bounded) {
     struct harness *harness = harness_create();
     harness->options.command_bytes_max = 2 * (size_t)API_SMALL_BODY;
     harness_start(harness);
-    static char bytes[API_COMING_MAX + 1], command[2 * API_SMALL_BODY + 1];
+    static char bytes[API_ARRIVING_MAX + 1], command[2 * API_SMALL_BODY + 1];
     memset(bytes, '1', sizeof bytes);
     memset(command, ' ', sizeof command - 2);
     command[0] = '1';
-    harness->api->bodies.max = 3 * (size_t)API_COMING_MAX;
+    harness->api->bodies.max = 3 * (size_t)API_ARRIVING_MAX;
     const char *head = "POST /v1/propose HTTP/1.1\r\nHost: localhost\r\nContent-Type: application/x-ndjson\r\n"
                        "Content-Length: 7000000\r\n\r\n1";
     int first = client_open(harness), idle = client_open(harness);
@@ -751,7 +751,7 @@ START_TEST(large_bodies_together_are_bounded) {
     ck_assert_uint_eq(reply.status, 200);
     reply_free(&reply);
     close(first);
-    for (int i = 0; i < 100 && harness->api->bodies.used > API_COMING_MAX; i++) {
+    for (int i = 0; i < 100 && harness->api->bodies.used > API_ARRIVING_MAX; i++) {
         harness_turn(harness);
     }
     /* The first one's share has come back: as much is read again. */

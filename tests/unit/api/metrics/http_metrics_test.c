@@ -53,13 +53,13 @@ END_TEST
 
 START_TEST(requests_go_where_route_and_status_say) {
     static struct http_metrics metrics;
-    http_metrics_answered(&metrics, ROUTE_CLASS_NONE, 404, 5);
-    http_metrics_answered(&metrics, ROUTE_CLASS_PROPOSE, 200, 100);
-    http_metrics_answered(&metrics, ROUTE_CLASS_PROPOSE, 201, 200);
-    http_metrics_answered(&metrics, ROUTE_CLASS_PROPOSE, 307, 0);
-    http_metrics_answered(&metrics, ROUTE_CLASS_PROPOSE, 507, 0);
+    http_metrics_count_response(&metrics, ROUTE_CLASS_NONE, 404, 5);
+    http_metrics_count_response(&metrics, ROUTE_CLASS_PROPOSE, 200, 100);
+    http_metrics_count_response(&metrics, ROUTE_CLASS_PROPOSE, 201, 200);
+    http_metrics_count_response(&metrics, ROUTE_CLASS_PROPOSE, 307, 0);
+    http_metrics_count_response(&metrics, ROUTE_CLASS_PROPOSE, 507, 0);
     ck_assert_uint_eq(metrics.overloaded, 0);
-    http_metrics_answered(&metrics, ROUTE_CLASS_PROPOSE, 429, 0);
+    http_metrics_count_response(&metrics, ROUTE_CLASS_PROPOSE, 429, 0);
     ck_assert_uint_eq(metrics.overloaded, 1);
     ck_assert_uint_eq(histogram_count(&metrics.http[ROUTE_CLASS_NONE][2]), 1);
     ck_assert_uint_eq(histogram_count(&metrics.http[ROUTE_CLASS_PROPOSE][0]), 2);

@@ -291,7 +291,7 @@ START_TEST(room_for_the_answers_lines_is_there_before_anything_is_appended) {
     harness->options.ndjson_bytes_max = (size_t)3 * API_NDJSON_LINES_MAX;
     harness_start(harness);
     harness->node->hold = true;
-    enum { FIT = API_ANSWERS_MAX / (API_NDJSON_LINES_MAX * API_LINE_BYTES) };
+    enum { FIT = API_RESPONSES_MAX / (API_NDJSON_LINES_MAX * API_LINE_BYTES) };
     char *body = memory_alloc(2 * API_NDJSON_LINES_MAX + 1);
     for (size_t i = 0; i < API_NDJSON_LINES_MAX; i++) {
         memcpy(body + 2 * i, "1\n", 3);

@@ -173,7 +173,7 @@ START_TEST(slow_client_pauses_watch_until_buffer_drains) {
 END_TEST
 
 START_TEST(large_results_together_are_bounded) {
-    enum { SIZE = 16 * 1024 * 1024, COUNT = API_ANSWERS_MAX / SIZE };
+    enum { SIZE = 16 * 1024 * 1024, COUNT = API_RESPONSES_MAX / SIZE };
     struct harness *harness = harness_begin();
     static struct stream streams[COUNT + 1];
     char *text = big_result(SIZE);
