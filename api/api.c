@@ -50,11 +50,11 @@ static bool start(struct api *api, int listening) {
     api->http = http_create(api);
     api->grpc = grpc ? grpc_create(api, other_api->find_method) : NULL;
     const struct acceptor_options options = {.listening = listening,
-                                         .detect_protocol = grpc || tls_is_optional(api->options.tls),
-                                         .pending_max = api->options.connections_max,
-                                         .context = api,
-                                         .has_capacity = has_room,
-                                         .on_connection = take};
+                                             .detect_protocol = grpc || tls_is_optional(api->options.tls),
+                                             .pending_max = api->options.connections_max,
+                                             .context = api,
+                                             .has_capacity = has_room,
+                                             .on_connection = take};
     api->acceptor = acceptor_open(&options);
     if (api->http != NULL && api->acceptor != NULL && (api->grpc != NULL || !grpc)) {
         return true;

@@ -24,7 +24,8 @@ struct gateway_error gateway_leave_outcome_open(struct gateway_error error) {
     return (struct gateway_error){status.code, status.text, error.name};
 }
 
-struct gateway_error gateway_error_of(const struct problem *problem, const struct access_principal *principal, bool has_token) {
+struct gateway_error gateway_error_of(const struct problem *problem, const struct access_principal *principal,
+                                      bool has_token) {
     struct gateway_error error = {.code = GRPC_INVALID_ARGUMENT, .text = problem->detail};
     switch (problem->code) {
     case PROBLEM_UNAUTHORIZED:

@@ -101,9 +101,9 @@ struct gateway_call {
 struct gateway {
     struct api *api;
     struct gateway_stream *streams;       /* Watch streams; each is owned by its request or call. */
-    struct etcd_watcher_index watchers;       /* The key ranges that watches wait on. */
+    struct etcd_watcher_index watchers;   /* The key ranges that watches wait on. */
     struct gateway_candidate *candidates; /* Waiting candidates and observers; each is owned by its call. */
-    struct etcd_watcher_index elections;      /* The key ranges that candidates and observers wait on. */
+    struct etcd_watcher_index elections;  /* The key ranges that candidates and observers wait on. */
     uint64_t next_progress_ms;            /* When idle watches are next checked for progress notifications. */
     uint64_t leaderless_since_ms;         /* When the leader was lost; 0 while one is known. */
     uint64_t served_revision;             /* The highest revision in a response. */
@@ -170,7 +170,8 @@ bool gateway_read_error(struct json_span result, char text[PROBLEM_DETAIL_SIZE],
 /* Returns the error for a request that has taken effect, or still may (api/grpc/outcome.h). */
 struct gateway_error gateway_leave_outcome_open(struct gateway_error error);
 /* Returns the etcd error for a problem. `has_token` is true if the client sent a token. */
-struct gateway_error gateway_error_of(const struct problem *problem, const struct access_principal *principal, bool has_token);
+struct gateway_error gateway_error_of(const struct problem *problem, const struct access_principal *principal,
+                                      bool has_token);
 
 /* -- adoption.c -- */
 

@@ -43,8 +43,8 @@ static void send_response(struct gateway_watch *watch, uint64_t revision, struct
 }
 
 /* Sends the events of `count` revisions in one message. */
-static void send_events(struct gateway_watch *watch, uint64_t revision, const struct etcd_revision_events *revisions, size_t count,
-                        struct etcd_arena *arena) {
+static void send_events(struct gateway_watch *watch, uint64_t revision, const struct etcd_revision_events *revisions,
+                        size_t count, struct etcd_arena *arena) {
     size_t total = 0;
     for (size_t i = 0; i < count; i++) {
         total += revisions[i].events.count;

@@ -43,7 +43,7 @@ struct grpc_stream {
     bool recorded;     /* The outcome has been recorded in the metrics and the audit log. */
     bool overflowed;   /* A response message exceeded the budget, so the call fails. */
     bool anonymous;    /* The stream counts in the budget of anonymous calls. */
-    bool admitted;     /* The stream counts as an open call in that budget. */
+    bool admitted;     /* The stream counts as an open call in the anonymous budget. */
     enum grpc_code code;
     char *text; /* Owned; NULL: none. */
     struct grpc_incoming incoming;
@@ -179,7 +179,7 @@ enum grpc_code grpc_stream_record_denied(struct grpc_stream *stream, const struc
 
 /* -- anonymous.c: the budget of anonymous calls -- */
 
-/* Counts a new stream. Every stream is anonymous until its header is checked. */
+/* Counts a new stream. Every stream is anonymous until its headers are checked. */
 void grpc_anonymous_add(struct grpc_stream *stream);
 /* Counts an anonymous call as open. Returns false if its connection has too many. */
 bool grpc_anonymous_admit(struct grpc_stream *stream);

@@ -67,8 +67,9 @@ static void append_names(const struct certificate_identity *certified, struct pr
 
 /* Authorizes a request without a token by its certificate. A certificate never grants the peer role: nodes always send a
  * token. */
-static bool check_certificate(const struct tokens *tokens, const struct certificate_identity *certified, enum tokens_role needed,
-                              struct access_principal *out_principal, struct problem *out_problem) {
+static bool check_certificate(const struct tokens *tokens, const struct certificate_identity *certified,
+                              enum tokens_role needed, struct access_principal *out_principal,
+                              struct problem *out_problem) {
     bool usable = certified != NULL && needed != TOKENS_PEER;
     bool counts = usable && tokens_has_certificates(tokens);
     bool presented = usable && certified->presented;
@@ -184,7 +185,8 @@ static void read_address(int descriptor, char *out_text, size_t size) {
     }
 }
 
-void access_log_certificate(struct api *api, int descriptor, const struct certificate_identity *certified, const char *why) {
+void access_log_certificate(struct api *api, int descriptor, const struct certificate_identity *certified,
+                            const char *why) {
     char address[INET6_ADDRSTRLEN + IF_NAMESIZE];
     char names[512];
     char line[900];

@@ -30,7 +30,7 @@ enum {
     API_TRACES_MAX = 4,                    /* Concurrent GET /v1/trace: each queries all members. */
     API_STATUS_ROUNDS_MAX = 4,             /* Concurrent status rounds for /v1/cluster: each queries all members. */
     API_REDIRECTS_MAX = 32,                /* Concurrent requests to the leader for its client URL. */
-    API_NODE_REQUEST_TIMEOUT_MS = 1000     /* Timeout of requests to other nodes, for /v1/cluster and redirects. */
+    API_NODE_REQUEST_TIMEOUT_MS = 1000     /* Timeout of requests to other nodes, as for /v1/cluster and redirects. */
 };
 
 struct api {

@@ -185,7 +185,8 @@ static bool reserve(struct request *request, size_t size) {
         return true;
     }
     return allowance_grow(&request->api->bodies, &request->body.held, size) &&
-           allowance_grow(&request->api->arriving, &request->body.coming, size < API_ARRIVING_MAX ? size : API_ARRIVING_MAX);
+           allowance_grow(&request->api->arriving, &request->body.coming,
+                          size < API_ARRIVING_MAX ? size : API_ARRIVING_MAX);
 }
 
 static void release(struct request *request) {

@@ -44,7 +44,7 @@ struct request {
     struct connection *connection;
     enum request_stage stage;
     const char *method;
-    const struct route *route;         /* NULL: none. */
+    const struct route *route;             /* NULL: none. */
     const struct extension_api *other_api; /* Whose business the path is; NULL: this interface's own. */
     char allow[ROUTE_ALLOW_SIZE];
     char *text; /* Owned; the raw target, and after it the decoded path. Kept from request to request. */

@@ -44,8 +44,8 @@ void node_requests_destroy(struct node_requests *requests);
 void node_requests_add(struct node_requests *requests, raft_node_id id, const char *url, const char *path,
                        uint32_t timeout_ms);
 
-/* Sends a request to every other member, with the timeout API_NODE_REQUEST_TIMEOUT_MS, and adds this node to the list. If there are
- * no members yet, sends it to the nodes that this node waits for. Adds at most NODE_REQUESTS_ALL entries. */
+/* Sends a request to every other member, with the timeout API_NODE_REQUEST_TIMEOUT_MS, and adds this node to the list. If
+ * there are no members yet, sends it to the nodes that this node waits for. Adds at most NODE_REQUESTS_ALL entries. */
 enum { NODE_REQUESTS_ALL = RAFT_MEMBERS_MAX + 1 };
 void node_requests_add_all(struct node_requests *requests, const char *path);
 

@@ -84,7 +84,8 @@ static void ask(struct request *request, raft_node_id leader, const char *url) {
     struct node_requests *ask = node_requests_create(request->api, 1, told, request);
     request->api->redirects++;
     request_wait(request, undo, ask);
-    node_requests_add(ask, leader, url, "/raft/v1/status", timeout_ms < API_NODE_REQUEST_TIMEOUT_MS ? timeout_ms : API_NODE_REQUEST_TIMEOUT_MS);
+    node_requests_add(ask, leader, url, "/raft/v1/status",
+                      timeout_ms < API_NODE_REQUEST_TIMEOUT_MS ? timeout_ms : API_NODE_REQUEST_TIMEOUT_MS);
 }
 
 void redirect_or_problem(struct request *request, const struct problem *problem) {

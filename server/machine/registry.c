@@ -33,9 +33,10 @@ enum machine_verdict machine_query(const struct machine *machine, const void *st
     enum machine_verdict verdict = machine->query(state, query.data, query.size, result);
     uint64_t after = revision_of(machine, state);
     if (after != before) {
-        fatal_message_print("raftd: a query changed the state machine %s from revision %" PRIu64 " to %" PRIu64
-                   " without a log entry. This is a bug in raftd. The node stops, and a restart discards the change\n",
-                   machine->name, before, after);
+        fatal_message_print(
+            "raftd: a query changed the state machine %s from revision %" PRIu64 " to %" PRIu64
+            " without a log entry. This is a bug in raftd. The node stops, and a restart discards the change\n",
+            machine->name, before, after);
         abort();
     }
     return verdict;

@@ -1,5 +1,5 @@
-"""What keys that expire cost others: writes beside a million keys, which stay or expire later; and the longest time that one client waits for an
-answer while a hundred thousand keys end."""
+"""Measures the cost of expiry: write throughput beside a million keys with and without a TTL, and the longest wait of one client while
+a hundred thousand keys expire."""
 
 import json
 import os
@@ -11,23 +11,23 @@ from servers import Raftd, load
 
 KEYS, DUE = int(os.environ.get("BENCH_KEYS", "1000000")), int(os.environ.get("BENCH_DUE", "100000"))
 ROUNDS, SECONDS, CONNECTIONS = int(os.environ.get("BENCH_ROUNDS", "3")), float(os.environ.get("BENCH_SECONDS", "5")), 64
-BATCH, IDLE = 5000, 0.05  # Sets in a command; CPU of all nodes, of a second.
+BATCH, IDLE = 5000, 0.05  # Sets in one command; CPU seconds per second below which the cluster is idle.
 LATER_MS, SOON_MS = 86400000, 3000
 
 
 def set_all(node, count, ttl_ms=None):
-    """Thousands in one command, so that they are due within moments. Those that stay have a member of the same length, which says nothing."""
+    """Sets thousands of keys in each command, so they expire almost together. Keys without a TTL get an ignored member of equal length."""
     client = Client(node.port, timeout=60)
     more = {"no_ttl": LATER_MS} if ttl_ms is None else {"ttl_ms": ttl_ms}
     for first in range(0, count, BATCH):
         sets = [{"op": "set", "key": f"x{number}", "value": 1, **more} for number in range(first, min(first + BATCH, count))]
-        answer = client.ask("POST", "/v1/propose?timeout=60s", json.dumps({"op": "txn", "then": sets}))
-        assert answer.status == 200, answer
+        response = client.ask("POST", "/v1/propose?timeout=60s", json.dumps({"op": "txn", "then": sets}))
+        assert response.status == 200, response
     client.close()
 
 
-def rest(server):
-    """Until nothing is left to do for the keys themselves: snapshots, merges of LevelDB."""
+def wait_until_idle(server):
+    """Waits until the background work for the new keys is done: snapshots and LevelDB compactions."""
     def used():
         return sum(cpu_seconds(node.process.pid) for node in server.cluster.nodes)
 
@@ -38,27 +38,27 @@ def rest(server):
     wait_for(idle, "the nodes have nothing to do", 120)
 
 
-def writes(server, found):
-    """Of other keys: how many a second, and what each costs all nodes."""
+def measure_writes(server, found):
+    """Measures writes to other keys: their rate, and the CPU time of all nodes for each."""
     server.wait_equal()
-    rest(server)
+    wait_until_idle(server)
     result = load(server, [server.leader()], "--connections", CONNECTIONS, "--keys", 1000, "--value", 100, seconds=SECONDS)
     found.append((result["per_second"], result["server_cpu_us_per_operation"]))
 
 
-def beside_many(server):
-    """In turn, so that the machine's moods strike both alike."""
+def measure_throughput(server):
+    """Alternates the two cases, so that changes in the speed of the host affect both alike."""
     found = {None: [], LATER_MS: []}
     for _ in range(ROUNDS):
         for ttl_ms, figures in found.items():
             set_all(server.cluster.nodes[server.leader()], KEYS, ttl_ms)
-            writes(server, figures)
+            measure_writes(server, figures)
     for name, figures in zip(("stay", "expire later"), found.values()):
         print(f"writes beside {KEYS} keys that {name}: {spread([rate for rate, _ in figures], 'a second', 0)}; CPU of all nodes: "
               f"{spread([cpu for _, cpu in figures], 'µs each', 1)}", flush=True)
 
 
-def while_many_end(server):
+def measure_mass_expiry(server):
     leader = server.cluster.nodes[server.leader()]
     set_all(leader, DUE)
     server.wait_equal()
@@ -82,7 +82,7 @@ def while_many_end(server):
 
 
 def main():
-    for part in (while_many_end, beside_many):
+    for part in (measure_mass_expiry, measure_throughput):
         server = Raftd().start()
         try:
             part(server)

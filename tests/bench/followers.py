@@ -1,5 +1,5 @@
-"""What a thousand clients that follow queries cost a node, and how soon they hear of a change: the first on the leader, with a key of its own
-each; the second on a follower, with one prefix, beside 5,000 other writes a second."""
+"""Measures the cost of a thousand query watches (on the leader, one key each), and how soon they receive a change (on a follower, all on one
+prefix, beside 5,000 other writes a second)."""
 
 import json
 import os
@@ -18,8 +18,8 @@ ROUNDS, SECONDS = int(os.environ.get("BENCH_ROUNDS", "3")), float(os.environ.get
 BATCH = 100
 
 
-class Crowd:
-    """So many streams of one node, each read as soon as there is something."""
+class Watchers:
+    """Opens one watch for each query on a node, and reads each as soon as it has data."""
 
     def __init__(self, node, queries):
         self.selector = selectors.DefaultSelector()
@@ -29,17 +29,17 @@ class Crowd:
             target = "/v1/query/watch?" + urllib.parse.urlencode({"q": json.dumps(query)})
             connection.sendall(f"GET {target} HTTP/1.0\r\nHost: localhost\r\n\r\n".encode())
             self.selector.register(connection, selectors.EVENT_READ)
-        self.hear(b'"result":', len(queries), 60)
+        self.wait_for_text(b'"result":', len(queries), 60)
 
-    def hear(self, text, count, seconds):
-        """When each had heard that."""
+    def wait_for_text(self, text, count, seconds):
+        """Waits until `count` watches have received `text`. Returns the time at which each did."""
         times, end = {}, time.monotonic() + seconds
         while len(times) < count:
             assert time.monotonic() < end, f"{count - len(times)} of {count} did not hear {text!r}"
             for key, _ in self.selector.select(1):
-                piece = key.fileobj.recv(1 << 16)
-                assert piece, "a stream ended"
-                if text in piece:
+                chunk = key.fileobj.recv(1 << 16)
+                assert chunk, "a stream ended"
+                if text in chunk:
                     times.setdefault(key.fd, time.monotonic())
         return list(times.values())
 
@@ -50,7 +50,7 @@ class Crowd:
 
 
 class Writer(threading.Thread):
-    """WRITES a second to other keys, in batches."""
+    """Sends WRITES writes a second to other keys, in batches."""
 
     def __init__(self, node):
         super().__init__(daemon=True)
@@ -66,35 +66,35 @@ class Writer(threading.Thread):
         self.client.close()
 
 
-def delays(server):
+def measure_delays(server):
     leader = server.cluster.nodes[server.leader()]
-    crowd = Crowd(server.cluster.followers()[0], [{"op": "list", "prefix": "followed"}] * FOLLOWERS)
+    watchers = Watchers(server.cluster.followers()[0], [{"op": "list", "prefix": "followed"}] * FOLLOWERS)
     writer, client, found = Writer(leader), Client(leader.port), []
     writer.start()
     begin, before = time.monotonic(), writer.written
     for number in range(int(SECONDS * 5)):
         sent = time.monotonic()
         client.ask("POST", "/v1/propose", json.dumps({"op": "put", "key": "followed", "value": f"change {number}."}))
-        found += [at - sent for at in crowd.hear(f"change {number}.".encode(), FOLLOWERS, 60)]
+        found += [at - sent for at in watchers.wait_for_text(f"change {number}.".encode(), FOLLOWERS, 60)]
         time.sleep(0.1)
     rate = (writer.written - before) / (time.monotonic() - begin)
     writer.stopping.set()
     writer.join()
     client.close()
-    crowd.close()
+    watchers.close()
     cuts = statistics.quantiles(found, n=100)
     print(f"{FOLLOWERS} followers of one prefix beside {rate:.0f} writes a second hear of a change within {cuts[49] * 1000:.0f} ms (median), "
           f"{cuts[98] * 1000:.0f} ms (99 %)")
 
 
-def costs(server):
-    """In turn, so that the machine's moods strike both alike. CPU time means something on a busy machine, too."""
+def measure_costs(server):
+    """Alternates the two cases, so that changes in the speed of the host affect both alike. CPU time is meaningful even on a busy host."""
     leader, alone, followed = server.cluster.nodes[server.leader()], [], []
     for turn in range(2 * ROUNDS):
         queries = [{"op": "get", "key": f"quiet{number}"} for number in range(FOLLOWERS if turn % 2 else 0)]
-        crowd = Crowd(leader, queries)
+        watchers = Watchers(leader, queries)
         (followed if queries else alone).append(load(server, [server.leader()], "--connections", 64, seconds=SECONDS))
-        crowd.close()
+        watchers.close()
         wait_for(lambda: b"\nraftd_query_watches 0\n" in leader.ask("GET", "/metrics").body, "nobody follows any more")
     for name, found in (("without followers", alone), (f"with {FOLLOWERS} of keys that do not change", followed)):
         print(f"writes {name}: {spread([result['per_second'] for result in found], 'a second', 0)}; "
@@ -104,7 +104,7 @@ def costs(server):
 
 
 def main():
-    for part in (costs, delays):
+    for part in (measure_costs, measure_delays):
         server = Raftd(flags=["--max-connections", str(2 * FOLLOWERS)]).start()
         try:
             part(server)

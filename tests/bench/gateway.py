@@ -1,5 +1,5 @@
-"""etcd's v3 JSON gateway: the same bytes to raftd with the machine `etcd` and to etcd, in turn. Then how long its calls fail when the
-leader is killed."""
+"""Benchmarks etcd's v3 JSON gateway: sends the same requests alternately to etcd and to raftd with the state machine `etcd`. Then measures
+how long calls fail after raftd's leader is killed."""
 
 import os
 import statistics
@@ -17,7 +17,7 @@ CELLS = [Cell("put, 64 connections", "--connections", 64), Cell("put, 256 connec
 
 
 class Gateway(Raftd):
-    """raftd, asked as etcd is."""
+    """raftd, driven through etcd's JSON API."""
 
     flags = ["--etcd"]
 
@@ -40,15 +40,15 @@ def median(results, name, kind, figure):
 
 def show(results, kinds, cells):
     for cell in cells:
-        told = []
+        parts = []
         for kind in kinds:
-            rate, late = median(results, cell.name, kind.name, "per_second"), median(results, cell.name, kind.name, "p99_ms")
+            rate, p99 = median(results, cell.name, kind.name, "per_second"), median(results, cell.name, kind.name, "p99_ms")
             failed = sum(result["failed"] for result in results[cell.name, kind.name])
-            told.append(f"{kind.name} {rate:,.0f}/s, p99 {late:.1f} ms" + (f", {failed} FAILED" if failed else ""))
+            parts.append(f"{kind.name} {rate:,.0f}/s, p99 {p99:.1f} ms" + (f", {failed} FAILED" if failed else ""))
         if len(kinds) > 1:
-            rates, lates = ([median(results, cell.name, kind.name, figure) for kind in kinds] for figure in ("per_second", "p99_ms"))
-            told.append(f"{rates[0] / rates[1]:.1f} times as many, p99 {lates[0] / lates[1]:.2f} of etcd's")
-        print(f"{cell.name}: " + "; ".join(told), flush=True)
+            rates, p99s = ([median(results, cell.name, kind.name, figure) for kind in kinds] for figure in ("per_second", "p99_ms"))
+            parts.append(f"{rates[0] / rates[1]:.1f} times as many, p99 {p99s[0] / p99s[1]:.2f} of etcd's")
+        print(f"{cell.name}: " + "; ".join(parts), flush=True)
 
 
 def main():

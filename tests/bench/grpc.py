@@ -1,4 +1,4 @@
-"""The same calls of gRPC to raftd with the machine `etcd` and to etcd, in turn."""
+"""Benchmarks gRPC: sends the same calls alternately to etcd and to raftd with the state machine `etcd`."""
 
 from cells import Cell
 from gateway import ROUNDS, Gateway, measure, show
@@ -11,7 +11,7 @@ CELLS = [Cell("Put, 64 connections", "--connections", 64), Cell("Put, 256 connec
 
 
 class Grpc(Gateway):
-    """raftd, asked by gRPC."""
+    """raftd, driven through gRPC."""
     flags = ["--grpc"]
 
 

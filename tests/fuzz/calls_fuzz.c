@@ -1,10 +1,11 @@
-/* A client of gRPC that sends whatever it likes: frames on one connection, before methods that say back what they are told.
- * Whatever comes, what we send are frames, each call that begins ends, and nothing is left when the client has gone.
+/* Fuzzes the gRPC server with arbitrary frames on one connection to echo methods. Checks that the server sends only valid
+ * frames, that each call that begins also ends, and that nothing leaks after the client has disconnected.
  *
- *     byte 0   so many bytes are sent at once; 0: all
- *     others   frames: type, flags, stream and length, a byte each, and the payload. Types from 0x10 on mean something
- * else: 'r' the payload is sent as it is, 't' so many seconds pass, 'd' the client does not read from here on, 'l' the
- * leader is gone */
+ *     byte 0   bytes in one write; 0: all
+ *     others   frames: type, flags, stream and length (one byte each), then the payload
+ *
+ * Types from 0x10 on are actions: 'r' sends the raw payload, 't' advances the clock by `flags` seconds, 'd' makes the
+ * client stop reading, and 'l' removes the leader. */
 #include "api/grpc/grpc.h"
 
 #include "server/base/memory.h"
@@ -20,8 +21,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
 enum { INPUT_MAX = 8192, HEAD_BYTES = 9, FRAME_MAX = 16384, TURNS_MAX = 50, BIG = 100000 };
 
-static void require(bool truth, const char *what) {
-    if (!truth) {
+static void require(bool condition, const char *what) {
+    if (!condition) {
         fprintf(stderr, "calls_fuzz: %s\n", what);
         abort();
     }
@@ -76,7 +77,7 @@ static const struct grpc_method methods[] = {
     {.path = "/b", .begin = begin, .message = send_big, .cancel = finish},
 };
 
-static const struct grpc_method *find(const char *path, size_t size) {
+static const struct grpc_method *find_method(const char *path, size_t size) {
     for (size_t i = 0; i < sizeof methods / sizeof methods[0]; i++) {
         if (size == 2 && memcmp(methods[i].path, path, 2) == 0) {
             return &methods[i];
@@ -90,42 +91,42 @@ static const struct grpc_method *find(const char *path, size_t size) {
 struct world {
     struct api *api;
     int client;
-    bool deaf;
+    bool not_reading;
     bool ended;
-    char *got; /* Owned: what has come back. */
-    size_t got_size;
-    size_t got_capacity;
+    char *received; /* Owned; the bytes received from the server. */
+    size_t received_size;
+    size_t received_capacity;
 };
 
-static void turn(struct world *world) {
+static void run_turn(struct world *world) {
     for (int i = 0; i < TURNS_MAX; i++) {
         grpc_run(world->api->grpc, true);
         if (grpc_timeout_ms(world->api->grpc, world->api->now_ms) > 0) {
             break;
         }
     }
-    while (!world->deaf && !world->ended) {
-        world->got = memory_grow(world->got, &world->got_capacity, world->got_size + 65536, 1);
-        ssize_t size = recv(world->client, world->got + world->got_size, 65536, MSG_DONTWAIT);
+    while (!world->not_reading && !world->ended) {
+        world->received = memory_grow(world->received, &world->received_capacity, world->received_size + 65536, 1);
+        ssize_t size = recv(world->client, world->received + world->received_size, 65536, MSG_DONTWAIT);
         if (size <= 0) {
             world->ended = size == 0;
             return;
         }
-        world->got_size += (size_t)size;
+        world->received_size += (size_t)size;
     }
 }
 
-static void say(struct world *world, const char *bytes, size_t size, size_t piece) {
-    for (size_t at = 0; at < size; at += piece) {
+static void send_in_chunks(struct world *world, const char *bytes, size_t size, size_t chunk_size) {
+    for (size_t at = 0; at < size; at += chunk_size) {
         size_t left = size - at;
-        (void)send(world->client, bytes + at, left < piece ? left : piece, MSG_DONTWAIT | MSG_NOSIGNAL);
-        turn(world);
+        (void)send(world->client, bytes + at, left < chunk_size ? left : chunk_size, MSG_DONTWAIT | MSG_NOSIGNAL);
+        run_turn(world);
     }
 }
 
 static void check_frames(const struct world *world) {
-    const unsigned char *at = (const unsigned char *)world->got;
-    size_t left = world->got_size;
+    const unsigned char *at = (const unsigned char *)world->received;
+    size_t left = world->received_size;
     while (left >= HEAD_BYTES) {
         size_t length = (size_t)at[0] << 16 | (size_t)at[1] << 8 | at[2];
         require(length <= FRAME_MAX, "a frame that is too long");
@@ -141,21 +142,21 @@ static void check_frames(const struct world *world) {
     }
 }
 
-static void play(struct world *world, const uint8_t *data, size_t size, size_t piece) {
+static void play_input(struct world *world, const uint8_t *data, size_t size, size_t chunk_size) {
     while (size >= 4) {
         uint8_t type = data[0];
         size_t length = data[3] < size - 4 ? data[3] : size - 4;
         char frame[HEAD_BYTES + UINT8_MAX] = {0, 0, (char)length, (char)type, (char)data[1], 0, 0, 0, (char)data[2]};
         memcpy(frame + HEAD_BYTES, data + 4, length);
         if (type < 0x10) {
-            say(world, frame, HEAD_BYTES + length, piece);
+            send_in_chunks(world, frame, HEAD_BYTES + length, chunk_size);
         } else if (type == 'r') {
-            say(world, frame + HEAD_BYTES, length, piece);
+            send_in_chunks(world, frame + HEAD_BYTES, length, chunk_size);
         } else if (type == 't') {
             world->api->now_ms += 1000 * (uint64_t)data[1];
-            turn(world);
+            run_turn(world);
         }
-        world->deaf = world->deaf || type == 'd';
+        world->not_reading = world->not_reading || type == 'd';
         world->api->node->leader = type == 'l' ? 0 : world->api->node->leader;
         data += 4 + length;
         size -= 4 + length;
@@ -175,18 +176,18 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
     int sockets[2];
     require(socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0, sockets) == 0, "no sockets");
     struct world world = {.api = &api, .client = sockets[0]};
-    api.grpc = grpc_create(&api, find);
+    api.grpc = grpc_create(&api, find_method);
     open_calls = 0;
     grpc_add_connection(api.grpc, &(struct accepted_connection){.descriptor = sockets[1]}, false);
-    say(&world, hello, sizeof hello - 1, sizeof hello);
-    play(&world, data + 1, size - 1, data[0] != 0 ? data[0] : size);
+    send_in_chunks(&world, hello, sizeof hello - 1, sizeof hello);
+    play_input(&world, data + 1, size - 1, data[0] != 0 ? data[0] : size);
     check_frames(&world);
     close(world.client);
-    turn(&world);
+    run_turn(&world);
     require(api.grpc_connections == 0 && open_calls == 0, "something is left of a client that has gone");
     require(api.bodies.used == 0 && api.responses.used == 0, "some of an allowance is gone");
     grpc_destroy(api.grpc);
     fake_node_destroy(api.node);
-    free(world.got);
+    free(world.received);
     return 0;
 }

@@ -3,8 +3,8 @@
  *
  * A round starts every MEMBERS_LIVE_ROUND_MS. It polls the next MEMBERS_LIVE_POLLED members, or a third of the members if
  * that is more. So its cost hardly grows with the cluster, and every member is polled soon. A member has at most one status
- * request in progress. If that times out after API_NODE_REQUEST_TIMEOUT_MS, the member counts as unreachable until it responds
- * again. */
+ * request in progress. If that times out after API_NODE_REQUEST_TIMEOUT_MS, the member counts as unreachable until it
+ * responds again. */
 #ifndef RAFTD_API_MEMBERS_LIVE_H
 #define RAFTD_API_MEMBERS_LIVE_H
 

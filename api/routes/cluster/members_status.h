@@ -1,5 +1,5 @@
-/* Fetches the status of all members in parallel. Each request times out after API_NODE_REQUEST_TIMEOUT_MS, so dead members delay the
- * result by at most that long.
+/* Fetches the status of all members in parallel. Each request times out after API_NODE_REQUEST_TIMEOUT_MS, so dead members
+ * delay the result by at most that long.
  *
  * A client must not be able to exhaust this node's file descriptors by repeating requests while members do not respond. So
  * at most API_STATUS_ROUNDS_MAX rounds are in progress, and further callers share the next round. Every caller gets the

@@ -70,7 +70,7 @@ enum { REACH_TIMEOUT_MS = 2 * API_NODE_REQUEST_TIMEOUT_MS }; /* Whoever is asked
 struct visit {
     struct request *request;
     uint64_t begun_ms;
-    size_t time;           /* The first or the second. */
+    size_t time;               /* The first or the second. */
     struct node_requests *ask; /* Owned; of that time. */
     struct checkup checkup;
 };

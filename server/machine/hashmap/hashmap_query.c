@@ -275,7 +275,8 @@ bool hashmap_may_have_changed(const struct hashmap *map, const char *text, size_
     if (!operation_read(text, size, &query)) {
         return true;
     }
-    return operation_is(&query, "get")    ? key_may_have_changed(map, &query, since)
-           : operation_is(&query, "list") ? page_may_have_changed(map, &query, since)
-                                          : !operation_is(&query, "count") || hashmap_changes_affect_count(&map->news, since);
+    return operation_is(&query, "get") ? key_may_have_changed(map, &query, since)
+           : operation_is(&query, "list")
+               ? page_may_have_changed(map, &query, since)
+               : !operation_is(&query, "count") || hashmap_changes_affect_count(&map->news, since);
 }

@@ -114,8 +114,8 @@ static struct program *begin(const char *path, struct greeting *out_greeting, st
  * hangs does not see that its input has ended, so it is ended here. */
 _Noreturn static void end_node(const struct program *program, const char *doing, const char *what) {
     fatal_message_print("raftd: the state machine %s%s, %s, %s, so this node stops; after a restart it continues from its "
-               "snapshot and log\n",
-               MACHINE_EXEC_PREFIX, program_path, doing, what);
+                        "snapshot and log\n",
+                        MACHINE_EXEC_PREFIX, program_path, doing, what);
     program_kill(program);
     _exit(MACHINE_EXEC_EXIT);
 }

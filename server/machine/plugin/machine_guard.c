@@ -166,8 +166,9 @@ static bool write_snapshot(const void *frozen, struct machine_output snapshot) {
     struct watched_output watched = {.output = snapshot};
     bool written = inner->write(frozen, (struct machine_output){append_watched, &watched});
     if (!written && !watched.refused) {
-        fatal_message_print("raftd: the state machine %s failed to write its snapshot, although no write to the file failed\n",
-                   inner->name);
+        fatal_message_print(
+            "raftd: the state machine %s failed to write its snapshot, although no write to the file failed\n",
+            inner->name);
         abort();
     }
     return written && !watched.refused;

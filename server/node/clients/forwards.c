@@ -345,7 +345,8 @@ static void answer_peer(void *context, const struct message_outcome *outcomes, s
     const struct problem *first = &outcomes[0].problem;
     /* Leadership was lost before the first was appended, so none was: the sender may ask the next leader. */
     bool refused = is_surely_not_taken(first);
-    struct message_answer answer = waiting_peer_response(context, refused ? first : &(struct problem){.code = PROBLEM_NONE});
+    struct message_answer answer =
+        waiting_peer_response(context, refused ? first : &(struct problem){.code = PROBLEM_NONE});
     answer.propose.count = count;
     answer.propose.outcomes = (struct message_outcome *)outcomes; /* Borrowed: the answer is only written. */
     waiting_peer_end(context, &answer);

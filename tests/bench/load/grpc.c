@@ -1,4 +1,4 @@
-/* Calls of gRPC, one after the other on a connection of HTTP/2: as much of both as that needs. */
+/* A minimal HTTP/2 and gRPC client for the load generator: one call at a time on each connection. */
 #include "tests/bench/load/load.h"
 
 #include <stdio.h>
@@ -8,11 +8,11 @@
 enum { DATA = 0, HEADERS = 1, RST_STREAM = 3, SETTINGS = 4, PING = 6, GOAWAY = 7, WINDOW_UPDATE = 8 };
 enum { END_STREAM = 1, ACK = 1, END_HEADERS = 4, PADDED = 8, PRIORITY = 32 };
 enum {
-    PREFIX_BYTES = 5, /* Of a message: a byte that says that it is not compressed, and its length. */
+    PREFIX_BYTES = 5, /* Message prefix: the compression flag and the length. */
     SETTING_BYTES = 6,
-    INITIAL_WINDOW_SIZE = 4, /* A setting. */
+    INITIAL_WINDOW_SIZE = 4, /* ID of the setting. */
     WINDOW_MAX = 0x7fffffff,
-    WINDOW_BYTES = 65535, /* Until something else is said. */
+    WINDOW_BYTES = 65535, /* HTTP/2's default window. */
 };
 
 /* -- Messages -- */
@@ -24,7 +24,7 @@ static size_t field_size(size_t content) {
     return size;
 }
 
-/* What stands before the content of a field. */
+/* Writes the tag and the length of a length-delimited protobuf field. */
 static char *put_field(char *out, int number, size_t content) {
     *out++ = (char)(number << 3 | 2);
     for (; content > 127; content >>= 7)
@@ -48,7 +48,7 @@ void grpc_build(struct request *request, const struct options *options, enum kin
         abort();
     char *out = request->bytes + PREFIX_BYTES;
     for (size_t i = 0; i < request->keys; i++) {
-        if (request->keys > 1) /* The next operation of a transaction that succeeds: a Put. */
+        if (request->keys > 1) /* Wraps the Put as the next operation of the Txn's success list. */
             out = put_field(put_field(out, 2, field_size(put)), 2, put);
         out = put_field(out, 1, KEY_BYTES);
         if (i == 0)
@@ -65,10 +65,10 @@ void grpc_build(struct request *request, const struct options *options, enum kin
     put_number(request->bytes + 1, (int32_t)(request->length - PREFIX_BYTES));
 }
 
-/* -- Frames that go out -- */
+/* -- Sending frames -- */
 
-/* Room for bytes behind the others. */
-static char *take(struct grpc *grpc, size_t size) {
+/* Appends `size` bytes to the output, and returns where to write them. */
+static char *extend_output(struct grpc *grpc, size_t size) {
     struct request *out = &grpc->out;
     if (out->length + size > grpc->room) {
         grpc->room = 2 * (out->length + size);
@@ -81,7 +81,7 @@ static char *take(struct grpc *grpc, size_t size) {
 }
 
 static void put_frame(struct grpc *grpc, int type, int flags, uint32_t stream, const char *bytes, size_t size) {
-    char *out = put_number(take(grpc, FRAME_HEAD + size), (int32_t)(size << 8 | (size_t)type));
+    char *out = put_number(extend_output(grpc, FRAME_HEAD + size), (int32_t)(size << 8 | (size_t)type));
     *out++ = (char)flags;
     memcpy(put_number(out, (int32_t)stream), bytes, size);
 }
@@ -101,7 +101,7 @@ void grpc_open(struct grpc *grpc) {
         .out.bytes = grpc->out.bytes, .room = grpc->room, .window = WINDOW_BYTES, .first_window = WINDOW_BYTES};
     if (nghttp2_hd_inflate_new(&grpc->fields) != 0)
         abort();
-    memcpy(take(grpc, sizeof preface - 1), preface, sizeof preface - 1);
+    memcpy(extend_output(grpc, sizeof preface - 1), preface, sizeof preface - 1);
     put_frame(grpc, SETTINGS, 0, 0, settings, sizeof settings);
     widen_window(grpc, WINDOW_MAX - WINDOW_BYTES);
 }
@@ -113,7 +113,7 @@ static char *put_text(char *out, char name, const char *text) {
 }
 
 void grpc_begin(struct grpc *grpc, const struct request *request, const struct options *options, const char *host) {
-    /* POST and http stand in HPACK's own table. The first call puts the other fields into that of the connection. */
+    /* POST and http are in HPACK's static table. The first call adds the other fields to the dynamic table. */
     char fields[256] = "\x83\x86\xc2\xc1\xc0\xbf\xbe", *end = fields + 7;
     if (grpc->stream == 0) {
         static const char *const paths[] = {"/etcdserverpb.KV/Put", "/etcdserverpb.KV/Txn", "/etcdserverpb.KV/Range"};
@@ -145,9 +145,9 @@ const struct request *grpc_frames(struct grpc *grpc, const struct request *reque
     }
 }
 
-/* -- Frames that come in -- */
+/* -- Receiving frames -- */
 
-/* All fields are read, since later ones refer to them; the status of the call is what counts. */
+/* Decodes all fields, since later ones refer to them, but keeps only grpc-status. Returns false on an error. */
 static bool read_fields(struct grpc *grpc, const char *bytes, size_t size) {
     int flags = 0;
     while (!(flags & NGHTTP2_HD_INFLATE_FINAL)) {
@@ -174,7 +174,7 @@ static void read_settings(struct grpc *grpc, const char *bytes, size_t size) {
     put_frame(grpc, SETTINGS, ACK, 0, "", 0);
 }
 
-static void take_data(struct grpc *grpc, size_t size) {
+static void handle_data(struct grpc *grpc, size_t size) {
     grpc->answered = grpc->answered || size > 0;
     grpc->taken += size;
     if (grpc->taken > WINDOW_MAX / 2) {
@@ -183,15 +183,15 @@ static void take_data(struct grpc *grpc, size_t size) {
     }
 }
 
-static void take_frame(struct grpc *grpc, struct answer *answer) {
+static void handle_frame(struct grpc *grpc, struct answer *answer) {
     const char *frame = grpc->frame, *bytes = frame + FRAME_HEAD;
     size_t size = grpc->frame_size - FRAME_HEAD;
     int type = (unsigned char)frame[3], flags = (unsigned char)frame[4];
     uint32_t stream = (uint32_t)number_at(frame + 5);
     if (type == DATA)
-        take_data(grpc, size);
+        handle_data(grpc, size);
     else if (type == HEADERS && (flags & (END_HEADERS | PADDED | PRIORITY)) != END_HEADERS)
-        answer->state = ANSWER_BROKEN; /* No server here does that. */
+        answer->state = ANSWER_BROKEN; /* No measured server sends such frames. */
     else if (type == HEADERS && !read_fields(grpc, bytes, size))
         answer->state = ANSWER_BROKEN;
     else if (type == SETTINGS && !(flags & ACK))
@@ -226,7 +226,7 @@ void grpc_feed(struct grpc *grpc, struct answer *answer, const char *bytes, size
         if (frame_bytes(grpc) > sizeof grpc->frame) {
             answer->state = ANSWER_BROKEN;
         } else if (grpc->frame_size == frame_bytes(grpc)) {
-            take_frame(grpc, answer);
+            handle_frame(grpc, answer);
             grpc->frame_size = 0;
         }
     }

@@ -7,8 +7,8 @@
 
 enum {
     REQUEST_MAX = 1 << 20,
-    HEAD_MAX = 512,              /* Of an answer. */
-    LINE_BYTES = 96 + VALUE_MAX, /* Of the answer to one command. */
+    HEAD_MAX = 512,              /* Maximum size of a response head. */
+    LINE_BYTES = 96 + VALUE_MAX, /* Maximum size of the response to one command. */
     BACKLOG = 1024,
 };
 
@@ -16,11 +16,11 @@ enum {
 struct client {
     uv_tcp_t tcp;
     struct client *next; /* In the order of their commands in the log. */
-    size_t commands;     /* That must be answered; 0: no request is under way. */
-    raft_index index;    /* Of the next of them; 0: it is not in the log yet. */
+    size_t commands;     /* Commands that await their result; 0: no request is in progress. */
+    raft_index index;    /* Log index of the next such command; 0: not in the log yet. */
     bool is_batch, closed;
-    char *answer, *end; /* Its head is written last, into the room at the beginning. */
-    size_t length;      /* Of what was received. */
+    char *response, *end; /* The head is written last, into space reserved at the start. */
+    size_t length;        /* Bytes received in `request`. */
     char request[REQUEST_MAX + 1];
 };
 
@@ -35,35 +35,35 @@ static void *checked(void *memory) {
     return memory;
 }
 
-/* -- Answers -- */
+/* -- Responses -- */
 
-static void sent(uv_write_t *write, int status) {
+static void on_written(uv_write_t *write, int status) {
     (void)status;
     free(write->data);
     free(write);
 }
 
-/* Frees the answer when all from `begin` on is sent. */
-static void send_answer(struct client *client, char *begin) {
+/* Sends the response from `begin` on, and frees it afterwards. */
+static void send_response(struct client *client, char *begin) {
     uv_stream_t *stream = (uv_stream_t *)&client->tcp;
     uv_buf_t rest = uv_buf_init(begin, (unsigned)(client->end - begin));
     int count = uv_try_write(stream, &rest, 1);
     uv_write_t *write = checked(malloc(sizeof *write));
-    write->data = client->answer;
+    write->data = client->response;
     if (count > 0)
         rest = uv_buf_init(begin + count, (unsigned)(client->end - begin - count));
-    if (rest.len == 0 || uv_write(write, stream, &rest, 1, sent) != 0)
-        sent(write, 0);
+    if (rest.len == 0 || uv_write(write, stream, &rest, 1, on_written) != 0)
+        on_written(write, 0);
 }
 
-static void begin_answer(struct client *client, size_t lines) {
-    client->answer = checked(malloc(HEAD_MAX + lines * LINE_BYTES));
-    client->end = client->answer + HEAD_MAX;
+static void begin_response(struct client *client, size_t lines) {
+    client->response = checked(malloc(HEAD_MAX + lines * LINE_BYTES));
+    client->end = client->response + HEAD_MAX;
 }
 
-/* The head has the fields that raftd's has. */
-static void finish_answer(struct client *client, const char *status) {
-    char head[HEAD_MAX], *body = client->answer + HEAD_MAX;
+/* Adds a head with the same fields as raftd's, and sends the response. */
+static void finish_response(struct client *client, const char *status) {
+    char head[HEAD_MAX], *body = client->response + HEAD_MAX;
     int length =
         snprintf(head, sizeof head,
                  "HTTP/1.1 %s\r\nDate: Tue, 22 Dec 2026 12:00:00 GMT\r\nContent-Type: application/%s\r\n"
@@ -72,7 +72,7 @@ static void finish_answer(struct client *client, const char *status) {
                  "Content-Length: %zu\r\n\r\n",
                  status, client->is_batch ? "x-ndjson" : "json", node->id, node->id, node->current_term, node->last_applied,
                  (size_t)(client->end - body));
-    send_answer(client, memcpy(body - length, head, (size_t)length));
+    send_response(client, memcpy(body - length, head, (size_t)length));
     client->commands = client->length = 0;
     if (client->closed)
         free(client);
@@ -83,7 +83,7 @@ static void finish_first(const char *status) {
     waiting = client->next;
     if (!waiting)
         last = &waiting;
-    finish_answer(client, status);
+    finish_response(client, status);
 }
 
 static char *put_number(char *out, uint64_t number) {
@@ -115,7 +115,7 @@ void clients_applied(raft_index index, raft_term term, const struct put *previou
 
 void clients_fail(void) {
     while (waiting) {
-        waiting->end = waiting->answer + HEAD_MAX;
+        waiting->end = waiting->response + HEAD_MAX;
         finish_first("503 Service Unavailable");
     }
 }
@@ -127,12 +127,12 @@ static void add_command(const struct put *put) {
         command_capacity = 2 * command_capacity + 64;
         commands = checked(realloc(commands, command_capacity * sizeof *commands));
     }
-    size_t length = (offsetof(struct put, value) + put->length + 7) / 8 * 8; /* libraft takes whole words. */
+    size_t length = (offsetof(struct put, value) + put->length + 7) / 8 * 8; /* libraft requires a multiple of 8 bytes. */
     commands[command_count++] = (struct raft_buffer){.base = checked(raft_malloc(length)), .len = length};
     memcpy(commands[command_count - 1].base, put, length);
 }
 
-/* Reads a command that looks as the load program writes it; NULL: another one. Else where it ends. */
+/* Parses a command in exactly the load generator's format. Returns its end, or NULL for any other format. */
 static const char *read_command(const char *at, struct put *put) {
     static const char before_key[] = "{\"op\":\"put\",\"key\":\"", before_value[] = "\",\"value\":\"";
     if (strncmp(at, before_key, strlen(before_key)) != 0 || strnlen(at += strlen(before_key), KEY_BYTES) < KEY_BYTES)
@@ -150,7 +150,7 @@ static const char *read_command(const char *at, struct put *put) {
     return *at == '\n' ? at + 1 : at;
 }
 
-static bool take_commands(struct client *client, const char *body) {
+static bool queue_commands(struct client *client, const char *body) {
     struct put put = {0};
     unsigned before = command_count;
     const char *at = body;
@@ -163,7 +163,7 @@ static bool take_commands(struct client *client, const char *body) {
         return false;
     }
     client->is_batch = client->request[client->length - 1] == '\n';
-    begin_answer(client, count);
+    begin_response(client, count);
     client->commands = count;
     client->index = 0;
     client->next = NULL;
@@ -172,57 +172,57 @@ static bool take_commands(struct client *client, const char *body) {
     return true;
 }
 
-static void tell_state(struct client *client) {
+static void respond_with_state(struct client *client) {
     client->is_batch = false;
-    begin_answer(client, 1);
+    begin_response(client, 1);
     client->end += sprintf(client->end, "{\"leader\":%s,\"applied\":%llu}",
                            raft_state(node) == RAFT_LEADER ? "true" : "false", node->last_applied);
-    finish_answer(client, "200 OK");
+    finish_response(client, "200 OK");
 }
 
-/* Whether the connection can go on. */
-static bool take_request(struct client *client) {
+/* Handles the request if it is complete. Returns false if the connection must be closed. */
+static bool handle_request(struct client *client) {
     const char *body = strstr(client->request, "\r\n\r\n"), *length = strstr(client->request, "\r\nContent-Length: ");
     if (!body)
         return true;
     body += 4;
     if (client->request[0] == 'G') {
-        tell_state(client);
+        respond_with_state(client);
         return true;
     }
     if (!length || length > body)
         return false;
     size_t wanted = strtoul(length + strlen("\r\nContent-Length: "), NULL, 10);
-    return client->length - (size_t)(body - client->request) < wanted || take_commands(client, body);
+    return client->length - (size_t)(body - client->request) < wanted || queue_commands(client, body);
 }
 
 /* -- Connections -- */
 
-static void closed(uv_handle_t *handle) {
+static void on_closed(uv_handle_t *handle) {
     struct client *client = handle->data;
     client->closed = true;
     if (client->commands == 0)
         free(client);
 }
 
-static void give_room(uv_handle_t *handle, size_t wanted, uv_buf_t *room) {
+static void on_allocate(uv_handle_t *handle, size_t wanted, uv_buf_t *buffer) {
     struct client *client = handle->data;
     (void)wanted;
-    *room = uv_buf_init(client->request + client->length, (unsigned)(REQUEST_MAX - client->length));
+    *buffer = uv_buf_init(client->request + client->length, (unsigned)(REQUEST_MAX - client->length));
 }
 
-static void received(uv_stream_t *stream, ssize_t count, const uv_buf_t *room) {
+static void on_read(uv_stream_t *stream, ssize_t count, const uv_buf_t *buffer) {
     struct client *client = stream->data;
-    (void)room;
+    (void)buffer;
     if (count > 0) {
         client->length += (size_t)count;
         client->request[client->length] = '\0';
     }
-    if (count < 0 || client->commands > 0 || !take_request(client))
-        uv_close((uv_handle_t *)stream, closed);
+    if (count < 0 || client->commands > 0 || !handle_request(client))
+        uv_close((uv_handle_t *)stream, on_closed);
 }
 
-static void accepted(uv_stream_t *listener, int status) {
+static void on_connection(uv_stream_t *listener, int status) {
     if (status != 0)
         return;
     struct client *client = checked(malloc(sizeof *client)); /* Pages that no request reaches take no memory. */
@@ -232,7 +232,7 @@ static void accepted(uv_stream_t *listener, int status) {
     client->tcp.data = client;
     uv_accept(listener, (uv_stream_t *)&client->tcp);
     uv_tcp_nodelay(&client->tcp, 1);
-    uv_read_start((uv_stream_t *)&client->tcp, give_room, received);
+    uv_read_start((uv_stream_t *)&client->tcp, on_allocate, on_read);
 }
 
 void clients_listen(uv_loop_t *loop, struct raft *raft, int port) {
@@ -243,7 +243,7 @@ void clients_listen(uv_loop_t *loop, struct raft *raft, int port) {
     uv_ip4_addr("127.0.0.1", port, &address);
     int error = uv_tcp_bind(&listener, (const struct sockaddr *)&address, 0);
     if (error == 0)
-        error = uv_listen((uv_stream_t *)&listener, BACKLOG, accepted);
+        error = uv_listen((uv_stream_t *)&listener, BACKLOG, on_connection);
     if (error != 0) {
         fprintf(stderr, "libraft-map: port %d: %s\n", port, uv_strerror(error));
         exit(1);

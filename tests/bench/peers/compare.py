@@ -1,4 +1,4 @@
-"""raftd beside other replicated stores: rounds in which each is measured once, and a table with the ratios."""
+"""Compares raftd with other replicated stores: measures each once per round, and prints a table with the ratios."""
 
 import statistics
 
@@ -9,7 +9,7 @@ ONE, MANY, MOST, BATCHES = (
     Cell("1 connection", "--connections", 1), Cell("64 connections", "--connections", 64), Cell("256 connections", "--connections", 256),
     Cell("16 batches of 1,000", "--connections", 16, "--batch", 1000))
 CELLS = (ONE, MANY, MOST, BATCHES)
-# What is shown of each, with how many digits, and what raftd's figure divided by libraft's is to be.
+# Each row: cell, figure, label, decimal places, and the goal for raftd's figure divided by libraft's.
 ROWS = (
     (ONE, "p50_ms", "median latency, ms", 2, "at most 1.4"),
     (MANY, "per_second", "writes/s", 0, "at least 1"),
@@ -19,7 +19,7 @@ ROWS = (
     (BATCHES, "per_second", "writes/s", 0, "at least 0.65"),
 )
 TITLES = {"before": "raftd before", "libraft": "bare libraft", "etcd": "etcd, JSON", "etcd-grpc": "etcd, gRPC", "zookeeper": "ZooKeeper"}
-DIVIDED = ("libraft", "before")  # By these raftd's figures are divided.
+BASELINES = ("libraft", "before")  # The table divides raftd's figures by those of these systems.
 
 
 def measure(results, say, seconds, rounds):
@@ -36,19 +36,19 @@ def measure(results, say, seconds, rounds):
 
 
 def ratio(mine, theirs):
-    """Median of the ratios of neighbours, which a machine whose speed changes disturbs less than the ratio of medians."""
+    """Returns the median of the per-round ratios. Changes in the speed of the host disturb it less than the ratio of the medians."""
     ratios = [a / b for a, b in zip(mine, theirs) if a and b]
     return f"{statistics.median(ratios):.2f}" if ratios else "-"
 
 
 def table(part):
-    """In Markdown. docs/performance.md has the ratios."""
+    """Returns the Markdown tables. docs/performance.md has the ratios."""
     names = list(part[ONE.name])
-    divided = [name for name in DIVIDED if name in names]
-    columns = ["", *(TITLES.get(name, name) for name in names), *(f"raftd / {TITLES[name]}" for name in divided)]
+    baselines = [name for name in BASELINES if name in names]
+    columns = ["", *(TITLES.get(name, name) for name in names), *(f"raftd / {TITLES[name]}" for name in baselines)]
     lines = [[*columns, "goal"], ["---"] * (len(columns) + 1)]
     for cell, figure, what, digits, goal in ROWS:
         values = {name: part[cell.name][name][figure] for name in names}
         lines.append([f"{cell.name}: {what}", *(f"{statistics.median(values[name]):,.{digits}f}" for name in names),
-                      *(ratio(values["raftd"], values[name]) for name in divided), goal if "libraft" in names else ""])
+                      *(ratio(values["raftd"], values[name]) for name in baselines), goal if "libraft" in names else ""])
     return "\n" + "\n".join("|" + "".join(f" {word} |" if word else " |" for word in line) for line in lines)

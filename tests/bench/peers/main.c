@@ -6,14 +6,14 @@
 
 enum {
     NODES_MAX = 8,
-    SNAPSHOT_ENTRIES = 100000, /* As raftd by default. */
+    SNAPSHOT_ENTRIES = 100000, /* raftd's default. */
     TRAILING_ENTRIES = 10000,
 };
 
 static struct raft raft;
-static int (*connect_slowly)(struct raft_uv_transport *, struct raft_uv_connect *, raft_id, const char *,
-                             raft_uv_connect_cb);
-static raft_uv_connect_cb connected; /* libraft's, the same for each connection. */
+static int (*default_connect)(struct raft_uv_transport *, struct raft_uv_connect *, raft_id, const char *,
+                              raft_uv_connect_cb);
+static raft_uv_connect_cb libraft_on_connect; /* libraft's callback, which is the same for each connection. */
 
 static void check(int error, const char *what) {
     if (error == 0)
@@ -22,36 +22,36 @@ static void check(int error, const char *what) {
     exit(1);
 }
 
-static void connected_quickly(struct raft_uv_connect *request, struct uv_stream_s *stream, int status) {
+static void on_connect(struct raft_uv_connect *request, struct uv_stream_s *stream, int status) {
     if (status == 0)
         uv_tcp_nodelay((uv_tcp_t *)stream, 1);
-    connected(request, stream, status);
+    libraft_on_connect(request, stream, status);
 }
 
 /* libraft leaves Nagle's algorithm on: a small message may wait 40 ms for the acknowledgement of the last one. */
-static int connect_quickly(struct raft_uv_transport *transport, struct raft_uv_connect *request, raft_id id,
-                           const char *address, raft_uv_connect_cb callback) {
-    connected = callback;
-    return connect_slowly(transport, request, id, address, connected_quickly);
+static int connect_without_nagle(struct raft_uv_transport *transport, struct raft_uv_connect *request, raft_id id,
+                                 const char *address, raft_uv_connect_cb callback) {
+    libraft_on_connect = callback;
+    return default_connect(transport, request, id, address, on_connect);
 }
 
-/* The first of its commands was applied; the map tells of each. Or this node leads no more. */
-static void settled(struct raft_apply *request, int status, void *result) {
+/* Called when the first command of a batch is applied, or leadership is lost. The map reports each result itself. */
+static void on_applied(struct raft_apply *request, int status, void *result) {
     (void)result;
     free(request);
     if (status != 0)
         clients_fail();
 }
 
-/* All that arrived in one turn of the loop becomes one write to the disk and one message. */
-static void propose(uv_check_t *handle) {
+/* Proposes all commands of one turn of the loop together, as one disk write and one message. */
+static void propose_batch(uv_check_t *handle) {
     (void)handle;
     const struct raft_buffer *commands;
     unsigned count = clients_commands(&commands);
     if (count == 0)
         return;
     struct raft_apply *request = malloc(sizeof *request);
-    if (request && raft_apply(&raft, request, commands, count, settled) == 0) {
+    if (request && raft_apply(&raft, request, commands, count, on_applied) == 0) {
         clients_proposed(request->index);
         return;
     }
@@ -61,7 +61,7 @@ static void propose(uv_check_t *handle) {
     clients_fail();
 }
 
-static void start(uv_loop_t *loop, unsigned id, const char *directory, char **ports, int count) {
+static void start_node(uv_loop_t *loop, unsigned id, const char *directory, char **ports, int count) {
     static struct raft_uv_transport transport;
     static struct raft_io io;
     static struct raft_fsm fsm;
@@ -73,8 +73,8 @@ static void start(uv_loop_t *loop, unsigned id, const char *directory, char **po
         check(raft_configuration_add(&members, (raft_id)i + 1, addresses[i], RAFT_VOTER), "members");
     }
     check(raft_uv_tcp_init(&transport, loop), "transport");
-    connect_slowly = transport.connect;
-    transport.connect = connect_quickly;
+    default_connect = transport.connect;
+    transport.connect = connect_without_nagle;
     check(raft_uv_init(&io, loop, directory, &transport), "files");
     map_init(&fsm, &raft);
     check(raft_init(&raft, &io, &fsm, id, addresses[id - 1]), "node");
@@ -82,7 +82,7 @@ static void start(uv_loop_t *loop, unsigned id, const char *directory, char **po
     raft_set_snapshot_trailing(&raft, TRAILING_ENTRIES);
     raft_set_pre_vote(&raft, true);
     int error = raft_bootstrap(&raft, &members);
-    check(error == RAFT_CANTBOOTSTRAP ? 0 : error, "first start"); /* It has a log already. */
+    check(error == RAFT_CANTBOOTSTRAP ? 0 : error, "first start"); /* The node already has a log. */
     raft_configuration_close(&members);
     check(raft_start(&raft), "start");
 }
@@ -98,9 +98,9 @@ int main(int argc, char **argv) {
     static uv_check_t after_reading;
     signal(SIGPIPE, SIG_IGN);
     uv_loop_init(&loop);
-    start(&loop, id, argv[2], argv + 4, count);
+    start_node(&loop, id, argv[2], argv + 4, count);
     uv_check_init(&loop, &after_reading);
-    uv_check_start(&after_reading, propose);
+    uv_check_start(&after_reading, propose_batch);
     clients_listen(&loop, &raft, atoi(argv[3]));
     return uv_run(&loop, UV_RUN_DEFAULT);
 }

@@ -9,7 +9,7 @@ enum { SLOTS = 4096 }; /* The load has 1,000 keys. */
 static struct put slots[SLOTS];
 static const struct raft *node;
 
-/* Where this key is, or belongs. */
+/* Returns the slot that holds the key, or the free slot for it. */
 static struct put *slot_of(const char *key) {
     uint32_t hash = 0;
     for (int i = 0; i < KEY_BYTES; i++)

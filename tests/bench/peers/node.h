@@ -1,5 +1,5 @@
-/* A replicated map on libraft. It takes writes over HTTP as raftd does, as far as the load program writes them, and no
- * more: what a write costs with no product around it. */
+/* A minimal replicated map on libraft, as a baseline for the cost of a write. It accepts raftd's HTTP writes, but only in
+ * the form that the load generator sends. */
 #ifndef TESTS_BENCH_PEERS_NODE_H
 #define TESTS_BENCH_PEERS_NODE_H
 
@@ -16,19 +16,19 @@ struct put {
     char value[VALUE_MAX];
 };
 
-/* -- map.c: the state machine. It tells clients.c of each command that it applied. -- */
+/* -- map.c: the state machine. It notifies clients.c of each applied command. -- */
 
 void map_init(struct raft_fsm *fsm, const struct raft *raft);
 
-/* -- clients.c: requests and answers -- */
+/* -- clients.c: requests and responses -- */
 
 void clients_listen(uv_loop_t *loop, struct raft *raft, int port);
-/* The commands that came since the last call. Their memory is libraft's, once it has taken them. */
+/* Returns the number of commands received since the last call. libraft owns their memory once it accepts them. */
 unsigned clients_commands(const struct raft_buffer **out_commands);
-/* These commands are entries of the log, the first one at this index. */
+/* Records that those commands are now log entries, starting at index `first`. */
 void clients_proposed(raft_index first);
 void clients_applied(raft_index index, raft_term term, const struct put *previous);
-/* Whoever waits is answered 503. */
+/* Responds with 503 to all waiting clients. */
 void clients_fail(void);
 
 #endif

@@ -1,4 +1,4 @@
-"""Other replicated stores with the face that servers.py gives to clusters."""
+"""Runs other replicated stores behind the cluster interface of servers.py."""
 
 import json
 import os
@@ -9,12 +9,12 @@ import sys
 
 from servers import Etcd, Processes, Raftd, free_ports, get, load, wait_for
 
-KEYS, KEY = 1000, b"k%011d"  # As the load program has them.
-WARM_SECONDS = 10  # Until Java has compiled what runs often.
+KEYS, KEY = 1000, b"k%011d"  # The keys that the load generator uses.
+WARM_SECONDS = 10  # Time for Java to compile the hot code.
 
 
 class Before(Raftd):
-    """An older raftd, to be measured in turn with this one."""
+    """An older raftd, measured alternately with the current one."""
     name = "before"
 
     def __init__(self):
@@ -24,7 +24,7 @@ class Before(Raftd):
 
 
 class Libraft(Processes):
-    """A map on libraft that is asked as raftd is: libraft-map, built from the C files here."""
+    """libraft-map, built from the C files here: a map on libraft that accepts raftd's requests."""
     name = "libraft"
     program = os.path.join(os.path.dirname(os.environ["LOAD"]), "libraft-map")
 
@@ -76,12 +76,12 @@ class ZooKeeper(Processes):
             self.commands.append(["java", "-Xmx1g", "-cp", ":".join(self.jars), "org.apache.zookeeper.server.quorum.QuorumPeerMain", file.name])
 
     def start(self):
-        """The load only changes keys, so all are made before."""
+        """Starts the cluster, creates all keys (the load only updates them), and warms it up."""
         super().start()
         with socket.create_connection(("127.0.0.1", self.clients[self.leader()])) as connection:
             connection.sendall(jute("iqiqS", 0, 0, 10000, 0, bytes(16)))
             connection.sendall(b"".join(jute("iiSSiiSSi", 1, 1, b"/" + KEY % key, b"", 1, 31, b"world", b"anyone", 0) for key in range(KEYS)))
-            connection.sendall(jute("ii", 1, -11))  # The session ends when all is answered.
+            connection.sendall(jute("ii", 1, -11))  # Closes the session after all responses.
             while connection.recv(65536):
                 pass
         load(self, [self.leader()], "--connections", 256, seconds=WARM_SECONDS)
@@ -100,13 +100,13 @@ class ZooKeeper(Processes):
 
 
 def jute(kinds, *values):
-    """A message of ZooKeeper: numbers of 32 (i) or 64 bits (q), and strings after their length (S)."""
+    """Encodes a ZooKeeper message from 32-bit (i) and 64-bit (q) numbers and length-prefixed strings (S)."""
     message = b"".join(struct.pack(">i", len(value)) + value if kind == "S" else struct.pack(">" + kind, value)
                        for kind, value in zip(kinds, values))
     return struct.pack(">i", len(message)) + message
 
 
-PACKAGES = {  # Debian's, and whether what is needed of them is there.
+PACKAGES = {  # For each system: its Debian packages, and a check that they are installed.
     Libraft: ("libraft-dev", lambda: os.path.exists(Libraft.program)),
     Etcd: ("etcd-server", lambda: shutil.which("etcd")),
     EtcdGrpc: ("etcd-server", lambda: shutil.which("etcd")),
@@ -115,14 +115,14 @@ PACKAGES = {  # Debian's, and whether what is needed of them is there.
 
 
 def available():
-    """What can be measured here, raftd first; BENCH_PEERS chooses."""
+    """Returns the systems that can be measured here, raftd first. BENCH_PEERS selects among them."""
     names = [kind.name for kind in PACKAGES]
     wanted = os.environ.get("BENCH_PEERS", "").replace(",", " ").split() or names
     if unknown := set(wanted) - set(names):
         sys.exit(f"BENCH_PEERS: unknown: {', '.join(sorted(unknown))}; there are {', '.join(names)}")
     kinds = [Raftd, Before] if os.environ.get("RAFTD_BEFORE") else [Raftd]
-    for kind, (packages, is_there) in PACKAGES.items():
-        if kind.name in wanted and is_there():
+    for kind, (packages, is_installed) in PACKAGES.items():
+        if kind.name in wanted and is_installed():
             kinds.append(kind)
         elif kind.name in wanted:
             print(f"{kind.name} is left out: it is not installed (Debian packages {packages})", flush=True)

@@ -1,5 +1,5 @@
-/* A client that reads a stream of the harness's server, on a clock that the test moves. HTTP/1.0 readers get theirs without
- * chunks around. Included after harness.h. */
+/* A client that reads a streaming response from the harness's server, on a clock that the test advances. HTTP/1.0 clients
+ * get the stream without chunked encoding. Include it after harness.h. */
 #ifndef RAFTD_TESTS_STREAM_READER_H
 #define RAFTD_TESTS_STREAM_READER_H
 
@@ -17,11 +17,11 @@
 struct stream {
     struct harness *harness;
     int client;
-    struct fake_call *call; /* What the node was asked. */
-    char *bytes;            /* All that came, NUL-terminated. */
+    struct fake_call *call; /* The call that the fake node received. */
+    char *bytes;            /* All received bytes, NUL-terminated. */
     size_t size;
     size_t capacity;
-    size_t at; /* Where the next chunk begins, for who reads chunks; 0: the head has not been read. */
+    size_t at; /* Offset of the next chunk, if chunked; 0: the headers are not read yet. */
     bool ended;
     const char *wanted;
 };
@@ -65,7 +65,7 @@ static inline void settle(struct harness *harness) {
     }
 }
 
-/* Time passes, a second at a time. */
+/* Advances the clock by `ms`, at most one second at a time. */
 static inline void pass(struct harness *harness, uint64_t ms) {
     for (; ms > 1000; ms -= 1000) {
         harness->now_ms += 1000;
@@ -83,8 +83,8 @@ static inline size_t count_text(const struct stream *stream, const char *text) {
     return count;
 }
 
-static inline void stream_ask(struct stream *stream, struct harness *harness, const char *version, const char *target,
-                              const char *head, enum fake_call_kind kind) {
+static inline void stream_request(struct stream *stream, struct harness *harness, const char *version, const char *target,
+                                  const char *head, enum fake_call_kind kind) {
     *stream = (struct stream){.harness = harness, .client = client_open(harness)};
     size_t calls = harness->node->call_count;
     char request[512];
@@ -100,16 +100,16 @@ static inline void stream_close(struct stream *stream) {
     free(stream->bytes);
 }
 
-/* -- Of queries -- */
+/* -- Query watches -- */
 
-/* Tells the watcher of a query. Answers whether there is room for more. */
-static inline bool stream_tell(struct stream *stream, raft_index index, const char *text) {
+/* Passes a result to the query's watcher. Returns true if the watcher has space for more. */
+static inline bool stream_deliver_result(struct stream *stream, raft_index index, const char *text) {
     const struct json_span value = {text, strlen(text)};
     return stream->call->query_watcher.result(stream->call->context,
                                               &(struct node_query_result){index, 7, value, sessions_hash_of(value)});
 }
 
-static inline void stream_tell_end(struct stream *stream, enum problem_code code) {
+static inline void stream_deliver_end(struct stream *stream, enum problem_code code) {
     struct problem problem;
     problem_set(&problem, code, false, "so it is");
     stream->call->cancelled = true; /* It must not be cancelled after this. */

@@ -139,7 +139,7 @@ START_TEST(revoked_stream_ends_before_its_next_message) {
     struct call_reply *kept = open_stream(caller, revocations[_i].method, revocations[_i].message, "stays");
     size_t size = revoked->size;
     reload_tokens(revocations[_i].file);
-    caller_say(caller, revoked, revocations[_i].message, strlen(revocations[_i].message));
+    caller_send_message(caller, revoked, revocations[_i].message, strlen(revocations[_i].message));
     caller_await(caller, revoked);
     ck_assert_str_eq(revoked->status, revocations[_i].status);
     ck_assert_uint_eq(revoked->size, size);
@@ -218,7 +218,7 @@ static void check_probe_login_and_watch(void) {
 START_TEST(health_watch_takes_one_request) {
     struct caller *caller = caller_open(harness);
     struct call_reply *reply = open_stream(caller, HEALTH_WATCH, "", NULL);
-    caller_say(caller, reply, "", 0);
+    caller_send_message(caller, reply, "", 0);
     caller_await(caller, reply);
     ck_assert_str_eq(reply->status, "13");
     ck_assert_uint_eq(reply->size, PREFIX + 2);

@@ -61,7 +61,7 @@ static inline void send_request(struct caller *caller, struct call_reply *reply,
                                 const char *text) {
     size_t size;
     char *message = encode(schema, text, &size);
-    caller_say(caller, reply, message, size);
+    caller_send_message(caller, reply, message, size);
     free(message);
 }
 

@@ -16,13 +16,13 @@ struct calls_seen calls_seen;
 
 /* -- The methods -- */
 
-static void begin(struct grpc_call *call) {
+static void on_begin(struct grpc_call *call) {
     calls_seen.begun++;
     calls_seen.last = *call;
     calls_seen.open = call;
 }
 
-static void cancel(struct grpc_call *call) {
+static void on_cancel(struct grpc_call *call) {
     calls_seen.cancelled++;
     calls_seen.open = calls_seen.open == call ? NULL : calls_seen.open;
 }
@@ -37,24 +37,24 @@ static void echo_once(struct grpc_call *call, const char *bytes, size_t size) {
     grpc_end(call, GRPC_OK, NULL);
 }
 
-static void end(struct grpc_call *call) {
+static void on_half_closed(struct grpc_call *call) {
     calls_seen.half_closed++;
     grpc_end(call, GRPC_OK, NULL);
 }
 
-static void drained(struct grpc_call *call) {
+static void on_drained(struct grpc_call *call) {
     (void)call;
     calls_seen.drained++;
 }
 
-static void say_nothing(struct grpc_call *call, const char *bytes, size_t size) {
+static void ignore_message(struct grpc_call *call, const char *bytes, size_t size) {
     (void)call;
     (void)bytes;
     (void)size;
     calls_seen.messages++;
 }
 
-static size_t read_piece(void *context, char *bytes, size_t capacity) {
+static size_t read_chunk(void *context, char *bytes, size_t capacity) {
     (void)context;
     size_t size = capacity < 1000 ? capacity : 1000;
     memset(bytes, 'b', size);
@@ -63,7 +63,7 @@ static size_t read_piece(void *context, char *bytes, size_t capacity) {
 
 static void send_big(struct grpc_call *call, const char *bytes, size_t size) {
     char *text = memory_text(bytes, size);
-    const struct grpc_source source = {.read = read_piece};
+    const struct grpc_source source = {.read = read_chunk};
     grpc_send_source(call, strtoul(text, NULL, 10), &source);
     free(text);
     grpc_end(call, GRPC_OK, NULL);
@@ -77,28 +77,28 @@ static void send_whole(struct grpc_call *call, const char *bytes, size_t size) {
     grpc_end(call, GRPC_OK, NULL);
 }
 
-static void refuse(struct grpc_call *call, const char *bytes, size_t size) {
+static void fail_call(struct grpc_call *call, const char *bytes, size_t size) {
     char *text = memory_text(bytes, size);
     grpc_end(call, GRPC_OUT_OF_RANGE, text);
     free(text);
 }
 
 static const struct grpc_method methods[] = {
-    {.path = "/test.Echo/One", .role = TOKENS_READ, .begin = begin, .message = echo_once, .cancel = cancel},
+    {.path = "/test.Echo/One", .role = TOKENS_READ, .begin = on_begin, .message = echo_once, .cancel = on_cancel},
     {.path = "/test.Echo/Stream",
      .role = TOKENS_READ,
      .streams = true,
-     .begin = begin,
+     .begin = on_begin,
      .message = echo,
-     .half_closed = end,
-     .drained = drained,
-     .cancel = cancel},
-    {.path = "/test.Echo/Silent", .role = TOKENS_READ, .begin = begin, .message = say_nothing, .cancel = cancel},
-    {.path = "/test.Echo/Big", .role = TOKENS_READ, .begin = begin, .message = send_big, .cancel = cancel},
-    {.path = "/test.Echo/Whole", .role = TOKENS_READ, .begin = begin, .message = send_whole, .cancel = cancel},
-    {.path = "/test.Echo/Fail", .message = refuse},
-    {.path = "/test.Echo/Admin", .begin = begin, .message = echo_once, .role = TOKENS_ADMIN, .class = ROUTE_CLASS_ADMIN},
-    {.path = "/etcdserverpb.KV/Put", .begin = begin, .message = echo_once},
+     .half_closed = on_half_closed,
+     .drained = on_drained,
+     .cancel = on_cancel},
+    {.path = "/test.Echo/Silent", .role = TOKENS_READ, .begin = on_begin, .message = ignore_message, .cancel = on_cancel},
+    {.path = "/test.Echo/Big", .role = TOKENS_READ, .begin = on_begin, .message = send_big, .cancel = on_cancel},
+    {.path = "/test.Echo/Whole", .role = TOKENS_READ, .begin = on_begin, .message = send_whole, .cancel = on_cancel},
+    {.path = "/test.Echo/Fail", .message = fail_call},
+    {.path = "/test.Echo/Admin", .begin = on_begin, .message = echo_once, .role = TOKENS_ADMIN, .class = ROUTE_CLASS_ADMIN},
+    {.path = "/etcdserverpb.KV/Put", .begin = on_begin, .message = echo_once},
 };
 
 static const struct grpc_method *find_method(const char *path, size_t size) {
@@ -120,12 +120,12 @@ static void *create(struct api *api) {
     return api;
 }
 
-static void nothing(void *state) {
+static void do_nothing(void *state) {
     (void)state;
 }
 
 const struct extension_api calls_api = {
-    .owns = owns, .create = create, .destroy = nothing, .turn = nothing, .find_method = find_method};
+    .owns = owns, .create = create, .destroy = do_nothing, .turn = do_nothing, .find_method = find_method};
 
 struct harness *calls_create(void) {
     calls_seen = (struct calls_seen){0};
@@ -137,14 +137,14 @@ struct harness *calls_create(void) {
 /* -- The client -- */
 
 struct call_body {
-    struct call_body *next; /* Of the caller's. */
+    struct call_body *next; /* Next in the caller's list. */
     char *bytes;
     size_t size;
     size_t at;
     bool ends;
 };
 
-static struct call_reply *find(struct caller *caller, int32_t id) {
+static struct call_reply *find_reply(struct caller *caller, int32_t id) {
     for (size_t i = 0; i < caller->count; i++) {
         if (caller->replies[i].id == id) {
             return &caller->replies[i];
@@ -153,7 +153,7 @@ static struct call_reply *find(struct caller *caller, int32_t id) {
     return NULL;
 }
 
-static void keep(char *out, size_t capacity, const uint8_t *value, size_t size) {
+static void copy_text(char *out, size_t capacity, const uint8_t *value, size_t size) {
     snprintf(out, capacity, "%.*s", (int)size, (const char *)value);
 }
 
@@ -162,16 +162,16 @@ static int on_header(nghttp2_session *session, const nghttp2_frame *frame, const
     (void)session;
     (void)flags;
     (void)name_size;
-    struct call_reply *reply = find(context, frame->hd.stream_id);
+    struct call_reply *reply = find_reply(context, frame->hd.stream_id);
     const char *text = (const char *)name;
     if (strcmp(text, ":status") == 0) {
-        keep(reply->http_status, sizeof reply->http_status, value, size);
+        copy_text(reply->http_status, sizeof reply->http_status, value, size);
     } else if (strcmp(text, "grpc-status") == 0) {
-        keep(reply->status, sizeof reply->status, value, size);
+        copy_text(reply->status, sizeof reply->status, value, size);
     } else if (strcmp(text, "grpc-message") == 0) {
-        keep(reply->text, sizeof reply->text, value, size);
+        copy_text(reply->text, sizeof reply->text, value, size);
     } else if (strcmp(text, "content-type") == 0) {
-        keep(reply->type, sizeof reply->type, value, size);
+        copy_text(reply->type, sizeof reply->type, value, size);
     }
     return 0;
 }
@@ -179,7 +179,7 @@ static int on_header(nghttp2_session *session, const nghttp2_frame *frame, const
 static int on_data(nghttp2_session *session, uint8_t flags, int32_t id, const uint8_t *bytes, size_t size, void *context) {
     (void)session;
     (void)flags;
-    struct call_reply *reply = find(context, id);
+    struct call_reply *reply = find_reply(context, id);
     reply->bytes = memory_realloc(reply->bytes, reply->size + size);
     memcpy(reply->bytes + reply->size, bytes, size);
     reply->size += size;
@@ -188,7 +188,7 @@ static int on_data(nghttp2_session *session, uint8_t flags, int32_t id, const ui
 
 static int on_close(nghttp2_session *session, int32_t id, uint32_t code, void *context) {
     (void)session;
-    struct call_reply *reply = find(context, id);
+    struct call_reply *reply = find_reply(context, id);
     reply->closed = true;
     reply->error = code;
     return 0;
@@ -198,8 +198,9 @@ static int on_frame(nghttp2_session *session, const nghttp2_frame *frame, void *
     (void)session;
     struct caller *caller = context;
     if (frame->hd.type == NGHTTP2_GOAWAY) {
-        caller->leaves = true;
-        keep(caller->why, sizeof caller->why, frame->goaway.opaque_data, frame->goaway.opaque_data_len);
+        caller->got_goaway = true;
+        copy_text(caller->goaway_text, sizeof caller->goaway_text, frame->goaway.opaque_data,
+                  frame->goaway.opaque_data_len);
     }
     caller->pings += frame->hd.type == NGHTTP2_PING && (frame->hd.flags & NGHTTP2_FLAG_ACK) != 0 ? 1 : 0;
     return 0;
@@ -227,10 +228,10 @@ struct caller *caller_open(struct harness *harness) {
 
 static ssize_t push(gnutls_transport_ptr_t context, const void *bytes, size_t size) {
     const struct caller *caller = context;
-    for (size_t at = 0; at < size; at += caller->piece) {
+    for (size_t at = 0; at < size; at += caller->chunk_size) {
         size_t left = size - at;
         if (!client_send(caller->harness, caller->client, (const char *)bytes + at,
-                         left < caller->piece ? left : caller->piece)) {
+                         left < caller->chunk_size ? left : caller->chunk_size)) {
             errno = EPIPE;
             return -1;
         }
@@ -243,10 +244,10 @@ static ssize_t pull(gnutls_transport_ptr_t context, void *bytes, size_t capacity
     return recv(caller->client, bytes, capacity, MSG_DONTWAIT);
 }
 
-struct caller *caller_open_tls(struct harness *harness, const char *const *protocols, size_t piece, const char *certificate,
-                               const char *key) {
+struct caller *caller_open_tls(struct harness *harness, const char *const *protocols, size_t chunk_size,
+                               const char *certificate, const char *key) {
     struct caller *caller = caller_open(harness);
-    caller->piece = piece;
+    caller->chunk_size = chunk_size;
     gnutls_certificate_allocate_credentials(&caller->credentials);
     if (certificate != NULL) {
         ck_assert_int_eq(gnutls_certificate_set_x509_key_file(caller->credentials, certificate, key, GNUTLS_X509_FMT_PEM),
@@ -285,7 +286,7 @@ bool caller_send(struct caller *caller, const void *bytes, size_t size) {
     if (caller->tls == NULL) {
         return client_send(caller->harness, caller->client, bytes, size);
     }
-    for (size_t at = 0; at < size;) { /* A record each time. */
+    for (size_t at = 0; at < size;) { /* Each call sends one TLS record. */
         ssize_t sent = gnutls_record_send(caller->tls, (const char *)bytes + at, size - at);
         if (sent < 0) {
             return false;
@@ -325,10 +326,10 @@ void caller_turn(struct caller *caller) {
     }
     harness_turn(caller->harness);
     uint8_t input[65536];
-    while (!caller->deaf && (size = caller_receive(caller, input, sizeof input)) > 0) {
+    while (!caller->not_reading && (size = caller_receive(caller, input, sizeof input)) > 0) {
         ck_assert_int_eq(nghttp2_session_mem_recv(caller->session, input, (size_t)size), size);
     }
-    caller->ended = caller->ended || (!caller->deaf && (size == 0 || errno != EAGAIN));
+    caller->ended = caller->ended || (!caller->not_reading && (size == 0 || errno != EAGAIN));
 }
 
 static ssize_t read_body(nghttp2_session *session, int32_t id, uint8_t *buffer, size_t capacity, uint32_t *out_flags,
@@ -398,10 +399,10 @@ struct call_reply *caller_begin(struct caller *caller, const char *path, const c
     return begin_call(caller, path, body, name, value);
 }
 
-void caller_say(struct caller *caller, struct call_reply *reply, const char *message, size_t size) {
+void caller_send_message(struct caller *caller, struct call_reply *reply, const char *message, size_t size) {
     struct call_body *more = make_body(size, false);
     struct call_body *body = reply->body;
-    ck_assert_ptr_null(body->bytes); /* What was said before is out. */
+    ck_assert_ptr_null(body->bytes); /* The previous message has been sent. */
     memcpy(more->bytes + PREFIX, message, size);
     more->next = body->next;
     *body = *more;
@@ -409,7 +410,7 @@ void caller_say(struct caller *caller, struct call_reply *reply, const char *mes
     nghttp2_session_resume_data(caller->session, reply->id);
 }
 
-struct call_reply *caller_begin_cut(struct caller *caller, const char *path, size_t size, size_t sent) {
+struct call_reply *caller_begin_partial(struct caller *caller, const char *path, size_t size, size_t sent) {
     struct call_body *body = make_body(size, false);
     body->size = PREFIX + sent;
     return begin_call(caller, path, body, NULL, NULL);
@@ -436,12 +437,12 @@ void caller_await_bytes(struct caller *caller, struct call_reply *reply, size_t 
     ck_assert_uint_ge(reply->size, size);
 }
 
-void check_call(struct caller *caller, const char *path, const char *message, const char *status, const char *answer) {
+void check_call(struct caller *caller, const char *path, const char *message, const char *status, const char *response) {
     struct call_reply *reply = caller_begin(caller, path, message, strlen(message), true, NULL, NULL);
     caller_await(caller, reply);
     ck_assert_str_eq(reply->http_status, "200");
     ck_assert_str_eq(reply->type, "application/grpc");
     ck_assert_str_eq(reply->status, status);
-    ck_assert_uint_eq(reply->size, answer != NULL ? PREFIX + strlen(answer) : 0);
-    ck_assert(answer == NULL || memcmp(reply->bytes + PREFIX, answer, strlen(answer)) == 0);
+    ck_assert_uint_eq(reply->size, response != NULL ? PREFIX + strlen(response) : 0);
+    ck_assert(response == NULL || memcmp(reply->bytes + PREFIX, response, strlen(response)) == 0);
 }

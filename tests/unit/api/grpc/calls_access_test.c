@@ -1,4 +1,4 @@
-/* Who may call, what is written down of it, and when a node sends its clients elsewhere. */
+/* Tests authorization, auditing and metrics of gRPC calls, and when a node sends its clients to other nodes. */
 #include "tests/support/check_main.h"
 #include "tests/unit/api/etcd/gateway.h"
 #include "tests/unit/api/grpc/calls.h"
@@ -30,7 +30,7 @@ static const struct {
     const char *status;
     const char *text;
     const char *line;
-} askers[] = {
+} credentials[] = {
     {NULL, NULL, "3", "etcdserver: user name is empty", "\"status\":401,\"code\":\"unauthorized\""},
     {"token", "wrong", "16", "etcdserver: invalid auth token", "\"status\":401,\"code\":\"unauthorized\""},
     {"token", "r-token", "7", "etcdserver: permission denied", "\"status\":403,\"code\":\"forbidden\",\"who\":\"grafana\""},
@@ -38,7 +38,7 @@ static const struct {
     {"authorization", "Bearer a-token", "0", "", "\"status\":200,\"who\":\"ops\",\"role\":\"admin\""},
 };
 
-START_TEST(a_call_needs_a_token_and_stands_in_the_audit_log) {
+START_TEST(admin_call_needs_a_token_and_is_audited) {
     struct tokens *tokens = make_tokens();
     char path[] = "/tmp/raftd-calls-audit-XXXXXX";
     close(mkstemp(path));
@@ -49,17 +49,17 @@ START_TEST(a_call_needs_a_token_and_stands_in_the_audit_log) {
     harness_start(harness);
     struct caller *caller = caller_open(harness);
     struct call_reply *reply =
-        caller_begin(caller, "/test.Echo/Admin", "hello", 5, true, askers[_i].name, askers[_i].value);
+        caller_begin(caller, "/test.Echo/Admin", "hello", 5, true, credentials[_i].name, credentials[_i].value);
     caller_await(caller, reply);
-    ck_assert_str_eq(reply->status, askers[_i].status);
-    ck_assert_str_eq(reply->text, askers[_i].text);
-    ck_assert_uint_eq(calls_seen.begun, strcmp(askers[_i].status, "0") == 0 ? 1 : 0);
+    ck_assert_str_eq(reply->status, credentials[_i].status);
+    ck_assert_str_eq(reply->text, credentials[_i].text);
+    ck_assert_uint_eq(calls_seen.begun, strcmp(credentials[_i].status, "0") == 0 ? 1 : 0);
     ck_assert(audit_drain(harness->options.audit, 5000));
     char line[1024] = "";
     FILE *file = fopen(path, "re");
     ck_assert_ptr_nonnull(fgets(line, sizeof line, file));
     ck_assert_msg(strstr(line, "\"request\":\"POST /test.Echo/Admin\"") != NULL, "%s", line);
-    ck_assert_msg(strstr(line, askers[_i].line) != NULL, "%s", line);
+    ck_assert_msg(strstr(line, credentials[_i].line) != NULL, "%s", line);
     ck_assert_msg(strstr(line, "\"address\":\"127.0.0.1\"") != NULL, "%s", line);
     fclose(file);
     caller_close(caller);
@@ -71,8 +71,8 @@ START_TEST(a_call_needs_a_token_and_stands_in_the_audit_log) {
 }
 END_TEST
 
-/* As etcdctl logs in: the name "ops", and a password. */
-START_TEST(a_wrong_password_stands_in_the_audit_log) {
+/* Logs in like etcdctl, with the name "ops" and a password. */
+START_TEST(wrong_password_is_audited) {
     struct tokens *tokens = make_tokens();
     char path[] = "/tmp/raftd-calls-audit-XXXXXX";
     close(mkstemp(path));
@@ -111,20 +111,20 @@ END_TEST
 
 /* -- Metrics -- */
 
-static uint64_t count(const struct harness *harness, enum route_class class, unsigned status) {
+static uint64_t count_responses(const struct harness *harness, enum route_class class, unsigned status) {
     return histogram_count(&harness->api->http_metrics.http[class][status - 2]);
 }
 
-START_TEST(calls_count_as_requests_do) {
+START_TEST(calls_are_counted_in_http_metrics) {
     struct harness *harness = calls_create();
     harness_start(harness);
     struct caller *caller = caller_open(harness);
     check_call(caller, "/test.Echo/Admin", "hello", "0", "hello");
     check_call(caller, "/test.Echo/Fail", "hello", "11", NULL);
     check_call(caller, "/test.Echo/Missing", "hello", "12", NULL);
-    ck_assert_uint_eq(count(harness, ROUTE_CLASS_ADMIN, 2), 1);
-    ck_assert_uint_eq(count(harness, ROUTE_CLASS_NONE, 4), 1);
-    ck_assert_uint_eq(count(harness, ROUTE_CLASS_NONE, 5), 1);
+    ck_assert_uint_eq(count_responses(harness, ROUTE_CLASS_ADMIN, 2), 1);
+    ck_assert_uint_eq(count_responses(harness, ROUTE_CLASS_NONE, 4), 1);
+    ck_assert_uint_eq(count_responses(harness, ROUTE_CLASS_NONE, 5), 1);
     caller_begin(caller, "/test.Echo/Silent", "hello", 5, true, NULL, NULL);
     while (calls_seen.messages < 2) {
         caller_turn(caller);
@@ -138,42 +138,42 @@ START_TEST(calls_count_as_requests_do) {
 }
 END_TEST
 
-/* -- Elsewhere -- */
+/* -- Loss of the leader, and shutdown -- */
 
-START_TEST(a_node_without_a_leader_ends_the_calls_that_want_one) {
+START_TEST(leaderless_node_ends_calls_that_require_a_leader) {
     struct harness *harness = calls_create();
     harness_start(harness);
     struct caller *caller = caller_open(harness);
-    struct call_reply *wants = caller_begin(caller, "/test.Echo/Stream", "hello", 5, false, "hasleader", "true");
+    struct call_reply *needs_leader = caller_begin(caller, "/test.Echo/Stream", "hello", 5, false, "hasleader", "true");
     struct call_reply *other = caller_begin(caller, "/test.Echo/Stream", "hello", 5, false, NULL, NULL);
-    caller_await_bytes(caller, wants, 10);
+    caller_await_bytes(caller, needs_leader, 10);
     caller_await_bytes(caller, other, 10);
     harness->node->leader = 0;
     caller_turn(caller);
     harness->now_ms += GRPC_LEADERLESS_MS - 1;
     caller_turn(caller);
-    ck_assert(!wants->closed);
+    ck_assert(!needs_leader->closed);
     harness->now_ms += 1;
-    caller_await(caller, wants);
-    ck_assert_str_eq(wants->status, "14");
-    ck_assert_str_eq(wants->text, "etcdserver: no leader");
+    caller_await(caller, needs_leader);
+    ck_assert_str_eq(needs_leader->status, "14");
+    ck_assert_str_eq(needs_leader->text, "etcdserver: no leader");
     ck_assert(!other->closed);
-    wants = caller_begin(caller, "/test.Echo/Stream", "hello", 5, false, "hasleader", "true");
-    caller_await(caller, wants);
-    ck_assert_str_eq(wants->text, "etcdserver: no leader");
+    needs_leader = caller_begin(caller, "/test.Echo/Stream", "hello", 5, false, "hasleader", "true");
+    caller_await(caller, needs_leader);
+    ck_assert_str_eq(needs_leader->text, "etcdserver: no leader");
     harness->node->leader = 2;
-    wants = caller_begin(caller, "/test.Echo/Stream", "hello", 5, false, "hasleader", "true");
-    caller_await_bytes(caller, wants, 10);
+    needs_leader = caller_begin(caller, "/test.Echo/Stream", "hello", 5, false, "hasleader", "true");
+    caller_await_bytes(caller, needs_leader, 10);
     caller_close(caller);
     harness_end(harness);
 }
 END_TEST
 
-static bool leaves(const struct caller *caller) {
-    return caller->leaves;
+static bool got_goaway(const struct caller *caller) {
+    return caller->got_goaway;
 }
 
-START_TEST(who_stops_ends_streams_answers_requests_and_says_goodbye) {
+START_TEST(shutdown_ends_streams_completes_unary_calls_and_sends_goaway) {
     struct harness *harness = calls_create();
     harness_start(harness);
     struct caller *caller = caller_open(harness);
@@ -189,7 +189,7 @@ START_TEST(who_stops_ends_streams_answers_requests_and_says_goodbye) {
     caller_await(caller, stream);
     ck_assert_str_eq(stream->status, "14");
     ck_assert_str_eq(stream->text, "etcdserver: server stopped");
-    ck_assert(caller->leaves && !request->closed && !api_idle(harness->api));
+    ck_assert(caller->got_goaway && !request->closed && !api_idle(harness->api));
     grpc_end(calls_seen.open, GRPC_OK, NULL);
     caller_await(caller, request);
     ck_assert_str_eq(request->status, "0");
@@ -197,7 +197,7 @@ START_TEST(who_stops_ends_streams_answers_requests_and_says_goodbye) {
         caller_turn(caller);
         caller_turn(idle);
     }
-    caller_until(idle, leaves);
+    caller_until(idle, got_goaway);
     caller_close(caller);
     caller_close(idle);
     harness_end(harness);
@@ -205,11 +205,11 @@ START_TEST(who_stops_ends_streams_answers_requests_and_says_goodbye) {
 END_TEST
 
 static void add_tests(TCase *tcase) {
-    tcase_add_loop_test(tcase, a_call_needs_a_token_and_stands_in_the_audit_log, 0, sizeof askers / sizeof askers[0]);
-    tcase_add_test(tcase, calls_count_as_requests_do);
-    tcase_add_test(tcase, a_wrong_password_stands_in_the_audit_log);
-    tcase_add_test(tcase, a_node_without_a_leader_ends_the_calls_that_want_one);
-    tcase_add_test(tcase, who_stops_ends_streams_answers_requests_and_says_goodbye);
+    tcase_add_loop_test(tcase, admin_call_needs_a_token_and_is_audited, 0, sizeof credentials / sizeof credentials[0]);
+    tcase_add_test(tcase, calls_are_counted_in_http_metrics);
+    tcase_add_test(tcase, wrong_password_is_audited);
+    tcase_add_test(tcase, leaderless_node_ends_calls_that_require_a_leader);
+    tcase_add_test(tcase, shutdown_ends_streams_completes_unary_calls_and_sends_goaway);
 }
 
 CHECK_MAIN(add_tests)

@@ -1,4 +1,4 @@
-/* What a client may take of a node, and for how long. */
+/* Tests the timeouts and resource limits for gRPC clients. */
 #include "api/grpc/incoming.h"
 #include "tests/support/check_main.h"
 #include "tests/unit/api/grpc/calls.h"
@@ -9,20 +9,20 @@
 #include <string.h>
 #include <unistd.h>
 
-static struct harness *begin(void) {
+static struct harness *start_server(void) {
     struct harness *harness = calls_create();
     harness_start(harness);
     return harness;
 }
 
-static void end(struct caller *caller) {
+static void stop_server(struct caller *caller) {
     struct harness *harness = caller->harness;
     caller_close(caller);
     harness_end(harness);
 }
 
-/* Time passes, a second at a time, and everybody has a turn in each. */
-static void pass(struct caller *caller, unsigned seconds) {
+/* Advances the clock one second at a time, and runs the client and the server after each. */
+static void advance_seconds(struct caller *caller, unsigned seconds) {
     for (unsigned i = 0; i < seconds; i++) {
         caller->harness->now_ms += 1000;
         caller_turn(caller);
@@ -35,29 +35,29 @@ static bool has_begun(const struct caller *caller) {
     return calls_seen.begun > 0;
 }
 
-static bool has_asked(const struct caller *caller) {
+static bool has_message(const struct caller *caller) {
     (void)caller;
     return calls_seen.messages > 0;
 }
 
-/* -- Time -- */
+/* -- Timeouts -- */
 
-START_TEST(a_call_has_the_time_that_its_client_gives_it) {
-    struct caller *caller = caller_open(begin());
+START_TEST(call_ends_at_its_grpc_timeout) {
+    struct caller *caller = caller_open(start_server());
     struct call_reply *reply = caller_begin(caller, "/test.Echo/Silent", "", 0, true, "grpc-timeout", "2S");
     caller_until(caller, has_begun);
-    pass(caller, 1);
+    advance_seconds(caller, 1);
     ck_assert(!reply->closed);
     ck_assert_uint_eq(calls_seen.last.timeout_ms, 2000);
-    pass(caller, 2);
+    advance_seconds(caller, 2);
     ck_assert_str_eq(reply->status, "4");
     ck_assert_uint_eq(calls_seen.cancelled, 1);
-    end(caller);
+    stop_server(caller);
 }
 END_TEST
 
-START_TEST(a_silent_client_stays_for_hours_while_it_is_there) {
-    struct caller *caller = caller_open(begin());
+START_TEST(idle_client_stays_connected_while_it_acknowledges_pings) {
+    struct caller *caller = caller_open(start_server());
     struct call_reply *reply = caller_begin(caller, "/test.Echo/Stream", "", 0, false, NULL, NULL);
     caller_until(caller, has_begun);
     for (int i = 0; i < 3 * 60 * 4; i++) {
@@ -65,34 +65,34 @@ START_TEST(a_silent_client_stays_for_hours_while_it_is_there) {
         caller_turn(caller);
         caller_turn(caller);
     }
-    ck_assert(!caller->ended && !caller->leaves && !reply->closed);
-    caller->deaf = true; /* It does not hear that it is asked. */
-    pass(caller, GRPC_SILENCE_MS / 1000 + GRPC_PING_TIMEOUT_MS / 1000 + 2);
+    ck_assert(!caller->ended && !caller->got_goaway && !reply->closed);
+    caller->not_reading = true; /* The client no longer acknowledges PINGs. */
+    advance_seconds(caller, GRPC_SILENCE_MS / 1000 + GRPC_PING_TIMEOUT_MS / 1000 + 2);
     ck_assert_uint_eq(calls_seen.cancelled, 1);
     ck_assert_uint_eq(caller->harness->api->grpc_connections, 0);
-    end(caller);
+    stop_server(caller);
 }
 END_TEST
 
-START_TEST(a_message_has_to_come_to_its_end) {
-    struct caller *caller = caller_open(begin());
-    struct call_reply *reply = caller_begin_cut(caller, "/test.Echo/One", 2000000, 100000);
+START_TEST(incomplete_message_times_out) {
+    struct caller *caller = caller_open(start_server());
+    struct call_reply *reply = caller_begin_partial(caller, "/test.Echo/One", 2000000, 100000);
     caller_until(caller, has_begun);
-    pass(caller, GRPC_MESSAGE_MS / 1000 - 1);
+    advance_seconds(caller, GRPC_MESSAGE_MS / 1000 - 1);
     ck_assert(!reply->closed);
     ck_assert_uint_gt(caller->harness->api->bodies.used, 0);
-    pass(caller, 2);
+    advance_seconds(caller, 2);
     ck_assert_str_eq(reply->status, "4");
     ck_assert_uint_eq(caller->harness->api->bodies.used, 0);
-    end(caller);
+    stop_server(caller);
 }
 END_TEST
 
 static const char preface[] = "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n\0\0\0\4\0\0\0\0\0";
 
-START_TEST(who_says_no_more_than_hello_is_closed) {
-    struct harness *harness = begin();
-    for (size_t size = 10; size < sizeof preface; size += 14) { /* A piece of it, and all but the first frame. */
+START_TEST(connection_without_a_first_frame_is_closed) {
+    struct harness *harness = start_server();
+    for (size_t size = 10; size < sizeof preface; size += 14) { /* Part of the preface, then all of it without a frame. */
         int client = client_open(harness);
         client_send(harness, client, preface, size);
         ck_assert(client_is_open(harness, client));
@@ -104,16 +104,16 @@ START_TEST(who_says_no_more_than_hello_is_closed) {
 }
 END_TEST
 
-/* A header that goes on in one frame after the other, or stops in the middle. */
-START_TEST(a_header_without_an_end_ends_the_connection) {
-    struct harness *harness = begin();
+/* The header block stops in the middle, or goes on in endless CONTINUATION frames. */
+START_TEST(unfinished_header_block_closes_the_connection) {
+    struct harness *harness = start_server();
     int client = client_open(harness);
     client_send(harness, client, preface, sizeof preface - 1);
-    client_send(harness, client, "\0\0\1\1\0\0\0\0\1\203", 10); /* :method POST, and more is to come. */
+    client_send(harness, client, "\0\0\1\1\0\0\0\0\1\203", 10); /* :method POST, without END_HEADERS. */
     ck_assert(client_is_open(harness, client));
     static char more[9 + 10000] = "\0\x27\x10\x09\0\0\0\0\1";
     for (size_t i = 9; i < sizeof more; i += 10) {
-        memcpy(more + i, "\0\1a\6abcdef", 10); /* a: abcdef, not for the table. */
+        memcpy(more + i, "\0\1a\6abcdef", 10); /* a: abcdef, not indexed. */
     }
     for (int i = 0; _i == 1 && i < 100 && client_send(harness, client, more, sizeof more); i++) {
     }
@@ -126,13 +126,13 @@ START_TEST(a_header_without_an_end_ends_the_connection) {
 }
 END_TEST
 
-/* -- What they may have of us -- */
+/* -- Memory -- */
 
-START_TEST(large_answers_that_nobody_reads_are_bounded) {
-    struct harness *harness = begin();
+START_TEST(unread_large_responses_are_bounded) {
+    struct harness *harness = start_server();
     harness->api->responses.max = 1000000;
     struct caller *caller = caller_open(harness);
-    caller->deaf = true;
+    caller->not_reading = true;
     for (int i = 0; i < 60; i++) {
         caller_begin(caller, "/test.Echo/Whole", "300000", 6, true, NULL, NULL);
     }
@@ -141,8 +141,8 @@ START_TEST(large_answers_that_nobody_reads_are_bounded) {
     }
     ck_assert_uint_gt(harness->api->responses.used, 0);
     ck_assert_uint_le(harness->api->responses.used, 1000000);
-    ck_assert_uint_gt(api_timeout_ms(harness->api, harness->now_ms), 0); /* And it keeps nobody busy. */
-    /* Others are answered, as long as they ask for little. */
+    ck_assert_uint_gt(api_timeout_ms(harness->api, harness->now_ms), 0); /* The server does not spin. */
+    /* Other clients still get small responses. */
     struct caller *other = caller_open(harness);
     check_call(other, "/test.Echo/One", "hello", "0", "hello");
     struct call_reply *reply = caller_begin(other, "/test.Echo/Whole", "300000", 6, true, NULL, NULL);
@@ -150,14 +150,14 @@ START_TEST(large_answers_that_nobody_reads_are_bounded) {
     ck_assert_str_eq(reply->status, "14");
     ck_assert_uint_eq(reply->size, 0);
     caller_close(other);
-    pass(caller, 120);
+    advance_seconds(caller, 120);
     ck_assert_uint_eq(harness->api->responses.used, 0);
-    end(caller);
+    stop_server(caller);
 }
 END_TEST
 
-START_TEST(a_stream_that_is_not_read_ends) {
-    struct harness *harness = begin();
+START_TEST(unread_stream_is_reset) {
+    struct harness *harness = start_server();
     struct caller *caller = caller_open(harness);
     nghttp2_session_set_local_window_size(caller->session, NGHTTP2_FLAG_NONE, 0, 65535);
     nghttp2_submit_settings(caller->session, NGHTTP2_FLAG_NONE,
@@ -165,25 +165,25 @@ START_TEST(a_stream_that_is_not_read_ends) {
     caller_turn(caller);
     caller_turn(caller);
     struct call_reply *reply = caller_begin(caller, "/test.Echo/Stream", "hello", 5, false, NULL, NULL);
-    caller_until(caller, has_asked);
-    pass(caller, GRPC_STALLED_MS / 1000 - 1);
+    caller_until(caller, has_message);
+    advance_seconds(caller, GRPC_STALLED_MS / 1000 - 1);
     ck_assert_uint_eq(calls_seen.cancelled, 0);
     ck_assert_uint_gt(api_timeout_ms(harness->api, harness->now_ms), 0);
-    pass(caller, 3);
+    advance_seconds(caller, 3);
     ck_assert_uint_eq(calls_seen.cancelled, 1);
     ck_assert(reply->closed && reply->error == NGHTTP2_CANCEL);
-    end(caller);
+    stop_server(caller);
 }
 END_TEST
 
-START_TEST(calls_that_are_reset_leave_nothing) {
-    struct harness *harness = begin();
+START_TEST(reset_calls_are_all_cancelled) {
+    struct harness *harness = start_server();
     struct caller *caller = caller_open(harness);
     struct caller *other = caller_open(harness);
     for (int i = 0; i < 20000 && !caller->ended; i++) {
         struct call_reply *reply = caller_begin(caller, "/test.Echo/Silent", "", 0, true, NULL, NULL);
         if (reply == NULL) {
-            break; /* The server has had enough of it. */
+            break; /* The server has sent GOAWAY. */
         }
         caller_turn(caller);
         nghttp2_submit_rst_stream(caller->session, NGHTTP2_FLAG_NONE, reply->id, NGHTTP2_CANCEL);
@@ -198,7 +198,7 @@ START_TEST(calls_that_are_reset_leave_nothing) {
     caller_turn(caller);
     ck_assert_uint_eq(calls_seen.begun, calls_seen.cancelled + other->count);
     caller_close(other);
-    end(caller);
+    stop_server(caller);
 }
 END_TEST
 
@@ -208,12 +208,12 @@ static bool has_pings(const struct caller *caller) {
     return caller->pings >= 3 * GRPC_PINGS_MAX;
 }
 
-static bool leaves(const struct caller *caller) {
-    return caller->leaves;
+static bool got_goaway(const struct caller *caller) {
+    return caller->got_goaway;
 }
 
-START_TEST(a_ping_for_each_message_is_answered_and_thousands_for_nothing_are_not) {
-    struct caller *caller = caller_open(begin());
+START_TEST(pings_between_calls_are_acknowledged_but_a_flood_gets_goaway) {
+    struct caller *caller = caller_open(start_server());
     for (int i = 0; i < 3 * GRPC_PINGS_MAX; i++) {
         if (i % 100 == 0) {
             check_call(caller, "/test.Echo/One", "hello", "0", "hello");
@@ -222,19 +222,19 @@ START_TEST(a_ping_for_each_message_is_answered_and_thousands_for_nothing_are_not
         nghttp2_submit_ping(caller->session, NGHTTP2_FLAG_NONE, NULL);
     }
     caller_until(caller, has_pings);
-    ck_assert(!caller->leaves);
+    ck_assert(!caller->got_goaway);
     for (int i = 0; i < 2 * GRPC_PINGS_MAX; i++) {
         nghttp2_submit_ping(caller->session, NGHTTP2_FLAG_NONE, NULL);
     }
-    caller_until(caller, leaves);
-    ck_assert_str_eq(caller->why, "too_many_pings");
-    end(caller);
+    caller_until(caller, got_goaway);
+    ck_assert_str_eq(caller->goaway_text, "too_many_pings");
+    stop_server(caller);
 }
 END_TEST
 
-/* -- How many -- */
+/* -- Connections -- */
 
-START_TEST(one_connection_too_many_closes_one_without_a_call) {
+START_TEST(connection_beyond_the_limit_evicts_an_idle_one) {
     struct harness *harness = calls_create();
     harness->options.connections_max = 3;
     harness_start(harness);
@@ -248,9 +248,9 @@ START_TEST(one_connection_too_many_closes_one_without_a_call) {
     caller_turn(callers[0]);
     struct caller *fourth = caller_open(harness);
     check_call(fourth, "/test.Echo/One", "hello", "0", "hello");
-    caller_until(callers[1], leaves);
-    ck_assert(!callers[0]->leaves && !callers[2]->leaves);
-    /* With a call on each there is no room. */
+    caller_until(callers[1], got_goaway);
+    ck_assert(!callers[0]->got_goaway && !callers[2]->got_goaway);
+    /* If every connection has a call, a new one is closed. */
     caller_begin(callers[2], "/test.Echo/Stream", "hello", 5, false, NULL, NULL);
     caller_turn(callers[2]);
     caller_begin(fourth, "/test.Echo/Stream", "hello", 5, false, NULL, NULL);
@@ -259,18 +259,18 @@ START_TEST(one_connection_too_many_closes_one_without_a_call) {
     client_send(harness, fifth, preface, sizeof preface - 1);
     ck_assert(client_sees_end(harness, fifth));
     close(fifth);
-    /* HTTP/1 has its own. */
+    /* HTTP/1 has a separate limit. */
     struct reply reply = get(harness, "/healthz");
     check_reply(&reply, 200, "{\"status\":\"ok\"}");
     for (int i = 0; i < 3; i++) {
         caller_close(callers[i]);
     }
-    end(fourth);
+    stop_server(fourth);
 }
 END_TEST
 
 START_TEST(a_call_after_the_last_stream_of_goaway_is_not_processed) {
-    struct caller *caller = caller_open(begin());
+    struct caller *caller = caller_open(start_server());
     check_call(caller, "/test.Echo/One", "hello", "0", "hello");
     size_t messages = calls_seen.messages;
     /* In one write, so that the server reads the call before it sends GOAWAY. */
@@ -288,24 +288,24 @@ START_TEST(a_call_after_the_last_stream_of_goaway_is_not_processed) {
     json_write_bytes(&frames, call, sizeof call - 1);
     ck_assert(caller_send(caller, frames.data, frames.size));
     json_writer_discard(&frames);
-    caller_until(caller, leaves);
+    caller_until(caller, got_goaway);
     ck_assert_uint_eq(calls_seen.messages, messages);
-    end(caller);
+    stop_server(caller);
 }
 END_TEST
 
 static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, a_call_after_the_last_stream_of_goaway_is_not_processed);
-    tcase_add_test(tcase, a_call_has_the_time_that_its_client_gives_it);
-    tcase_add_test(tcase, a_silent_client_stays_for_hours_while_it_is_there);
-    tcase_add_test(tcase, a_message_has_to_come_to_its_end);
-    tcase_add_test(tcase, who_says_no_more_than_hello_is_closed);
-    tcase_add_loop_test(tcase, a_header_without_an_end_ends_the_connection, 0, 2);
-    tcase_add_test(tcase, large_answers_that_nobody_reads_are_bounded);
-    tcase_add_test(tcase, a_stream_that_is_not_read_ends);
-    tcase_add_test(tcase, calls_that_are_reset_leave_nothing);
-    tcase_add_test(tcase, a_ping_for_each_message_is_answered_and_thousands_for_nothing_are_not);
-    tcase_add_test(tcase, one_connection_too_many_closes_one_without_a_call);
+    tcase_add_test(tcase, call_ends_at_its_grpc_timeout);
+    tcase_add_test(tcase, idle_client_stays_connected_while_it_acknowledges_pings);
+    tcase_add_test(tcase, incomplete_message_times_out);
+    tcase_add_test(tcase, connection_without_a_first_frame_is_closed);
+    tcase_add_loop_test(tcase, unfinished_header_block_closes_the_connection, 0, 2);
+    tcase_add_test(tcase, unread_large_responses_are_bounded);
+    tcase_add_test(tcase, unread_stream_is_reset);
+    tcase_add_test(tcase, reset_calls_are_all_cancelled);
+    tcase_add_test(tcase, pings_between_calls_are_acknowledged_but_a_flood_gets_goaway);
+    tcase_add_test(tcase, connection_beyond_the_limit_evicts_an_idle_one);
 }
 
 CHECK_MAIN(add_tests)

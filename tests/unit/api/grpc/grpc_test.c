@@ -1,4 +1,4 @@
-/* Calls on loopback sockets, by a client of libnghttp2's. */
+/* Tests basic gRPC calls over loopback sockets, with a libnghttp2 client. */
 #include "api/grpc/incoming.h"
 #include "tests/support/check_main.h"
 #include "tests/unit/api/grpc/calls.h"
@@ -10,14 +10,14 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-static struct harness *begin(void) {
+static struct harness *start_server(void) {
     struct harness *harness = calls_create();
     harness_start(harness);
     return harness;
 }
 
-START_TEST(a_call_is_answered_and_http_1_on_the_same_port_too) {
-    struct harness *harness = begin();
+START_TEST(one_port_serves_grpc_and_http_1) {
+    struct harness *harness = start_server();
     struct caller *caller = caller_open(harness);
     for (int i = 0; i < 3; i++) {
         check_call(caller, "/test.Echo/One", "hello", "0", "hello");
@@ -31,7 +31,7 @@ START_TEST(a_call_is_answered_and_http_1_on_the_same_port_too) {
 END_TEST
 
 START_TEST(an_error_has_a_code_and_a_text_and_no_message) {
-    struct harness *harness = begin();
+    struct harness *harness = start_server();
     struct caller *caller = caller_open(harness);
     struct call_reply *reply = caller_begin(caller, "/test.Echo/Fail", "100 % \xc3\xbc", 8, true, NULL, NULL);
     caller_await(caller, reply);
@@ -44,8 +44,8 @@ START_TEST(an_error_has_a_code_and_a_text_and_no_message) {
 }
 END_TEST
 
-START_TEST(a_stream_has_many_messages_and_ends_when_its_client_has_said_all) {
-    struct harness *harness = begin();
+START_TEST(stream_stays_open_until_client_half_closes) {
+    struct harness *harness = start_server();
     struct caller *caller = caller_open(harness);
     struct call_reply *reply = caller_begin(caller, "/test.Echo/Stream", "first", 5, false, NULL, NULL);
     caller_await_bytes(caller, reply, 10);
@@ -64,8 +64,8 @@ START_TEST(a_stream_has_many_messages_and_ends_when_its_client_has_said_all) {
 }
 END_TEST
 
-START_TEST(a_large_answer_is_read_while_it_is_sent) {
-    struct harness *harness = begin();
+START_TEST(large_response_is_streamed_from_its_source) {
+    struct harness *harness = start_server();
     struct caller *caller = caller_open(harness);
     struct call_reply *reply = caller_begin(caller, "/test.Echo/Big", "3000000", 7, true, NULL, NULL);
     caller_await(caller, reply);
@@ -76,8 +76,8 @@ START_TEST(a_large_answer_is_read_while_it_is_sent) {
 }
 END_TEST
 
-START_TEST(a_message_may_have_2_mib_and_no_byte_more) {
-    struct harness *harness = begin();
+START_TEST(message_limit_is_exactly_2_mib) {
+    struct harness *harness = start_server();
     struct caller *caller = caller_open(harness);
     char *message = memory_zalloc(GRPC_MESSAGE_MAX + 1);
     struct call_reply *reply = caller_begin(caller, "/test.Echo/One", message, GRPC_MESSAGE_MAX, true, NULL, NULL);
@@ -92,8 +92,8 @@ START_TEST(a_message_may_have_2_mib_and_no_byte_more) {
 }
 END_TEST
 
-/* What etcdctl 3.4 sends for `put a 1`, as it was recorded, in one piece or byte by byte. */
-START_TEST(etcdctl_is_understood) {
+/* Replays the recorded bytes of etcdctl 3.4's `put a 1`, in one write or byte by byte. */
+START_TEST(recorded_etcdctl_put_is_served) {
     static const char preface[] = "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n";
     static const char call[] =
         "000000040000000000000000040100000000"
@@ -101,7 +101,7 @@ START_TEST(etcdctl_is_understood) {
         "c7602bb2caecff40027465864d833505b11f40899acac8b24d494f6a7f8669f79e0b6e5b408d25062d495875996ee5b1063d5f03332e34"
         "00000b0001000000010000000006"
         "0a016112013100000806000000000002041010090e0707";
-    static const char answered[] = "\0\0\x08\x06\1\0\0\0\0\x02\x04\x10\x10\x09\x0e\x07\x07"; /* Its PING. */
+    static const char ping_ack[] = "\0\0\x08\x06\1\0\0\0\0\x02\x04\x10\x10\x09\x0e\x07\x07"; /* Acknowledges its PING. */
     char bytes[512];
     size_t size = sizeof preface - 1;
     memcpy(bytes, preface, size);
@@ -109,39 +109,39 @@ START_TEST(etcdctl_is_understood) {
         const char digits[3] = {at[0], at[1], '\0'};
         bytes[size++] = (char)strtoul(digits, NULL, 16);
     }
-    struct harness *harness = begin();
+    struct harness *harness = start_server();
     int client = client_open(harness);
-    size_t piece = _i == 0 ? size : 1;
-    for (size_t at = 0; at < size; at += piece) {
-        ck_assert(client_send(harness, client, bytes + at, piece));
+    size_t chunk_size = _i == 0 ? size : 1;
+    for (size_t at = 0; at < size; at += chunk_size) {
+        ck_assert(client_send(harness, client, bytes + at, chunk_size));
     }
-    char answer[4096];
+    char response[4096];
     size_t got = 0;
-    while (memmem(answer, got, answered, sizeof answered - 1) == NULL) {
+    while (memmem(response, got, ping_ack, sizeof ping_ack - 1) == NULL) {
         harness_turn(harness);
-        ssize_t more = recv(client, answer + got, sizeof answer - got, MSG_DONTWAIT);
+        ssize_t more = recv(client, response + got, sizeof response - got, MSG_DONTWAIT);
         got += more > 0 ? (size_t)more : 0;
         ck_assert(more != 0);
     }
     ck_assert_uint_eq(calls_seen.messages, 1);
     ck_assert_str_eq(calls_seen.last.method->path, "/etcdserverpb.KV/Put");
     ck_assert_uint_eq(calls_seen.last.timeout_ms, 4988);
-    ck_assert_ptr_nonnull(memmem(answer, got,
+    ck_assert_ptr_nonnull(memmem(response, got,
                                  "\0\0\0\0\x06\x0a\1a\x12\1"
                                  "1",
-                                 11)); /* The message, said back. */
+                                 11)); /* The echoed message. */
     close(client);
     harness_end(harness);
 }
 END_TEST
 
 static void add_tests(TCase *tcase) {
-    tcase_add_test(tcase, a_call_is_answered_and_http_1_on_the_same_port_too);
+    tcase_add_test(tcase, one_port_serves_grpc_and_http_1);
     tcase_add_test(tcase, an_error_has_a_code_and_a_text_and_no_message);
-    tcase_add_test(tcase, a_stream_has_many_messages_and_ends_when_its_client_has_said_all);
-    tcase_add_test(tcase, a_large_answer_is_read_while_it_is_sent);
-    tcase_add_loop_test(tcase, etcdctl_is_understood, 0, 2);
-    tcase_add_test(tcase, a_message_may_have_2_mib_and_no_byte_more);
+    tcase_add_test(tcase, stream_stays_open_until_client_half_closes);
+    tcase_add_test(tcase, large_response_is_streamed_from_its_source);
+    tcase_add_loop_test(tcase, recorded_etcdctl_put_is_served, 0, 2);
+    tcase_add_test(tcase, message_limit_is_exactly_2_mib);
 }
 
 CHECK_MAIN(add_tests)

@@ -1,4 +1,4 @@
-/* Calls inside TLS: who gets HTTP/2 there, and from how many pieces. */
+/* Tests gRPC over TLS: protocol selection, fragmented handshakes and client certificates. */
 #include "api/grpc/incoming.h"
 #include "tests/support/check_main.h"
 #include "tests/unit/api/grpc/calls.h"
@@ -14,8 +14,8 @@ struct secured {
     struct harness *harness;
 };
 
-/* `lines`: of the token file; NULL: there is none. */
-static void begin_with(struct secured *secured, const char *lines) {
+/* Starts a server with TLS. `lines` is the content of the token file, or NULL for none. */
+static void start_with_tokens(struct secured *secured, const char *lines) {
     make_files();
     *secured = (struct secured){.tls = open_files(), .harness = calls_create()};
     secured->harness->options.tls = secured->tls;
@@ -33,11 +33,11 @@ static void begin_with(struct secured *secured, const char *lines) {
     harness_start(secured->harness);
 }
 
-static void begin(struct secured *secured) {
-    begin_with(secured, NULL);
+static void start_server(struct secured *secured) {
+    start_with_tokens(secured, NULL);
 }
 
-static void end(struct secured *secured) {
+static void stop_server(struct secured *secured) {
     harness_end(secured->harness);
     tokens_close(secured->tokens);
     tls_close(secured->tls);
@@ -45,24 +45,24 @@ static void end(struct secured *secured) {
 }
 
 static const char *const http2[] = {"h2", NULL};
-static const size_t pieces[] = {SIZE_MAX / 2, 100, 1};
+static const size_t chunk_sizes[] = {SIZE_MAX / 2, 100, 1};
 
-START_TEST(who_offers_http_2_alone_gets_it_however_small_the_pieces_are) {
+START_TEST(offering_only_h2_selects_http_2_at_any_chunk_size) {
     struct secured secured;
-    begin(&secured);
-    struct caller *caller = caller_open_tls(secured.harness, http2, pieces[_i], NULL, NULL);
+    start_server(&secured);
+    struct caller *caller = caller_open_tls(secured.harness, http2, chunk_sizes[_i], NULL, NULL);
     gnutls_datum_t chosen = {0};
     ck_assert_int_eq(gnutls_alpn_get_selected_protocol(caller->tls, &chosen), 0);
     ck_assert_uint_eq(chosen.size, 2);
     check_call(caller, "/test.Echo/One", "hello", "0", "hello");
     caller_close(caller);
-    end(&secured);
+    stop_server(&secured);
 }
 END_TEST
 
-START_TEST(large_messages_go_both_ways) {
+START_TEST(large_message_is_echoed_over_tls) {
     struct secured secured;
-    begin(&secured);
+    start_server(&secured);
     struct caller *caller = caller_open_tls(secured.harness, http2, SIZE_MAX / 2, NULL, NULL);
     char *message = memory_zalloc(GRPC_MESSAGE_MAX);
     struct call_reply *reply = caller_begin(caller, "/test.Echo/One", message, GRPC_MESSAGE_MAX, true, NULL, NULL);
@@ -71,51 +71,51 @@ START_TEST(large_messages_go_both_ways) {
     ck_assert_str_eq(reply->status, "0");
     free(message);
     caller_close(caller);
-    end(&secured);
+    stop_server(&secured);
 }
 END_TEST
 
-static const char *const others[][4] = {{"h2", "http/1.1", NULL}, {"http/1.1", NULL}, {NULL}};
+static const char *const http1_offers[][4] = {{"h2", "http/1.1", NULL}, {"http/1.1", NULL}, {NULL}};
 
-/* A request over HTTP/1 inside TLS by a client that offers these protocols. */
+/* Checks that a TLS client that offers these protocols is served over HTTP/1. */
 static void check_http(struct harness *harness, const char *const *protocols) {
     struct caller *caller = caller_open_tls(harness, protocols, 50, NULL, NULL);
     static const char request[] = "GET /healthz HTTP/1.1\r\nHost: localhost\r\n\r\n";
     ck_assert(caller_send(caller, request, sizeof request - 1));
-    char answer[13] = "";
-    while (caller_receive(caller, answer, sizeof answer - 1) < 0) {
+    char response[13] = "";
+    while (caller_receive(caller, response, sizeof response - 1) < 0) {
         ck_assert_int_eq(errno, EAGAIN);
         harness_turn(harness);
     }
-    ck_assert_str_eq(answer, "HTTP/1.1 200");
+    ck_assert_str_eq(response, "HTTP/1.1 200");
     caller_close(caller);
 }
 
-START_TEST(who_offers_http_1_or_nothing_gets_http_1) {
+START_TEST(offering_http_1_or_nothing_selects_http_1) {
     struct secured secured;
-    begin(&secured);
-    check_http(secured.harness, others[_i]);
-    end(&secured);
+    start_server(&secured);
+    check_http(secured.harness, http1_offers[_i]);
+    stop_server(&secured);
 }
 END_TEST
 
-START_TEST(without_tls_nobody_is_served) {
+START_TEST(plaintext_call_is_rejected_if_tls_is_required) {
     struct secured secured;
-    begin(&secured);
+    start_server(&secured);
     struct caller *caller = caller_open(secured.harness);
     struct call_reply *reply = caller_begin(caller, "/test.Echo/One", "hello", 5, true, NULL, NULL);
     caller_await(caller, reply);
     ck_assert(caller->ended);
     ck_assert_uint_eq(calls_seen.begun, 0);
     caller_close(caller);
-    end(&secured);
+    stop_server(&secured);
 }
 END_TEST
 
-/* The beginning of a ClientHello, and then nothing. */
-START_TEST(who_does_not_finish_the_first_message_is_closed_in_time_and_keeps_nobody_busy) {
+/* The client sends the start of a ClientHello, and then nothing. */
+START_TEST(incomplete_client_hello_times_out_without_busy_loop) {
     struct secured secured;
-    begin(&secured);
+    start_server(&secured);
     struct harness *harness = secured.harness;
     int client = client_open(harness);
     client_send(harness, client, "\x16\x03\x01\x02\x00\x01", 6);
@@ -124,41 +124,41 @@ START_TEST(who_does_not_finish_the_first_message_is_closed_in_time_and_keeps_nob
     harness->now_ms += 10001;
     ck_assert(client_sees_end(harness, client));
     close(client);
-    end(&secured);
+    stop_server(&secured);
 }
 END_TEST
 
-/* The certificate is the client's only word; it has to be one of our authority's that the token file names. */
+/* The client has no token. Its certificate must be signed by the CA and listed in the token file. */
 static const struct {
     const char *certificate;
     const char *status;
     const char *text;
-} shown[] = {
+} certificates[] = {
     {"client", "0", ""},
     {"stranger", "3",
      "etcdserver: user name is empty: this needs a token with the role admin, or a certificate: the presented certificate is not listed in the token file; its names: \"stranger\""},
     {NULL, "3", "etcdserver: user name is empty"}};
 
-START_TEST(a_certificate_stands_for_a_token) {
+START_TEST(listed_certificate_replaces_a_token) {
     struct secured secured;
-    begin_with(&secured, "certificate admin kube-apiserver\nread r-token\n");
+    start_with_tokens(&secured, "certificate admin kube-apiserver\nread r-token\n");
     issue_to("/CN=kube-apiserver", "client", "extendedKeyUsage=clientAuth", "-days 2");
     issue_to("/CN=stranger", "stranger", "extendedKeyUsage=clientAuth", "-days 2");
     char certificate[128];
     char key[128];
-    snprintf(certificate, sizeof certificate, "%s/%s.pem", folder, shown[_i].certificate);
-    snprintf(key, sizeof key, "%s/%s.key", folder, shown[_i].certificate);
-    struct caller *caller =
-        caller_open_tls(secured.harness, http2, SIZE_MAX / 2, shown[_i].certificate != NULL ? certificate : NULL, key);
+    snprintf(certificate, sizeof certificate, "%s/%s.pem", folder, certificates[_i].certificate);
+    snprintf(key, sizeof key, "%s/%s.key", folder, certificates[_i].certificate);
+    struct caller *caller = caller_open_tls(secured.harness, http2, SIZE_MAX / 2,
+                                            certificates[_i].certificate != NULL ? certificate : NULL, key);
     for (int i = 0; i < 2; i++) {
         struct call_reply *reply = caller_begin(caller, "/test.Echo/Admin", "hello", 5, true, NULL, NULL);
         caller_await(caller, reply);
-        ck_assert_str_eq(reply->status, shown[_i].status);
-        ck_assert_str_eq(reply->text, shown[_i].text);
+        ck_assert_str_eq(reply->status, certificates[_i].status);
+        ck_assert_str_eq(reply->text, certificates[_i].text);
     }
     ck_assert_str_eq(calls_seen.last.principal.name, _i == 0 ? "kube-apiserver" : "");
     caller_close(caller);
-    end(&secured);
+    stop_server(&secured);
 }
 END_TEST
 
@@ -171,7 +171,7 @@ static const struct {
 
 START_TEST(stream_ends_when_its_certificate_is_no_longer_accepted) {
     struct secured secured;
-    begin_with(&secured, "certificate read shop\n");
+    start_with_tokens(&secured, "certificate read shop\n");
     issue_to("/CN=shop", "shop", "extendedKeyUsage=clientAuth", "-days 2");
     char certificate[128];
     char key[128];
@@ -197,12 +197,12 @@ START_TEST(stream_ends_when_its_certificate_is_no_longer_accepted) {
     ck_assert_str_eq(reply->status, "3");
     ck_assert_msg(strstr(reply->text, revocations[_i].text) != NULL, "%s", reply->text);
     caller_close(caller);
-    end(&secured);
+    stop_server(&secured);
 }
 END_TEST
 
-/* While a cluster changes to TLS, one port takes both, of HTTP/1 and of gRPC. */
-START_TEST(where_tls_is_optional_both_are_served) {
+/* While a cluster migrates to TLS, one port serves HTTP/1 and gRPC both with and without TLS. */
+START_TEST(optional_tls_serves_plaintext_and_tls) {
     struct secured secured = {0};
     make_files();
     secured.tls = open_files();
@@ -211,30 +211,30 @@ START_TEST(where_tls_is_optional_both_are_served) {
     tls_make_optional(secured.tls);
     harness_start(secured.harness);
     struct caller *plain = caller_open(secured.harness);
-    struct caller *inside = caller_open_tls(secured.harness, http2, 100, NULL, NULL);
+    struct caller *encrypted = caller_open_tls(secured.harness, http2, 100, NULL, NULL);
     check_call(plain, "/test.Echo/One", "hello", "0", "hello");
-    check_call(inside, "/test.Echo/One", "hello", "0", "hello");
+    check_call(encrypted, "/test.Echo/One", "hello", "0", "hello");
     for (int i = 0; i < 3; i++) {
         struct reply reply = get(secured.harness, "/healthz");
         check_reply(&reply, 200, "{\"status\":\"ok\"}");
-        check_http(secured.harness, others[i]);
+        check_http(secured.harness, http1_offers[i]);
     }
-    ck_assert_uint_eq(tls_plain(secured.tls), 4); /* One of gRPC, and three of HTTP/1. */
+    ck_assert_uint_eq(tls_plain(secured.tls), 4); /* One gRPC and three HTTP/1 connections. */
     caller_close(plain);
-    caller_close(inside);
-    end(&secured);
+    caller_close(encrypted);
+    stop_server(&secured);
 }
 END_TEST
 
 static void add_tests(TCase *tcase) {
-    tcase_add_loop_test(tcase, who_offers_http_2_alone_gets_it_however_small_the_pieces_are, 0, 3);
-    tcase_add_test(tcase, large_messages_go_both_ways);
-    tcase_add_loop_test(tcase, who_offers_http_1_or_nothing_gets_http_1, 0, 3);
-    tcase_add_loop_test(tcase, a_certificate_stands_for_a_token, 0, sizeof shown / sizeof shown[0]);
+    tcase_add_loop_test(tcase, offering_only_h2_selects_http_2_at_any_chunk_size, 0, 3);
+    tcase_add_test(tcase, large_message_is_echoed_over_tls);
+    tcase_add_loop_test(tcase, offering_http_1_or_nothing_selects_http_1, 0, 3);
+    tcase_add_loop_test(tcase, listed_certificate_replaces_a_token, 0, sizeof certificates / sizeof certificates[0]);
     tcase_add_loop_test(tcase, stream_ends_when_its_certificate_is_no_longer_accepted, 0, 2);
-    tcase_add_test(tcase, where_tls_is_optional_both_are_served);
-    tcase_add_test(tcase, without_tls_nobody_is_served);
-    tcase_add_test(tcase, who_does_not_finish_the_first_message_is_closed_in_time_and_keeps_nobody_busy);
+    tcase_add_test(tcase, optional_tls_serves_plaintext_and_tls);
+    tcase_add_test(tcase, plaintext_call_is_rejected_if_tls_is_required);
+    tcase_add_test(tcase, incomplete_client_hello_times_out_without_busy_loop);
 }
 
 CHECK_MAIN(add_tests)

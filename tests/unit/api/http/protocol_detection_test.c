@@ -3,7 +3,7 @@
 
 #include <string.h>
 
-/* A ClientHello of TLS 1.2 as short as it can be, with one extension; the lengths are written by `make`. */
+/* A minimal TLS 1.2 ClientHello with one extension, as make_hello builds it. */
 struct hello {
     char bytes[256];
     size_t size;
@@ -20,8 +20,8 @@ static void put_number(struct hello *hello, size_t number, size_t bytes) {
     }
 }
 
-/* `names`: protocols, each behind its length; NULL: the extension is another one. */
-static struct hello make(const char *names) {
+/* Builds a ClientHello. `names` is the ALPN list, each name after its length; NULL selects another extension. */
+static struct hello make_hello(const char *names) {
     static const char zeros[32];
     size_t size = names != NULL ? strlen(names) : 0;
     size_t extensions = 2 + 2 + 2 + size;
@@ -42,25 +42,25 @@ static struct hello make(const char *names) {
     return hello;
 }
 
-/* What begins with `bytes` is cut until it is whole. */
-static void check_pieces(const char *bytes, size_t size, enum protocol protocol) {
+/* Checks that every proper prefix of `bytes` is undecided, and that the whole is detected as `protocol`. */
+static void check_prefixes(const char *bytes, size_t size, enum protocol protocol) {
     for (size_t i = 0; i < size; i++) {
         ck_assert_int_eq(protocol_detect(bytes, i), PROTOCOL_UNDECIDED);
     }
     ck_assert_int_eq(protocol_detect(bytes, size), protocol);
 }
 
-START_TEST(http_1_is_known_by_its_first_byte_that_is_not_in_the_preface) {
+START_TEST(http_1_is_detected_at_first_byte_that_differs_from_the_preface) {
     static const char *const begins[] = {"G", "PO", "PU", "PR0", "PRI * HTTP/1"};
     for (size_t i = 0; i < sizeof begins / sizeof begins[0]; i++) {
-        check_pieces(begins[i], strlen(begins[i]), PROTOCOL_HTTP);
+        check_prefixes(begins[i], strlen(begins[i]), PROTOCOL_HTTP);
     }
 }
 END_TEST
 
-START_TEST(http_2_is_known_by_its_whole_preface) {
+START_TEST(http_2_is_detected_by_its_whole_preface) {
     static const char preface[] = "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n";
-    check_pieces(preface, sizeof preface - 1, PROTOCOL_HTTP2);
+    check_prefixes(preface, sizeof preface - 1, PROTOCOL_HTTP2);
 }
 END_TEST
 
@@ -80,26 +80,26 @@ static const struct {
     {"\377h2", PROTOCOL_TLS},
 };
 
-START_TEST(inside_tls_it_is_what_the_client_offers) {
-    struct hello hello = make(offers[_i].names);
-    check_pieces(hello.bytes, hello.size, offers[_i].protocol);
+START_TEST(alpn_selects_the_protocol_over_tls) {
+    struct hello hello = make_hello(offers[_i].names);
+    check_prefixes(hello.bytes, hello.size, offers[_i].protocol);
 }
 END_TEST
 
-START_TEST(the_first_message_may_lie_in_several_records) {
-    struct hello hello = make("\002h2");
+START_TEST(client_hello_may_span_several_records) {
+    struct hello hello = make_hello("\002h2");
     char bytes[512];
     size_t size = 0;
-    for (size_t at = 5; at < hello.size; at++) { /* One byte in each. */
+    for (size_t at = 5; at < hello.size; at++) { /* One byte in each record. */
         memcpy(bytes + size, "\x16\x03\x01\x00\x01", 5);
         bytes[size + 5] = hello.bytes[at];
         size += 6;
     }
-    check_pieces(bytes, size, PROTOCOL_TLS_HTTP2);
+    check_prefixes(bytes, size, PROTOCOL_TLS_HTTP2);
 }
 END_TEST
 
-START_TEST(what_is_no_first_message_is_left_to_tls) {
+START_TEST(malformed_handshake_is_left_to_tls) {
     ck_assert_int_eq(protocol_detect("\x16\x03\x01\x00\x00", 5), PROTOCOL_TLS);          /* An empty record. */
     ck_assert_int_eq(protocol_detect("\x16\x03\x01\x00\x05\x02", 6), PROTOCOL_TLS);      /* A ServerHello. */
     ck_assert_int_eq(protocol_detect("\x15\x03\x01\x00\x02\x01\x00", 7), PROTOCOL_HTTP); /* An alert. */
@@ -110,11 +110,11 @@ START_TEST(what_is_no_first_message_is_left_to_tls) {
 END_TEST
 
 static void add_tests(TCase *tcase) {
-    tcase_add_test(tcase, http_1_is_known_by_its_first_byte_that_is_not_in_the_preface);
-    tcase_add_test(tcase, http_2_is_known_by_its_whole_preface);
-    tcase_add_loop_test(tcase, inside_tls_it_is_what_the_client_offers, 0, sizeof offers / sizeof offers[0]);
-    tcase_add_test(tcase, the_first_message_may_lie_in_several_records);
-    tcase_add_test(tcase, what_is_no_first_message_is_left_to_tls);
+    tcase_add_test(tcase, http_1_is_detected_at_first_byte_that_differs_from_the_preface);
+    tcase_add_test(tcase, http_2_is_detected_by_its_whole_preface);
+    tcase_add_loop_test(tcase, alpn_selects_the_protocol_over_tls, 0, sizeof offers / sizeof offers[0]);
+    tcase_add_test(tcase, client_hello_may_span_several_records);
+    tcase_add_test(tcase, malformed_handshake_is_left_to_tls);
 }
 
 CHECK_MAIN(add_tests)

@@ -12,7 +12,7 @@ static enum http_metrics_outcome outcome_of(enum problem_code code, bool unknown
     return http_metrics_outcome(&problem, false);
 }
 
-START_TEST(an_outcome_tells_whose_it_is_to_mend) {
+START_TEST(outcome_separates_client_errors_from_server_errors) {
     ck_assert_int_eq(outcome_of(PROBLEM_NONE, false), HTTP_METRICS_DONE);
     ck_assert_int_eq(outcome_of(PROBLEM_INVALID_COMMAND, false), HTTP_METRICS_INVALID);
     ck_assert_int_eq(outcome_of(PROBLEM_STALE_SEQUENCE, false), HTTP_METRICS_INVALID);
@@ -27,7 +27,7 @@ START_TEST(an_outcome_tells_whose_it_is_to_mend) {
 }
 END_TEST
 
-START_TEST(every_outcome_and_every_kind_of_route_has_a_name_of_its_own) {
+START_TEST(outcome_and_route_class_names_are_unique) {
     for (int i = 0; i < HTTP_METRICS_OUTCOME_COUNT; i++) {
         for (int j = 0; j < i; j++) {
             ck_assert_str_ne(http_metrics_outcome_name((enum http_metrics_outcome)i),
@@ -42,7 +42,7 @@ START_TEST(every_outcome_and_every_kind_of_route_has_a_name_of_its_own) {
 }
 END_TEST
 
-START_TEST(every_route_is_of_a_kind) {
+START_TEST(every_route_has_a_class) {
     for (size_t i = 0; i < route_count; i++) {
         ck_assert_msg(route_table[i].class != ROUTE_CLASS_NONE, "%s", route_table[i].path);
         bool peers = strncmp(route_table[i].path, "/raft/", 6) == 0;
@@ -51,7 +51,7 @@ START_TEST(every_route_is_of_a_kind) {
 }
 END_TEST
 
-START_TEST(requests_go_where_route_and_status_say) {
+START_TEST(responses_are_counted_by_route_class_and_status) {
     static struct http_metrics metrics;
     http_metrics_count_response(&metrics, ROUTE_CLASS_NONE, 404, 5);
     http_metrics_count_response(&metrics, ROUTE_CLASS_PROPOSE, 200, 100);
@@ -72,13 +72,13 @@ END_TEST
 static double p50;
 static double p99;
 
-START_TEST(without_proposals_there_is_nothing_to_tell) {
+START_TEST(latency_is_absent_without_proposals) {
     static struct propose_latency latency;
     ck_assert(!propose_latency_read(&latency, 5, &p50, &p99));
 }
 END_TEST
 
-START_TEST(half_are_not_above_the_median_and_one_in_a_hundred_is_above_the_other) {
+START_TEST(latency_reports_p50_and_p99) {
     static struct propose_latency latency;
     for (uint64_t i = 1; i <= 100; i++) {
         propose_latency_add(&latency, 7, 1000 * (101 - i));
@@ -89,7 +89,7 @@ START_TEST(half_are_not_above_the_median_and_one_in_a_hundred_is_above_the_other
 }
 END_TEST
 
-START_TEST(old_ones_do_not_count) {
+START_TEST(latency_ignores_old_samples) {
     static struct propose_latency latency;
     propose_latency_add(&latency, 100, 9000000);
     propose_latency_add(&latency, 101, 1000);
@@ -99,7 +99,7 @@ START_TEST(old_ones_do_not_count) {
 }
 END_TEST
 
-START_TEST(only_the_newest_are_kept) {
+START_TEST(latency_keeps_only_the_newest_samples) {
     static struct propose_latency latency;
     propose_latency_add(&latency, 0, 9000000);
     for (int i = 0; i < LATENCY_KEPT; i++) {
@@ -112,14 +112,14 @@ START_TEST(only_the_newest_are_kept) {
 END_TEST
 
 static void add_tests(TCase *tcase) {
-    tcase_add_test(tcase, an_outcome_tells_whose_it_is_to_mend);
-    tcase_add_test(tcase, every_outcome_and_every_kind_of_route_has_a_name_of_its_own);
-    tcase_add_test(tcase, every_route_is_of_a_kind);
-    tcase_add_test(tcase, requests_go_where_route_and_status_say);
-    tcase_add_test(tcase, without_proposals_there_is_nothing_to_tell);
-    tcase_add_test(tcase, half_are_not_above_the_median_and_one_in_a_hundred_is_above_the_other);
-    tcase_add_test(tcase, old_ones_do_not_count);
-    tcase_add_test(tcase, only_the_newest_are_kept);
+    tcase_add_test(tcase, outcome_separates_client_errors_from_server_errors);
+    tcase_add_test(tcase, outcome_and_route_class_names_are_unique);
+    tcase_add_test(tcase, every_route_has_a_class);
+    tcase_add_test(tcase, responses_are_counted_by_route_class_and_status);
+    tcase_add_test(tcase, latency_is_absent_without_proposals);
+    tcase_add_test(tcase, latency_reports_p50_and_p99);
+    tcase_add_test(tcase, latency_ignores_old_samples);
+    tcase_add_test(tcase, latency_keeps_only_the_newest_samples);
 }
 
 CHECK_MAIN(add_tests)

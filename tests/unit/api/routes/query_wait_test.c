@@ -17,7 +17,7 @@ static void start_wait(struct stream *stream, struct harness *harness, const cha
     char head[128];
     etag_of("\"old\"", etag);
     snprintf(head, sizeof head, "If-None-Match: \"x\", %s\r\n", etag);
-    stream_ask(stream, harness, "1.1", target, head, FAKE_WATCH_QUERY);
+    stream_request(stream, harness, "1.1", target, head, FAKE_WATCH_QUERY);
 }
 
 static struct reply read_reply(struct stream *stream) {
@@ -34,10 +34,10 @@ START_TEST(responds_when_result_changes) {
     ck_assert_uint_eq(stream.call->min_index, 12);
     ck_assert_uint_eq(stream.call->timeout_ms, 2000);
     ck_assert(!stream.call->forward && !stream.call->knows);
-    ck_assert(stream_tell(&stream, 12, "\"old\""));
+    ck_assert(stream_deliver_result(&stream, 12, "\"old\""));
     pass(harness, 5000);
     ck_assert(client_is_open(harness, stream.client));
-    ck_assert(!stream_tell(&stream, 13, "\"new\""));
+    ck_assert(!stream_deliver_result(&stream, 13, "\"new\""));
     ck_assert(stream.call->cancelled);
     struct reply reply = read_reply(&stream);
     char etag[64];
@@ -56,7 +56,7 @@ START_TEST(outdated_etag_gets_response_at_once) {
     struct harness *harness = harness_begin();
     struct stream stream;
     start_wait(&stream, harness, TARGET);
-    ck_assert(!stream_tell(&stream, 12, "\"new\""));
+    ck_assert(!stream_deliver_result(&stream, 12, "\"new\""));
     struct reply reply = read_reply(&stream);
     check_reply(&reply, 200, "{\"index\":12,\"term\":7,\"result\":\"new\"}");
     stream_close(&stream);
@@ -68,7 +68,7 @@ START_TEST(expired_wait_is_304_with_checked_index) {
     struct harness *harness = harness_begin();
     struct stream stream;
     start_wait(&stream, harness, TARGET);
-    stream_tell(&stream, 12, "\"old\"");
+    stream_deliver_result(&stream, 12, "\"old\"");
     harness->node->checked = 30;
     pass(harness, 9999);
     ck_assert(!stream.call->cancelled);
@@ -101,7 +101,7 @@ START_TEST(expired_wait_delays_304_until_first_result) {
     pass(harness, 15000);
     ck_assert(client_is_open(harness, stream.client));
     ck_assert(!stream.call->cancelled);
-    ck_assert(!stream_tell(&stream, 12, "\"old\""));
+    ck_assert(!stream_deliver_result(&stream, 12, "\"old\""));
     struct reply reply = client_read_head(harness, stream.client);
     ck_assert_uint_eq(reply.status, 304);
     ck_assert(reply_has(&reply, "Raft-Index", "12"));
@@ -114,10 +114,10 @@ END_TEST
 START_TEST(asterisk_matches_first_result) {
     struct harness *harness = harness_begin();
     struct stream stream;
-    stream_ask(&stream, harness, "1.1", TARGET, "If-None-Match: *\r\n", FAKE_WATCH_QUERY);
-    ck_assert(stream_tell(&stream, 12, "1"));
-    ck_assert(stream_tell(&stream, 13, "1")); /* After a repair. */
-    ck_assert(!stream_tell(&stream, 14, "2"));
+    stream_request(&stream, harness, "1.1", TARGET, "If-None-Match: *\r\n", FAKE_WATCH_QUERY);
+    ck_assert(stream_deliver_result(&stream, 12, "1"));
+    ck_assert(stream_deliver_result(&stream, 13, "1")); /* After a repair. */
+    ck_assert(!stream_deliver_result(&stream, 14, "2"));
     struct reply reply = read_reply(&stream);
     check_reply(&reply, 200, "{\"index\":14,\"term\":7,\"result\":2}");
     stream_close(&stream);

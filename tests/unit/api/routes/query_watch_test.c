@@ -12,25 +12,25 @@
 #define ID   "12-" HASH "-00112233"
 
 static void start_watch(struct stream *stream, struct harness *harness) {
-    stream_ask(stream, harness, "1.0", TARGET, "", FAKE_WATCH_QUERY);
+    stream_request(stream, harness, "1.0", TARGET, "", FAKE_WATCH_QUERY);
 }
 
 START_TEST(streams_result_and_each_change) {
     struct harness *harness = harness_begin();
     struct stream stream;
-    stream_ask(&stream, harness, "1.0", TARGET "&consistency=lease&min_index=5", "", FAKE_WATCH_QUERY);
+    stream_request(&stream, harness, "1.0", TARGET "&consistency=lease&min_index=5", "", FAKE_WATCH_QUERY);
     ck_assert_str_eq(stream.call->texts[0], "1");
     ck_assert_int_eq(stream.call->consistency, NODE_LEASE);
     ck_assert_uint_eq(stream.call->min_index, 5);
     ck_assert(stream.call->forward && !stream.call->knows);
-    ck_assert(stream_tell(&stream, 12, "[1e2,\r\n \"\\n\"]"));
+    ck_assert(stream_deliver_result(&stream, 12, "[1e2,\r\n \"\\n\"]"));
     until_text(&stream, OPENING "event: result\nid: 12-");
     until_text(&stream, "-00112233\ndata: {\"index\":12,\"term\":7,\"result\":[1e2,   \"\\n\"]}\n\n");
     ck_assert_ptr_nonnull(strstr(stream.bytes, "\r\nContent-Type: text/event-stream\r\n"));
     ck_assert_ptr_nonnull(strstr(stream.bytes, "\r\nRaft-Consistency: lease\r\n"));
-    ck_assert(stream_tell(&stream, 13, "2"));
+    ck_assert(stream_deliver_result(&stream, 13, "2"));
     until_text(&stream, "data: {\"index\":13,\"term\":7,\"result\":2}\n\n");
-    stream_tell_end(&stream, PROBLEM_SHUTTING_DOWN);
+    stream_deliver_end(&stream, PROBLEM_SHUTTING_DOWN);
     until_end(&stream);
     ck_assert_ptr_nonnull(strstr(stream.bytes, "event: end\ndata: {\"type\":\"about:blank\",\"title\":\"Shutting down\""));
     stream_close(&stream);
@@ -42,14 +42,14 @@ START_TEST(reconnect_with_id_skips_known_result) {
     struct harness *harness = harness_begin();
     struct stream stream;
     start_watch(&stream, harness);
-    stream_tell(&stream, 12, "1");
+    stream_deliver_result(&stream, 12, "1");
     until_text(&stream, "\"result\":1}\n\n");
     char head[128];
     const char *id = strstr(stream.bytes, "id: 12-") + strlen("id: ");
     int size = (int)strcspn(id, "\n");
     snprintf(head, sizeof head, "Last-Event-ID: %.*s \r\n", size, id);
     struct stream back;
-    stream_ask(&back, harness, "1.0", TARGET "&min_index=5", head, FAKE_WATCH_QUERY);
+    stream_request(&back, harness, "1.0", TARGET "&min_index=5", head, FAKE_WATCH_QUERY);
     ck_assert(back.call->knows);
     ck_assert(sessions_hash_equal(back.call->known, sessions_hash_of((struct json_span){"1", 1})));
     ck_assert_uint_eq(back.call->min_index, 12);
@@ -68,7 +68,7 @@ END_TEST
 START_TEST(id_zero_means_no_known_result) {
     struct harness *harness = harness_begin();
     struct stream stream;
-    stream_ask(&stream, harness, "1.0", TARGET, "Last-Event-ID: 0\r\n", FAKE_WATCH_QUERY);
+    stream_request(&stream, harness, "1.0", TARGET, "Last-Event-ID: 0\r\n", FAKE_WATCH_QUERY);
     ck_assert(!stream.call->knows);
     stream_close(&stream);
     harness_end(harness);
@@ -120,7 +120,7 @@ START_TEST(error_is_response_before_open_and_event_after) {
     start_watch(&stream, harness);
     pass(harness, QUERY_WATCH_OPEN_MS + 1000);
     until_text(&stream, OPENING);
-    stream_tell_end(&stream, PROBLEM_NO_LEADER);
+    stream_deliver_end(&stream, PROBLEM_NO_LEADER);
     until_end(&stream);
     ck_assert_ptr_nonnull(strstr(stream.bytes, "\"code\":\"no_leader\""));
     stream_close(&stream);
@@ -134,7 +134,7 @@ START_TEST(head_sends_headers_and_ends) {
     client_send_text(harness, client, "HEAD " TARGET " HTTP/1.1\r\nHost: localhost\r\n\r\n");
     harness_until_calls(harness, 1);
     struct stream stream = {.call = fake_node_last(harness->node)};
-    ck_assert(!stream_tell(&stream, 12, "1"));
+    ck_assert(!stream_deliver_result(&stream, 12, "1"));
     struct reply reply = client_read_head(harness, client);
     ck_assert_uint_eq(reply.status, 200);
     ck_assert(client_sees_end(harness, client));
@@ -159,12 +159,12 @@ START_TEST(slow_client_pauses_watch_until_buffer_drains) {
     struct stream stream;
     start_watch(&stream, harness);
     char *text = big_result(8 * 1024 * 1024);
-    ck_assert(!stream_tell(&stream, 12, text));
+    ck_assert(!stream_deliver_result(&stream, 12, text));
     pass(harness, 1000);
     ck_assert_uint_eq(stream.call->resumed, 0);
     until_text(&stream, "x\"}\n\n");
     ck_assert_uint_eq(stream.call->resumed, 1);
-    ck_assert(stream_tell(&stream, 13, "1"));
+    ck_assert(stream_deliver_result(&stream, 13, "1"));
     until_text(&stream, "\"result\":1}\n\n");
     free(text);
     stream_close(&stream);
@@ -179,14 +179,14 @@ START_TEST(large_results_together_are_bounded) {
     char *text = big_result(SIZE);
     for (size_t i = 0; i <= COUNT; i++) {
         start_watch(&streams[i], harness);
-        ck_assert(!stream_tell(&streams[i], 12, text));
+        ck_assert(!stream_deliver_result(&streams[i], 12, text));
         ck_assert(streams[i].call->cancelled == (i == COUNT));
     }
     until_end(&streams[COUNT]);
     ck_assert_ptr_nonnull(strstr(streams[COUNT].bytes, "\"code\":\"overloaded\""));
     /* Reading a result frees capacity. */
     until_text(&streams[0], "x\"}\n\n");
-    ck_assert(!stream_tell(&streams[0], 13, text));
+    ck_assert(!stream_deliver_result(&streams[0], 13, text));
     ck_assert(!streams[0].call->cancelled);
     free(text);
     for (size_t i = 0; i <= COUNT; i++) {

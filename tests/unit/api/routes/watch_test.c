@@ -11,7 +11,7 @@
 enum { BIG = 16 * 1024, QUIET_TURNS = 100 };
 
 static void stream_open(struct stream *stream, struct harness *harness) {
-    stream_ask(stream, harness, "1.0", "/v1/watch?from=5", "", FAKE_WATCH);
+    stream_request(stream, harness, "1.0", "/v1/watch?from=5", "", FAKE_WATCH);
     until_text(stream, OPENING);
 }
 
@@ -54,7 +54,7 @@ static raft_index fill(struct stream *stream) {
 START_TEST(the_stream_is_open_at_once_and_says_what_it_is) {
     struct harness *harness = harness_begin();
     struct stream stream;
-    stream_ask(&stream, harness, "1.1", "/v1/watch", "", FAKE_WATCH);
+    stream_request(&stream, harness, "1.1", "/v1/watch", "", FAKE_WATCH);
     /* Browsers come back with the id, though they have seen no event yet. */
     until_text(&stream, "\r\nid: 40\n\n: every committed command from here on\n\n");
     static const char *const fields[] = {"HTTP/1.1 200 OK\r\n",
@@ -139,7 +139,7 @@ START_TEST(where_it_begins) {
     struct harness *harness = harness_begin();
     for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
         struct stream stream;
-        stream_ask(&stream, harness, "1.0", rows[i].target, rows[i].head, FAKE_WATCH);
+        stream_request(&stream, harness, "1.0", rows[i].target, rows[i].head, FAKE_WATCH);
         ck_assert_msg(stream.call->from == rows[i].from, "%s %s: %llu", rows[i].target, rows[i].head,
                       (unsigned long long)stream.call->from);
         stream_close(&stream);
@@ -359,7 +359,7 @@ START_TEST(a_reader_that_hangs_up_is_forgotten) {
     /* And before it was opened. */
     harness->node->hold = true;
     struct stream stream;
-    stream_ask(&stream, harness, "1.1", "/v1/watch", "", FAKE_WATCH);
+    stream_request(&stream, harness, "1.1", "/v1/watch", "", FAKE_WATCH);
     stream_close(&stream);
     settle(harness);
     ck_assert(stream.call->cancelled);

@@ -59,7 +59,8 @@ START_TEST(an_answer_of_long_ago_does_not_count) {
     cluster_run(cluster, 900);
     const struct formation_peer *peer = &cluster_node(cluster, 0)->formation->peers[0];
     cluster->lost[0][1] = true;
-    while (cluster->now_ms <= peer_table_find(cluster_node(cluster, 0), peer->member.url)->response_ms + FORMATION_FRESH_MS) {
+    while (cluster->now_ms <=
+           peer_table_find(cluster_node(cluster, 0), peer->member.url)->response_ms + FORMATION_FRESH_MS) {
         cluster_run(cluster, 1);
     }
     cluster->held[2][0] = false;
