@@ -128,6 +128,9 @@ static bool restore(void *opaque, struct machine_input snapshot, struct machine_
     char digits[9] = "";
     size_t got;
     while ((got = read_all(snapshot, digits, 8)) == 8 && state->count < ENTRIES_MAX) {
+        if (strspn(digits, "0123456789") < 8) {
+            return append_text(why, "the size of an entry is not a number"), false;
+        }
         struct entry *entry = allocate_zeroed(sizeof *entry + (size_t)atol(digits));
         entry->size = (size_t)atol(digits);
         state->entries[state->count++] = entry;

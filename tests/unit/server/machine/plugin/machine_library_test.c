@@ -20,7 +20,7 @@ static const char *library(const char *name) {
     self[size] = '\0';
     *strrchr(self, '/') = '\0';
     snprintf(path, sizeof path, "%s/../../../../../%s/%s.so", self,
-             strcmp(name, "counter") == 0 ? "machines" : "tests/support/machines", name);
+             strcmp(name, "counter") == 0 || strcmp(name, "queue") == 0 ? "machines" : "tests/support/machines", name);
     return path;
 }
 
@@ -228,6 +228,15 @@ START_TEST(the_counter_counts) {
 }
 END_TEST
 
+START_TEST(queue_rejects_a_snapshot_with_an_invalid_size) {
+    static const char *const snapshots[] = {"-0000001aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa", "0000001x1"};
+    const struct machine *machine = opened("queue");
+    struct driver driver = driver_create(machine);
+    ck_assert(!driver_restore(&driver, snapshots[_i], strlen(snapshots[_i]), 100));
+    driver_destroy(&driver);
+}
+END_TEST
+
 static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, what_is_no_library_is_refused);
     tcase_add_loop_test(tcase, a_table_that_does_not_fit_is_refused, 0, 11);
@@ -242,6 +251,7 @@ static void add_tests(TCase *tcase) {
     tcase_add_test_raise_signal(tcase, a_snapshot_that_is_not_finished_ends_the_process, SIGABRT);
     tcase_add_test(tcase, a_snapshot_refused_without_a_word_gets_one);
     tcase_add_test(tcase, the_counter_counts);
+    tcase_add_loop_test(tcase, queue_rejects_a_snapshot_with_an_invalid_size, 0, 2);
 }
 
 CHECK_MAIN_APART(add_tests)
