@@ -86,12 +86,13 @@ struct grpc_connection {
     size_t backlog_size;
     size_t backlog_sent;
     uint64_t begun_ms;
-    uint64_t received_ms;  /* When bytes were last received. */
-    uint64_t sent_ms;      /* When the socket last accepted bytes. */
-    uint64_t header_ms;    /* When the incomplete header block began; 0: there is none. */
-    uint64_t ping_sent_ms; /* When the server sent its PING; 0: bytes have arrived since. */
-    unsigned pings;        /* Client PINGs since the last HEADERS or DATA frame. */
-    uint64_t pings_ms;     /* Start of the period in which `pings` is counted. */
+    uint64_t received_ms;     /* When bytes were last received. */
+    uint64_t sent_ms;         /* When the socket last accepted bytes. */
+    uint64_t header_ms;       /* When the incomplete header block began; 0: there is none. */
+    int32_t header_stream_id; /* The stream of the latest header block. */
+    uint64_t ping_sent_ms;    /* When the server sent its PING; 0: bytes have arrived since. */
+    unsigned pings;           /* Client PINGs since the last HEADERS or DATA frame. */
+    uint64_t pings_ms;        /* Start of the period in which `pings` is counted. */
 };
 
 struct grpc {

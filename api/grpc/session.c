@@ -12,6 +12,8 @@ static struct grpc_stream *find_stream(nghttp2_session *session, int32_t id) {
 static int on_begin_headers(nghttp2_session *session, const nghttp2_frame *frame, void *context) {
     struct grpc_connection *connection = context;
     connection->header_ms = connection->grpc->api->now_ms;
+    connection->header_stream_id = frame->hd.stream_id;
+    grpc_schedule_sweep(connection->grpc, connection->header_ms + GRPC_HANDSHAKE_MS);
     connection->headers = (struct grpc_headers){0};
     if (frame->headers.cat == NGHTTP2_HCAT_REQUEST) {
         nghttp2_session_set_stream_user_data(session, frame->hd.stream_id,
@@ -91,8 +93,10 @@ static int on_close(nghttp2_session *session, int32_t id, uint32_t code, void *c
     (void)code;
     struct grpc_connection *connection = context;
     struct grpc_stream *stream = find_stream(session, id);
-    if (stream != NULL) {
+    if (id == connection->header_stream_id) {
         connection->header_ms = 0; /* A stream that was reset for its headers never completes them. */
+    }
+    if (stream != NULL) {
         grpc_stream_destroy(stream);
     }
     return 0;

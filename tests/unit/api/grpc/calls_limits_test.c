@@ -126,6 +126,27 @@ START_TEST(unfinished_header_block_closes_the_connection) {
 }
 END_TEST
 
+/* The timeout also holds after the handshake's deadline has passed (0), and if another stream closes during the block (1).
+ */
+START_TEST(header_timeout_applies_to_an_established_connection) {
+    struct harness *harness = start_server();
+    int client = client_open(harness);
+    client_send(harness, client, preface, sizeof preface - 1);
+    ck_assert(client_is_open(harness, client));
+    harness->now_ms += GRPC_HANDSHAKE_MS + 1000;
+    ck_assert(client_is_open(harness, client));
+    static const char frames[] = "\0\0\1\1\4\0\0\0\1\203"  /* Stream 1 has no path, so the server resets it. */
+                                 "\0\0\1\1\0\0\0\0\3\203"; /* Stream 3 lacks END_HEADERS. */
+    size_t skipped = _i == 0 ? 10 : 0;
+    client_send(harness, client, frames + skipped, sizeof frames - 1 - skipped);
+    ck_assert(client_is_open(harness, client));
+    harness->now_ms += GRPC_HANDSHAKE_MS + 1000;
+    client_sees_end(harness, client);
+    close(client);
+    harness_end(harness);
+}
+END_TEST
+
 /* -- Memory -- */
 
 START_TEST(unread_large_responses_are_bounded) {
@@ -301,6 +322,7 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, incomplete_message_times_out);
     tcase_add_test(tcase, connection_without_a_first_frame_is_closed);
     tcase_add_loop_test(tcase, unfinished_header_block_closes_the_connection, 0, 2);
+    tcase_add_loop_test(tcase, header_timeout_applies_to_an_established_connection, 0, 2);
     tcase_add_test(tcase, unread_large_responses_are_bounded);
     tcase_add_test(tcase, unread_stream_is_reset);
     tcase_add_test(tcase, reset_calls_are_all_cancelled);
