@@ -19,7 +19,7 @@ enum event_kind {
     EVENT_PRE_CANDIDATE,
     EVENT_CANDIDATE,
     EVENT_LEADER,    /* This node became leader. */
-    EVENT_FOLLOWS,   /* Node `subject` became leader. */
+    EVENT_FOLLOWS,   /* This node follows leader `subject`. */
     EVENT_NO_LEADER, /* This node lost its leader. */
     EVENT_MEMBERS,   /* The configuration at index `subject` took effect. */
     EVENT_SNAPSHOT,  /* The snapshot at index `subject` became the current one. */

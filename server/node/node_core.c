@@ -3,8 +3,8 @@
 
 #include <assert.h>
 
-/* The size limit of one AppendEntries, and how many may be in flight to one follower. With a round trip of 100 ms, a limit
- * of 4 makes one command in ten wait for a second round trip. On a fast network, 4 and 8 perform the same. */
+/* The size limit of one AppendEntries, and how many may be in flight to one follower. With a round trip of 100 ms, 4 in
+ * flight make one command in ten wait for a second round trip. On a fast network, 4 and 8 perform the same. */
 enum { BATCH_BYTES_MAX = 1024 * 1024, IN_FLIGHT_MAX = 8 };
 
 static void on_core_trace(void *context, bool important, const char *line) {

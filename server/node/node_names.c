@@ -1,4 +1,4 @@
-/* The names of events, RPCs, trace steps and roles. They have their own file so that users need not link the whole node. */
+/* The names of events, RPCs, trace steps and roles. They have their own file so that callers need not link the node. */
 #include "server/node/node.h"
 
 const char *event_kind_name(enum event_kind kind) {

@@ -44,7 +44,7 @@ struct node {
     struct served served;
 
     bool ready_known;       /* `ready_index` is known. */
-    raft_index ready_index; /* The commit index at startup. The node is ready once it has applied this much. */
+    raft_index ready_index; /* The first commit index confirmed by a leader in this run. Readiness waits for it. */
 
     /* The parts, each owned by the file of the same name. A part is opaque unless its header is included. */
     struct disk_watch *disk_watch;

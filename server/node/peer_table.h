@@ -1,7 +1,7 @@
-/* Finds out which node is at an address and what state it has. This is the only sender of probes (/raft/v1/probe), with one
- * row per address.
+/* Finds out which node is at an address and what state it has. All parts of the node send their probes (/raft/v1/probe)
+ * through this table, which has one row per address.
  *
- * A caller that needs an address calls peer_table_probe in every turn and acts on the row that it gets. A row that no
+ * A caller that monitors an address calls peer_table_probe in every turn and acts on the row that it gets. A row that no
  * caller requested during a turn is dropped at the end of that turn. */
 #ifndef RAFTD_PEER_TABLE_H
 #define RAFTD_PEER_TABLE_H
@@ -34,8 +34,8 @@ struct peer_table {
 };
 
 void peer_table_clear(struct peer_table *table);
-/* Sends a probe at once if none was sent since the number `since` (node_new_number), and then every `every_ms`. Returns the
- * row, which the table owns and which is valid until the turn ends. */
+/* Sends a probe at once if none was sent since the number `since` (node_new_number), and then every `every_ms`, but not
+ * before the previous one has ended. Returns the row, which the table owns and which is valid until the turn ends. */
 const struct peer *peer_table_probe(struct node *node, const char *url, uint64_t since, uint64_t every_ms);
 /* Returns the row for `url`, or NULL if no caller requested it in the last turn. */
 const struct peer *peer_table_find(const struct node *node, const char *url);

@@ -2,7 +2,7 @@
  *
  * A follower responds to a forwarded write as soon as the leader has, possibly before it has applied the write itself.
  * Reads of its local state therefore wait for the served index (server/node/clients/reads.c). A node that stops cleanly
- * stores its commit index, and begins its next life with that as the served index. */
+ * stores its commit index, and begins its next run with that as the served index. */
 #ifndef RAFTD_SERVED_H
 #define RAFTD_SERVED_H
 
@@ -11,7 +11,7 @@
 struct node;
 
 struct served {
-    raft_index index;               /* The highest index of a write that a client got a result for. */
+    raft_index index;               /* The highest index with a result for a client; initially the commit index. */
     raft_index unreachable;         /* A read waited for this index in vain. Best-effort reads do not wait for it again. */
     struct raft_entry_id committed; /* The newest forwarded entry that its leader committed in its own term. */
     raft_index commit_index;        /* The commit index of the entries that the disk has been given. */

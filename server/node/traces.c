@@ -108,7 +108,8 @@ void traces_forwarding(struct node *node, uint64_t ticket, uint64_t forward) {
     }
 }
 
-/* The steps that this node recorded for the entry as a follower are in a separate trace so far. This merges the two. */
+/* Records the leader's response. If this node has recorded steps for the same entry as a follower, they are in a separate
+ * trace, and the two are merged. */
 void traces_forward_completed(struct node *node, uint64_t forward, raft_node_id leader,
                               const struct message_outcome *outcome) {
     struct trace *trace = find_forward(node, forward);

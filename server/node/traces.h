@@ -24,7 +24,7 @@ enum {
     TRACE_STEPS_MAX = 2 * RAFT_MEMBERS_MAX + 12 /* Two per member, plus the other kinds below. */
 };
 
-/* `node` refers to the member of struct trace_step: the other node involved, if any. */
+/* In these comments, `node` is `trace_step.node`: the other node involved, if any. */
 enum trace_step_kind {
     TRACE_ASKED,     /* The command arrived from a client (0), or was forwarded by `node`. */
     TRACE_PASSED_ON, /* Forwarded to the leader, `node`. */

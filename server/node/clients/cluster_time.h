@@ -46,7 +46,7 @@ uint64_t cluster_time_stamp(struct node *node);
 void cluster_time_append(struct node *node, const struct cluster_entry *entry);
 /* Appends a time entry if one is due, which makes the state machine run `expire`. */
 void cluster_time_expire(struct node *node);
-/* Returns when the next turn is needed, or UINT64_MAX if nothing can expire. */
+/* Returns when the next turn is needed, or UINT64_MAX if nothing can expire or the clock is paused. */
 uint64_t cluster_time_deadline_ms(const struct node *node);
 
 #endif

@@ -52,8 +52,8 @@ static void release_reached(struct node *node) {
     }
 }
 
-/* Returns the lowest level that a held proposal needs, or 0 if none is held. The lowest comes first, so that a member that
- * blocks a higher level does not block it. */
+/* Returns the lowest level that a held proposal needs, or 0 if none is held. Raising to the lowest level first ensures that
+ * a member that lacks a higher level does not block the proposals that need less. */
 static uint32_t lowest_needed_level(const struct node *node) {
     uint32_t wanted = 0;
     for (const struct proposal *proposal = node->proposals->held.head; proposal != NULL; proposal = proposal->next) {

@@ -1,7 +1,8 @@
 /* Raises the cluster's feature level (cluster_level.h).
  *
  * A log entry raises the level, so that all nodes switch at the same index. The leader appends it once every member,
- * including learners, has reported that it supports the level. A member that does not respond counts as too old.
+ * including learners, has reported that it supports the level. A member that does not respond counts as too old. Levels
+ * up to `options.founding_level` need no reports, because no older version has that state machine.
  *
  * A raise is triggered by a client (node_upgrade) or by the first command that needs the level. Such a command is held
  * outside the log until this node has applied the level entry, or is rejected with the IDs of the blocking members. The
@@ -33,7 +34,8 @@ struct level_raise {
     uint64_t give_up_ms;
 };
 
-/* Proposes to raise the level, for a client (node_upgrade) or for this node itself. Returns the proposal's ticket. */
+/* Proposes to raise the level, for a client (node_upgrade) or for this node itself. This version must support `level`.
+ * Returns the proposal's ticket. */
 uint64_t level_raise_add(struct node *node, uint32_t level, struct node_wait wait, node_propose_done done, void *context);
 /* Processes the proposals that are held for a level (struct proposals). Call it before proposals_turn. */
 void level_raise_turn(struct node *node);

@@ -24,7 +24,8 @@ void proposals_clear(struct proposals *proposals) {
 
 /* -- The life cycle of a proposal -- */
 
-/* Returns true if the proposal must wait for a feature level. A request to raise the level goes to the leader first. */
+/* Returns true if the proposal must wait for a feature level. A request to raise the level is queued instead, because it
+ * must reach the leader first. */
 static bool is_held(const struct node *node, const struct proposal *proposal) {
     return !proposal_raises(proposal) && proposal->level > node->applier.level;
 }

@@ -56,7 +56,8 @@ static bool fits_window(uint64_t ahead, uint64_t more, uint64_t chunk, uint64_t 
 }
 
 /* Returns true if the request fits the queue's hard limit. A single request may exceed the limit if at most a chunk is
- * waiting; otherwise it could never be admitted. The caller exempts short requests, so that they can pass it. */
+ * waiting; otherwise it could never be admitted. The caller skips this check for short requests, so that such an oversized
+ * request does not lock them out. */
 static bool fits_limit(uint64_t waiting, uint64_t more, uint64_t chunk, uint64_t limit) {
     return waiting <= chunk || waiting + more <= limit;
 }

@@ -148,7 +148,7 @@ bool discovery_may_found(const struct node *node) {
            node_is_due(node, node->discovery->list_since_ms + DISCOVERY_STABLE_MS);
 }
 
-/* Returns true if the name resolves to nodes of two clusters. This node then joins neither. */
+/* Returns true if the --discover name resolves to nodes of two clusters. This node then joins neither. */
 static bool sees_two_clusters(const struct node *node) {
     const char *seen = NULL;
     for (size_t i = 0; i < node->discovery->count; i++) {

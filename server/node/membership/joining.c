@@ -24,8 +24,8 @@ static void set_why(struct node *node, const char *text) {
 }
 
 /* Chooses the URL to join through, in this order: --join; with --replace, a node whose cluster does not include this disk;
- * a restored node of the list; a discovered node (server/node/membership/discovery.h). The URL is kept once found, because
- * its source may disappear later. */
+ * a restored node of the list; a discovered node (server/node/membership/discovery.h). The URL is kept if its source
+ * disappears. Only discovery replaces it, at the start of a round of attempts. */
 static void learn_url(struct node *node) {
     struct joining *joining = node->joining;
     const char *url = node->options.join_url;

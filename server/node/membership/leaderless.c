@@ -39,7 +39,8 @@ static bool choose_target(struct node *node) {
         return true;
     }
     const struct members *members = &members_history_current(&node->members_history)->members;
-    /* A joined node may have no log yet, and its contact may be gone. That contact reported the other members. */
+    /* A node that just joined may have no log yet, and the node that it joined through may be gone. `known` has the members
+     * that the latter reported. */
     const struct members *hints = node->options.cluster.count > 0 ? &node->options.cluster : &node->joining->known;
     size_t listed = members->count + hints->count;
     size_t found = listed + node->discovery->count;
@@ -79,8 +80,9 @@ static void mark_removed(struct node *node, const struct peer *peer) {
                       peer->response.members_index);
 }
 
-/* Remembers `met` as the next node to notify of this node's new URL. Any member may become leader, so it skips those
- * already notified, until two full rounds of probes have found no other. */
+/* Remembers `met` as the next node to notify of this node's new URL. Every member needs the URL, because any of them may
+ * become leader. Members that were already notified are therefore skipped, until two full rounds of probes have found no
+ * other. */
 static void remember_recipient(struct node *node, const struct members_member *met) {
     struct leaderless *check = node->leaderless;
     size_t all = members_history_current(&node->members_history)->members.count + node->options.cluster.count + 1;
@@ -140,7 +142,7 @@ static void handle_probe(struct node *node, const struct peer *peer) {
         mark_removed(node, peer);
     }
     if (own_membership_is_removed(node)) {
-        /* A leader with this ID is another disk. */
+        /* A leader with this node's ID is another disk that has taken its place. */
         bool by_leader = peer->id == probe->leader || probe->leader == node->options.id;
         check->left_out = by_leader && stay == RULES_REMOVED;
         check->named = leader != NULL && !by_leader ? *leader : (struct members_member){.id = 0};

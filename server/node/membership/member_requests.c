@@ -148,7 +148,7 @@ static bool is_voter(const struct node *node, raft_node_id id) {
     return i < now->voter_count;
 }
 
-/* Lets a client's choice of role override the one that a joining node requested, as long as that node is not a voter.
+/* Lets a client's request to add a node as a learner override that node's own join request, as long as it is not a voter.
  * Either nothing is in the log yet, or the node is a learner that is catching up and then stays one. Returns true if the
  * client's change has replaced the running one. */
 static bool override_role(struct node *node, const struct change *change) {

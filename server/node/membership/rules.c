@@ -65,7 +65,7 @@ static enum rules_founder classify_member(const struct rules_own *own, const str
                  response->cluster_id);
         return RULES_ADMITS;
     }
-    /* No cluster adds this node unless it requests that. */
+    /* A cluster never adds this node unless the node requests it. */
     if (self == NULL && (response->state != MESSAGE_FORMED || own->discovers || own->has_admitter)) {
         snprintf(out_why, PROBLEM_DETAIL_SIZE, "belongs to cluster %s, which does not have node %" PRIu64 " as a member",
                  response->cluster_id, own->id);

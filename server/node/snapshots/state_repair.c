@@ -15,7 +15,7 @@ static bool sync_leadership(struct node *node) {
     if (!node_is_leader(node)) {
         repair->term = 0;
         repair->alarm = false;
-        repair->disputed_ms = 0; /* Otherwise a past time would remain its deadline forever. */
+        repair->disputed_ms = 0; /* Only the leader tracks a dispute. */
         return false;
     }
     if (repair->term != raft_current_term(node->core)) {
