@@ -19,7 +19,8 @@ struct member_strings {
     struct json_span client_url;
 };
 
-/* Returns the message for a member. Clients replace their initial endpoints with its client URLs. */
+/* Returns the message for a member. Clients replace their initial endpoints with its client URLs. The peer URL stands in if
+ * the client URL is unknown, or if the client is inside the cluster's network (request_is_inside). */
 static struct etcd_member describe_member(const struct gateway_call *call, const struct members_member *member, bool self,
                                           struct member_strings *strings) {
     const struct api *api = call->api;

@@ -32,7 +32,8 @@ struct gateway_candidate {
 /* -- Commands -- */
 
 /* Proposes the request. If this cluster has not adopted the state (gateway.h), the adoption precedes it in the same
- * proposal. The request's outcome is therefore the last one that `done` receives. */
+ * proposal. The request's outcome is therefore the last one that `done` receives. If this node has no cluster yet, fails
+ * the call and does not call `done`. */
 static void propose_request(struct gateway_call *call, const struct etcd_request *request, node_propose_done done,
                             void *context) {
     struct node *node = call->api->node;
@@ -70,8 +71,8 @@ static void propose_if(struct gateway_call *call, struct json_span key, int64_t 
     propose_request(call, &request, done, context);
 }
 
-/* Returns true if the command succeeded; otherwise fails the call. State machine errors get the code Unknown, as in etcd,
- * which calls itself as a client here and loses the code. */
+/* Returns true if the command was applied and its result is no error or was omitted; otherwise fails the call. State
+ * machine errors get the code Unknown, as in etcd, which calls itself as a client here and loses the code. */
 static bool check_outcome(struct gateway_call *call, const struct message_outcome *outcome) {
     char text[PROBLEM_DETAIL_SIZE];
     struct gateway_error error;

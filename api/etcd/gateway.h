@@ -2,8 +2,8 @@
  * `/v3beta` and `/v3alpha`), together with `/version` and `/health`.
  *
  * The state machine parses the requests and writes most of the responses. This module adds the header fields that differ
- * between nodes: cluster, member and term. A JSON request waits at most GATEWAY_TIMEOUT_MS for a leader and is then
- * guaranteed to have no effect, because clients give up and retry soon after that.
+ * between nodes: cluster, member and term. A JSON request waits at most GATEWAY_TIMEOUT_MS for a leader, because clients
+ * give up and retry soon after that. If it has found no leader by then, it never takes effect.
  *
  * A cluster that was restored or recovered from another cluster's state must not continue that cluster's revisions: clients
  * have seen them, and they may mean something else here. So the state records its cluster ID, and the first request that
@@ -15,8 +15,8 @@
 #include "api/http/extension_api.h"
 
 enum {
-    GATEWAY_TIMEOUT_MS = 2400,      /* Less than Patroni's timeout for one of two nodes. */
-    GATEWAY_PROGRESS_MS = 5000,     /* Interval of a watch's progress notifications, as kubeadm sets it. */
+    GATEWAY_TIMEOUT_MS = 2400,      /* Below Patroni's default 2.5 s per attempt with two nodes. */
+    GATEWAY_PROGRESS_MS = 5000,     /* Idle time until a progress notification, as kubeadm sets it in etcd. */
     GATEWAY_ISOLATED_ELECTIONS = 2, /* Election timeouts without a leader until gateway_is_isolated is true. */
     GATEWAY_LEADERLESS_MS = 10000   /* Time without a leader until watches end, so that clients try another node. */
 };

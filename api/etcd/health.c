@@ -1,5 +1,6 @@
-/* grpc.health.v1, for probes and load balancers. As in etcd, any node that responds is SERVING: a supervisor that restarts
- * the other nodes would kill a cluster that is only waiting for a leader. /health reports whether the node is ready. */
+/* grpc.health.v1, for probes and load balancers. As in etcd, any node that responds is SERVING: otherwise a supervisor that
+ * restarts unhealthy nodes would kill a cluster that is only waiting for a leader. /health reports whether the node is
+ * ready. */
 #include "api/etcd/internal.h"
 
 #include "server/base/memory.h"

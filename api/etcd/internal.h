@@ -36,13 +36,14 @@ struct gateway_method {
     void (*handle)(struct gateway_call *call, const void *message);
     enum etcd_call machine_call;    /* The state machine call that serves this method. */
     enum tokens_role write_role;    /* The role that gateway_call_machine requires for a command. */
-    struct gateway_error rejection; /* The error that gateway_reject sends. */
+    struct gateway_error rejection; /* The error of gateway_reject and gateway_reject_auth. */
     bool ignores_token;             /* Accepts a request with a token even if authentication is off. */
     bool streams;                   /* The response is a stream; JSON wraps its messages and errors. */
     bool blocks;                    /* The single response may take arbitrarily long. */
 };
 
-/* The operations of a transport. All but `send` and `has_space` end the call. */
+/* The operations of a transport. A JSON call has either those for streams or the `respond` ones. All but `send` and
+ * `has_space` end the call. */
 struct gateway_transport {
     const char *no_leader_text; /* The error message for a timeout without a leader. */
     void (*respond)(struct gateway_call *call, const struct etcd_message *schema, const void *message);
@@ -71,7 +72,7 @@ struct gateway_adoption {
     struct api *api;
     struct gateway_pending *pending; /* Borrowed from the owner, which withdraws the request if its client disconnects. */
     void *context;
-    /* Receives either a problem, or the log index that must be applied before a query runs. */
+    /* Receives the result. If the code of `problem` is PROBLEM_NONE, a query must wait until `min_index` is applied. */
     void (*done)(void *context, const struct problem *problem, raft_index min_index);
 };
 
@@ -105,7 +106,7 @@ struct gateway {
     struct gateway_candidate *candidates; /* Waiting candidates and observers; each is owned by its call. */
     struct etcd_watcher_index elections;  /* The key ranges that candidates and observers wait on. */
     uint64_t next_progress_ms;            /* When idle watches are next checked for progress notifications. */
-    uint64_t leaderless_since_ms;         /* When the leader was lost; 0 while one is known. */
+    uint64_t leaderless_since_ms;         /* Since when no leader is known; 0 while one is. */
     uint64_t served_revision;             /* The highest revision in a response. */
     bool progress_deferred;               /* Some stream's progress request waits for the state to catch up. */
 };
@@ -132,7 +133,8 @@ void gateway_call_cancel(struct gateway_call *call);
 /* Frees the call, or defers that until its handler returns. Transports call this after they have responded. */
 void gateway_call_end(struct gateway_call *call);
 
-/* Ends the call with the error, unless that would promise "no effect" of a call that may take effect. */
+/* Ends the call with the error. If the call may take effect, replaces an error that promises "no effect" with one that
+ * leaves the outcome open. */
 void gateway_fail_error(struct gateway_call *call, const struct gateway_error *error);
 /* Withdraws the call's pending request, and records whether it may still take effect. */
 void gateway_withdraw(struct gateway_call *call);
@@ -176,7 +178,7 @@ struct gateway_error gateway_error_of(const struct problem *problem, const struc
 /* -- adoption.c -- */
 
 /* Calls `done` once this cluster has adopted the state, possibly before returning. If `reads` is true and the state was
- * never written, skips the adoption, so that reads add no log entry. */
+ * never written, confirms that with a linearizable read and skips the adoption, so that reads add no log entry. */
 void gateway_adopt(struct gateway_adoption *adoption, bool reads);
 /* Like gateway_adopt, with the call's own adoption and pending request. The context of `done` is the call. */
 void gateway_call_adopt(struct gateway_call *call, bool reads,
@@ -281,6 +283,7 @@ void gateway_authenticate(struct gateway_call *call, const void *message);
 void gateway_auth_status(struct gateway_call *call, const void *message);
 /* Sends an empty response (no users, no roles, nothing to disable) if authentication is off; otherwise rejects the call. */
 void gateway_respond_empty_auth(struct gateway_call *call, const void *message);
+/* Rejects the call: with the method's `rejection` if authentication is off, otherwise with a hint at --token-file. */
 void gateway_reject_auth(struct gateway_call *call, const void *message);
 
 #endif

@@ -34,7 +34,7 @@ void gateway_json_result(const struct api *api, struct json_span result, struct 
     json_write_object_end(writer);
 }
 
-static void respond(struct gateway_call *call, const struct etcd_message *schema, const void *message) {
+static void respond_message(struct gateway_call *call, const struct etcd_message *schema, const void *message) {
     struct json_writer writer = {0};
     etcd_message_write(schema, message, &writer);
     gateway_json_respond(call->request, &writer);
@@ -72,7 +72,7 @@ static void fail_call(struct gateway_call *call, const struct gateway_error *err
 
 static const struct gateway_transport json_transport = {
     .no_leader_text = "etcdserver: no leader",
-    .respond = respond,
+    .respond = respond_message,
     .respond_result = respond_result,
     .respond_listing = respond_listing,
     .fail = fail_call,

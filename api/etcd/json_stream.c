@@ -55,7 +55,8 @@ static void on_stall_check(struct request *request) {
     http_set_due(request, EVENT_STREAM_CHECK_MS);
 }
 
-/* Copies the next output into the HTTP library's buffer. Returns the number of bytes, or HTTP_STREAM_END. */
+/* Copies the next output into the HTTP library's buffer. Returns the number of bytes (0 if nothing is queued), or
+ * HTTP_STREAM_END. */
 static ssize_t read_output(struct request *request, char *buffer, size_t capacity) {
     struct gateway_json_stream *stream = request->state;
     size_t size = pending_bytes(stream);

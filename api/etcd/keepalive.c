@@ -10,7 +10,7 @@
 #include <string.h>
 
 enum { LINE_BYTES = 320 /* Upper bound of one response line. */ };
-_Static_assert(API_NDJSON_LINES_MAX == 100000, "the sentence below names the limit");
+_Static_assert(API_NDJSON_LINES_MAX == 100000, "the error message below names the limit");
 
 struct renewals {
     struct gateway_pending pending;

@@ -1,4 +1,5 @@
-/* Lease/LeaseKeepAlive over gRPC: each message on the stream renews a lease and gets its own response. */
+/* Lease/LeaseKeepAlive over gRPC: each message on the stream renews a lease and gets its own response, unless the node has
+ * omitted the result to save memory. */
 #include "api/etcd/internal.h"
 
 #include "server/base/list.h"

@@ -14,10 +14,10 @@ struct encoded_request {
     bool reads;
 };
 
-static void free_input(void *state) {
-    struct encoded_request *input = state;
-    buffer_release(input->body);
-    free(input);
+static void free_encoded_request(void *state) {
+    struct encoded_request *encoded = state;
+    buffer_release(encoded->body);
+    free(encoded);
 }
 
 static void respond_result(struct gateway_call *call, struct json_span result) {
@@ -72,19 +72,19 @@ static void on_query_done(void *context, const struct node_query_answer *respons
 
 static void on_adopted(void *context, const struct problem *problem, raft_index min_index) {
     struct gateway_call *call = context;
-    const struct encoded_request *input = call->state;
+    const struct encoded_request *encoded = call->state;
     struct node *node = call->api->node;
     if (problem->code != PROBLEM_NONE) {
         gateway_fail_problem(call, problem);
         return;
     }
-    const struct json_span text = {.data = input->body->data, .size = input->body->size};
-    if (input->reads) {
+    const struct json_span text = {.data = encoded->body->data, .size = encoded->body->size};
+    if (encoded->reads) {
         const struct node_query query = {
-            .body = input->body, .query = text, .min_index = min_index, .wait = call->pending.wait};
+            .body = encoded->body, .query = text, .min_index = min_index, .wait = call->pending.wait};
         call->pending.ticket = node_query(node, &query, on_query_done, call);
     } else { /* The adoption precedes this proposal in the log. */
-        const struct node_proposal proposal = {.body = input->body, .commands = &text, .count = 1};
+        const struct node_proposal proposal = {.body = encoded->body, .commands = &text, .count = 1};
         call->pending.ticket = node_propose(node, &proposal, call->pending.wait, on_applied, call);
     }
 }
@@ -123,9 +123,9 @@ void gateway_call_machine(struct gateway_call *call, const void *message) {
         gateway_fail_problem(call, &problem);
         return;
     }
-    struct encoded_request *input = memory_alloc(sizeof *input);
-    *input = (struct encoded_request){.body = encode_request(call, &request), .reads = reads};
-    call->state = input;
-    call->release = free_input;
+    struct encoded_request *encoded = memory_alloc(sizeof *encoded);
+    *encoded = (struct encoded_request){.body = encode_request(call, &request), .reads = reads};
+    call->state = encoded;
+    call->release = free_encoded_request;
     gateway_call_adopt(call, reads, on_adopted);
 }

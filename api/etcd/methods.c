@@ -30,7 +30,7 @@
     ENDPOINTS(json_path, name, min_role, route_class), .handle = gateway_call_machine, .write_role = TOKENS_WRITE,         \
                                                        .machine_call = call
 #define MACHINE_WRITE(json_path, name, call) MACHINE_CALL(json_path, name, TOKENS_WRITE, ROUTE_CLASS_PROPOSE, call)
-/* A method that a handler of this module serves. */
+/* A method that a handler of this module serves. It accepts a token even if authentication is off. */
 #define HANDLED(json_path, name, min_role, handler, request_schema, response_schema)                                       \
     ENDPOINTS(json_path, name, min_role, ROUTE_CLASS_STATUS), .handle = handler, .ignores_token = true,                    \
                                                               .request = &(request_schema), .response = &(response_schema)
@@ -40,7 +40,7 @@
                                                                .response = &(response_schema)
 #define ADMIN(json_path, name, handler, request_schema, response_schema)                                                   \
     HANDLED(json_path, name, TOKENS_ADMIN, handler, request_schema, response_schema)
-/* A method that always fails with the given error. */
+/* A method that always fails. With --token-file, gateway_reject_auth sends its own error instead of the given one. */
 #define REJECTED(json_path, name, handler, error_code, error_text)                                                         \
     HANDLED(json_path, name, TOKENS_READ, handler, etcd_empty_request, etcd_header_response),                              \
         .rejection = {.code = error_code, .text = error_text}

@@ -30,7 +30,7 @@ static void end_call(struct gateway_call *call, enum grpc_code code, const char 
     gateway_call_end(call);
 }
 
-static void respond(struct gateway_call *call, const struct etcd_message *schema, const void *message) {
+static void respond_message(struct gateway_call *call, const struct etcd_message *schema, const void *message) {
     gateway_rpc_send(call->rpc, schema, message);
     end_call(call, GRPC_OK, NULL);
 }
@@ -193,7 +193,7 @@ static void end_stream(struct gateway_call *call) {
 
 static const struct gateway_transport rpc_transport = {
     .no_leader_text = "etcdserver: request timed out",
-    .respond = respond,
+    .respond = respond_message,
     .respond_result = respond_result,
     .respond_listing = respond_listing,
     .fail = fail_call,

@@ -1,5 +1,5 @@
-/* Maintenance/Snapshot: streams a backup of this node's state in chunks, followed by its hash, as etcdctl expects. `raftd
- * --restore` accepts the saved file (storage/snapshot/snapshot_envelope.h). */
+/* Maintenance/Snapshot: streams a backup of this node's state in chunks, followed by its SHA-256 hash, as etcdctl expects.
+ * `raftd --restore` accepts the saved file (storage/snapshot/snapshot_envelope.h). */
 #include "api/etcd/internal.h"
 
 #include "api/routes/snapshot.h"
@@ -11,7 +11,7 @@
 #include <stdlib.h>
 
 enum { CHUNK_BYTES = 32 * 1024 };
-_Static_assert((int)CHUNK_BYTES >= (int)SNAPSHOT_ENVELOPE_MAX, "the last piece has room");
+_Static_assert((int)CHUNK_BYTES >= (int)SNAPSHOT_ENVELOPE_MAX, "the envelope fits in a chunk");
 
 /* A download in progress. The disk threads read and close the file. */
 struct backup {

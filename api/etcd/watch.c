@@ -23,8 +23,8 @@ struct gateway_watch {
     uint64_t from;         /* The next revision to send; 0 to start after the current one. */
     bool querying;         /* An adoption or a query is pending. */
     bool begun;            /* The `created` response has been sent. */
-    bool caught_up;        /* History is sent; each revision now gets its own message. */
-    uint64_t sent_ms;
+    bool caught_up;        /* All history has been sent; each revision now gets its own message. */
+    uint64_t sent_ms;      /* When the last response was sent. */
     char bytes[];
 };
 
@@ -58,7 +58,7 @@ static void send_events(struct gateway_watch *watch, uint64_t revision, const st
     send_response(watch, revision, &response);
 }
 
-/* Sends history in one message, and later changes in one message per revision. */
+/* Sends `changes` in one message while the watch catches up, and in one message per revision afterwards. */
 static void send_changes(struct gateway_watch *watch, const struct etcd_changes *changes, struct etcd_arena *arena) {
     if (!watch->caught_up && changes->count > 0) {
         send_events(watch, (uint64_t)changes->revision, changes->list, changes->count, arena);
@@ -240,6 +240,7 @@ static int64_t choose_id(struct gateway_stream *stream, int64_t requested) {
     return stream->next_id++;
 }
 
+/* Returns the reason to reject the watch, or NULL. */
 static const char *check_create_request(const struct gateway_stream *stream, const struct etcd_watch_create *create) {
     struct key_range range = key_range_of(create->key, create->range_end);
     if (!gateway_token_is_expected(stream->gateway->api, stream->has_token)) {

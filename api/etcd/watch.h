@@ -19,7 +19,7 @@ struct gateway_stream_transport {
     void (*send)(struct gateway_stream *stream, const struct etcd_watch_response *response, bool may_fragment);
     /* Returns false if the send buffer is full. Watches then pause until gateway_stream_resume. */
     bool (*has_space)(const struct gateway_stream *stream);
-    /* Ends the stream and frees it. `error` is NULL for a normal end. */
+    /* Ends the stream and frees it. `error` is NULL for a normal end, which happens only with `single_watch`. */
     void (*end)(struct gateway_stream *stream, const struct gateway_error *error);
     bool single_watch; /* The stream has one watch, and ends with it. */
 };
