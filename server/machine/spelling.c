@@ -79,8 +79,8 @@ static bool has_suffix(struct json_span text, struct json_span suffix) {
     return text.size >= suffix.size && memcmp(text.data + text.size - suffix.size, suffix.data, suffix.size) == 0;
 }
 
-/* Returns true if `name` is `word` or its plural, or if two adjacent letters are swapped. In a word of at least
- * `typo_size` letters, one letter may instead be wrong, missing or added. */
+/* Returns true if `name` is `word`. A word of three or more letters also matches its plural, and with two adjacent letters
+ * swapped. In a word of at least `typo_size` letters, one letter may instead be wrong, missing or added. */
 static bool is_near(struct json_span name, struct json_span word, size_t typo_size) {
     if (name.size > word.size + 1 || word.size > name.size + 1) {
         return false;

@@ -26,7 +26,7 @@ struct key_walk {
     const struct pair *pair; /* The current pair, borrowed from the tree. */
     size_t folder_size;      /* Size of the folder's name, a prefix of the pair's key; 0 if the entry is a key. */
     uint64_t count;          /* Number of keys in the folder. */
-    uint64_t searched;
+    uint64_t searched;       /* Number of keys examined. */
 };
 
 struct key_walk key_walk_open(const struct cow_tree *tree, const struct key_query *query);

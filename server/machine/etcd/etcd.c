@@ -161,7 +161,7 @@ static void write_revision(const struct store *store, struct json_writer *writer
     json_write_object_end(writer);
 }
 
-static const struct etcd_error *compact(struct store *store, int64_t revision, struct json_writer *writer) {
+static const struct etcd_error *compact_history(struct store *store, int64_t revision, struct json_writer *writer) {
     if (revision <= store->compacted) {
         return &etcd_error_compacted;
     }
@@ -183,7 +183,7 @@ static const struct etcd_error *run_command(struct store *store, uint64_t index,
     case ETCD_CALL_TXN:
         return etcd_txn_run(store, &request->txn, writer);
     case ETCD_CALL_COMPACT:
-        return compact(store, request->compaction.revision, writer);
+        return compact_history(store, request->compaction.revision, writer);
     case ETCD_CALL_GRANT:
         return grant_lease(store, index, &request->lease, writer);
     case ETCD_CALL_REVOKE:
@@ -312,7 +312,8 @@ static bool restore(void *state, struct machine_input snapshot, struct machine_o
 
 /* -- Time -- */
 
-/* Always returns true for queries about leases, whose results change without a new revision. */
+/* Returns true if the result of the query may have changed after the entry at `since`. That is always so for queries about
+ * leases, whose results change without a new revision. */
 static bool may_have_changed(const void *state, const char *text, size_t size, uint64_t since) {
     const struct store *store = state;
     struct json_span query = {.data = text, .size = size};
@@ -335,7 +336,8 @@ static uint64_t due(const void *state) {
     return ends_ms;
 }
 
-/* Revokes the expired leases. The keys of each lease are deleted in one revision. The result lists the leases. */
+/* Revokes expired leases, up to EXPIRED_KEYS_MAX. The keys of each lease are deleted in one revision. The result lists the
+ * leases. */
 static void expire(void *state, uint64_t index, struct machine_output result) {
     struct store *store = state;
     struct json_writer writer = {0};

@@ -17,7 +17,7 @@ bool etcd_is_new(const void *state);
  * will have after the adoption. */
 uint64_t etcd_revision_in(const void *state, const char *cluster);
 /* Returns true if the request can run as a query: a read-only call, a transaction without a write in any branch, or
- * TimeToLive on a new state (etcd_is_new). */
+ * TimeToLive on a new state (etcd_is_new), in which the API has not granted any lease. */
 bool etcd_is_query(const void *state, const struct etcd_request *request);
 /* Writes the command with which `cluster` adopts the state. The command is idempotent. */
 void etcd_write_adoption(const char *cluster, struct json_writer *writer);

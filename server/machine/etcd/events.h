@@ -12,7 +12,7 @@
 #include "server/machine/etcd/store.h"
 
 enum {
-    EVENTS_REVISIONS_MAX = 1000,      /* Revisions per result, as in one message of etcd. */
+    EVENTS_REVISIONS_MAX = 1000,      /* Revisions examined for one result, as in one message of etcd. */
     EVENTS_RESULT_BYTES = 1024 * 1024 /* A result ends after the revision that exceeds this size. */
 };
 

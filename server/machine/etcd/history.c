@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+/* Returns the size that counts towards the limits: that of the previous pair, or of the key if the change created it. */
 static uint64_t change_size(const struct etcd_change *change) {
     return change->previous != NULL ? kv_size(change->previous) : change->pair != NULL ? change->pair->key_size : 0;
 }
@@ -195,7 +196,7 @@ void history_record_time(struct history *history, uint64_t now_ms, int64_t revis
         steps[history->step_count - 1].revision = revision;
         return;
     }
-    if (history->step_count == HISTORY_STEPS_MAX) { /* The second step is older than HISTORY_OLD_MS too. */
+    if (history->step_count == HISTORY_STEPS_MAX) { /* Drop the oldest step: the next is older than HISTORY_OLD_MS too. */
         memmove(steps, steps + 1, --history->step_count * sizeof *steps);
     }
     steps[history->step_count++] = (struct history_step){.time_ms = now_ms, .revision = revision};

@@ -23,7 +23,7 @@ enum {
 };
 
 struct history_block {
-    uint64_t bytes; /* Total size of the block's changes. */
+    uint64_t bytes; /* The block's share of `bytes` in struct history. */
     uint32_t references;
     struct etcd_change list[HISTORY_BLOCK_SIZE]; /* Unused slots are zero. */
 };
@@ -39,9 +39,9 @@ struct history {
     struct history_block **blocks; /* Owned, with one reference to each block. */
     size_t capacity;
     size_t block_count;
-    size_t first; /* Slot of the oldest change, counted from the first block. Blocks before it are released gradually. */
-    size_t count; /* Number of changes. */
-    uint64_t bytes;
+    size_t first;   /* Slot of the oldest change, counted from the first block. Blocks before it are released gradually. */
+    size_t count;   /* Number of changes. */
+    uint64_t bytes; /* Total size of the previous pairs. A change that created a key counts the size of the key. */
     struct history_step steps[HISTORY_STEPS_MAX]; /* Oldest first. */
     size_t step_count;
 };

@@ -16,7 +16,7 @@ struct etcd_listing; /* Opaque. */
 
 struct etcd_listing_head {
     int64_t revision; /* The store's current revision, for the response header. */
-    int64_t count;    /* Number of keys in the range, regardless of the limit. */
+    int64_t count;    /* Number of keys in the range, regardless of the limit and the filters. */
     bool more;        /* The limit has truncated the listing. */
 };
 

@@ -20,7 +20,7 @@ extern const struct etcd_error etcd_error_key_not_found;
 extern const struct etcd_error etcd_error_too_many_deleted;
 extern const struct etcd_error etcd_error_too_large;
 
-/* Limit for the keys and values in one result. The whole result must fit in 16 MiB. */
+/* Limit for the size of one result as JSON. It leaves a margin below MACHINE_RESULT_BYTES_MAX, 16 MiB. */
 enum { REPLY_BYTES_MAX = 15 * 1024 * 1024 };
 
 void reply_int64(struct json_writer *writer, const char *name, int64_t number);

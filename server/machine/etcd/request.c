@@ -19,7 +19,7 @@ static const struct etcd_enum sort_target = ETCD_ENUM_OF("etcdserverpb.RangeRequ
 static const struct etcd_enum compare_result = ETCD_ENUM_OF("etcdserverpb.Compare_CompareResult", compare_results);
 static const struct etcd_enum compare_target = ETCD_ENUM_OF("etcdserverpb.Compare_CompareTarget", compare_targets);
 
-/* -- Messages, with their fields in the order of rpc.proto -- */
+/* -- Messages. Fields are in the order of rpc.proto, but the members of a oneof come last. -- */
 
 static const struct etcd_field range_fields[] = {
     ETCD_FIELD(1, etcd_range, key, ETCD_BYTES),

@@ -1,5 +1,5 @@
-/* The requests of etcd's KV and Lease services. A command or query is an object with one member. The member's name selects
- * the call, and its value is the body of etcd's request.
+/* The requests of etcd's KV, Lease and Watch services. A command or query is an object with one member. The member's name
+ * selects the call, and its value is the body of etcd's request.
  *
  *     {"put":{"key":"YQ==","value":"MQ=="}}
  */
@@ -31,7 +31,7 @@ struct etcd_range {
 struct etcd_browse {
     struct json_span prefix;
     struct json_span after;
-    struct json_span folders;
+    struct json_span folders; /* The separator of folders; empty for no folders. */
     struct json_span contains;
     int64_t limit;   /* 0 means 100. */
     int64_t longest; /* Longer values are reported only by their size. In bytes; 0 means no limit. */
@@ -86,15 +86,16 @@ struct etcd_compaction {
     int64_t revision;
 };
 
-/* The request of grant, revoke, keepalive and timetolive. */
+/* The request of grant, revoke, keepalive, timetolive and leases. */
 struct etcd_lease_request {
     int64_t ttl;
     int64_t id;
     bool keys;
 };
 
-/* The parameters of a new watch. */
+/* Bits of `filters`: the kinds of events that a watch does not receive. */
 enum { ETCD_FILTER_PUTS = 1 << 0, ETCD_FILTER_DELETES = 1 << 1 };
+/* The parameters of a new watch. */
 struct etcd_watch_create {
     struct json_span key;
     struct json_span range_end;

@@ -254,7 +254,7 @@ static const struct etcd_field roles_fields[] = {
 const struct etcd_message etcd_roles_response = SCHEMA(etcd_names_response, roles_fields);
 
 const struct etcd_message *etcd_response_schema(enum etcd_call call) {
-    static const struct etcd_message *const shapes[ETCD_CALLS] = {
+    static const struct etcd_message *const schemas[ETCD_CALLS] = {
         [ETCD_CALL_PUT] = &etcd_put_response,
         [ETCD_CALL_DELETE] = &etcd_delete_response,
         [ETCD_CALL_TXN] = &etcd_txn_response,
@@ -266,5 +266,5 @@ const struct etcd_message *etcd_response_schema(enum etcd_call call) {
         [ETCD_CALL_RANGE] = &etcd_range_response_schema,
         [ETCD_CALL_LEASES] = &etcd_leases_response,
     };
-    return shapes[call];
+    return schemas[call];
 }

@@ -10,7 +10,7 @@ extern const struct etcd_message etcd_empty_request;
 
 /* -- Cluster and Maintenance -- */
 
-/* The request of MemberRemove and MemberPromote. */
+/* The request of MemberRemove, MemberPromote and MemberUpdate. */
 struct etcd_member_request {
     uint64_t id;
 };
@@ -46,6 +46,7 @@ extern const struct etcd_message etcd_user_request_schema;
 
 /* -- Lock and Election -- */
 
+/* The request of Lock, Campaign, Leader and Observe. */
 struct etcd_lock_request {
     struct json_span name;
     int64_t lease;

@@ -6,7 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum { AGED_REVISIONS_MAX = 100 /* Revisions that one transaction drops because of their age. */ };
+enum { AGED_REVISIONS_MAX = 100 /* Limit for the revisions that one transaction drops because of their age. */ };
 
 /* The limits below STORE_LEVEL, and from that level on. The latter cover more than ten minutes at 1,000 changes a
  * second. */
@@ -24,7 +24,8 @@ void store_raise(struct store *store, uint32_t level) {
         return;
     }
     if (store->level < MACHINE_LEVEL_EVENTS && level >= MACHINE_LEVEL_EVENTS) {
-        /* The flag becomes replicated state, so every node assumes what one that started from a snapshot must assume. */
+        /* The flag becomes replicated state. A node that restored a snapshot must assume that the compaction dropped
+         * events, so every node assumes it. */
         store->compacted_lossy = store->compacted > 0;
     }
     store->level = level;
@@ -129,8 +130,8 @@ static void trim_history(struct store *store) {
     while (exceeds_limits(history, store_limits(store)) && history_at(history, 0)->revision < store->revision) {
         drop_oldest_revision(store);
     }
-    /* Old revisions are kept only within the limits that apply below STORE_LEVEL. After a quiet hour many may be old at
-     * once, so each call drops only a few. */
+    /* Revisions older than HISTORY_OLD_MS are kept only within the limits that apply below STORE_LEVEL. After a quiet hour
+     * many may be old at once, so each call drops only a few. */
     int64_t old = history_newest_old_revision(history, store->now_ms);
     for (int i = 0;
          i < AGED_REVISIONS_MAX && exceeds_limits(history, &limits[0]) && history_at(history, 0)->revision <= old; i++) {

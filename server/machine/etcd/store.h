@@ -4,7 +4,8 @@
  * store_end advances the store to that revision if anything changed. store_undo rolls the changes back.
  *
  * The store compacts automatically: when the history exceeds a number of changes or bytes, it drops whole revisions. The
- * limits depend on the cluster's feature level (docs/architecture.md), which is part of the state. */
+ * limits depend on the cluster's feature level (docs/architecture.md), which is part of the state. Revisions older than an
+ * hour are kept only within the limits of the lowest level. */
 #ifndef RAFTD_MACHINE_ETCD_STORE_H
 #define RAFTD_MACHINE_ETCD_STORE_H
 
@@ -23,8 +24,8 @@ enum {
 #define STORE_REVISION_JUMP INT64_C(1000000000)
 
 struct store_limits {
-    size_t changes;        /* Number of changes in the history. */
-    uint64_t change_bytes; /* Total size of the pairs that the changes in the history replaced. */
+    size_t changes;        /* Limit for the number of changes in the history. */
+    uint64_t change_bytes; /* Limit for `bytes` in struct history. */
     uint64_t lease_keys;   /* Keys per lease. They all expire in one entry, which blocks the node. */
 };
 

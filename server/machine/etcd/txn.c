@@ -52,7 +52,7 @@ static bool kv_matches(const struct etcd_compare *compare, const struct kv *kv) 
     }
 }
 
-/* Returns true if every key in the range satisfies the comparison. For a missing key, all numbers are 0 and every
+/* Returns true if every key in the range satisfies the comparison. If the range has no key, all numbers are 0 and every
  * comparison of the value fails. */
 static bool evaluate_compare(const struct store *store, const struct etcd_compare *compare) {
     struct key_range range = key_range_of(compare->key, compare->range_end);
@@ -94,6 +94,8 @@ static void choose_branches(const struct store *store, struct etcd_txn *txn) {
 
 /* -- Validation -- */
 
+/* Rejects a put whose lease is unknown or full. All puts of a transaction are checked before any of them runs, so together
+ * they can exceed the limit of keys. */
 static const struct etcd_error *check_lease(const struct store *store, const struct etcd_put *put) {
     struct lease lease;
     if (put->lease == 0) {

@@ -10,7 +10,7 @@ static const char duplicate_key[] = "etcdserver: duplicate key given in txn requ
 
 const char *etcd_key_validate(struct json_span key) {
     _Static_assert(ETCD_KEY_SIZE_MAX + sizeof(uint64_t) <= PAIR_KEY_SIZE_MAX,
-                   "keys stand behind the number of their lease");
+                   "a lease ID and a key must fit in the key of a pair");
     _Static_assert(ETCD_KEY_SIZE_MAX == 4080, "the sentence below names the limit");
     if (key.size == 0) {
         return "etcdserver: key is not provided";
@@ -53,6 +53,7 @@ static const char *check_operations(const struct etcd_list *list, size_t budget)
     return error;
 }
 
+/* Validates a transaction. Its longest list may have `budget` items, and each nested transaction gets the remainder. */
 static const char *check_txn(const struct etcd_txn *txn, size_t budget) {
     size_t count = txn->compare.count;
     count = count > txn->success.count ? count : txn->success.count;
@@ -112,7 +113,7 @@ static bool has_put(const struct write_set *write_set, struct json_span key) {
 static bool has_delete(const struct write_set *write_set, struct json_span key) {
     for (size_t i = 0; i < write_set->delete_count; i++) {
         const struct key_range *range = &write_set->deletes[i];
-        /* etcd's check ignores a range without an end. */
+        /* etcd's check ignores a delete of all keys from one on. */
         if (range->kind != KEY_RANGE_FROM && key_range_has(range, key)) {
             return true;
         }

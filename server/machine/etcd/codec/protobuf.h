@@ -10,7 +10,7 @@
 
 #include "server/machine/etcd/codec/message.h"
 
-/* Limit for the nesting of messages. The log accepts JSON that is nested up to 512 levels. */
+/* Limit for the nesting of messages. A request enters the log as JSON, which may have at most JSON_DEPTH_MAX levels. */
 enum { PROTOBUF_DEPTH_MAX = 300 };
 
 /* Decodes `bytes` into `out`, a struct of the schema `message`. Returns false if the bytes are invalid, with the reason in

@@ -42,7 +42,7 @@ static void draw_command(uint64_t *state, char text[300]) {
     }
 }
 
-static void step(struct driver *etcd, uint64_t *state, int number) {
+static void apply_random_step(struct driver *etcd, uint64_t *state, int number) {
     char text[300];
     draw_command(state, text);
     driver_advance(etcd, (uint64_t)number * 100);
@@ -57,7 +57,7 @@ START_TEST(restored_node_behaves_like_the_others) {
     struct driver one = etcd_driver_at(1 + (uint32_t)_i % 3);
     uint64_t state = (uint64_t)_i + 1;
     for (int i = 0; i < COMMANDS; i++) {
-        step(&one, &state, i);
+        apply_random_step(&one, &state, i);
     }
     struct bytes snapshot = driver_snapshot(&one);
     struct driver two = etcd_driver();
@@ -73,8 +73,8 @@ START_TEST(restored_node_behaves_like_the_others) {
     }
     for (int i = COMMANDS; i < 2 * COMMANDS; i++) {
         uint64_t same = state;
-        step(&one, &state, i);
-        step(&two, &same, i);
+        apply_random_step(&one, &state, i);
+        apply_random_step(&two, &same, i);
         ck_assert_str_eq(one.result.data, two.result.data);
     }
     struct bytes first = driver_snapshot(&one);
@@ -96,7 +96,7 @@ START_TEST(frozen_views_survive_trimming_and_compaction) {
     struct bytes written[VIEWS];
     uint64_t state = (uint64_t)_i + 1;
     for (int i = 0; i < 3 * COMMANDS; i++) {
-        step(&etcd, &state, i);
+        apply_random_step(&etcd, &state, i);
         if (i % 100 != 0) {
             continue;
         }

@@ -44,7 +44,7 @@ static const char *ready_watchers(struct etcd_watcher_index *index, const void *
     return text;
 }
 
-static void put(struct driver *etcd, const char *key) {
+static void put_key(struct driver *etcd, const char *key) {
     struct store *store = etcd->state;
     store_begin(store);
     store_put(store, json_span_of(key), json_span_of("value"), 0);
@@ -62,19 +62,19 @@ START_TEST(write_wakes_only_the_watchers_of_its_key) {
         etcd_watcher_index_add(&index, etcd.state, &watches[i].watcher, 2);
     }
     ck_assert_str_eq(ready_watchers(&index, etcd.state), "");
-    put(&etcd, "a");
+    put_key(&etcd, "a");
     ck_assert_str_eq(ready_watchers(&index, etcd.state), "");
     ck_assert_int_eq(etcd_watcher_revision(&index, &watches[0].watcher), 2);
-    put(&etcd, "b");
-    put(&etcd, "c");
-    put(&etcd, "b");
+    put_key(&etcd, "b");
+    put_key(&etcd, "c");
+    put_key(&etcd, "b");
     ck_assert_str_eq(ready_watchers(&index, etcd.state), " one:3 rest:4 some:3");
-    put(&etcd, "b");
+    put_key(&etcd, "b");
     ck_assert_str_eq(ready_watchers(&index, etcd.state), "");
     etcd_watcher_index_add(&index, etcd.state, &watches[0].watcher, 7);
     etcd_watcher_index_remove(&index, &watches[3].watcher);
-    put(&etcd, "b");
-    put(&etcd, "x");
+    put_key(&etcd, "b");
+    put_key(&etcd, "x");
     ck_assert_str_eq(ready_watchers(&index, etcd.state), " one:7");
     driver_destroy(&etcd);
 }
@@ -89,7 +89,7 @@ START_TEST(lagging_watcher_is_ready_at_once_and_can_be_removed) {
     first.watcher.owner = &first;
     second.watcher.owner = &second;
     third.watcher.owner = &third;
-    put(&etcd, "a");
+    put_key(&etcd, "a");
     etcd_watcher_index_add(&index, etcd.state, &first.watcher, 2);
     etcd_watcher_index_add(&index, etcd.state, &second.watcher, 1);
     etcd_watcher_index_add(&index, etcd.state, &third.watcher, 2);
@@ -107,11 +107,11 @@ START_TEST(watcher_waits_for_its_start_revision) {
     struct watch watch = watch_of("watch", "b", "");
     watch.watcher.owner = &watch;
     etcd_watcher_index_add(&index, etcd.state, &watch.watcher, 4);
-    put(&etcd, "b");
-    put(&etcd, "b");
+    put_key(&etcd, "b");
+    put_key(&etcd, "b");
     ck_assert_str_eq(ready_watchers(&index, etcd.state), "");
     ck_assert_int_eq(etcd_watcher_revision(&index, &watch.watcher), 3);
-    put(&etcd, "b");
+    put_key(&etcd, "b");
     ck_assert_str_eq(ready_watchers(&index, etcd.state), " watch:4");
     driver_destroy(&etcd);
 }
@@ -127,12 +127,12 @@ START_TEST(compaction_wakes_watchers_that_may_have_missed_changes) {
     etcd_watcher_index_add(&index, etcd.state, &watch.watcher, 2);
     etcd_watcher_index_add(&index, etcd.state, &later.watcher, 7);
     for (int i = 0; i < 4; i++) {
-        put(&etcd, "a");
+        put_key(&etcd, "a");
     }
     store_compact(etcd.state, 4);
     ck_assert_str_eq(ready_watchers(&index, etcd.state), " watch:2");
-    put(&etcd, "b");
-    put(&etcd, "b");
+    put_key(&etcd, "b");
+    put_key(&etcd, "b");
     ck_assert_str_eq(ready_watchers(&index, etcd.state), " later:7");
     driver_destroy(&etcd);
 }

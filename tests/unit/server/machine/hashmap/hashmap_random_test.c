@@ -28,8 +28,8 @@ struct text {
     size_t size;
 };
 
-static void add(struct text *text, const char *format, ...) __attribute__((format(printf, 2, 3)));
-static void add(struct text *text, const char *format, ...) {
+static void append_text(struct text *text, const char *format, ...) __attribute__((format(printf, 2, 3)));
+static void append_text(struct text *text, const char *format, ...) {
     va_list arguments;
     va_start(arguments, format);
     int size = vsnprintf(text->bytes + text->size, sizeof text->bytes - text->size, format, arguments);
@@ -45,20 +45,20 @@ static bool draw_condition(const struct model_key *key, uint64_t *seed, struct t
     uint64_t modified = draw(seed) % 2 == 0 ? key->modified : draw(seed) % 100;
     switch (draw(seed) % 3) {
     case 0:
-        add(command, "\"equals\":%d", value);
+        append_text(command, "\"equals\":%d", value);
         return key->value == value;
     case 1:
-        add(command, "\"absent\":true");
+        append_text(command, "\"absent\":true");
         return key->value == -1;
     default:
-        add(command, "\"modified\":%" PRIu64, modified);
+        append_text(command, "\"modified\":%" PRIu64, modified);
         return key->value != -1 && key->modified == modified;
     }
 }
 
 /* -- Commands: each function writes a command and its expected result, and updates the model -- */
 
-static void store(struct model *model, struct model_key *key, int value, uint64_t ttl_ms) {
+static void store_in_model(struct model *model, struct model_key *key, int value, uint64_t ttl_ms) {
     *key = (struct model_key){value, model->index, ttl_ms > 0 ? model->time_ms + ttl_ms : 0};
 }
 
@@ -66,9 +66,9 @@ static void draw_put(struct model *model, unsigned number, uint64_t *seed, struc
                      struct text *expected_result) {
     struct model_key *key = &model->keys[number];
     int value = (int)(draw(seed) % VALUES);
-    add(command, "{\"op\":\"put\",\"key\":\"%u\",\"value\":%d}", number, value);
-    add(expected_result, key->value == -1 ? "{}" : "{\"previous\":%d}", key->value);
-    store(model, key, value, 0);
+    append_text(command, "{\"op\":\"put\",\"key\":\"%u\",\"value\":%d}", number, value);
+    append_text(expected_result, key->value == -1 ? "{}" : "{\"previous\":%d}", key->value);
+    store_in_model(model, key, value, 0);
 }
 
 static void draw_set(struct model *model, unsigned number, uint64_t *seed, struct text *command,
@@ -77,23 +77,23 @@ static void draw_set(struct model *model, unsigned number, uint64_t *seed, struc
     int value = (int)(draw(seed) % VALUES);
     uint64_t ttl_ms = draw(seed) % 3 == 0 ? 0 : 1 + draw(seed) % 50;
     bool holds = true;
-    add(command, "{\"op\":\"set\",\"key\":\"%u\",\"value\":%d", number, value);
+    append_text(command, "{\"op\":\"set\",\"key\":\"%u\",\"value\":%d", number, value);
     if (ttl_ms > 0) {
-        add(command, ",\"ttl_ms\":%" PRIu64, ttl_ms);
+        append_text(command, ",\"ttl_ms\":%" PRIu64, ttl_ms);
     }
     if (draw(seed) % 2 == 0) {
-        add(command, ",\"if\":{");
+        append_text(command, ",\"if\":{");
         holds = draw_condition(key, seed, command);
-        add(command, "}");
+        append_text(command, "}");
     }
-    add(command, "}");
+    append_text(command, "}");
     if (holds) {
-        add(expected_result, "{\"done\":true}");
-        store(model, key, value, ttl_ms);
+        append_text(expected_result, "{\"done\":true}");
+        store_in_model(model, key, value, ttl_ms);
     } else if (key->value == -1) {
-        add(expected_result, "{\"done\":false}");
+        append_text(expected_result, "{\"done\":false}");
     } else {
-        add(expected_result, "{\"done\":false,\"current\":%d,\"modified\":%" PRIu64 "}", key->value, key->modified);
+        append_text(expected_result, "{\"done\":false,\"current\":%d,\"modified\":%" PRIu64 "}", key->value, key->modified);
     }
 }
 
@@ -101,8 +101,8 @@ static void draw_touch(struct model *model, unsigned number, uint64_t *seed, str
                        struct text *expected_result) {
     struct model_key *key = &model->keys[number];
     uint64_t ttl_ms = 1 + draw(seed) % 50;
-    add(command, "{\"op\":\"touch\",\"key\":\"%u\",\"ttl_ms\":%" PRIu64 "}", number, ttl_ms);
-    add(expected_result, "{\"found\":%s}", key->value == -1 ? "false" : "true");
+    append_text(command, "{\"op\":\"touch\",\"key\":\"%u\",\"ttl_ms\":%" PRIu64 "}", number, ttl_ms);
+    append_text(expected_result, "{\"found\":%s}", key->value == -1 ? "false" : "true");
     if (key->value != -1) {
         key->expires_ms = model->time_ms + ttl_ms;
     }
@@ -112,8 +112,9 @@ static void draw_delete(struct model *model, unsigned number, uint64_t *seed, st
                         struct text *expected_result) {
     struct model_key *key = &model->keys[number];
     (void)seed;
-    add(command, "{\"op\":\"delete\",\"key\":\"%u\"}", number);
-    add(expected_result, key->value == -1 ? "{\"deleted\":false}" : "{\"deleted\":true,\"previous\":%d}", key->value);
+    append_text(command, "{\"op\":\"delete\",\"key\":\"%u\"}", number);
+    append_text(expected_result, key->value == -1 ? "{\"deleted\":false}" : "{\"deleted\":true,\"previous\":%d}",
+                key->value);
     *key = (struct model_key){.value = -1};
 }
 
@@ -126,22 +127,23 @@ static void draw_single(struct model *model, uint64_t *seed, struct text *comman
 /* The branch that must not run deletes a key, so running it by mistake would show. */
 static void draw_txn(struct model *model, uint64_t *seed, struct text *command, struct text *expected_result) {
     bool holds = true;
-    add(command, "{\"op\":\"txn\",\"if\":[");
+    append_text(command, "{\"op\":\"txn\",\"if\":[");
     for (uint64_t i = draw(seed) % 3; i > 0; i--) {
         unsigned number = (unsigned)(draw(seed) % KEYS);
-        add(command, "{\"key\":\"%u\",", number);
+        append_text(command, "{\"key\":\"%u\",", number);
         holds = draw_condition(&model->keys[number], seed, command) && holds;
-        add(command, i == 1 ? "}" : "},");
+        append_text(command, i == 1 ? "}" : "},");
     }
-    add(command, "],\"%s\":[{\"op\":\"delete\",\"key\":\"1\"}],\"%s\":[", holds ? "else" : "then", holds ? "then" : "else");
-    add(expected_result, "{\"succeeded\":%s,\"results\":[", holds ? "true" : "false");
+    append_text(command, "],\"%s\":[{\"op\":\"delete\",\"key\":\"1\"}],\"%s\":[", holds ? "else" : "then",
+                holds ? "then" : "else");
+    append_text(expected_result, "{\"succeeded\":%s,\"results\":[", holds ? "true" : "false");
     for (uint64_t i = draw(seed) % 5; i > 0; i--) {
         draw_single(model, seed, command, expected_result);
-        add(command, i == 1 ? "" : ",");
-        add(expected_result, i == 1 ? "" : ",");
+        append_text(command, i == 1 ? "" : ",");
+        append_text(expected_result, i == 1 ? "" : ",");
     }
-    add(command, "]}");
-    add(expected_result, "]}");
+    append_text(command, "]}");
+    append_text(expected_result, "]}");
 }
 
 /* -- Time -- */
@@ -157,7 +159,7 @@ static struct model_key *next_due(struct model *model) {
     return first;
 }
 
-static void expire(struct driver *map, struct model *model) {
+static void expire_keys(struct driver *map, struct model *model) {
     for (struct model_key *key; (key = next_due(model)) != NULL && key->expires_ms <= model->time_ms;) {
         *key = (struct model_key){.value = -1};
     }
@@ -172,16 +174,16 @@ static void assert_keys_match(struct driver *map, const struct model *model, con
     for (unsigned i = 0; i < KEYS; i++) {
         const struct model_key *key = &model->keys[i];
         struct text query = {.size = 0}, expected = {.size = 0};
-        add(&query, "{\"op\":\"get\",\"key\":\"%u\",\"meta\":true}", i);
+        append_text(&query, "{\"op\":\"get\",\"key\":\"%u\",\"meta\":true}", i);
         if (key->value == -1) {
-            add(&expected, "{\"found\":false");
+            append_text(&expected, "{\"found\":false");
         } else {
-            add(&expected, "{\"found\":true,\"value\":%d,\"modified\":%" PRIu64, key->value, key->modified);
+            append_text(&expected, "{\"found\":true,\"value\":%d,\"modified\":%" PRIu64, key->value, key->modified);
         }
         if (key->value != -1 && key->expires_ms > 0) {
-            add(&expected, ",\"expires_ms\":%" PRIu64, key->expires_ms);
+            append_text(&expected, ",\"expires_ms\":%" PRIu64, key->expires_ms);
         }
-        add(&expected, ",\"now_ms\":%" PRIu64 "}", model->time_ms);
+        append_text(&expected, ",\"now_ms\":%" PRIu64 "}", model->time_ms);
         ck_assert_str_eq(driver_query(map, query.bytes), expected.bytes);
         const struct model_key *old = &before->keys[i];
         if (key->value != old->value || key->modified != old->modified || key->expires_ms != old->expires_ms) {
@@ -193,7 +195,7 @@ static void assert_keys_match(struct driver *map, const struct model *model, con
 }
 
 /* Replaces the state with one restored from its own snapshot. */
-static void restart(struct driver *map) {
+static void restart_from_snapshot(struct driver *map) {
     struct bytes snapshot = driver_snapshot(map);
     map->machine->destroy(map->state);
     map->state = map->machine->create();
@@ -216,7 +218,7 @@ START_TEST(random_commands_agree_with_a_naive_map) {
         driver_advance(&map, model.time_ms);
         uint64_t kind = draw(&seed) % 20;
         if (kind < 4) {
-            expire(&map, &model);
+            expire_keys(&map, &model);
         } else {
             struct text command = {.size = 0}, expected_result = {.size = 0};
             model.index = map.index + 1;
@@ -225,7 +227,7 @@ START_TEST(random_commands_agree_with_a_naive_map) {
                           command.bytes, map.result.data, expected_result.bytes);
         }
         if (kind == 19) {
-            restart(&map);
+            restart_from_snapshot(&map);
         }
         assert_keys_match(&map, &model, &before);
     }

@@ -102,7 +102,7 @@ static void put_large(struct driver *map, const char *key, int size) {
 }
 
 /* Returns `head`, then `times` copies of `item` separated by commas, then `tail`. */
-static char *repeated(const char *head, const char *item, int times, const char *tail) {
+static char *repeat_item(const char *head, const char *item, int times, const char *tail) {
     char *text = memory_alloc(strlen(head) + (size_t)times * (strlen(item) + 1) + strlen(tail) + 1);
     char *at = stpcpy(text, head);
     for (int i = 0; i < times; i++) {
@@ -132,8 +132,8 @@ START_TEST(transaction_over_the_byte_limit_changes_nothing) {
     driver_apply(&map, "{\"op\":\"set\",\"key\":\"mortal\",\"value\":1,\"ttl_ms\":7}");
     put_large(&map, "large", 1000000);
     struct bytes before = driver_snapshot(&map);
-    char *fits = repeated("{\"op\":\"txn\",\"then\":[", too_much[_i], 7, "]}");
-    char *beyond = repeated("{\"op\":\"txn\",\"then\":[" CHANGES, too_much[_i], 17, "]}");
+    char *fits = repeat_item("{\"op\":\"txn\",\"then\":[", too_much[_i], 7, "]}");
+    char *beyond = repeat_item("{\"op\":\"txn\",\"then\":[" CHANGES, too_much[_i], 17, "]}");
     struct json_span command = driver_scan(beyond);
     map.result.size = 0;
     ck_assert_int_eq(map.machine->apply(map.state, ++map.index, command.data, command.size, bytes_output(&map.result)),
@@ -163,8 +163,8 @@ START_TEST(conditions_count_towards_the_byte_limit) {
     sprintf(command, "%s%*s]}", head, 1000000, "");
     driver_apply(&map, command);
     free(command);
-    char *fits = repeated("{\"op\":\"txn\",\"then\":[],\"if\":[", condition, 15, "]}");
-    char *beyond = repeated("{\"op\":\"txn\",\"then\":[],\"if\":[", condition, 17, "]}");
+    char *fits = repeat_item("{\"op\":\"txn\",\"then\":[],\"if\":[", condition, 15, "]}");
+    char *beyond = repeat_item("{\"op\":\"txn\",\"then\":[],\"if\":[", condition, 17, "]}");
     ck_assert_str_eq(driver_apply(&map, fits), "{\"succeeded\":true,\"results\":[]}");
     map.result.size = 0;
     ck_assert_int_eq(map.machine->apply(map.state, ++map.index, beyond, strlen(beyond), bytes_output(&map.result)),
