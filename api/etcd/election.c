@@ -1,5 +1,6 @@
 #include "api/etcd/election.h"
 
+#include "api/grpc/outcome.h"
 #include "server/base/list.h"
 #include "server/base/memory.h"
 #include "server/machine/etcd/etcd.h"
@@ -247,6 +248,10 @@ static void on_lease_granted(void *context, const struct message_outcome *outcom
     if (!check_outcome(candidate->call, &outcomes[count - 1])) {
         return;
     }
+    if (outcomes[count - 1].omitted) { /* The lease's ID is unknown. The lease expires unused. */
+        gateway_fail(candidate->call, GRPC_UNAVAILABLE, GRPC_TIMED_OUT);
+        return;
+    }
     if (json_member(outcomes[count - 1].result, "ID", &id)) {
         (void)json_number_uint64((struct json_span){id.data + 1, id.size - 2}, INT64_MAX, &number);
     }
@@ -299,7 +304,9 @@ static void on_key_changed(void *context, const struct message_outcome *outcomes
     if (!check_outcome(call, &outcomes[count - 1])) {
         return;
     }
-    if (must_succeed && !json_member(outcomes[count - 1].result, "succeeded", &succeeded)) {
+    if (outcomes[count - 1].omitted) {
+        gateway_fail_error(call, &gateway_response_dropped);
+    } else if (must_succeed && !json_member(outcomes[count - 1].result, "succeeded", &succeeded)) {
         gateway_fail(call, GRPC_UNKNOWN, "election: not leader");
     } else {
         gateway_respond(call, gateway_result_revision(outcomes[count - 1].result), &(struct etcd_response){.header = NULL});

@@ -1,5 +1,4 @@
-/* Lease/LeaseKeepAlive over gRPC: each message on the stream renews a lease and gets its own response, unless the node has
- * omitted the result to save memory. */
+/* Lease/LeaseKeepAlive over gRPC: each message on the stream renews a lease and gets its own response. */
 #include "api/etcd/internal.h"
 
 #include "server/base/list.h"
@@ -75,9 +74,13 @@ static void on_renewed(void *context, const struct message_outcome *outcomes, si
         fail_problem(renewal, &outcomes[0].problem);
         return;
     }
-    if (!outcomes[0].omitted) {
-        gateway_rpc_send_result(rpc, ETCD_CALL_KEEPALIVE, outcomes[0].result);
+    if (outcomes[0].omitted) {
+        free_renewal(renewal);
+        rpc->may_take_effect = true;
+        fail_stream(rpc, &gateway_response_dropped);
+        return;
     }
+    gateway_rpc_send_result(rpc, ETCD_CALL_KEEPALIVE, outcomes[0].result);
     free_renewal(renewal);
     end_if_finished(rpc);
 }

@@ -16,7 +16,7 @@ static const struct {
     {"/v3lockpb.Lock/Lock", &etcd_lock_request_schema, 0, "{\"name\":\"YQ==\"}"},
     {"/v3lockpb.Lock/Unlock", &etcd_unlock_request_schema, 0, "{\"key\":\"YQ==\"}"},
 };
-enum { WRITES = sizeof writes / sizeof writes[0], PUT = 0, LOCK = 4 };
+enum { WRITES = sizeof writes / sizeof writes[0], PUT = 0, KEEPALIVE = 1, LOCK = 4, UNLOCK = 5 };
 
 static void post_ok(struct harness *harness, const char *path, const char *body) {
     struct reply reply = post(harness, path, body);
@@ -132,12 +132,37 @@ START_TEST(a_dropped_response_reports_that_the_command_was_applied) {
 }
 END_TEST
 
+/* Without the ID of the granted lease, the key would have no lease, and every such client would own the same key. */
+START_TEST(lock_fails_if_the_result_of_its_grant_is_omitted) {
+    struct caller *caller = begin();
+    struct node *node = caller->harness->node;
+    size_t before = node->call_count;
+    node->omitted = true;
+    check_unavailable(caller, begin_write(caller, LOCK, "false", 1), GRPC_TIMED_OUT);
+    ck_assert_uint_eq(node->call_count, before + 1);
+    end(caller);
+}
+END_TEST
+
+START_TEST(an_omitted_result_is_reported_as_dropped) {
+    struct caller *caller = begin();
+    caller->harness->node->omitted = true;
+    struct call_reply *reply = begin_write(caller, _i == 0 ? KEEPALIVE : UNLOCK, "false", 1);
+    caller_await(caller, reply);
+    ck_assert_str_eq(reply->status, "2");
+    ck_assert_str_eq(reply->text, GRPC_RESPONSE_DROPPED);
+    end(caller);
+}
+END_TEST
+
 static void add_tests(TCase *tcase) {
     tcase_add_loop_test(tcase, hasleader_reports_no_leader_only_for_a_withdrawn_command, 0, WRITES);
     tcase_add_loop_test(tcase, a_problem_with_an_unknown_outcome_is_a_timeout, 0, WRITES);
     tcase_add_loop_test(tcase, a_lock_that_has_put_its_key_never_reports_no_leader, 0, 2);
     tcase_add_test(tcase, a_bad_second_message_does_not_reject_a_forwarded_command);
     tcase_add_test(tcase, a_dropped_response_reports_that_the_command_was_applied);
+    tcase_add_test(tcase, lock_fails_if_the_result_of_its_grant_is_omitted);
+    tcase_add_loop_test(tcase, an_omitted_result_is_reported_as_dropped, 0, 2);
 }
 
 CHECK_MAIN(add_tests)
