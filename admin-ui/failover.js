@@ -7,14 +7,14 @@ import { circle, draw, label, makeSvg, path, rect, scale, setSize } from "./svg.
 import { authorization } from "./token.js";
 
 const laneHeight = 42;
-// Keeps two numbers legible on a phone. A tenfold wait adds 3.3.
+// The least distance between steps: it keeps their numbers legible on a phone. A tenfold wait adds 3.3.
 const minGap = 12;
 // A new leader's first commit and response follow shortly after its election.
 const settleMs = 3000;
 const why = { silent: "no response", unsupported: "older version", refused: "rejected the request", unrecorded: "no record" };
 const named = (text) => withNames(text, false);
 
-// A trailing space is followed by a node.
+// After a trailing space, stepText appends the other node.
 const acts = {
     last_contact: "receives the last message from ", led: "stops leading", asks_for_votes: "requests votes", votes: "votes for ", leads: "leads",
     follows: "follows ", commits: "commits its first entry", answers: "responds to its first command",

@@ -1,7 +1,7 @@
 // If this page's node is dead, opens the same view on a live member, unless the user is working here. The token is not passed on:
 // the other node prompts for its own.
 
-// An election silences no node, and a node with a million keys restarts within 10 s (docs/performance.md).
+// Nodes respond during an election, and a node with a million keys restarts within 10 s (docs/performance.md).
 const deadMs = 30000;
 const pauseMs = 5000;
 const timeoutMs = 3000;

@@ -1,7 +1,7 @@
 // Orders the steps of one write (GET /v1/trace/{id}). Each node has its own clock, and it is only certain that a message arrives
 // after it is sent. So a node's times are shifted to the middle of the range that this allows.
 
-// A trailing space is followed by the peer.
+// After a trailing space, stepText appends the peer.
 const acts = {
     asked: "receives the request from ", passed_on: "forwards it to ", appended: "appends it to its log", sent: "sends it to ",
     received: "receives it from ", writing: "starts writing it", stored: "has it on disk",

@@ -136,7 +136,7 @@ export class SlowMotion {
         next();
     }
 
-    // Covers the future, and draws each message in flight as a dot.
+    // Hides the steps after `at`, and draws each message in flight as a dot.
     show(at) {
         this.at = at;
         const x = this.x(at);

@@ -9,7 +9,8 @@
 /* A node gets a slightly shorter timeout than the client's, so that its response arrives before the client gives up. */
 enum { GRACE_MS = 500, GRACE_DIVISOR = 10, ATTEMPT_MAX_MS = 60000, PATH_MAX_SIZE = 24 * 1024 };
 
-/* Returns the timeout to send to the node: `left_ms` minus a margin for the response to arrive. */
+/* Returns the timeout to send to the node: `left_ms` minus a margin for the response to arrive, but at most
+ * ATTEMPT_MAX_MS. */
 static uint32_t node_timeout_ms(uint64_t left_ms) {
     uint64_t grace = left_ms / GRACE_DIVISOR < GRACE_MS ? left_ms / GRACE_DIVISOR : GRACE_MS;
     uint64_t timeout_ms = left_ms - grace < ATTEMPT_MAX_MS ? left_ms - grace : ATTEMPT_MAX_MS;

@@ -58,7 +58,7 @@ watch() { # PATH LAST-ID [PARAMETER]
     done
 }
 
-[ "${1-}${2-}" != follow ] || set -- # Without a query.
+[ "${1-}${2-}" != follow ] || set -- # follow without a query is a usage error.
 case ${1-} in
 propose | query)
     run=$(od -An -N16 -tx1 /dev/urandom | tr -d ' \n')

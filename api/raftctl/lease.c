@@ -65,7 +65,8 @@ __attribute__((format(printf, 1, 2))) static char *format_text(const char *forma
     return text;
 }
 
-/* Proposes a txn that is safe to retry: a repetition has no effect, or affects only a lock that this process holds. */
+/* Proposes a txn that is safe to retry: a repetition has no effect, or affects only a lock that this process holds.
+ * Returns LEASE_HELD if its condition was true, LEASE_TAKEN if it was false, and LEASE_FAILED if the request failed. */
 static enum lease_result propose_txn(const struct lease *lease, struct raftclient *client, const char *command,
                                      const struct raftclient_answer **out_response) {
     const struct raftclient_request request = {.size = sizeof request,

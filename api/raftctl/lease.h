@@ -16,8 +16,8 @@ struct lease {
     char *key;       /* Owned. The lock's name, as JSON. */
     char *holder;    /* Owned. The value that identifies this process, as JSON. */
     uint32_t ttl_ms; /* The TTL that each renewal sets. */
-    uint64_t token;
-    char *other; /* Owned. The value of the other holder at the last check; NULL if there was none. */
+    uint64_t token;  /* The fencing token. Set by lease_acquire. */
+    char *other;     /* Owned. The value of the other holder at the last check; NULL if there was none. */
 };
 
 enum lease_result {
@@ -34,7 +34,7 @@ void lease_discard(struct lease *lease);
 uint64_t lease_now_ms(void);
 
 /* Acquires the lock if it is free, or detects that this process already holds it. With LEASE_HELD, sets `token`. The caller
- * must then still renew the lock: a retried command gets the response of the first attempt, which may be long ago. */
+ * must then still renew the lock: a retry only repeats the first attempt's response, so most of the TTL may have passed. */
 enum lease_result lease_acquire(struct lease *lease, struct raftclient *client,
                                 const struct raftclient_answer **out_response);
 /* Returns true if the lock is free now, or if the query fails. */
@@ -45,7 +45,7 @@ bool lease_await(const struct lease *lease, struct raftclient *client);
 enum lease_result lease_renew(const struct lease *lease, struct raftclient *client,
                               const struct raftclient_answer **out_response);
 /* Releases the lock, unless another client holds it by now. Needs no token, so it also works after an interrupted
- * lease_acquire. */
+ * lease_acquire. Returns LEASE_HELD if the lock was still held, and is now released. */
 enum lease_result lease_release(const struct lease *lease, struct raftclient *client);
 
 #endif

@@ -114,7 +114,8 @@ static int run_command(void *context, const struct background *background) {
     holder->renewer = ctl_client(holder->ctl);
     bool renews = client != NULL && holder->renewer != NULL && pipe2(holder->stop_pipe, O_CLOEXEC) == 0 &&
                   pthread_create(&holder->thread, NULL, run_renewals, holder) == 0;
-    bool held = supervise_command(holder, background, &child); /* Without renewals, until the lock expires. */
+    /* If the renewal thread did not start, the command still runs while the current TTL lasts. */
+    bool held = supervise_command(holder, background, &child);
     if (!held) { /* Logged only now, because the write may block, as on a pager. */
         fatal_message_print("raftctl: the lock %.300s is lost, so the command was ended\n", holder->lease->key);
     }
@@ -124,7 +125,7 @@ static int run_command(void *context, const struct background *background) {
         pthread_join(holder->thread, NULL);
     }
     if (held && client != NULL) {
-        raftclient_set_timeout(client, holder->lease->ttl_ms / 3); /* On failure, the lock expires. */
+        raftclient_set_timeout(client, holder->lease->ttl_ms / 3); /* If the release fails, the lock expires. */
         lease_release(holder->lease, client);
     }
     raftclient_destroy(client);

@@ -14,7 +14,7 @@ enum { LOCK_HOLDER_POLL_MS = 500 /* Interval for polling state that sends no not
 
 /* Runs the command in ctl's options, then releases the lock, which is initially held until `until_ms`. `ctl` must have no
  * client, so that the command inherits no connection. Returns the command's exit code, or CTL_UNKNOWN if the lock was lost.
- * If a signal ended the command, ends the process by the same signal. */
+ * If a signal ended the command, ends the process by the same signal; for SIGKILL, returns 128 + SIGKILL instead. */
 int lock_holder_run(struct ctl *ctl, const struct lease *lease, uint64_t until_ms);
 
 #endif

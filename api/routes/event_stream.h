@@ -51,8 +51,8 @@ struct json_writer *event_stream_write(struct event_stream *stream);
 /* Sends the event that was written. Returns false if the buffer is full; the source must then wait for `resume`. */
 bool event_stream_send(struct event_stream *stream);
 
-/* Reports that the source has ended: with an `end` event, or with an error response if the headers are not sent yet.
- * `member` and `number` are as in answer_problem_with. */
+/* Reports that the source has ended: with an `end` event, or with an error response if the headers are not sent yet. In
+ * the latter case, also frees the stream. `member` and `number` are as in answer_problem_with. */
 void event_stream_end(struct event_stream *stream, const struct problem *problem, const char *member, uint64_t number);
 
 #endif

@@ -21,8 +21,8 @@ struct node_request {
     size_t size;
     struct json_span object; /* The body if it is a JSON object from the expected node and cluster; else empty. */
     bool wrong_node;         /* The body is a JSON object from another node or cluster. */
-    uint64_t sent_us;        /* This and `got_us` are by CLOCK_BOOTTIME. */
-    uint64_t got_us;
+    uint64_t sent_us;        /* When the request was sent, by CLOCK_BOOTTIME. */
+    uint64_t got_us;         /* When the request completed, by CLOCK_BOOTTIME. */
     uint64_t got_wall_ms;
 };
 
@@ -40,7 +40,7 @@ struct node_requests *node_requests_create(struct api *api, size_t capacity, voi
 /* Cancels the requests in progress and frees the struct. Accepts NULL. */
 void node_requests_destroy(struct node_requests *requests);
 
-/* Sends GET `url` + `path` to the node `id`. Caches the client URL in the response, if it has one (client_urls.h). */
+/* Sends GET `url` + `path` to the node `id`. If the response contains a client URL, caches it (client_urls.h). */
 void node_requests_add(struct node_requests *requests, raft_node_id id, const char *url, const char *path,
                        uint32_t timeout_ms);
 

@@ -268,7 +268,7 @@ static void on_watch_ended(void *context, const struct problem *problem) {
     redirect_or_problem(request, problem);
 }
 
-/* Called when the wait expires. */
+/* Responds with 304 if the last result is still the newest. Otherwise leaves the response to on_result. */
 static void on_wait_expired(struct request *request) {
     struct query_wait *wait = request->state;
     raft_index index = node_watch_query_index(request->api->node, request->ticket);

@@ -20,8 +20,9 @@ struct background {
 /* Returns the outcome of the work as a wait status, as from waitpid. */
 typedef int (*background_work)(void *context, const struct background *background);
 
-/* Runs `work` in a background process. Returns its exit code, or ends this process by its signal. If the background process
- * is killed, kills all its descendants and returns `if_killed`. Call it before starting any thread. */
+/* Runs `work` in a background process. Returns its exit code, or ends this process by its signal. If the work reports
+ * SIGKILL, returns 128 + SIGKILL. If the background process itself gets SIGKILL, kills all its descendants and returns
+ * `if_killed`. Call it before starting any thread. */
 int background_run(background_work work, void *context, int if_killed);
 
 /* For use by the work. Returns true if the foreground process was killed. The background process also gets SIGALRM then,

@@ -11,7 +11,7 @@
 void descendants_adopt(void);
 
 /* Sends the signal `number` to all descendants; 0 sends none. Skips zombies and the process `except`, which may be 0.
- * Returns the number of the remaining descendants. */
+ * Returns the number of descendants that were not skipped. */
 size_t descendants_signal(int number, pid_t except);
 
 /* Returns true if a shell could continue the process group after a stop. The kernel does not let the terminal stop a group

@@ -14,8 +14,8 @@ static void write_node(const struct request *request, const struct node_request 
     const struct api *api = request->api;
     bool self = node->id == status->id;
     const char *url = self ? api->options.advertise_url : node->url;
-    const char *client_url = self ? api->options.client_url
-                                  : client_urls_find(&api->client_urls, node->id, node->url, 0); /* Also if unreachable. */
+    /* Accepts a cached URL of any age, so that an unreachable node keeps its client URL. */
+    const char *client_url = self ? api->options.client_url : client_urls_find(&api->client_urls, node->id, node->url, 0);
     json_write_object_begin(writer);
     json_write_member_uint64(writer, "id", node->id);
     json_write_member_text(writer, "url", url);

@@ -1,10 +1,10 @@
 /* Caches the status of all members while a client watches the cluster. Polls each member's status, and fetches its events
- * if there are new ones or the cached ones are old. All watchers share the same rounds.
+ * if there are new ones or the cached ones are older than MEMBERS_LIVE_EVENTS_MS. All watchers share the same rounds.
  *
- * A round starts every MEMBERS_LIVE_ROUND_MS. It polls the next MEMBERS_LIVE_POLLED members, or a third of the members if
- * that is more. So its cost hardly grows with the cluster, and every member is polled soon. A member has at most one status
- * request in progress. If that times out after API_NODE_REQUEST_TIMEOUT_MS, the member counts as unreachable until it
- * responds again. */
+ * A round starts every MEMBERS_LIVE_ROUND_MS. It polls the next MEMBERS_LIVE_POLLED members, or a third of the other
+ * members if that is more. This keeps a round cheap, and still reaches every member within three rounds. A member has at
+ * most one status request in progress. If that fails, or times out after API_NODE_REQUEST_TIMEOUT_MS, the member counts as
+ * unreachable until it responds again. */
 #ifndef RAFTD_API_MEMBERS_LIVE_H
 #define RAFTD_API_MEMBERS_LIVE_H
 
@@ -26,7 +26,8 @@ void members_live_turn(struct api *api);
 bool members_live_is_complete(const struct api *api);
 
 /* Returns {"leader","term","nodes":[...]} as in GET /v1/cluster, with the "round_trip_ms" of the last request in each node.
- * `inside` is the result of request_is_inside. The text is borrowed until the next call of a members_live function. */
+ * `inside` is the result of request_is_inside. The text is borrowed until the next call of a members_live function or
+ * of peers_run. */
 struct json_span members_live_view(struct api *api, bool inside);
 
 /* The version of a member's events that a watcher has received. */

@@ -28,7 +28,7 @@ static void read_disk(const cJSON *status, struct checkup_node *node) {
     response_json_number(status, "storage_bytes", &node->storage_bytes);
     if (part != NULL) {
         double p99_ms = cJSON_GetNumberValue(cJSON_GetObjectItemCaseSensitive(part, "p99"));
-        node->write_p99_ms = p99_ms > 0 ? p99_ms : 0; /* NaN if it is missing. */
+        node->write_p99_ms = p99_ms > 0 ? p99_ms : 0; /* cJSON returns NaN for a missing number; that becomes 0. */
         node->write_count = 0;
         response_json_number(part, "count", &node->write_count);
     }

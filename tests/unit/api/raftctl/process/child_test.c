@@ -6,7 +6,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-static void start(struct child *child, const char *const *arguments) {
+static void start_child(struct child *child, const char *const *arguments) {
     sigset_t none;
     sigemptyset(&none);
     child_start(child, arguments, getpgrp(), &none);
@@ -20,22 +20,22 @@ static int wait_for_exit(struct child *child) {
     return WIFSIGNALED(child->status) ? 128 + WTERMSIG(child->status) : WEXITSTATUS(child->status);
 }
 
-static int run(const char *script) {
+static int run_script(const char *script) {
     const char *const arguments[] = {"sh", "-c", script, NULL};
     struct child child;
-    start(&child, arguments);
+    start_child(&child, arguments);
     return wait_for_exit(&child);
 }
 
 START_TEST(status_reports_exit_code_or_signal) {
     const char *const nowhere[] = {"/nowhere/program", NULL}, *const folder[] = {"/", NULL};
     struct child child;
-    ck_assert_int_eq(run("exit 0"), 0);
-    ck_assert_int_eq(run("exit 7"), 7);
-    ck_assert_int_eq(run("kill -TERM $$"), 128 + SIGTERM);
-    start(&child, nowhere);
+    ck_assert_int_eq(run_script("exit 0"), 0);
+    ck_assert_int_eq(run_script("exit 7"), 7);
+    ck_assert_int_eq(run_script("kill -TERM $$"), 128 + SIGTERM);
+    start_child(&child, nowhere);
     ck_assert_int_eq(wait_for_exit(&child), 127);
-    start(&child, folder);
+    start_child(&child, folder);
     ck_assert_int_eq(wait_for_exit(&child), 126);
 }
 END_TEST
@@ -47,7 +47,7 @@ START_TEST(signal_reaches_descendants) {
     ck_assert_int_eq(dup2(pipes[1], STDOUT_FILENO), STDOUT_FILENO);
     const char *const arguments[] = {"sh", "-c", "sleep 1000 & echo; wait", NULL};
     struct child child;
-    start(&child, arguments);
+    start_child(&child, arguments);
     close(STDOUT_FILENO);
     close(pipes[1]);
     ck_assert_int_eq(read(pipes[0], &byte, 1), 1); /* The shell has started sleep. */
@@ -61,11 +61,11 @@ START_TEST(descendants_count_as_running_only_after_death_by_signal) {
     const char *const leaves[] = {"sh", "-c", "sleep 1000 &", NULL}, *const dies[] = {"sh", "-c",
                                                                                       "sleep 1000 & kill -KILL $$", NULL};
     struct child child;
-    start(&child, leaves);
+    start_child(&child, leaves);
     ck_assert_int_eq(wait_for_exit(&child), 0);
     ck_assert(!child_is_running(&child));
     child_signal(&child, SIGKILL); /* The descendants can still be killed. */
-    start(&child, dies);
+    start_child(&child, dies);
     ck_assert_int_eq(wait_for_exit(&child), 128 + SIGKILL);
     ck_assert(child_is_running(&child));
     child_signal(&child, SIGTERM);
@@ -82,7 +82,7 @@ START_TEST(other_session_gets_no_signal) {
     ck_assert_int_eq(dup2(pipes[1], STDOUT_FILENO), STDOUT_FILENO);
     const char *const arguments[] = {"sh", "-c", "setsid sh -c 'echo; sleep 0.2; echo' & wait", NULL};
     struct child child;
-    start(&child, arguments);
+    start_child(&child, arguments);
     close(STDOUT_FILENO);
     close(pipes[1]);
     ck_assert_int_eq(read(pipes[0], &byte, 1), 1);
@@ -95,7 +95,7 @@ END_TEST
 START_TEST(received_signals_are_forwarded) {
     const char *const arguments[] = {"sleep", "1000", NULL};
     struct child child;
-    start(&child, arguments);
+    start_child(&child, arguments);
     kill(getpid(), SIGHUP);
     ck_assert_int_eq(wait_for_exit(&child), 128 + SIGHUP);
 }
@@ -105,15 +105,17 @@ START_TEST(the_program_begins_with_no_signal_blocked_or_ignored) {
     signal(SIGPIPE, SIG_IGN);
     /* Uses only builtins, because a shell blocks signals while it forks. */
     ck_assert_int_eq(
-        run("while read name mask; do [ $name != SigBlk: ] || exit $((0x$mask != 0)); done </proc/$$/status; exit 2"), 0);
-    ck_assert_int_eq(run("kill -PIPE $$"), 128 + SIGPIPE);
+        run_script(
+            "while read name mask; do [ $name != SigBlk: ] || exit $((0x$mask != 0)); done </proc/$$/status; exit 2"),
+        0);
+    ck_assert_int_eq(run_script("kill -PIPE $$"), 128 + SIGPIPE);
 }
 END_TEST
 
 START_TEST(child_wake_ends_wait) {
     const char *const arguments[] = {"sleep", "1000", NULL};
     struct child child;
-    start(&child, arguments);
+    start_child(&child, arguments);
     child_wake();
     child_wait(&child, 1000000); /* Without the wake-up, the test times out. */
     ck_assert(!child.ended);
