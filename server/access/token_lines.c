@@ -68,7 +68,7 @@ static struct word trim_blanks(struct word word) {
     return word;
 }
 
-static bool equals(struct word word, const char *text) {
+static bool equals_text(struct word word, const char *text) {
     return strlen(text) == word.size && memcmp(text, word.text, word.size) == 0;
 }
 
@@ -136,7 +136,7 @@ static bool check_no_lookalikes(struct word line, const char *path, unsigned num
 
 static enum tokens_role read_role(struct word word) {
     enum tokens_role role = TOKENS_PEER;
-    while (role != TOKENS_NO_ROLE && !equals(word, tokens_role_name(role))) {
+    while (role != TOKENS_NO_ROLE && !equals_text(word, tokens_role_name(role))) {
         role--;
     }
     return role;
@@ -192,7 +192,7 @@ static bool check_not_keyword(struct word token, const char *path, unsigned numb
         return fail(out_message, "%s, line %u: \"certificate\" cannot be a token; it comes first: certificate ROLE NAME",
                     path, number);
     }
-    if (equals(token, "#")) {
+    if (equals_text(token, "#")) {
         return fail(out_message, "%s, line %u: a comment needs a line of its own; the form is: ROLE TOKEN [NAME]", path,
                     number);
     }
@@ -238,7 +238,7 @@ static bool read_line(struct token_lines *lines, struct word line, const char *p
     if (!check_no_lookalikes(line, path, number, out_message)) {
         return false;
     }
-    if (equals(take_word(&rest), "certificate")) {
+    if (equals_text(take_word(&rest), "certificate")) {
         return read_certificate(&lines->certificates, rest, path, number, out_message);
     }
     return read_secret(&lines->secrets, line, path, number, out_message);

@@ -81,7 +81,7 @@ struct token_warning token_warning_find(const struct token_lines *lines, enum to
     }
     for (size_t i = 0; kind == TOKEN_WARNING_RESTRICTION && i < lines->certificates.count; i++) {
         const struct token *token = &lines->certificates.tokens[i];
-        /* The first word may be a URI or a wildcard. */
+        /* Skip the first word: a URI or a wildcard is a valid name, but looks like a key range. */
         if (looks_like_restriction(token->text + strcspn(token->text, " \t"), token->role)) {
             add_line(&warning, token->line);
         }

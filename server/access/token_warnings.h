@@ -10,7 +10,7 @@ struct token_lines;
 enum token_warning_kind { TOKEN_WARNING_SHORT, TOKEN_WARNING_RESTRICTION, TOKEN_WARNING_KINDS };
 
 enum {
-    TOKEN_WARNING_SHORT_BELOW = 16, /* Characters of a token. */
+    TOKEN_WARNING_SHORT_BELOW = 16, /* A token with fewer characters counts as short. */
     TOKEN_WARNING_LINES_MAX = 10,
     TOKEN_WARNING_TEXT_SIZE = 160
 };
@@ -18,18 +18,18 @@ enum {
 /* The lines with one kind of warning. */
 struct token_warning {
     size_t count;
-    unsigned lines[TOKEN_WARNING_LINES_MAX]; /* The first ones. */
+    unsigned lines[TOKEN_WARNING_LINES_MAX]; /* Line numbers of the first ones. */
 };
 
 struct token_warning token_warning_find(const struct token_lines *lines, enum token_warning_kind kind);
 
-/* Returns the code in the status and in the doctor's findings. */
+/* Returns the code that identifies the warning in the status and in the doctor's findings. */
 const char *token_warning_code(enum token_warning_kind kind);
 /* Returns what is wrong: "a token shorter than ...". */
 const char *token_warning_problem(enum token_warning_kind kind);
 /* Returns what the operator should do. */
 const char *token_warning_remedy(enum token_warning_kind kind);
-/* Formats "line 3", or "lines 3, 5 and 2 more". */
+/* Formats "line 3" or "lines 3, 5". Lines beyond TOKEN_WARNING_LINES_MAX are only counted: "... and 2 more". */
 void token_warning_format_lines(const struct token_warning *warning, char out_text[TOKEN_WARNING_TEXT_SIZE]);
 
 #endif

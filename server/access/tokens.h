@@ -34,7 +34,7 @@
 enum tokens_role { TOKENS_NO_ROLE, TOKENS_READ, TOKENS_WRITE, TOKENS_ADMIN, TOKENS_PEER };
 
 enum {
-    TOKENS_MAX = 1000,      /* Per file. Each request is compared with all of them. */
+    TOKENS_MAX = 1000,      /* Tokens per file, and as many certificates. Each request is compared with all tokens. */
     TOKENS_TOKEN_MAX = 256, /* Also limits a name in a certificate. */
     TOKENS_NAME_MAX = 64,
     TOKENS_MESSAGE_SIZE = 512,
@@ -55,7 +55,8 @@ void tokens_close(struct tokens *tokens);
 /* Returns the watch of the file, so that the caller can move its checks to a thread. Borrowed. */
 struct file_watch *tokens_watch(struct tokens *tokens);
 
-/* Reloads the file if it has changed. Logs an invalid file once for each version of it. */
+/* Reloads the file if it has changed. Logs an invalid file once for each change or requested reload.
+ * Returns whether the file was unchanged, loaded or invalid. */
 enum refreshed tokens_refresh(struct tokens *tokens, const struct diagnostics *diagnostics);
 
 /* Returns how often the file was reloaded. */

@@ -1,8 +1,8 @@
 /* Terminates the process by a signal, so that its parent sees the cause. After Ctrl-C, a shell script stops only if the
  * program that it ran was killed by SIGINT, not if it exited.
  *
- * The kernel delivers no signal to process 1 of a container unless it has a handler. That process exits with 128 plus the
- * signal's number instead. */
+ * Process 1 of a container cannot terminate this way, because the kernel drops a raised signal that it has no handler for.
+ * It exits with 128 plus the signal's number instead. */
 #ifndef RAFTD_END_BY_SIGNAL_H
 #define RAFTD_END_BY_SIGNAL_H
 

@@ -8,7 +8,7 @@
 
 enum { UTC_TEXT_SIZE = 32 };
 
-/* `wall_ms` is in milliseconds since 1970. */
+/* Formats `wall_ms`, in milliseconds since 1970, as UTC. */
 static inline void utc_text(uint64_t wall_ms, char out[UTC_TEXT_SIZE]) {
     const time_t seconds = (time_t)(wall_ms / 1000);
     struct tm parts;

@@ -29,7 +29,7 @@ struct cluster_probe_request {
 enum cluster_probe_result {
     CLUSTER_PROBE_NO_CLUSTER, /* No responder is in a cluster. `out_text` lists the silent nodes, if any. */
     CLUSTER_PROBE_CLUSTER,    /* `out_text` names a node and its cluster. */
-    CLUSTER_PROBE_RESTORED,   /* Likewise; it was restored or recovered, and admits the listed blank nodes. */
+    CLUSTER_PROBE_RESTORED,   /* Likewise, but the only cluster found was restored or recovered, and admits blank nodes. */
     CLUSTER_PROBE_INTERRUPTED /* SIGTERM or SIGINT is pending. */
 };
 

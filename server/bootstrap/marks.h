@@ -28,7 +28,7 @@ enum node_founding marks_founding(const char *directory);
  * new log has no snapshot.
  *
  * Returns false with a message if the log belongs to another state machine. Writes the file if there is no log yet, or if
- * it is missing, as with data of an older raftd. A failure to write it only logs a warning. */
+ * the file is missing, as with data of an older raftd. A failure to write it only logs a warning. */
 bool marks_check_machine(const char *directory, bool has_log, const char *machine, const struct diagnostics *diagnostics,
                          struct storage_message *out_message);
 

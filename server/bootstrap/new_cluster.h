@@ -10,9 +10,10 @@
 /* Generates a cluster ID. Returns false with a message if the system provides no random bytes. */
 bool new_cluster_id(char out_cluster_id[STORAGE_CLUSTER_ID_SIZE + 1], struct storage_message *out_message);
 
-/* Copies `file` into `directory` with the given cluster ID. `members` becomes its configuration, as of the new snapshot's
- * index; NULL keeps the file's configuration. The copy takes effect with the storage_write that names it. If `machine` is
- * `etcd`, the revisions move ahead (server/bootstrap/new_revisions.h); pass NULL if log entries follow the snapshot. */
+/* Copies `file` into `directory` with the given cluster ID. The copy takes effect with the storage_write that names it.
+ * Unless `members` is NULL, the snapshot's index moves far ahead, and `members` is the configuration from that index on.
+ * If `machine` is `etcd`, the revisions move ahead (server/bootstrap/new_revisions.h). Pass NULL for both if log entries
+ * follow the snapshot. */
 enum storage_error new_cluster_snapshot(struct snapshot_file *file, const char *cluster_id, const struct members *members,
                                         const struct machine *machine, struct snapshot_directory *directory,
                                         struct storage_snapshot *out_snapshot, struct storage_message *out_message);

@@ -93,7 +93,7 @@ bool renumber_run(const struct node_options *options, const struct node_io *io, 
     if (!move_ahead(options, io, storage, &index, out_message)) {
         return false;
     }
-    marks_remove(storage_directory(storage), MARK_RENUMBER, io->diagnostics); /* Or the next start renumbers again. */
+    marks_remove(storage_directory(storage), MARK_RENUMBER, io->diagnostics); /* If it stays, the log moves again. */
     if (index != 0 && io->diagnostics != NULL) {
         diagnostics_write(io->diagnostics, DIAGNOSTICS_INFO, "recover",
                           "the log continues after index %" PRIu64 ", so that no index of a lost entry is used again",

@@ -10,7 +10,8 @@
 #include "server/node/node.h"
 
 /* Renumbers the log if that is pending. Call it before creating the node, with the node's options and I/O. The store must
- * belong to a formed cluster whose only voter is this node. Returns false with a message. */
+ * belong to a formed cluster. If this node is not its only member and a voter, only removes the marker. Returns false with
+ * a message. */
 bool renumber_run(const struct node_options *options, const struct node_io *io, struct storage *storage,
                   struct storage_message *out_message);
 

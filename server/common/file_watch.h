@@ -12,10 +12,10 @@ enum { FILE_WATCH_FILES = 3, FILE_WATCH_BYTES_MAX = 1024 * 1024 /* Per file. */,
 
 struct file_watch;
 
-/* The contents of all files, from one check. */
+/* The contents of all files, from one check. They are valid only if `why` is empty. */
 struct file_watch_files {
     struct file_watch_file {
-        char *bytes; /* Owned; NUL-terminated, without a byte order mark. NULL: no such file. */
+        char *bytes; /* Owned; NUL-terminated, without a byte order mark. NULL: the file was skipped. */
         size_t size;
     } files[FILE_WATCH_FILES];
     char why[FILE_WATCH_WHY_SIZE]; /* The error of the first file that cannot be read; "": all were read. */
@@ -32,7 +32,8 @@ void file_watch_stop(struct file_watch *watch);
 /* Makes the next check read the files even if they have not changed. */
 void file_watch_request_reload(struct file_watch *watch);
 /* Collects the result of the last check and starts the next, so call it once a second. Returns true if a file has changed
- * or a reload was requested; the caller must then clear `out_files`. */
+ * or a reload was requested; the caller must then clear `out_files`. Before file_watch_start, it checks on the caller's
+ * thread, and the first call always reads the files. */
 bool file_watch_take(struct file_watch *watch, struct file_watch_files *out_files);
 
 /* Zeroes and frees the contents, which may be secret. */

@@ -7,7 +7,8 @@
 #include <string.h>
 #include <time.h>
 
-/* Returns true if the write removes entries. A batch does that before it appends, so such a write must start a new one. */
+/* Returns true if the write removes entries. Such a write must start a new batch: only the first write's removals count,
+ * and a truncation precedes all entries of its batch. */
 static bool removes_entries(const struct storage_write *write) {
     return write->truncate_from != 0 || write->compact_through != 0 || write->replaced_by.index != 0;
 }
@@ -25,8 +26,9 @@ size_t disk_batch_length(const struct disk_batches *batches, const struct disk_w
     return length;
 }
 
-/* Merges `length` writes: concatenates their entries in an array that the caller frees, and keeps the latest value of every
- * other field. Does not read the last write's `next`, because the reactor appends to the list concurrently. */
+/* Merges `length` writes: concatenates their entries in an array that the caller frees, and keeps the first write's
+ * removals and the latest value of every other field. Does not read the last write's `next`, because the reactor appends to
+ * the list concurrently. */
 static struct storage_write merge_writes(const struct disk_write *first, size_t length, struct raft_entry **out_entries) {
     struct storage_write batch = first->write;
     struct raft_entry *entries = NULL;
@@ -78,7 +80,8 @@ static size_t step_length(const struct disk_batches *batches, const struct stora
 }
 
 /* Builds one step, such that the store is consistent after each. The first step truncates the log and writes the term,
- * which must precede the entries. The last step has the fields that refer to all entries. */
+ * which must precede the entries. The last step has the fields that refer to all entries. A snapshot goes in the first step
+ * if it replaces the log, and otherwise in the last. */
 static struct storage_write make_step(const struct storage_write *whole, size_t at, size_t length) {
     bool is_first = at == 0;
     bool is_last = at + length == whole->entry_count;

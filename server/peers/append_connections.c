@@ -14,8 +14,8 @@
 #include <unistd.h>
 
 enum {
-    CONNECTIONS_PER_NODE = 8,                /* Per node: the maximum number of AppendEntries in flight. */
-    IDLE_MS_MAX = 30000,                     /* A peer closes a connection that was idle for a minute. */
+    CONNECTIONS_PER_NODE = 8,                /* One for each AppendEntries with entries that may be in flight. */
+    IDLE_MS_MAX = 30000,                     /* Below the peer's idle timeout, CONNECTIONS_PEER_IDLE_MS. */
     READ_BYTES_MIN = 2048,                   /* Minimum free buffer space for each read. */
     HEAD_SIZE = 1024 + PEERS_URL_SIZE + 4096 /* Size of a request's head, including a token. */
 };

@@ -16,7 +16,7 @@ struct peers_post {
     char url[PEERS_URL_SIZE]; /* The full URL, with the path. */
     enum message_kind kind;
     uint64_t to;
-    uint64_t token;
+    uint64_t token; /* The sender's ID for the request; not the bearer token. */
     uint32_t timeout_ms;
     struct buffer *body; /* One reference. */
 };

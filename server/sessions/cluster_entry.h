@@ -17,9 +17,9 @@
 #include <stdint.h>
 
 enum {
-    CLUSTER_LEVEL_TIME = MACHINE_LEVEL_TIME, /* The lowest level that an entry can set. */
+    CLUSTER_LEVEL_TIME = MACHINE_LEVEL_TIME, /* Cluster time exists from this level on. */
     CLUSTER_LEVEL_RECORDS = 1,               /* Several entries may share a record on disk. */
-    CLUSTER_LEVEL_FOUNDING = 2, /* A new cluster can start at this level (server/node/membership/founding_log.h). */
+    CLUSTER_LEVEL_FOUNDING = 2, /* The lowest level in a founding log (server/node/membership/founding_log.h). */
     CLUSTER_LEVEL_NEWEST = MACHINE_LEVEL_EVENTS
 };
 

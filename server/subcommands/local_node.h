@@ -34,8 +34,8 @@ struct local_node_response {
     char error[LOCAL_NODE_ERROR_SIZE];
 };
 
-/* Sends a GET request to the full `url`, and waits up to `timeout_ms` for the response. `token` may be NULL; the local
- * node's certificate is then not verified. */
+/* Sends a GET request to the full `url`, and waits up to `timeout_ms` for the response. If `token` is NULL and
+ * `local->own` is set, does not verify the node's certificate. */
 void local_node_get(const struct local_node *local, const char *url, const char *token, unsigned timeout_ms,
                     struct local_node_response *inout_response);
 

@@ -5,8 +5,8 @@
 #include "storage/leveldb/database.h"
 
 /* Makes LevelDB merge the tables that hold entries up to `base`, which the caller has deleted. Runs concurrently with
- * writes. Returns false if the caller should try again later: a write has failed, the entry reserve on the file system of
- * `directory` is used up (-1: not checked), or LevelDB has not finished within five seconds. */
+ * writes. Returns false if the caller should try again later: a read or write has failed, less than the entry reserve is
+ * free on the file system of `directory` (-1: not checked), or LevelDB has not finished within five seconds. */
 bool reclaim_space(struct database *database, int directory, raft_index base);
 
 #endif

@@ -22,7 +22,7 @@ struct zeros_ahead {
     size_t end;           /* End of a known record; more records may follow. */
     uint64_t used_bytes;  /* The argument of the last zeros_ahead_extend. */
     uint64_t write_bytes; /* Moving average of the size of a write. */
-    uint64_t fits_bytes;  /* Up to this value of `used_bytes`, all writes fit in the preallocated space. */
+    uint64_t fits_bytes;  /* Up to this `used_bytes`, writes fit in the zeros. UINT64_MAX: no more zeros in this log. */
 };
 
 void zeros_ahead_open(struct zeros_ahead *zeros, const char *directory);
