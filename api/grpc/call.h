@@ -39,7 +39,7 @@ struct grpc_source {
     void *context;
     /* Writes the next bytes, at least one and at most `capacity`. Returns their number. */
     size_t (*read)(void *context, char *bytes, size_t capacity);
-    void (*close)(void *context); /* Called once: after the last byte, or if the call ends earlier. */
+    void (*close)(void *context); /* Called once: after the last byte, or if the call ends earlier. May be NULL. */
 };
 
 /* A gRPC method. All callbacks except `message` may be NULL. */
@@ -65,7 +65,7 @@ struct grpc_call {
     struct api *api;
     const struct grpc_method *method;
     struct access_principal principal;
-    bool inside;          /* See request_is_inside. Set only for methods of ROUTE_CLASS_STATUS. */
+    bool inside;          /* The client used the host of a member's own URL. Only for ROUTE_CLASS_STATUS. */
     bool has_token;       /* The call carries a token. */
     bool requires_leader; /* Metadata "hasleader: true": the call ends after GRPC_LEADERLESS_MS without a leader. */
     /* Set by the method, at the latest in `cancel`: a command of the call has taken effect, or still may (outcome.h). */
@@ -86,7 +86,8 @@ void grpc_send(struct grpc_call *call, char *bytes, size_t size);
 void grpc_send_source(struct grpc_call *call, size_t size, const struct grpc_source *source);
 /* Returns the number of queued bytes that have not been passed to the connection. */
 size_t grpc_unsent(const struct grpc_call *call);
-/* Ends the call. The status is sent after all queued messages. `text` is copied, and may be NULL. */
+/* Ends the call. The status is sent after all queued messages. `text` is copied, and may be NULL. The server replaces the
+ * status if it has dropped a message, or if `may_take_effect` is set and the status implies that nothing happened. */
 void grpc_end(struct grpc_call *call, enum grpc_code code, const char *text);
 
 enum { GRPC_UNAUTHORIZED_TEXT_SIZE = PROBLEM_DETAIL_SIZE + 64 };

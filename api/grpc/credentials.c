@@ -1,4 +1,5 @@
-/* Checks the token or certificate of a call: when it begins, and again when the token file has changed. */
+/* Checks the token or certificate of a call: when it begins, when the token file has changed, and periodically in case
+ * the certificate has expired. */
 #include "api/grpc/internal.h"
 
 #include "api/http/access.h"

@@ -12,8 +12,8 @@ enum {
     SWEEP_MS = 50, /* Minimum interval between sweeps. */
     EVENTS_AT_ONCE = 64,
     TURNS_US = 5000,                    /* Time limit for the turns of one run: peers are waiting for responses. */
-    POLL_US = 1000,                     /* A run keeps polling this long for clients' next requests. */
-    ACKS_MAX = 2 * GRPC_INPUT_BYTES / 9 /* Most acknowledgements that clients can cause before the next write. */
+    POLL_US = 1000,                     /* Time limit for polling again in one run, while polls find events. */
+    ACKS_MAX = 2 * GRPC_INPUT_BYTES / 9 /* Most acknowledgements that a client can cause before the next write. */
 };
 
 struct grpc *grpc_create(struct api *api, grpc_find_method find) {

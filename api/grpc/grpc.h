@@ -4,7 +4,7 @@
  *
  * Once its first frame has arrived, a connection has no idle timeout: clients keep dozens that are silent for hours. The
  * server sends a PING to detect a dead client. At --max-connections, a new connection replaces the longest silent one that
- * has no authenticated call.
+ * has no authenticated call, preferably one that has sent no frame. If there is none, the new connection is closed.
  *
  * Threads: only the reactor's thread may call these functions. */
 #ifndef RAFTD_API_GRPC_H
@@ -18,14 +18,15 @@ enum {
     GRPC_HANDSHAKE_MS = 10000,    /* Timeout for the client's first frame, and for a header block to end. */
     GRPC_MESSAGE_MS = 60000,      /* Timeout for a whole request message to arrive. */
     GRPC_STALLED_MS = 60000,      /* Timeout for a client to read any of a stream's unsent bytes. */
-    GRPC_SILENCE_MS = 60000,      /* Silence after which the server sends a PING. */
+    GRPC_SILENCE_MS = 60000,      /* Silence after which the server sends a PING; also the timeout for a blocked write. */
     GRPC_PING_TIMEOUT_MS = 20000, /* Further silence after which the server closes the connection. */
     GRPC_LEADERLESS_MS = 3000,    /* Time without a leader after which calls that require one end. */
     GRPC_PINGS_MAX = 1000         /* Client PINGs per GRPC_SILENCE_MS with no HEADERS or DATA between them. */
 };
 
 /* The budget of anonymous calls: those without valid credentials, whether their method needs none or they are rejected.
- * They do not count toward GRPC_STREAMS_MAX. */
+ * A call that is granted its role because tokens are off or optional is not anonymous. Anonymous calls do not count toward
+ * GRPC_STREAMS_MAX. */
 enum {
     GRPC_ANONYMOUS_CONNECTION_MAX = 256, /* Open calls on a connection. */
     GRPC_ANONYMOUS_OPEN_MAX = 2048,      /* Open calls of all connections. */
@@ -56,6 +57,7 @@ void grpc_recheck_access(struct grpc *grpc);
 
 /* Begins the shutdown: sends GOAWAY to all clients and ends streaming calls. Open unary calls still complete. */
 void grpc_stop(struct grpc *grpc);
+/* Returns true if every connection has sent all its output and only waits for the client to close. */
 bool grpc_is_idle(const struct grpc *grpc);
 
 #endif

@@ -91,7 +91,7 @@ struct grpc_connection {
     uint64_t header_ms;       /* When the incomplete header block began; 0: there is none. */
     int32_t header_stream_id; /* The stream of the latest header block. */
     uint64_t ping_sent_ms;    /* When the server sent its PING; 0: bytes have arrived since. */
-    unsigned pings;           /* Client PINGs since the last HEADERS or DATA frame. */
+    unsigned pings;           /* Client PINGs in this period, since the last HEADERS or DATA in either direction. */
     uint64_t pings_ms;        /* Start of the period in which `pings` is counted. */
 };
 
@@ -160,7 +160,7 @@ void grpc_stream_destroy(struct grpc_stream *stream);
 void grpc_stream_begin(struct grpc_stream *stream);
 void grpc_stream_receive(struct grpc_stream *stream, const char *bytes, size_t size);
 void grpc_stream_half_close(struct grpc_stream *stream);
-/* Cancels the call's method, and ends the call with this status. */
+/* Cancels the call's method, and ends the call like grpc_end. Does nothing if the call has already ended. */
 void grpc_stream_fail(struct grpc_stream *stream, enum grpc_code code, const char *text);
 /* Ends the call if its credentials no longer allow it. */
 void grpc_stream_recheck_access(struct grpc_stream *stream);
@@ -169,8 +169,8 @@ uint64_t grpc_stream_sweep(struct grpc_stream *stream, uint64_t now_ms);
 
 /* -- credentials.c -- */
 
-/* Finds the client's role from the headers. Returns false and sets the problem if the call may not begin. `method` may be
- * NULL. */
+/* Finds the client's role from the headers, and takes an authenticated stream out of the anonymous budget. Returns false
+ * and sets the problem if the call may not begin. `method` may be NULL. */
 bool grpc_stream_authenticate(struct grpc_stream *stream, const struct grpc_method *method, struct problem *out_problem);
 /* Checks the credentials of an open call again. Returns false with the problem if the call must end. */
 bool grpc_stream_reauthenticate(struct grpc_stream *stream, struct problem *out_problem);
@@ -186,7 +186,7 @@ void grpc_anonymous_add(struct grpc_stream *stream);
 bool grpc_anonymous_admit(struct grpc_stream *stream);
 /* Stops counting a call as open. */
 void grpc_anonymous_close(struct grpc_stream *stream);
-/* Stops counting a stream. */
+/* Stops counting a stream as anonymous, and as open. */
 void grpc_anonymous_remove(struct grpc_stream *stream);
 /* Returns the call that must end because too many are open: the oldest of the connection that has most. NULL: none must. */
 struct grpc_stream *grpc_anonymous_excess_call(const struct grpc *grpc);

@@ -13,7 +13,7 @@
 enum {
     PREFIX_BYTES = 5,
     MALLOC_OVERHEAD = 16,
-    SMALL_BYTES = 4096 /* Exempt from the budget. Small, since a connection may have thousands of calls. */
+    SMALL_BYTES = 4096 /* A queue up to this size needs no budget. Low: a connection may have thousands of calls. */
 };
 
 static size_t framed_size(const struct grpc_outgoing *message) {
@@ -99,8 +99,9 @@ static size_t message_footprint(char *bytes) {
     return sizeof(struct grpc_outgoing) + 2 * MALLOC_OVERHEAD + malloc_usable_size(bytes);
 }
 
-/* Accounts for `size` more queued bytes. Above SMALL_BYTES they count in the shared budget, because clients may request
- * much and read nothing. Returns false and marks the call as overflowed if the budget is used up. */
+/* Accounts for `size` more queued bytes. A queue above SMALL_BYTES counts in the stream's budget, because clients may
+ * request much and read nothing. Returns false and marks the call as overflowed if the budget is used up. Every later
+ * message of that call is dropped, too. */
 static bool reserve_space(struct grpc_stream *stream, size_t size) {
     struct allowance *allowance = grpc_stream_budget(stream, &stream->call.api->responses);
     size_t owned = stream->owned + size;

@@ -23,7 +23,8 @@ struct acceptor_options {
     bool detect_protocol; /* The port serves several protocols. */
     size_t pending_max;
     void *context;
-    bool (*has_capacity)(void *context); /* If it returns false, new connections stay in the backlog. */
+    /* If it returns false, a new connection replaces the oldest pending one, or stays in the backlog if none is pending. */
+    bool (*has_capacity)(void *context);
     /* Receives a connection. `protocol` is PROTOCOL_UNDECIDED if detection is off, or was unfinished at acceptor_close. */
     void (*on_connection)(void *context, const struct accepted_connection *accepted, enum protocol protocol);
 };
@@ -43,7 +44,8 @@ void acceptor_run(struct acceptor *acceptor, uint64_t now_ms);
 /* Makes the kernel reject new connection attempts. TCP handshakes in progress still complete: closing the socket would
  * reset them, and those clients could not know whether their request had arrived. */
 void acceptor_reject_new(const struct acceptor *acceptor);
-/* Hands over all pending and backlogged connections, even with an undecided protocol, and stops listening. */
+/* Hands over all pending connections, even with an undecided protocol, and the backlogged ones as far as `has_capacity`
+ * allows. Then stops listening. */
 void acceptor_close(struct acceptor *acceptor, uint64_t now_ms);
 size_t acceptor_pending_count(const struct acceptor *acceptor);
 

@@ -49,33 +49,33 @@ bool access_check_role(const struct tokens *tokens, const struct access_principa
     return tokens == NULL || has_role(principal->role, "token", needed, out_problem);
 }
 
-const char *access_certificate_reason(const struct certificate_identity *certified) {
-    return certified->verified ? "the presented certificate is not listed in the token file" : certified->why;
+const char *access_certificate_reason(const struct certificate_identity *certificate) {
+    return certificate->verified ? "the presented certificate is not listed in the token file" : certificate->why;
 }
 
 /* Appends the names of the certificate, as many as fit. */
-static void append_names(const struct certificate_identity *certified, struct problem *problem) {
+static void append_names(const struct certificate_identity *certificate, struct problem *problem) {
     static const char label[] = "; its names: ";
     enum { NAMES_MIN = 16 };
     size_t size = strlen(problem->detail);
-    if (certified->presented && size + sizeof label + NAMES_MIN <= sizeof problem->detail) {
+    if (certificate->presented && size + sizeof label + NAMES_MIN <= sizeof problem->detail) {
         memcpy(problem->detail + size, label, sizeof label);
         size += strlen(label);
-        certificate_identity_format_names(certified, problem->detail + size, sizeof problem->detail - size);
+        certificate_identity_format_names(certificate, problem->detail + size, sizeof problem->detail - size);
     }
 }
 
-/* Authorizes a request without a token by its certificate. A certificate never grants the peer role: nodes always send a
- * token. */
-static bool check_certificate(const struct tokens *tokens, const struct certificate_identity *certified,
+/* Authorizes a request without a token by its certificate, or else because tokens are optional. A certificate never grants
+ * the peer role: nodes always send a token. */
+static bool check_certificate(const struct tokens *tokens, const struct certificate_identity *certificate,
                               enum tokens_role needed, struct access_principal *out_principal,
                               struct problem *out_problem) {
-    bool usable = certified != NULL && needed != TOKENS_PEER;
+    bool usable = certificate != NULL && needed != TOKENS_PEER;
     bool counts = usable && tokens_has_certificates(tokens);
-    bool presented = usable && certified->presented;
+    bool presented = usable && certificate->presented;
     const char *role = tokens_role_name(needed);
     *out_principal = (struct access_principal){.role = TOKENS_NO_ROLE};
-    out_principal->role = counts ? certificate_identity_role(certified, tokens, out_principal->name) : TOKENS_NO_ROLE;
+    out_principal->role = counts ? certificate_identity_role(certificate, tokens, out_principal->name) : TOKENS_NO_ROLE;
     if (out_principal->role != TOKENS_NO_ROLE) {
         return has_role(out_principal->role, "certificate", needed, out_problem);
     }
@@ -88,8 +88,8 @@ static bool check_certificate(const struct tokens *tokens, const struct certific
     out_principal->certificate_rejected = presented;
     if (counts || presented) {
         problem_set(out_problem, PROBLEM_UNAUTHORIZED, false, "this needs a token with the role %s%s, or a certificate: %s",
-                    role, presented ? "" : " (Authorization: Bearer TOKEN)", access_certificate_reason(certified));
-        append_names(certified, out_problem);
+                    role, presented ? "" : " (Authorization: Bearer TOKEN)", access_certificate_reason(certificate));
+        append_names(certificate, out_problem);
     } else {
         problem_set(out_problem, PROBLEM_UNAUTHORIZED, false,
                     "this needs a token with the role %s: Authorization: Bearer TOKEN", role);
@@ -109,7 +109,7 @@ static bool check_token(const struct tokens *tokens, enum tokens_role needed, co
     return has_role(principal->role, "token", needed, out_problem);
 }
 
-bool access_check(const struct tokens *tokens, const struct certificate_identity *certified, const struct route *route,
+bool access_check(const struct tokens *tokens, const struct certificate_identity *certificate, const struct route *route,
                   const struct head *head, struct access_principal *out_principal, struct problem *out_problem) {
     *out_principal = (struct access_principal){.role = TOKENS_NO_ROLE};
     if (tokens == NULL || route->role == TOKENS_NO_ROLE) {
@@ -118,7 +118,7 @@ bool access_check(const struct tokens *tokens, const struct certificate_identity
     const char *text;
     size_t size;
     if (head->authorization.count == 0) {
-        return check_certificate(tokens, certified, route->role, out_principal, out_problem);
+        return check_certificate(tokens, certificate, route->role, out_principal, out_problem);
     }
     if (head->authorization.count > 1 || !find_token(&head->authorization, route->plain_token, &text, &size)) {
         problem_set(out_problem, PROBLEM_UNAUTHORIZED, false,
@@ -129,14 +129,14 @@ bool access_check(const struct tokens *tokens, const struct certificate_identity
     return check_token(tokens, route->role, "the token is unknown", out_principal, out_problem);
 }
 
-bool access_recheck(const struct tokens *tokens, const struct certificate_identity *certified, enum tokens_role needed,
+bool access_recheck(const struct tokens *tokens, const struct certificate_identity *certificate, enum tokens_role needed,
                     struct access_principal *principal, struct problem *out_problem) {
     if (tokens == NULL || needed == TOKENS_NO_ROLE) {
         return true;
     }
     return principal->token_id != 0
                ? check_token(tokens, needed, "the token was removed from the token file", principal, out_problem)
-               : check_certificate(tokens, certified, needed, principal, out_problem);
+               : check_certificate(tokens, certificate, needed, principal, out_problem);
 }
 
 bool access_check_node(struct request *request, uint64_t id, struct problem *out_problem) {
@@ -146,8 +146,8 @@ bool access_check_node(struct request *request, uint64_t id, struct problem *out
         return true;
     }
     const char *why;
-    const struct certificate_identity *certified = http_certified(request);
-    uint64_t node = certificate_identity_node(certified, &why);
+    const struct certificate_identity *certificate = http_certified(request);
+    uint64_t node = certificate_identity_node(certificate, &why);
     if (node != 0 && (id == 0 || id == node)) {
         return true;
     }
@@ -158,11 +158,11 @@ bool access_check_node(struct request *request, uint64_t id, struct problem *out
         problem_set(out_problem, PROBLEM_FORBIDDEN, false,
                     "the certificate belongs to node %" PRIu64 ", not to node %" PRIu64, node, id);
     }
-    if (certified->presented) {
-        access_log_certificate(request->api, request->connection->descriptor, certified,
+    if (certificate->presented) {
+        access_log_certificate(request->api, request->connection->descriptor, certificate,
                                node == 0 ? why : out_problem->detail);
     }
-    append_names(certified, out_problem);
+    append_names(certificate, out_problem);
     return false;
 }
 
@@ -185,13 +185,13 @@ static void read_address(int descriptor, char *out_text, size_t size) {
     }
 }
 
-void access_log_certificate(struct api *api, int descriptor, const struct certificate_identity *certified,
+void access_log_certificate(struct api *api, int descriptor, const struct certificate_identity *certificate,
                             const char *why) {
     char address[INET6_ADDRSTRLEN + IF_NAMESIZE];
     char names[512];
     char line[900];
     read_address(descriptor, address, sizeof address);
-    certificate_identity_format_names(certified, names, sizeof names);
+    certificate_identity_format_names(certificate, names, sizeof names);
     snprintf(line, sizeof line, "a certificate from %s is not accepted: %s; its names: %s", address, why, names);
     if (log_limit_allow(&api->certificate_log, line, api->now_ms)) {
         diagnostics_write(api->options.diagnostics, DIAGNOSTICS_WARNING, "tls", "%s", line);

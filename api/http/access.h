@@ -27,20 +27,21 @@ static inline const char *access_role_name(const struct access_principal *princi
 }
 
 /* Returns true if the request may proceed. Otherwise sets `out_problem` to `unauthorized` (missing or unknown token) or
- * `forbidden` (insufficient role). Allows everything if `tokens` is NULL. Uses `certified`, which is NULL without TLS, only
- * if the request has no token. Always fills in `out_principal`. */
-bool access_check(const struct tokens *tokens, const struct certificate_identity *certified, const struct route *route,
+ * `forbidden` (insufficient role). Allows everything if `tokens` is NULL or the route needs no role. Uses `certificate`,
+ * which is NULL without TLS, only if the request has no token. Always fills in `out_principal`. */
+bool access_check(const struct tokens *tokens, const struct certificate_identity *certificate, const struct route *route,
                   const struct head *head, struct access_principal *out_principal, struct problem *out_problem);
 
 /* Checks a request that access_check has accepted against the present token file, and updates its role. Returns false as
  * access_check does. */
-bool access_recheck(const struct tokens *tokens, const struct certificate_identity *certified, enum tokens_role needed,
+bool access_recheck(const struct tokens *tokens, const struct certificate_identity *certificate, enum tokens_role needed,
                     struct access_principal *principal, struct problem *out_problem);
 
 /* Logs why the certificate on this socket was not accepted, and its names. The rate is limited. */
-void access_log_certificate(struct api *api, int descriptor, const struct certificate_identity *certified, const char *why);
+void access_log_certificate(struct api *api, int descriptor, const struct certificate_identity *certificate,
+                            const char *why);
 /* Returns why a certificate has no role. */
-const char *access_certificate_reason(const struct certificate_identity *certified);
+const char *access_certificate_reason(const struct certificate_identity *certificate);
 
 /* Checks a request whose body requires a higher role than its route. Returns false and sets `out_problem` to `forbidden` if
  * the principal lacks that role. */
@@ -48,16 +49,17 @@ bool access_check_role(const struct tokens *tokens, const struct access_principa
                        struct problem *out_problem);
 
 /* Checks that the connection's certificate belongs to node `id`, or to any node if `id` is 0. Allows everything if nodes
- * have no certificates. Returns false and sets `out_problem` to `forbidden` on a mismatch. */
+ * have no certificates, and any connection without TLS under --tls-optional. Returns false and sets `out_problem` to
+ * `forbidden` on a mismatch. */
 bool access_check_node(struct request *request, uint64_t id, struct problem *out_problem);
 
 /* The audit log (server/access/audit.h) records the responses of routes that require the admin role, and all denials of
  * access. */
 
-/* Audits a response that is about to be sent, if it is of such a kind. */
+/* Audits a response that is about to be sent, if it denies access or its route requires the admin role. */
 void auditing_record_response(const struct request *request, const struct answer *answer);
 
-/* Audits a request whose client has disconnected before the response. The request may still take effect. */
+/* Audits an admin request whose client has disconnected before the response. The request may still take effect. */
 void auditing_record_disconnect(const struct request *request);
 
 /* Audits a response that was cut short because its credentials are no longer valid. */
@@ -68,7 +70,7 @@ void auditing_write(const struct api *api, int descriptor, struct audit_request 
 
 /* Counts a request that was accepted without a token because tokens are optional. */
 void auditing_count_missing_token(const struct request *request);
-/* Counts such a request for the client at the other end of the socket. */
+/* Counts a request without a token like auditing_count_missing_token, for the peer address of the socket. */
 void auditing_count_missing_token_at(const struct api *api, int descriptor, const char *method, const char *path);
 
 #endif

@@ -173,7 +173,7 @@ void http_queue(struct request *request, unsigned status, struct MHD_Response *r
     if (connection->stream != NULL) {
         response = make_stream(connection, response);
     }
-    if (connection->asked > 0) { /* libmicrohttpd accepts it only in its callback, or while suspended. */
+    if (connection->asked > 0) { /* libmicrohttpd accepts a response only in its callback, or while suspended. */
         connection->status = status;
         connection->response = response;
     } else {

@@ -24,7 +24,7 @@ enum {
     API_BODIES_MAX = 256 * 1024 * 1024,    /* All bodies being read, except small ones and peers'. */
     API_RESPONSES_MAX = 256 * 1024 * 1024, /* All unread responses, except small ones and peers'. */
     API_SMALL_BODY = 64 * 1024,            /* Size up to which a body or response is small. */
-    API_ARRIVING_MAX = 1024 * 1024,        /* Most that a body being read takes of the space for waiting commands. */
+    API_ARRIVING_MAX = 1024 * 1024,        /* Most that one arriving body counts toward --max-queued-bytes. */
     API_LINE_BYTES = 512,                  /* Maximum size of the response to one line, without its result. */
     API_DOCTORS_MAX = 4,                   /* Concurrent GET /v1/doctor: each queries all members, and they each other. */
     API_TRACES_MAX = 4,                    /* Concurrent GET /v1/trace: each queries all members. */
@@ -40,9 +40,9 @@ struct api {
     struct peers *peers;
     struct guard guard;
     struct client_urls client_urls;
-    struct allowance bodies;                /* Bodies being read, up to API_BODIES_MAX. */
-    struct allowance arriving;              /* Bodies being read, each capped at API_ARRIVING_MAX; no total limit. */
-    struct allowance responses;             /* Unread responses, up to API_RESPONSES_MAX. */
+    struct allowance bodies;                /* Large bodies being read, up to API_BODIES_MAX. */
+    struct allowance arriving;              /* Large HTTP/1 bodies being read, each up to API_ARRIVING_MAX; no limit. */
+    struct allowance responses;             /* Large unread responses, up to API_RESPONSES_MAX. */
     struct propose_latency propose_latency; /* Latency of the proposals that this node received. */
     struct http_metrics http_metrics;
     struct samples samples;
@@ -52,7 +52,7 @@ struct api {
     struct acceptor *acceptor;                              /* Owned. */
     struct http *http;                                      /* Owned. */
     struct grpc *grpc;                                      /* Owned; NULL: gRPC is not served. */
-    size_t grpc_connections;                                /* Open now; they count together with those of HTTP/1. */
+    size_t grpc_connections;                                /* Open now; they also count toward HTTP/1's limit. */
     uint16_t port;                                          /* The listening port. */
     /* Looks up a route in the table of all routes, like route_search. */
     const struct route *(*find_route)(const char *method, const char *path, size_t size, char out_allow[ROUTE_ALLOW_SIZE]);

@@ -39,7 +39,8 @@ struct response_cache {
  * caller if the fields or the length differ. The previous response must have been sent completely. */
 struct MHD_Response *response_cache_reuse(struct response_cache *cache, const struct fields *fields, char *body,
                                           size_t size);
-/* Clears the cache. Then stores `response` and takes over its creator's reference, unless it is too large. */
+/* Clears the cache. Then stores `response` and takes over its creator's reference, unless it is too large. `body` must be
+ * the buffer that `response` sends from: reuse overwrites it. */
 void response_cache_store(struct response_cache *cache, struct MHD_Response *response, const struct fields *fields,
                           char *body, size_t size);
 /* Drops the creator's reference to `response`, unless the cache has taken it over. */

@@ -10,26 +10,26 @@ void revocation_check(struct request *request) {
         return;
     }
     struct problem problem;
-    const struct certificate_identity *certified = request->who.token_id == 0 ? http_certified(request) : NULL;
-    if (access_recheck(request->api->options.tokens, certified, request->route->role, &request->who, &problem)) {
+    const struct certificate_identity *certificate = request->who.token_id == 0 ? http_certified(request) : NULL;
+    if (access_recheck(request->api->options.tokens, certificate, request->route->role, &request->who, &problem)) {
         return;
     }
     if (request->who.certificate_rejected) {
-        access_log_certificate(request->api, request->connection->descriptor, certified,
-                               access_certificate_reason(certified));
+        access_log_certificate(request->api, request->connection->descriptor, certificate,
+                               access_certificate_reason(certificate));
     }
     if (arriving) {
         request->refused = true;
         request->problem = problem;
         return;
     }
-    if (request->stage != REQUEST_WAITING) { /* Otherwise the response is audited. */
+    if (request->stage != REQUEST_WAITING) { /* A waiting request is audited with its error response. */
         auditing_record_revocation(request, &problem);
     }
     void (*revoke)(struct request *, const struct problem *) = request->revoke;
     request->revoke = NULL;
-    problem.outcome_unknown =
-        request->route->changing && request->route->role != TOKENS_READ; /* A lock's key may be put. */
+    /* The request may already have taken effect: a lock request, for example, may have put its key. */
+    problem.outcome_unknown = request->route->changing && request->route->role != TOKENS_READ;
     revoke(request, &problem);
 }
 

@@ -1,4 +1,4 @@
-/* Applies a changed token file to the HTTP/1 requests that are open.
+/* Applies a changed token file, or the expiry of a certificate, to the HTTP/1 requests that are open.
  *
  * A request whose body is still arriving is rejected. One that can last long, such as a watch or a download, has set
  * `revoke` and is ended. Any other has begun while its credentials were valid, and completes within its timeout. */

@@ -3,7 +3,7 @@
  *
  *     byte 0   bytes in one chunk; 0: all
  *     others   the input, passed unchanged to each parser
- *  */
+ */
 #include "api/grpc/headers.h"
 #include "api/grpc/incoming.h"
 #include "api/grpc/status_text.h"

@@ -66,7 +66,7 @@ extern struct calls_seen calls_seen;
  *     /test.Echo/Fail       fails with code 11, and the request as the text
  *     /test.Echo/Admin      like One, but requires the admin role
  *     /etcdserverpb.KV/Put  like One
- *  */
+ */
 extern const struct extension_api calls_api;
 
 /* Creates a server with these methods, but does not start it. */

@@ -280,7 +280,7 @@ START_TEST(connection_beyond_the_limit_evicts_an_idle_one) {
     client_send(harness, fifth, preface, sizeof preface - 1);
     ck_assert(client_sees_end(harness, fifth));
     close(fifth);
-    /* HTTP/1 has a separate limit. */
+    /* HTTP/1 clients are still served. */
     struct reply reply = get(harness, "/healthz");
     check_reply(&reply, 200, "{\"status\":\"ok\"}");
     for (int i = 0; i < 3; i++) {
