@@ -1,4 +1,4 @@
-# The tests, by kind. `make test` runs them side by side (tests/run-all).
+# The tests, by kind. `make test` runs them (tests/run-all).
 
 # tests/unit mirrors the source folders. SQLite is a library that tests load, so no archive has its folder.
 unit_sources = $(wildcard $(patsubst %,tests/unit/%/$(2),$($(1)_folders) $(if $(filter machine,$(1)),server/machine/sqlite)))
@@ -16,7 +16,7 @@ endef
 CHECK_LIBS := -lcheck -lsubunit -lcjson -lrt -lm
 $(foreach r,$(ARCHIVES),$(eval $(call archive_tests,$(r))))
 
-# Their harness gives other members more time where tests have more.
+# The API tests' harness scales the timeout of requests to other members with the tests' own timeouts.
 $(api_tests): ALL_LDFLAGS += -Wl,--wrap=peers_get
 
 # State machines that only tests load.
@@ -25,7 +25,7 @@ TEST_MACHINES := $(patsubst %.c,$(BUILD)/%.so,$(wildcard tests/support/machines/
 $(BUILD)/tests/unit/server/machine/plugin/machine_library_test $(BUILD)/tests/unit/server/machine/sqlite/sqlite_machine_test $(BUILD)/tests/unit/server/machine/sqlite/sqlite_machine_thread_test \
     $(BUILD)/tests/unit/server/machine/sqlite/sqlite_machine_work_test: | $(TEST_MACHINES)
 
-# The rules of the dissertation, and whole clusters in memory; built on the helpers of the unit tests of server/raft.
+# Tests of the dissertation's rules, and of whole clusters in memory. They use the helpers of the unit tests of server/raft.
 thesis_tests := $(patsubst %.c,$(BUILD)/%,$(wildcard tests/raft/thesis/*_test.c))
 thesis_helpers := $(patsubst %.c,$(BUILD)/%.o,$(filter-out %_test.c,$(wildcard tests/raft/thesis/*.c))) $(raft_helpers)
 $(thesis_tests): $(BUILD)/tests/raft/thesis/%: $(BUILD)/tests/raft/thesis/%.o $(thesis_helpers) $(uses_raft:%=$(LIB)/lib%.a)
@@ -35,7 +35,7 @@ $(thesis_tests:=.o) $(thesis_helpers): | $(SETUP)-test
 unit-thesis: $(thesis_tests)
 	@tests/run-units $^
 
-# Stories: scripts of what happens to cores in memory, on the same cluster. REWRITE=1 writes down what they tell now.
+# Scenarios: scripted events for the same in-memory cluster of consensus cores. REWRITE=1 updates their expected output.
 stories := $(wildcard tests/raft/scenarios/*.txt)
 story_objects := $(patsubst %.c,$(BUILD)/%.o,$(wildcard tests/raft/scenarios/runner/*.c tests/raft/thesis/cluster*.c))
 $(BUILD)/scenarios: $(story_objects) $(uses_raft:%=$(LIB)/lib%.a)
@@ -45,7 +45,7 @@ scenarios: $(BUILD)/scenarios ## run the stories of tests/raft/scenarios; REWRIT
 	@$< $(if $(REWRITE),--rewrite) $(stories)
 	@tests/raft/scenarios/runner/check-table
 
-# System calls that are written down, and made to fail: linked into what tests crashes, and into unit tests named ..._inject_test.
+# Wrappers that record system calls and inject failures. They are linked into the crash tests, and into unit tests named ..._inject_test.
 crash_tests := $(patsubst %.c,$(BUILD)/%,$(wildcard tests/crash/*_test.c))
 crash_calls := $(patsubst %,$(BUILD)/tests/crash/%.o,calls inject journal looks watch)
 crash_helpers := $(patsubst %,$(BUILD)/tests/crash/%.o,power replay small_buffers workload)
@@ -53,7 +53,7 @@ $(crash_tests): $(BUILD)/tests/crash/%: $(BUILD)/tests/crash/%.o $(crash_calls) 
 	$(call say,link)$(CC) $(ALL_LDFLAGS) -o $@ $^ $(LIBS) $(CHECK_LIBS)
 $(crash_tests:=.o) $(crash_calls) $(crash_helpers): | $(SETUP)-test
 $(filter %_inject_test,$(foreach r,$(ARCHIVES),$($(r)_tests))): $(crash_calls)
-# The same for a raftd that is started with it, and the tool that tells what is left.
+# calls.so has those wrappers for preloading into raftd. `leave` reconstructs the files that a power failure could leave.
 $(BUILD)/tests/crash/calls.so: $(patsubst %,tests/crash/%.c,calls inject journal looks preload small_buffers watch) $(BUILD)/flags | $(SETUP)-test
 	@mkdir -p $(@D)
 	$(call say,link)$(CC) $(ALL_CFLAGS) $(TEST_CFLAGS) -fPIC -fvisibility=default -shared -o $@ $(filter %.c,$^) -ldl
@@ -65,11 +65,11 @@ crash: all $(crash_tests) $(BUILD)/tests/crash/calls.so $(BUILD)/tests/crash/lea
 	for seed in $$(seq $(or $(SEEDS),10)); do CRASH_SEED=$$seed CRASH_STEPS=25 CRASH_STRIDE=1 $(BUILD)/tests/crash/store_fail_test || exit 1; done
 	RAFTD=$(abspath $(BUILD)/raftd) CRASH_TOOLS=$(abspath $(BUILD)/tests/crash) python3 tests/crash/raftd_power.py
 .PHONY: unit-crash
-# Under sanitizers the losses of power take three times as long, and are left out.
+# The power failure test takes three times as long under sanitizers, so it is skipped there.
 unit-crash: $(if $(SANITIZE),$(filter-out %/store_power_test,$(crash_tests)),$(crash_tests))
 	@tests/run-units $^
 
-# The linearizability checker (tests/support/linear/linear.h), for whoever records a history.
+# The linearizability checker (tests/support/linear/linear.h), for the tests that record a history.
 linear_sources := $(filter-out tests/support/linear/main.c %_test.c,$(wildcard tests/support/linear/*.c))
 $(LIB)/liblinear.a: $(linear_sources:%.c=$(BUILD)/%.o)
 	@mkdir -p $(@D)
@@ -101,7 +101,7 @@ $(BUILD)/tests/support/client/hammer: $(BUILD)/tests/support/client/hammer.o $(u
 
 include tests/fuzz/fuzz.mk tests/bench/bench.mk
 
-# These run threads beside each other: ThreadSanitizer watches them.
+# The unit tests that start threads, and therefore run under ThreadSanitizer.
 THREAD_TESTS := $(foreach test,$(foreach r,$(ARCHIVES),$(call unit_sources,$(r),*_test.c)),$(if $(or $(findstring thread,$(notdir $(test))), \
     $(filter backups_test.c disk_test.c disk_jobs_test.c doctor_test.c health_test.c peers_test.c peers_exchange_test.c,$(notdir $(filter tests/unit/server/%,$(test))))),$(test)))
 
@@ -181,14 +181,14 @@ kubernetes-test: all ## run unmodified kube-apiservers on raftd, and raftd on Ku
 	@KUBERNETES=$$(tests/packaging/kubernetes/build) && export KUBERNETES RAFTD=$(abspath $(BUILD)/raftd) && \
 		python3 -B tests/packaging/kubernetes/apiserver_test.py && tests/packaging/kubernetes/pods
 
-# Five whole nodes under faults, watched by ThreadSanitizer and then by AddressSanitizer, which looks for leaks when they end.
+# Runs five real nodes with injected faults, under ThreadSanitizer and then under AddressSanitizer, which checks for leaks at exit.
 .PHONY: sanitized-faults
 sanitized-faults: preloads linear ## run five nodes under faults with sanitizers: SANITIZED_SECONDS=60
 	@$(MAKE) --no-print-directory BUILD=build/thread SANITIZE=thread all
 	@$(MAKE) --no-print-directory BUILD=build/address-undefined SANITIZE=address,undefined all
 	@tests/cluster/long/sanitized-faults build/thread/raftd build/address-undefined/raftd $(BUILD)/linear $(BUILD)/tests/cluster
 
-# What the tests run, by file and module: unit tests, the dissertation's rules, the corpora and real processes, built by gcc without
+# Coverage by file and module, from the unit tests, the dissertation's rules, the corpora and the cluster tests. gcc builds them without
 # optimization.
 COVERAGE := build/coverage
 .PHONY: coverage
@@ -201,7 +201,7 @@ coverage: ## show what the tests run of each file: build/coverage/index.html
 	    echo "some tests of real processes failed; they are judged by make test, with programs that are as quick as they are to be"
 	@.ci/coverage $(COVERAGE)/objects $(COVERAGE)
 
-# All that there is in C, for its warnings: tests are not linked.
+# Compiles all C files, to show their warnings. The tests are not linked.
 test_objects := $(foreach r,$(ARCHIVES),$($(r)_tests:=.o) $($(r)_helpers)) $(thesis_tests:=.o) $(thesis_helpers) $(story_objects) \
     $(crash_tests:=.o) $(crash_calls) $(crash_helpers) $(linear_tests:=.o) $(BUILD)/tests/support/linear/main.o $(simulation_objects) $(load_objects) \
     $(patsubst %.c,$(BUILD)/%.o,$(wildcard tests/fuzz/*.c)) $(BUILD)/tests/support/client/hammer.o $(BUILD)/tests/crash/leave.o

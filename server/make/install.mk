@@ -1,4 +1,4 @@
-# What is installed, and what is made to be installed elsewhere: packages, images and certificates.
+# Installation, the Debian package, container images and trial certificates.
 .PHONY: certs
 CERTS ?= certs
 certs: ## write a certificate authority and three nodes' certificates to certs (CERTS=), to try TLS
@@ -13,7 +13,7 @@ MAN_DIR := $(DESTDIR)$(PREFIX)/share/man
 COMPLETION_DIR := $(DESTDIR)$(PREFIX)/share/bash-completion/completions
 UNIT_DIR := $(DESTDIR)$(PREFIX)/lib/systemd/system
 
-# The time of what is made from the tree: of its last commit, or of the version's file where there is no git.
+# The timestamp of generated files: that of the last commit, or of the file VERSION without git.
 SOURCE_DATE_EPOCH ?= $(shell git log -1 --format=%ct 2>/dev/null || stat -c %Y VERSION)
 
 $(BUILD)/raftd.8: server/package/man/raftd.8.in server/package/man/man.sh $(BUILD)/raftd
@@ -43,7 +43,7 @@ install: all $(BUILD)/raftd.8 $(BUILD)/raftctl.1 install-libraries ## install pr
 	install -m 644 server/package/raftctl.bash $(COMPLETION_DIR)/raftctl
 	sed 's|/usr/|$(PREFIX)/|' server/package/raftd.service >$(BUILD)/raftd.service
 	install -m 644 $(BUILD)/raftd.service $(UNIT_DIR)/raftd.service
-	@[ "$$(id -u)" != 0 ] || [ -z "$$SUDO_UID" ] || chown -R "$$SUDO_UID:$$SUDO_GID" $(BUILD) || true # Else only root could go on building.
+	@[ "$$(id -u)" != 0 ] || [ -z "$$SUDO_UID" ] || chown -R "$$SUDO_UID:$$SUDO_GID" $(BUILD) || true # Otherwise only root could build again.
 
 uninstall: uninstall-libraries ## remove what install installed
 	rm -f $(BIN_DIR)/raftd $(MAN_DIR)/man8/raftd.8 $(COMPLETION_DIR)/raftd $(UNIT_DIR)/raftd.service

@@ -1,4 +1,4 @@
-# State machines as shared libraries: examples, and those of tests. They see what is installed, and nothing else of the tree.
+# State machines as shared libraries: the examples, and those that tests load. Their include path has the installed header, not the tree.
 $(BUILD)/include/raftd/machine.h: server/machine/machine.h
 	@mkdir -p $(@D)
 	@cp $< $@
@@ -10,7 +10,7 @@ $$(BUILD)/$(1)/%.so: $(2)/%.c $$(BUILD)/include/raftd/machine.h $$(BUILD)/flags
 endef
 $(eval $(call machine_library,machines,server/machine/examples))
 
-# This one needs a library of its own: where that cannot be had, the example is left out, with a word.
+# The SQLite state machine needs libsqlite3-dev. If that cannot be installed, the build skips it with a message.
 SQLITE_MACHINE := $(wildcard server/machine/sqlite/*.c)
 $(BUILD)/machines/sqlite.so: $(SQLITE_MACHINE) $(wildcard server/machine/sqlite/*.h) $(BUILD)/include/raftd/machine.h $(BUILD)/flags
 	@mkdir -p $(@D)

@@ -3,12 +3,12 @@ load_objects := $(patsubst %.c,$(BUILD)/%.o,$(wildcard tests/bench/load/*.c))
 $(BUILD)/load: $(load_objects)
 	$(call say,link)$(CC) $(ALL_LDFLAGS) -o $@ $^ -lnghttp2
 
-# A map on libraft, to be measured beside raftd.
+# A replicated map on libraft, as a baseline for raftd.
 peer_objects := $(patsubst %.c,$(BUILD)/%.o,$(wildcard tests/bench/peers/*.c))
 $(BUILD)/libraft-map: $(peer_objects)
 	$(call say,link)$(CC) $(ALL_LDFLAGS) -o $@ $^ -lraft -luv
 
-# A package that cannot be had is left out of the measurement, which says so.
+# If the package of a system cannot be installed, the benchmark skips that system and reports it.
 .PHONY: bench bench-smoke profile
 bench: all $(BUILD)/load ## measure raftd beside etcd: BENCH=writes,reads,... BENCH_SECONDS=5 BENCH_ROUNDS=3 (tests/bench/README.md)
 	@.ci/setup bench || true

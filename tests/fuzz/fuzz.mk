@@ -4,7 +4,7 @@ fuzz_uses_message := $(uses_server)
 fuzz_uses_sessions := $(uses_server)
 fuzz_uses_http := $(uses_api)
 fuzz_uses_snapshot := $(uses_storage)
-# What a target needs beside the archives.
+# fuzz_helpers_NAME lists the objects that a target needs in addition to the archives.
 fuzz_helpers_routes := $(BUILD)/tests/unit/api/fake_node.o $(BUILD)/tests/fuzz/tokens_held.o
 fuzz_helpers_http := $(BUILD)/tests/fuzz/tokens_held.o
 fuzz_uses_routes := $(uses_api)
@@ -17,7 +17,7 @@ fuzz_uses_options := $(uses_server)
 fuzz_uses_recovery := $(uses_storage)
 fuzz_uses_query := $(uses_api)
 fuzz_uses_ndjson := $(uses_api)
-# json compares with what another reader makes of the same text.
+# The json target compares raftd's parser with cJSON on the same input.
 fuzz_libs_json := -lm
 fuzz_helpers_message := $(BUILD)/tests/fuzz/message_drawn.o
 fuzz_helpers_json := $(BUILD)/tests/fuzz/cjson_beside.o

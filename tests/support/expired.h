@@ -1,4 +1,4 @@
-/* Certificates that have expired: versions of openssl's command line have no common way to make one. */
+/* Creates expired certificates. No option of the openssl command does that in all its versions. */
 #ifndef RAFTD_TESTS_EXPIRED_H
 #define RAFTD_TESTS_EXPIRED_H
 
@@ -9,7 +9,7 @@
 
 enum { EXPIRED_DAY_S = 24 * 60 * 60 };
 
-/* Writes FOLDER/NAME.pem anew: it ended yesterday, and FOLDER/ca.pem signed it, which may be the same. */
+/* Rewrites FOLDER/NAME.pem so that it expired yesterday, and signs it with the CA in FOLDER. NAME may be "ca" itself. */
 static inline void expire_certificate(const char *folder, const char *name) {
     char path[128];
     gnutls_datum_t text;
