@@ -59,7 +59,7 @@ struct api {
     void *extension_state; /* State of options.extension_api; NULL: there is none. */
     size_t watches;        /* Open watches of this node's clients. */
     size_t doctors;        /* GET /v1/doctor requests in progress. */
-    size_t traces;         /* GET /v1/trace requests in progress. */
+    size_t traces;         /* GET /v1/trace and /v1/failover requests in progress. */
     size_t redirects;      /* Redirects that wait for the leader's client URL. */
     uint64_t now_ms;
     bool stopping;            /* No more connections are accepted. */
