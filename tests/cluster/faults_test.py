@@ -20,7 +20,7 @@ def suffer(test, *arguments):
 
 class FaultsTest(unittest.TestCase):
     def test_a_history_through_faults_is_linearizable_and_nothing_is_lost(self):
-        suffer(self, "--seconds", "10", "--election", "300", "--snapshot-entries", "200")
+        suffer(self, "--seconds", "10", "--seed", "1", "--election", "300", "--snapshot-entries", "200")
 
 
 if __name__ == "__main__":
