@@ -5,7 +5,6 @@ import os
 import re
 import shutil
 import subprocess
-import time
 import unittest
 
 from harness import LIBRARIES, RAFTD, ClusterTest, wait_for
@@ -91,9 +90,7 @@ class BackupTest(ClusterTest):
             self.write(cluster, number)
         wait_for(lambda: node.status()["first_index"] > 100, "the log is cut")
         self.assertEqual(node.ask("POST", "/v1/snapshot").status, 200)
-        begun = time.monotonic()
-        self.assertEqual(node.stop(), 0)
-        self.assertLess(time.monotonic() - begun, 15)
+        self.assertEqual(node.stop(), 0, "it ends while the directory still hangs")
         self.assertEqual(backups(node.backups), [])
         os.unlink(held)
         node.start()

@@ -140,6 +140,8 @@ class DivergenceTest(ClusterTest):
         wait_for(lambda: "state of this node agrees with the majority's again" in node.log(), "it is mended")
         wait_for(node.ready, "it is ready")
         wait_for(lambda: reader.seen[-1] == (200, RIGHT), "the right value is read again")
+        written = len(writer.acknowledged)
+        wait_for(lambda: len(writer.acknowledged) > written + 10, "commands go on")
         writer.stop()
         seen = reader.stop()
         self.assertEqual([told for told in seen if told[0] == 200], [(200, RIGHT), (200, WRONG), (200, RIGHT)])
@@ -148,8 +150,7 @@ class DivergenceTest(ClusterTest):
         self.assertRegex(refused[0][1], r"this node's state differs from the majority's since index \d+; "
                                         r"a snapshot will repair it")
         self.assertEqual(seen.index(refused[0]), 2)
-        self.assertGreater(len(writer.acknowledged), 10)
-        self.assertLess(writer.longest_gap, 3.0, "commands went on")
+        self.assertEqual(writer.timed_out, 0, "no command waited for the repair until its timeout")
         self.assertIsNone(node.status()["diverged"])
         self.assertEqual(self.metric(node, "state_diverged"), 0)
         self.assertIsNotNone(node.status()["snapshot"])

@@ -18,6 +18,9 @@ ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__)
 RAFTD = os.environ.get("RAFTD", os.path.join(ROOT, "build", "raftd"))
 LIBRARIES = os.environ.get("RAFTD_TEST_LIBRARIES", os.path.join(ROOT, "build", "tests", "cluster"))
 DEADLINE = 30.0  # Seconds until a condition that must come true counts as failed.
+# The environment of a node whose clock runs ten times slower. Its limit of 5 s for a shutdown then exceeds DEADLINE, so `stop` fails if the
+# node waits for that limit.
+SLOW_CLOCK = {"LD_PRELOAD": os.path.join(LIBRARIES, "drift_clock.so"), "RAFTD_DRIFT_PERCENT": "10"}
 
 
 PORTS = range(10000, 32000)  # Below those that the kernel gives to whoever connects.
@@ -291,8 +294,7 @@ class Writer(threading.Thread):
         self.label = name
         self.stopping = threading.Event()
         self.acknowledged, self.rejected, self.unknown = {}, set(), set()
-        self.last_success = time.monotonic()
-        self.longest_gap = 0.0
+        self.timed_out = 0  # Number of responses with the code `timeout`.
 
     def run(self):
         client, number = Client(self.node.port, timeout=10.0), 0
@@ -315,11 +317,9 @@ class Writer(threading.Thread):
         return {"op": "put", "key": key, "value": number}
 
     def note(self, key, answer):
+        self.timed_out += answer.status != 200 and answer.json().get("code") == "timeout"
         if answer.status == 200:
             self.acknowledged[key] = answer.json()["index"]
-            now = time.monotonic()
-            self.longest_gap = max(self.longest_gap, now - self.last_success)
-            self.last_success = now
         elif answer.json().get("outcome") == "rejected":
             self.rejected.add(key)
         else:

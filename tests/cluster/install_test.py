@@ -98,7 +98,7 @@ class InstallTest(ClusterTest):
         self.assertIsNone(self.peer(leader, sleeper)["snapshot_percent"])
         writer.stop()
         self.assertEqual(writer.unknown, set())
-        self.assertLess(writer.longest_gap, 2.0)
+        self.assertEqual(writer.rejected, set())
         self.check_state(cluster, sleeper)
         self.assertEqual(leader.status()["term"], term, "nobody was disturbed")
         self.assertIn("takes effect", sleeper.log())

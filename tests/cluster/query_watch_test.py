@@ -6,7 +6,7 @@ import unittest
 import urllib.parse
 
 from followers import Streamer, Waiter
-from harness import Client, ClusterTest, Writer, wait_for
+from harness import SLOW_CLOCK, Client, ClusterTest, Writer, wait_for
 
 LIST = {"op": "list", "prefix": "through", "limit": 1000}
 
@@ -81,7 +81,7 @@ class QueryWatchTest(ClusterTest):
                 client.close()
 
     def test_sigterm_ends_streams_and_waits(self):
-        cluster = self.cluster(count=1).start()
+        cluster = self.cluster(count=1, heartbeat="10ms", election="100ms", environment=SLOW_CLOCK).start()
         node = cluster.nodes[0]
         etag = node.ask("GET", url({"op": "count"})).headers["ETag"]
         waiter, streamer = Client(node.port), Client(node.port)
@@ -89,9 +89,7 @@ class QueryWatchTest(ClusterTest):
         streamer.connection.request("GET", url({"op": "count"}).replace("query?", "query/watch?"))
         stream = streamer.connection.getresponse()
         wait_for(lambda: stream.readline().startswith(b"data: "), "the first result")
-        begin = time.monotonic()
         self.assertEqual(node.stop(), 0)
-        self.assertLess(time.monotonic() - begin, 4.0, "nobody has to be waited for")
         self.assertEqual(json.loads(waiter.connection.getresponse().read())["code"], "shutting_down")
         self.assertIn(b"event: end\n", stream.read())
         waiter.close()

@@ -84,9 +84,12 @@ class SlowDiskTest(ClusterTest):
         self.stall(stalled)
         self.assertEqual(self.put(leader, "a").status, 200)
         wait_for(lambda: self.is_stalled(stalled), "it is noticed")
-        peer = next(peer for peer in leader.status()["peers"] if peer["id"] == stalled.number)
-        self.assertLess(peer["match_index"], leader.status()["last_index"])
-        self.assertLess(peer["last_contact_ms"], 500, "it is heard")
+
+        def peer():
+            return next(peer for peer in leader.status()["peers"] if peer["id"] == stalled.number)
+        # The stall is older than 500 ms by now, so such a contact was made during it.
+        wait_for(lambda: peer()["last_contact_ms"] < 500, "it is heard")
+        self.assertLess(peer()["match_index"], leader.status()["last_index"])
         answer = leader.ask("POST", "/v1/leader/transfer?timeout=2s", f'{{"to":{stalled.number}}}')
         self.assertNotEqual(answer.status, 200, "it takes over from nobody")
         self.assertEqual((leader.status()["role"], leader.status()["term"]), ("leader", term))

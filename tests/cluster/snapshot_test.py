@@ -5,6 +5,7 @@ import http.client
 import json
 import os
 import random
+import re
 import socket
 import threading
 import time
@@ -68,13 +69,13 @@ class SnapshotTest(ClusterTest):
             wait_for(lambda node=node: len(snapshot_files(node)) <= 2, "old files are removed")
         for node in cluster.nodes:
             node.kill()
-        began = time.monotonic()
         for node in cluster.nodes:
             node.start()
         cluster.wait_ready()
-        self.assertLess(time.monotonic() - began, 10.0)
         cluster.wait_equal()
         for node in cluster.nodes:
+            applied = int(re.search(rb"(?m)^raftd_apply_duration_seconds_count (\d+)", node.ask("GET", "/metrics").body)[1])
+            self.assertLessEqual(applied, node.status()["applied_index"] - 15000, "only entries after the snapshot are applied again")
             self.assertEqual(contents(node), before)
 
     def test_what_was_cut_is_410_with_the_first_index(self):

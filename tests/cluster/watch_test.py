@@ -7,7 +7,7 @@ import threading
 import time
 import unittest
 
-from harness import Client, ClusterTest, Writer, wait_for
+from harness import SLOW_CLOCK, Client, ClusterTest, Writer, wait_for
 
 
 class Watch:
@@ -193,14 +193,12 @@ class WatchTest(ClusterTest):
         watch.close()
 
     def test_sigterm_ends_every_watch_with_an_event(self):
-        cluster = self.cluster().start()
+        cluster = self.cluster(heartbeat="10ms", election="100ms", environment=SLOW_CLOCK).start()
         self.put_many(cluster.leader(), 3)
         for node in (cluster.leader(), cluster.leader()):
             watches = [Watch(node, "?from=1"), Watch(node), Watch(node, "?from=1000000")]
             watches[0].commands(3)
-            begin = time.monotonic()
             self.assertEqual(node.stop(), 0)
-            self.assertLess(time.monotonic() - begin, 4.0, "nobody has to be waited for")
             for watch in watches:
                 kind, number, problem = watch.next()
                 self.assertEqual((kind, number, problem["code"], problem["status"]), ("end", None, "shutting_down", 503))
