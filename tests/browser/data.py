@@ -99,7 +99,7 @@ class DataCase(PageCase):
         return self.browser.text("#data .editor h3")
 
     def follow(self, name):
-        """A click on a name in the list or above it, as a finger does it: of a full history Chromium forgets pages that nobody touched."""
+        """A click on a name in the list or above it, as a finger does it: of a full history Chromium forgets pages without user input."""
         link = self.browser.run("return [...document.querySelectorAll('#data .keys a')].find((one) => one.textContent === arguments[0])", name)
         self.browser.call("POST", f"/element/{link[ELEMENT]}/click", {})
 
@@ -110,7 +110,7 @@ class DataCase(PageCase):
             self.assertEqual(wanted, self.cells())
 
     def wait_until_idle(self):
-        """No command is under way, and no key is being read."""
+        """Waits until no command is in progress, and no key is being read."""
         wait_for(lambda: self.browser.run("return !document.querySelector('#data :is(.busy, [aria-busy])')"), PATIENCE, "the answer")
 
     def choose_key(self, at):
@@ -121,7 +121,7 @@ class DataCase(PageCase):
         wait_for(lambda: self.browser.text("#data .editor .hint") != "asked", PATIENCE, "the key")
 
     def write(self, label, text):
-        """As somebody types it: at once."""
+        """Enters the text as a user does, all at once."""
         self.wait_until_idle()
         self.browser.run(
             "const label = [...document.querySelectorAll('#data label')]"
@@ -212,7 +212,7 @@ class HashmapData(DataCase):
         self.assertIn("expires_ms", self.query({"op": "get", "key": "b", "meta": True}), "what expires still does")
         self.assert_quiet_console()
 
-    def test_a_cluster_from_an_earlier_version_is_told_before_a_command_takes_the_way_back(self):
+    def test_a_cluster_from_an_earlier_version_warns_before_a_command_prevents_a_downgrade(self):
         self.propose({"op": "put", "key": "a", "value": 1})
         self.open_data()
         self.wait_for_cells([["a", "1"]])
@@ -221,7 +221,7 @@ class HashmapData(DataCase):
         self.assertNotEqual("none", shown[0])
         self.assertIn("no node can go back", shown[1])
 
-    def test_what_somebody_else_has_changed_is_shown_and_replaced_only_by_who_saw_it(self):
+    def test_a_concurrent_change_is_shown_before_it_can_be_overwritten(self):
         for again in (False, True):
             with self.subTest(again=again):
                 self.propose({"op": "put", "key": "a", "value": "first"})
@@ -304,7 +304,7 @@ class HashmapData(DataCase):
         self.assertIsNone(self.browser.run("return window.harmed"))
         self.assert_quiet_console()
 
-    def test_a_key_that_is_looked_at_shows_what_somebody_else_makes_of_it(self):
+    def test_an_open_key_shows_changes_by_other_clients(self):
         self.propose({"op": "put", "key": "a", "value": "before"})
         self.open_data(place="#/data/a")
         text = "return document.querySelector('#data textarea').value"
@@ -312,7 +312,7 @@ class HashmapData(DataCase):
         self.propose({"op": "put", "key": "a", "value": "after"})
         wait_for(lambda: self.browser.run(text) == '"after"', PATIENCE, "the news")
 
-    def test_a_key_that_is_read_again_after_saving_replaces_nothing_that_was_done_meanwhile(self):
+    def test_a_key_that_is_read_again_after_saving_keeps_later_edits(self):
         self.propose({"op": "put", "key": "a", "value": 1}, {"op": "put", "key": "b", "value": "other"})
         text = "return document.querySelector('#data textarea').value"
         for meanwhile, wanted in (("document.querySelector('#data textarea').value = '3'", ["a", "3"]),
@@ -330,7 +330,7 @@ class HashmapData(DataCase):
                 self.wait_until_idle()
                 self.assertEqual(wanted, [self.title(), self.browser.run(text)])
 
-    def test_nothing_is_sent_anew_while_nothing_changes(self):
+    def test_nothing_is_resent_while_nothing_changes(self):
         self.propose(*({"op": "put", "key": f"{at:03}", "value": at} for at in range(200)))
         self.open_data(place="#/data")
         wait_for(lambda: len(self.cells()) >= 100, PATIENCE, "the keys")
@@ -356,7 +356,7 @@ class HashmapData(DataCase):
         self.wait_for_outcome("200 OK")
         self.assertEqual("y" * 100_000, self.query({"op": "get", "key": "01"})["value"])
 
-    def test_of_a_hundred_thousand_keys_only_those_in_sight_are_asked_for(self):
+    def test_of_a_hundred_thousand_keys_only_those_in_sight_are_fetched(self):
         for begin in range(0, 100_000, 10_000):
             self.propose(*({"op": "put", "key": f"users/{at:05}", "value": {"number": at}} for at in range(begin, begin + 10_000)))
         self.propose({"op": "put", "key": "users", "value": 1})
@@ -475,7 +475,7 @@ class HashmapData(DataCase):
             self.assertLess(0, ends["expires_ms"] - ends["now_ms"])
             self.assertLessEqual(ends["expires_ms"] - ends["now_ms"], 600_000)
 
-    def test_nothing_is_asked_while_nobody_can_see_the_answer(self):
+    def test_no_query_is_sent_while_the_panel_is_not_visible(self):
         self.open_page(self.url, width=390, height=740)
         self.browser.run("document.getElementById('data').scrollIntoView()")
         self.let_draw()
@@ -485,7 +485,7 @@ class HashmapData(DataCase):
         self.browser.click("#data .fold")
         self.let_draw()
         self.requests("/v1/query")
-        time.sleep(1.6)  # That nothing happens can only be seen by letting time pass: one question and more.
+        time.sleep(1.6)  # That nothing happens can only be seen by letting time pass: more than one polling interval.
         self.assertEqual([], self.requests("/v1/query"), "folded again")
         self.propose({"op": "put", "key": "a", "value": 1})
         self.browser.click("#data .fold")

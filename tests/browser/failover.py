@@ -26,7 +26,7 @@ class FailoverOfCluster(ClusterPage):
     def steps(self):
         return [(row["Node"], row["Step"]) for row in self.rows("failover-table")]
 
-    def test_it_is_told_in_the_banner_and_drawn_for_whoever_opens_the_link_later(self):
+    def test_it_is_shown_in_the_banner_and_drawn_when_its_link_is_opened_later(self):
         old = self.leader
         self.assertEqual("", self.sentence())
         self.cluster.kill(old)
@@ -63,7 +63,7 @@ class FailoverOfCluster(ClusterPage):
                 self.keep_picture(f"failover-{width}-{'dark' if dark else 'light'}")
         self.assert_quiet_console()
 
-    def test_with_the_majority_lost_the_data_are_shown_and_said_to_be_old(self):
+    def test_with_the_majority_lost_the_data_are_shown_and_marked_as_stale(self):
         self.cluster.propose(self.leader, 3)
         wait_for(lambda: self.cluster.ask(self.followers[0], "/v1/query?q=%7B%22op%22:%22count%22%7D&consistency=stale")["result"]["count"] == 3,
                  PATIENCE, "that the node has them")
@@ -81,7 +81,7 @@ class FailoverOfCluster(ClusterPage):
         self.wait_for_words("#data .editor .hint", "Changed by entry")
         self.assert_quiet_console()
 
-    def test_it_is_still_told_when_the_majority_is_lost_afterwards(self):
+    def test_it_is_still_shown_when_the_majority_is_lost_afterwards(self):
         self.cluster.kill(self.leader)
         heir = self.find_heir()
         other = next(node_id for node_id in self.followers if node_id != heir)
@@ -91,7 +91,7 @@ class FailoverOfCluster(ClusterPage):
         self.wait_for_words("#failover-line", f"Last failover: Node {self.leader} fell silent")
         self.wait_for_words("#failover-table", f"votes for node {heir}")
 
-    def test_its_steps_are_fetched_anew_when_they_are_opened(self):
+    def test_its_steps_are_fetched_again_when_they_are_opened(self):
         self.cluster.kill(self.leader)
         wait_for(self.sentence, PATIENCE, "the sentence")
         self.cluster.propose(self.find_heir(), 1)

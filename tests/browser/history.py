@@ -15,7 +15,7 @@ class HistoryOfNodes(PageCase):
         self.browser.run("const list = document.getElementById('time-span'); list.value = arguments[0];"
                          "list.dispatchEvent(new Event('change'))", minutes)
 
-    def test_charts_begin_with_what_the_nodes_tell_of_the_minutes_before(self):
+    def test_charts_begin_with_the_samples_that_the_nodes_recorded(self):
         self.stand_in.samples = 120  # As a program does that knows of no longer spans.
         self.open_page()
         self.show("5")
@@ -71,13 +71,13 @@ class HistoryOfNodes(PageCase):
                 self.assertGreater(min(gaps), 2)
 
     def rates(self, told, size, span=60000, end=20000):
-        """The commits per second that are drawn when node N tells told[N - 1], a list of (when, commit index)."""
+        """The commits per second that are drawn when node N reports told[N - 1], a list of (when, commit index)."""
         return self.browser.run_async(
             "const [told, size, span, end, done] = arguments; import(`${location.origin}/charts.js`).then(({ makeSteps }) => {"
             " const rows = told.map((all, at) => [at + 1, { samples: all.map(([atMs, index]) => ({ atMs, commit_index: index })) }]);"
             " done(makeSteps(new Map(rows), new Map(), size, end, span).map((step) => step.rate)); })", told, size, span, end)
 
-    def test_who_was_away_or_catches_up_makes_no_peak_of_commits(self):
+    def test_a_node_that_returns_or_catches_up_makes_no_peak_of_commits(self):
         self.open_page()
         steady = [(at, at // 5) for at in range(1000, 20001, 1000)]  # 200 a second.
         cases = {

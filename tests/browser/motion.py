@@ -42,7 +42,7 @@ class SlowMotionOfCluster(ClusterPage):
         wait_for(lambda: self.browser.run(RUNNING), PATIENCE, "it runs again")
         self.assert_quiet_console()
 
-    def test_who_is_away_is_told_and_who_wants_no_motion_sees_all_at_once(self):
+    def test_an_absent_node_is_reported_and_reduced_motion_shows_all_steps_at_once(self):
         gone = self.followers[1]
         self.cluster.kill(gone)
         self.browser.devtools("Emulation.setEmulatedMedia", features=[{"name": "prefers-reduced-motion", "value": "reduce"}])
@@ -62,7 +62,7 @@ class SlowMotionOfCluster(ClusterPage):
             self.keep_picture(f"motion-{width}")
         self.assert_quiet_console()
 
-    def test_what_a_node_received_stands_after_what_was_sent_whatever_its_clock_says(self):
+    def test_what_a_node_received_stands_after_what_was_sent_despite_clock_skew(self):
         steps = lambda *noted: [{"step": step, "node": node, "at_us": at_us} for step, node, at_us in noted]  # noqa: E731
         nodes = [{"id": 1, "steps": steps(("received", 2, 0), ("stored", 0, 900), ("committed", 0, 70000))},
                  {"id": 2, "steps": steps(("asked", 0, 0), ("appended", 0, 5), ("sent", 1, 9), ("confirmed", 1, 1100), ("committed", 0, 1101))},

@@ -1,4 +1,4 @@
-"""What the time line tells to somebody who opens the page later."""
+"""The timeline of events from before the page was opened."""
 
 from faults import ClusterPage
 from webdriver import PATIENCE, wait_for
@@ -8,7 +8,7 @@ class PastOfCluster(ClusterPage):
     def events_of(self, node_id):
         return [event["kind"] for event in self.cluster.ask(node_id, "/v1/events")["events"]]
 
-    def test_who_was_silent_before_the_page_was_opened_is_told_once_with_its_return(self):
+    def test_an_earlier_outage_of_a_node_is_shown_once_with_its_return(self):
         gone = self.followers[1]
         self.browser.go("about:blank")
         self.cluster.kill(gone)

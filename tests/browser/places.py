@@ -36,7 +36,7 @@ class Places(PageCase):
         wait_for(lambda: self.browser.run(TITLES) == PLACES["#/history"], PATIENCE, "the place before")
         self.assert_quiet_console()
 
-    def test_the_first_screen_tells_how_it_is_who_leads_what_was_last_and_what_to_do(self):
+    def test_the_first_screen_shows_state_leader_last_event_and_advice(self):
         self.stand_in.state = "unreachable"
         self.open_page(place="")
         wait_for(lambda: self.browser.text("#findings summary"), PATIENCE, "what to do")
@@ -46,7 +46,7 @@ class Places(PageCase):
                 self.assertTrue(self.browser.run(IN_SIGHT, part))
                 self.assertIn(words, self.browser.text(f"#{part}"))
 
-    def test_on_a_phone_the_last_event_is_told_though_the_timeline_is_folded(self):
+    def test_on_a_phone_the_last_event_is_shown_though_the_timeline_is_folded(self):
         self.open_page(place="", width=390, height=844)
         self.wait_for_words("#last-event", "Last event: node 1 leads in term 3")
         self.assertTrue(self.browser.run(IN_SIGHT, "last-event"))

@@ -2,7 +2,7 @@
 
 from page_case import PageCase
 
-# Draws rings of `size` nodes, each kind of node at each place, and answers what covers what.
+# Draws rings of `size` nodes, each kind of node at each place, and returns the elements that overlap.
 COVERED = """
 const [size, done] = arguments;
 Promise.all(["ring.js", "names.js"].map((file) => import(`${location.origin}/${file}`))).then(([{ drawRing }, { learnNames }]) => {

@@ -1,4 +1,4 @@
-"""Clients of gRPC that do harm, against a cluster under load: the leader leads on, others write on, and memory stays below the sum that
+"""Abusive gRPC clients against a cluster under load: the leader stays, other clients keep writing, and memory stays below the sum that
 docs/limits.md gives."""
 
 import base64
@@ -40,23 +40,23 @@ def call(stream):
 
 
 def never_read():
-    """Asks for all there is, again and again, and takes none of it."""
+    """Requests all keys repeatedly, and reads no response."""
     return HELLO, b"".join(call(stream) for stream in range(1, 2001, 2)), None
 
 
 def never_end():
-    """A header that goes on for ever."""
+    """Sends a header that never ends."""
     field = b"\x00\x01a\x64" + b"b" * 100
     return HELLO, frame(HEADERS, 0, 1, head(b"/etcdserverpb.KV/Range")), frame(CONTINUATION, 0, 1, field * 150)
 
 
 def reset():
-    """Begins calls and takes them back."""
+    """Starts calls and cancels them."""
     return HELLO, b"".join(call(stream) + frame(RST_STREAM, 0, stream, b"\0\0\0\x08") for stream in range(1, 20001, 2)), None
 
 
 class Harm(threading.Thread):
-    """Does so on one connection after the other, each of which it keeps for as long as the node does, a second at most."""
+    """Runs an abuse on one connection after another. Keeps each until the node closes it, for at most a second."""
 
     def __init__(self, port, make):
         super().__init__(daemon=True)
@@ -75,7 +75,7 @@ class Harm(threading.Thread):
                 time.sleep(0.01)
 
     def run(self):
-        kept = []  # Not closed: the node has to.
+        kept = []  # Left open: the node must close them.
         while not self.stopping.is_set():
             connection = socket.create_connection(("127.0.0.1", self.port), timeout=1)
             self.connections += 1
@@ -110,7 +110,7 @@ class CallsAbuseTest(ClusterTest):
         with open(f"/proc/{node.process.pid}/status", encoding="ascii") as file:
             return next(int(line.split()[1]) / 1024 for line in file if line.startswith("VmHWM"))
 
-    def test_whoever_does_not_read_or_end_or_wait_harms_nobody(self):
+    def test_abusive_clients_do_not_affect_other_clients(self):
         cluster = self.cluster(3, heartbeat="100ms", election="1s", extra=["--machine", "etcd"]).start()
         value = base64.b64encode(b"x" * 1000000).decode()
         leader = cluster.leader()
@@ -136,7 +136,7 @@ class CallsAbuseTest(ClusterTest):
         writer.stopping.set()
         writer.join()
         self.assertEqual(writer.failed, [])
-        if not any("the disk stalls" in node.log() for node in cluster.nodes):  # For that leaders hand over.
+        if not any("the disk stalls" in node.log() for node in cluster.nodes):  # A leader with a stalled disk transfers leadership.
             self.assertEqual(leader.status()["term"], term)
 
 

@@ -1,5 +1,5 @@
-"""A new cluster begins with everything that its founding members know; one that comes from an earlier raftd stays as it was.
-With RAFTD_PREVIOUS, an earlier raftd, also those that it founds together with this one, and its backups."""
+"""A new cluster starts at the highest feature level that all founding members support. An upgraded cluster keeps its level.
+If RAFTD_PREVIOUS names an earlier raftd, also tests clusters of both versions, and backups of the earlier one."""
 
 import os
 import unittest
@@ -13,7 +13,7 @@ needs_previous = unittest.skipUnless(PREVIOUS, "RAFTD_PREVIOUS names no earlier 
 
 
 def level(node):
-    """What its cluster has reached, and what its program knows. The first versions do not say: neither had any."""
+    """Returns the cluster's feature level and the highest one that the node supports. The first versions report neither."""
     told = node.status().get("level", {"reached": 0, "known": 0})
     return told["reached"], told["known"]
 
@@ -26,7 +26,7 @@ class FirstLevelTest(ClusterTest):
         return cluster
 
     def write(self, cluster):
-        """Every node takes part, so none has met what it does not understand."""
+        """Checks that every node takes part, so that none has stopped at an entry that it does not support."""
         for node in cluster.nodes:
             self.assertEqual(node.propose({"op": "put", "key": "a", "value": node.number}).status, 200)
         cluster.wait_equal()
@@ -53,7 +53,7 @@ class FirstLevelTest(ClusterTest):
             node.program = program
         cluster.start()
 
-    def test_the_first_command_finds_everything_there(self):
+    def test_the_first_command_can_use_all_features(self):
         for count in (1, 3):
             with self.subTest(count):
                 cluster = self.begin([RAFTD] * count).start()
@@ -63,7 +63,7 @@ class FirstLevelTest(ClusterTest):
                 self.assertEqual(*level(cluster.nodes[0]))
                 self.assertNotIn("level", "".join(node.log() for node in cluster.nodes))
 
-    def test_a_founding_member_that_stands_still_and_a_leader_that_dies_only_delay_it(self):
+    def test_a_frozen_founder_and_a_killed_leader_only_delay_the_level(self):
         cluster = self.begin([RAFTD] * 3)
         cluster.nodes[2].start().freeze()
         for node in cluster.nodes[:2]:
@@ -79,7 +79,7 @@ class FirstLevelTest(ClusterTest):
         self.wait_level(cluster, level(cluster.nodes[0])[1])
 
     @needs_previous
-    def test_what_an_earlier_version_founded_stays_as_it_is_though_nobody_has_written(self):
+    def test_an_empty_cluster_of_an_earlier_version_keeps_its_level(self):
         cluster = self.begin([PREVIOUS] * 3).start()
         founded = self.founding_level()
         self.change(cluster, RAFTD)
@@ -91,7 +91,7 @@ class FirstLevelTest(ClusterTest):
         self.wait_level(cluster, level(cluster.nodes[0])[1])
 
     @needs_previous
-    def test_founded_by_both_it_begins_with_what_the_earlier_one_knows(self):
+    def test_a_cluster_of_both_versions_starts_at_the_earlier_level(self):
         for programs in ([PREVIOUS, RAFTD, RAFTD], [RAFTD, RAFTD, PREVIOUS], [RAFTD, PREVIOUS, PREVIOUS]):
             with self.subTest([program == RAFTD for program in programs]):
                 cluster = self.begin(programs).start()
@@ -101,7 +101,7 @@ class FirstLevelTest(ClusterTest):
                 self.assert_level(cluster, known)
 
     def backup(self, reached):
-        """Of an earlier version's cluster at that level."""
+        """Makes a backup of an earlier version's cluster at that level."""
         old = self.begin([PREVIOUS]).start()
         self.assertEqual(old.nodes[0].propose({"op": "put", "key": "old", "value": 1}).status, 200)
         if reached > 0:
@@ -112,7 +112,7 @@ class FirstLevelTest(ClusterTest):
         return path
 
     @needs_previous
-    def test_restored_it_is_raised_when_every_node_of_the_list_has_said_that_it_can_be(self):
+    def test_a_restored_level_rises_once_all_listed_nodes_support_it(self):
         probe = self.begin([PREVIOUS]).start()
         for reached in range(self.founding_level(), level(probe.nodes[0])[1] + 1):
             path = self.backup(reached)

@@ -1,4 +1,4 @@
-"""Clients that follow the result of a query, from node to node: by the stream, or by asking again and again with `wait=`."""
+"""Clients that follow the result of a query, from node to node: by streaming, or by long polling with `wait=`."""
 
 import http.client
 import json
@@ -11,7 +11,7 @@ ENDS = ("shutting_down", "timeout", "not_ready", "no_leader")
 
 
 class Follower(Worker):
-    """Goes to the next node whenever a stream or an answer breaks. Its indexes never go back, and no result comes twice in a row."""
+    """Goes to the next node whenever a stream or a response breaks. Its indexes never go back, and no result comes twice in a row."""
 
     def __init__(self, nodes, query, first=0, timeout=20.0):
         super().__init__(f"follower {first}")

@@ -1,4 +1,4 @@
-"""Commands that are interrupted, killed or no longer read: what they leave behind, and what they say."""
+"""Commands that are interrupted, killed or no longer read: what they leave behind, and what they print."""
 
 import json
 import os
@@ -15,7 +15,7 @@ HOLD = os.path.join(os.environ.get("RAFTD_TEST_LIBRARIES", ""), "hold_sync.so")
 
 
 def blocks(process, number):
-    """Does it keep that signal for later?"""
+    """Returns whether the process blocks that signal."""
     with open(f"/proc/{process.pid}/status", encoding="ascii") as file:
         blocked = next(line.split()[1] for line in file if line.startswith("SigBlk:"))
     return int(blocked, 16) >> (number - 1) & 1
@@ -23,7 +23,7 @@ def blocks(process, number):
 
 class InterruptedTest(ClusterTest):
     def begin(self):
-        """A node whose disk can be made to stand still."""
+        """Starts a node whose disk can be stalled."""
         cluster = self.cluster(1)
         self.node = cluster.nodes[0]
         self.folder = cluster.directory
@@ -42,7 +42,7 @@ class InterruptedTest(ClusterTest):
             os.unlink(self.held)
 
     def run_aside(self, *command, **environment):
-        """With signals as in a terminal, also when the tests run in the background."""
+        """Starts a program with signals as in a terminal, also when the tests run in the background."""
         process = subprocess.Popen(command, cwd=self.folder, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True,
                                    env={**os.environ, "RAFTCTL_ENDPOINTS": url(self.node), **environment},
                                    preexec_fn=lambda: [signal.signal(number, signal.SIG_DFL) for number in (signal.SIGINT, signal.SIGHUP)])
@@ -51,7 +51,7 @@ class InterruptedTest(ClusterTest):
         return process
 
     def interrupted(self, process, number=signal.SIGINT):
-        """It ends by the signal, as a shell expects; answers what it said."""
+        """Checks that the process ends by the signal, as a shell expects. Returns its output."""
         process.send_signal(number)
         said = process.communicate(timeout=60)
         self.assertEqual(process.returncode, -number, said)
@@ -60,7 +60,7 @@ class InterruptedTest(ClusterTest):
     def wait_appended(self, before):
         wait_for(lambda: self.node.status()["last_index"] > before, "the command is in the log")
 
-    def test_who_interrupts_a_proposal_hears_how_to_go_on(self):
+    def test_interrupted_propose_prints_retry_key(self):
         node = self.begin()
         for number in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP):
             before = node.status()["last_index"]
@@ -74,7 +74,7 @@ class InterruptedTest(ClusterTest):
             again = ctl("propose", put("a", number), "--key", key, "--output", "json", endpoints=url(node))[0]
             self.assertTrue(json.loads(again)["duplicate"])
 
-    def test_who_interrupts_a_file_of_commands_hears_where_it_was(self):
+    def test_interrupted_file_of_commands_prints_its_position(self):
         node = self.begin()
         with open(os.path.join(self.folder, "commands"), "w", encoding="ascii") as file:
             file.write(put("a", 1) + "\n" + put("a", 2) + "\n")
@@ -90,7 +90,7 @@ class InterruptedTest(ClusterTest):
         self.wait_appended(before)
         self.assertIn("that was line 1 of commands; commands applied before it: 0, after it: none", self.interrupted(process)[1])
 
-    def test_who_interrupts_the_taking_of_a_lock_does_not_leave_it_taken(self):
+    def test_interrupted_acquisition_releases_the_lock(self):
         node = self.begin()
         node.propose({"op": "set", "key": "first", "value": 1})  # Before it, the cluster raises its level.
         before = node.status()["last_index"]
@@ -102,14 +102,14 @@ class InterruptedTest(ClusterTest):
         node.propose({"op": "put", "key": "later", "value": 1})
         self.assertEqual(node.query({"op": "get", "key": "job"}).json()["result"], {"found": False})
 
-    def test_a_measurement_that_is_interrupted_is_shown_and_leaves_no_keys(self):
+    def test_interrupted_bench_prints_results_and_leaves_no_keys(self):
         node = self.begin()
         process = self.run_aside(RAFTCTL, "bench", "--seconds", "60", "--connections", "2")
         wait_for(lambda: node.query({"op": "count"}).json()["result"]["count"] == 2, "it writes")
         self.assertRegex(self.interrupted(process)[0], r"^writes: \d+ in ")
         self.assertEqual(node.query({"op": "count"}).json()["result"]["count"], 0)
 
-    def test_a_watch_ends_when_nobody_reads_it(self):
+    def test_a_watch_ends_when_its_output_is_closed(self):
         node = self.begin()
         node.propose({"op": "put", "key": "a", "value": 1})
         for arguments in (["watch", "--from", "1"], ["query", "--watch", get("a")]):
@@ -118,7 +118,7 @@ class InterruptedTest(ClusterTest):
             process.stdout.close()  # As `head -1` does. Nothing more is written.
             self.assertEqual((process.wait(timeout=60), process.stderr.read()), (-signal.SIGPIPE, ""))
 
-    def test_a_watched_query_says_that_the_cluster_is_another_one(self):
+    def test_a_watched_query_reports_a_different_cluster(self):
         node = self.begin()
         process = self.run_aside(RAFTCTL, "query", "--watch", get("a"))
         self.assertEqual(process.stdout.readline(), '{"found":false}\n')
@@ -151,7 +151,7 @@ class InterruptedTest(ClusterTest):
             self.release()
             wait_for(lambda place=place: not os.listdir(place), "nothing is left")
 
-    def test_a_recovery_that_was_agreed_to_is_done_and_told(self):
+    def test_a_confirmed_recovery_completes_and_is_reported(self):
         cluster = self.cluster(2).start()
         self.node = cluster.nodes[0]
         self.folder = cluster.directory

@@ -1,4 +1,4 @@
-"""Locks on real nodes: raftctl lock, and what a key that expires lives through."""
+"""Locks on real nodes: raftctl lock, and key expiry under faults."""
 
 import os
 import select
@@ -15,13 +15,13 @@ NOT_FOUND = 127
 
 
 def child_of(process, name):
-    """The id of the one with that name; None: there is none yet."""
+    """Returns the pid of the child with that name, or None if there is none yet."""
     found = subprocess.run(["pgrep", "-P", str(process.pid), "-x", name], capture_output=True, text=True, check=False).stdout
     return int(found) if found else None
 
 
-def hears(process, number):
-    """Has it said what it does when that signal comes? Before, process 1 does not get it."""
+def handles_signal(process, number):
+    """Returns whether the process has a handler for that signal. Without one, process 1 does not receive it."""
     with open(f"/proc/{process}/status", encoding="ascii") as file:
         caught = next(line.split()[1] for line in file if line.startswith("SigCgt:"))
     return int(caught, 16) >> (number - 1) & 1
@@ -34,7 +34,7 @@ class LockTest(ClusterTest):
         return self.nodes
 
     def lock(self, *arguments, name="job", **options):
-        """A raftctl that runs; it ends with the test."""
+        """Starts raftctl lock, which is killed when the test ends."""
         environment = {**os.environ, "RAFTCTL_ENDPOINTS": ",".join(url(node) for node in self.nodes.nodes)}
         process = subprocess.Popen([RAFTCTL, "lock", name, *arguments], cwd=self.folder, env=environment, stdout=subprocess.PIPE,
                                    stderr=subprocess.PIPE, text=True, start_new_session=True, **options)
@@ -43,7 +43,7 @@ class LockTest(ClusterTest):
         return process
 
     def hold(self, *options):
-        """A raftctl whose command has a program in the background, and the file descriptor that this program alone has open for writing."""
+        """Returns a raftctl whose command runs a background program, and a pipe that only this program has open for writing."""
         ours, theirs = os.pipe()
         self.addCleanup(os.close, ours)
         process = self.lock(*options, "--", "sh", "-c", f"sleep 1000 & exec {theirs}>&-; touch started; wait", pass_fds=[theirs])
@@ -57,7 +57,7 @@ class LockTest(ClusterTest):
         return said
 
     def wait_running(self, name="started"):
-        """The command has made that file."""
+        """Waits until the command has created that file."""
         wait_for(lambda: os.path.exists(os.path.join(self.folder, name)), "the command runs")
 
     def holder(self, name="job"):
@@ -101,7 +101,7 @@ class LockTest(ClusterTest):
         self.nodes.nodes[0].propose({"op": "set", "key": "job", "value": "worker-1", "ttl_ms": 500})  # As the recipe takes it.
         self.ended(self.lock("--", "true"), DONE)
 
-    def test_who_waits_is_told_and_does_not_ask(self):
+    def test_a_waiter_is_notified_and_does_not_poll(self):
         self.begin(count=1)
         node = self.nodes.nodes[0]
 
@@ -119,15 +119,15 @@ class LockTest(ClusterTest):
         self.ended(holding, DONE)
         self.ended(waiting, DONE)
 
-    def test_the_command_ends_when_the_lock_is_anothers(self):
+    def test_the_command_ends_when_the_lock_is_lost(self):
         self.begin()
         process = self.lock("--ttl", "3s", "--", "sh", "-c", "touch started; sleep 100; touch late")
         self.wait_running()
         self.nodes.nodes[0].propose({"op": "put", "key": "job", "value": "mine"})
         self.assertIn("is lost", self.ended(process, UNKNOWN)[1])
-        self.assertEqual(self.holder()["value"], "mine")  # It is not given back: it was not his.
+        self.assertEqual(self.holder()["value"], "mine")  # raftctl does not release a lock that it has lost.
 
-    def test_the_command_ends_also_when_nobody_reads_why(self):
+    def test_the_command_ends_even_if_standard_error_is_full(self):
         self.begin(count=1)
         ours, theirs = os.pipe()
         self.addCleanup(os.close, ours)
@@ -169,7 +169,7 @@ class LockTest(ClusterTest):
             pass
         self.ended(process, DONE)
 
-    def test_a_lock_is_given_back_when_the_only_node_that_was_named_is_dead(self):
+    def test_a_lock_is_released_when_the_only_node_that_was_named_is_dead(self):
         named, other, _ = self.begin().nodes
         process = self.lock("--endpoints", url(named), "--ttl", "10m", "--", "sh", "-c",
                             "touch started; until [ -e enough ]; do sleep 0.05; done")
@@ -185,10 +185,10 @@ class LockTest(ClusterTest):
         process = self.lock("--ttl", "1s", "--", "sh", "-c", "touch started; while :; do touch alive; sleep 0.01; done")
         self.wait_running("alive")
         process.kill()
-        self.ended(process, -signal.SIGKILL)  # Its output ends: nobody else has it any more.
+        self.ended(process, -signal.SIGKILL)  # The pipes close, so no descendant is left.
         wait_for(lambda: not self.holder()["found"], "the lock ends")
 
-    def test_nothing_of_the_command_runs_on_whoever_of_us_is_killed(self):
+    def test_no_descendant_survives_a_killed_raftctl_or_keeper(self):
         self.begin(count=1)
         for name in ("raftctl", "lock-keeper"):
             process, left = self.hold("--ttl", "60s")
@@ -197,11 +197,11 @@ class LockTest(ClusterTest):
             self.assertEqual(os.read(left, 1), b"", name)  # The program in the background has ended.
             process.communicate(timeout=60)
             self.assertEqual(process.returncode, -signal.SIGKILL if name == "raftctl" else UNKNOWN)
-            if name == "raftctl":  # Somebody was left to give it back.
+            if name == "raftctl":  # The keeper process survives and releases the lock.
                 wait_for(lambda: not self.holder()["found"], "the lock is free")
 
     @unittest.skipUnless(os.geteuid() == 0, "a process namespace wants root")
-    def test_the_first_process_of_a_container_ends_when_it_is_told_to(self):
+    def test_the_first_process_of_a_container_ends_on_a_signal(self):
         self.begin(count=1)
         holding = self.lock("--", "sh", "-c", "touch started; exec sleep 1000")
         self.wait_running()
@@ -213,14 +213,14 @@ class LockTest(ClusterTest):
                                      stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
             self.addCleanup(outer.kill)
             first = wait_for(lambda outer=outer: child_of(outer, "raftctl"), "it runs")
-            wait_for(lambda first=first, number=number: hears(first, number), "it hears signals")
+            wait_for(lambda first=first, number=number: handles_signal(first, number), "it handles the signal")
             if "other" in arguments:
                 self.wait_running("ready")
             os.kill(first, number)
             self.assertEqual(outer.wait(timeout=30), 128 + number, arguments)
         holding.terminate()
 
-    def test_who_was_started_to_ignore_that_children_end_hears_it(self):
+    def test_the_exit_code_is_kept_if_sigchld_was_ignored(self):
         self.begin(count=1)
         self.ended(self.lock("--", "sh", "-c", "exit 9", preexec_fn=lambda: signal.signal(signal.SIGCHLD, signal.SIG_IGN)), 9)
 
@@ -231,8 +231,8 @@ class LockTest(ClusterTest):
 
 
 class ExpiryTest(ClusterTest):
-    def test_a_machine_that_stood_still_ends_nothing_before_it_has_heard_who_renews(self):
-        """Alone it leads all the same, and for its clock much time has passed."""
+    def test_a_thawed_node_handles_pending_renewals_before_expiry(self):
+        """A single node is still the leader after SIGSTOP, but its clock has advanced beyond the TTL."""
         node = self.cluster(count=1).start().nodes[0]
         node.propose({"op": "set", "key": "lock", "value": 1, "ttl_ms": 1500})
         node.freeze()
@@ -244,7 +244,7 @@ class ExpiryTest(ClusterTest):
         renewing.join()
         self.assertEqual(answers[0]["result"], {"found": True})
 
-    def test_time_does_not_pass_while_nobody_leads(self):
+    def test_time_does_not_pass_without_a_leader(self):
         cluster = self.cluster().start()
         cluster.nodes[0].propose({"op": "set", "key": "lock", "value": 1, "ttl_ms": 3000})
         for node in cluster.nodes[:2]:
@@ -256,7 +256,7 @@ class ExpiryTest(ClusterTest):
         self.assertEqual(cluster.nodes[0].propose({"op": "touch", "key": "lock", "ttl_ms": 1000}).json()["result"], {"found": True})
         wait_for(lambda: not cluster.nodes[2].query({"op": "get", "key": "lock"}).json()["result"]["found"], "it ends")
 
-    def test_a_program_ends_things_on_every_node(self):
+    def test_a_program_expires_entries_on_every_node(self):
         cluster = self.cluster(extra=["--machine", "exec:" + os.path.join(ROOT, "server", "machine", "examples", "seats.py")]).start()
         self.assertTrue(cluster.nodes[0].propose({"reserve": "4A", "by": "Ada", "ms": 500}).json()["result"])
         self.assertTrue(cluster.nodes[1].propose({"reserve": "4B", "by": "Bob", "ms": 60000}).json()["result"])

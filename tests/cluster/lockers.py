@@ -1,4 +1,4 @@
-"""Holders of a lock in a cluster to which things are done: nobody loses it early, no two have it at once, and no fencing token comes twice.
+"""Holders of a lock in a cluster under faults: no holder loses it early, no two have it at once, and no fencing token comes twice.
 
 All times are of this machine's clock. A lock that was taken or renewed is held for TTL from the moment on in which that was asked for: the cluster
 counts from when it was applied, which is later."""
@@ -19,19 +19,19 @@ SLACK = 0.01  # The cluster's clock has milliseconds, and each node rounds.
 
 
 class Lock:
-    """What all know of one lock, and what it guards: something that refuses tokens lower than it has seen."""
+    """The shared record of one lock, and the resource that it guards, which rejects tokens lower than it has seen."""
 
     def __init__(self, name):
         self.name = PREFIX + name
         self.mutex = threading.Lock()
-        self.holders = {}  # By token: who.
+        self.holders = {}  # The holder of each token.
         self.highest = 0
-        self.until = 0.0   # For so long the last holder has it for certain.
+        self.until = 0.0   # Until this time the last holder certainly has the lock.
         self.holder = None
         self.taken = self.refused = 0
 
     def take(self, who, token, highest_before, until):
-        """`highest_before` was the highest when this one began to ask."""
+        """`highest_before` was the highest token when this holder sent its request."""
         with self.mutex:
             now = time.monotonic()
             if token in self.holders:
@@ -49,20 +49,20 @@ class Lock:
                 self.until = max(self.until, until)
 
     def give_back(self, token):
-        """Before that is asked for: from then on another one may have it."""
+        """Call this before the release is sent: from then on another client may hold the lock."""
         with self.mutex:
             if self.highest == token:
                 self.until = 0.0
 
     def lose(self, who, token):
-        """Its holder was told that it has it no longer."""
+        """Records that the holder has lost the lock."""
         with self.mutex:
             if self.highest == token and self.until > time.monotonic() + SLACK:
                 raise Failure(f"{who} lost {self.name} {self.until - time.monotonic():.3f} s early")
             self.until = 0.0
 
     def write(self, token):
-        """True: it was taken."""
+        """Returns whether the resource accepted the token."""
         with self.mutex:
             if token < self.highest:
                 self.refused += 1
@@ -70,7 +70,7 @@ class Lock:
 
 
 class Locker(Worker):
-    """Takes the lock again and again, renews it some times, and gives it back or, as if it had died, does not."""
+    """Acquires the lock repeatedly, renews it a few times, and releases it or, as if it had died, does not."""
 
     def __init__(self, number, world, lock, seed):
         super().__init__(f"locker {number}")
@@ -79,7 +79,7 @@ class Locker(Worker):
         self.times = 0
 
     def ask(self, path, question, timeout=1.0):
-        """The result; None: there is none, whatever became of it."""
+        """Returns the result, or None if there is none, whatever the outcome."""
         node = self.random.choice(self.world.nodes)
         client = Client(node.port, timeout, node.host)
         try:
@@ -91,12 +91,12 @@ class Locker(Worker):
             client.close()
 
     def if_mine(self, token, then):
-        """True or False: whether it was; None: nobody says."""
+        """Returns whether it succeeded, or None if that is unknown."""
         result = self.ask("/v1/propose", {"op": "txn", "if": [{"key": self.lock.name, "modified": token}], "then": [then]})
         return None if result is None else result["succeeded"]
 
     def take(self):
-        """The token; None: somebody else has it, or nobody says."""
+        """Returns the token, or None if another client holds the lock or the outcome is unknown."""
         self.times += 1
         value, before, begun = f"{self.label}.{self.times}", self.lock.highest, time.monotonic()
         command = {"op": "set", "key": self.lock.name, "value": value, "ttl_ms": int(TTL * 1000), "if": {"absent": True}}
@@ -109,7 +109,7 @@ class Locker(Worker):
         return found["modified"]
 
     def renew(self, token):
-        """False: it is lost."""
+        """Returns false if the lock is lost."""
         begun = time.monotonic()
         mine = self.if_mine(token, {"op": "touch", "key": self.lock.name, "ttl_ms": int(TTL * 1000)})
         if mine:
@@ -140,7 +140,7 @@ class Locker(Worker):
 
 
 class Keeper(Locker):
-    """Alone with its lock, and never lets go of it."""
+    """The only client of its lock, which it never releases."""
 
     def hold(self):
         return 1_000_000_000
@@ -152,11 +152,11 @@ def workers(world, seed):
 
 
 def all_have_ended(node):
-    """Nobody renews any more: what was not given back ends by itself."""
+    """Checks that locks which were not released expire once renewals stop."""
     return node.query({"op": "list", "prefix": PREFIX}).json()["result"]["entries"] == []
 
 
 def told(found):
-    """One line for people."""
+    """Returns a summary line."""
     locks = {locker.lock for locker in found}
     return "; ".join(f"{lock.name}: taken {lock.taken} times, {lock.refused} writes with an old token refused" for lock in locks)

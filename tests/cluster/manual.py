@@ -25,7 +25,7 @@ def memory_mib():
 
 
 def examples(text):
-    """[(command, [line it prints])], of those that say what they print."""
+    """Returns [(command, [line it prints])] for the examples that show their output."""
     found = []
     for block in re.findall(r"^```sh\n(.*?)^```$", text, re.MULTILINE | re.DOTALL):
         command, begun = "", False

@@ -1,4 +1,4 @@
-"""Queries that say when they change: whatever dies, whoever follows one ends with the present result, and sees none older than before."""
+"""Watched queries: whichever node fails, a client ends with the current result, and never sees an older one than before."""
 
 import json
 import time
@@ -27,7 +27,7 @@ class QueryWatchTest(ClusterTest):
         for round_number in range(6):
             seen = [follower.results for follower in followers]
             wait_for(lambda seen=seen: self.failed(followers) or all(follower.results > before for follower, before in zip(followers, seen)),
-                     "all hear of changes")
+                     "all receive changes")
             node = cluster.nodes[round_number % 3]
             if round_number % 3 == 2:
                 node.freeze()
@@ -53,7 +53,7 @@ class QueryWatchTest(ClusterTest):
     def failed(followers):
         return [follower.failure for follower in followers if follower.failure is not None]
 
-    def test_the_last_result_is_the_states_whatever_dies(self):
+    def test_the_last_result_matches_the_state_after_node_failures(self):
         self.check_follows()
 
     def test_the_same_with_snapshots_in_the_place_of_states(self):
@@ -74,7 +74,7 @@ class QueryWatchTest(ClusterTest):
                 self.assertEqual(client.ask("GET", url(query, f"&consistency={consistency}&wait=100ms"), headers=headers).status, 304)
                 value += 1
                 client.connection.request("GET", url(query, f"&consistency={consistency}&wait=60s"), headers=headers)
-                time.sleep(0.05)  # Most often it waits by then; the answer is the same if not.
+                time.sleep(0.05)  # Most often it waits by then; the response is the same if not.
                 cluster.nodes[0].propose({"op": "put", "key": "a", "value": value})
                 answer = client.connection.getresponse()
                 self.assertEqual((answer.status, json.loads(answer.read())["result"]["value"]), (200, value))

@@ -17,7 +17,7 @@ static uint64_t now_us(void) {
     return (uint64_t)now.tv_sec * 1000000 + (uint64_t)now.tv_nsec / 1000;
 }
 
-/* Answers when as many bytes more are on the disk. */
+/* Returns the time at which that many more bytes are on the disk. */
 static uint64_t add(uint64_t bytes) {
     const char *rate = getenv("RAFTD_DISK_RATE");
     pthread_mutex_lock(&mutex);

@@ -1,5 +1,5 @@
 """Disks that take three seconds for every call: certificates, tokens, the audit log, snapshots and backups lie on them. Whatever a leader has to
-do there, it stays the leader, and answers meanwhile."""
+do there, it stays the leader, and keeps responding."""
 
 import os
 import signal
@@ -40,7 +40,7 @@ class SlowFilesTest(ClusterTest):
         leader.process.send_signal(signal.SIGHUP)
         reader = {"Authorization": "Bearer r"}
         wait_for(lambda: leader.ask("GET", "/v1/status", headers=reader).status == 200, "the new token counts")
-        # All along it answers at once: nobody else can have been elected in so short a time.
+        # A leader that waited for one such call would miss its election timeout, and the term would change.
         number = 0
         while download.is_alive():
             number += 1

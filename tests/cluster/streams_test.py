@@ -1,4 +1,4 @@
-"""What a node writes for people, and who reads it: closed streams, a pipe that nobody empties, a terminal that is closed. And SIGHUP, which
+"""A node's standard streams: closed streams, a pipe that is never read, a terminal that is closed. And SIGHUP, which
 comes from operators, from logrotate and from terminals."""
 
 import fcntl
@@ -20,7 +20,7 @@ class StreamsTest(ClusterTest):
         wait_for(node.ready, "it is ready")
         return node
 
-    def test_closed_streams_are_no_place_for_files_of_the_store(self):
+    def test_store_files_do_not_take_the_descriptors_of_closed_streams(self):
         for closed in ((2,), (1, 2), (0, 1, 2)):
             node = self.cluster(count=1).nodes[0]
             self.start_with(node, close_fds=False, preexec_fn=lambda which=closed: [os.close(stream) for stream in which])
@@ -30,7 +30,7 @@ class StreamsTest(ClusterTest):
             self.assertEqual(0, node.stop())
             self.assertEqual(0, subprocess.run([RAFTD, "inspect", "--data-dir", node.directory], capture_output=True, check=False).returncode)
 
-    def test_nodes_go_on_while_nobody_reads_their_log_and_say_how_much_is_missing(self):
+    def test_nodes_run_with_a_blocked_log_and_report_dropped_lines(self):
         cluster = self.cluster(extra=["--log-level", "debug"])
         ends = {}
         for node in cluster.nodes:
@@ -39,7 +39,7 @@ class StreamsTest(ClusterTest):
             node.process = subprocess.Popen([node.program, *node.arguments], stderr=ends[node][1], stdout=ends[node][1])
             os.close(ends[node][1])
         cluster.wait_ready()
-        # A line or more for each change of the leader, until there is no room for any.
+        # A line or more for each change of the leader, until the pipe is full.
         for _ in range(30):
             self.assertIn(cluster.leader().ask("POST", "/v1/leader/transfer", "{}").status, (200, 503, 504, 409))
         for node in cluster.nodes:
@@ -53,7 +53,7 @@ class StreamsTest(ClusterTest):
         reader = threading.Thread(target=read, daemon=True)
         reader.start()
         wait_for(lambda: b"listening on" in b"".join(text), "the first lines are still there")
-        # The others' logs stand still: that holds up no end.
+        # The other nodes' logs are still blocked, which must not delay their shutdown.
         for other in cluster.nodes:
             self.assertEqual(0, other.stop())
         reader.join(DEADLINE)
@@ -61,7 +61,7 @@ class StreamsTest(ClusterTest):
         for end in ends.values():
             os.close(end[0])
 
-    def test_sighup_has_certificates_and_tokens_read_anew_at_once(self):
+    def test_sighup_reloads_certificates_and_tokens(self):
         cluster = self.cluster(count=1)
         node = cluster.nodes[0]
         node.start()
@@ -85,7 +85,7 @@ class StreamsTest(ClusterTest):
         self.assertEqual(200, node.propose({"op": "put", "key": "a", "value": 1}).status)
         self.assertEqual(0, node.stop())
 
-    def test_a_node_ends_with_its_terminal_unless_it_was_told_to_live_on(self):
+    def test_a_node_ends_with_its_terminal_unless_it_ignores_sighup(self):
         for ignores in (False, True):
             node = self.cluster(count=1).nodes[0]
             process, terminal = pty.fork()

@@ -39,7 +39,7 @@ class Terminal:
         self.wait(PROMPT)
 
     def read(self):
-        """What has come until now; nothing more when everybody has gone."""
+        """Reads the pending output. There is none once all processes have closed the terminal."""
         while self.file is not None and select.select([self.file], [], [], 0)[0]:
             try:
                 self.text += os.read(self.file, 65536)
@@ -48,7 +48,7 @@ class Terminal:
         return re.sub(r"\x1b\[?[0-9;?]*[A-Za-z=>]", "", self.text.decode(errors="replace"))
 
     def wait(self, *words):
-        """Until one of the words is there; answers which, and forgets what was before it."""
+        """Waits for one of the words and returns it. Discards the output before it."""
         def found():
             text = self.read()
             return next((word for word in words if word in text), None)
@@ -63,7 +63,7 @@ class Terminal:
         self.type(command + "\n")
 
     def close(self):
-        """As when somebody closes the window."""
+        """Closes the terminal, as closing its window does."""
         if self.file is not None:
             os.close(self.file)
             self.file = None

@@ -1,4 +1,4 @@
-"""What people do in a terminal while a program of ours runs there: pagers, Ctrl-C, Ctrl-Z, a window that closes."""
+"""raftctl in an interactive terminal: pagers, Ctrl-C, Ctrl-Z, a window that closes."""
 
 import os
 import unittest
@@ -27,11 +27,11 @@ class TerminalTest(ClusterTest):
         return os.path.exists(os.path.join(self.folder, name))
 
     def lock(self, key="job"):
-        """What is known of the lock."""
+        """Returns the lock's key with its metadata."""
         return self.node.query({"op": "get", "key": key, "meta": True}).json()["result"]
 
     def wait_renewed(self, times=3):
-        """So often that it would have ended without."""
+        """Waits for so many renewals that the lock would have expired without them."""
         for _ in range(times):
             until = self.lock()["expires_ms"]
             wait_for(lambda until=until: self.lock()["expires_ms"] > until, "the lock is renewed")
@@ -72,7 +72,7 @@ class LockTest(TerminalTest):
             self.assertFalse(self.there("went-on"), shell)
             self.wait_free()
 
-    def test_ctrl_c_is_heard_once_and_the_commands_code_stays(self):
+    def test_ctrl_c_is_delivered_once_and_the_exit_code_is_kept(self):
         terminal = self.begin()
         terminal.run("raftctl lock job -- bash -c 'trap \"echo heard >>times; exit 7\" INT; : >started; read'; echo code $?.")
         wait_for(lambda: self.there("started"), "the command runs")
@@ -98,10 +98,10 @@ class LockTest(TerminalTest):
         terminal.wait("\ngoes on.")
         self.wait_free()
 
-    def test_what_nobody_could_continue_is_not_stopped(self):
+    def test_a_command_without_job_control_is_not_stopped(self):
         terminal = self.begin()
         self.write("program", "raftctl lock job -- sh -c ': >started; read line; echo got $line.'")
-        terminal.run("script -qc 'exec sh program' /dev/null")  # As with `ssh -t HOST`, there is a terminal and no shell that looks after it.
+        terminal.run("script -qc 'exec sh program' /dev/null")  # As with `ssh -t HOST`, there is a terminal and no shell with job control.
         wait_for(lambda: self.there("started"), "the command runs")
         terminal.type(CTRL_Z)
         terminal.run("it")

@@ -13,7 +13,7 @@ SCRIPT = os.path.join(ROOT, "server", "make", "three-nodes")
 
 
 def three_free_ports():
-    """The first of three in a row."""
+    """Returns the first of three consecutive free ports."""
     ports = free_ports(30)
     return next(port for port in ports if {port + 1, port + 2} <= set(ports))
 
@@ -36,7 +36,7 @@ class ThreeNodesTest(unittest.TestCase):
                            env={key: value for key, value in os.environ.items() if key not in ("MAKEFLAGS", "MFLAGS", "MAKELEVEL")})
         self.assertFalse(os.path.exists(build))
 
-    def test_other_ports_have_other_data_and_a_taken_one_is_told(self):
+    def test_other_ports_have_other_data_and_a_taken_one_is_reported(self):
         port = three_free_ports()
         first = self.start(str(port))
         self.assertIn(f"3 of 3 nodes are running. Open http://127.0.0.1:{port}/", first.stdout.readline())

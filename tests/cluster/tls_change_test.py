@@ -43,7 +43,7 @@ class Changing(threading.Thread):
 
 class TlsChangeTest(ClusterTest):
     def restart(self, node, arguments, secured):
-        """Answers when it is ready, and the writers have gone on."""
+        """Returns when the node is ready and the writers have made progress."""
         node.stop()
         node.arguments = arguments
         node.make_client = (lambda port, timeout, host: SecureClient(port, self.trusted)) if secured else Client

@@ -1,4 +1,4 @@
-"""The way of one write, as every node notes it."""
+"""The trace of one write, as every node records it."""
 
 import json
 import unittest
@@ -16,7 +16,7 @@ class TraceTest(ClusterTest):
         return answer.json()["index"]
 
     def look(self, node, index):
-        """{id: what it noted}; steps as {name: [when, ...]}."""
+        """Returns {id: its trace}; steps as {name: [when, ...]}."""
         answer = node.ask("GET", f"/v1/trace/{index}")
         self.assertEqual(answer.status, 200, answer)
         found = answer.json()
@@ -32,7 +32,7 @@ class TraceTest(ClusterTest):
         return wait_for(lambda: (lambda told: told if all(set(names) <= told[number]["steps"].keys() for number, names in wanted.items())
                                  else None)(self.look(node, index)), f"steps of {index}")
 
-    def test_all_nodes_tell_of_a_write_wherever_it_is_proposed_and_of_no_other(self):
+    def test_all_nodes_trace_only_the_requested_write_wherever_it_is_proposed(self):
         cluster = self.cluster().start()
         leader = cluster.leader()
         for node in cluster.nodes:
@@ -49,7 +49,7 @@ class TraceTest(ClusterTest):
         self.assertEqual({told["state"] for told in self.look(leader, index).values()}, {"untraced"})
         self.assertEqual(leader.propose({"op": "count"}, "?trace=true").json()["code"], "invalid_command")
 
-    def test_who_is_silent_is_told_and_nothing_waits_for_it(self):
+    def test_a_silent_node_is_reported_and_not_waited_for(self):
         cluster = self.cluster().start()
         leader = cluster.leader()
         dead, other = cluster.followers()
@@ -58,13 +58,13 @@ class TraceTest(ClusterTest):
         told = self.await_steps(other, index, {leader.number: ["confirmed", "answered"], other.number: FOLLOWER + ["answered"]})
         self.assertEqual((told[dead.number]["state"], told[dead.number]["steps"]), ("silent", {}))
         self.assertEqual(len(told[leader.number]["steps"]["confirmed"]), 1)
-        # The leader takes with it what it noted. The next one goes on, with the one that missed the entry.
+        # The leader's trace is lost with it. The next one goes on, with the one that missed the entry.
         leader.kill()
         dead.start()
         told = self.await_steps(other, index, {other.number: ["answered", "sent", "confirmed"], dead.number: FOLLOWER})
         self.assertEqual(told[leader.number]["state"], "silent")
 
-    def test_many_at_once_are_told_apart(self):
+    def test_concurrent_traces_stay_separate(self):
         cluster = self.cluster().start()
         other = cluster.followers()[0]
         lines = "".join(json.dumps({"op": "put", "key": str(i), "value": i}) + "\n" for i in range(200))
