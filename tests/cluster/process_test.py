@@ -11,7 +11,7 @@ import threading
 import time
 import unittest
 
-from harness import LIBRARIES, RAFTD, SLOW_CLOCK, ClusterTest, free_ports, wait_for
+from harness import LIBRARIES, RAFTD, ClusterTest, free_ports, wait_for
 
 
 def run(*arguments, environment=None, seconds=20):
@@ -125,9 +125,12 @@ class ProcessTest(ClusterTest):
             self.assertEqual(node.query({"op": "count"}).json()["result"], {"count": number})
 
     def test_sigterm_ends_it_although_clients_stay_connected(self):
-        node = self.cluster(count=1, heartbeat="10ms", election="100ms", environment=SLOW_CLOCK).start().nodes[0]
+        node = self.cluster(count=1).start().nodes[0]
         idle = [socket.create_connection(("127.0.0.1", node.port)) for _ in range(20)]
         idle[0].sendall(b"POST /v1/propose HTTP/1.1\r\nHost: localhost\r\nContent-Le")
+        # The timeout for a head closes the first connection after 10 s. The second has 45 s for its body, which is longer than `stop` waits.
+        idle[1].sendall(b"POST /v1/propose HTTP/1.1\r\nHost: localhost\r\nContent-Length: 1000000\r\n\r\n{")
+        self.assertTrue(node.ready())
         self.assertEqual(node.stop(), 0)
         for connection in idle:
             connection.close()
