@@ -109,7 +109,10 @@ class BackupTest(ClusterTest):
         self.assertEqual(node.stop(), 0)
 
     def test_a_directory_that_cannot_be_used_is_one_clear_line(self):
-        for directory in ("/proc/backups", "/nowhere/backups", "/dev/null"):
+        file = os.path.join(self.cluster(count=1).directory, "file")
+        with open(file, "w", encoding="ascii"):
+            pass
+        for directory in (os.path.join(file, "backups"), os.path.join(file + "-missing", "backups"), file):
             answer = subprocess.run([RAFTD, "--data-dir", os.path.join(self.cluster(count=1).directory, "d"), "--listen",
                                      "127.0.0.1:1", "--backup-dir", directory], capture_output=True, text=True, timeout=20,
                                     check=False, stdin=subprocess.DEVNULL)

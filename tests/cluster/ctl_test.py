@@ -249,7 +249,11 @@ class CtlTest(ClusterTest):
         ctl("snapshot", "save", os.path.join(cluster.directory, "no", "such"), endpoints=self.endpoints, code=FAILED)
         _, error = ctl("snapshot", "save", cluster.directory, endpoints=self.endpoints, code=FAILED)
         self.assertIn("is a folder", error)
-        for no_file in ("/dev/null", "/dev/stdout"):
+        # Not the host's /dev/null and /dev/stdout: if the check failed, root would replace them.
+        fifo, link = (os.path.join(cluster.directory, name) for name in ("fifo", "stdout"))
+        os.mkfifo(fifo)
+        os.symlink("/proc/self/fd/1", link)
+        for no_file in (fifo, link):
             self.assertIn("is not a file", ctl("snapshot", "save", no_file, endpoints=self.endpoints, code=FAILED)[1])
         piped = subprocess.run([RAFTCTL, "snapshot", "save", "-", "--endpoints", self.endpoints], capture_output=True, timeout=60, check=True)
         with open(path, "rb") as file:

@@ -129,12 +129,12 @@ class InspectTest(ClusterTest):
         self.assertIn("a node uses", answer.stderr)
         self.assertTrue(node.ready())
         with tempfile.TemporaryDirectory() as room:
-            for directory in (node.directory, "/nowhere"):
+            for directory in (node.directory, node.directory + "-missing"):
                 inspect("--data-dir", directory, TMPDIR=room)
             node.stop()
             self.assertEqual(inspect("--data-dir", node.directory, TMPDIR=room).returncode, 0)
             self.assertEqual(os.listdir(room), [])
-        for place in ("/nowhere", "/tmp", "/dev/null"):
+        for place in (node.directory + "-missing", os.path.dirname(node.directory), node.log_path):
             answer = inspect("--data-dir", place)
             self.assertEqual((answer.returncode, len(answer.stderr.splitlines())), (1, 1), answer.stderr)
         self.assertEqual(inspect("--nonsense").returncode, 2)

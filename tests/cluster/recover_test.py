@@ -233,7 +233,7 @@ class RecoverTest(ClusterTest):
         alone.stop()
         answer = recover("--data-dir", alone.directory, "--yes")
         self.assertIn("only voter of its cluster already", answer.stderr)
-        answer = recover("--data-dir", "/nowhere", "--yes")
+        answer = recover("--data-dir", alone.directory + "-missing", "--yes")
         self.assertEqual((answer.returncode, len(answer.stderr.splitlines())), (1, 1), answer.stderr)
         self.assertEqual(recover("--nonsense").returncode, 2)
         self.assertEqual(recover("--data-dir").returncode, 2)
