@@ -111,10 +111,10 @@ class PageCase(unittest.TestCase):
         seen = "const one = document.querySelector(arguments[0]); return one?.checkVisibility() ? one.innerText : ''"
         wait_for(lambda: words in self.browser.run(seen, selector), PATIENCE, lambda: f"{words!r}, not {self.browser.run(seen, selector)!r}")
 
-    def let_draw(self):
+    def let_draw(self, frames=8):
         """What begins to change is whole when this returns: a drawing may take one frame for each of its parts."""
-        self.browser.run_async("const done = arguments[arguments.length - 1]; let frames = 8;"
-                               "const next = () => { frames -= 1; if (frames === 0) done(); else requestAnimationFrame(next); }; next()")
+        self.browser.run_async("let [frames, done] = arguments;"
+                               "const next = () => { frames -= 1; if (frames === 0) done(); else requestAnimationFrame(next); }; next()", frames)
 
     def change_view(self, width, height, dark):
         """Another window for the page that is open; it is drawn anew when this returns."""
@@ -122,7 +122,7 @@ class PageCase(unittest.TestCase):
         self.width = width
         view = f"(width: {width}px) and (prefers-color-scheme: {'dark' if dark else 'light'})"
         wait_for(lambda: self.browser.run("return matchMedia(arguments[0]).matches", view), PATIENCE, view)
-        self.let_draw()
+        self.let_draw(4)  # Only the first drawing of a page comes in parts.
 
     def be_silent_for_long(self):
         """The page's node and its last picture are 40 s older for both clocks of the page, which may then leave."""

@@ -86,10 +86,11 @@ class DesignedStates(PageCase):
         for name, (state, headline, sentence) in STATES.items():
             self.stand_in.state = name
             self.open_page()
+            self.wait_for_state(state)
             for width, dark in ((1280, False), (1280, True), (1180, False), (768, False), (360, False)):
                 with self.subTest(name, width=width, dark=dark):
                     self.change_view(width, 900, dark)
-                    self.wait_for_state(state)
+                    self.wait_until_equal(state, self.state)
                     self.assertEqual(headline, self.browser.text("#headline"))
                     self.assertEqual(sentence, self.browser.text("#sentence"))
                     self.assertEqual([], self.browser.run(COVERED))
