@@ -40,7 +40,10 @@ def run_test(test: unittest.TestCase, label: str) -> bool:
     """Prints the test's result, seconds and output in one write. Returns false if it failed."""
     result, output, begin = unittest.TestResult(), io.StringIO(), time.monotonic()
     with contextlib.redirect_stdout(output):
-        unittest.TestSuite([test]).run(result)
+        try:
+            test.run(result)
+        finally:
+            test.doCleanups()  # An interrupted test has not stopped its nodes.
     verdict = "FAIL" if not result.wasSuccessful() else "skipped" if result.skipped else "ok"
     lines = [f"{verdict}: {test.id()} ({label}, {time.monotonic() - begin:.1f} s)", output.getvalue().strip("\n")]
     lines += [f"  {reason}" for _, reason in result.skipped]
@@ -91,7 +94,7 @@ def exit_once(*_: object) -> None:
     """Unwinds the stack, which stops the browser and the nodes. Ignores further signals, so that they cannot interrupt this."""
     for number in (signal.SIGINT, signal.SIGTERM):
         signal.signal(number, signal.SIG_IGN)
-    sys.exit(130)
+    raise KeyboardInterrupt  # unittest catches every other exception, and would go on with the next test.
 
 
 def main() -> int:
