@@ -7,6 +7,7 @@ document that is laid out, an update with a request that is answered. And the pa
 machine only ever adds to what the page needs itself.
 """
 
+import collections
 import http.client
 import json
 import pathlib
@@ -95,7 +96,11 @@ class BusyCluster(PageCase):
         traced = [event["params"] for event in events if event["method"] == "Tracing.dataCollected"]
         main = {(one["pid"], one["tid"]) for one in traced if one["name"] == "thread_name" and one["args"]["name"] == "CrRendererMain"}
         tasks = [one for one in traced if one["name"] == "ThreadControllerImpl::RunTask" and (one["pid"], one["tid"]) in main]
-        page = max(tasks, key=lambda one: one["ts"])["pid"]  # Pages that the browser opened for itself have other processes.
+        # Pages that the browser opened for itself have other processes. They have a task now and then, but ours was the busiest of late.
+        since, spent = max(one["ts"] for one in tasks) - WATCHED_SECONDS * 1e6, collections.Counter()
+        for one in tasks:
+            spent[one["pid"]] += one.get("tdur", 0) if one["ts"] > since else 0
+        page = max(spent, key=spent.get)
         return [(one["tdur"] / 1000, one["dur"] / 1000) for one in tasks if one["pid"] == page and "tdur" in one]
 
     def layout_ms(self):
