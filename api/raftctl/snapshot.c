@@ -153,6 +153,21 @@ static int save_to_output(struct ctl *ctl) {
     return code;
 }
 
+/* Returns true for a link such as /dev/stdout while the output is redirected to a file. The rename would replace the link.
+ */
+static bool is_link_to_output(const char *path, const struct stat *target) {
+    struct stat link, output;
+    if (lstat(path, &link) != 0 || !S_ISLNK(link.st_mode)) {
+        return false;
+    }
+    for (int descriptor = STDOUT_FILENO; descriptor <= STDERR_FILENO; descriptor++) {
+        if (fstat(descriptor, &output) == 0 && output.st_dev == target->st_dev && output.st_ino == target->st_ino) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static int save_to(struct ctl *ctl, const char *path) {
     struct save save = {.file = -1};
     struct stat there;
@@ -161,7 +176,7 @@ static int save_to(struct ctl *ctl, const char *path) {
         fprintf(stderr, "raftctl: %s is a folder; name a file in it\n", path);
         return CTL_FAILED;
     }
-    if (exists && !S_ISREG(there.st_mode)) {
+    if (exists && (!S_ISREG(there.st_mode) || is_link_to_output(path, &there))) {
         fprintf(stderr, "raftctl: %s is not a file; to write a backup to a pipe, use - for standard output\n", path);
         return CTL_FAILED;
     }

@@ -255,6 +255,9 @@ class CtlTest(ClusterTest):
         os.symlink("/proc/self/fd/1", link)
         for no_file in (fifo, link):
             self.assertIn("is not a file", ctl("snapshot", "save", no_file, endpoints=self.endpoints, code=FAILED)[1])
+        with open(os.path.join(cluster.directory, "redirected"), "wb") as output:
+            ran = subprocess.run([RAFTCTL, "snapshot", "save", link, "--endpoints", self.endpoints], stdout=output, timeout=60, check=False)
+        self.assertEqual((ran.returncode, os.path.islink(link)), (FAILED, True))
         piped = subprocess.run([RAFTCTL, "snapshot", "save", "-", "--endpoints", self.endpoints], capture_output=True, timeout=60, check=True)
         with open(path, "rb") as file:
             self.assertEqual(piped.stdout, file.read())
