@@ -9,7 +9,7 @@ import unittest
 
 from ctl_test import RAFTCTL, ctl, get, put, url
 from harness import RAFTD, ClusterTest, wait_for
-from lock_test import child_of, hears
+from lock_test import child_of, handles_signal
 
 HOLD = os.path.join(os.environ.get("RAFTD_TEST_LIBRARIES", ""), "hold_sync.so")
 
@@ -134,7 +134,7 @@ class InterruptedTest(ClusterTest):
         node.freeze()
         outer = self.run_aside("unshare", "--pid", "--fork", "--mount-proc", RAFTD, "doctor", url(node))
         first = wait_for(lambda: child_of(outer, "raftd"), "it runs")
-        wait_for(lambda: hears(first, signal.SIGTERM), "it hears signals")
+        wait_for(lambda: handles_signal(first, signal.SIGTERM), "it handles signals")
         os.kill(first, signal.SIGTERM)
         self.assertEqual(outer.wait(timeout=60), 128 + signal.SIGTERM)
 
