@@ -17,7 +17,7 @@ export class KeyEditor {
         this.fields = node.querySelector("form").elements;
         this.fields.life.parentElement.hidden = !dialect.isJson;
         setText(node.querySelector(".value-words"), dialect.isJson ? "Value, any JSON" : "Value, as text");
-        this.box = new RequestBox(node, "propose", { body: () => this.command(), answered: (answer) => this.onAnswer(answer) });
+        this.box = new RequestBox(node, "propose", { body: () => this.command(), answered: (answer) => this.onResponse(answer) });
         this.fields.other.addEventListener("click", (event) => this.remove(event));
         for (const kind of ["input", "change"]) this.fields.text.form.addEventListener(kind, () => this.check(false, true));
         this.open(undefined, "");
@@ -115,7 +115,7 @@ export class KeyEditor {
         return this.dialect.save(id, this.dialect.isJson ? squeeze(text.value) || "VALUE" : text.value, this.seen, life.value * 1000, base64);
     }
 
-    async onAnswer(answer) {
+    async onResponse(answer) {
         this.id ??= this.dialect.toId(this.fields.key.value);
         const { swapped, done, succeeded } = members(members(answer).result);
         const isDone = [swapped, done, succeeded].includes("true");

@@ -158,7 +158,7 @@ export class KeysView {
     // Shows a result. Returns a notice, or "".
     take(result, query) {
         const found = this.dialect.read(result);
-        const isFirst = this.list.pieces[0].query === query;
+        const isFirst = this.list.chunks[0].query === query;
         if (isFirst && this.guessSeparator(found)) return "";
         const order = orders[this.order.value];
         if (order && found.more) {
@@ -171,7 +171,7 @@ export class KeysView {
         if (order) found.entries.sort((one, other) => other.isFolder - one.isFolder || order(one, other));
         this.list.take(query, found);
         const shown = this.list.entries;
-        const more = this.list.pieces.every(({ entries }) => entries) ? "" : " or more";
+        const more = this.list.chunks.every(({ entries }) => entries) ? "" : " or more";
         const inAll = found.count === undefined ? "" : countWords(found.count); // Older nodes omit it.
         setText(this.countText, this.search.value ? `${digits(shown.length)}${more} found in ${inAll}` : inAll);
         this.syncEditor();

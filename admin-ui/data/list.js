@@ -15,7 +15,7 @@ export class KeyList {
         this.frame = frame;
         this.columns = columns;
         this.changed = changed;
-        this.pieces = [];
+        this.chunks = [];
         this.table = make("div", { role: "table", "aria-label": "Keys" });
         const heads = columns.map(({ name, label }) => make("span", { role: "columnheader", class: `cell-${name}` }, label));
         this.table.append(make("div", { role: "rowgroup", class: "head" }, make("div", { role: "row" }, ...heads)));
@@ -36,13 +36,13 @@ export class KeyList {
     add(after) {
         const node = make("div", { role: "rowgroup", class: "piece" });
         node.style.height = "3rem"; // Until it has rows.
-        this.pieces.push({ node, after, query: this.makeQuery(after), entries: null, isSeen: this.pieces.length === 0 });
+        this.chunks.push({ node, after, query: this.makeQuery(after), entries: null, isSeen: this.chunks.length === 0 });
         this.table.append(node);
         this.sight.observe(node);
     }
 
     drop(from) {
-        for (const { node } of this.pieces.splice(from)) {
+        for (const { node } of this.chunks.splice(from)) {
             this.sight.unobserve(node);
             node.remove();
         }
@@ -51,7 +51,7 @@ export class KeyList {
     onIntersect(changes) {
         if (this.frame.offsetHeight === 0) return; // The tab is hidden.
         for (const { target, isIntersecting } of changes) {
-            const chunk = this.pieces.find(({ node }) => node === target);
+            const chunk = this.chunks.find(({ node }) => node === target);
             if (!chunk || chunk.isSeen === isIntersecting) continue;
             chunk.isSeen = isIntersecting;
             if (isIntersecting) this.fill(chunk);
@@ -62,20 +62,20 @@ export class KeyList {
 
     // An empty chunk of a search is not polled again, unless it is the last.
     get queries() {
-        return this.pieces.filter(({ isSeen, entries }, at) => isSeen && (entries?.length !== 0 || at === this.pieces.length - 1)).map(({ query }) => query);
+        return this.chunks.filter(({ isSeen, entries }, at) => isSeen && (entries?.length !== 0 || at === this.chunks.length - 1)).map(({ query }) => query);
     }
 
     get entries() {
-        return this.pieces.flatMap(({ entries }) => entries ?? []);
+        return this.chunks.flatMap(({ entries }) => entries ?? []);
     }
 
     take(query, { entries, more, after }) {
-        const at = this.pieces.findIndex((chunk) => chunk.query === query);
+        const at = this.chunks.findIndex((chunk) => chunk.query === query);
         if (at < 0) return;
-        const chunk = this.pieces[at];
+        const chunk = this.chunks[at];
         chunk.entries = entries;
         if (chunk.isSeen) this.fill(chunk);
-        const next = this.pieces[at + 1];
+        const next = this.chunks[at + 1];
         if (!more) this.drop(at + 1);
         else if (!next) this.add(after);
         else if (next.after !== after) Object.assign(next, { after, query: this.makeQuery(after) });
@@ -92,7 +92,7 @@ export class KeyList {
             for (const [at, { fill }] of this.columns.entries()) fill(row.children[at], entry);
             return row;
         });
-        if (rows.length === 0 && this.pieces.length === 1) rows.push(make("div", { role: "row" }, make("span", { role: "cell" }, this.emptyWords)));
+        if (rows.length === 0 && this.chunks.length === 1) rows.push(make("div", { role: "row" }, make("span", { role: "cell" }, this.emptyWords)));
         if (rows.length === chunk.node.children.length && rows.every((row, at) => row === chunk.node.children[at])) return;
         const focused = document.activeElement;
         chunk.node.replaceChildren(...rows);
@@ -107,7 +107,7 @@ export class KeyList {
 
     // Updates the remaining times.
     tick() {
-        for (const chunk of this.pieces) if (chunk.isSeen) this.fill(chunk);
+        for (const chunk of this.chunks) if (chunk.isSeen) this.fill(chunk);
     }
 }
 

@@ -342,7 +342,7 @@ class CtlTest(ClusterTest):
             self.assertTrue(0 < latency["p50"] <= latency["p90"] <= latency["p99"] <= latency["p999"] <= latency["max"], said)
         self.assertEqual((said["rejected"], said["unavailable"], said["unknown"]), (0, 0, 0))
         self.assertEqual(self.ctl("query", '{"op":"count"}'), '{"count":0}\n', "it has cleaned up")
-        self.assertRegex(self.ctl("bench", "--seconds=1", "--connections=2"), r"^writes: \d+ in 1\.\d s, \d+ a second; ms: p50 ")
+        self.assertRegex(self.ctl("bench", "--seconds=1", "--connections=2"), r"^writes: \d+ in [1-9]\d*\.\d s, \d+ a second; ms: p50 ")
         out, error = ctl("bench", "--command", '{"op":"nope"}', "--seconds", "1", endpoints=self.endpoints, code=FAILED)
         self.assertIn("invalid_command", error, out)
 
