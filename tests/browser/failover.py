@@ -1,4 +1,4 @@
-"""The last failover: its sentence in the banner, and its steps behind a link that can be shared."""
+"""Tests of the last failover's summary in the banner, and of the shareable link to its steps."""
 
 import re
 
@@ -6,64 +6,65 @@ from accessible import find_axe, violations
 from faults import ClusterPage
 from webdriver import PATIENCE, wait_for
 
-SEEN = "return document.querySelector(arguments[0]).checkVisibility()"
+IS_VISIBLE = "return document.querySelector(arguments[0]).checkVisibility()"
 
 
 def split_time(sentence):
-    """The words without their time of day, and that in seconds."""
+    """Returns the sentence without its time of day, and that time in seconds since midnight."""
     before, hours, minutes, seconds, after = re.fullmatch(r"(.*)(\d\d):(\d\d):(\d\d)(.*)", sentence).groups()
     return before + after, 3600 * int(hours) + 60 * int(minutes) + int(seconds)
 
 
 class FailoverOfCluster(ClusterPage):
-    def sentence(self):
-        return self.browser.text("#failover-words") if self.browser.run(SEEN, "#failover-line") else ""
+    def banner_text(self):
+        return self.browser.text("#failover-words") if self.browser.run(IS_VISIBLE, "#failover-line") else ""
 
-    def find_heir(self):
-        led = lambda: self.cluster.leader(self.followers)  # noqa: E731
-        return wait_for(lambda: led() if led() in self.followers else None, PATIENCE, "the new leader")
+    def wait_for_new_leader(self):
+        current_leader = lambda: self.cluster.leader(self.followers)  # noqa: E731
+        return wait_for(lambda: current_leader() if current_leader() in self.followers else None, PATIENCE, "the new leader")
 
     def steps(self):
         return [(row["Node"], row["Step"]) for row in self.rows("failover-table")]
 
-    def test_it_is_shown_in_the_banner_and_drawn_when_its_link_is_opened_later(self):
-        old = self.leader
-        self.assertEqual("", self.sentence())
-        self.cluster.kill(old)
-        words = wait_for(self.sentence, PATIENCE, "the sentence on the page that was open")
-        heir = self.find_heir()
-        self.assertRegex(words, rf"^Node {old} fell silent at [0-9:]{{8}}\. Node {heir} led [0-9.]+ s later\.$")
+    def test_failover_is_shown_in_the_banner_and_drawn_when_its_link_is_opened_later(self):
+        old_leader = self.leader
+        self.assertEqual("", self.banner_text())
+        self.cluster.kill(old_leader)
+        summary = wait_for(self.banner_text, PATIENCE, "the sentence on the page that was open")
+        new_leader = self.wait_for_new_leader()
+        self.assertRegex(summary, rf"^Node {old_leader} fell silent at [0-9:]{{8}}\. Node {new_leader} led [0-9.]+ s later\.$")
         self.browser.click("#failover-line a")
-        wait_for(lambda: self.browser.run(SEEN, "#failover-picture svg"), PATIENCE, "the drawing")
+        wait_for(lambda: self.browser.run(IS_VISIBLE, "#failover-picture svg"), PATIENCE, "the drawing")
         link = self.browser.run("return location.href")
-        self.cluster.propose(heir, 1)
+        self.cluster.propose(new_leader, 1)
         self.browser.go("about:blank")
         self.browser.go(link)
-        wait_for(lambda: self.browser.run(SEEN, "#failover-picture svg"), PATIENCE, "the drawing for another reader")
-        (first, at), (second, later) = split_time(words), split_time(self.sentence())
+        wait_for(lambda: self.browser.run(IS_VISIBLE, "#failover-picture svg"), PATIENCE, "the drawing for another reader")
+        (first, first_time), (second, second_time) = split_time(summary), split_time(self.banner_text())
         self.assertEqual(first, second)
-        self.assertIn((later - at) % 86400, (0, 1, 86399), "reckoned anew from an age, it may fall into the next second")
-        told = self.steps()
-        other = next(node_id for node_id in self.followers if node_id != heir)
-        for step in ((f"node {heir}", f"receives the last message from node {old}"), (f"node {heir}", "requests votes"),
-                     (f"node {other}", f"votes for node {heir}"), (f"node {heir}", "leads"), (f"node {heir}", "commits its first entry")):
-            self.assertIn(step, told)
+        self.assertIn((second_time - first_time) % 86400, (0, 1, 86399), "reckoned anew from an age, it may fall into the next second")
+        steps = self.steps()
+        other = next(node_id for node_id in self.followers if node_id != new_leader)
+        for step in ((f"node {new_leader}", f"receives the last message from node {old_leader}"), (f"node {new_leader}", "requests votes"),
+                     (f"node {other}", f"votes for node {new_leader}"), (f"node {new_leader}", "leads"),
+                     (f"node {new_leader}", "commits its first entry")):
+            self.assertIn(step, steps)
         self.assertEqual("0 ms", self.rows("failover-table")[0]["After"], "nodes record whole milliseconds")
         self.assertEqual("way vote", self.browser.run("return document.querySelector('#failover-picture svg > *').getAttribute('class')"),
                          "a vote is drawn under the numbers")
-        self.assertIn(f"node {old}: no response", self.browser.text("#failover-more"))
+        self.assertIn(f"node {old_leader}: no response", self.browser.text("#failover-more"))
         axe = find_axe()
         for width, dark in ((1440, False), (1440, True), (1024, False), (1024, True), (390, False), (390, True)):
             with self.subTest(width=width, dark=dark):
                 self.change_view(width, 900, dark)
-                self.assertTrue(self.browser.run(SEEN, "#failover-picture svg"))
+                self.assertTrue(self.browser.run(IS_VISIBLE, "#failover-picture svg"))
                 self.assert_no_sideways_scroll()
                 self.assert_readable()
                 self.assertEqual([], violations(self.browser, axe) if axe and dark else [])
                 self.keep_picture(f"failover-{width}-{'dark' if dark else 'light'}")
         self.assert_quiet_console()
 
-    def test_with_the_majority_lost_the_data_are_shown_and_marked_as_stale(self):
+    def test_data_is_shown_as_stale_when_the_majority_is_lost(self):
         self.cluster.propose(self.leader, 3)
         wait_for(lambda: self.cluster.ask(self.followers[0], "/v1/query?q=%7B%22op%22:%22count%22%7D&consistency=stale")["result"]["count"] == 3,
                  PATIENCE, "that the node has them")
@@ -81,31 +82,32 @@ class FailoverOfCluster(ClusterPage):
         self.wait_for_words("#data .editor .hint", "Changed by entry")
         self.assert_quiet_console()
 
-    def test_it_is_still_shown_when_the_majority_is_lost_afterwards(self):
+    def test_failover_is_still_shown_after_the_majority_is_lost(self):
         self.cluster.kill(self.leader)
-        heir = self.find_heir()
-        other = next(node_id for node_id in self.followers if node_id != heir)
-        self.cluster.kill(heir)
+        new_leader = self.wait_for_new_leader()
+        other = next(node_id for node_id in self.followers if node_id != new_leader)
+        self.cluster.kill(new_leader)
         wait_for(lambda: not self.cluster.ask(other, "/v1/status")["leader"], PATIENCE, "that there is no leader")
         self.open_page(self.cluster.url(other), place="#/failover")
         self.wait_for_words("#failover-line", f"Last failover: Node {self.leader} fell silent")
-        self.wait_for_words("#failover-table", f"votes for node {heir}")
+        self.wait_for_words("#failover-table", f"votes for node {new_leader}")
 
-    def test_its_steps_are_fetched_again_when_they_are_opened(self):
+    def test_failover_steps_are_fetched_again_when_opened(self):
         self.cluster.kill(self.leader)
-        wait_for(self.sentence, PATIENCE, "the sentence")
-        self.cluster.propose(self.find_heir(), 1)
+        wait_for(self.banner_text, PATIENCE, "the sentence")
+        self.cluster.propose(self.wait_for_new_leader(), 1)
         self.browser.click("#failover-line a")
         self.wait_for_words("#failover-table", "responds to its first command")
 
-    def test_a_leader_that_restarted_is_drawn_for_the_time_that_it_led(self):
-        old = self.leader
-        self.cluster.kill(old)
-        heir = self.find_heir()
-        self.cluster.start(old)
+    def test_timeline_keeps_the_leadership_of_a_restarted_node(self):
+        old_leader = self.leader
+        self.cluster.kill(old_leader)
+        new_leader = self.wait_for_new_leader()
+        self.cluster.start(old_leader)
         wait_for(lambda: self.cluster.leader() in self.followers, PATIENCE, "that it is back")
         self.open_page()
-        wait_for(lambda: {f"node {old} leads", f"node {heir} leads"} <= {" ".join(event.split("ago")[-1].split()[:3]) for event in self.events()},
+        wait_for(lambda: {f"node {old_leader} leads", f"node {new_leader} leads"}
+                 <= {" ".join(event.split("ago")[-1].split()[:3]) for event in self.events()},
                  PATIENCE, "both leaders")
         lanes = self.browser.run("return [...document.querySelectorAll('#time .spell.leader')].filter((one) => one.checkVisibility())"
                                  ".map((one) => one.getAttribute('y'))")

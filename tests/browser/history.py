@@ -1,4 +1,4 @@
-"""The place "History": the last day as the nodes recorded it, at any width, and the values under the pointer."""
+"""Tests of the History view: the charts of the last day's samples at several widths, and the values under the pointer."""
 
 from accessible import find_axe, violations
 from page_case import PageCase
@@ -6,49 +6,49 @@ from webdriver import PATIENCE, wait_for
 
 
 class HistoryOfNodes(PageCase):
-    def drawn(self, chart):
-        """The points of a chart's first line, in its drawing's units."""
+    def chart_points(self, chart):
+        """Returns the points of the chart's first line, in SVG coordinates."""
         path = self.browser.run("return document.querySelector(`#chart-${arguments[0]} .line-0`)?.getAttribute('d') ?? ''", chart)
         return [tuple(map(float, point.split())) for point in path.replace("h0", "").replace("M", "L").split("L") if point]
 
-    def show(self, minutes):
+    def select_span(self, minutes):
         self.browser.run("const list = document.getElementById('time-span'); list.value = arguments[0];"
                          "list.dispatchEvent(new Event('change'))", minutes)
 
     def test_charts_begin_with_the_samples_that_the_nodes_recorded(self):
-        self.stand_in.samples = 120  # As a program does that knows of no longer spans.
+        self.stand_in.samples = 120  # Like a raftd version that reports no hourly or daily samples.
         self.open_page()
-        self.show("5")
-        wait_for(lambda: len(self.drawn("rate")) > 100, PATIENCE, "two minutes of points")
-        before = [height for x, height in self.drawn("rate")[:100]]
+        self.select_span("5")
+        wait_for(lambda: len(self.chart_points("rate")) > 100, PATIENCE, "two minutes of points")
+        before = [height for x, height in self.chart_points("rate")[:100]]
         self.assertGreater(max(map(before.count, before)), 90, "forty a second, all the time")
         self.assertGreater(min(before), max(before, key=before.count) - 10, "no peak where node 3 came back")
         for chart in ("latency", "disk", "waiting", "size"):
-            self.assertGreater(len(self.drawn(chart)), 100, chart)
-        self.show("1440")
-        wait_for(lambda: 0 < len(self.drawn("disk")) < 5, PATIENCE, "the same two minutes of a day")
+            self.assertGreater(len(self.chart_points(chart)), 100, chart)
+        self.select_span("1440")
+        wait_for(lambda: 0 < len(self.chart_points("disk")) < 5, PATIENCE, "the same two minutes of a day")
         self.assert_quiet_console()
 
     def test_a_day_is_shown_with_its_outage_and_the_values_under_the_pointer(self):
         self.stand_in.night = True
         axe = find_axe()
         self.open_page(place="#/history")
-        told = lambda: self.browser.run("return document.getElementById('time-at').innerText")  # noqa: E731
-        wait_for(lambda: len(self.drawn("disk")) > 250, PATIENCE, "a day of points")
-        self.assertIn("Point at a moment", told())
+        pointer_text = lambda: self.browser.run("return document.getElementById('time-at').innerText")  # noqa: E731
+        wait_for(lambda: len(self.chart_points("disk")) > 250, PATIENCE, "a day of points")
+        self.assertIn("Point at a moment", pointer_text())
         self.assertRegex(self.browser.run("return document.getElementById('time-list').innerText"),
                          r"[0-9]{2}:[0-9]{2}:[0-9]{2}, (6 h|5 h 59 min) ago\s*node 3 responds again, 59 min 5[0-9] s after it fell silent")
         for width, dark in ((1440, False), (1440, True), (1024, False), (1024, True), (390, False), (390, True)):
             with self.subTest(width=width, dark=dark):
                 self.change_view(width, 900, dark)
-                left, top, wide = self.browser.run(
+                left, top, svg_width = self.browser.run(
                     "const svg = document.querySelector('#chart-disk svg'); svg.scrollIntoView({ block: 'center' });"
                     "const box = svg.getBoundingClientRect(); return [box.left, box.top, box.width]")
                 gutter = 46 if width < 480 else 64
-                for ago, words, value in ((6.5, "node 1 leads; node 2 follows; node 3 is unreachable (for 59 min", "–"),
-                                          (12, "node 3 leads; nodes 1 and 2 follow", "2.40 ms")):
+                for hours_ago, words, value in ((6.5, "node 1 leads; node 2 follows; node 3 is unreachable (for 59 min", "–"),
+                                                (12, "node 3 leads; nodes 1 and 2 follow", "2.40 ms")):
                     self.browser.devtools("Input.dispatchMouseEvent", type="mouseMoved", y=top + 20,
-                                          x=left + gutter + (wide - gutter - 10) * (1 - ago / 24))
+                                          x=left + gutter + (svg_width - gutter - 10) * (1 - hours_ago / 24))
                     self.wait_for_words("#time-at", words)
                     self.assertIn(f"p99 {value}", self.browser.run("return document.querySelector('#chart-disk figcaption').innerText"))
                 self.assert_no_sideways_scroll()
@@ -57,49 +57,49 @@ class HistoryOfNodes(PageCase):
                 self.keep_picture(f"history-{width}-{'dark' if dark else 'light'}")
         self.assert_quiet_console()
 
-    def test_on_a_phone_no_time_covers_another(self):
+    def test_time_labels_do_not_overlap_on_a_phone(self):
         self.open_page(place="#/history", width=360, height=740)
         rows = ("const rows = {}; for (const one of document.querySelectorAll('#time .when'))"
                 " (rows[one.getAttribute('y')] ??= []).push(one.getBoundingClientRect());"
                 "return Object.values(rows).map((row) => Math.min(...row.slice(1).map(({ left }, at) => left - row[at].right)))")
         for minutes in ("1", "5", "15", "60", "360", "1440"):
             with self.subTest(minutes):
-                self.show(minutes)
+                self.select_span(minutes)
                 self.let_draw()
                 gaps = self.browser.run(rows)
                 self.assertEqual(2, len(gaps), "ages and times of day")
                 self.assertGreater(min(gaps), 2)
 
-    def rates(self, told, size, span=60000, end=20000):
-        """The commits per second that are drawn when node N reports told[N - 1], a list of (when, commit index)."""
+    def commit_rates(self, samples, size, span=60000, end=20000):
+        """Returns the charted commits per second if node N reports samples[N - 1], a list of (time in ms, commit index)."""
         return self.browser.run_async(
             "const [told, size, span, end, done] = arguments; import(`${location.origin}/charts.js`).then(({ makeSteps }) => {"
             " const rows = told.map((all, at) => [at + 1, { samples: all.map(([atMs, index]) => ({ atMs, commit_index: index })) }]);"
-            " done(makeSteps(new Map(rows), new Map(), size, end, span).map((step) => step.rate)); })", told, size, span, end)
+            " done(makeSteps(new Map(rows), new Map(), size, end, span).map((step) => step.rate)); })", samples, size, span, end)
 
-    def test_a_node_that_returns_or_catches_up_makes_no_peak_of_commits(self):
+    def test_returning_or_catching_up_node_causes_no_spike_in_the_commit_rate(self):
         self.open_page()
-        steady = [(at, at // 5) for at in range(1000, 20001, 1000)]  # 200 a second.
+        steady = [(at, at // 5) for at in range(1000, 20001, 1000)]  # 200 commits per second.
         cases = {
             "the second got in one second what took the cluster an hour": ([steady, [(17000, 0), (18000, 0), (19000, 3800), (20000, 4000)]], 2),
             "the only one was paused for eight seconds": ([[row for row in steady if not 5000 < row[0] < 14000]], 1),
             "one of three was": ([steady, steady, [row for row in steady if not 5000 < row[0] < 14000]], 3),
             "a new node is alone with what it has so far, then with the others": ([[(18000, 10), (19000, 4000), (20000, 4200)], steady[-2:]], 3),
         }
-        for name, (told, size) in cases.items():
+        for name, (samples, size) in cases.items():
             with self.subTest(name):
-                rates = self.rates(told, size)
+                rates = self.commit_rates(samples, size)
                 self.assertEqual({200}, {rate for rate in rates if rate is not None})
-        rates = self.rates(cases["the only one was paused for eight seconds"][0], 1)
+        rates = self.commit_rates(cases["the only one was paused for eight seconds"][0], 1)
         self.assertGreaterEqual(rates[-20:].count(None), 7, "a gap, no zero")
 
-    def test_charts_fill_in_what_was_while_the_tab_was_hidden(self):
+    def test_charts_backfill_samples_from_while_the_tab_was_hidden(self):
         self.open_page()
-        wait_for(lambda: len(self.drawn("disk")) > 0, PATIENCE, "a first look")
-        self.show("5")
+        wait_for(lambda: len(self.chart_points("disk")) > 0, PATIENCE, "a first look")
+        self.select_span("5")
         self.set_hidden(True)
         self.stand_in.samples = 400
         self.set_hidden(False)
-        wait_for(lambda: len(self.drawn("disk")) > 290, PATIENCE, "five minutes of points")
-        places = [x for x, _ in self.drawn("disk")]
-        self.assertEqual(sorted(places), places, "none twice, none out of order")
+        wait_for(lambda: len(self.chart_points("disk")) > 290, PATIENCE, "five minutes of points")
+        x_values = [x for x, _ in self.chart_points("disk")]
+        self.assertEqual(sorted(x_values), x_values, "none twice, none out of order")

@@ -54,7 +54,7 @@ def run_test(test: unittest.TestCase, label: str) -> bool:
 
 
 def run_worker(raftd: str, tests: list[Test], taken: "Synchronized[int]", passed: "Synchronized[int]") -> None:
-    """Runs tests until all are taken."""
+    """Runs tests until every test has been claimed by a worker."""
     with contextlib.ExitStack() as stack:
         browser, cluster = stack.enter_context(Browser()), None
         while True:

@@ -1,9 +1,9 @@
-"""The cluster as a ring: nothing in it covers anything else, however many nodes there are and whatever they do."""
+"""Tests that the elements of the cluster's ring diagram do not overlap, for different numbers and roles of nodes."""
 
 from page_case import PageCase
 
-# Draws rings of `size` nodes, each kind of node at each place, and returns the elements that overlap.
-COVERED = """
+# Draws rings of `size` nodes, rotating the roles through all positions. Returns the elements that overlap or leave the drawing.
+FIND_OVERLAPS = """
 const [size, done] = arguments;
 Promise.all(["ring.js", "names.js"].map((file) => import(`${location.origin}/${file}`))).then(([{ drawRing }, { learnNames }]) => {
     const url = (id) => `http://node${id}:8001`, found = new Set();
@@ -34,11 +34,11 @@ Promise.all(["ring.js", "names.js"].map((file) => import(`${location.origin}/${f
 
 
 class Ring(PageCase):
-    def test_up_to_nine_nodes_and_their_words_do_not_cover_each_other(self):
+    def test_nodes_and_labels_do_not_overlap_with_up_to_nine_nodes(self):
         self.open_page(place="#/")
         for size in range(2, 10):
             with self.subTest(size):
-                self.assertEqual([], self.browser.run_async(COVERED, size))
+                self.assertEqual([], self.browser.run_async(FIND_OVERLAPS, size))
         for width in (390, 1024):
             self.change_view(width, 900, False)
-            self.assertEqual([], self.browser.run_async(COVERED, 9), width)
+            self.assertEqual([], self.browser.run_async(FIND_OVERLAPS, 9), width)

@@ -10,7 +10,7 @@ from ctl_test import FAILED, ctl, url
 from harness import ClusterTest
 from machine_test import COUNTER
 
-HEAD_SIZE = 153
+HEADER_SIZE = 153
 
 
 def crc32c(data):
@@ -23,20 +23,20 @@ def crc32c(data):
 
 
 def with_state(backup, change):
-    """Returns the backup with change(state) as its state, and a correct checksum."""
-    at = HEAD_SIZE
+    """Returns a copy of the backup whose state is change(state), with a correct checksum."""
+    offset = HEADER_SIZE
     for _ in ("configuration", "sessions", "state"):
-        start, section = at, b""
-        while size := struct.unpack_from(">I", backup, at)[0]:
-            section += backup[at + 4:at + 4 + size]
-            at += 4 + size
-        at += 4
+        start, section = offset, b""
+        while size := struct.unpack_from(">I", backup, offset)[0]:
+            section += backup[offset + 4:offset + 4 + size]
+            offset += 4 + size
+        offset += 4
     state = change(section)
     body = backup[:start] + struct.pack(">I", len(state)) + state + bytes(4)
     return body + struct.pack(">I", crc32c(body))
 
 
-def as_etcdctl_saves(backup):
+def to_etcdctl_format(backup):
     padded = backup + bytes(-(len(backup) + 16) % 512) + b"raftdend" + struct.pack(">Q", len(backup))
     return padded + hashlib.sha256(padded).digest()
 
@@ -60,7 +60,7 @@ class BackupVerifyTest(ClusterTest):
         for machine, command in commands.items():
             backup = self.save(machine, command)
             self.assertEqual(backup, with_state(backup, bytes))
-            for wrap in (bytes, as_etcdctl_saves):
+            for wrap in (bytes, to_etcdctl_format):
                 with self.subTest(machine=machine, format=wrap.__name__):
                     self.assertNotIn("not loaded", self.verify(wrap(backup))[0])
                     self.assertIs(True, json.loads(self.verify(wrap(backup), "--output", "json")[0])["state_loaded"])
@@ -69,12 +69,12 @@ class BackupVerifyTest(ClusterTest):
                         self.assertEqual("", output)
                         self.assertRegex(error, rf"has a correct checksum, but .* {machine} cannot load it: \w+")
 
-    def test_the_state_of_another_state_machine_is_not_loaded(self):
+    def test_state_of_a_custom_state_machine_is_not_loaded(self):
         backup = self.save(COUNTER, 5)
         self.assertIn("The state itself was not loaded", self.verify(backup)[0])
         self.assertIs(False, json.loads(self.verify(backup, "--output", "json")[0])["state_loaded"])
-        no_frames = backup[:HEAD_SIZE] + b"\xff" * 100
-        self.assertIn("cannot be restored", self.verify(no_frames + struct.pack(">I", crc32c(no_frames)), code=FAILED)[1])
+        malformed = backup[:HEADER_SIZE] + b"\xff" * 100
+        self.assertIn("cannot be restored", self.verify(malformed + struct.pack(">I", crc32c(malformed)), code=FAILED)[1])
 
 
 if __name__ == "__main__":

@@ -1,5 +1,5 @@
-"""Abusive gRPC clients against a cluster under load: the leader stays, other clients keep writing, and memory stays below the sum that
-docs/limits.md gives."""
+"""Abusive gRPC clients against a cluster under load: the leader does not change, other clients keep writing, and memory stays
+below the total in docs/limits.md."""
 
 import base64
 import json
@@ -24,67 +24,69 @@ def frame(kind, flags, stream, payload=b""):
     return len(payload).to_bytes(3, "big") + bytes([kind, flags]) + stream.to_bytes(4, "big") + payload
 
 
-def head(path):
-    """POST to that path, as application/grpc."""
+def header_block(path):
+    """Returns the HPACK header block of a POST to the path with content type application/grpc."""
     return b"\x83\x86\x04" + bytes([len(path)]) + path + b"\x0f\x10\x10application/grpc"
 
 
-# What is read at once, and no window for it.
-HELLO = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n" + frame(SETTINGS, 0, 0, b"\x00\x04\x00\x00\x00\x00")
-EVERYTHING = b"\x0a\x01\x00\x12\x01\x00"  # A Range from \0 to \0.
-RANGE = b"\x00" + len(EVERYTHING).to_bytes(4, "big") + EVERYTHING
+# The HTTP/2 client preface, with an initial window size of 0 so that the node cannot send any response data.
+PREFACE = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n" + frame(SETTINGS, 0, 0, b"\x00\x04\x00\x00\x00\x00")
+ALL_KEYS = b"\x0a\x01\x00\x12\x01\x00"  # A RangeRequest from \0 to \0, which selects all keys.
+RANGE = b"\x00" + len(ALL_KEYS).to_bytes(4, "big") + ALL_KEYS
 
 
-def call(stream):
-    return frame(HEADERS, END_HEADERS, stream, head(b"/etcdserverpb.KV/Range")) + frame(DATA, END_STREAM, stream, RANGE)
+def range_call(stream):
+    return frame(HEADERS, END_HEADERS, stream, header_block(b"/etcdserverpb.KV/Range")) + frame(DATA, END_STREAM, stream, RANGE)
 
 
 def never_read():
     """Requests all keys repeatedly, and reads no response."""
-    return HELLO, b"".join(call(stream) for stream in range(1, 2001, 2)), None
+    return PREFACE, b"".join(range_call(stream) for stream in range(1, 2001, 2)), None
 
 
-def never_end():
-    """Sends a header that never ends."""
+def endless_headers():
+    """Sends a header block that never ends."""
     field = b"\x00\x01a\x64" + b"b" * 100
-    return HELLO, frame(HEADERS, 0, 1, head(b"/etcdserverpb.KV/Range")), frame(CONTINUATION, 0, 1, field * 150)
+    return PREFACE, frame(HEADERS, 0, 1, header_block(b"/etcdserverpb.KV/Range")), frame(CONTINUATION, 0, 1, field * 150)
 
 
-def reset():
+def rapid_reset():
     """Starts calls and cancels them."""
-    return HELLO, b"".join(call(stream) + frame(RST_STREAM, 0, stream, b"\0\0\0\x08") for stream in range(1, 20001, 2)), None
+    return PREFACE, b"".join(range_call(stream) + frame(RST_STREAM, 0, stream, b"\0\0\0\x08") for stream in range(1, 20001, 2)), None
 
 
-class Harm(threading.Thread):
-    """Runs an abuse on one connection after another. Keeps each until the node closes it, for at most a second."""
+class AbusiveClient(threading.Thread):
+    """Runs one abuse pattern on one connection after another, each for about a second or until sending fails.
 
-    def __init__(self, port, make):
+    `pattern` returns the preface, the bytes to send once, and the bytes to send repeatedly (or None)."""
+
+    def __init__(self, port, pattern):
         super().__init__(daemon=True)
-        self.port, self.parts = port, make()
+        self.port, self.parts = port, pattern()
         self.stopping = threading.Event()
         self.connections = 0
 
     def attack(self, connection):
-        hello, once, forever = self.parts
-        connection.sendall(hello + once)
+        preface, once, repeated = self.parts
+        connection.sendall(preface + once)
         end = time.monotonic() + 1
         while time.monotonic() < end and not self.stopping.is_set():
-            if forever:
-                connection.sendall(forever)
+            if repeated:
+                connection.sendall(repeated)
             else:
                 time.sleep(0.01)
 
     def run(self):
-        kept = []  # Left open: the node must close them.
+        opened = []  # The connections stay open, so the node has to close them.
         while not self.stopping.is_set():
             connection = socket.create_connection(("127.0.0.1", self.port), timeout=1)
             self.connections += 1
-            kept.append(connection)
+            opened.append(connection)
             try:
                 self.attack(connection)
             except OSError:
                 pass
-        for connection in kept:
+        for connection in opened:
             connection.close()
 
 
@@ -97,16 +99,16 @@ class Writer(threading.Thread):
 
     def run(self):
         while not self.stopping.is_set():
-            answer = self.client.ask("POST", "/v3/kv/put", json.dumps({"key": "YQ==", "value": "MQ=="}))
-            if answer.status == 200:
+            response = self.client.ask("POST", "/v3/kv/put", json.dumps({"key": "YQ==", "value": "MQ=="}))
+            if response.status == 200:
                 self.done += 1
             else:
-                self.failed.append(answer)
+                self.failed.append(response)
         self.client.close()
 
 
 class CallsAbuseTest(ClusterTest):
-    def most_mib(self, node):
+    def peak_rss_mib(self, node):
         with open(f"/proc/{node.process.pid}/status", encoding="ascii") as file:
             return next(int(line.split()[1]) / 1024 for line in file if line.startswith("VmHWM"))
 
@@ -120,19 +122,19 @@ class CallsAbuseTest(ClusterTest):
         term = leader.status()["term"]
         writer = Writer(cluster.followers()[0].port)
         writer.start()
-        for make in (never_read, never_end, reset):
-            harm = [Harm(leader.port, make) for _ in range(CONNECTIONS)]
+        for pattern in (never_read, endless_headers, rapid_reset):
+            abusers = [AbusiveClient(leader.port, pattern) for _ in range(CONNECTIONS)]
             before = writer.done
-            for one in harm:
-                one.start()
+            for abuser in abusers:
+                abuser.start()
             time.sleep(SECONDS)
-            wait_for(lambda: writer.done > before + 5, f"writes go on beside {make.__name__}")  # pylint: disable=cell-var-from-loop
-            for one in harm:
-                one.stopping.set()
-                one.join()
-            print(f"{make.__name__}: {sum(one.connections for one in harm)} connections, {writer.done - before} writes beside them, "
-                  f"at most {self.most_mib(leader):.0f} MiB")
-            self.assertLess(self.most_mib(leader), DOCUMENTED_MIB)
+            wait_for(lambda: writer.done > before + 5, f"writes go on beside {pattern.__name__}")  # pylint: disable=cell-var-from-loop
+            for abuser in abusers:
+                abuser.stopping.set()
+                abuser.join()
+            print(f"{pattern.__name__}: {sum(abuser.connections for abuser in abusers)} connections, {writer.done - before} writes beside them, "
+                  f"at most {self.peak_rss_mib(leader):.0f} MiB")
+            self.assertLess(self.peak_rss_mib(leader), DOCUMENTED_MIB)
         writer.stopping.set()
         writer.join()
         self.assertEqual(writer.failed, [])

@@ -285,7 +285,7 @@ def check_end(world):
     """The same state everywhere, and in it what was acknowledged and not what was refused."""
     for node in world.nodes:
         wait_for(node.ready, f"node {node.number} is ready at the end", 60)
-    wait_for(lambda: lockers.all_have_ended(world.nodes[0]), "locks that nobody renews end", 60)
+    wait_for(lambda: lockers.all_expired(world.nodes[0]), "locks that nobody renews end", 60)
 
     def equal():
         found = {(status["applied_index"], status["last_index"]) for status in (node.status() for node in world.nodes)}
@@ -372,7 +372,7 @@ def inside(options):
             shutil.copy(world.history.path, options.history)
         print(f"{world.history.operations} operations on shared keys ({world.history.outcomes}), {len(world.history.writes)} writes "
               f"acknowledged, {len(world.history.events)} faults, {world.committed.told} looks at {len(world.committed.at)} committed commands")
-        print(lockers.told(world.lockers))
+        print(lockers.summary(world.lockers))
         check_history(world)
         if spans:
             print(table(world, spans))

@@ -14,25 +14,25 @@ needs_previous = unittest.skipUnless(PREVIOUS, "RAFTD_PREVIOUS names no earlier 
 
 def level(node):
     """Returns the cluster's feature level and the highest one that the node supports. The first versions report neither."""
-    told = node.status().get("level", {"reached": 0, "known": 0})
-    return told["reached"], told["known"]
+    levels = node.status().get("level", {"reached": 0, "known": 0})
+    return levels["reached"], levels["known"]
 
 
 class FirstLevelTest(ClusterTest):
-    def begin(self, programs, **options):
+    def create_cluster(self, programs, **options):
         cluster = self.cluster(len(programs), **options)
         for node, program in zip(cluster.nodes, programs):
             node.program = program
         return cluster
 
-    def write(self, cluster):
-        """Checks that every node takes part, so that none has stopped at an entry that it does not support."""
+    def write_through_all(self, cluster):
+        """Writes through every node and waits until all agree, which shows that none has stopped at an unsupported entry."""
         for node in cluster.nodes:
             self.assertEqual(node.propose({"op": "put", "key": "a", "value": node.number}).status, 200)
         cluster.wait_equal()
 
     def assert_level(self, cluster, expected):
-        self.write(cluster)
+        self.write_through_all(cluster)
         self.assertEqual({level(node)[0] for node in cluster.nodes if node.program == RAFTD}, {expected})
 
     def wait_level(self, cluster, expected):
@@ -42,12 +42,12 @@ class FirstLevelTest(ClusterTest):
 
     def founding_level(self):
         """Returns the level at which the earlier version creates a cluster."""
-        node = self.begin([PREVIOUS]).start().nodes[0]
+        node = self.create_cluster([PREVIOUS]).start().nodes[0]
         self.assertEqual(node.propose({"op": "put", "key": "a", "value": 1}).status, 200)
         return level(node)[0]
 
-    def change(self, cluster, program):
-        """All at once."""
+    def restart_all_with(self, cluster, program):
+        """Kills all nodes, then restarts them with the given binary."""
         for node in cluster.nodes:
             node.kill()
             node.program = program
@@ -56,7 +56,7 @@ class FirstLevelTest(ClusterTest):
     def test_the_first_command_can_use_all_features(self):
         for count in (1, 3):
             with self.subTest(count):
-                cluster = self.begin([RAFTD] * count).start()
+                cluster = self.create_cluster([RAFTD] * count).start()
                 first = cluster.nodes[-1].propose({"op": "put", "key": "a", "value": 1}).json()
                 read = cluster.nodes[0].query({"op": "get", "key": "a", "meta": True}).json()["result"]
                 self.assertEqual(read["modified"], first["index"])
@@ -64,7 +64,7 @@ class FirstLevelTest(ClusterTest):
                 self.assertNotIn("level", "".join(node.log() for node in cluster.nodes))
 
     def test_a_frozen_founder_and_a_killed_leader_only_delay_the_level(self):
-        cluster = self.begin([RAFTD] * 3)
+        cluster = self.create_cluster([RAFTD] * 3)
         cluster.nodes[2].start().freeze()
         for node in cluster.nodes[:2]:
             node.start()
@@ -80,13 +80,13 @@ class FirstLevelTest(ClusterTest):
 
     @needs_previous
     def test_an_empty_cluster_of_an_earlier_version_keeps_its_level(self):
-        cluster = self.begin([PREVIOUS] * 3).start()
-        founded = self.founding_level()
-        self.change(cluster, RAFTD)
-        self.assert_level(cluster, founded)
-        self.change(cluster, PREVIOUS)
-        self.write(cluster)
-        self.change(cluster, RAFTD)
+        cluster = self.create_cluster([PREVIOUS] * 3).start()
+        initial_level = self.founding_level()
+        self.restart_all_with(cluster, RAFTD)
+        self.assert_level(cluster, initial_level)
+        self.restart_all_with(cluster, PREVIOUS)
+        self.write_through_all(cluster)
+        self.restart_all_with(cluster, RAFTD)
         self.assertEqual(cluster.nodes[1].ask("POST", "/v1/upgrade").status, 200)
         self.wait_level(cluster, level(cluster.nodes[0])[1])
 
@@ -94,15 +94,15 @@ class FirstLevelTest(ClusterTest):
     def test_a_cluster_of_both_versions_starts_at_the_earlier_level(self):
         for programs in ([PREVIOUS, RAFTD, RAFTD], [RAFTD, RAFTD, PREVIOUS], [RAFTD, PREVIOUS, PREVIOUS]):
             with self.subTest([program == RAFTD for program in programs]):
-                cluster = self.begin(programs).start()
-                known = min(level(node)[1] for node in cluster.nodes)
-                self.wait_level(cluster, known)
-                self.change(cluster, RAFTD)
-                self.assert_level(cluster, known)
+                cluster = self.create_cluster(programs).start()
+                supported = min(level(node)[1] for node in cluster.nodes)
+                self.wait_level(cluster, supported)
+                self.restart_all_with(cluster, RAFTD)
+                self.assert_level(cluster, supported)
 
-    def backup(self, reached):
-        """Makes a backup of an earlier version's cluster at that level."""
-        old = self.begin([PREVIOUS]).start()
+    def make_backup(self, reached):
+        """Creates a cluster of the earlier version at feature level `reached`. Returns the path of its backup."""
+        old = self.create_cluster([PREVIOUS]).start()
         self.assertEqual(old.nodes[0].propose({"op": "put", "key": "old", "value": 1}).status, 200)
         if reached > 0:
             self.assertEqual(old.nodes[0].ask("POST", "/v1/upgrade").status, 200)
@@ -113,12 +113,12 @@ class FirstLevelTest(ClusterTest):
 
     @needs_previous
     def test_a_restored_level_rises_once_all_listed_nodes_support_it(self):
-        probe = self.begin([PREVIOUS]).start()
+        probe = self.create_cluster([PREVIOUS]).start()
         for reached in range(self.founding_level(), level(probe.nodes[0])[1] + 1):
-            path = self.backup(reached)
+            path = self.make_backup(reached)
             for last in (RAFTD, PREVIOUS):
                 with self.subTest(reached=reached, last=last == RAFTD):
-                    cluster = restoring(self.begin([RAFTD, RAFTD, last]), 1, path)
+                    cluster = restoring(self.create_cluster([RAFTD, RAFTD, last]), 1, path)
                     first, second, third = cluster.nodes
                     first.start()
                     second.start()
@@ -126,16 +126,16 @@ class FirstLevelTest(ClusterTest):
                     self.assertEqual(level(first)[0], reached)
                     third.start()
                     cluster.wait_ready()
-                    known = level(third)[1]
+                    supported = level(third)[1]
                     for node in (first, second):
-                        wait_for(lambda: level(node)[0] == max(known, reached), "the level is reached")  # pylint: disable=cell-var-from-loop
-                    self.assert_level(cluster, known)
+                        wait_for(lambda: level(node)[0] == max(supported, reached), "the level is reached")  # pylint: disable=cell-var-from-loop
+                    self.assert_level(cluster, supported)
                     self.assertEqual(first.query({"op": "get", "key": "old"}).json()["result"]["value"], 1)
 
     @needs_previous
-    def test_recovered_it_keeps_its_level(self):
-        cluster = self.begin([PREVIOUS] * 3).start()
-        self.write(cluster)
+    def test_recovered_cluster_keeps_its_level(self):
+        cluster = self.create_cluster([PREVIOUS] * 3).start()
+        self.write_through_all(cluster)
         survivor = cluster.nodes[0]
         for node in cluster.nodes:
             node.kill()

@@ -1,4 +1,4 @@
-"""Clients that follow the result of a query, from node to node: by streaming, or by long polling with `wait=`."""
+"""Clients that watch the result of a query and fail over between nodes, by streaming or by long polling with `wait=`."""
 
 import http.client
 import json
@@ -7,50 +7,51 @@ import urllib.parse
 
 from clients import NO_ANSWER, Failure, Worker
 
-ENDS = ("shutting_down", "timeout", "not_ready", "no_leader")
+EXPECTED_END_CODES = ("shutting_down", "timeout", "not_ready", "no_leader")
 
 
 class Follower(Worker):
-    """Goes to the next node whenever a stream or a response breaks. Its indexes never go back, and no result comes twice in a row."""
+    """Switches to the next node when a stream or request fails. Checks that indexes never decrease and no result repeats in a row."""
 
     def __init__(self, nodes, query, first=0, timeout=20.0):
         super().__init__(f"follower {first}")
-        self.nodes, self.at, self.timeout = nodes, first, timeout
-        self.question = urllib.parse.urlencode({"q": json.dumps(query)})
+        self.nodes, self.node_index, self.timeout = nodes, first, timeout
+        self.query_string = urllib.parse.urlencode({"q": json.dumps(query)})
         self.index, self.result, self.results, self.breaks = 0, None, 0, 0
 
     def step(self):
-        node = self.nodes[self.at % len(self.nodes)]
+        node = self.nodes[self.node_index % len(self.nodes)]
         connection = http.client.HTTPConnection(node.host, node.port, timeout=self.timeout)
         try:
-            self.ask(connection)
+            self.watch(connection)
         except NO_ANSWER:
             pass
         finally:
             connection.close()
         self.breaks += 1
-        self.at += 1
+        self.node_index += 1
         time.sleep(0.05)
 
-    def saw(self, answer):
-        if answer["index"] < self.index:
-            raise Failure(f"{answer} after index {self.index}")
-        if answer["result"] == self.result:
-            raise Failure(f"{answer} once more")
-        self.index, self.result = answer["index"], answer["result"]
+    def record_update(self, update):
+        if update["index"] < self.index:
+            raise Failure(f"{update} after index {self.index}")
+        if update["result"] == self.result:
+            raise Failure(f"{update} once more")
+        self.index, self.result = update["index"], update["result"]
         self.results += 1
 
-    def ask(self, connection):
+    def watch(self, connection):
         raise NotImplementedError
 
 
 class Streamer(Follower):
-    """By GET /v1/query/watch."""
+    """Watches the query with GET /v1/query/watch."""
 
-    last = None
+    last_event_id = None
 
-    def ask(self, connection):
-        connection.request("GET", "/v1/query/watch?" + self.question, headers={} if self.last is None else {"Last-Event-ID": self.last})
+    def watch(self, connection):
+        connection.request("GET", "/v1/query/watch?" + self.query_string,
+                           headers={} if self.last_event_id is None else {"Last-Event-ID": self.last_event_id})
         response = connection.getresponse()
         if response.status != 200:
             if response.status not in (429, 503, 504):
@@ -66,23 +67,23 @@ class Streamer(Follower):
                 fields[name] = value
                 continue
             if fields.get("event") == "end":
-                if json.loads(fields["data"])["code"] not in ENDS:
+                if json.loads(fields["data"])["code"] not in EXPECTED_END_CODES:
                     raise Failure(fields["data"])
                 return
             if fields.get("event") == "result":
-                self.saw(json.loads(fields["data"]))
-            self.last = fields.get("id", self.last)
+                self.record_update(json.loads(fields["data"]))
+            self.last_event_id = fields.get("id", self.last_event_id)
             fields = {}
 
 
 class Waiter(Follower):
-    """By GET /v1/query with If-None-Match, on a stale state that is not older than the last one."""
+    """Long-polls GET /v1/query with If-None-Match. Uses stale reads, with the last seen index as min_index."""
 
     etag = '"none"'
 
-    def ask(self, connection):
+    def watch(self, connection):
         while not self.stopping.is_set():
-            path = f"/v1/query?wait=5s&consistency=stale&min_index={self.index}&{self.question}"
+            path = f"/v1/query?wait=5s&consistency=stale&min_index={self.index}&{self.query_string}"
             connection.request("GET", path, headers={"If-None-Match": self.etag})
             response = connection.getresponse()
             body = response.read()
@@ -91,7 +92,7 @@ class Waiter(Follower):
                     raise Failure(f"{response.status} {body!r}")
                 return
             if response.status == 200:
-                self.saw(json.loads(body))
+                self.record_update(json.loads(body))
             elif int(response.headers["Raft-Index"]) < self.index:
                 raise Failure(f"304 of index {response.headers['Raft-Index']} after {self.index}")
             self.index = max(self.index, int(response.headers["Raft-Index"]))

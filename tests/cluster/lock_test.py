@@ -21,141 +21,142 @@ def child_of(process, name):
 
 
 def handles_signal(process, number):
-    """Returns whether the process has a handler for that signal. Without one, process 1 does not receive it."""
+    """Returns whether the process has a handler for that signal. PID 1 does not receive the signal without one."""
     with open(f"/proc/{process}/status", encoding="ascii") as file:
         caught = next(line.split()[1] for line in file if line.startswith("SigCgt:"))
     return int(caught, 16) >> (number - 1) & 1
 
 
 class LockTest(ClusterTest):
-    def begin(self, *arguments, **options):
+    def start_cluster(self, *arguments, **options):
         self.nodes = self.cluster(*arguments, **options).start()
-        self.folder = self.nodes.directory
+        self.work_dir = self.nodes.directory
         return self.nodes
 
-    def lock(self, *arguments, name="job", **options):
+    def start_lock(self, *arguments, name="job", **options):
         """Starts raftctl lock, which is killed when the test ends."""
         environment = {**os.environ, "RAFTCTL_ENDPOINTS": ",".join(url(node) for node in self.nodes.nodes)}
-        process = subprocess.Popen([RAFTCTL, "lock", name, *arguments], cwd=self.folder, env=environment, stdout=subprocess.PIPE,
+        process = subprocess.Popen([RAFTCTL, "lock", name, *arguments], cwd=self.work_dir, env=environment, stdout=subprocess.PIPE,
                                    stderr=subprocess.PIPE, text=True, start_new_session=True, **options)
         self.addCleanup(process.communicate)
         self.addCleanup(process.kill)
         return process
 
-    def hold(self, *options):
-        """Returns a raftctl whose command runs a background program, and a pipe that only this program has open for writing."""
-        ours, theirs = os.pipe()
-        self.addCleanup(os.close, ours)
-        process = self.lock(*options, "--", "sh", "-c", f"sleep 1000 & exec {theirs}>&-; touch started; wait", pass_fds=[theirs])
-        os.close(theirs)
+    def start_lock_with_child(self, *options):
+        """Starts raftctl lock with a command that spawns a background process. Returns raftctl's process, and the read end of a
+        pipe whose write end that background process inherits. The pipe reaches EOF only after it has exited."""
+        read_end, write_end = os.pipe()
+        self.addCleanup(os.close, read_end)
+        process = self.start_lock(*options, "--", "sh", "-c", f"sleep 1000 & exec {write_end}>&-; touch started; wait", pass_fds=[write_end])
+        os.close(write_end)
         self.wait_running()
-        return process, ours
+        return process, read_end
 
-    def ended(self, process, code):
-        said = process.communicate(timeout=60)
-        self.assertEqual(process.returncode, code, said)
-        return said
+    def assert_exits(self, process, code):
+        output = process.communicate(timeout=60)
+        self.assertEqual(process.returncode, code, output)
+        return output
 
     def wait_running(self, name="started"):
         """Waits until the command has created that file."""
-        wait_for(lambda: os.path.exists(os.path.join(self.folder, name)), "the command runs")
+        wait_for(lambda: os.path.exists(os.path.join(self.work_dir, name)), "the command runs")
 
-    def holder(self, name="job"):
+    def lock_entry(self, name="job"):
         return self.nodes.nodes[0].query({"op": "get", "key": name, "meta": True}).json()["result"]
 
-    def test_one_runs_after_the_other_each_with_a_higher_token(self):
-        self.begin()
+    def test_commands_run_one_at_a_time_with_increasing_tokens(self):
+        self.start_cluster()
         script = "mkdir alone && echo $RAFTCTL_LOCK_TOKEN >>tokens && sleep 0.2 && rmdir alone"
-        for process in [self.lock("--", "sh", "-c", script) for _ in range(5)]:
-            self.ended(process, DONE)
-        with open(os.path.join(self.folder, "tokens"), encoding="ascii") as file:
+        for process in [self.start_lock("--", "sh", "-c", script) for _ in range(5)]:
+            self.assert_exits(process, DONE)
+        with open(os.path.join(self.work_dir, "tokens"), encoding="ascii") as file:
             tokens = [int(line) for line in file]
         self.assertEqual(len(tokens), 5)
         self.assertEqual(tokens, sorted(set(tokens)))
-        self.assertFalse(self.holder()["found"])
+        self.assertFalse(self.lock_entry()["found"])
 
     def test_exit_codes(self):
-        self.begin(count=1)
-        self.ended(self.lock("--", "sh", "-c", "exit 9"), 9)
-        self.ended(self.lock("--", "sh", "-c", "kill -TERM $$"), -signal.SIGTERM)
-        self.assertIn("cannot be run", self.ended(self.lock("--", "/nowhere/program"), NOT_FOUND)[1])
-        self.ended(self.lock("--"), WRONG)
-        self.ended(self.lock("true"), WRONG)
-        self.ended(self.lock("--ttl", "999ms", "--", "true"), WRONG)
-        holding = self.lock("--", "sh", "-c", "touch started; exec sleep 100")
+        self.start_cluster(count=1)
+        self.assert_exits(self.start_lock("--", "sh", "-c", "exit 9"), 9)
+        self.assert_exits(self.start_lock("--", "sh", "-c", "kill -TERM $$"), -signal.SIGTERM)
+        self.assertIn("cannot be run", self.assert_exits(self.start_lock("--", "/nowhere/program"), NOT_FOUND)[1])
+        self.assert_exits(self.start_lock("--"), WRONG)
+        self.assert_exits(self.start_lock("true"), WRONG)
+        self.assert_exits(self.start_lock("--ttl", "999ms", "--", "true"), WRONG)
+        holder = self.start_lock("--", "sh", "-c", "touch started; exec sleep 100")
         self.wait_running()
         for timeout in ("1s", "0s"):
-            error = self.ended(self.lock("--timeout", timeout, "--", "touch", "never"), UNAVAILABLE)[1]
+            error = self.assert_exits(self.start_lock("--timeout", timeout, "--", "touch", "never"), UNAVAILABLE)[1]
             self.assertIn("has the lock", error)
-            self.assertIn(f'"pid":{holding.pid},', error)
-        self.assertFalse(os.path.exists(os.path.join(self.folder, "never")))
-        holding.terminate()  # Passed on to the command, and the lock is free.
-        self.ended(holding, -signal.SIGTERM)
-        self.ended(self.lock("--timeout", "0s", "--", "true"), DONE)
+            self.assertIn(f'"pid":{holder.pid},', error)
+        self.assertFalse(os.path.exists(os.path.join(self.work_dir, "never")))
+        holder.terminate()  # raftctl forwards the signal to the command and releases the lock.
+        self.assert_exits(holder, -signal.SIGTERM)
+        self.assert_exits(self.start_lock("--timeout", "0s", "--", "true"), DONE)
 
-    def test_a_key_that_is_no_lock_is_named_and_not_waited_for(self):
-        self.begin(count=1)
+    def test_key_that_is_not_a_lock_is_reported_without_waiting(self):
+        self.start_cluster(count=1)
         self.nodes.nodes[0].propose({"op": "put", "key": "config", "value": {"workers": 8}})
-        error = self.ended(self.lock("--", "touch", "never", name="config"), UNAVAILABLE)[1]
+        error = self.assert_exits(self.start_lock("--", "touch", "never", name="config"), UNAVAILABLE)[1]
         self.assertIn('the key "config" is not a lock: it has the value {"workers": 8}', error)
-        self.nodes.nodes[0].propose({"op": "set", "key": "job", "value": "worker-1", "ttl_ms": 500})  # As the recipe takes it.
-        self.ended(self.lock("--", "true"), DONE)
+        self.nodes.nodes[0].propose({"op": "set", "key": "job", "value": "worker-1", "ttl_ms": 500})  # A lock as in docs/recipes.md.
+        self.assert_exits(self.start_lock("--", "true"), DONE)
 
     def test_a_waiter_is_notified_and_does_not_poll(self):
-        self.begin(count=1)
+        self.start_cluster(count=1)
         node = self.nodes.nodes[0]
 
-        def figures(name):
+        def metric_values(name):
             return [line.split()[-1] for line in node.ask("GET", "/metrics").body.decode().splitlines() if line.startswith(name)]
-        holding = self.lock("--ttl", "60s", "--", "sh", "-c", "touch started; until [ -e enough ]; do sleep 0.05; done")
+        holder = self.start_lock("--ttl", "60s", "--", "sh", "-c", "touch started; until [ -e enough ]; do sleep 0.05; done")
         self.wait_running()
-        waiting = self.lock("--", "true")
-        wait_for(lambda: figures("raftd_query_watches ") == ["1"], "it watches")
-        before = figures("raftd_queries_total")
+        waiter = self.start_lock("--", "true")
+        wait_for(lambda: metric_values("raftd_query_watches ") == ["1"], "it watches")
+        before = metric_values("raftd_queries_total")
         time.sleep(2)
-        self.assertEqual(figures("raftd_queries_total"), before)
-        with open(os.path.join(self.folder, "enough"), "w", encoding="ascii"):
+        self.assertEqual(metric_values("raftd_queries_total"), before)
+        with open(os.path.join(self.work_dir, "enough"), "w", encoding="ascii"):
             pass
-        self.ended(holding, DONE)
-        self.ended(waiting, DONE)
+        self.assert_exits(holder, DONE)
+        self.assert_exits(waiter, DONE)
 
     def test_the_command_ends_when_the_lock_is_lost(self):
-        self.begin()
-        process = self.lock("--ttl", "3s", "--", "sh", "-c", "touch started; sleep 100; touch late")
+        self.start_cluster()
+        process = self.start_lock("--ttl", "3s", "--", "sh", "-c", "touch started; sleep 100; touch late")
         self.wait_running()
         self.nodes.nodes[0].propose({"op": "put", "key": "job", "value": "mine"})
-        self.assertIn("is lost", self.ended(process, UNKNOWN)[1])
-        self.assertEqual(self.holder()["value"], "mine")  # raftctl does not release a lock that it has lost.
+        self.assertIn("is lost", self.assert_exits(process, UNKNOWN)[1])
+        self.assertEqual(self.lock_entry()["value"], "mine")  # raftctl does not release a lock that it has lost.
 
     def test_the_command_ends_even_if_standard_error_is_full(self):
-        self.begin(count=1)
-        ours, theirs = os.pipe()
-        self.addCleanup(os.close, ours)
-        process = self.lock("--ttl", "2s", "--", "sh", "-c", "head -c 65536 /dev/zero >&2; : >started; exec sleep 1000", pass_fds=[theirs])
-        os.close(theirs)
+        self.start_cluster(count=1)
+        read_end, write_end = os.pipe()
+        self.addCleanup(os.close, read_end)
+        process = self.start_lock("--ttl", "2s", "--", "sh", "-c", "head -c 65536 /dev/zero >&2; : >started; exec sleep 1000", pass_fds=[write_end])
+        os.close(write_end)
         self.wait_running()
         self.nodes.nodes[0].propose({"op": "put", "key": "job", "value": "mine"})
-        self.assertTrue(select.select([ours], [], [], 30)[0], "it has ended")
-        self.ended(process, UNKNOWN)
+        self.assertTrue(select.select([read_end], [], [], 30)[0], "it has ended")
+        self.assert_exits(process, UNKNOWN)
 
-    def test_the_command_ends_before_a_lock_that_cannot_be_renewed_is_free(self):
-        self.begin()
-        process = self.lock("--ttl", "2s", "--", "sh", "-c", "trap '' TERM; touch started; while :; do sleep 0.01; done")
+    def test_command_is_killed_before_an_unrenewable_lock_expires(self):
+        self.start_cluster()
+        process = self.start_lock("--ttl", "2s", "--", "sh", "-c", "trap '' TERM; touch started; while :; do sleep 0.01; done")
         self.wait_running()
         for node in self.nodes.nodes:
             node.freeze()
         frozen = time.monotonic()
-        self.ended(process, UNKNOWN)
+        self.assert_exits(process, UNKNOWN)
         print(f"the command was killed {time.monotonic() - frozen:.2f} s after all nodes stood still; --ttl was 2 s")
         for node in self.nodes.nodes:
             node.thaw()
-        wait_for(lambda: not self.holder()["found"], "the lock ends")
+        wait_for(lambda: not self.lock_entry()["found"], "the lock ends")
 
     def test_a_lock_is_kept_while_nodes_die(self):
-        self.begin()
-        process = self.lock("--ttl", "10s", "--", "sh", "-c", "touch started; until [ -e enough ]; do sleep 0.05; done")
+        self.start_cluster()
+        process = self.start_lock("--ttl", "10s", "--", "sh", "-c", "touch started; until [ -e enough ]; do sleep 0.05; done")
         self.wait_running()
-        token = self.holder()["modified"]
+        token = self.lock_entry()["modified"]
         for _ in range(3):
             leader = self.nodes.leader()
             leader.kill()
@@ -163,86 +164,86 @@ class LockTest(ClusterTest):
                 {"op": "get", "key": "job", "meta": True}).json()["result"]["expires_ms"], "the lock is there")
             leader.start()
             self.nodes.wait_ready()
-            wait_for(lambda: self.holder()["expires_ms"] > expires, "it is renewed")
-        self.assertEqual(self.holder()["modified"], token)
-        with open(os.path.join(self.folder, "enough"), "w", encoding="ascii"):
+            wait_for(lambda: self.lock_entry()["expires_ms"] > expires, "it is renewed")
+        self.assertEqual(self.lock_entry()["modified"], token)
+        with open(os.path.join(self.work_dir, "enough"), "w", encoding="ascii"):
             pass
-        self.ended(process, DONE)
+        self.assert_exits(process, DONE)
 
-    def test_a_lock_is_released_when_the_only_node_that_was_named_is_dead(self):
-        named, other, _ = self.begin().nodes
-        process = self.lock("--endpoints", url(named), "--ttl", "10m", "--", "sh", "-c",
-                            "touch started; until [ -e enough ]; do sleep 0.05; done")
+    def test_lock_is_released_after_the_only_given_endpoint_dies(self):
+        named, other, _ = self.start_cluster().nodes
+        process = self.start_lock("--endpoints", url(named), "--ttl", "10m", "--", "sh", "-c",
+                                  "touch started; until [ -e enough ]; do sleep 0.05; done")
         self.wait_running()
         named.kill()
-        with open(os.path.join(self.folder, "enough"), "w", encoding="ascii"):
+        with open(os.path.join(self.work_dir, "enough"), "w", encoding="ascii"):
             pass
-        self.ended(process, DONE)
+        self.assert_exits(process, DONE)
         wait_for(lambda: not other.query({"op": "get", "key": "job"}).json()["result"]["found"], "the lock is free")
 
-    def test_when_raftctl_is_killed_so_is_the_command_and_the_lock_ends(self):
-        self.begin()
-        process = self.lock("--ttl", "1s", "--", "sh", "-c", "touch started; while :; do touch alive; sleep 0.01; done")
+    def test_killing_raftctl_kills_the_command_and_frees_the_lock(self):
+        self.start_cluster()
+        process = self.start_lock("--ttl", "1s", "--", "sh", "-c", "touch started; while :; do touch alive; sleep 0.01; done")
         self.wait_running("alive")
         process.kill()
-        self.ended(process, -signal.SIGKILL)  # The pipes close, so no descendant is left.
-        wait_for(lambda: not self.holder()["found"], "the lock ends")
+        self.assert_exits(process, -signal.SIGKILL)  # The pipes close, so no descendant is left.
+        wait_for(lambda: not self.lock_entry()["found"], "the lock ends")
 
     def test_no_descendant_survives_a_killed_raftctl_or_keeper(self):
-        self.begin(count=1)
+        self.start_cluster(count=1)
         for name in ("raftctl", "lock-keeper"):
-            process, left = self.hold("--ttl", "60s")
-            os.unlink(os.path.join(self.folder, "started"))
+            process, read_end = self.start_lock_with_child("--ttl", "60s")
+            os.unlink(os.path.join(self.work_dir, "started"))
             os.kill(process.pid if name == "raftctl" else child_of(process, name), signal.SIGKILL)
-            self.assertEqual(os.read(left, 1), b"", name)  # The program in the background has ended.
+            self.assertEqual(os.read(read_end, 1), b"", name)  # EOF: the background process has exited.
             process.communicate(timeout=60)
             self.assertEqual(process.returncode, -signal.SIGKILL if name == "raftctl" else UNKNOWN)
             if name == "raftctl":  # The keeper process survives and releases the lock.
-                wait_for(lambda: not self.holder()["found"], "the lock is free")
+                wait_for(lambda: not self.lock_entry()["found"], "the lock is free")
 
     @unittest.skipUnless(os.geteuid() == 0, "a process namespace wants root")
-    def test_the_first_process_of_a_container_ends_on_a_signal(self):
-        self.begin(count=1)
-        holding = self.lock("--", "sh", "-c", "touch started; exec sleep 1000")
+    def test_raftctl_exits_on_a_signal_as_pid_1(self):
+        self.start_cluster(count=1)
+        holder = self.start_lock("--", "sh", "-c", "touch started; exec sleep 1000")
         self.wait_running()
         environment = {**os.environ, "RAFTCTL_ENDPOINTS": url(self.nodes.nodes[0])}
         for arguments, number in ((["lock", "other", "--", "sh", "-c", "touch ready; exec sleep 1000"], signal.SIGTERM),
                                   (["lock", "job", "--", "true"], signal.SIGTERM), (["query", "--watch", '{"op":"count"}'], signal.SIGINT),
                                   (["watch"], signal.SIGTERM), (["watch"], signal.SIGHUP)):
-            outer = subprocess.Popen(["unshare", "--pid", "--fork", "--mount-proc", RAFTCTL, *arguments], cwd=self.folder, env=environment,
+            outer = subprocess.Popen(["unshare", "--pid", "--fork", "--mount-proc", RAFTCTL, *arguments], cwd=self.work_dir, env=environment,
                                      stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
             self.addCleanup(outer.kill)
-            first = wait_for(lambda outer=outer: child_of(outer, "raftctl"), "it runs")
-            wait_for(lambda first=first, number=number: handles_signal(first, number), "it handles the signal")
+            init_pid = wait_for(lambda outer=outer: child_of(outer, "raftctl"), "it runs")
+            wait_for(lambda init_pid=init_pid, number=number: handles_signal(init_pid, number), "it handles the signal")
             if "other" in arguments:
                 self.wait_running("ready")
-            os.kill(first, number)
+            os.kill(init_pid, number)
             self.assertEqual(outer.wait(timeout=30), 128 + number, arguments)
-        holding.terminate()
+        holder.terminate()
 
     def test_the_exit_code_is_kept_if_sigchld_was_ignored(self):
-        self.begin(count=1)
-        self.ended(self.lock("--", "sh", "-c", "exit 9", preexec_fn=lambda: signal.signal(signal.SIGCHLD, signal.SIG_IGN)), 9)
+        self.start_cluster(count=1)
+        self.assert_exits(self.start_lock("--", "sh", "-c", "exit 9", preexec_fn=lambda: signal.signal(signal.SIGCHLD, signal.SIG_IGN)), 9)
 
-    def test_another_state_machine_has_no_locks(self):
-        self.begin(count=1, extra=["--machine", "register"])
-        self.assertIn("needs the state machine hashmap", self.ended(self.lock("--", "touch", "never"), FAILED)[1])
-        self.assertFalse(os.path.exists(os.path.join(self.folder, "never")))
+    def test_lock_requires_the_hashmap_state_machine(self):
+        self.start_cluster(count=1, extra=["--machine", "register"])
+        self.assertIn("needs the state machine hashmap", self.assert_exits(self.start_lock("--", "touch", "never"), FAILED)[1])
+        self.assertFalse(os.path.exists(os.path.join(self.work_dir, "never")))
 
 
 class ExpiryTest(ClusterTest):
     def test_a_thawed_node_handles_pending_renewals_before_expiry(self):
-        """A single node is still the leader after SIGSTOP, but its clock has advanced beyond the TTL."""
+        """A single node is still the leader after SIGSTOP and SIGCONT, but its clock has advanced beyond the TTL."""
         node = self.cluster(count=1).start().nodes[0]
         node.propose({"op": "set", "key": "lock", "value": 1, "ttl_ms": 1500})
         node.freeze()
-        answers = []
-        renewing = threading.Thread(target=lambda: answers.append(node.propose({"op": "touch", "key": "lock", "ttl_ms": 1500}).json()))
+        responses = []
+        renewing = threading.Thread(target=lambda: responses.append(node.propose({"op": "touch", "key": "lock", "ttl_ms": 1500}).json()))
         renewing.start()
         time.sleep(3)
         node.thaw()
         renewing.join()
-        self.assertEqual(answers[0]["result"], {"found": True})
+        self.assertEqual(responses[0]["result"], {"found": True})
 
     def test_time_does_not_pass_without_a_leader(self):
         cluster = self.cluster().start()
@@ -256,7 +257,7 @@ class ExpiryTest(ClusterTest):
         self.assertEqual(cluster.nodes[0].propose({"op": "touch", "key": "lock", "ttl_ms": 1000}).json()["result"], {"found": True})
         wait_for(lambda: not cluster.nodes[2].query({"op": "get", "key": "lock"}).json()["result"]["found"], "it ends")
 
-    def test_a_program_expires_entries_on_every_node(self):
+    def test_exec_state_machine_expires_entries_on_every_node(self):
         cluster = self.cluster(extra=["--machine", "exec:" + os.path.join(ROOT, "server", "machine", "examples", "seats.py")]).start()
         self.assertTrue(cluster.nodes[0].propose({"reserve": "4A", "by": "Ada", "ms": 500}).json()["result"])
         self.assertTrue(cluster.nodes[1].propose({"reserve": "4B", "by": "Bob", "ms": 60000}).json()["result"])

@@ -1,5 +1,5 @@
-"""The manual against the program: what its examples print, every option with its default, every error code with its status, every finding of
-the doctor."""
+"""Checks the manual against the program: the output of examples, options and their defaults, error codes and their statuses, and
+the findings of raftd doctor."""
 
 import glob
 import os
@@ -22,14 +22,14 @@ def read(*path):
 
 
 def rows(text):
-    """{each name of a row's first cell: its second cell}"""
+    """Returns a Markdown table as {name: second cell}, with an entry for each name in a row's first cell."""
     return {name: cell.strip() for first, more, cell in ROW.findall(text) for name in [first, *re.findall(r"`([^`]+)`", more)]}
 
 
 class ManualTest(unittest.TestCase):
-    def test_running_has_every_option_with_its_default(self):
-        told = subprocess.run([os.environ["RAFTD"], "--help"], capture_output=True, text=True, check=True).stdout
-        options = dict(re.findall(r"^  (--[a-z].*?)  +(.*)$", told, re.MULTILINE))
+    def test_running_page_lists_every_option_with_its_default(self):
+        usage = subprocess.run([os.environ["RAFTD"], "--help"], capture_output=True, text=True, check=True).stdout
+        options = dict(re.findall(r"^  (--[a-z].*?)  +(.*)$", usage, re.MULTILINE))
         self.assertGreater(len(options), 30)
         table = rows(manual.page("docs/running.md", "All options"))
         self.assertEqual(set(table), set(options))
@@ -45,11 +45,11 @@ class ManualTest(unittest.TestCase):
         table = rows(manual.page("docs/http-api.md", "Error codes"))
         self.assertEqual({name: cell.split()[-1] for name, cell in table.items()}, codes)
 
-    def test_the_readmes_figures_are_those_of_the_performance_page(self):
+    def test_readme_figures_match_the_performance_page(self):
         cells = re.findall(r"^\| [^|]+ \| ([\d,.]+[^|]*) \| ([\d,.]+[^|]*) \|$", manual.page("README.md", "Figures"), re.MULTILINE)
         self.assertEqual(len(cells), 4)
-        for mine, theirs in cells:
-            self.assertIn(f" | {mine} | {theirs} | ", manual.page("docs/performance.md"))
+        for raftd_value, other_value in cells:
+            self.assertIn(f" | {raftd_value} | {other_value} | ", manual.page("docs/performance.md"))
 
     def test_the_sum_of_the_memory_table_is_right(self):
         parts = manual.memory_mib()
@@ -65,19 +65,19 @@ class ManualTest(unittest.TestCase):
         self.assertGreater(len(found), 20)
         self.assertEqual(set(rows(manual.page("docs/troubleshooting.md", "raftd doctor"))), found)
 
-    def test_metrics_has_every_alert_with_its_severity(self):
+    def test_metrics_page_lists_every_alert_with_its_severity(self):
         alerts = dict(re.findall(r"alert: (\w+).*?severity: (\w+)", read("api", "prometheus", "alerts.yml"), re.DOTALL))
         self.assertGreater(len(alerts), 20)
         self.assertEqual(rows(manual.page("docs/metrics.md", "Alerts")), alerts)
 
-    def test_the_c_clients_example_is_that_of_its_header(self):
+    def test_c_client_example_matches_its_header(self):
         shown = re.search(r"^```c\n(.*?)^```$", manual.page("docs/clients.md"), re.MULTILINE | re.DOTALL)[1]
         self.assertIn("".join(f" *     {line}\n" for line in shown.splitlines()), read("api", "client", "raftclient.h"))
 
 
 class ExamplesTest(ClusterTest):
-    def check(self, text, least):
-        manual.check(self, text, self.cluster().start().nodes, least)
+    def check(self, text, min_count):
+        manual.check(self, text, self.cluster().start().nodes, min_count)
 
     def test_readme(self):
         self.check(manual.page("README.md"), 2)
@@ -120,11 +120,11 @@ class ExamplesTest(ClusterTest):
             nodes[0].start()
             cluster.wait_ready()
             nodes[2].propose({"op": "put", "key": key, "value": 3})
-            while '"value":3}' not in (told := follower.stdout.readline()):
-                self.assertNotEqual(told, "", "it goes on")
+            while '"value":3}' not in (line := follower.stdout.readline()):
+                self.assertNotEqual(line, "", "it goes on")
 
-    def test_streams_look_as_shown(self):
-        def plain(line):  # Without what differs between clusters.
+    def test_stream_output_matches_the_manual(self):
+        def normalize(line):  # Masks the values that differ between clusters.
             return re.sub(r'(^id: |"(?:index|term)":)[1-9]\d*', r"\1N", re.sub(r"-[0-9a-f]{8}$", "-CLUSTER", line.strip()))
         nodes = self.cluster().start().nodes
         nodes[0].ask("POST", "/v1/propose", '{"op":"put","key":"greeting","value":"hello"}')
@@ -133,7 +133,7 @@ class ExamplesTest(ClusterTest):
         for command, shown in examples:
             stream = self.run_in_background(command, nodes)
             for line in shown.rstrip().splitlines():
-                self.assertEqual(plain(stream.stdout.readline()), plain(line))
+                self.assertEqual(normalize(stream.stdout.readline()), normalize(line))
 
     def test_tokens(self):
         text = manual.page("docs/tokens.md", "Ask every caller for a token")

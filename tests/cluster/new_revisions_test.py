@@ -26,7 +26,7 @@ def no_write(_):
 
 
 def revision(node):
-    """Reads through /v1, which never changes the state."""
+    """Returns the current revision. Reads through /v1, which never changes the state."""
     return int(node.query({"range": KEY}).json()["result"]["header"]["revision"])
 
 
@@ -42,7 +42,7 @@ class NewRevisionsTest(ClusterTest):
         wait_for(node.ready, "the node is ready")
 
     def assert_continues_at(self, node, expected):
-        """Neither a restart nor the first call of etcd's API causes a second jump."""
+        """Checks the revision, and that neither a restart nor the first call of etcd's API causes a second jump."""
         self.assertEqual(revision(node), expected)
         self.assertEqual(put_v1(node), expected + 1)
         self.restart(node)
@@ -72,14 +72,14 @@ class NewRevisionsTest(ClusterTest):
                     self.assertEqual(node.ask("POST", "/v1/snapshot").status, 200)
                 before = write(node)
                 cluster.wait_equal()
-                for each in cluster.nodes:
-                    each.kill()
+                for member in cluster.nodes:
+                    member.kill()
                 self.assertEqual(recover("--data-dir", node.directory, "--yes").returncode, 0)
-                mark = os.path.join(node.directory, "renumber")
-                self.assertTrue(os.path.exists(mark))
+                marker = os.path.join(node.directory, "renumber")
+                self.assertTrue(os.path.exists(marker))
                 node.start()
                 wait_for(node.ready, "the node is ready")
-                with open(mark, "wb"):  # As after a crash before the mark was removed.
+                with open(marker, "wb"):  # Simulates a crash before the marker file was removed.
                     pass
                 self.restart(node)
                 self.assert_continues_at(node, before + JUMP)

@@ -1,4 +1,4 @@
-"""Watched queries: whichever node fails, a client ends with the current result, and never sees an older one than before."""
+"""Watched queries: whichever node fails, a client eventually has the current result, and its results never go back in time."""
 
 import json
 import time
@@ -11,12 +11,12 @@ from harness import SLOW_CLOCK, Client, ClusterTest, Writer, wait_for
 LIST = {"op": "list", "prefix": "through", "limit": 1000}
 
 
-def url(query, more=""):
-    return f"/v1/query?{urllib.parse.urlencode({'q': json.dumps(query)})}{more}"
+def url(query, parameters=""):
+    return f"/v1/query?{urllib.parse.urlencode({'q': json.dumps(query)})}{parameters}"
 
 
 class QueryWatchTest(ClusterTest):
-    def check_follows(self, *extra):
+    def check_watches_survive_failures(self, *extra):
         cluster = self.cluster(extra=extra).start()
         followers = [kind(cluster.nodes, LIST, first) for first in range(3) for kind in (Streamer, Waiter)]
         writers = [Writer(node, f"through{node.number}") for node in cluster.nodes]
@@ -26,7 +26,7 @@ class QueryWatchTest(ClusterTest):
         self.addCleanup(lambda: [follower.stopping.set() for follower in followers])
         for round_number in range(6):
             seen = [follower.results for follower in followers]
-            wait_for(lambda seen=seen: self.failed(followers) or all(follower.results > before for follower, before in zip(followers, seen)),
+            wait_for(lambda seen=seen: self.failures(followers) or all(follower.results > before for follower, before in zip(followers, seen)),
                      "all receive changes")
             node = cluster.nodes[round_number % 3]
             if round_number % 3 == 2:
@@ -42,24 +42,24 @@ class QueryWatchTest(ClusterTest):
             writer.stop()
         cluster.wait_equal()
         last = cluster.nodes[0].query(LIST).json()["result"]
-        wait_for(lambda: all(follower.result == last for follower in followers) or self.failed(followers), "all have the last result")
-        self.assertEqual(self.failed(followers), [])
+        wait_for(lambda: all(follower.result == last for follower in followers) or self.failures(followers), "all have the last result")
+        self.assertEqual(self.failures(followers), [])
         print(f"{sum(follower.results for follower in followers)} results seen by {len(followers)} followers through "
               f"{sum(follower.breaks for follower in followers)} breaks")
-        if not extra:  # Else the log does not go back to the beginning.
+        if not extra:  # With snapshots, the start of the log is compacted away.
             self.check_history(cluster, writers)
 
     @staticmethod
-    def failed(followers):
+    def failures(followers):
         return [follower.failure for follower in followers if follower.failure is not None]
 
     def test_the_last_result_matches_the_state_after_node_failures(self):
-        self.check_follows()
+        self.check_watches_survive_failures()
 
-    def test_the_same_with_snapshots_in_the_place_of_states(self):
-        self.check_follows("--snapshot-entries", "50", "--cache-bytes", "0")
+    def test_the_last_result_matches_the_state_with_frequent_snapshots(self):
+        self.check_watches_survive_failures("--snapshot-entries", "50", "--cache-bytes", "0")
 
-    def test_curl_waits_on_any_node_with_any_consistency(self):
+    def test_long_poll_works_on_any_node_with_any_consistency(self):
         cluster = self.cluster().start()
         query = {"op": "get", "key": "a"}
         cluster.nodes[0].propose({"op": "put", "key": "a", "value": 0})
@@ -68,19 +68,19 @@ class QueryWatchTest(ClusterTest):
         for node in cluster.nodes:
             for consistency in ("linearizable", "lease", "stale"):
                 client = Client(node.port)
-                answer = client.ask("GET", url(query, f"&consistency={consistency}"))
-                self.assertEqual(answer.json()["result"]["value"], value)
-                headers = {"If-None-Match": answer.headers["ETag"]}
+                response = client.ask("GET", url(query, f"&consistency={consistency}"))
+                self.assertEqual(response.json()["result"]["value"], value)
+                headers = {"If-None-Match": response.headers["ETag"]}
                 self.assertEqual(client.ask("GET", url(query, f"&consistency={consistency}&wait=100ms"), headers=headers).status, 304)
                 value += 1
                 client.connection.request("GET", url(query, f"&consistency={consistency}&wait=60s"), headers=headers)
-                time.sleep(0.05)  # Most often it waits by then; the response is the same if not.
+                time.sleep(0.05)  # Usually enough for the request to start waiting. If not, the response is the same.
                 cluster.nodes[0].propose({"op": "put", "key": "a", "value": value})
-                answer = client.connection.getresponse()
-                self.assertEqual((answer.status, json.loads(answer.read())["result"]["value"]), (200, value))
+                response = client.connection.getresponse()
+                self.assertEqual((response.status, json.loads(response.read())["result"]["value"]), (200, value))
                 client.close()
 
-    def test_sigterm_ends_streams_and_waits(self):
+    def test_sigterm_ends_streams_and_long_polls(self):
         cluster = self.cluster(count=1, heartbeat="10ms", election="100ms", environment=SLOW_CLOCK).start()
         node = cluster.nodes[0]
         etag = node.ask("GET", url({"op": "count"})).headers["ETag"]

@@ -1,4 +1,4 @@
-"""What happens to open HTTP requests and streams when their token is removed, or its role is lowered."""
+"""Tests open HTTP requests and streams whose token is removed or gets a lower role."""
 
 import base64
 import http.client
@@ -11,7 +11,7 @@ import urllib.parse
 from harness import ClusterTest, wait_for
 from tokens_test import bearer, put_tokens
 
-KEPT = "admin stays\n"
+KEPT_TOKEN = "admin stays\n"
 QUERY = urllib.parse.quote('{"op":"get","key":"k"}')
 
 
@@ -20,13 +20,13 @@ class RevocationTest(ClusterTest):
         cluster = self.cluster(1, extra=extra)
         self.node = cluster.nodes[0]
         self.path, self.audit = os.path.join(cluster.directory, "tokens"), os.path.join(cluster.directory, "audit")
-        put_tokens(self.path, KEPT + "admin goes old\nadmin lowered\n")
+        put_tokens(self.path, KEPT_TOKEN + "admin goes old\nadmin lowered\n")
         self.node.arguments += ["--token-file", self.path, "--audit-log", self.audit]
         self.node.headers = bearer("stays")
         cluster.start()
 
     def revoke(self):
-        put_tokens(self.path, "read lowered\n" + KEPT)
+        put_tokens(self.path, "read lowered\n" + KEPT_TOKEN)
         wait_for(lambda: "tokens read again" in self.node.log(), "the file is reloaded")
 
     def send(self, token, method, path, body=None, headers=None):
@@ -55,11 +55,11 @@ class RevocationTest(ClusterTest):
         for response in kept:
             self.assertTrue(any(b"secret" in line for line in response))
 
-        def audited():
+        def is_audited():
             with open(self.audit, encoding="ascii") as file:
                 lines = [json.loads(line) for line in file]
             return ("GET /v1/watch", 401, "old") in [(line.get("request"), line.get("status"), line.get("who")) for line in lines]
-        wait_for(audited, "the audit log has the end of the watch")
+        wait_for(is_audited, "the audit log has the end of the watch")
 
     def test_request_with_a_late_body_is_rejected(self):
         self.start()
@@ -74,9 +74,9 @@ class RevocationTest(ClusterTest):
         self.assertEqual([connection.getresponse().status for connection in connections], [401, 403])
         self.assertEqual(self.node.query({"op": "count"}).json()["result"], {"count": 0})
 
-    def test_download_is_cut(self):
+    def test_snapshot_download_is_aborted(self):
         self.start()
-        for number in range(16):  # More than the buffers of the sockets hold.
+        for number in range(16):  # More data than the socket buffers hold.
             self.assertEqual(self.node.propose({"op": "put", "key": str(number), "value": os.urandom(500000).hex()}).status, 200)
         response = self.send("lowered", "GET", "/v1/snapshot").getresponse()
         self.revoke()

@@ -1,4 +1,4 @@
-"""What a node has served does not go back: not after a forwarded write, and not after a clean restart."""
+"""A node's local reads never go back in time, neither after a forwarded write nor after a clean restart."""
 
 import json
 import unittest

@@ -1,5 +1,5 @@
-/* Preloaded into raftd by tests: a disk that takes RAFTD_DISK_RATE bytes a second. What is written to files goes into a
- * cache at once; a sync waits until all that was written before is on the disk. */
+/* Preloaded into raftd by tests to simulate a disk that writes RAFTD_DISK_RATE bytes per second. Writes to files return
+ * immediately, as with a page cache. A sync blocks until the simulated disk has stored all earlier writes. */
 #include <dlfcn.h>
 #include <pthread.h>
 #include <stdint.h>
@@ -9,7 +9,7 @@
 #include <unistd.h>
 
 static pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER;
-static uint64_t busy_until_us; /* By then all is on the disk. */
+static uint64_t busy_until_us; /* Time at which all queued bytes are on the disk. */
 
 static uint64_t now_us(void) {
     struct timespec now;
@@ -17,8 +17,8 @@ static uint64_t now_us(void) {
     return (uint64_t)now.tv_sec * 1000000 + (uint64_t)now.tv_nsec / 1000;
 }
 
-/* Returns the time at which that many more bytes are on the disk. */
-static uint64_t add(uint64_t bytes) {
+/* Queues bytes for the disk. Returns the time at which the queue will be empty. */
+static uint64_t queue_bytes(uint64_t bytes) {
     const char *rate = getenv("RAFTD_DISK_RATE");
     pthread_mutex_lock(&mutex);
     uint64_t now = now_us();
@@ -34,15 +34,15 @@ ssize_t write(int descriptor, const void *bytes, size_t size) {
     struct stat status;
     *(void **)&real = dlsym(RTLD_NEXT, "write");
     if (fstat(descriptor, &status) == 0 && S_ISREG(status.st_mode)) {
-        add(size);
+        queue_bytes(size);
     }
     return real(descriptor, bytes, size);
 }
 
-static int sync_with(const char *name, int descriptor) {
+static int delay_sync(const char *name, int descriptor) {
     int (*real)(int);
     *(void **)&real = dlsym(RTLD_NEXT, name);
-    uint64_t until = add(0);
+    uint64_t until = queue_bytes(0);
     for (uint64_t now = now_us(); now < until; now = now_us()) {
         nanosleep(&(struct timespec){.tv_sec = (time_t)((until - now) / 1000000),
                                      .tv_nsec = (long)((until - now) % 1000000) * 1000},
@@ -52,9 +52,9 @@ static int sync_with(const char *name, int descriptor) {
 }
 
 int fdatasync(int descriptor) {
-    return sync_with("fdatasync", descriptor);
+    return delay_sync("fdatasync", descriptor);
 }
 
 int fsync(int descriptor) {
-    return sync_with("fsync", descriptor);
+    return delay_sync("fsync", descriptor);
 }

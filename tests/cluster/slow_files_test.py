@@ -1,5 +1,5 @@
-"""Disks that take three seconds for every call: certificates, tokens, the audit log, snapshots and backups lie on them. Whatever a leader has to
-do there, it stays the leader, and keeps responding."""
+"""Every file operation on tokens, the audit log, snapshots and backups takes three seconds. The leader must keep its leadership
+and keep responding."""
 
 import os
 import signal
@@ -8,13 +8,13 @@ import unittest
 
 from harness import DEADLINE, LIBRARIES, ClusterTest, wait_for
 
-WORDS = "snapshots:tokens:audit:backups"
+SLOW_PATH_PARTS = "snapshots:tokens:audit:backups"
 
 
 class SlowFilesTest(ClusterTest):
-    def test_a_leader_waits_for_no_file_but_its_log(self):
+    def test_leader_blocks_on_no_file_except_its_log(self):
         cluster = self.cluster(3, heartbeat="100ms", election="1s")
-        slow = os.path.join(cluster.directory, "slow")
+        trigger_file = os.path.join(cluster.directory, "slow")
         for node in cluster.nodes:
             base = os.path.join(cluster.directory, f"node{node.number}")
             os.mkdir(base)
@@ -23,16 +23,17 @@ class SlowFilesTest(ClusterTest):
             node.arguments += ["--token-file", base + "/tokens", "--audit-log", base + "/audit", "--backup-dir", base + "/backups",
                                "--backup-every", "1s"]
             node.headers = {"Authorization": "Bearer a"}
-            node.environment = {"LD_PRELOAD": os.path.join(LIBRARIES, "slow_files.so"), "RAFTD_SLOW_WHEN": slow, "RAFTD_SLOW_WORDS": WORDS}
+            node.environment = {"LD_PRELOAD": os.path.join(LIBRARIES, "slow_files.so"), "RAFTD_SLOW_WHEN": trigger_file,
+                                "RAFTD_SLOW_WORDS": SLOW_PATH_PARTS}
         cluster.start()
         leader = cluster.leader()
         term = leader.status()["term"]
         self.assertEqual(200, leader.propose({"op": "put", "key": "a", "value": 1}).status)
         self.assertEqual(200, leader.ask("POST", "/v1/snapshot", "").status)
-        with open(slow, "w", encoding="ascii"):
+        with open(trigger_file, "w", encoding="ascii"):
             pass
-        got = []
-        download = threading.Thread(daemon=True, target=lambda: got.append(leader.ask("GET", "/v1/snapshot", timeout=240)))
+        responses = []
+        download = threading.Thread(daemon=True, target=lambda: responses.append(leader.ask("GET", "/v1/snapshot", timeout=240)))
         download.start()
         with open(os.path.join(cluster.directory, f"node{leader.number}", "tokens"), "a", encoding="ascii") as file:
             file.write("read r\n")
@@ -40,15 +41,15 @@ class SlowFilesTest(ClusterTest):
         leader.process.send_signal(signal.SIGHUP)
         reader = {"Authorization": "Bearer r"}
         wait_for(lambda: leader.ask("GET", "/v1/status", headers=reader).status == 200, "the new token counts")
-        # A leader that waited for one such call would miss its election timeout, and the term would change.
+        # If the leader blocked on one slow call, the followers' election timeout would expire and the term would change.
         number = 0
         while download.is_alive():
             number += 1
             self.assertEqual(200, leader.propose({"op": "put", "key": "b", "value": number}, timeout=DEADLINE).status)
-        self.assertEqual([200], [answer.status for answer in got])
+        self.assertEqual([200], [response.status for response in responses])
         self.assertEqual({term}, {node.status()["term"] for node in cluster.nodes}, "nobody was elected")
         self.assertEqual(leader, cluster.leader())
-        os.unlink(slow)
+        os.unlink(trigger_file)
 
 
 if __name__ == "__main__":

@@ -1,5 +1,5 @@
-"""A node's standard streams: closed streams, a pipe that is never read, a terminal that is closed. And SIGHUP, which
-comes from operators, from logrotate and from terminals."""
+"""Tests a node whose standard streams are closed, a pipe that is never read, or a terminal that closes. Also tests SIGHUP, which
+operators, logrotate and terminals send."""
 
 import fcntl
 import os
@@ -15,7 +15,7 @@ from harness import DEADLINE, RAFTD, ClusterTest, wait_for
 
 class StreamsTest(ClusterTest):
     def start_with(self, node, **options):
-        """Starts a node with other streams than the harness gives it."""
+        """Starts a node with the given Popen options instead of the harness's streams, and waits until it is ready."""
         node.process = subprocess.Popen([node.program, *node.arguments], env={**os.environ, **node.environment}, **options)
         wait_for(node.ready, "it is ready")
         return node
@@ -32,14 +32,14 @@ class StreamsTest(ClusterTest):
 
     def test_nodes_run_with_a_blocked_log_and_report_dropped_lines(self):
         cluster = self.cluster(extra=["--log-level", "debug"])
-        ends = {}
+        pipes = {}
         for node in cluster.nodes:
-            ends[node] = os.pipe()
-            fcntl.fcntl(ends[node][1], fcntl.F_SETPIPE_SZ, 4096)
-            node.process = subprocess.Popen([node.program, *node.arguments], stderr=ends[node][1], stdout=ends[node][1])
-            os.close(ends[node][1])
+            pipes[node] = os.pipe()
+            fcntl.fcntl(pipes[node][1], fcntl.F_SETPIPE_SZ, 4096)
+            node.process = subprocess.Popen([node.program, *node.arguments], stderr=pipes[node][1], stdout=pipes[node][1])
+            os.close(pipes[node][1])
         cluster.wait_ready()
-        # A line or more for each change of the leader, until the pipe is full.
+        # Each leadership transfer logs at least one line, which fills the pipes.
         for _ in range(30):
             self.assertIn(cluster.leader().ask("POST", "/v1/leader/transfer", "{}").status, (200, 503, 504, 409))
         for node in cluster.nodes:
@@ -48,7 +48,7 @@ class StreamsTest(ClusterTest):
         text = []
 
         def read():
-            while part := os.read(ends[node][0], 65536):
+            while part := os.read(pipes[node][0], 65536):
                 text.append(part)
         reader = threading.Thread(target=read, daemon=True)
         reader.start()
@@ -58,7 +58,7 @@ class StreamsTest(ClusterTest):
             self.assertEqual(0, other.stop())
         reader.join(DEADLINE)
         self.assertIn(b"ended", b"".join(text).splitlines()[-1])
-        for end in ends.values():
+        for end in pipes.values():
             os.close(end[0])
 
     def test_sighup_reloads_certificates_and_tokens(self):

@@ -1,4 +1,4 @@
-"""A shell in a terminal of its own, as a person uses it."""
+"""Drives an interactive shell in its own pseudo-terminal."""
 
 import fcntl
 import os
@@ -16,30 +16,30 @@ CTRL_C, CTRL_Z = "\x03", "\x1a"
 PROMPT = "ready> "
 
 
-def take_terminal():
-    """In the shell's process, before it begins. What a script starts in the background ignores Ctrl-C, and what nohup starts the end of a
-    terminal: both would hand that down."""
+def set_up_child():
+    """Runs in the child before exec. Sets the controlling terminal and resets signal handling, because the shell would inherit
+    ignored signals: SIGINT and SIGQUIT if a script started the tests in the background, SIGHUP under nohup."""
     fcntl.ioctl(0, termios.TIOCSCTTY, 0)
     for number in (signal.SIGINT, signal.SIGQUIT, signal.SIGHUP):
         signal.signal(number, signal.SIG_DFL)
 
 
 class Terminal:
-    """An interactive bash. `environment` is added to that of the test."""
+    """An interactive bash. `environment` is added to the test's own environment."""
 
-    def __init__(self, folder, environment):
+    def __init__(self, directory, environment):
         self.text = b""
         path = os.path.dirname(os.path.abspath(RAFTD)) + ":" + os.environ["PATH"]
-        self.file, theirs = pty.openpty()
-        fcntl.ioctl(theirs, termios.TIOCSWINSZ, struct.pack("HHHH", 24, 200, 0, 0))
-        self.shell = subprocess.Popen(["bash", "--norc", "--noprofile", "-i"], cwd=folder, stdin=theirs, stdout=theirs, stderr=theirs,
+        self.file, child_end = pty.openpty()
+        fcntl.ioctl(child_end, termios.TIOCSWINSZ, struct.pack("HHHH", 24, 200, 0, 0))
+        self.shell = subprocess.Popen(["bash", "--norc", "--noprofile", "-i"], cwd=directory, stdin=child_end, stdout=child_end, stderr=child_end,
                                       env={**os.environ, "PATH": path, "TERM": "xterm", "LESS": "", "PS1": PROMPT, **environment},
-                                      start_new_session=True, preexec_fn=take_terminal)
-        os.close(theirs)
+                                      start_new_session=True, preexec_fn=set_up_child)
+        os.close(child_end)
         self.wait(PROMPT)
 
     def read(self):
-        """Reads the pending output. There is none once all processes have closed the terminal."""
+        """Reads pending output. Returns all output since the last wait(), without escape sequences."""
         while self.file is not None and select.select([self.file], [], [], 0)[0]:
             try:
                 self.text += os.read(self.file, 65536)
@@ -48,7 +48,7 @@ class Terminal:
         return re.sub(r"\x1b\[?[0-9;?]*[A-Za-z=>]", "", self.text.decode(errors="replace"))
 
     def wait(self, *words):
-        """Waits for one of the words and returns it. Discards the output before it."""
+        """Waits until the output contains one of the strings, and returns that string. Discards the output read so far."""
         def found():
             text = self.read()
             return next((word for word in words if word in text), None)

@@ -1,4 +1,4 @@
-"""raftctl in an interactive terminal: pagers, Ctrl-C, Ctrl-Z, a window that closes."""
+"""raftctl in an interactive terminal: pagers, Ctrl-C, Ctrl-Z, and closing the window."""
 
 import os
 import unittest
@@ -9,40 +9,40 @@ from terminal import CTRL_C, CTRL_Z, PROMPT, Terminal
 
 
 class TerminalTest(ClusterTest):
-    def begin(self):
+    def start_node_and_terminal(self):
         self.node = self.cluster(1).start().nodes[0]
-        self.folder = os.path.dirname(self.node.directory)
-        return self.open()
+        self.work_dir = os.path.dirname(self.node.directory)
+        return self.open_terminal()
 
-    def open(self):
-        terminal = Terminal(self.folder, {"RAFTCTL_ENDPOINTS": url(self.node)})
+    def open_terminal(self):
+        terminal = Terminal(self.work_dir, {"RAFTCTL_ENDPOINTS": url(self.node)})
         self.addCleanup(terminal.close)
         return terminal
 
-    def write(self, name, *lines):
-        with open(os.path.join(self.folder, name), "w", encoding="ascii") as file:
+    def write_file(self, name, *lines):
+        with open(os.path.join(self.work_dir, name), "w", encoding="ascii") as file:
             file.write("\n".join(lines) + "\n")
 
-    def there(self, name):
-        return os.path.exists(os.path.join(self.folder, name))
+    def file_exists(self, name):
+        return os.path.exists(os.path.join(self.work_dir, name))
 
-    def lock(self, key="job"):
+    def lock_entry(self, key="job"):
         """Returns the lock's key with its metadata."""
         return self.node.query({"op": "get", "key": key, "meta": True}).json()["result"]
 
     def wait_renewed(self, times=3):
-        """Waits for so many renewals that the lock would have expired without them."""
+        """Waits for enough renewals that the lock would have expired without them."""
         for _ in range(times):
-            until = self.lock()["expires_ms"]
-            wait_for(lambda until=until: self.lock()["expires_ms"] > until, "the lock is renewed")
+            until = self.lock_entry()["expires_ms"]
+            wait_for(lambda until=until: self.lock_entry()["expires_ms"] > until, "the lock is renewed")
 
     def wait_free(self):
-        wait_for(lambda: not self.lock()["found"], "the lock is free")
+        wait_for(lambda: not self.lock_entry()["found"], "the lock is free")
 
 
 class ProgressTest(TerminalTest):
-    def test_work_in_the_background_leaves_the_terminal_to_the_others(self):
-        terminal = self.begin()
+    def test_background_job_prints_no_progress(self):
+        terminal = self.start_node_and_terminal()
         terminal.run("raftctl bench --seconds 1 &")
         shown = wait_for(lambda: (lambda text: "writes:" in text and text)(terminal.read()), "the figures are there")
         self.assertNotIn("%", shown)
@@ -50,48 +50,48 @@ class ProgressTest(TerminalTest):
 
 class LockTest(TerminalTest):
     def test_a_pager_shows_what_the_command_writes(self):
-        terminal = self.begin()
+        terminal = self.start_node_and_terminal()
         terminal.run("raftctl lock job --ttl 1s -- sh -c 'seq 300; : >started; until [ -e enough ]; do sleep 0.05; done' | less")
         self.assertEqual(terminal.wait("\n23", "Stopped"), "\n23")
-        wait_for(lambda: self.there("started"), "the command runs")
+        wait_for(lambda: self.file_exists("started"), "the command runs")
         self.wait_renewed()
         terminal.type("q")
-        self.write("enough")
+        self.write_file("enough")
         terminal.wait(PROMPT)
         self.wait_free()
 
-    def test_after_ctrl_c_a_script_does_not_go_on(self):
-        terminal = self.begin()
-        self.write("script", "raftctl lock job -- tee started", "touch went-on")  # A shell may miss Ctrl-C between two commands.
+    def test_ctrl_c_aborts_the_calling_script(self):
+        terminal = self.start_node_and_terminal()
+        self.write_file("script", "raftctl lock job -- tee started", "touch went-on")  # A shell may miss Ctrl-C between two commands.
         for shell in ("bash", "sh"):
             terminal.run(f"{shell} script")
-            wait_for(lambda: self.there("started"), "the command runs")
-            os.unlink(os.path.join(self.folder, "started"))
+            wait_for(lambda: self.file_exists("started"), "the command runs")
+            os.unlink(os.path.join(self.work_dir, "started"))
             terminal.type(CTRL_C)
             terminal.wait(PROMPT)
-            self.assertFalse(self.there("went-on"), shell)
+            self.assertFalse(self.file_exists("went-on"), shell)
             self.wait_free()
 
     def test_ctrl_c_is_delivered_once_and_the_exit_code_is_kept(self):
-        terminal = self.begin()
+        terminal = self.start_node_and_terminal()
         terminal.run("raftctl lock job -- bash -c 'trap \"echo heard >>times; exit 7\" INT; : >started; read'; echo code $?.")
-        wait_for(lambda: self.there("started"), "the command runs")
+        wait_for(lambda: self.file_exists("started"), "the command runs")
         terminal.type(CTRL_C)
         terminal.wait("code 7.")
-        with open(os.path.join(self.folder, "times"), encoding="ascii") as file:
+        with open(os.path.join(self.work_dir, "times"), encoding="ascii") as file:
             self.assertEqual(file.read(), "heard\n")
 
     def test_a_command_that_is_stopped_keeps_its_lock(self):
-        terminal = self.begin()
+        terminal = self.start_node_and_terminal()
         terminal.run("raftctl lock job --ttl 1s -- sh -c ': >started; read line; echo got $line.'")
-        wait_for(lambda: self.there("started"), "the command runs")
+        wait_for(lambda: self.file_exists("started"), "the command runs")
         terminal.type(CTRL_Z)
         terminal.wait("Stopped")
         self.wait_renewed()
         terminal.run("fg")
         terminal.run("it")
         terminal.wait("got it.")
-        # One that stops by itself, as a shell does after `suspend`.
+        # A command that stops itself, like a shell after `suspend`.
         terminal.run("raftctl lock job --ttl 1s -- sh -c 'kill -STOP $$; echo goes on.'")
         terminal.wait("Stopped")
         terminal.run("fg")
@@ -99,27 +99,27 @@ class LockTest(TerminalTest):
         self.wait_free()
 
     def test_a_command_without_job_control_is_not_stopped(self):
-        terminal = self.begin()
-        self.write("program", "raftctl lock job -- sh -c ': >started; read line; echo got $line.'")
+        terminal = self.start_node_and_terminal()
+        self.write_file("program", "raftctl lock job -- sh -c ': >started; read line; echo got $line.'")
         terminal.run("script -qc 'exec sh program' /dev/null")  # As with `ssh -t HOST`, there is a terminal and no shell with job control.
-        wait_for(lambda: self.there("started"), "the command runs")
+        wait_for(lambda: self.file_exists("started"), "the command runs")
         terminal.type(CTRL_Z)
         terminal.run("it")
         terminal.wait("got it.")
 
     def test_a_stopped_command_ends_with_its_shell(self):
-        terminal = self.begin()
+        terminal = self.start_node_and_terminal()
         terminal.run("raftctl lock job --ttl 60s -- tee started")
-        wait_for(lambda: self.there("started"), "the command runs")
+        wait_for(lambda: self.file_exists("started"), "the command runs")
         terminal.type(CTRL_Z)
         terminal.wait("Stopped")
         terminal.shell.kill()
         self.wait_free()
 
-    def test_a_window_that_closes_ends_the_command(self):
-        terminal = self.begin()
+    def test_closing_the_terminal_ends_the_command(self):
+        terminal = self.start_node_and_terminal()
         terminal.run("raftctl lock job --ttl 60s -- sh -c ': >started; sleep 1000 & wait'")
-        wait_for(lambda: self.there("started"), "the command runs")
+        wait_for(lambda: self.file_exists("started"), "the command runs")
         terminal.close()
         self.wait_free()
 

@@ -1,4 +1,4 @@
-"""The first minute: `make -n` writes nothing, and `make cluster` starts three nodes, also on other ports."""
+"""Tests a new user's first commands: `make -n` writes nothing, and `make cluster` starts three nodes, also on custom ports."""
 
 import os
 import shutil
@@ -25,7 +25,7 @@ class ThreeNodesTest(unittest.TestCase):
 
     def start(self, *arguments):
         process = subprocess.Popen([SCRIPT, os.environ["RAFTD"], *arguments], stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
-                                   cwd=self.folder, preexec_fn=lambda: signal.signal(signal.SIGINT, signal.default_int_handler))  # As in a terminal.
+                                   cwd=self.folder, preexec_fn=lambda: signal.signal(signal.SIGINT, signal.default_int_handler))  # Enables SIGINT.
         self.addCleanup(lambda: process.poll() is None and process.terminate())
         return process
 
@@ -36,26 +36,26 @@ class ThreeNodesTest(unittest.TestCase):
                            env={key: value for key, value in os.environ.items() if key not in ("MAKEFLAGS", "MFLAGS", "MAKELEVEL")})
         self.assertFalse(os.path.exists(build))
 
-    def test_other_ports_have_other_data_and_a_taken_one_is_reported(self):
+    def test_custom_port_has_its_own_data_directory_and_a_port_in_use_is_reported(self):
         port = three_free_ports()
         first = self.start(str(port))
         self.assertIn(f"3 of 3 nodes are running. Open http://127.0.0.1:{port}/", first.stdout.readline())
         second = self.start(str(port))
-        said, _ = second.communicate(timeout=30)
+        output, _ = second.communicate(timeout=30)
         self.assertEqual(second.returncode, 1)
-        self.assertIn(f"Port {port} is in use", said)
-        self.assertIn("make cluster PORT=", said)
+        self.assertIn(f"Port {port} is in use", output)
+        self.assertIn("make cluster PORT=", output)
         first.send_signal(signal.SIGINT)
-        said, _ = first.communicate(timeout=30)
-        self.assertEqual(first.returncode, 0, said)
+        output, _ = first.communicate(timeout=30)
+        self.assertEqual(first.returncode, 0, output)
         self.assertEqual(os.listdir(self.folder), [f"cluster-data-{port}"])
 
-    def test_a_port_is_a_number(self):
+    def test_invalid_port_is_rejected(self):
         for port in ("0", "x", "65534", "8001; true"):
             with self.subTest(port):
                 process = self.start(port)
-                said, _ = process.communicate(timeout=30)
-                self.assertEqual(process.returncode, 2, said)
+                output, _ = process.communicate(timeout=30)
+                self.assertEqual(process.returncode, 2, output)
 
 
 if __name__ == "__main__":

@@ -1,4 +1,4 @@
-"""A running cluster changes from http to https (docs/tls.md), one node after the other, under load."""
+"""Migrates a running cluster from HTTP to HTTPS (docs/tls.md), one node at a time, under load."""
 
 import http.client
 import itertools
@@ -11,14 +11,14 @@ from harness import Client, ClusterTest, wait_for
 from tls_test import SecureClient, context_with, make_certs
 
 
-class Changing(threading.Thread):
-    """Writes without a pause, with or without TLS, whatever a node takes; goes on to the next node when one does not respond."""
+class FailoverWriter(threading.Thread):
+    """Writes continuously, over TLS if `secured` is set. Switches to the next node when a connection fails."""
 
     def __init__(self, cluster, context, secured):
         super().__init__(daemon=True)
         self.nodes, self.context, self.secured = cluster.nodes, context, secured
         self.stopping = threading.Event()
-        self.acknowledged, self.refused = [], []
+        self.acknowledged, self.rejected = [], []
 
     def connect(self, node, secured):
         return SecureClient(node.port, self.context) if secured else Client(node.port, timeout=10.0)
@@ -30,67 +30,68 @@ class Changing(threading.Thread):
             number += 1
             key = f"{'tls' if self.secured else 'plain'}-{number}"
             try:
-                answer = client.ask("POST", "/v1/propose?timeout=4s", json.dumps({"op": "put", "key": key, "value": number}))
+                response = client.ask("POST", "/v1/propose?timeout=4s", json.dumps({"op": "put", "key": key, "value": number}))
             except (OSError, http.client.HTTPException):
                 client = self.connect(next(nodes), self.secured)
                 continue
-            if answer.status == 200:
+            if response.status == 200:
                 self.acknowledged.append(key)
-            elif answer.status != 503:
-                self.refused.append(answer)
+            elif response.status != 503:
+                self.rejected.append(response)
         client.close()
 
 
 class TlsChangeTest(ClusterTest):
     def restart(self, node, arguments, secured):
-        """Returns when the node is ready and the writers have made progress."""
+        """Restarts the node with new arguments. Waits until it is ready and all writers have made progress."""
         node.stop()
         node.arguments = arguments
-        node.make_client = (lambda port, timeout, host: SecureClient(port, self.trusted)) if secured else Client
+        node.make_client = (lambda port, timeout, host: SecureClient(port, self.tls_context)) if secured else Client
         node.start()
         wait_for(node.ready, f"node {node.number} is ready")
         before = [len(writer.acknowledged) for writer in self.writers]
         wait_for(lambda: all(len(writer.acknowledged) > count for writer, count in zip(self.writers, before)), "writes go on")
 
-    def urls(self, node):
+    def url_schemes(self, node):
         return {member["url"][:6] for member in node.ask("GET", "/v1/members").json()["voters"]}
 
-    def test_nodes_change_one_by_one_under_load(self):
+    def test_nodes_migrate_to_tls_one_by_one_under_load(self):
         cluster = self.cluster().start()
-        folder = make_certs(os.path.join(cluster.directory, "certs"))
-        self.trusted = context_with(folder)
-        plain = Changing(cluster, self.trusted, False)
-        inside = Changing(cluster, self.trusted, True)
-        self.writers = [plain]
-        plain.start()
-        plainly = {node: node.arguments for node in cluster.nodes}
-        files = {node: [f"--tls-cert={folder}/node{node.number}.pem", f"--tls-key={folder}/node{node.number}.key", f"--tls-ca={folder}/ca.pem"]
+        cert_dir = make_certs(os.path.join(cluster.directory, "certs"))
+        self.tls_context = context_with(cert_dir)
+        http_writer = FailoverWriter(cluster, self.tls_context, False)
+        tls_writer = FailoverWriter(cluster, self.tls_context, True)
+        self.writers = [http_writer]
+        http_writer.start()
+        http_arguments = {node: node.arguments for node in cluster.nodes}
+        files = {node: [f"--tls-cert={cert_dir}/node{node.number}.pem", f"--tls-key={cert_dir}/node{node.number}.key", f"--tls-ca={cert_dir}/ca.pem"]
                  for node in cluster.nodes}
-        for node in cluster.nodes:  # Each takes both.
-            self.restart(node, plainly[node] + files[node] + ["--tls-optional"], False)
+        for node in cluster.nodes:  # Step 1: each node accepts both HTTP and HTTPS.
+            self.restart(node, http_arguments[node] + files[node] + ["--tls-optional"], False)
         self.assertIn("--tls-optional: this node also serves", node.log())
         self.assertGreater(node.status()["without_tls"], 0)
         findings = [finding["code"] for finding in node.ask("GET", "/v1/doctor").json()["findings"]]
         self.assertEqual(findings.count("tls_optional"), 3, findings)
-        inside.start()
-        self.writers.append(inside)
-        listed = cluster.list.replace("http://", "https://")
-        secured = {node: [listed if argument == cluster.list else argument for argument in plainly[node]] + files[node] for node in cluster.nodes}
-        for node in cluster.nodes:  # Each gets its new URL.
-            self.restart(node, secured[node] + ["--tls-optional"], True)
-        wait_for(lambda: all(self.urls(node) == {"https:"} for node in cluster.nodes), "all nodes know the new URLs")
-        plain.stopping.set()
-        plain.join()
-        self.writers.remove(plain)
-        for node in cluster.nodes:  # And none takes http any more.
-            self.restart(node, secured[node], True)
+        tls_writer.start()
+        self.writers.append(tls_writer)
+        https_list = cluster.list.replace("http://", "https://")
+        tls_arguments = {node: [https_list if argument == cluster.list else argument for argument in http_arguments[node]] + files[node]
+                         for node in cluster.nodes}
+        for node in cluster.nodes:  # Step 2: each node gets its https URL.
+            self.restart(node, tls_arguments[node] + ["--tls-optional"], True)
+        wait_for(lambda: all(self.url_schemes(node) == {"https:"} for node in cluster.nodes), "all nodes know the new URLs")
+        http_writer.stopping.set()
+        http_writer.join()
+        self.writers.remove(http_writer)
+        for node in cluster.nodes:  # Step 3: each node stops accepting HTTP.
+            self.restart(node, tls_arguments[node], True)
             self.assertRaises((OSError, http.client.HTTPException), Client(node.port).ask, "GET", "/healthz")
-        inside.stopping.set()
-        inside.join()
-        self.assertEqual(plain.refused + inside.refused, [])
+        tls_writer.stopping.set()
+        tls_writer.join()
+        self.assertEqual(http_writer.rejected + tls_writer.rejected, [])
         cluster.wait_equal()
-        kept = {entry["command"]["key"] for entry in cluster.nodes[0].committed() if entry["type"] == "command"}
-        self.assertEqual({*plain.acknowledged, *inside.acknowledged} - kept, set())
+        committed = {entry["command"]["key"] for entry in cluster.nodes[0].committed() if entry["type"] == "command"}
+        self.assertEqual({*http_writer.acknowledged, *tls_writer.acknowledged} - committed, set())
 
 
 if __name__ == "__main__":
