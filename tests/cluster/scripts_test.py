@@ -16,6 +16,18 @@ COMMANDS = 90
 KILLS = 2
 CRATES = "/usr/share/cargo/registry"  # Of Debian's librust-ureq-dev.
 EXAMPLES = os.path.join(ROOT, "api", "examples")
+# Calls the example's Main and exits without Mono's shutdown, which can fail an assertion while it aborts the I/O thread.
+MONO_ENTRY = """
+using System.Reflection;
+static class Entry {
+    [System.Runtime.InteropServices.DllImport("libc")]
+    static extern void _exit(int code);
+    static void Main(string[] arguments) {
+        var main = typeof(Raft).GetMethod("Main", BindingFlags.Static | BindingFlags.NonPublic);
+        _exit((int)main.Invoke(null, new object[] { arguments }));
+    }
+}
+"""
 
 
 class ScriptsTest(ClusterTest):
@@ -53,7 +65,9 @@ class ScriptsTest(ClusterTest):
                        f"source.debian.directory='{CRATES}'", cwd=folder)
             return [os.path.join(folder, "target", "debug", "raft")]
         if name.endswith(".cs"):
-            self.build("mcs", "-r:System.Net.Http.dll", f"-out:{program}.exe", path)
+            with open(f"{program}.cs", "w", encoding="utf-8") as file:
+                file.write(MONO_ENTRY)
+            self.build("mcs", "-r:System.Net.Http.dll", "-main:Entry", f"-out:{program}.exe", path, f"{program}.cs")
             return ["mono", f"{program}.exe"]
         return [{"sh": "bash", "py": "python3", "mjs": "node"}[name.rsplit(".", 1)[1]], path]
 
