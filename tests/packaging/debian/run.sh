@@ -36,13 +36,13 @@ dpkg-deb -x "$work/here/build/$package" "$root"
 raftd=$root/usr/bin/raftd
 raftctl=$root/usr/bin/raftctl
 for program in "$raftd" "$raftctl"; do
-    ! grep -qaF "$PWD/" "$program" || fail "$program names the place where it was built"
+    ! grep -qaF "$work" "$program" || fail "$program names the place where it was built"
 done
 check "the binary does not say where it was built"
 for library in libraft libraftclient libraftd; do
     dpkg-deb -I "$work/here/build/$package" shlibs | grep -qx "$library 1 raftd (>= .*)" || fail "who is linked against $library does not get the package"
     [ -s "$root/usr/lib/$library.so" ] || fail "$library.so leads nowhere"
-    ! grep -qaF "$PWD/" "$root/usr/lib/$library.a" || fail "$library.a names the place where it was built"
+    ! grep -qaF "$work" "$root/usr/lib/$library.a" || fail "$library.a names the place where it was built"
 done
 check "its libraries can be linked and run"
 
