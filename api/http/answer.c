@@ -278,7 +278,7 @@ void answer_problem(struct request *request, const struct problem *problem) {
 
 void answer_bad_json(struct request *request, const char *body, size_t size, size_t offset) {
     struct problem problem;
-    problem_set(&problem, PROBLEM_BAD_JSON, false, "the body stops being JSON at byte %zu%s", offset,
-                json_reason(body, size, offset));
+    problem_set(&problem, PROBLEM_BAD_JSON, false, "the body stops being JSON at byte %zu%s%s", offset,
+                json_reason(body, size, offset), json_has_second_value(body, size, offset) ? ANSWER_BATCH_HINT : "");
     answer_problem_with(request, &problem, "offset", offset);
 }

@@ -10,6 +10,11 @@
 #define ANSWER_NDJSON  "application/x-ndjson"
 #define ANSWER_PROBLEM "application/problem+json"
 
+/* The end of an error for a body that may be a batch without its type or its line ends. */
+#define ANSWER_BATCH_HINT                                                                                                  \
+    "; a batch for /v1/propose has one command on each line, and the Content-Type " ANSWER_NDJSON                          \
+    ". curl -d drops the line ends of a file: use --data-binary"
+
 enum { ANSWER_SOURCE_FAILED = -1 };
 
 /* A body that is read piece by piece while it is sent. */

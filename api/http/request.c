@@ -208,10 +208,12 @@ static void judge_body(struct request *request) {
     body->limit = body_limit(request);
     body->drop = request->refused || request->preflight || request->route->body == ROUTE_NO_BODY;
     if (request->head.body_bytes > body->limit && !request->refused) {
+        bool is_command = request->route != NULL && request->route->body == ROUTE_COMMAND;
         request->refused = true;
         problem_set(&request->problem, PROBLEM_TOO_LARGE, false,
-                    "the body has %llu bytes, but at most %zu are allowed here",
-                    (unsigned long long)request->head.body_bytes, body->limit);
+                    "the body has %llu bytes, but at most %zu are allowed here%s",
+                    (unsigned long long)request->head.body_bytes, body->limit,
+                    is_command && !head_is_ndjson(&request->head) ? ANSWER_BATCH_HINT : "");
     } else if (!body->drop && !has_room(request)) {
         refuse(request, PROBLEM_OVERLOADED, "too many commands are queued on this node; try again soon");
     } else if (!body->drop && !reserve(request, least(request->head.body_bytes, API_ARRIVING_MAX))) {

@@ -222,6 +222,19 @@ static bool is_spread(const struct buffer *body, size_t *out_offset) {
     return line > begin && line[size - 1] == closer && !json_scan(line, size, &value, &ignored);
 }
 
+/* Returns true if the body is one line with several values: a file that has lost its line ends. */
+static bool is_joined(const struct buffer *body, size_t *out_offset) {
+    struct lines lines = lines_open(body->data, body->size);
+    const char *line;
+    size_t size;
+    struct json_span value;
+    if (!lines_next(&lines, &line, &size) || lines_next(&lines, &line, &size)) {
+        return false;
+    }
+    return !json_scan(body->data, body->size, &value, out_offset) &&
+           json_has_second_value(body->data, body->size, *out_offset);
+}
+
 /* Somebody else leads, or nobody, and nothing is to be passed on: the body is refused as a whole, whatever is in it. */
 static bool is_elsewhere(const struct request *request) {
     struct node_brief brief;
@@ -232,6 +245,12 @@ static bool is_elsewhere(const struct request *request) {
 void propose_lines_handle(struct request *request) {
     struct buffer *body = request_take_body(request);
     size_t offset;
+    if (is_joined(body, &offset)) {
+        request->api->http_metrics.commands[HTTP_METRICS_INVALID]++;
+        answer_bad_json(request, body->data, body->size, offset);
+        buffer_release(body);
+        return;
+    }
     if (is_spread(body, &offset)) {
         struct problem problem;
         problem_set(&problem, PROBLEM_BAD_JSON, false,

@@ -134,8 +134,11 @@ static bool parse_query(struct request *request, struct buffer *body, const char
     }
     struct problem problem;
     count_outcome(request, HTTP_METRICS_INVALID);
-    problem_set(&problem, PROBLEM_BAD_JSON, false, "%s stops being JSON at byte %zu%s", source_name, offset,
-                json_reason(body->data, body->size, offset));
+    problem_set(&problem, PROBLEM_BAD_JSON, false, "%s stops being JSON at byte %zu%s%s", source_name, offset,
+                json_reason(body->data, body->size, offset),
+                request->route->body == ROUTE_QUERY && json_has_second_value(body->data, body->size, offset)
+                    ? ANSWER_BATCH_HINT
+                    : "");
     buffer_release(body);
     answer_problem_with(request, &problem, "offset", offset);
     return false;

@@ -47,7 +47,10 @@ bool json_scan(const char *data, size_t size, struct json_span *out_value, size_
  * "". */
 const char *json_reason(const char *data, size_t size, size_t offset);
 
-/* The same for what nodes send each other: messages put a few levels around the values of clients, which were scanned at
+/* Returns true if json_scan has failed at `offset` because a second value begins there, after a complete first one. */
+bool json_has_second_value(const char *data, size_t size, size_t offset);
+
+/* json_scan for what nodes send each other: messages put a few levels around the values of clients, which were scanned at
  * the door and must not be refused on their way to the followers. JSON_DEPTH_MAX + JSON_FRAME_DEPTH levels. */
 bool json_scan_message(const char *data, size_t size, struct json_span *out_value, size_t *out_offset);
 

@@ -43,6 +43,24 @@ static bool is_sql(const char *data, size_t size, size_t offset) {
     return false;
 }
 
+static bool is_digit(char byte) {
+    return byte >= '0' && byte <= '9';
+}
+
+bool json_has_second_value(const char *data, size_t size, size_t offset) {
+    if (offset == 0 || offset == size) {
+        return false;
+    }
+    char first = data[offset];
+    bool is_number = (is_digit(first) || first == '-') && !is_digit(data[offset - 1]); /* 01 is one malformed number. */
+    bool begins_value = first == '{' || first == '[' || first == '"' || is_number ||
+                        has_text_at(data, size, offset, "true") || has_text_at(data, size, offset, "false") ||
+                        has_text_at(data, size, offset, "null");
+    struct json_span value;
+    size_t ignored;
+    return begins_value && json_scan(data, offset, &value, &ignored);
+}
+
 const char *json_reason(const char *data, size_t size, size_t offset) {
     if (is_invalid_utf8(data, size, offset)) {
         return ", where it is not UTF-8";
@@ -52,6 +70,9 @@ const char *json_reason(const char *data, size_t size, size_t offset) {
     }
     if (data[offset] == '\'') {
         return ", a single quote where a double one must be";
+    }
+    if (json_has_second_value(data, size, offset)) {
+        return ", where a second value begins";
     }
     if (is_sql(data, size, offset)) {
         return ", where SQL begins; a state machine that takes SQL expects it as {\"sql\":\"...\"}";

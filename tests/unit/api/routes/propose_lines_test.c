@@ -123,6 +123,37 @@ START_TEST(a_value_over_several_lines_is_refused_as_a_whole) {
 }
 END_TEST
 
+static void check_joined(struct reply reply, unsigned status, const char *code, const char *outcome) {
+    ck_assert_msg(strstr(reply.body, "use --data-binary") != NULL, "%s", reply.body);
+    check_problem(&reply, status, code, outcome);
+}
+
+/* curl -d @file sends such a body. */
+START_TEST(one_line_with_several_values_is_rejected_with_any_content_type) {
+    struct harness *harness = harness_begin();
+    static const char *const joined[] = {"{\"a\":1}{\"a\":2}", "\n[1] [2]\r\n\n", "\xEF\xBB\xBF{}\r{}\r", "\"a\"\"b\"",
+                                         "{}{"};
+    for (size_t i = 0; i < sizeof joined / sizeof joined[0]; i++) {
+        check_joined(propose(harness, joined[i]), 400, "bad_json", "rejected");
+        check_joined(post(harness, "/v1/propose", joined[i]), 400, "bad_json", "rejected");
+        check_joined(post(harness, "/v1/query", joined[i]), 400, "bad_json", NULL);
+    }
+    char large[1203] = ""; /* Larger than one command may be. */
+    for (size_t i = 0; i + 1 < sizeof large; i++) {
+        large[i] = "{}"[i % 2];
+    }
+    check_joined(propose(harness, large), 400, "bad_json", "rejected");
+    check_joined(post(harness, "/v1/propose", large), 413, "too_large", "rejected");
+    ck_assert_uint_eq(harness->node->call_count, 0);
+    struct reply reply = propose(harness, "{}{}\n{}\n"); /* Among other lines, it fails alone. */
+    ck_assert_uint_eq(reply.status, 200);
+    ck_assert_ptr_nonnull(strstr(reply.body, "where a second value begins"));
+    ck_assert_uint_eq(harness->node->call_count, 1);
+    reply_free(&reply);
+    harness_end(harness);
+}
+END_TEST
+
 START_TEST(a_line_at_the_command_limit_is_taken) {
     struct harness *harness = harness_begin();
     char line[1001];
@@ -362,6 +393,7 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, a_bad_line_gets_its_problem_and_the_others_go_on);
     tcase_add_test(tcase, a_byte_order_mark_in_front_of_a_line_is_skipped);
     tcase_add_test(tcase, a_value_over_several_lines_is_refused_as_a_whole);
+    tcase_add_test(tcase, one_line_with_several_values_is_rejected_with_any_content_type);
     tcase_add_test(tcase, a_line_at_the_command_limit_is_taken);
     tcase_add_test(tcase, white_space_around_a_command_at_the_limit_does_not_count);
     tcase_add_test(tcase, a_body_without_a_command_is_answered_with_nothing);

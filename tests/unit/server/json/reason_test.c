@@ -34,6 +34,12 @@ START_TEST(reason_explains_hard_to_see_errors) {
     assert_reason("{\"a\":select 1}", "");
     assert_reason("\"\xC3\xA4\n\"", "");
     assert_reason("\"\xC3\xA4\" x", "");
+    assert_reason("{}{}", "second value");
+    assert_reason("1 -2", "second value");
+    assert_reason("[]null", "second value");
+    assert_reason("[1 2]", "");
+    assert_reason("01", "");
+    assert_reason("{} trash", "");
 }
 END_TEST
 
