@@ -33,8 +33,9 @@ export function hasToken() {
     return token !== "";
 }
 
+// Authorization is left to a proxy's Basic authentication.
 export function authorization() {
-    return token === "" ? {} : { Authorization: `Bearer ${token}` };
+    return token === "" ? {} : { "Raft-Token": token };
 }
 
 // The form in the banner, and the button in the top line that opens it again.

@@ -120,9 +120,10 @@ bool access_check(const struct tokens *tokens, const struct certificate_identity
     if (head->authorization.count == 0) {
         return check_certificate(tokens, certificate, route->role, out_principal, out_problem);
     }
-    if (head->authorization.count > 1 || !find_token(&head->authorization, route->plain_token, &text, &size)) {
+    bool plain = route->plain_token || head->token.count > 0;
+    if (head->authorization.count > 1 || !find_token(&head->authorization, plain, &text, &size)) {
         problem_set(out_problem, PROBLEM_UNAUTHORIZED, false,
-                    "the header Authorization must be given once, as: Bearer TOKEN");
+                    "the header Authorization must be given once, as: Bearer TOKEN; or Raft-Token once, as: TOKEN");
         return false;
     }
     out_principal->token_id = tokens_find(tokens, text, size);

@@ -20,7 +20,7 @@
 #define EXPOSED                                                                                                            \
     "Raft-Cluster, Raft-Node, Raft-Leader, Raft-Term, Raft-Index, Raft-Consistency, Retry-After, Location, Allow, ETag, "  \
     "Content-Disposition, WWW-Authenticate"
-#define SENT_BY_PAGES "Authorization, Content-Type, Idempotency-Key, If-None-Match, Last-Event-ID, Raft-Cluster"
+#define SENT_BY_PAGES "Authorization, Content-Type, Idempotency-Key, If-None-Match, Last-Event-ID, Raft-Cluster, Raft-Token"
 
 enum { SOURCE_BLOCK_BYTES = 256 * 1024 }; /* Read at once: other connections wait for it. */
 

@@ -18,6 +18,7 @@ static struct head_value *field(struct head *head, const char *name, size_t size
         {"idempotency-key", &head->idempotency_key},
         {"expect", &head->expect},
         {"authorization", &head->authorization},
+        {"raft-token", &head->token},
         {"sec-fetch-site", &head->fetch_site},
         {"sec-fetch-dest", &head->fetch_dest},
         {"accept-language", &head->accept_language},
@@ -112,6 +113,7 @@ void head_read(struct MHD_Connection *connection, const char *begin, struct head
     struct head head = reading.head;
     const char *end = begin + MHD_get_connection_info(connection, MHD_CONNECTION_INFO_REQUEST_HEADER_SIZE)->header_size;
     head.odd_value = head.odd_value || (reading.value_end != NULL && !ends_line(reading.value_end, end, 4));
+    head.authorization = head.token.count > 0 ? head.token : head.authorization;
     head.chunked = head.transfer_encoding.count > 0;
     for (size_t i = 0; i < head.content_length.size; i++) {
         /* The library has refused anything but digits, and numbers of more than 64 bits, before this. */

@@ -24,7 +24,9 @@ struct head {
     struct head_value if_none_match;
     struct head_value idempotency_key;
     struct head_value expect;
-    struct head_value authorization;
+    struct head_value
+        authorization;            /* The field with the token: Raft-Token if the request has it, or else Authorization. */
+    struct head_value token;      /* Raft-Token, for clients behind a proxy that takes Authorization for itself. */
     struct head_value fetch_site; /* Sec-Fetch-Site, and -Dest: which page makes the browser ask, and what for. */
     struct head_value fetch_dest;
     struct head_value accept_language;  /* All browsers send it, and no page can leave it out; other nodes do not. */

@@ -498,7 +498,7 @@ class _Handler(http.server.BaseHTTPRequestHandler):
         if self.house.state == "silent":
             self.close_connection = True
             return True
-        if self.house.state == "token" and self.headers.get("Authorization") != "Bearer open-sesame":
+        if self.house.state == "token" and self.headers.get("Raft-Token") != "open-sesame":
             self.answer_problem(401, "Unauthorized", "unauthorized", "a token is needed")
             return True
         return False

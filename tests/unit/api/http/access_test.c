@@ -189,6 +189,33 @@ START_TEST(the_field_is_read_as_the_standard_says) {
 }
 END_TEST
 
+START_TEST(raft_token_takes_the_place_of_authorization) {
+    static const struct {
+        const char *fields;
+        unsigned status;
+    } cases[] = {
+        {"Raft-Token: a-token\r\n", 200},
+        {"Authorization: Basic YTpi\r\nraft-token: a-token \r\n", 200},
+        {"Raft-Token: Bearer a-token\r\nAuthorization: Bearer of-the-proxy\r\n", 200},
+        {"Authorization: Basic YTpi\r\n", 401},
+        {"Authorization: a-token\r\n", 401},
+        {"Authorization: Bearer a-token\r\nRaft-Token: r-token\r\n", 403},
+        {"Authorization: Bearer a-token\r\nRaft-Token: unknown\r\n", 401},
+        {"Authorization: Bearer a-token\r\nRaft-Token:\r\n", 401},
+        {"Raft-Token: a-token\r\nRaft-Token: a-token\r\n", 401},
+    };
+    struct tokens *tokens = make_tokens();
+    struct harness *harness = begin(tokens);
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+        struct reply reply = ask(harness, "POST", "/v1/propose", cases[i].fields, "{\"op\":\"count\"}");
+        ck_assert_msg(reply.status == cases[i].status, "%s%s", cases[i].fields, reply.body);
+        reply_free(&reply);
+    }
+    harness_end(harness);
+    tokens_close(tokens);
+}
+END_TEST
+
 START_TEST(refusals_are_problems_and_reach_nobody) {
     struct tokens *tokens = make_tokens();
     struct harness *harness = begin(tokens);
@@ -234,6 +261,7 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, optional_tokens_may_be_missing_but_not_wrong);
     tcase_add_test(tcase, without_a_token_file_nobody_is_asked);
     tcase_add_test(tcase, the_field_is_read_as_the_standard_says);
+    tcase_add_test(tcase, raft_token_takes_the_place_of_authorization);
     tcase_add_test(tcase, refusals_are_problems_and_reach_nobody);
     tcase_add_test(tcase, a_refused_body_is_not_waited_for);
 }

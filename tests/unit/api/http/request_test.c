@@ -310,6 +310,7 @@ START_TEST(browsers_of_a_listed_origin_are_told_what_they_may_ask) {
     ck_assert(reply_has(&reply, "Access-Control-Allow-Origin", "http://console.example"));
     ck_assert(reply_has(&reply, "Access-Control-Allow-Methods", "POST"));
     ck_assert_ptr_nonnull(strstr(reply_field(&reply, "Access-Control-Allow-Headers", value), "Authorization"));
+    ck_assert_ptr_nonnull(strstr(value, "Raft-Token"));
     ck_assert_ptr_nonnull(strstr(value, "Idempotency-Key"));
     reply_free(&reply);
     /* What is no such question is a method like any other */
