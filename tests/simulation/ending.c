@@ -86,6 +86,49 @@ static void mend(struct simulation *simulation) {
     }
 }
 
+/* Returns true if the node has moved, and every other member that it knows has moved too or lost its disk. */
+static bool is_stranded(const struct simulation *simulation, size_t at) {
+    const struct cluster *cluster = simulation->cluster;
+    const struct node *node = cluster->members[at].node;
+    if (node->core == NULL || simulation->moves[at] == 0) {
+        return false;
+    }
+    const struct members *members = &members_history_current(&node->members_history)->members;
+    for (size_t i = 0; i < members->count; i++) {
+        const struct members_member *listed = &members->list[i];
+        if (listed->id != at + 1 && !faults_is_lost(cluster, listed) &&
+            strcmp(listed->url, cluster->members[listed->id - 1].url) == 0) {
+            return false;
+        }
+    }
+    return true;
+}
+
+/* Nodes that know none of each other's new URLs cannot elect a leader. Like the operator in docs/members.md, restarts them
+ * with a list of the current URLs. */
+static void restart_stranded(struct simulation *simulation) {
+    struct cluster *cluster = simulation->cluster;
+    struct members current = cluster_list(cluster->count);
+    for (size_t i = 0; i < cluster->count; i++) {
+        memcpy(current.list[i].url, cluster->members[i].url, MEMBERS_URL_SIZE);
+    }
+    for (size_t i = 0; i < cluster->count; i++) {
+        if (is_stranded(simulation, i)) {
+            TELL(simulation, "node %zu gets a list of the current URLs", i + 1);
+            cluster->members[i].options.cluster = current;
+            cluster_kill(cluster, i);
+            faults_start(simulation, i);
+        }
+    }
+}
+
+static void await_leader(struct simulation *simulation) {
+    for (uint64_t ms = 0; ms < calm_ms(simulation) && cluster_leader(simulation->cluster) == CLUSTER_MAX;
+         ms += simulation->plan.heartbeat_ms) {
+        cluster_run(simulation->cluster, simulation->plan.heartbeat_ms);
+    }
+}
+
 static void finish_clients(struct simulation *simulation) {
     for (uint64_t ms = 0; !clients_finish(simulation); ms += simulation->plan.heartbeat_ms) {
         if (ms > calm_ms(simulation)) {
@@ -129,9 +172,10 @@ void ending_run(struct simulation *simulation) {
     TELL(simulation, "all faults end");
     faults_end(simulation);
     cluster_run(cluster, 15 * (uint64_t)simulation->plan.election_ms);
-    for (uint64_t ms = 0; ms < calm_ms(simulation) && cluster_leader(cluster) == CLUSTER_MAX;
-         ms += simulation->plan.heartbeat_ms) {
-        cluster_run(cluster, simulation->plan.heartbeat_ms);
+    await_leader(simulation);
+    if (cluster_leader(cluster) == CLUSTER_MAX) {
+        restart_stranded(simulation);
+        await_leader(simulation);
     }
     mend(simulation);
     const char *why = await_rest(simulation);
