@@ -193,7 +193,11 @@ static const struct grpc_method health[] = {
      .message = gateway_health_watch},
 };
 
+static const char *const version_prefixes[] = {"/v3", "/v3beta", "/v3alpha"};
+static const char legacy_prefix[] = "/kv/lease/"; /* Older path of some lease calls. */
+
 enum {
+    VERSION_PREFIXES = sizeof version_prefixes / sizeof version_prefixes[0],
     METHODS = sizeof methods / sizeof methods[0],
     ROOT_ROUTES = sizeof root_routes / sizeof root_routes[0],
     HEALTH = sizeof health / sizeof health[0]
@@ -205,10 +209,9 @@ static bool path_equals(const char *path, size_t size, const char *expected) {
 
 /* Returns the length of the path's version prefix, or 0 if it has none. */
 static size_t version_prefix_size(const char *path, size_t size) {
-    static const char *const names[] = {"/v3", "/v3beta", "/v3alpha"};
-    for (size_t i = 0; i < sizeof names / sizeof names[0]; i++) {
-        size_t length = strlen(names[i]);
-        if (size >= length && memcmp(path, names[i], length) == 0 && (size == length || path[length] == '/')) {
+    for (size_t i = 0; i < VERSION_PREFIXES; i++) {
+        size_t length = strlen(version_prefixes[i]);
+        if (size >= length && memcmp(path, version_prefixes[i], length) == 0 && (size == length || path[length] == '/')) {
             return length;
         }
     }
@@ -229,7 +232,6 @@ static const struct route *find_root_route(const char *path, size_t size) {
 }
 
 static const struct route *find_versioned_route(const char *path, size_t size) {
-    static const char legacy_prefix[] = "/kv/lease/"; /* Older path of some lease calls. */
     size_t skipped = sizeof "/kv" - 1;
     bool is_legacy = size >= sizeof legacy_prefix - 1 && memcmp(path, legacy_prefix, sizeof legacy_prefix - 1) == 0;
     path += is_legacy ? skipped : 0;
