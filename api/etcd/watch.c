@@ -23,6 +23,8 @@ struct gateway_watch {
     uint64_t from;         /* The next revision to send; 0 to start after the current one. */
     bool querying;         /* An adoption or a query is pending. */
     bool begun;            /* The `created` response has been sent. */
+    bool held;             /* The `created` response waits for that of the watch before it. */
+    bool cancelled;        /* The client cancelled the watch before it had begun. */
     bool caught_up;        /* All history has been sent; each revision now gets its own message. */
     uint64_t sent_ms;      /* When the last response was sent. */
     char bytes[];
@@ -83,6 +85,20 @@ static void free_watch(struct gateway_watch *watch) {
     free(watch);
 }
 
+/* Returns true if the watch must not get progress at `revision`: a client resumes after the revision of its last
+ * notification, and would then receive events from before its start revision. */
+static bool starts_in_future(const struct gateway_watch *watch, uint64_t revision) {
+    return watch->create.start_revision > (int64_t)revision + 1;
+}
+
+static bool has_future_watch(const struct gateway_stream *stream, uint64_t revision) {
+    const struct gateway_watch *watch = stream->watches;
+    while (watch != NULL && !starts_in_future(watch, revision)) {
+        watch = watch->next;
+    }
+    return watch != NULL;
+}
+
 /* Returns true if the stream has watches, all of them have sent every event and wait for more, and none starts beyond the
  * revision after `revision`. */
 static bool is_up_to_date(const struct gateway_stream *stream, uint64_t revision) {
@@ -101,6 +117,9 @@ static void send_progress(struct gateway_stream *stream) {
         stream->gateway->progress_deferred = true;
         return;
     }
+    if (stream->progress_requests > 0 && has_future_watch(stream, gateway_revision(stream->gateway->api))) {
+        stream->progress_requests = 0; /* etcd drops them too. */
+    }
     if (stream->progress_requests == 0 || !is_up_to_date(stream, revision)) {
         return;
     }
@@ -114,6 +133,7 @@ static void send_progress(struct gateway_stream *stream) {
 /* -- Reading events -- */
 
 static void advance_watch(struct gateway_watch *watch);
+static void query_events(struct gateway_watch *watch, raft_index min_index);
 
 static void send_created(struct gateway_watch *watch, uint64_t revision) {
     watch->begun = true;
@@ -124,6 +144,16 @@ static void send_created(struct gateway_watch *watch, uint64_t revision) {
         response.cancel_reason = json_span_of(watch->rejection);
     }
     send_response(watch, revision, &response);
+    if (watch->previous != NULL && watch->previous->held) {
+        watch->previous->held = false;
+        query_events(watch->previous, 0);
+    }
+}
+
+static void cancel_watch(struct gateway_watch *watch) {
+    struct etcd_watch_response response = {.canceled = true};
+    send_response(watch, gateway_revision(api_of(watch)), &response);
+    free_watch(watch);
 }
 
 /* Sends the changes, or the reason why the watch is cancelled. Returns false if the watch has ended and is freed. */
@@ -134,6 +164,10 @@ static bool process_changes(struct gateway_watch *watch, const struct etcd_chang
     }
     if (watch->rejection != NULL) {
         free_watch(watch);
+        return false;
+    }
+    if (watch->cancelled) {
+        cancel_watch(watch);
         return false;
     }
     if (changes->compact_revision != 0) {
@@ -160,6 +194,11 @@ static void on_readable(void *context, const struct node_query_answer *result) {
     watch->querying = false;
     if (result->problem.code != PROBLEM_NONE) {
         fail_stream(watch, &result->problem);
+        return;
+    }
+    /* Clients match `created` responses to their requests by order. The list has the newest watch first. */
+    if (!watch->begun && watch->next != NULL && !watch->next->begun) {
+        watch->held = true;
         return;
     }
     struct etcd_arena arena = {0};
@@ -222,7 +261,7 @@ static void register_stream(struct gateway_stream *stream) {
 
 static struct gateway_watch *find_watch(const struct gateway_stream *stream, int64_t id) {
     struct gateway_watch *watch = stream->watches;
-    while (watch != NULL && watch->id != id) {
+    while (watch != NULL && (watch->id != id || watch->cancelled || watch->rejection != NULL)) {
         watch = watch->next;
     }
     return watch;
@@ -243,6 +282,9 @@ static int64_t choose_id(struct gateway_stream *stream, int64_t requested) {
 /* Returns the reason to reject the watch, or NULL. */
 static const char *check_create_request(const struct gateway_stream *stream, const struct etcd_watch_create *create) {
     struct key_range range = key_range_of(create->key, create->range_end);
+    if (create->start_revision < 0) {
+        return etcd_error_compacted.text;
+    }
     if (!gateway_token_is_expected(stream->gateway->api, stream->has_token)) {
         return "rpc error: code = Unauthenticated desc = etcdserver: invalid auth token";
     }
@@ -288,10 +330,11 @@ void gateway_stream_create_watch(struct gateway_stream *stream, const struct etc
 
 void gateway_stream_cancel_watch(struct gateway_stream *stream, int64_t id) {
     struct gateway_watch *watch = find_watch(stream, id);
-    if (watch != NULL) {
-        struct etcd_watch_response response = {.canceled = true};
-        send_response(watch, gateway_revision(api_of(watch)), &response);
-        free_watch(watch);
+    if (watch != NULL && watch->begun) {
+        cancel_watch(watch);
+        send_progress(stream);
+    } else if (watch != NULL) {
+        watch->cancelled = true; /* The `created` response comes first. */
     }
 }
 
@@ -332,6 +375,7 @@ static void notify_idle_watches(struct gateway *gateway) {
     for (struct gateway_stream *stream = gateway->streams; stream != NULL; stream = stream->next) {
         for (struct gateway_watch *watch = stream->watches; watch != NULL; watch = watch->next) {
             if (watch->create.progress_notify && watch->watcher.status == ETCD_WATCHER_WAITING &&
+                !starts_in_future(watch, (uint64_t)gateway->watchers.revision) &&
                 now_ms - watch->sent_ms >= GATEWAY_PROGRESS_MS && stream->transport->has_space(stream)) {
                 struct etcd_watch_response response = {.created = false};
                 send_response(watch, (uint64_t)etcd_watcher_revision(&gateway->watchers, &watch->watcher), &response);
