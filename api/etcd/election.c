@@ -3,11 +3,10 @@
 #include "api/grpc/outcome.h"
 #include "server/base/list.h"
 #include "server/base/memory.h"
+#include "server/machine/etcd/candidate.h"
 #include "server/machine/etcd/etcd.h"
 #include "server/machine/etcd/service_request.h"
 
-#include <inttypes.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -20,7 +19,10 @@ struct gateway_candidate {
     struct gateway_call *call;
     struct etcd_watcher watcher;
     bool waiting;
+    bool owns_lease; /* This call granted the lease. */
     int64_t lease;
+    int64_t created;       /* The create revision of `key`, once it is known. */
+    uint64_t put_revision; /* The revision in the result of the command that put or found `key`; 0 until then. */
     int64_t sent_revision; /* Observers: the mod revision of the leader key last sent. */
     struct json_span name;
     struct json_span value;
@@ -130,7 +132,7 @@ static struct json_span append_text(char **inout_at, struct json_span first, con
 static struct gateway_candidate *create_candidate(struct gateway_call *call, const struct etcd_lock_request *request) {
     size_t name = request->name.size;
     struct gateway_candidate *candidate =
-        memory_zalloc(sizeof *candidate + 4 * name + request->value.size + sizeof "///0123456789abcdef");
+        memory_zalloc(sizeof *candidate + 4 * name + request->value.size + sizeof "/0" + ETCD_CANDIDATE_SUFFIX_SIZE);
     char *at = candidate->bytes;
     candidate->call = call;
     candidate->lease = request->lease;
@@ -147,24 +149,39 @@ static struct gateway_candidate *create_candidate(struct gateway_call *call, con
 }
 
 static void build_key(struct gateway_candidate *candidate) {
-    char number[sizeof "/0123456789abcdef"];
-    snprintf(number, sizeof number, "/%" PRIx64, (uint64_t)candidate->lease);
+    char suffix[ETCD_CANDIDATE_SUFFIX_SIZE];
+    etcd_candidate_format_suffix(candidate->lease, suffix);
     char *at = (char *)(uintptr_t)candidate->key.data;
-    candidate->key = append_text(&at, candidate->name, number);
+    candidate->key = append_text(&at, candidate->name, suffix);
 }
 
-/* Returns the holder's key, which is the oldest with the prefix, or NULL if there is none. */
-static const struct pair *find_holder(const struct store *store, const struct gateway_candidate *candidate) {
-    const struct key_range *range = &candidate->watcher.range;
-    struct cow_cursor cursor = cow_cursor_seek(&store->keys, range->begin.data, range->begin.size, false);
-    const struct pair *first = NULL;
-    const struct pair *pair;
-    while ((pair = etcd_range_next(&cursor, range)) != NULL) {
-        if (first == NULL || kv_of(pair).create_revision < kv_of(first).create_revision) {
-            first = pair;
-        }
+static bool is_lock(const struct gateway_candidate *candidate) {
+    return candidate->call->method->response == &etcd_lock_response_schema;
+}
+
+/* Grants a lease for a request that has none. `done` passes the outcome to read_granted_lease. */
+static void grant_lease(struct gateway_candidate *candidate, node_propose_done done) {
+    const struct etcd_request request = {.call = ETCD_CALL_GRANT, .lease = {.ttl = LEASE_TTL_S}};
+    propose_request(candidate->call, &request, done, candidate);
+}
+
+/* Stores the ID of the new lease in the candidate. Returns false if the call has failed instead. */
+static bool read_granted_lease(struct gateway_candidate *candidate, const struct message_outcome *outcome) {
+    struct json_span id;
+    uint64_t number = 0;
+    if (!check_outcome(candidate->call, outcome)) {
+        return false;
     }
-    return first;
+    if (outcome->omitted) { /* The lease's ID is unknown. The lease expires unused. */
+        gateway_fail(candidate->call, GRPC_UNAVAILABLE, GRPC_TIMED_OUT);
+        return false;
+    }
+    if (json_member(outcome->result, "ID", &id)) {
+        (void)json_number_uint64((struct json_span){id.data + 1, id.size - 2}, INT64_MAX, &number);
+    }
+    candidate->lease = (int64_t)number;
+    candidate->owns_lease = true;
+    return true;
 }
 
 /* -- Lock and Campaign -- */
@@ -178,12 +195,15 @@ static void on_value_updated(void *context, const struct message_outcome *outcom
     }
 }
 
+/* As in etcd, the header has the revision of the put, except for a lock that had to wait. */
 static void respond_acquired(struct gateway_candidate *candidate, uint64_t revision, const struct kv *own) {
     struct etcd_leader_key leader = {candidate->name, own->key, own->create_revision, own->lease};
     struct etcd_lock_response lock = {.key = own->key};
     struct etcd_campaign_response campaign = {.leader = &leader};
-    bool is_lock = candidate->call->method->response == &etcd_lock_response_schema;
-    gateway_respond(candidate->call, revision, is_lock ? (void *)&lock : (void *)&campaign);
+    bool is_current =
+        candidate->put_revision < (uint64_t)own->create_revision || (is_lock(candidate) && candidate->waiting);
+    gateway_respond(candidate->call, is_current ? revision : candidate->put_revision,
+                    is_lock(candidate) ? (void *)&lock : (void *)&campaign);
 }
 
 /* Responds if the candidate's key is the oldest, fails if it is gone, and otherwise waits. A stale state is safe to use:
@@ -196,9 +216,9 @@ static void check_acquired(struct gateway_candidate *candidate) {
         gateway_fail(call, GRPC_UNKNOWN, "mutex: session is expired");
         return;
     }
-    const struct pair *holder = find_holder(store, candidate);
-    if (holder == pair) {
-        struct kv own = kv_of(pair);
+    struct kv own = kv_of(pair);
+    candidate->created = own.create_revision;
+    if (etcd_candidate_find_holder(store, &candidate->watcher.range) == pair) {
         respond_acquired(candidate, (uint64_t)store->revision, &own);
     } else {
         wait_for_change(candidate, store);
@@ -214,7 +234,7 @@ static void on_key_applied(void *context, const struct node_query_answer *respon
     }
     const struct pair *pair = store_get(node_machine_state(call->api->node), candidate->key);
     struct kv own = pair != NULL ? kv_of(pair) : (struct kv){.value = candidate->value};
-    if (key_compare(own.value, candidate->value) == 0) {
+    if (is_lock(candidate) || key_compare(own.value, candidate->value) == 0) {
         check_acquired(candidate);
         return;
     }
@@ -228,6 +248,9 @@ static void on_key_committed(void *context, const struct message_outcome *outcom
     struct gateway_candidate *candidate = context;
     struct gateway_call *call = candidate->call;
     if (check_outcome(call, &outcomes[count - 1])) {
+        if (!outcomes[count - 1].omitted) {
+            candidate->put_revision = gateway_result_revision(outcomes[count - 1].result);
+        }
         const struct node_query query = {.consistency = NODE_STALE,
                                          .catch_up = NODE_CATCH_UP_NONE,
                                          .min_index = outcomes[count - 1].id.index,
@@ -243,21 +266,10 @@ static void put_candidate_key(struct gateway_candidate *candidate) {
 
 static void on_lease_granted(void *context, const struct message_outcome *outcomes, size_t count) {
     struct gateway_candidate *candidate = context;
-    struct json_span id;
-    uint64_t number = 0;
-    if (!check_outcome(candidate->call, &outcomes[count - 1])) {
-        return;
+    if (read_granted_lease(candidate, &outcomes[count - 1])) {
+        build_key(candidate);
+        put_candidate_key(candidate);
     }
-    if (outcomes[count - 1].omitted) { /* The lease's ID is unknown. The lease expires unused. */
-        gateway_fail(candidate->call, GRPC_UNAVAILABLE, GRPC_TIMED_OUT);
-        return;
-    }
-    if (json_member(outcomes[count - 1].result, "ID", &id)) {
-        (void)json_number_uint64((struct json_span){id.data + 1, id.size - 2}, INT64_MAX, &number);
-    }
-    candidate->lease = (int64_t)number;
-    build_key(candidate);
-    put_candidate_key(candidate);
 }
 
 static void ignore_outcome(void *context, const struct message_outcome *outcomes, size_t count) {
@@ -266,14 +278,42 @@ static void ignore_outcome(void *context, const struct message_outcome *outcomes
     (void)count;
 }
 
-/* Deletes the candidate's key if the client disconnects while it waits, so that it cannot acquire the lock later. */
+/* Proposes the command in `writer`, for which no client waits. The context of `done` is the node. */
+static void propose_cleanup(struct node *node, struct json_writer *writer, node_propose_done done) {
+    size_t size;
+    char *text = json_writer_take(writer, &size);
+    const struct json_span command = {text, size};
+    const struct node_proposal proposal = {.body = buffer_take(text, size), .commands = &command, .count = 1};
+    (void)node_propose(node, &proposal, (struct node_wait){GATEWAY_TIMEOUT_MS, true}, done, node);
+    buffer_release(proposal.body);
+}
+
+static void on_key_looked_up(void *context, const struct message_outcome *outcomes, size_t count) {
+    const struct message_outcome *outcome = &outcomes[count - 1];
+    struct json_writer writer = {0};
+    if (outcome->problem.code == PROBLEM_NONE && !outcome->omitted &&
+        etcd_candidate_write_withdrawal(outcome->result, &writer)) {
+        propose_cleanup(context, &writer, ignore_outcome);
+    }
+}
+
+/* Deletes the key of a client that has disconnected, so that it cannot acquire the lock later. If the call had not begun to
+ * wait, a key that holds the lock stays: an earlier call or a retry with the same lease may have acquired it. */
 static void cancel_campaign(struct gateway_call *call) {
     struct gateway_candidate *candidate = call->state;
+    struct json_writer writer = {0};
     if (candidate->waiting) {
-        const struct etcd_request request = {.call = ETCD_CALL_DELETE, .delete_range = {.key = candidate->key}};
-        propose_request(call, &request, ignore_outcome, NULL);
-    } else {
-        gateway_withdraw(call);
+        etcd_candidate_write_removal(candidate->key, candidate->created, &writer);
+        propose_cleanup(call->api->node, &writer, ignore_outcome);
+        return;
+    }
+    gateway_withdraw(call);
+    if (candidate->owns_lease) {
+        etcd_request_write(&(struct etcd_request){.call = ETCD_CALL_REVOKE, .lease = {.id = candidate->lease}}, &writer);
+        propose_cleanup(call->api->node, &writer, ignore_outcome);
+    } else if (call->may_take_effect && candidate->key.size > 0) {
+        etcd_candidate_write_lookup(candidate->key, &writer);
+        propose_cleanup(call->api->node, &writer, on_key_looked_up);
     }
 }
 
@@ -281,8 +321,7 @@ void gateway_campaign(struct gateway_call *call, const void *message) {
     struct gateway_candidate *candidate = create_candidate(call, message);
     call->on_cancel = cancel_campaign;
     if (candidate->lease == 0) {
-        propose_request(call, &(struct etcd_request){.call = ETCD_CALL_GRANT, .lease = {.ttl = LEASE_TTL_S}},
-                        on_lease_granted, candidate);
+        grant_lease(candidate, on_lease_granted);
     } else {
         build_key(candidate);
         put_candidate_key(candidate);
@@ -323,25 +362,51 @@ void gateway_unlock(struct gateway_call *call, const void *message) {
                     on_key_changed, call);
 }
 
-static void change_leader_key(struct gateway_call *call, const struct etcd_proclaim_request *request, bool resigns) {
-    const struct etcd_leader_key *leader = request->leader;
-    if (leader == NULL || leader->key.size == 0) {
-        gateway_fail(call, GRPC_UNKNOWN, "\"leader\" field must be provided");
-        return;
+/* Returns false if the request names no key; the call has then failed. */
+static bool check_leader_key(struct gateway_call *call, const struct etcd_leader_key *leader) {
+    if (leader != NULL && leader->key.size > 0) {
+        return true;
     }
-    struct etcd_put value = {.key = leader->key, .value = request->value, .lease = leader->lease};
-    struct etcd_delete end = {.key = leader->key};
-    propose_if(call, leader->key, leader->rev,
-               resigns ? (struct etcd_operation){.delete_range = &end} : (struct etcd_operation){.put = &value},
-               on_key_changed, call);
+    gateway_fail(call, GRPC_UNKNOWN,
+                 leader == NULL ? "\"leader\" field must be provided" : "etcdserver: key is not provided");
+    return false;
+}
+
+static void put_leader_value(struct gateway_candidate *leader) {
+    struct etcd_put put = {.key = leader->key, .value = leader->value, .lease = leader->lease};
+    propose_if(leader->call, leader->key, leader->created, (struct etcd_operation){.put = &put}, on_key_changed,
+               leader->call);
+}
+
+static void on_leader_lease_granted(void *context, const struct message_outcome *outcomes, size_t count) {
+    if (read_granted_lease(context, &outcomes[count - 1])) {
+        put_leader_value(context);
+    }
 }
 
 void gateway_proclaim(struct gateway_call *call, const void *message) {
-    change_leader_key(call, message, false);
+    const struct etcd_proclaim_request *request = message;
+    if (!check_leader_key(call, request->leader)) {
+        return;
+    }
+    const struct etcd_lock_request copied = {
+        .name = request->leader->key, .lease = request->leader->lease, .value = request->value};
+    struct gateway_candidate *leader = create_candidate(call, &copied);
+    leader->key = leader->name;
+    leader->created = request->leader->rev;
+    if (leader->lease == 0) { /* Without a lease, the key would lead forever. */
+        grant_lease(leader, on_leader_lease_granted);
+    } else {
+        put_leader_value(leader);
+    }
 }
 
 void gateway_resign(struct gateway_call *call, const void *message) {
-    change_leader_key(call, message, true);
+    const struct etcd_leader_key *leader = ((const struct etcd_proclaim_request *)message)->leader;
+    if (check_leader_key(call, leader)) {
+        struct etcd_delete end = {.key = leader->key};
+        propose_if(call, leader->key, leader->rev, (struct etcd_operation){.delete_range = &end}, on_key_changed, call);
+    }
 }
 
 /* -- Leader and Observe -- */
@@ -360,7 +425,7 @@ static void send_leader(struct gateway_candidate *candidate, const struct pair *
 static void observe_leader(struct gateway_candidate *candidate) {
     struct gateway_call *call = candidate->call;
     const struct store *store = node_machine_state(call->api->node);
-    const struct pair *holder = find_holder(store, candidate);
+    const struct pair *holder = etcd_candidate_find_holder(store, &candidate->watcher.range);
     if (holder != NULL && kv_of(holder).mod_revision != candidate->sent_revision && call->transport->has_space(call)) {
         send_leader(candidate, holder, false);
     }
@@ -370,7 +435,7 @@ static void observe_leader(struct gateway_candidate *candidate) {
 static void on_leader_readable(void *context, const struct node_query_answer *response) {
     struct gateway_candidate *candidate = context;
     struct gateway_call *call = candidate->call;
-    const struct pair *holder = find_holder(node_machine_state(call->api->node), candidate);
+    const struct pair *holder = etcd_candidate_find_holder(node_machine_state(call->api->node), &candidate->watcher.range);
     call->pending.ticket = 0;
     if (response->problem.code != PROBLEM_NONE) {
         gateway_fail_problem(call, &response->problem);

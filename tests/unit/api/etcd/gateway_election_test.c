@@ -1,0 +1,176 @@
+/* Edge cases of locks and elections. The name is "a" (YQ==), so the keys of leases 1 and 2 are YS8x and YS8y. */
+#include "server/machine/etcd/service_request.h"
+#include "server/machine/etcd/store.h"
+#include "tests/unit/api/etcd/rpc.h"
+
+#define NAME(rest) "{\"name\":\"YQ==\"" rest "}"
+
+static void post_ok(struct harness *harness, const char *path, const char *body) {
+    struct reply reply = post(harness, path, body);
+    ck_assert_msg(reply.status == 200, "%s", reply.body);
+    reply_free(&reply);
+}
+
+static struct harness *begin_with_leases(void) {
+    struct harness *harness = gateway_begin();
+    post_ok(harness, "/v3/lease/grant", "{\"ID\":1,\"TTL\":60}");
+    post_ok(harness, "/v3/lease/grant", "{\"ID\":2,\"TTL\":60}");
+    return harness;
+}
+
+static const struct pair *find_key(const struct harness *harness, const char *key) {
+    return store_get(harness->node->machine_state, json_span_of(key));
+}
+
+static void run_turns(struct harness *harness) {
+    for (int i = 0; i < 20; i++) {
+        harness_turn(harness);
+    }
+}
+
+static void on_called(void *context, enum fake_call_kind kind) {
+    struct node *node = context;
+    node->hold = kind == FAKE_QUERY;
+}
+
+/* Starts a Lock call, and disconnects after its put is applied, but before the call has read its key. */
+static void disconnect_after_put(struct harness *harness, const char *request) {
+    struct node *node = harness->node;
+    struct caller *caller = caller_open(harness);
+    node->called = on_called;
+    node->called_context = node;
+    (void)begin_call(caller, "/v3lockpb.Lock/Lock", &etcd_lock_request_schema, request, true);
+    for (int i = 0; i < 1000 && !node->hold; i++) {
+        caller_turn(caller);
+    }
+    ck_assert(node->hold);
+    caller_close(caller);
+    run_turns(harness);
+    node->called = NULL;
+    node->hold = false;
+    run_turns(harness);
+}
+
+START_TEST(disconnect_before_the_wait_deletes_the_key) {
+    struct harness *harness = begin_with_leases();
+    post_ok(harness, "/v3/lock/lock", NAME(",\"lease\":1"));
+    disconnect_after_put(harness, NAME(",\"lease\":2"));
+    ck_assert_int_eq(((const struct store *)harness->node->machine_state)->revision, 4);
+    ck_assert_ptr_null(find_key(harness, "a/2"));
+    ck_assert_ptr_nonnull(find_key(harness, "a/1"));
+    gateway_end(harness);
+}
+END_TEST
+
+START_TEST(disconnect_of_a_repeated_call_does_not_release_the_lock) {
+    struct harness *harness = begin_with_leases();
+    post_ok(harness, "/v3/lock/lock", NAME(",\"lease\":1"));
+    disconnect_after_put(harness, NAME(",\"lease\":1"));
+    ck_assert_ptr_nonnull(find_key(harness, "a/1"));
+    gateway_end(harness);
+}
+END_TEST
+
+START_TEST(disconnect_revokes_the_lease_that_the_call_granted) {
+    struct harness *harness = begin_with_leases();
+    disconnect_after_put(harness, NAME(""));
+    check_post(harness, "/v3/kv/range", "{\"key\":\"AA==\",\"range_end\":\"AA==\"}", 200, "{" HEADER("3") "}");
+    gateway_end(harness);
+}
+END_TEST
+
+START_TEST(late_cleanup_spares_a_newer_key_of_the_same_lease) {
+    struct harness *harness = begin_with_leases();
+    struct node *node = harness->node;
+    post_ok(harness, "/v3/lock/lock", NAME(",\"lease\":1"));
+    struct caller *caller = caller_open(harness);
+    (void)begin_call(caller, "/v3lockpb.Lock/Lock", &etcd_lock_request_schema, NAME(",\"lease\":2"), true);
+    for (int i = 0; i < 20; i++) {
+        caller_turn(caller);
+    }
+    node->hold = true;
+    caller_close(caller);
+    run_turns(harness);
+    struct fake_call *cleanup = fake_node_last(node);
+    ck_assert(cleanup->kind == FAKE_PROPOSE && !cleanup->answered);
+    cleanup->answered = true; /* The cleanup is delayed. */
+    node->hold = false;
+    post_ok(harness, "/v3/kv/deleterange", "{\"key\":\"AA==\",\"range_end\":\"AA==\"}");
+    post_ok(harness, "/v3/lock/lock", NAME(",\"lease\":2"));
+    cleanup->answered = false;
+    run_turns(harness);
+    ck_assert_ptr_nonnull(find_key(harness, "a/2"));
+    gateway_end(harness);
+}
+END_TEST
+
+START_TEST(campaign_that_waited_has_the_revision_of_its_put) {
+    struct harness *harness = begin_with_leases();
+    post_ok(harness, "/v3/election/campaign", NAME(",\"lease\":1"));
+    struct caller *caller = caller_open(harness);
+    struct call_reply *reply =
+        begin_call(caller, "/v3electionpb.Election/Campaign", &etcd_lock_request_schema, NAME(",\"lease\":2"), true);
+    for (int i = 0; i < 1000 && find_key(harness, "a/2") == NULL; i++) {
+        caller_turn(caller);
+    }
+    post_ok(harness, "/v3/lease/revoke", "{\"ID\":1}");
+    size_t at = 0;
+    next_message(caller, reply, &at, &etcd_campaign_response_schema,
+                 "{" HEADER("3") ",\"leader\":{\"name\":\"YQ==\",\"key\":\"YS8y\",\"rev\":\"3\",\"lease\":\"2\"}}");
+    caller_close(caller);
+    gateway_end(harness);
+}
+END_TEST
+
+START_TEST(lock_keeps_the_value_of_an_existing_key) {
+    struct harness *harness = begin_with_leases();
+    post_ok(harness, "/v3/kv/put", "{\"key\":\"YS8x\",\"value\":\"MQ==\",\"lease\":1}");
+    check_post(harness, "/v3/lock/lock", NAME(",\"lease\":1"), 200, "{" HEADER("2") ",\"key\":\"YS8x\"}");
+    ck_assert_uint_eq(kv_of(find_key(harness, "a/1")).value.size, 1);
+    gateway_end(harness);
+}
+END_TEST
+
+START_TEST(key_of_a_negative_lease_has_a_sign) {
+    struct harness *harness = gateway_begin();
+    post_ok(harness, "/v3/lease/grant", "{\"ID\":\"-9223372036854775808\",\"TTL\":60}");
+    post_ok(harness, "/v3/lock/lock", NAME(",\"lease\":\"-9223372036854775808\""));
+    ck_assert_ptr_nonnull(find_key(harness, "a/-8000000000000000"));
+    gateway_end(harness);
+}
+END_TEST
+
+START_TEST(proclaim_without_a_lease_grants_one) {
+    struct harness *harness = begin_with_leases();
+    post_ok(harness, "/v3/election/campaign", NAME(",\"lease\":1"));
+    check_post(harness, "/v3/election/proclaim", "{\"leader\":{\"key\":\"YS8x\",\"rev\":2},\"value\":\"MQ==\"}", 200,
+               "{" HEADER("3") "}");
+    ck_assert_int_gt(kv_of(find_key(harness, "a/1")).lease, 2);
+    gateway_end(harness);
+}
+END_TEST
+
+START_TEST(leader_without_a_key_is_rejected) {
+    struct harness *harness = gateway_begin();
+    struct reply reply =
+        post(harness, _i == 0 ? "/v3/election/proclaim" : "/v3/election/resign", "{\"leader\":{\"rev\":2}}");
+    ck_assert_uint_eq(reply.status, 500);
+    ck_assert_ptr_nonnull(strstr(reply.body, "etcdserver: key is not provided"));
+    reply_free(&reply);
+    gateway_end(harness);
+}
+END_TEST
+
+static void add_tests(TCase *tcase) {
+    tcase_add_test(tcase, disconnect_before_the_wait_deletes_the_key);
+    tcase_add_test(tcase, disconnect_of_a_repeated_call_does_not_release_the_lock);
+    tcase_add_test(tcase, disconnect_revokes_the_lease_that_the_call_granted);
+    tcase_add_test(tcase, late_cleanup_spares_a_newer_key_of_the_same_lease);
+    tcase_add_test(tcase, campaign_that_waited_has_the_revision_of_its_put);
+    tcase_add_test(tcase, lock_keeps_the_value_of_an_existing_key);
+    tcase_add_test(tcase, key_of_a_negative_lease_has_a_sign);
+    tcase_add_test(tcase, proclaim_without_a_lease_grants_one);
+    tcase_add_loop_test(tcase, leader_without_a_key_is_rejected, 0, 2);
+}
+
+CHECK_MAIN(add_tests)
