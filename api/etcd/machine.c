@@ -3,6 +3,7 @@
 
 #include "server/base/memory.h"
 #include "server/machine/etcd/etcd.h"
+#include "server/machine/etcd/txn.h"
 
 #include <assert.h>
 #include <stdlib.h>
@@ -12,6 +13,7 @@
 struct encoded_request {
     struct buffer *body; /* One reference. */
     bool reads;
+    enum node_consistency consistency; /* Only for a query. */
 };
 
 static void free_encoded_request(void *state) {
@@ -60,11 +62,12 @@ static void on_applied(void *context, const struct message_outcome *outcomes, si
 
 static void on_query_done(void *context, const struct node_query_answer *response) {
     struct gateway_call *call = context;
+    const struct encoded_request *encoded = call->state;
     if (response->problem.code != PROBLEM_NONE) {
         gateway_fail_problem(call, &response->problem);
         return;
     }
-    histogram_add(&call->api->http_metrics.query[NODE_LINEARIZABLE], propose_latency_now_us() - call->begun_us);
+    histogram_add(&call->api->http_metrics.query[encoded->consistency], propose_latency_now_us() - call->begun_us);
     respond_result(call, response->result);
 }
 
@@ -80,8 +83,12 @@ static void on_adopted(void *context, const struct problem *problem, raft_index 
     }
     const struct json_span text = {.data = encoded->body->data, .size = encoded->body->size};
     if (encoded->reads) {
-        const struct node_query query = {
-            .body = encoded->body, .query = text, .min_index = min_index, .wait = call->pending.wait};
+        const struct node_query query = {.body = encoded->body,
+                                         .query = text,
+                                         .consistency = encoded->consistency,
+                                         .catch_up = NODE_CATCH_UP_REQUIRED,
+                                         .min_index = min_index,
+                                         .wait = call->pending.wait};
         call->pending.ticket = node_query(node, &query, on_query_done, call);
     } else { /* The adoption precedes this proposal in the log. */
         const struct node_proposal proposal = {.body = encoded->body, .commands = &text, .count = 1};
@@ -124,7 +131,10 @@ void gateway_call_machine(struct gateway_call *call, const void *message) {
         return;
     }
     struct encoded_request *encoded = memory_alloc(sizeof *encoded);
-    *encoded = (struct encoded_request){.body = encode_request(call, &request), .reads = reads};
+    bool serializable = request.call == ETCD_CALL_TXN && etcd_txn_is_serializable(&request.txn);
+    *encoded = (struct encoded_request){.body = encode_request(call, &request),
+                                        .reads = reads,
+                                        .consistency = serializable ? NODE_STALE : NODE_LINEARIZABLE};
     call->state = encoded;
     call->release = free_encoded_request;
     gateway_call_adopt(call, reads, on_adopted);

@@ -43,7 +43,10 @@ static bool passes_filters(const struct etcd_range *request, const struct pair *
 }
 
 /* Returns true if the requested order is not ascending key order. */
-static bool needs_sorting(const struct etcd_range *request) {
+static bool needs_sorting(const struct store *store, const struct etcd_range *request) {
+    if (store->level >= MACHINE_LEVEL_EVENTS && (request->sort_order < 0 || request->sort_order > ETCD_DESCEND)) {
+        return false; /* etcd 3.5 ignores the target if it does not know the order. */
+    }
     bool by_key = request->sort_target == ETCD_BY_KEY && request->sort_order != ETCD_DESCEND;
     return !by_key && request->sort_target >= 0 && request->sort_target < ETCD_SORT_TARGETS;
 }
@@ -101,7 +104,8 @@ static void merge_sort(const struct pair **list, const struct pair **scratch, si
     }
 }
 
-static void select_pairs(struct etcd_listing *listing, const struct key_range *range, const struct etcd_range *request) {
+static void select_pairs(struct etcd_listing *listing, const struct key_range *range, const struct etcd_range *request,
+                         bool sorts) {
     /* As in etcd, a limit without a sort order applies before sorting. One extra pair shows whether there are more. */
     bool cut_first = request->limit > 0 && request->sort_order == ETCD_UNSORTED && !is_filtered(request);
     size_t count_max = cut_first ? (size_t)request->limit + 1 : SIZE_MAX;
@@ -114,7 +118,7 @@ static void select_pairs(struct etcd_listing *listing, const struct key_range *r
             listing->selected[listing->count++] = pair;
         }
     }
-    if (needs_sorting(request) && listing->count > 1) {
+    if (sorts && listing->count > 1) {
         const struct pair **scratch = memory_alloc(listing->count * sizeof *scratch);
         merge_sort(listing->selected, scratch, listing->count, request->sort_target,
                    request->sort_order == ETCD_DESCEND ? -1 : 1);
@@ -143,8 +147,9 @@ const struct etcd_error *etcd_listing_open(const void *state, const struct etcd_
     *out_head =
         (struct etcd_listing_head){.revision = revision, .count = count_keys(&listing->keys, listing->first, &range)};
     if (!request->count_only) {
-        if (is_filtered(request) || needs_sorting(request)) {
-            select_pairs(listing, &range, request);
+        bool sorts = needs_sorting(store, request);
+        if (is_filtered(request) || sorts) {
+            select_pairs(listing, &range, request, sorts);
         } else {
             listing->count = (size_t)out_head->count;
         }

@@ -172,7 +172,23 @@ static bool find_call(struct json_span name, enum etcd_call *out_call) {
     return false;
 }
 
-const char *etcd_request_validate(const struct etcd_request *request) {
+static bool has_unknown_sort_target(const struct etcd_range *range) {
+    return range->sort_target < 0 || range->sort_target >= ETCD_SORT_TARGETS;
+}
+
+static bool any_has_unknown_sort_target(const struct etcd_list *list) {
+    const struct etcd_operation *operations = list->items;
+    bool found = false;
+    for (size_t i = 0; i < list->count && !found; i++) {
+        const struct etcd_txn *txn = operations[i].txn;
+        found = (operations[i].range != NULL && has_unknown_sort_target(operations[i].range)) ||
+                (txn != NULL && (any_has_unknown_sort_target(&txn->success) || any_has_unknown_sort_target(&txn->failure)));
+    }
+    return found;
+}
+
+/* Applies the rules that also hold for entries of the log below MACHINE_LEVEL_EVENTS. */
+static const char *validate_leniently(const struct etcd_request *request) {
     switch (request->call) {
     case ETCD_CALL_PUT:
         return etcd_put_validate(&request->put);
@@ -205,6 +221,15 @@ const char *etcd_request_validate(const struct etcd_request *request) {
         break;
     }
     return NULL;
+}
+
+const char *etcd_request_validate(const struct etcd_request *request) {
+    const char *error = validate_leniently(request);
+    bool unsortable = request->call == ETCD_CALL_RANGE
+                          ? has_unknown_sort_target(&request->range)
+                          : request->call == ETCD_CALL_TXN && (any_has_unknown_sort_target(&request->txn.success) ||
+                                                               any_has_unknown_sort_target(&request->txn.failure));
+    return error == NULL && unsortable ? "etcdserver: invalid sort option" : error;
 }
 
 /* Returns false if one of the remaining members names a call, which would be ignored. */
@@ -245,7 +270,7 @@ static bool read_request(const char *text, size_t size, bool lenient, struct etc
     if (!read) {
         return false;
     }
-    const char *error = etcd_request_validate(out_request);
+    const char *error = lenient ? validate_leniently(out_request) : etcd_request_validate(out_request);
     if (error != NULL) {
         snprintf(out_why->text, sizeof out_why->text, "%s", error);
     }

@@ -94,8 +94,7 @@ static void choose_branches(const struct store *store, struct etcd_txn *txn) {
 
 /* -- Validation -- */
 
-/* Rejects a put whose lease is unknown or full. All puts of a transaction are checked before any of them runs, so together
- * they can exceed the limit of keys. */
+/* Rejects a put whose lease is unknown or full. */
 static const struct etcd_error *check_lease(const struct store *store, const struct etcd_put *put) {
     struct lease lease;
     if (put->lease == 0) {
@@ -121,11 +120,21 @@ static const struct etcd_error *check_put(const struct store *store, const struc
         return NULL;
     }
     const struct etcd_error *error = check_key_exists(store, operation->put);
-    return error != NULL ? error : check_lease(store, operation->put);
+    error = error != NULL ? error : check_lease(store, operation->put);
+    /* From MACHINE_LEVEL_EVENTS on, a put checks for space when it runs. Below, the puts together can exceed the limit. */
+    return error == &etcd_error_lease_full[1] && store->level >= MACHINE_LEVEL_EVENTS ? NULL : error;
 }
 
 static const struct etcd_error *check_range(const struct store *store, const struct etcd_operation *operation) {
-    return operation->range != NULL ? etcd_listing_check_revision(store, operation->range) : NULL;
+    const struct etcd_range *range = operation->range;
+    if (range == NULL) {
+        return NULL;
+    }
+    /* In a transaction, etcd also compares a negative revision with the compacted one. */
+    if (store->level >= MACHINE_LEVEL_EVENTS && range->revision < 0 && range->revision < store->compacted) {
+        return &etcd_error_compacted;
+    }
+    return etcd_listing_check_revision(store, range);
 }
 
 static const struct etcd_error *
@@ -209,8 +218,11 @@ static const struct etcd_error *run_operation(struct access store, const struct 
         error = etcd_range_write(store.readable, operation->range, writer);
     } else if (operation->put != NULL) {
         json_write_name(writer, "response_put");
-        put_key(store.writable, operation->put, writer);
-        error = writer->size > REPLY_BYTES_MAX ? &etcd_error_too_large : NULL;
+        error = store.readable->level >= MACHINE_LEVEL_EVENTS ? check_lease(store.readable, operation->put) : NULL;
+        if (error == NULL) {
+            put_key(store.writable, operation->put, writer);
+            error = writer->size > REPLY_BYTES_MAX ? &etcd_error_too_large : NULL;
+        }
     } else if (operation->delete_range != NULL) {
         json_write_name(writer, "response_delete_range");
         error = delete_keys(store.writable, operation->delete_range, writer);
@@ -317,6 +329,21 @@ static bool are_read_only(const struct etcd_list *list) {
 
 bool etcd_txn_is_read_only(const struct etcd_txn *txn) {
     return are_read_only(&txn->success) && are_read_only(&txn->failure);
+}
+
+static bool are_serializable(const struct etcd_list *list) {
+    const struct etcd_operation *operations = list->items;
+    for (size_t i = 0; i < list->count; i++) {
+        if (operations[i].range == NULL || !operations[i].range->serializable) {
+            return false;
+        }
+    }
+    return true;
+}
+
+bool etcd_txn_is_serializable(const struct etcd_txn *txn) {
+    return txn->success.count + txn->failure.count > 0 && are_serializable(&txn->success) &&
+           are_serializable(&txn->failure);
 }
 
 const struct etcd_error *etcd_txn_query(const struct store *store, struct etcd_txn *txn, struct json_writer *writer) {

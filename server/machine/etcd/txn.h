@@ -15,6 +15,8 @@ const struct etcd_error *etcd_txn_run(struct store *store, struct etcd_txn *txn,
 
 /* Returns true if no branch of the transaction, nested ones included, has a put or a delete. */
 bool etcd_txn_is_read_only(const struct etcd_txn *txn);
+/* Returns true if the transaction has operations, and all are serializable ranges. A node may run it on a stale state. */
+bool etcd_txn_is_serializable(const struct etcd_txn *txn);
 /* Like etcd_txn_run, for a read-only transaction. */
 const struct etcd_error *etcd_txn_query(const struct store *store, struct etcd_txn *txn, struct json_writer *writer);
 
