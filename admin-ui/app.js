@@ -197,7 +197,7 @@ class Page {
         this.setPast(this.last !== null);
         const denied =
             status === 403
-                ? "That token lacks the read permission. Use one with the role read, write or admin."
+                ? "That token is unknown or lacks the read permission. Use one with the role read, write or admin."
                 : "This node rejects that token. Use one from its token file.";
         this.setBanner({
             tone: "idle",

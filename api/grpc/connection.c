@@ -22,6 +22,7 @@ void grpc_connection_destroy(struct grpc_connection *connection) {
     grpc->api->grpc_connections--;
     certificate_identity_clear(&connection->certified);
     grpc_channel_close(&connection->channel);
+    free(connection->fields.text);
     free(connection->backlog);
     free(connection);
 }

@@ -34,9 +34,27 @@ static void log_certificate(const struct grpc_stream *stream) {
     }
 }
 
+/* Returns true if a page of another site has sent the call, as it can through a proxy after DNS rebinding. Browsers send an
+ * Origin with every POST. Other clients name any host they like. */
+static bool is_from_foreign_page(const struct grpc_connection *connection) {
+    if (!connection->headers.has_origin) {
+        return false;
+    }
+    struct head head;
+    header_list_read_head(&connection->fields, &head);
+    struct guard guard = connection->grpc->api->guard;
+    guard.tls = connection->channel.session != NULL;
+    bool host_allowed = head.host.count == 1 && guard_host_allowed(&guard, head.host.text, head.host.size);
+    return guard_origin(&guard, &head, host_allowed) == GUARD_FOREIGN;
+}
+
 bool grpc_stream_authenticate(struct grpc_stream *stream, const struct grpc_method *method, struct problem *out_problem) {
     struct grpc_call *call = &stream->call;
     struct grpc_connection *connection = stream->connection;
+    if (is_from_foreign_page(connection)) {
+        problem_set(out_problem, PROBLEM_FORBIDDEN, false, "pages of this Origin may not use this node");
+        return false;
+    }
     const struct route route = {.role = role_to_check(method), .plain_token = true};
     const struct head head = {.authorization = connection->headers.authorization};
     call->has_token = head.authorization.count > 0;

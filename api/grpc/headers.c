@@ -76,6 +76,8 @@ bool grpc_headers_add(struct grpc_headers *headers, const char *name, size_t nam
         const size_t size = sizeof type - 1;
         headers->is_grpc = value_size >= size && memcmp(value, type, size) == 0 &&
                            (value_size == size || value[size] == '+' || value[size] == ';');
+    } else if (equals(name, name_size, "origin")) {
+        headers->has_origin = true;
     } else if (equals(name, name_size, "grpc-timeout")) {
         headers->bad_timeout = !grpc_parse_timeout(value, value_size, &headers->timeout_ms);
     } else if (equals(name, name_size, "hasleader")) {

@@ -21,6 +21,7 @@ struct grpc_headers {
     struct head_value authorization; /* Points to `token`. */
     bool is_post;
     bool is_grpc;
+    bool has_origin; /* A browser sends the call. */
     bool requires_leader;
     bool bad_timeout;
     uint64_t timeout_ms; /* 0: none. */

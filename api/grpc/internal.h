@@ -6,6 +6,7 @@
 #include "api/grpc/grpc.h"
 #include "api/grpc/headers.h"
 #include "api/grpc/incoming.h"
+#include "api/http/header_list.h"
 
 #include <nghttp2/nghttp2.h>
 
@@ -32,6 +33,7 @@ struct grpc_stream {
     struct grpc_stream *previous;
     struct grpc_stream *next;
     struct grpc_stream *next_drained;
+    struct grpc_http_stream *http; /* Owned; NULL: the stream carries a gRPC call. */
     int32_t id;
     bool open;         /* The method has begun, and has neither ended nor been cancelled. */
     bool half_closed;  /* The client has closed its side of the stream. */
@@ -76,6 +78,7 @@ struct grpc_connection {
     struct grpc_stream *drained; /* Streams whose `drained` callback is due. */
     size_t stream_count;
     struct grpc_headers headers; /* The header block being received. */
+    struct header_list fields;   /* The same block, complete, in case it is not that of a gRPC call. */
     struct certificate_identity certified;
     struct grpc_anonymous_use anonymous;
     bool authenticated;  /* The connection has had a call that was not anonymous. */
@@ -157,7 +160,7 @@ nghttp2_session_callbacks *grpc_session_callbacks(void);
 struct grpc_stream *grpc_stream_create(struct grpc_connection *connection, int32_t id);
 void grpc_stream_destroy(struct grpc_stream *stream);
 /* Begins the call, or rejects it. connection->headers must hold its complete header block. */
-void grpc_stream_begin(struct grpc_stream *stream);
+void grpc_stream_begin(struct grpc_stream *stream, bool has_body);
 void grpc_stream_receive(struct grpc_stream *stream, const char *bytes, size_t size);
 void grpc_stream_half_close(struct grpc_stream *stream);
 /* Cancels the call's method, and ends the call like grpc_end. Does nothing if the call has already ended. */
@@ -166,6 +169,14 @@ void grpc_stream_fail(struct grpc_stream *stream, enum grpc_code code, const cha
 void grpc_stream_recheck_access(struct grpc_stream *stream);
 /* Handles the expired deadlines of the call. Returns the next deadline. */
 uint64_t grpc_stream_sweep(struct grpc_stream *stream, uint64_t now_ms);
+
+/* -- http_stream.c: requests that are not gRPC -- */
+
+/* Begins the request, and takes connection->fields. The stream never becomes `open`. */
+void grpc_http_stream_begin(struct grpc_stream *stream, bool has_body);
+void grpc_http_stream_receive(const struct grpc_stream *stream, const char *bytes, size_t size);
+void grpc_http_stream_half_close(const struct grpc_stream *stream);
+void grpc_http_stream_destroy(struct grpc_stream *stream);
 
 /* -- credentials.c -- */
 
@@ -213,7 +224,7 @@ void grpc_stream_finish(struct grpc_stream *stream);
 void grpc_stream_write(struct grpc_stream *stream, char *bytes, size_t size);
 /* Discards the queued messages. */
 void grpc_stream_drop_output(struct grpc_stream *stream);
-/* Responds with HTTP 415 to an HTTP/2 request that is not gRPC. */
+/* Responds with HTTP 415 to a request that has the path of a gRPC method, but is not gRPC. */
 void grpc_stream_reject_non_grpc(struct grpc_stream *stream);
 
 #endif

@@ -218,9 +218,9 @@ void grpc_stream_write(struct grpc_stream *stream, char *bytes, size_t size) {
     }
 }
 
-/* -- HTTP/2 requests that are not gRPC -- */
+/* -- Requests to a method that are not gRPC -- */
 
-static const char non_grpc_text[] = "This is gRPC. For everything else use HTTP/1.1 on the same port.\n";
+static const char non_grpc_text[] = "This path is a gRPC method. It needs POST, and the Content-Type application/grpc.\n";
 
 static ssize_t on_read_non_grpc_text(nghttp2_session *session, int32_t id, uint8_t *buffer, size_t capacity,
                                      uint32_t *out_flags, nghttp2_data_source *source, void *context) {

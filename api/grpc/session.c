@@ -15,6 +15,7 @@ static int on_begin_headers(nghttp2_session *session, const nghttp2_frame *frame
     connection->header_stream_id = frame->hd.stream_id;
     grpc_schedule_sweep(connection->grpc, connection->header_ms + GRPC_HANDSHAKE_MS);
     connection->headers = (struct grpc_headers){0};
+    header_list_reset(&connection->fields);
     if (frame->headers.cat == NGHTTP2_HCAT_REQUEST) {
         nghttp2_session_set_stream_user_data(session, frame->hd.stream_id,
                                              grpc_stream_create(connection, frame->hd.stream_id));
@@ -28,9 +29,11 @@ static int on_header(nghttp2_session *session, const nghttp2_frame *frame, const
     (void)frame;
     (void)flags;
     struct grpc_connection *connection = context;
-    return grpc_headers_add(&connection->headers, (const char *)name, name_size, (const char *)value, value_size)
-               ? 0
-               : NGHTTP2_ERR_TEMPORAL_CALLBACK_FAILURE; /* The stream is reset. */
+    if (!grpc_headers_add(&connection->headers, (const char *)name, name_size, (const char *)value, value_size)) {
+        return NGHTTP2_ERR_TEMPORAL_CALLBACK_FAILURE; /* The stream is reset. */
+    }
+    header_list_add(&connection->fields, (const char *)name, name_size, (const char *)value, value_size);
+    return 0;
 }
 
 static bool is_headers_or_data(const nghttp2_frame *frame) {
@@ -71,7 +74,7 @@ static int on_frame(nghttp2_session *session, const nghttp2_frame *frame, void *
         return 0;
     }
     if (headers && frame->headers.cat == NGHTTP2_HCAT_REQUEST) {
-        grpc_stream_begin(stream);
+        grpc_stream_begin(stream, (frame->hd.flags & NGHTTP2_FLAG_END_STREAM) == 0);
     }
     if ((frame->hd.flags & NGHTTP2_FLAG_END_STREAM) != 0) {
         grpc_stream_half_close(stream);

@@ -52,6 +52,9 @@ static void unlink_drained(struct grpc_stream *stream) {
 
 void grpc_stream_destroy(struct grpc_stream *stream) {
     struct grpc_connection *connection = stream->connection;
+    if (stream->http != NULL) {
+        grpc_http_stream_destroy(stream);
+    }
     if (stream->open) {
         grpc_stream_record_abandoned(stream);
     }
@@ -167,16 +170,27 @@ static void await_message(struct grpc_stream *stream) {
     }
 }
 
-void grpc_stream_begin(struct grpc_stream *stream) {
+static void begin_non_grpc(struct grpc_stream *stream, const struct grpc_method *method, bool has_body) {
+    const struct grpc_connection *connection = stream->connection;
+    if (method != NULL) {
+        grpc_stream_reject_non_grpc(stream);
+    } else if (connection->grpc->stopping || connection->too_many_pings) { /* GOAWAY reports it as not processed. */
+        nghttp2_submit_rst_stream(connection->session, NGHTTP2_FLAG_NONE, stream->id, NGHTTP2_REFUSED_STREAM);
+    } else {
+        grpc_http_stream_begin(stream, has_body);
+    }
+}
+
+void grpc_stream_begin(struct grpc_stream *stream, bool has_body) {
     const struct grpc_headers *headers = &stream->connection->headers;
     struct grpc_call *call = &stream->call;
+    const struct grpc_method *method =
+        headers->path_size <= GRPC_PATH_MAX ? stream->connection->grpc->find(headers->path, headers->path_size) : NULL;
     if (!headers->is_post || !headers->is_grpc) {
-        grpc_stream_reject_non_grpc(stream);
+        begin_non_grpc(stream, method, has_body);
         return;
     }
     call->begun_us = propose_latency_now_us();
-    const struct grpc_method *method =
-        headers->path_size <= GRPC_PATH_MAX ? stream->connection->grpc->find(headers->path, headers->path_size) : NULL;
     struct problem problem;
     bool allowed = grpc_stream_authenticate(stream, method, &problem);
     if (!check_preconditions(stream)) {
@@ -230,6 +244,10 @@ static void reject_message(struct grpc_stream *stream, enum grpc_incoming_result
 }
 
 void grpc_stream_receive(struct grpc_stream *stream, const char *bytes, size_t size) {
+    if (stream->http != NULL) {
+        grpc_http_stream_receive(stream, bytes, size);
+        return;
+    }
     struct allowance *allowance = grpc_stream_budget(stream, &stream->call.api->bodies);
     enum grpc_incoming_result result = GRPC_INCOMING_MESSAGE;
     while (stream->open && result == GRPC_INCOMING_MESSAGE) {
@@ -253,6 +271,9 @@ void grpc_stream_receive(struct grpc_stream *stream, const char *bytes, size_t s
 
 void grpc_stream_half_close(struct grpc_stream *stream) {
     stream->half_closed = true;
+    if (stream->http != NULL) {
+        grpc_http_stream_half_close(stream);
+    }
     if (!stream->open) {
         return;
     }

@@ -3,6 +3,7 @@
 #include "api/http/access.h"
 #include "api/http/connections.h"
 #include "api/http/http.h"
+#include "api/http/misdirected.h"
 #include "api/http/response_cache.h"
 #include "api/http/extension_api.h"
 
@@ -66,6 +67,8 @@ static void collect(struct fields *fields, const struct request *request, const 
         add_raft_fields(fields, request, answer);
     }
     add(fields, "Content-Disposition", answer->disposition);
+    add(fields, "Grpc-Status", answer->grpc_message != NULL ? "12" : NULL); /* UNIMPLEMENTED: clients do not retry. */
+    add(fields, "Grpc-Message", answer->grpc_message);
     add(fields, "Location", answer->location);
     add(fields, "Allow", answer->allow);
     add(fields, "ETag", answer->etag);
@@ -217,11 +220,12 @@ void answer_send(struct request *request, const struct answer *answer) {
         return;
     }
     struct fields fields;
-    answer_count(request, answer->status);
+    answer_count(request, answer->grpc_message != NULL ? 400 : answer->status);
     auditing_record_response(request, answer);
     collect(&fields, request, answer);
     bool waiting = request->stage == REQUEST_WAITING;
-    if (request->stage == REQUEST_BODY) {
+    const struct connection_transport *transport = request->connection->transport;
+    if (request->stage == REQUEST_BODY && transport == NULL) {
         write_past(request, answer, &fields);
         return;
     }
@@ -229,6 +233,11 @@ void answer_send(struct request *request, const struct answer *answer) {
     request->cancel = NULL;
     if (answer->source == NULL && request->connection->stream == NULL) { /* The response is complete. */
         request->revoke = NULL;
+    }
+    if (transport != NULL) {
+        connections_set_deadline_bytes(request->connection, answer->size);
+        transport->respond(transport->context, request, answer, &fields);
+        return;
     }
     struct MHD_Response *response =
         is_alike(request, answer) ? respond_alike(request, answer, &fields) : respond(request, answer, &fields);
@@ -256,6 +265,11 @@ bool answer_retry(enum problem_code code) {
 }
 
 void answer_problem_with(struct request *request, const struct problem *problem, const char *member, uint64_t number) {
+    if (misdirected_is_grpc(request) && misdirected_reads_status(request)) {
+        answer_send(request,
+                    &(struct answer){.status = 200, .content_type = "application/grpc", .grpc_message = MISDIRECTED_GRPC});
+        return;
+    }
     if (request->other_api != NULL) {
         request->other_api->respond_problem(request, problem);
         return;

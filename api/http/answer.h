@@ -38,6 +38,7 @@ struct answer {
     const char *code;                   /* Of a problem, for the audit log; NULL: none. */
     raft_index index;                   /* Raft-Index; 0: what this node has applied. */
     const char *consistency;            /* Raft-Consistency. */
+    const char *grpc_message;           /* The error for a gRPC client, in the fields of a response without a body. */
     const char *location;
     const char *allow;
     const char *etag;

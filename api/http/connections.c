@@ -32,6 +32,9 @@ bool connections_open(struct connections *connections, struct api *api, const st
 }
 
 gnutls_session_t connections_session(const struct connection *connection) {
+    if (connection->transport != NULL) {
+        return connection->transport->session;
+    }
     const union MHD_ConnectionInfo *info = MHD_get_connection_info(connection->mhd, MHD_CONNECTION_INFO_GNUTLS_SESSION);
     return info != NULL ? info->tls_session : NULL;
 }
@@ -90,8 +93,12 @@ void connections_shut(struct connection *connection) {
         connection->closing = true;
         connection->all->closing++;
         connection->deadline_ms = UINT64_MAX;
-        shutdown(connection->descriptor, SHUT_RDWR);
-        end_by_library(connection);
+        if (connection->transport != NULL) {
+            connection->transport->reset(connection->transport->context);
+        } else {
+            shutdown(connection->descriptor, SHUT_RDWR);
+            end_by_library(connection);
+        }
     }
 }
 
@@ -143,10 +150,9 @@ static void make_room(struct connections *connections, const struct connection *
     }
 }
 
-struct connection *connections_add(struct connections *connections, struct MHD_Connection *mhd, int descriptor) {
+static struct connection *add_slot(struct connections *connections, int descriptor) {
     struct connection *connection = memory_zalloc(sizeof *connection);
     connection->all = connections;
-    connection->mhd = mhd;
     connection->descriptor = descriptor;
     connection->slot = free_slot(connections);
     connection->quiet_since_ms = connections->api->now_ms;
@@ -154,18 +160,36 @@ struct connection *connections_add(struct connections *connections, struct MHD_C
     connection->request.connection = connection;
     connections->slots[connection->slot] = connection;
     connections->open++;
-    /* Edge-triggered and for hang-ups alone: a busy connection costs this set nothing. Without a place in it a hang-up goes
-     * unnoticed until the answer is written, which is no reason to refuse the connection. */
-    struct epoll_event event = {.events = EPOLLRDHUP | EPOLLET, .data.ptr = connection};
-    (void)epoll_ctl(connections->hang_ups, EPOLL_CTL_ADD, descriptor, &event);
     connections_set_deadline(connection, CONNECTIONS_HEAD_MS);
     make_room(connections, connection);
     return connection;
 }
 
+struct connection *connections_add(struct connections *connections, struct MHD_Connection *mhd, int descriptor) {
+    struct connection *connection = add_slot(connections, descriptor);
+    connection->mhd = mhd;
+    /* Edge-triggered and for hang-ups alone: a busy connection costs this set nothing. Without a place in it a hang-up goes
+     * unnoticed until the answer is written, which is no reason to refuse the connection. */
+    struct epoll_event event = {.events = EPOLLRDHUP | EPOLLET, .data.ptr = connection};
+    (void)epoll_ctl(connections->hang_ups, EPOLL_CTL_ADD, descriptor, &event);
+    return connection;
+}
+
+struct connection *connections_add_multiplexed(struct connections *connections,
+                                               const struct connection_transport *transport, int descriptor) {
+    struct connection *connection = add_slot(connections, descriptor);
+    connection->transport = transport;
+    connections->multiplexed++;
+    return connection;
+}
+
 void connections_remove(struct connection *connection) {
     struct connections *connections = connection->all;
-    (void)epoll_ctl(connections->hang_ups, EPOLL_CTL_DEL, connection->descriptor, NULL);
+    if (connection->transport != NULL) {
+        connections->multiplexed--;
+    } else {
+        (void)epoll_ctl(connections->hang_ups, EPOLL_CTL_DEL, connection->descriptor, NULL);
+    }
     if (connection->unread && !connection->closing) {
         lingering_add(&connections->lingering, connection->descriptor, connections->api->now_ms);
         sweep_by(connections, connections->api->now_ms + LINGERING_QUIET_MS);
@@ -311,7 +335,7 @@ void connections_end_stuck(struct connections *connections) {
     connections->suspects = connections->answered = 0;
     for (size_t i = 0; i < connections->slot_count; i++) {
         struct connection *connection = connections->slots[i];
-        if (connection == NULL) {
+        if (connection == NULL || connection->transport != NULL) {
             continue;
         }
         connections->answered += connection->request.stage == REQUEST_ANSWERED ? 1 : 0;

@@ -8,6 +8,7 @@
 #define RAFTD_API_CONNECTIONS_H
 
 #include "api/http/response_cache.h"
+#include "api/http/header_list.h"
 #include "api/http/lingering.h"
 #include "api/http/request.h"
 #include "server/access/certificate_identity.h"
@@ -25,9 +26,26 @@ enum {
     CONNECTIONS_SLOT_BITS = 20
 };
 
+struct answer;
+
+/* The HTTP/2 stream that carries a request, in the place of libmicrohttpd (multiplexed.h). No callback frees the request.
+ */
+struct connection_transport {
+    void *context;
+    struct header_list fields;
+    gnutls_session_t session;               /* Borrowed from the HTTP/2 connection; NULL: it has no TLS. */
+    struct certificate_identity *certified; /* Borrowed from the HTTP/2 connection, so that it is verified once. */
+    /* Sends the response, and takes ownership of its body or source. */
+    void (*respond)(void *context, const struct request *request, const struct answer *answer, const struct fields *fields);
+    void (*resume)(void *context); /* Reads on from a body that had no bytes available. */
+    void (*reset)(void *context);  /* Ends the stream in whatever state it is. */
+};
+
+/* An HTTP/1 connection, or one request of an HTTP/2 connection. */
 struct connection {
     struct connections *all;
-    struct MHD_Connection *mhd;
+    struct MHD_Connection *mhd;                   /* NULL: HTTP/2. */
+    const struct connection_transport *transport; /* NULL: HTTP/1. */
     int descriptor;
     size_t slot;
     uint64_t deadline_ms;
@@ -67,6 +85,7 @@ struct connections {
     struct connection **slots; /* Owned array of owned connections; NULL: free. */
     size_t slot_count;
     size_t open;
+    size_t multiplexed; /* The share of `open` that are requests by HTTP/2. */
     size_t closing;
     size_t busy;
     size_t draining;
@@ -92,6 +111,9 @@ void connections_close(struct connections *connections);
 /* A connection was accepted. One too many closes the one that has been idle for the longest, or, when far too many are
  * busy, the one whose request is oldest; never a peer's, and never a stream. */
 struct connection *connections_add(struct connections *connections, struct MHD_Connection *mhd, int descriptor);
+/* Adds a request by HTTP/2, which counts toward the same limit. `descriptor` stays the transport's. */
+struct connection *connections_add_multiplexed(struct connections *connections,
+                                               const struct connection_transport *transport, int descriptor);
 void connections_remove(struct connection *connection);
 /* One is open that the peer has kept for more than one request. */
 bool connections_keeps(const struct connections *connections, uint64_t id);

@@ -33,6 +33,31 @@ static struct head_value *field(struct head *head, const char *name, size_t size
     return NULL;
 }
 
+struct head_value *head_add_field(struct head *head, const char *name, size_t name_size, const char *value,
+                                  size_t value_size) {
+    struct head_value *found = field(head, name, name_size);
+    if (found == NULL || found->count++ > 0) {
+        return NULL;
+    }
+    found->text = value != NULL ? value : "";
+    found->size = value != NULL ? value_size : 0;
+    return found;
+}
+
+static bool has_prefix(const struct head_value *value, const char *prefix) {
+    return value->size >= strlen(prefix) && strncasecmp(value->text, prefix, strlen(prefix)) == 0;
+}
+
+void head_complete(struct head *head) {
+    head->has_browser_password = head->accept_language.count > 0 && has_prefix(&head->authorization, "Basic ");
+    head->authorization = head->token.count > 0 ? head->token : head->authorization;
+    head->chunked = head->transfer_encoding.count > 0;
+    for (size_t i = 0; i < head->content_length.size; i++) {
+        /* Anything but digits, and numbers of more than 64 bits, are rejected by libmicrohttpd and by multiplexed.c. */
+        head->body_bytes = head->body_bytes * 10 + (uint64_t)(head->content_length.text[i] - '0');
+    }
+}
+
 static bool is_name(const char *name, size_t size) {
     for (size_t i = 0; i < size; i++) {
         if (name[i] <= ' ' || name[i] >= 0x7F) {
@@ -92,13 +117,10 @@ static enum MHD_Result take(void *context, enum MHD_ValueKind kind, const char *
                       (reading->value_end != NULL && !ends_line(reading->value_end, name, 2));
     reading->value_end = value + value_size;
     head->odd_name = head->odd_name || !is_name(name, name_size) || !is_glued(name + name_size, value);
-    struct head_value *found = field(head, name, name_size);
-    if (found != NULL && found->count++ == 0) {
-        found->text = value != NULL ? value : "";
-        found->size = value != NULL ? value_size : 0;
-        if (found != &head->transfer_encoding) { /* In which the library has already looked for "chunked", and no other. */
-            found->size = trim(found->text, found->size);
-        }
+    struct head_value *found = head_add_field(head, name, name_size, value, value_size);
+    /* In Transfer-Encoding the library has already looked for "chunked", and no other. */
+    if (found != NULL && found != &head->transfer_encoding) {
+        found->size = trim(found->text, found->size);
     }
     return MHD_YES;
 }
@@ -113,16 +135,14 @@ void head_read(struct MHD_Connection *connection, const char *begin, struct head
     struct head head = reading.head;
     const char *end = begin + MHD_get_connection_info(connection, MHD_CONNECTION_INFO_REQUEST_HEADER_SIZE)->header_size;
     head.odd_value = head.odd_value || (reading.value_end != NULL && !ends_line(reading.value_end, end, 4));
-    head.authorization = head.token.count > 0 ? head.token : head.authorization;
-    head.chunked = head.transfer_encoding.count > 0;
-    for (size_t i = 0; i < head.content_length.size; i++) {
-        /* The library has refused anything but digits, and numbers of more than 64 bits, before this. */
-        head.body_bytes = head.body_bytes * 10 + (uint64_t)(head.content_length.text[i] - '0');
-    }
+    head_complete(&head);
     *out_head = head;
 }
 
 const char *head_ambiguity(const struct head *head) {
+    if (head->malformation != NULL) {
+        return head->malformation;
+    }
     if (head->content_length.count > 1) {
         return "the request has two Content-Length fields";
     }
@@ -174,6 +194,12 @@ bool head_is_ndjson(const struct head *head) {
         type.size--;
     }
     return equals(&type, "application/x-ndjson");
+}
+
+bool head_is_grpc(const struct head *head) {
+    const struct head_value *type = &head->content_type;
+    return equals(type, "application/grpc") || has_prefix(type, "application/grpc+") ||
+           has_prefix(type, "application/grpc;");
 }
 
 bool head_has_etag(const struct head *head, const char *etag) {

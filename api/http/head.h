@@ -33,6 +33,8 @@ struct head {
     struct head_value preflight_method; /* Access-Control-Request-Method. */
     struct head_value cluster;          /* Raft-Cluster: the request is meant for this cluster and no other. */
     uint64_t body_bytes;                /* Content-Length, 0 without one. */
+    const char *malformation;           /* Why an HTTP/2 request is malformed; NULL: it is not. */
+    bool has_browser_password;          /* A browser sends Basic credentials, which are meant for a proxy. */
     bool chunked;
     bool odd_value; /* A value has a CR, or does not end where its line does. */
     bool odd_name;  /* A field's name has a byte that names cannot have, such as a space before the colon. */
@@ -45,6 +47,12 @@ bool head_has_spaces(void);
 /* `begin` is where the library has the request's first line. */
 void head_read(struct MHD_Connection *connection, const char *begin, struct head *out_head);
 
+/* Stores a field if the server uses it. Returns where it is stored, or NULL for other fields and for repetitions. */
+struct head_value *head_add_field(struct head *head, const char *name, size_t name_size, const char *value,
+                                  size_t value_size);
+/* Derives the other members, once all fields are added. */
+void head_complete(struct head *head);
+
 /* Why the end of this request's body cannot be told for certain (two lengths, length and encoding, an encoding that is not
  * chunked, a name that others might take for one of these), which server is meant (two hosts), or what a field says (a NUL
  * in it): where two parties could read it differently, requests can be smuggled. NULL: all is well. */
@@ -52,6 +60,9 @@ const char *head_ambiguity(const struct head *head);
 
 /* True when the media type, parameters such as charset aside, is application/x-ndjson. */
 bool head_is_ndjson(const struct head *head);
+
+/* Returns true if the media type is application/grpc, with or without a suffix such as "+proto". */
+bool head_is_grpc(const struct head *head);
 
 /* True when a browser says that the page of another site asks, without being asked for by whoever sits there: for an image,
  * a script or a frame of its own. Such requests have no Origin. What a click leads to is shown whole, as a document. */

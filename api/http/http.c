@@ -197,7 +197,9 @@ static enum MHD_Result on_request(void *context, struct MHD_Connection *mhd, con
     struct request *request = &connection->request;
     switch (request->stage) {
     case REQUEST_TARGET:
-        request_head(request, mhd, method, version);
+        head_read(mhd, method, &request->head);
+        /* One byte behind the target the version begins, unless a NUL has cut the target for the library. */
+        request_check_head(request, method, version == request->target_end + 1, strcmp(version, "HTTP/1.0") != 0);
         if (request->stage == REQUEST_BODY) {
             connections_await(connection, connections_time_for(request->head.body_bytes));
         }
@@ -435,7 +437,11 @@ void http_recheck_access(struct http *http) {
 }
 
 size_t http_connection_count(const struct http *http) {
-    return http->connections.open;
+    return http->connections.open - http->connections.multiplexed;
+}
+
+struct connections *http_connections(struct http *http) {
+    return &http->connections;
 }
 
 /* -- For requests -- */

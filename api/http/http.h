@@ -8,6 +8,7 @@
 
 #include <microhttpd.h>
 
+struct connections;
 struct http;
 
 /* NULL: the library would not start. */
@@ -33,6 +34,8 @@ void http_recheck_access(struct http *http);
 
 /* How many connections there are, for /metrics. */
 size_t http_connection_count(const struct http *http);
+/* Returns the table of connections, in which requests by HTTP/2 have slots too (multiplexed.h). */
+struct connections *http_connections(struct http *http);
 
 /* -- For requests -- */
 
@@ -70,7 +73,7 @@ void http_release_stream(struct http *http);
 /* request_due is called after so many milliseconds. */
 void http_set_due(struct request *request, uint64_t milliseconds);
 void http_set_no_due(struct request *request);
-/* How many bytes the system has taken that the client's has not. */
+/* How many bytes the system has taken that the client's has not. 0 for HTTP/2, where streams share the socket. */
 size_t http_unsent(const struct request *request);
 /* Ends the connection in the middle of the answer. */
 void http_cut(struct request *request);

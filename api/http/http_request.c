@@ -1,4 +1,4 @@
-/* The operations of a request on its HTTP/1 connection. The server itself is in http.c. */
+/* The operations of a request on its HTTP/1 connection or HTTP/2 stream. The servers are in http.c and api/grpc. */
 #include "api/http/http.h"
 
 #include "api/http/connections.h"
@@ -28,6 +28,11 @@ void http_write_last(struct request *request, const char *bytes, size_t size) {
 }
 
 const char *http_field(const struct request *request, const char *name, size_t *out_size) {
+    if (request->connection->transport != NULL) {
+        struct head_value found = header_list_find(&request->connection->transport->fields, name);
+        *out_size = found.size;
+        return found.text;
+    }
     const char *value = NULL;
     size_t size = 0;
     if (MHD_lookup_connection_value_n(request->connection->mhd, MHD_HEADER_KIND, name, strlen(name), &value, &size) !=
@@ -49,6 +54,9 @@ static enum MHD_Result add_trailer(void *context, enum MHD_ValueKind kind, const
 }
 
 bool http_has_room(const struct request *request, size_t size) {
+    if (request->connection->transport != NULL) {
+        return true; /* The request's fields take no space from the response's. */
+    }
     struct MHD_Connection *mhd = request->connection->mhd;
     size_t text = MHD_get_connection_info(mhd, MHD_CONNECTION_INFO_REQUEST_HEADER_SIZE)->header_size;
     size_t fields = (size_t)MHD_get_connection_values(mhd, MHD_HEADER_KIND, NULL, NULL);
@@ -73,6 +81,9 @@ void http_set_no_due(struct request *request) {
 }
 
 size_t http_unsent(const struct request *request) {
+    if (request->connection->transport != NULL) {
+        return 0;
+    }
     int bytes = 0;
     return ioctl(request->connection->descriptor, SIOCOUTQ, &bytes) == 0 && bytes > 0 ? (size_t)bytes : 0;
 }
@@ -90,8 +101,10 @@ const struct certificate_identity *http_certified(struct request *request) {
     struct connection *connection = request->connection;
     const struct api *api = connection->all->api;
     gnutls_session_t session = connections_session(connection);
-    certificate_identity_verify(&connection->certified, session != NULL ? api->options.tls : NULL, session, api->now_ms);
-    return &connection->certified;
+    struct certificate_identity *certified =
+        connection->transport != NULL ? connection->transport->certified : &connection->certified;
+    certificate_identity_verify(certified, session != NULL ? api->options.tls : NULL, session, api->now_ms);
+    return certified;
 }
 
 void http_mark_peer(struct request *request, uint64_t id) {
@@ -116,6 +129,14 @@ void http_suspend(struct request *request) {
 
 void http_resume(struct request *request) {
     struct connection *connection = request->connection;
+    if (connection->transport != NULL) {
+        if (request->gone) {
+            connections_shut(connection);
+        } else {
+            connection->transport->resume(connection->transport->context);
+        }
+        return;
+    }
     connection->all->woken = true;
     if (connection->suspended) {
         connection->suspended = false;

@@ -4,6 +4,7 @@
 #include "api/http/answer.h"
 #include "api/http/connections.h"
 #include "api/http/http.h"
+#include "api/http/misdirected.h"
 #include "api/http/parameters.h"
 #include "api/http/extension_api.h"
 
@@ -40,11 +41,9 @@ static void refuse(struct request *request, enum problem_code code, const char *
     }
 }
 
-static void judge_target(struct request *request, const char *version) {
+static void judge_target(struct request *request, bool complete) {
     size_t size = strlen(request->text);
-    bool whole = target_parse(request->text, size, request->text + size + 1, &request->target);
-    /* One byte behind the target the version begins, unless a NUL has cut the target for the library. */
-    whole = whole && version == request->target_end + 1;
+    bool whole = target_parse(request->text, size, request->text + size + 1, &request->target) && complete;
     const struct target *target = &request->target;
     request->v1 = route_is_v1(target->path, target->path_size);
     request->allow[0] = '\0';
@@ -117,6 +116,10 @@ static void judge_access(struct request *request) {
     if (!access_check(tokens, certified, route, &request->head, &request->who, &request->problem) ||
         (route->role == TOKENS_PEER && !access_check_node(request, 0, &request->problem))) {
         request->refused = true;
+    }
+    /* After any 401, a browser forgets the password of the proxy in front, and prompts for it again. */
+    if (request->refused && request->problem.code == PROBLEM_UNAUTHORIZED && request->head.has_browser_password) {
+        request->problem.code = PROBLEM_FORBIDDEN;
     }
     if (request->who.certificate_rejected) {
         access_log_certificate(request->api, request->connection->descriptor, certified,
@@ -229,20 +232,22 @@ static bool can_wait(const struct request *request) {
            (head->body_bytes == 0 || head->expect.count == 0);
 }
 
-void request_head(struct request *request, struct MHD_Connection *mhd, const char *method, const char *version) {
+void request_check_head(struct request *request, const char *method, bool complete_target, bool needs_host) {
     assert(request->stage == REQUEST_TARGET);
     request->stage = REQUEST_HEAD;
     request->method = method;
     request->refused = false;
     request->who = (struct access_principal){.role = TOKENS_NO_ROLE};
-    head_read(mhd, method, &request->head);
-    judge_target(request, version);
+    judge_target(request, complete_target);
+    if (misdirected_is_grpc(request)) {
+        refuse(request, PROBLEM_BAD_REQUEST, MISDIRECTED_GRPC);
+    }
     judge_sender(request);
     judge_access(request);
     judge_cluster(request);
     judge_route(request);
     judge_body(request);
-    if (request->head.host.count == 0 && strcmp(version, "HTTP/1.0") != 0) {
+    if (request->head.host.count == 0 && needs_host) {
         refuse(request, PROBLEM_BAD_REQUEST, "the request has no Host header");
     }
     const char *ambiguity = head_ambiguity(&request->head);

@@ -75,10 +75,10 @@ struct request {
     uint64_t ticket;
 };
 
-/* The library's calls, by api/http/http.c. `raw` is the target as it came. */
+/* The library's calls, by api/http/http.c and multiplexed.c. `raw` is the target as it came. */
 void request_target(struct request *request, const char *raw);
-/* The header fields are complete. */
-void request_head(struct request *request, struct MHD_Connection *mhd, const char *method, const char *version);
+/* Checks `request->head`, which the caller has filled in. `complete_target` is false if a NUL has truncated the target. */
+void request_check_head(struct request *request, const char *method, bool complete_target, bool needs_host);
 /* Part of the body. False: end the connection. */
 bool request_data(struct request *request, const char *bytes, size_t size);
 /* What stands between the pieces of the body is longer than the library can read: it is answered, and has to be closed. */

@@ -180,9 +180,10 @@ static int on_data(nghttp2_session *session, uint8_t flags, int32_t id, const ui
     (void)session;
     (void)flags;
     struct call_reply *reply = find_reply(context, id);
-    reply->bytes = memory_realloc(reply->bytes, reply->size + size);
+    reply->bytes = memory_realloc(reply->bytes, reply->size + size + 1);
     memcpy(reply->bytes + reply->size, bytes, size);
     reply->size += size;
+    reply->bytes[reply->size] = '\0';
     return 0;
 }
 
@@ -358,6 +359,25 @@ static nghttp2_nv field(const char *name, const char *value) {
                         NGHTTP2_NV_FLAG_NONE};
 }
 
+static struct call_reply *submit_request(struct caller *caller, const nghttp2_nv *fields, size_t count,
+                                         struct call_body *body) {
+    body->next = caller->bodies;
+    caller->bodies = body;
+    const nghttp2_data_provider provider = {.source.ptr = body, .read_callback = read_body};
+    ck_assert_uint_lt(caller->count, CALLS_MAX);
+    struct call_reply *reply = &caller->replies[caller->count];
+    free(reply->bytes);
+    *reply = (struct call_reply){0};
+    reply->id = nghttp2_submit_request(caller->session, NULL, fields, count,
+                                       body->size > 0 || !body->ends ? &provider : NULL, NULL);
+    if (reply->id < 0) {
+        return NULL;
+    }
+    caller->count++;
+    reply->body = body->ends ? NULL : body;
+    return reply;
+}
+
 static struct call_reply *begin_call(struct caller *caller, const char *path, struct call_body *body, const char *name,
                                      const char *value) {
     const nghttp2_nv fields[] = {field(":method", "POST"),
@@ -367,20 +387,22 @@ static struct call_reply *begin_call(struct caller *caller, const char *path, st
                                  field("content-type", "application/grpc"),
                                  field("te", "trailers"),
                                  field(name != NULL ? name : "user-agent", value != NULL ? value : "test")};
-    body->next = caller->bodies;
-    caller->bodies = body;
-    const nghttp2_data_provider provider = {.source.ptr = body, .read_callback = read_body};
-    ck_assert_uint_lt(caller->count, CALLS_MAX);
-    struct call_reply *reply = &caller->replies[caller->count];
-    free(reply->bytes);
-    *reply = (struct call_reply){0};
-    reply->id = nghttp2_submit_request(caller->session, NULL, fields, sizeof fields / sizeof fields[0], &provider, NULL);
-    if (reply->id < 0) {
-        return NULL;
+    return submit_request(caller, fields, sizeof fields / sizeof fields[0], body);
+}
+
+struct call_reply *caller_request(struct caller *caller, const char *method, const char *path, const char *const *fields,
+                                  const char *body, bool ends) {
+    nghttp2_nv list[16] = {field(":method", method), field(":scheme", "http"), field(":path", path),
+                           field(":authority", caller->authority != NULL ? caller->authority : "127.0.0.1:2371")};
+    size_t count = list[3].valuelen > 0 ? 4 : 3;
+    for (; fields != NULL && fields[0] != NULL; fields += 2) {
+        ck_assert_uint_lt(count, sizeof list / sizeof list[0]);
+        list[count++] = field(fields[0], fields[1]);
     }
-    caller->count++;
-    reply->body = body->ends ? NULL : body;
-    return reply;
+    struct call_body *content = memory_zalloc(sizeof *content);
+    size_t size = body != NULL ? strlen(body) : 0;
+    *content = (struct call_body){.bytes = memory_text(size > 0 ? body : "", size), .size = size, .ends = ends};
+    return submit_request(caller, list, count, content);
 }
 
 static struct call_body *make_body(size_t size, bool ends) {

@@ -20,7 +20,7 @@ struct call_reply {
     char status[8]; /* "grpc-status"; empty: none. */
     char text[CALLS_TEXT];
     char type[CALLS_TEXT];
-    char *bytes; /* Owned; the messages, with their prefixes. */
+    char *bytes; /* Owned; the messages, with their prefixes, and then a NUL. */
     size_t size;
     bool closed;
     uint32_t error;         /* HTTP/2 error code with which the stream was closed. */
@@ -31,7 +31,7 @@ struct caller {
     struct harness *harness;
     int client;
     nghttp2_session *session;
-    const char *authority; /* The :authority to send; NULL: 127.0.0.1:2371. */
+    const char *authority; /* The :authority to send; NULL: 127.0.0.1:2371. caller_request omits an empty one. */
     gnutls_session_t tls;  /* NULL: without TLS. */
     gnutls_certificate_credentials_t credentials;
     size_t chunk_size;        /* Maximum number of TLS bytes in one write. */
@@ -87,6 +87,10 @@ bool caller_send(struct caller *caller, const void *bytes, size_t size);
  * or NULL. Returns NULL if the server accepts no more calls on this connection. */
 struct call_reply *caller_begin(struct caller *caller, const char *path, const char *message, size_t size, bool ends,
                                 const char *name, const char *value);
+/* Begins a request that is not gRPC. `fields` are names and values in turn, NULL-terminated; NULL: none. `body` may be
+ * NULL. The stream stays open after the body unless `ends` is set. */
+struct call_reply *caller_request(struct caller *caller, const char *method, const char *path, const char *const *fields,
+                                  const char *body, bool ends);
 /* Sends another message on an open call. */
 void caller_send_message(struct caller *caller, struct call_reply *reply, const char *message, size_t size);
 /* Begins a call whose only message stops after `sent` of its `size` bytes. */

@@ -155,6 +155,9 @@ START_TEST(listed_certificate_replaces_a_token) {
         caller_await(caller, reply);
         ck_assert_str_eq(reply->status, certificates[_i].status);
         ck_assert_str_eq(reply->text, certificates[_i].text);
+        reply = caller_request(caller, "GET", "/v1/status", NULL, NULL, true);
+        caller_await(caller, reply);
+        ck_assert_str_eq(reply->http_status, _i == 0 ? "200" : "401");
     }
     ck_assert_str_eq(calls_seen.last.principal.name, _i == 0 ? "kube-apiserver" : "");
     caller_close(caller);

@@ -198,6 +198,10 @@ START_TEST(raft_token_takes_the_place_of_authorization) {
         {"Authorization: Basic YTpi\r\nraft-token: a-token \r\n", 200},
         {"Raft-Token: Bearer a-token\r\nAuthorization: Bearer of-the-proxy\r\n", 200},
         {"Authorization: Basic YTpi\r\n", 401},
+        {"Authorization: Basic YTpi\r\nAccept-Language: en\r\n", 403}, /* A browser would forget the password after 401. */
+        {"Authorization: Basic YTpi\r\nAccept-Language: en\r\nRaft-Token: unknown\r\n", 403},
+        {"Authorization: Basic YTpi\r\nAccept-Language: en\r\nRaft-Token: a-token\r\n", 200},
+        {"Accept-Language: en\r\nRaft-Token: unknown\r\n", 401},
         {"Authorization: a-token\r\n", 401},
         {"Authorization: Bearer a-token\r\nRaft-Token: r-token\r\n", 403},
         {"Authorization: Bearer a-token\r\nRaft-Token: unknown\r\n", 401},

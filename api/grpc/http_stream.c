@@ -1,0 +1,189 @@
+/* Carries a request that is not gRPC between its HTTP/2 stream and the HTTP API (api/http/multiplexed.h). */
+#include "api/grpc/internal.h"
+
+#include "api/http/answer.h"
+#include "api/http/http.h"
+#include "api/http/multiplexed.h"
+
+#include "server/base/memory.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <strings.h>
+
+struct grpc_http_stream {
+    struct connection_transport transport;
+    struct request *request;     /* Owned; NULL during multiplexed_begin. */
+    char *owned_body;            /* Owned; NULL: none. */
+    const char *body;            /* The response body, unless it comes from `source` or is endless. */
+    struct answer_source source; /* All zero: none. */
+    size_t size;                 /* Bytes of the response body. */
+    size_t sent;                 /* Bytes of it that nghttp2 has taken. */
+    bool reset;                  /* The stream is being reset or freed, so nothing more is sent. */
+};
+
+/* -- The response -- */
+
+/* Returns the number of bytes, 0 if none are available yet, or -1 on an error. */
+static ssize_t read_body(struct grpc_http_stream *http, char *buffer, size_t capacity, bool *out_ended) {
+    struct request *request = http->request;
+    if (request->connection->stream != NULL) {
+        ssize_t size = request->connection->stream(request, buffer, capacity);
+        *out_ended = size == HTTP_STREAM_END;
+        return *out_ended ? 0 : size;
+    }
+    size_t left = http->size - http->sent;
+    ssize_t size = (ssize_t)(left < capacity ? left : capacity);
+    if (http->source.read != NULL) {
+        size = http->source.read(http->source.context, http->sent, buffer, (size_t)size);
+    } else {
+        memcpy(buffer, http->body + http->sent, (size_t)size);
+    }
+    http->sent += size > 0 ? (size_t)size : 0;
+    *out_ended = http->sent == http->size;
+    return size;
+}
+
+static ssize_t on_read_body(nghttp2_session *session, int32_t id, uint8_t *buffer, size_t capacity, uint32_t *out_flags,
+                            nghttp2_data_source *source, void *context) {
+    (void)session;
+    (void)id;
+    (void)context;
+    struct grpc_stream *stream = source->ptr;
+    bool ended = false;
+    ssize_t size = stream->http->reset ? 0 : read_body(stream->http, (char *)buffer, capacity, &ended);
+    if (size < 0) {
+        return NGHTTP2_ERR_TEMPORAL_CALLBACK_FAILURE; /* The stream is reset. */
+    }
+    if (size == 0 && !ended) {
+        stream->deferred = true;
+        return NGHTTP2_ERR_DEFERRED;
+    }
+    *out_flags |= ended ? NGHTTP2_DATA_FLAG_EOF : 0;
+    return size;
+}
+
+/* nghttp2 copies the field, and converts its name to lower case. */
+static nghttp2_nv make_field(const char *name, const char *value) {
+    return (nghttp2_nv){(uint8_t *)(uintptr_t)name, (uint8_t *)(uintptr_t)value, strlen(name), strlen(value), 0};
+}
+
+static void submit_response(struct grpc_stream *stream, const struct request *request, const struct answer *answer,
+                            const struct fields *fields) {
+    char status[FIELD_NUMBER_SIZE];
+    char length[FIELD_NUMBER_SIZE];
+    snprintf(status, sizeof status, "%u", answer->status);
+    snprintf(length, sizeof length, "%zu", answer->size);
+    nghttp2_nv list[FIELDS_MAX + 2] = {make_field(":status", status)};
+    size_t count = 1;
+    for (size_t i = 0; i < fields->count; i++) {
+        if (strcmp(fields->names[i], "Connection") != 0) { /* HTTP/2 forbids it, and has GOAWAY instead. */
+            list[count++] = make_field(fields->names[i], fields->values[i]);
+        }
+    }
+    bool endless = request->connection->stream != NULL;
+    bool has_content = answer->status != 204 && answer->status != 304;
+    if (has_content) {
+        list[count++] = endless ? make_field("X-Accel-Buffering", "no") : make_field("Content-Length", length);
+    }
+    bool has_body = has_content && (endless || answer->size > 0) && strcmp(request->method, "HEAD") != 0;
+    const nghttp2_data_provider provider = {.source.ptr = stream, .read_callback = on_read_body};
+    nghttp2_submit_response(stream->connection->session, stream->id, list, count, has_body ? &provider : NULL);
+    grpc_connection_wake(stream->connection);
+}
+
+static void on_respond(void *context, const struct request *request, const struct answer *answer,
+                       const struct fields *fields) {
+    struct grpc_stream *stream = context;
+    struct grpc_http_stream *http = stream->http;
+    http->owned_body = answer->body;
+    http->body = answer->body != NULL ? answer->body : answer->fixed_body;
+    http->size = answer->size;
+    if (answer->source != NULL) {
+        http->source = *answer->source;
+    }
+    if (!http->reset) {
+        submit_response(stream, request, answer, fields);
+    }
+}
+
+static void on_resume(void *context) {
+    struct grpc_stream *stream = context;
+    if (stream->deferred && !stream->http->reset) {
+        stream->deferred = false;
+        nghttp2_session_resume_data(stream->connection->session, stream->id);
+        grpc_connection_wake(stream->connection);
+    }
+}
+
+static void on_reset(void *context) {
+    struct grpc_stream *stream = context;
+    if (!stream->http->reset) {
+        stream->http->reset = true;
+        nghttp2_submit_rst_stream(stream->connection->session, NGHTTP2_FLAG_NONE, stream->id, NGHTTP2_CANCEL);
+        grpc_connection_wake(stream->connection);
+    }
+}
+
+/* -- The request -- */
+
+/* Takes a request with a role out of the anonymous budget. Rejects it if too many such streams are open. */
+static void count_authenticated(struct grpc_stream *stream, struct request *request) {
+    const struct grpc *grpc = stream->connection->grpc;
+    if (grpc->stream_count - grpc->anonymous.streams >= GRPC_STREAMS_MAX) {
+        struct problem problem;
+        problem_set(&problem, PROBLEM_OVERLOADED, false, "too many HTTP/2 streams are open; try again soon");
+        answer_problem(request, &problem);
+        return;
+    }
+    grpc_anonymous_remove(stream);
+    stream->connection->authenticated = true;
+}
+
+void grpc_http_stream_begin(struct grpc_stream *stream, bool has_body) {
+    struct grpc_connection *connection = stream->connection;
+    struct grpc_http_stream *http = memory_zalloc(sizeof *http);
+    http->transport = (struct connection_transport){.context = stream,
+                                                    .fields = connection->fields,
+                                                    .session = connection->channel.session,
+                                                    .certified = &connection->certified,
+                                                    .respond = on_respond,
+                                                    .resume = on_resume,
+                                                    .reset = on_reset};
+    connection->fields = (struct header_list){0};
+    stream->http = http;
+    struct request *request =
+        multiplexed_begin(stream->call.api, connection->channel.descriptor, &http->transport, has_body);
+    http->request = request;
+    if (multiplexed_is_accepted(request) && request->route != NULL && request->route->role != TOKENS_NO_ROLE) {
+        count_authenticated(stream, request);
+    }
+    const struct head_value *expect = &request->head.expect;
+    if (has_body && multiplexed_is_accepted(request) && expect->count > 0 &&
+        strcasecmp(expect->text, "100-continue") == 0) {
+        const nghttp2_nv status = make_field(":status", "100");
+        nghttp2_submit_headers(connection->session, NGHTTP2_FLAG_NONE, stream->id, NULL, &status, 1, NULL);
+    }
+}
+
+void grpc_http_stream_receive(const struct grpc_stream *stream, const char *bytes, size_t size) {
+    multiplexed_receive(stream->http->request, bytes, size);
+}
+
+void grpc_http_stream_half_close(const struct grpc_stream *stream) {
+    multiplexed_end_body(stream->http->request);
+}
+
+void grpc_http_stream_destroy(struct grpc_stream *stream) {
+    struct grpc_http_stream *http = stream->http;
+    http->reset = true;
+    multiplexed_close(http->request);
+    if (http->source.close != NULL) {
+        http->source.close(http->source.context);
+    }
+    free(http->owned_body);
+    free(http->transport.fields.text);
+    free(http);
+    stream->http = NULL;
+}

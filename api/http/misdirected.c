@@ -1,0 +1,22 @@
+#include "api/http/misdirected.h"
+
+#include "api/http/connections.h"
+#include "api/http/http.h"
+
+#include <string.h>
+
+bool misdirected_is_grpc(const struct request *request) {
+    return request->api->grpc != NULL && request->connection->transport == NULL && request->route == NULL &&
+           head_is_grpc(&request->head);
+}
+
+static bool field_contains(const struct request *request, const char *name, const char *text) {
+    size_t size;
+    const char *value = http_field(request, name, &size);
+    return value != NULL && memmem(value, size, text, strlen(text)) != NULL;
+}
+
+bool misdirected_reads_status(const struct request *request) {
+    /* Every gRPC library sends "te: trailers", but nginx removes it. */
+    return field_contains(request, "TE", "trailers") || field_contains(request, "User-Agent", "grpc");
+}
