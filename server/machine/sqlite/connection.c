@@ -49,8 +49,10 @@ bool connection_open(struct connection *connection, const struct image *image, b
     *connection = (struct connection){.reads = reads, .why = ""};
     int flags = reads ? SQLITE_OPEN_READONLY : SQLITE_OPEN_READWRITE | SQLITE_OPEN_CREATE;
     char settings[300];
+    /* No page is written before the commit (cache_spill): a rollback would not restore those that were free. */
     snprintf(settings, sizeof settings,
              "PRAGMA page_size=%d; PRAGMA max_page_count=%d; PRAGMA journal_mode=MEMORY; PRAGMA temp_store=FILE;"
+             "PRAGMA cache_spill=OFF;"
              "PRAGMA synchronous=OFF; PRAGMA foreign_keys=ON; PRAGMA encoding='UTF-8'; SELECT count(*) FROM sqlite_schema",
              PAGE_BYTES, PAGES_MAX);
     if (!went_well(sqlite3_open_v2("database", &connection->db, flags, image_vfs(image))) ||

@@ -167,6 +167,9 @@ static enum machine_verdict query(const void *opaque, const char *text, size_t s
     const struct state *state = opaque;
     struct connection *reader = state->reader;
     struct text result = {NULL, 0, 0}, why = {NULL, 0, 0};
+    /* Reloads a changed schema. SQLite would notice it only in the first step, after the columns have been taken from the
+     * old one. If this fails, so does the query. */
+    (void)connection_run(reader, "SELECT 1 FROM sqlite_schema LIMIT 1");
     connection_begin(reader);
     bool done = statement_run(reader, (struct value){text, size}, &result, &why);
     return answer(output, done, &result, &why);

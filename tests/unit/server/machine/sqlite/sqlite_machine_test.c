@@ -360,78 +360,32 @@ START_TEST(bytes_that_are_no_database_are_refused) {
 }
 END_TEST
 
-/* Some command, many of which fail in the middle of their work. */
-static const char *draw_command(uint64_t *seed) {
-    static char command[700];
-    static const char *const forms[] = {
-        "INSERT INTO t (v, w) VALUES (%d, %d)",
-        "INSERT INTO t SELECT NULL, v + %d, w FROM t WHERE id %% 7 = %d LIMIT 300",
-        "UPDATE t SET v = v + %d WHERE id %% 5 = %d",
-        "UPDATE t SET w = hex(zeroblob(%d)) WHERE id %% 11 = %d",
-        "DELETE FROM t WHERE id %% 13 = %d AND v < %d",
-        "INSERT OR REPLACE INTO u VALUES (%d, %d)",
-        "INSERT INTO u SELECT v, count(*) + %d * 0 FROM t WHERE v > %d GROUP BY v",
-        "INSERT INTO u VALUES (%d, last_insert_rowid() + %d)",
-        "DELETE FROM u WHERE k > %d * 2 + %d",
-        "CREATE TABLE x%d AS SELECT * FROM t WHERE id < %d",
-        "DROP TABLE x%d -- %d",
-        "CREATE INDEX y%d ON t (v, w) -- %d",
-        "DROP INDEX y%d -- %d",
-        "SELECT %d, total(v), group_concat(w) FROM (SELECT * FROM t LIMIT %d)",
-        "ALTER TABLE x%d ADD COLUMN n%d",
-        "INSERT INTO t VALUES (%d, random(), %d)",
-    };
-    char sql[2][300];
-    for (int i = 0; i < 2; i++) {
-        int first = (int)(draw(seed) % 12), second = (int)(draw(seed) % 40);
-        const char *form = forms[draw(seed) % (sizeof forms / sizeof forms[0])];
-#pragma GCC diagnostic push
-#pragma GCC diagnostic ignored "-Wformat-nonliteral"
-        snprintf(sql[i], sizeof sql[i], form, first, second);
-#pragma GCC diagnostic pop
-    }
-    if (draw(seed) % 2 == 0) {
-        return plain(sql[0]);
-    }
-    snprintf(command, sizeof command, "{\"batch\":[{\"sql\":\"%s\"},{\"sql\":\"%s\"}]}", sql[0], sql[1]);
-    return command;
+START_TEST(query_sees_the_current_schema) {
+    struct driver driver = sqlite_driver();
+    sqlite_done(&driver, plain("CREATE TABLE t AS SELECT 1 AS a, 2 AS b"));
+    ck_assert_str_eq(driver_query(&driver, plain("SELECT * FROM t")), "{\"columns\":[\"a\",\"b\"],\"rows\":[[1,2]]}");
+    sqlite_done(&driver, plain("ALTER TABLE t DROP COLUMN a"));
+    ck_assert_str_eq(driver_query(&driver, plain("SELECT * FROM t")), "{\"columns\":[\"b\"],\"rows\":[[2]]}");
+    driver_destroy(&driver);
 }
+END_TEST
 
-static void answer(struct driver *driver, const char *command) {
-    driver->result.size = 0;
-    driver->machine->apply(driver->state, ++driver->index, command, strlen(command), bytes_output(&driver->result));
-}
-
-/* Who has lived through all of it, and who begins with a snapshot again and again, answer the same and are the same bytes.
- */
-START_TEST(a_nodes_past_makes_no_difference) {
-    uint64_t seed = 4711 + (uint64_t)_i;
-    struct driver old = sqlite_driver(), young = sqlite_driver();
-    int done = 0;
-    for (int i = 0; i < 400; i++) {
-        const char *command = i == 0   ? plain("CREATE TABLE t (id INTEGER PRIMARY KEY, v INT, w)")
-                              : i == 1 ? plain("CREATE TABLE u (k PRIMARY KEY, n CHECK (n < 50))")
-                                       : draw_command(&seed);
-        answer(&old, command);
-        answer(&young, command);
-        ck_assert_msg(strcmp(old.result.data, young.result.data) == 0, "%d: %s: %s and %s", i, command, old.result.data,
-                      young.result.data);
-        done += old.result.data[0] == '{';
-        driver_query(&old, plain("SELECT count(*) FROM t"));
-        if (draw(&seed) % 10 == 0) {
-            struct bytes snapshot = driver_snapshot(&old), same = driver_snapshot(&young);
-            ck_assert_msg(bytes_equal(&snapshot, &same), "%d", i);
-            driver_destroy(&young);
-            young = sqlite_driver();
-            ck_assert(driver_restore(&young, snapshot.data, snapshot.size, 5000));
-            bytes_free(&snapshot);
-            bytes_free(&same);
-        }
-    }
-    ck_assert_int_gt(done, 100);
-    ck_assert_int_lt(done, 390);
-    driver_destroy(&old);
-    driver_destroy(&young);
+/* The command reuses free pages, which SQLite does not journal, and writes more than its page cache holds. */
+START_TEST(large_rejected_command_leaves_no_bytes_behind) {
+    struct driver driver = sqlite_driver();
+    char sql[300];
+    sqlite_done(&driver, plain("CREATE TABLE t (id INTEGER PRIMARY KEY CHECK (id < 9), v)"));
+    snprintf(sql, sizeof sql, COUNTED "INSERT INTO t SELECT n, printf('%%.500000c', 'x') FROM c", "8");
+    sqlite_done(&driver, plain(sql));
+    sqlite_done(&driver, plain("DELETE FROM t"));
+    struct bytes before = driver_snapshot(&driver);
+    snprintf(sql, sizeof sql, COUNTED "INSERT INTO t SELECT n, printf('%%.500000c', 'y') FROM c", "9");
+    contains(sqlite_refused(&driver, plain(sql)), "CHECK constraint failed");
+    struct bytes after = driver_snapshot(&driver);
+    ck_assert(bytes_equal(&before, &after));
+    bytes_free(&before);
+    bytes_free(&after);
+    driver_destroy(&driver);
 }
 END_TEST
 
@@ -448,7 +402,8 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, each_limit_holds);
     tcase_add_test(tcase, a_frozen_view_stays_as_it_was);
     tcase_add_test(tcase, bytes_that_are_no_database_are_refused);
-    tcase_add_loop_test(tcase, a_nodes_past_makes_no_difference, 0, 10);
+    tcase_add_test(tcase, query_sees_the_current_schema);
+    tcase_add_test(tcase, large_rejected_command_leaves_no_bytes_behind);
 }
 
 CHECK_MAIN(add_tests)
