@@ -84,6 +84,7 @@ static const struct etcd_error *grant_lease(struct store *store, uint64_t index,
     int64_t id = request->id != 0 ? request->id : generate_lease_id(store, index);
     int64_t ttl_s = request->ttl < LEASE_TTL_MIN_S ? LEASE_TTL_MIN_S : request->ttl;
     leases_set(&store->leases, id, ttl_s, expiry_time(store, ttl_s));
+    store_attach_orphans(store);
     write_lease(store, id, ttl_s, writer);
     return NULL;
 }

@@ -97,6 +97,7 @@ static size_t encode_attachment(char bytes[PAIR_KEY_SIZE_MAX], int64_t id, struc
 void leases_attach(struct leases *leases, int64_t id, struct json_span key) {
     struct lease lease;
     if (id == 0 || !leases_find(leases, id, &lease)) {
+        leases->has_orphans = leases->has_orphans || id != 0;
         return;
     }
     char attachment[PAIR_KEY_SIZE_MAX];

@@ -24,6 +24,7 @@ struct leases {
     struct cow_tree all;         /* Maps the ID to a struct lease. */
     struct cow_tree by_expiry;   /* Set of (expiry time, ID). */
     struct cow_tree attachments; /* Set of (ID, key). */
+    bool has_orphans;            /* Some key may name a lease that did not exist when it was attached. */
 };
 
 void leases_clear(struct leases *leases);
@@ -35,7 +36,8 @@ void leases_set(struct leases *leases, int64_t id, int64_t ttl_s, uint64_t ends_
 /* Removes a lease, which must exist and have no keys. */
 void leases_remove(struct leases *leases, int64_t id);
 
-/* Attach a key to a lease, or detach it. Both do nothing if `id` is 0 or unknown. */
+/* Attach a key to a lease, or detach it. Both do nothing if `id` is 0 or unknown, except that attaching to an unknown
+ * lease sets `has_orphans`. */
 void leases_attach(struct leases *leases, int64_t id, struct json_span key);
 void leases_detach(struct leases *leases, int64_t id, struct json_span key);
 

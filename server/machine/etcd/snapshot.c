@@ -315,11 +315,7 @@ static const char *read_leases(struct loader *loader) {
         last = (uint64_t)id;
         leases_set(&store->leases, id, ttl_s, ends_ms);
     }
-    struct cow_cursor cursor = cow_cursor_seek(&store->keys, "", 0, false);
-    const struct pair *pair;
-    while ((pair = cow_cursor_next(&cursor)) != NULL) {
-        leases_attach(&store->leases, kv_of(pair).lease, kv_key(pair));
-    }
+    store_attach_keys(store);
     return NULL;
 }
 

@@ -1,6 +1,7 @@
 #include "server/machine/etcd/store.h"
 
 #include "server/base/memory.h"
+#include "server/machine/btree/cow_cursor.h"
 
 #include <assert.h>
 #include <stdlib.h>
@@ -29,6 +30,7 @@ void store_raise(struct store *store, uint32_t level) {
         store->compacted_lossy = store->compacted > 0;
     }
     store->level = level;
+    store_attach_orphans(store);
 }
 
 struct store *store_create(void) {
@@ -149,6 +151,21 @@ void store_end(struct store *store) {
         trim_history(store);
     }
     store->txn_start = store->history.count;
+}
+
+void store_attach_keys(struct store *store) {
+    store->leases.has_orphans = false;
+    struct cow_cursor cursor = cow_cursor_seek(&store->keys, "", 0, false);
+    const struct pair *pair;
+    while ((pair = cow_cursor_next(&cursor)) != NULL) {
+        leases_attach(&store->leases, kv_of(pair).lease, kv_key(pair));
+    }
+}
+
+void store_attach_orphans(struct store *store) {
+    if (store->level >= MACHINE_LEVEL_EVENTS && store->leases.has_orphans) {
+        store_attach_keys(store);
+    }
 }
 
 void store_revoke(struct store *store, int64_t lease) {

@@ -66,6 +66,12 @@ int64_t store_revision(const struct store *store);
 void store_end(struct store *store);
 void store_undo(struct store *store);
 
+/* Attaches every key to the lease that it names, if that exists. */
+void store_attach_keys(struct store *store);
+/* Attaches the keys that were put before their lease was granted, as a restore would. Only an ambiguous operation from a
+ * version before 0.3.0 can put such a key. Does nothing below MACHINE_LEVEL_EVENTS, where old logs must replay unchanged.
+ */
+void store_attach_orphans(struct store *store);
 /* Deletes a lease, and all its keys in one revision. */
 void store_revoke(struct store *store, int64_t lease);
 

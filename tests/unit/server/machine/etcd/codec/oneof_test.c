@@ -103,11 +103,45 @@ START_TEST(last_member_counts_in_protobuf) {
 }
 END_TEST
 
+static struct driver restore_copy(struct driver *etcd) {
+    struct bytes snapshot = driver_snapshot(etcd);
+    struct driver copy = etcd_driver();
+    ck_assert(driver_restore(&copy, snapshot.data, snapshot.size, SIZE_MAX));
+    copy.index = etcd->index;
+    bytes_free(&snapshot);
+    return copy;
+}
+
+/* In an old entry, a second member hides a put from the check of its lease. That lease is then granted before the raise,
+ * or after it. */
+START_TEST(key_that_was_put_before_its_lease_ends_with_it_on_every_node) {
+    struct json_span put = BYTES(TXN("\"success\":[{\"request_put\":{" KEY("YQ==") ",\"lease\":7},\"request_txn\":{}}]"));
+    struct driver nodes[3] = {etcd_driver_at(MACHINE_LEVEL_LIMITS)};
+    nodes[0].machine->apply(nodes[0].state, ++nodes[0].index, put.data, put.size, bytes_output(&nodes[0].result));
+    nodes[1] = restore_copy(&nodes[0]);
+    for (int step = 0; step < 2; step++) {
+        for (size_t i = 0; i < 2; i++) {
+            if (step == _i) {
+                driver_apply(&nodes[i], "{\"grant\":{\"ID\":7}}");
+            } else {
+                nodes[i].machine->raise(nodes[i].state, MACHINE_LEVEL_EVENTS, ++nodes[i].index);
+            }
+        }
+    }
+    nodes[2] = restore_copy(&nodes[0]);
+    for (size_t i = 0; i < 3; i++) {
+        ck_assert_str_eq(driver_apply(&nodes[i], "{\"revoke\":{\"ID\":7}}"), AT("3"));
+        driver_destroy(&nodes[i]);
+    }
+}
+END_TEST
+
 static void add_tests(TCase *tcase) {
     tcase_add_loop_test(tcase, operation_with_two_members_is_rejected, 0, (int)(sizeof places / sizeof places[0]));
     tcase_add_test(tcase, other_ambiguous_requests_are_rejected);
     tcase_add_test(tcase, null_and_zero_members_do_not_count);
     tcase_add_loop_test(tcase, old_log_entries_replay_but_new_ones_are_rejected, 1, MACHINE_LEVEL_EVENTS);
+    tcase_add_loop_test(tcase, key_that_was_put_before_its_lease_ends_with_it_on_every_node, 0, 2);
     tcase_add_test(tcase, last_member_counts_in_protobuf);
 }
 
