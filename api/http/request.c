@@ -313,7 +313,7 @@ void request_refuse_framing(struct request *request) {
 /* Editors put a byte order mark in front, PowerShell writes UTF-16, and some clients compress. False: it is answered. */
 static bool is_utf_8(struct request *request) {
     struct request_body *body = &request->body;
-    if (!request->v1 || body->size == 0) {
+    if (!request->v1 || body->size == 0 || body->drop) { /* A dropped body has a size, but no data. */
         return true;
     }
     if (body->size >= 2 && memcmp(body->data, "\x1F\x8B", 2) == 0) {
