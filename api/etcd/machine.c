@@ -96,10 +96,11 @@ static void on_adopted(void *context, const struct problem *problem, raft_index 
     }
 }
 
-/* Encodes the request for the state machine. A JSON request is copied verbatim, so unknown members stay in the log. */
+/* Encodes the request for the state machine. A JSON request is copied verbatim, so unknown members stay in the log. The
+ * exception is a command that needs only the role read: its client must not choose bytes of the log. */
 static struct buffer *encode_request(const struct gateway_call *call, const struct etcd_request *request) {
     struct json_writer writer = {0};
-    if (call->request_json.size > 0) {
+    if (call->request_json.size > 0 && call->method->write_role != TOKENS_READ) {
         const char *name = etcd_call_name(request->call);
         json_writer_reserve(&writer, strlen(name) + call->request_json.size + sizeof "{\"\":}");
         json_write_object_begin(&writer);
