@@ -1,0 +1,139 @@
+"""Runs HAProxy and nginx with the configurations of docs/proxies.md, and sends gRPC, JSON and probes through them."""
+
+import json
+import os
+import pathlib
+import re
+import subprocess
+import sys
+import unittest
+
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "cluster"))
+from harness import DEADLINE, ROOT, ClusterTest, free_ports, wait_for  # noqa: E402
+from tls_test import SecureClient, context_with, make_certs  # noqa: E402
+
+MANUAL = pathlib.Path(ROOT, "docs", "proxies.md").read_text(encoding="utf-8")
+NGINX = """daemon off; master_process off; pid {folder}/nginx.pid; events {{}}
+http {{ access_log off; client_body_temp_path {folder}/t; proxy_temp_path {folder}/t; fastcgi_temp_path {folder}/t;
+uwsgi_temp_path {folder}/t; scgi_temp_path {folder}/t; {servers} }}"""
+
+
+def read_configuration(heading):
+    """Returns the first block of code below a heading of the manual."""
+    return re.search(rf"^#+ {heading}\n.*?```\w*\n(.*?)```", MANUAL, re.S | re.M)[1]
+
+
+def stop_process(process):
+    process.kill()
+    process.communicate()
+
+
+class ProxiesTest(ClusterTest):
+    def start_node(self, tls, *options):
+        scheme = "https" if tls else "http"
+        cluster = self.cluster(1, extra=("--machine", "etcd", *options), urls=lambda ports: [f"{scheme}://127.0.0.1:{ports[0]}"])
+        self.node = cluster.nodes[0]
+        self.folder = make_certs(os.path.join(cluster.directory, "certs"), 1)
+        self.port = free_ports(1)[0]
+        self.url = f"https://127.0.0.1:{self.port}"
+        self.authority, self.certificate, self.key = (os.path.join(self.folder, name) for name in ("ca.pem", "node1.pem", "node1.key"))
+        if tls:
+            self.node.arguments += ["--tls-cert", self.certificate, "--tls-key", self.key]
+            self.node.make_client = lambda port, timeout, host: SecureClient(port, context_with(self.folder))
+        cluster.start()
+
+    def start_process(self, *command):
+        process = subprocess.Popen(command, stdout=subprocess.PIPE, text=True)
+        self.addCleanup(stop_process, process)
+        return process
+
+    def start_proxy(self, configuration, *command):
+        path = pathlib.Path(self.folder, "proxy.conf")
+        configuration = re.sub(r"node\d:8001", f"127.0.0.1:{self.node.port}", configuration)
+        configuration = re.sub(r":?2379", f"127.0.0.1:{self.port}", configuration)
+        path.write_text(configuration.replace("/etc/raftd/ca.pem", self.authority), encoding="utf-8")
+        self.start_process(*command, path)
+        wait_for(lambda: self.curl("/healthz").startswith("200"), "the proxy listens")
+
+    def start_haproxy(self, old="", new=""):
+        """Starts HAProxy with `new` in the place of `old` in its configuration."""
+        both = pathlib.Path(self.folder, "both.pem")
+        both.write_bytes(pathlib.Path(self.certificate).read_bytes() + pathlib.Path(self.key).read_bytes())
+        text = read_configuration("gRPC through HAProxy").replace("/etc/haproxy/raftd.pem", str(both)).replace(old, new)
+        settings = "global\n    maxconn 100\n    max-spread-checks 1\n"
+        self.start_proxy(settings + text + "    stats uri /stats\n", "/usr/sbin/haproxy", "-db", "-f")
+        wait_for(lambda: self.curl("/stats;csv").count(",L7OK,") == 3, "the health checks pass")
+
+    def start_nginx(self, tls):
+        text = read_configuration("gRPC through nginx").replace("/etc/nginx/raftd.pem", self.certificate).replace("/etc/nginx/raftd.key", self.key)
+        if not tls:
+            text = text.replace("grpcs://", "grpc://").replace("https://", "http://")
+        self.start_proxy(NGINX.format(folder=self.folder, servers=text), "/usr/sbin/nginx", "-e", "stderr", "-c")
+
+    def curl_command(self, path, *options):
+        return ["curl", "-sN", "--noproxy", "*", "-m", str(DEADLINE), "--cacert", self.authority, *options, self.url + path]
+
+    def curl(self, path, *options, body=None):
+        """Returns the status, a space and the body."""
+        upload = ("--data-binary", "@-") if body is not None else ()
+        command = self.curl_command(path, "-w", "%{http_code}", *upload, *options)
+        output = subprocess.run(command, input=body and body.encode(), capture_output=True, check=False).stdout.decode("latin-1")
+        return f"{output[-3:]} {output[:-3]}"
+
+    def etcdctl_command(self, *arguments):
+        return ["timeout", str(DEADLINE), "etcdctl", f"--command-timeout={DEADLINE}s", f"--dial-timeout={DEADLINE}s",
+                "--endpoints", self.url, "--cacert", self.authority, *arguments]
+
+    def etcdctl(self, *arguments):
+        return subprocess.run(self.etcdctl_command(*arguments), stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, check=False).stdout
+
+    def check_everything(self):
+        json_watch = self.start_process(*self.curl_command("/v3/watch", "-d", '{"create_request":{"key":"YQ=="}}'))
+        self.assertTrue(json.loads(json_watch.stdout.readline())["result"]["created"])
+        grpc_watch = subprocess.Popen(self.etcdctl_command("watch", "--rev=1", "a"), stdout=subprocess.PIPE, text=True)
+        self.addCleanup(grpc_watch.communicate)
+        self.addCleanup(grpc_watch.terminate)  # `timeout` passes it on.
+        self.assertEqual(self.etcdctl("put", "a", "1"), "OK\n")
+        self.assertEqual(json.loads(json_watch.stdout.readline())["result"]["events"][0]["kv"]["value"], "MQ==")
+        self.assertEqual([grpc_watch.stdout.readline() for _ in range(3)], ["PUT\n", "a\n", "1\n"])
+        self.assertRegex(self.etcdctl("lock", "name", "echo", "locked"), "^locked")
+        value = "eHh4" * 200_000
+        self.assertRegex(self.curl("/v3/kv/put", "-H", "Expect: 100-continue", body=json.dumps({"key": "Yg==", "value": value})), "^200 ")
+        self.assertTrue(value in self.curl("/v3/kv/range", body='{"key":"Yg=="}'))
+        for path in "/healthz", "/readyz", "/health", "/version", "/metrics", "/", "/v1/status", "/v1/cluster":
+            self.assertRegex(self.curl(path), "^200 .", path)
+        self.assertRegex(self.curl("/v1/status", "-H", "Origin: https://other.example"), "^403 ")
+        self.assertRegex(self.curl("/nothing"), "^404 .*no such path")
+        snapshot = self.curl("/v1/snapshot")
+        self.assertEqual(snapshot[:4], "200 ")
+        self.assertTrue(snapshot[4:].encode("latin-1") == self.node.ask("GET", "/v1/snapshot").body)
+
+    def test_haproxy_with_alpn_h2(self):
+        self.start_node(True)
+        self.start_haproxy()
+        self.check_everything()
+
+    def test_haproxy_without_tls_to_the_nodes(self):
+        self.start_node(False)
+        self.start_haproxy("ssl ca-file /etc/raftd/ca.pem alpn h2 check-alpn h2", "proto h2")
+        self.check_everything()
+
+    def test_haproxy_that_offers_both_protocols_gets_an_error_that_names_alpn(self):
+        self.start_node(True)
+        self.start_haproxy("alpn h2 check-alpn h2", "alpn h2,http/1.1")
+        self.assertRegex(self.etcdctl("put", "a", "1"), "code = Unimplemented.*ALPN")
+        self.assertRegex(self.curl("/v3/kv/range", body='{"key":"YQ=="}'), "^200 ")
+
+    def test_nginx(self):
+        self.start_node(True)
+        self.start_nginx(True)
+        self.check_everything()
+
+    def test_nginx_without_tls_to_the_nodes(self):
+        self.start_node(False)
+        self.start_nginx(False)
+        self.check_everything()
+
+
+if __name__ == "__main__":
+    unittest.main()
