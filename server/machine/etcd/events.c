@@ -3,13 +3,19 @@
 struct selector {
     const struct etcd_watch_create *create;
     struct key_range range;
+    const struct history *history; /* The store's history, or its tail. */
+    int64_t compacted;             /* Events up to this revision get no previous pair. */
 };
 
 /* Returns the selector of a watch. An empty key means the smallest possible key, a single zero byte. */
-static struct selector make_selector(const struct etcd_watch_create *create) {
+static struct selector make_selector(const struct store *store, const struct etcd_watch *watch, bool reads_tail) {
     static const struct json_span smallest = {.data = "", .size = 1};
+    const struct etcd_watch_create *create = watch->create_request;
     struct json_span key = create->key.size > 0 ? create->key : smallest;
-    return (struct selector){.create = create, .range = key_range_of(key, create->range_end)};
+    return (struct selector){.create = create,
+                             .range = key_range_of(key, create->range_end),
+                             .history = reads_tail ? &store->tail.changes : &store->history,
+                             .compacted = watch->synced ? 0 : store->compacted};
 }
 
 static bool is_wanted(const struct selector *selector, const struct etcd_change *change) {
@@ -19,16 +25,16 @@ static bool is_wanted(const struct selector *selector, const struct etcd_change 
 
 /* Returns the pair that the key had in the revision before the change at `at`. Returns NULL if the key did not exist, or if
  * that revision was compacted. */
-static const struct pair *find_previous(const struct store *store, size_t at) {
-    const struct etcd_change *change = history_at(&store->history, at);
-    if (change->revision <= store->compacted) {
+static const struct pair *find_previous(const struct selector *selector, size_t at) {
+    const struct etcd_change *change = history_at(selector->history, at);
+    if (change->revision <= selector->compacted) {
         return NULL;
     }
     /* One transaction can delete a key and put it again. */
     while (change->previous != NULL && kv_of(change->previous).mod_revision == change->revision) {
         const struct pair *intermediate = change->previous;
         do {
-            change = history_at(&store->history, --at);
+            change = history_at(selector->history, --at);
         } while (change->pair != intermediate);
     }
     return change->previous;
@@ -42,9 +48,9 @@ static struct etcd_key_value *make_key_value(const struct pair *pair, struct etc
     return key_value;
 }
 
-static struct etcd_event make_event(const struct store *store, size_t at, bool with_previous, struct etcd_arena *arena,
+static struct etcd_event make_event(const struct selector *selector, size_t at, struct etcd_arena *arena,
                                     size_t *io_bytes) {
-    const struct etcd_change *change = history_at(&store->history, at);
+    const struct etcd_change *change = history_at(selector->history, at);
     struct etcd_event event = {.type = change->pair != NULL ? ETCD_EVENT_PUT : ETCD_EVENT_DELETE};
     if (change->pair != NULL) {
         event.kv = make_key_value(change->pair, arena, io_bytes);
@@ -54,16 +60,16 @@ static struct etcd_event make_event(const struct store *store, size_t at, bool w
         *io_bytes += event.kv->key.size;
     }
     bool created = change->pair != NULL && kv_of(change->pair).version == 1;
-    const struct pair *previous = with_previous && !created ? find_previous(store, at) : NULL;
+    const struct pair *previous = selector->create->prev_kv && !created ? find_previous(selector, at) : NULL;
     event.prev_kv = previous != NULL ? make_key_value(previous, arena, io_bytes) : NULL;
     return event;
 }
 
 /* Returns the selected events of the revision that starts at position `*io_at`, and advances `*io_at` to the next
  * revision. */
-static struct etcd_revision_events collect_revision(const struct store *store, const struct selector *selector,
-                                                    size_t *io_at, struct etcd_arena *arena, size_t *io_bytes) {
-    const struct history *history = &store->history;
+static struct etcd_revision_events collect_revision(const struct selector *selector, size_t *io_at,
+                                                    struct etcd_arena *arena, size_t *io_bytes) {
+    const struct history *history = selector->history;
     struct etcd_revision_events batch = {.revision = history_at(history, *io_at)->revision};
     size_t end = *io_at;
     size_t count = 0;
@@ -75,7 +81,7 @@ static struct etcd_revision_events collect_revision(const struct store *store, c
         batch.events.items = events;
         for (size_t at = *io_at; at < end; at++) {
             if (is_wanted(selector, history_at(history, at))) {
-                events[batch.events.count++] = make_event(store, at, selector->create->prev_kv, arena, io_bytes);
+                events[batch.events.count++] = make_event(selector, at, arena, io_bytes);
             }
         }
     }
@@ -86,13 +92,14 @@ static struct etcd_revision_events collect_revision(const struct store *store, c
 struct etcd_changes etcd_events_read(const struct store *store, const struct etcd_watch *watch, struct etcd_arena *arena) {
     struct etcd_changes changes = {.revision = store->revision};
     int64_t from = watch->from > 0 ? watch->from : store->revision + 1; /* 0 means the next revision. */
-    if (from < store_first_watchable(store)) {
+    if (from < (watch->synced ? store_first_followable(store) : store_first_watchable(store))) {
         changes.compact_revision = store_first_watchable(store);
         return changes;
     }
-    struct selector selector = make_selector(watch->create_request);
-    const struct history *history = &store->history;
-    changes.next = from > store->revision ? from : store->revision + 1;
+    bool reads_tail = from < store_first_watchable(store);
+    struct selector selector = make_selector(store, watch, reads_tail);
+    const struct history *history = selector.history;
+    changes.next = reads_tail ? store->tail.end : from > store->revision ? from : store->revision + 1;
     size_t at = history_find(history, from);
     size_t capacity = history->count - at < EVENTS_REVISIONS_MAX ? history->count - at : EVENTS_REVISIONS_MAX;
     struct etcd_revision_events *list = etcd_arena_alloc(arena, capacity * sizeof *list);
@@ -101,7 +108,7 @@ struct etcd_changes etcd_events_read(const struct store *store, const struct etc
             changes.next = history_at(history, at)->revision;
             break;
         }
-        list[changes.count] = collect_revision(store, &selector, &at, arena, &changes.bytes);
+        list[changes.count] = collect_revision(&selector, &at, arena, &changes.bytes);
         changes.count += list[changes.count].events.count > 0 ? 1 : 0;
     }
     changes.list = list;

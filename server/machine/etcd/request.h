@@ -122,6 +122,7 @@ struct etcd_watch_message {
 struct etcd_watch {
     struct etcd_watch_create *create_request;
     int64_t from;
+    bool synced; /* The watch has kept up with the store, and may read the history's tail. Not part of the request. */
 };
 
 /* The command that makes the node's cluster the owner of the state (etcd.h). */

@@ -44,6 +44,7 @@ void store_destroy(struct store *store) {
     if (store != NULL) {
         cow_tree_clear(&store->keys);
         history_clear(&store->history);
+        history_clear(&store->tail.changes);
         checkpoints_clear(&store->checkpoints);
         leases_clear(&store->leases);
         free(store);
@@ -185,6 +186,7 @@ void store_revoke(struct store *store, int64_t lease) {
 
 void store_compact(struct store *store, int64_t revision) {
     assert(revision > store->compacted && revision <= store->revision);
+    history_tail_extend(&store->tail, &store->history, store_first_watchable(store), revision);
     history_drop_oldest(&store->history, history_find(&store->history, revision));
     store->compacted_lossy = store->level < MACHINE_LEVEL_EVENTS && history_keep_puts(&store->history, revision) > 0;
     store->txn_start = store->history.count;

@@ -9,7 +9,7 @@
 #ifndef RAFTD_MACHINE_ETCD_STORE_H
 #define RAFTD_MACHINE_ETCD_STORE_H
 
-#include "server/machine/etcd/history.h"
+#include "server/machine/etcd/history_tail.h"
 #include "server/machine/etcd/key_range.h"
 #include "server/machine/etcd/lease.h"
 #include "server/machine/etcd/checkpoints.h"
@@ -38,6 +38,7 @@ struct store {
      * record this, so it can differ between nodes, and only queries may depend on it. */
     bool compacted_lossy;
     struct history history;
+    struct history_tail tail;
     struct checkpoints checkpoints;
     size_t txn_start; /* Length of the history when the current transaction began. */
     struct leases leases;
@@ -91,6 +92,11 @@ static inline const struct pair *store_get(const struct store *store, struct jso
 /* Returns the oldest revision of which all events are kept. A watch must not start before it. */
 static inline int64_t store_first_watchable(const struct store *store) {
     return store->compacted + store->compacted_lossy;
+}
+
+/* Like store_first_watchable, for a watch that had caught up. It may also read the tail, unless a gap follows that. */
+static inline int64_t store_first_followable(const struct store *store) {
+    return store->tail.end == store_first_watchable(store) ? store->tail.begin : store_first_watchable(store);
 }
 
 /* Returns the keys of `range` at `revision`, which must not be below `compacted`. See checkpoints_view. */

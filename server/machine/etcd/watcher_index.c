@@ -186,18 +186,22 @@ static void wake_after_compaction(struct etcd_watcher_index *index, struct etcd_
     wake_after_compaction(index, right, revision);
 }
 
-void etcd_watcher_index_update(struct etcd_watcher_index *index, const void *state) {
-    const struct store *store = state;
-    const struct history *history = &store->history;
-    if (index->root != NULL && store_first_watchable(store) > index->revision + 1) {
-        struct etcd_watcher *root = index->root;
-        index->root = NULL;
-        wake_after_compaction(index, root, store->revision);
-    }
+static void process_history(struct etcd_watcher_index *index, const struct history *history) {
     for (size_t i = history_find(history, index->revision + 1); i < history->count && index->root != NULL; i++) {
         const struct etcd_change *change = history_at(history, i);
         wake_watchers(index, change_key(change), change->revision);
     }
+}
+
+void etcd_watcher_index_update(struct etcd_watcher_index *index, const void *state) {
+    const struct store *store = state;
+    if (index->root != NULL && store_first_followable(store) > index->revision + 1) {
+        struct etcd_watcher *root = index->root;
+        index->root = NULL;
+        wake_after_compaction(index, root, store->revision);
+    }
+    process_history(index, &store->tail.changes);
+    process_history(index, &store->history);
     index->revision = store->revision;
 }
 

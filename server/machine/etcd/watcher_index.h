@@ -13,7 +13,7 @@
  *     }
  *
  * A waiting watcher has no pending events up to etcd_watcher_revision, so a progress notification can report that
- * revision. If changes were compacted before the index saw them, or the state was replaced, all watchers that may have
+ * revision. If changes have left the history and its tail unseen, or the state was replaced, all watchers that may have
  * missed a change become ready. Their queries then return the missed events, or report the compaction.
  *
  * The caller owns all memory. The index borrows the keys in `range` while the watcher waits. */

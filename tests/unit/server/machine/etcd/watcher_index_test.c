@@ -130,6 +130,7 @@ START_TEST(compaction_wakes_watchers_that_may_have_missed_changes) {
         put_key(&etcd, "a");
     }
     store_compact(etcd.state, 4);
+    ((struct store *)etcd.state)->tail.begin = 3; /* As if the tail had reached its limit. */
     ck_assert_str_eq(ready_watchers(&index, etcd.state), " watch:2");
     put_key(&etcd, "b");
     put_key(&etcd, "b");
