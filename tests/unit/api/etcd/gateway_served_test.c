@@ -21,6 +21,7 @@ static void put_unapplied(struct harness *harness) {
 
 static const char *const reads[][2] = {
     {"/v3/kv/range", "{\"key\":\"YQ==\",\"serializable\":true}"},
+    {"/v3/kv/txn", "{\"success\":[{\"request_range\":{\"key\":\"YQ==\",\"serializable\":true}}]}"},
     {"/v3/maintenance/hashkv", "{}"},
     {"/v3/watch", "{\"create_request\":{\"key\":\"Yg==\",\"range_end\":\"YQ==\"}}"}, /* It ends at once. */
 };
@@ -31,6 +32,30 @@ START_TEST(reads_of_the_local_state_require_acknowledged_writes) {
     reply_free(&reply);
     ck_assert_int_eq(fake_node_last(harness->node)->kind, FAKE_QUERY);
     ck_assert_int_eq(fake_node_last(harness->node)->catch_up, NODE_CATCH_UP_REQUIRED);
+    gateway_end(harness);
+}
+END_TEST
+
+#define RANGE(rest) "{\"request_range\":{\"key\":\"YQ==\"" rest "}}"
+#define STALE_RANGE RANGE(",\"serializable\":true")
+
+static const struct {
+    const char *txn;
+    enum node_consistency consistency;
+} txns[] = {
+    {"{\"success\":[" STALE_RANGE "],\"failure\":[" STALE_RANGE "]}", NODE_STALE},
+    {"{\"success\":[" STALE_RANGE "],\"failure\":[" RANGE("") "]}", NODE_LINEARIZABLE},
+    {"{\"success\":[{\"request_txn\":{\"success\":[" STALE_RANGE "]}}]}", NODE_LINEARIZABLE},
+    {"{\"compare\":[{\"key\":\"YQ==\"}]}", NODE_LINEARIZABLE},
+};
+
+START_TEST(only_a_transaction_of_serializable_ranges_reads_the_local_state) {
+    struct harness *harness = begin();
+    struct reply reply = post(harness, "/v3/kv/txn", txns[_i].txn);
+    ck_assert_uint_eq(reply.status, 200);
+    reply_free(&reply);
+    ck_assert_int_eq(fake_node_last(harness->node)->kind, FAKE_QUERY);
+    ck_assert_int_eq(fake_node_last(harness->node)->consistency, txns[_i].consistency);
     gateway_end(harness);
 }
 END_TEST
@@ -71,6 +96,8 @@ static void add_tests(TCase *tcase) {
                         (int)(sizeof reads / sizeof reads[0]));
     tcase_add_test(tcase, status_reports_the_acknowledged_revision_even_if_the_wait_fails);
     tcase_add_test(tcase, a_progress_request_waits_for_the_acknowledged_revision);
+    tcase_add_loop_test(tcase, only_a_transaction_of_serializable_ranges_reads_the_local_state, 0,
+                        (int)(sizeof txns / sizeof txns[0]));
 }
 
 CHECK_MAIN(add_tests)
