@@ -46,25 +46,32 @@ static void recheck_state(struct gateway_adoption *adoption) {
     buffer_release(body);
 }
 
-void gateway_adopt(struct gateway_adoption *adoption, bool reads) {
-    struct node *node = adoption->api->node;
+/* Returns false while a state may be empty only because the node has not yet applied the log. */
+static bool may_serve_new_state(const struct node *node, const struct node_brief *brief) {
+    char why[PROBLEM_DETAIL_SIZE];
+    return brief->leader == 0 ? brief->applied_index > 0 : node_ready(node, why, sizeof why);
+}
+
+void gateway_adopt(struct gateway_adoption *adoption, enum gateway_use use) {
+    const void *state = node_machine_state(adoption->api->node);
     struct node_brief brief;
     struct problem problem = {.code = PROBLEM_NONE};
-    node_brief(node, &brief);
-    if (brief.cluster_id[0] == '\0') {
-        problem_set(&problem, PROBLEM_NOT_READY, false, "this node belongs to no cluster yet");
+    gateway_brief(adoption->api, &brief);
+    if (brief.cluster_id[0] == '\0' || (brief.removed && use != GATEWAY_STALE_READ)) {
+        problem_set(&problem, PROBLEM_NOT_READY, false, "this node belongs to no cluster");
         adoption->done(adoption->context, &problem, 0);
-    } else if (etcd_belongs_to(node_machine_state(node), brief.cluster_id)) {
+    } else if (etcd_belongs_to(state, brief.cluster_id) ||
+               (use == GATEWAY_STALE_READ && etcd_is_new(state) && may_serve_new_state(adoption->api->node, &brief))) {
         adoption->done(adoption->context, &problem, 0);
-    } else if (reads && etcd_is_new(node_machine_state(node))) {
+    } else if (use != GATEWAY_WRITE && etcd_is_new(state)) {
         recheck_state(adoption);
     } else {
         propose_adoption(adoption, brief.cluster_id);
     }
 }
 
-void gateway_call_adopt(struct gateway_call *call, bool reads,
+void gateway_call_adopt(struct gateway_call *call, enum gateway_use use,
                         void (*done)(void *context, const struct problem *problem, raft_index min_index)) {
     call->adoption = (struct gateway_adoption){.api = call->api, .pending = &call->pending, .context = call, .done = done};
-    gateway_adopt(&call->adoption, reads);
+    gateway_adopt(&call->adoption, use);
 }

@@ -45,7 +45,8 @@ void gateway_respond_empty_auth(struct gateway_call *call, const void *message) 
 
 void gateway_auth_status(struct gateway_call *call, const void *message) {
     (void)message;
-    struct etcd_auth_status_response response = {.enabled = call->api->options.tokens != NULL};
+    /* etcd's revision starts at 1, and counts the changes of users and roles through this API. */
+    struct etcd_auth_status_response response = {.enabled = call->api->options.tokens != NULL, .auth_revision = 1};
     gateway_respond(call, gateway_revision(call->api), &response);
 }
 

@@ -1,8 +1,10 @@
 #include "api/etcd/internal.h"
 
+#include "server/base/memory.h"
 #include "server/machine/etcd/etcd.h"
 
 #include <stdlib.h>
+#include <string.h>
 
 /* -- Life cycle -- */
 
@@ -62,6 +64,17 @@ bool gateway_should_disconnect(const struct api *api, const struct problem *prob
     return unavailable && !problem->outcome_unknown && gateway_is_isolated(api);
 }
 
+void gateway_brief(const struct api *api, struct node_brief *out_brief) {
+    node_brief(api->node, out_brief);
+    if (out_brief->removed) {
+        struct gateway *gateway = api->extension_state;
+        struct node_status *status = memory_alloc(sizeof *status);
+        node_status(api->node, status);
+        out_brief->cluster_id = memcpy(gateway->former_cluster_id, status->cluster_id, sizeof status->cluster_id);
+        free(status);
+    }
+}
+
 /* Returns the first half of the random cluster ID as a number. */
 static uint64_t cluster_number(const struct node_brief *brief) {
     uint64_t number = 0;
@@ -84,7 +97,7 @@ uint64_t gateway_result_revision(struct json_span result) {
 struct etcd_header gateway_header(const struct api *api, uint64_t revision) {
     struct gateway *gateway = api->extension_state;
     struct node_brief brief;
-    node_brief(api->node, &brief);
+    gateway_brief(api, &brief);
     gateway->served_revision = revision > gateway->served_revision ? revision : gateway->served_revision;
     return (struct etcd_header){.cluster_id = cluster_number(&brief),
                                 .member_id = brief.id,
@@ -95,7 +108,7 @@ struct etcd_header gateway_header(const struct api *api, uint64_t revision) {
 uint64_t gateway_revision(const struct api *api) {
     const struct gateway *gateway = api->extension_state;
     struct node_brief brief;
-    node_brief(api->node, &brief);
+    gateway_brief(api, &brief);
     uint64_t revision = etcd_revision_in(node_machine_state(api->node), brief.cluster_id);
     return node_is_behind(api->node) && gateway->served_revision > revision ? gateway->served_revision : revision;
 }
@@ -124,7 +137,10 @@ void gateway_fail_problem(struct gateway_call *call, const struct problem *probl
         return;
     }
     struct gateway_error error = gateway_error_of(problem, &call->principal, true);
-    if (problem->code == PROBLEM_NO_LEADER) {
+    /* In etcd, these two calls look for the leader. All others wait for their result, and time out. */
+    bool seeks_leader =
+        call->method->machine_call == ETCD_CALL_TIMETOLIVE || call->method->handle == gateway_promote_member;
+    if (problem->code == PROBLEM_NO_LEADER && !seeks_leader) {
         error.text = call->transport->no_leader_text;
     }
     gateway_fail_error(call, &error);

@@ -1,5 +1,5 @@
 /* etcd's v3 API on top of the state machine `etcd`. It is served over gRPC, and as JSON under `/v3` (and the older prefixes
- * `/v3beta` and `/v3alpha`), together with `/version` and `/health`.
+ * `/v3beta` and `/v3alpha`), together with `/version`, `/health` and `/livez`.
  *
  * The state machine parses the requests and writes most of the responses. This module adds the header fields that differ
  * between nodes: cluster, member and term. A JSON request waits at most GATEWAY_TIMEOUT_MS for a leader, because clients
@@ -21,8 +21,9 @@ enum {
     GATEWAY_LEADERLESS_MS = 10000   /* Time without a leader until watches end, so that clients try another node. */
 };
 
-/* The etcd version that is reported to clients. */
-#define GATEWAY_VERSION "3.5.24"
+/* The etcd version that is reported to clients. The version of a cluster has no patch level. */
+#define GATEWAY_VERSION         "3.5.24"
+#define GATEWAY_CLUSTER_VERSION "3.5.0"
 
 extern const struct extension_api gateway_api;
 

@@ -1,11 +1,16 @@
-/* grpc.health.v1, for probes and load balancers. As in etcd, any node that responds is SERVING: otherwise a supervisor that
- * restarts unhealthy nodes would kill a cluster that is only waiting for a leader. /health reports whether the node is
- * ready. */
+/* Probes: grpc.health.v1, /livez and /health. As in etcd, any node that responds is SERVING and live: otherwise a
+ * supervisor that restarts unhealthy nodes would kill a cluster that is only waiting for a leader. /health reports whether
+ * the node is ready. */
 #include "api/etcd/internal.h"
 
 #include "server/base/memory.h"
 #include "server/machine/etcd/codec/message_table.h"
 #include "server/machine/etcd/codec/protobuf.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+/* -- gRPC -- */
 
 enum { SERVING = 1, SERVICE_UNKNOWN = 3, RESPONSE_BYTES = 2 };
 
@@ -51,4 +56,57 @@ void gateway_health_watch(struct grpc_call *call, const char *bytes, size_t size
     if (read_service(call, (struct json_span){bytes, size}, &known)) {
         send_status(call, known ? SERVING : SERVICE_UNKNOWN);
     }
+}
+
+/* -- HTTP -- */
+
+void gateway_livez(struct request *request) {
+    const char *text = target_has(&request->target, "verbose") ? "[+]serializable_read ok\nok\n" : "ok\n";
+    answer_send(request,
+                &(struct answer){
+                    .status = 200, .content_type = "text/plain; charset=utf-8", .fixed_body = text, .size = strlen(text)});
+}
+
+/* Returns true if the query has the parameter with this value. A parameter may occur several times. */
+static bool has_parameter(const struct target *target, const char *name, const char *value) {
+    struct target_pair pair;
+    for (const char *at = target->query; target_next_pair(&at, target->query + target->query_size, &pair);) {
+        if (target_is(pair.name, pair.name_size, name) && target_is(pair.value, pair.value_size, value)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Returns the reason why a node that is not ready fails the probe: etcd's text where it has one, and otherwise `why`.
+ * Returns
+ * "" if the probe's parameters exclude the cause. */
+static const char *find_failure(const struct request *request, const char *why) {
+    const struct target *target = &request->target;
+    struct node_status *status = memory_alloc(sizeof *status);
+    node_status(request->api->node, status);
+    bool local = has_parameter(target, "serializable", "true");
+    bool only_full = status->disk.full && status->raft.leader != 0 && status->applied_index >= status->raft.commit_index;
+    const char *reason = status->raft.leader == 0 ? "RAFT NO LEADER" : why;
+    if (status->diverged_since != 0 && !has_parameter(target, "exclude", "CORRUPT")) {
+        reason = "ALARM CORRUPT";
+    } else if (status->disk.full && !has_parameter(target, "exclude", "NOSPACE")) {
+        reason = "ALARM NOSPACE";
+    } else if (status->role != NODE_REMOVED && (local || only_full)) {
+        reason = "";
+    }
+    free(status);
+    return reason;
+}
+
+void gateway_health(struct request *request) {
+    char why[PROBLEM_DETAIL_SIZE];
+    const char *reason = node_ready(request->api->node, why, sizeof why) ? "" : find_failure(request, why);
+    bool healthy = reason[0] == '\0';
+    struct json_writer writer = {0};
+    json_write_object_begin(&writer);
+    json_write_member_text(&writer, "health", healthy ? "true" : "false");
+    json_write_member_text(&writer, "reason", reason);
+    json_write_object_end(&writer);
+    answer_written(request, &(struct answer){.status = healthy ? 200 : 503, .content_type = ANSWER_JSON}, &writer);
 }

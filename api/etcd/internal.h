@@ -37,7 +37,6 @@ struct gateway_method {
     enum etcd_call machine_call;    /* The state machine call that serves this method. */
     enum tokens_role write_role;    /* The role that gateway_call_machine requires for a command. */
     struct gateway_error rejection; /* The error of gateway_reject and gateway_reject_auth. */
-    bool ignores_token;             /* Accepts a request with a token even if authentication is off. */
     bool streams;                   /* The response is a stream; JSON wraps its messages and errors. */
     bool blocks;                    /* The single response may take arbitrarily long. */
 };
@@ -65,6 +64,13 @@ struct gateway_transport {
 struct gateway_pending {
     struct node_wait wait; /* Applies to each request. */
     uint64_t ticket;       /* Identifies the latest request for node_withdraw; 0 if there is none. */
+};
+
+/* How a request uses the state. */
+enum gateway_use {
+    GATEWAY_WRITE,
+    GATEWAY_READ,
+    GATEWAY_STALE_READ /* Needs no other node. */
 };
 
 /* A wait until this cluster has adopted the state (gateway.h). */
@@ -109,6 +115,8 @@ struct gateway {
     uint64_t leaderless_since_ms;         /* Since when no leader is known; 0 while one is. */
     uint64_t served_revision;             /* The highest revision in a response. */
     bool progress_deferred;               /* Some stream's progress request waits for the state to catch up. */
+    /* Storage for gateway_brief. */
+    char former_cluster_id[STORAGE_CLUSTER_ID_SIZE + 1];
 };
 
 /* -- Methods -- */
@@ -153,6 +161,8 @@ bool gateway_is_isolated(const struct api *api);
  * `problem` is an unavailability after which the request can never take effect. */
 bool gateway_should_disconnect(const struct api *api, const struct problem *problem);
 
+/* Like node_brief, but a removed node keeps the ID of its cluster, to which its state still belongs. */
+void gateway_brief(const struct api *api, struct node_brief *out_brief);
 /* Returns the revision in the header of a state machine result, or 0. */
 uint64_t gateway_result_revision(struct json_span result);
 /* Returns the header of a response, and records its revision as served. */
@@ -177,11 +187,11 @@ struct gateway_error gateway_error_of(const struct problem *problem, const struc
 
 /* -- adoption.c -- */
 
-/* Calls `done` once this cluster has adopted the state, possibly before returning. If `reads` is true and the state was
- * never written, confirms that with a linearizable read and skips the adoption, so that reads add no log entry. */
-void gateway_adopt(struct gateway_adoption *adoption, bool reads);
+/* Calls `done` once this cluster has adopted the state, possibly before returning. A read of a state that was never written
+ * skips the adoption, so that it adds no log entry. */
+void gateway_adopt(struct gateway_adoption *adoption, enum gateway_use use);
 /* Like gateway_adopt, with the call's own adoption and pending request. The context of `done` is the call. */
-void gateway_call_adopt(struct gateway_call *call, bool reads,
+void gateway_call_adopt(struct gateway_call *call, enum gateway_use use,
                         void (*done)(void *context, const struct problem *problem, raft_index min_index));
 
 /* -- machine.c -- */
@@ -247,13 +257,14 @@ void gateway_watches_turn(struct gateway *gateway, const struct gateway_error *e
 
 /* -- health.c -- */
 
+void gateway_health(struct request *request);
+void gateway_livez(struct request *request);
 void gateway_health_check(struct grpc_call *call, const char *bytes, size_t size);
 void gateway_health_watch(struct grpc_call *call, const char *bytes, size_t size);
 
 /* -- status.c: calls that do not need the state machine -- */
 
 void gateway_version(struct request *request);
-void gateway_health(struct request *request);
 void gateway_status(struct gateway_call *call, const void *message);
 /* Rejects a call that raftd does not support, with the method's `rejection`. */
 void gateway_reject(struct gateway_call *call, const void *message);
@@ -270,6 +281,7 @@ void gateway_promote_member(struct gateway_call *call, const void *message);
 void gateway_alarm(struct gateway_call *call, const void *message);
 void gateway_defragment(struct gateway_call *call, const void *message);
 void gateway_move_leader(struct gateway_call *call, const void *message);
+void gateway_downgrade(struct gateway_call *call, const void *message);
 void gateway_hash(struct gateway_call *call, const void *message);
 void gateway_hash_kv(struct gateway_call *call, const void *message);
 

@@ -4,6 +4,7 @@
 #include "api/http/revocation.h"
 
 #include "server/base/memory.h"
+#include "server/machine/etcd/txn.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -141,13 +142,23 @@ static struct gateway_call *create_call(struct request *request) {
     return call;
 }
 
-/* Returns true if this node can serve the call without the other nodes. */
+/* Returns true if this node can serve the call without the other nodes. MemberList does not count: clients use it to choose
+ * a node. */
 static bool is_local_call(const struct gateway_call *call, const void *message) {
-    const struct etcd_range *range = message;
+    const struct gateway_method *method = call->method;
     struct node_brief brief;
     node_brief(call->api->node, &brief);
-    return call->method->handle == gateway_status ||
-           (!brief.removed && call->method->machine_call == ETCD_CALL_RANGE && range->serializable);
+    if (method->handle == gateway_status || brief.removed) {
+        return method->handle == gateway_status;
+    }
+    if (method->handle == gateway_range) {
+        return ((const struct etcd_range *)message)->serializable;
+    }
+    if (method->machine_call == ETCD_CALL_TXN) {
+        return etcd_txn_is_serializable(message);
+    }
+    return method->handle == gateway_hash || method->handle == gateway_hash_kv || method->handle == gateway_snapshot ||
+           method->handle == gateway_defragment || method->handle == gateway_alarm;
 }
 
 /* Parses the request and starts the call. Returns false, with the reason in `out_why`, if the request is malformed. */
@@ -184,12 +195,6 @@ static bool dispatch_call(struct request *request, const struct buffer *body, st
 
 void gateway_json_handle(struct request *request) {
     const struct gateway_method *method = gateway_method_of(request->route);
-    if (!method->ignores_token && !gateway_token_is_expected(request->api, request->head.authorization.count > 0)) {
-        struct problem problem;
-        problem_set(&problem, PROBLEM_UNAUTHORIZED, false, "this node knows no tokens");
-        gateway_json_problem(request, &problem);
-        return;
-    }
     struct buffer *body = request_take_body(request);
     struct gateway_call *call = create_call(request);
     struct etcd_why why;

@@ -186,5 +186,5 @@ void gateway_keepalive(struct request *request) {
     renewals->adoption = (struct gateway_adoption){
         .api = request->api, .pending = &renewals->pending, .context = renewals, .done = on_adopted};
     request_wait(request, cancel_adoption, renewals);
-    gateway_adopt(&renewals->adoption, false);
+    gateway_adopt(&renewals->adoption, GATEWAY_WRITE);
 }

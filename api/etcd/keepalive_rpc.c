@@ -118,7 +118,7 @@ static void start_renewal(struct grpc_call *rpc, const struct etcd_lease_request
         (struct gateway_adoption){.api = rpc->api, .pending = &renewal->pending, .context = renewal, .done = on_adopted};
     LIST_PUSH(renewals->first, renewal);
     renewals->count++;
-    gateway_adopt(&renewal->adoption, false);
+    gateway_adopt(&renewal->adoption, GATEWAY_WRITE);
 }
 
 void gateway_keepalive_message(struct grpc_call *rpc, const char *bytes, size_t size) {

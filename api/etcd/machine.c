@@ -138,5 +138,5 @@ void gateway_call_machine(struct gateway_call *call, const void *message) {
                                         .consistency = serializable ? NODE_STALE : NODE_LINEARIZABLE};
     call->state = encoded;
     call->release = free_encoded_request;
-    gateway_call_adopt(call, reads, on_adopted);
+    gateway_call_adopt(call, !reads ? GATEWAY_WRITE : serializable ? GATEWAY_STALE_READ : GATEWAY_READ, on_adopted);
 }

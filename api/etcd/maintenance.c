@@ -1,4 +1,4 @@
-/* etcd's Maintenance service: alarms, defragmentation, leadership transfer and hashes. */
+/* etcd's Maintenance service: alarms, defragmentation, leadership transfer, downgrade and hashes. */
 #include "api/etcd/internal.h"
 
 #include "server/base/memory.h"
@@ -10,16 +10,18 @@
 
 void gateway_alarm(struct gateway_call *call, const void *message) {
     const struct etcd_alarm_request *request = message;
-    if (request->action == ETCD_ALARM_ACTIVATE) {
+    if (request->action == ETCD_ALARM_ACTIVATE && request->alarm != ETCD_ALARM_NONE) {
         gateway_fail(call, GRPC_UNIMPLEMENTED, "etcdserver: raftd sets its alarms itself, and ends them");
         return;
     }
     struct node_status *status = memory_alloc(sizeof *status);
     node_status(call->api->node, status);
     struct etcd_alarm full = {.member_id = status->id, .alarm = ETCD_ALARM_NOSPACE};
-    struct etcd_alarm_response response = {.alarms = {.items = &full, .count = status->disk.full ? 1 : 0}};
+    /* DEACTIVATE lists the alarms that it has cleared: none. */
+    bool listed = request->action == ETCD_ALARM_GET && (request->alarm == ETCD_ALARM_NONE || request->alarm == full.alarm);
+    struct etcd_alarm_response response = {.alarms = {.items = &full, .count = listed && status->disk.full ? 1 : 0}};
     free(status);
-    call->transport->respond(call, call->method->response, &response); /* Without a header, as etcd does. */
+    gateway_respond(call, gateway_revision(call->api), &response);
 }
 
 /* -- Defragment: takes a snapshot, after which the log releases disk space -- */
@@ -61,6 +63,32 @@ void gateway_move_leader(struct gateway_call *call, const void *message) {
         call->pending.ticket = node_transfer(call->api->node, request->target_id, call->pending.wait, on_transferred, call);
     } else {
         gateway_fail(call, GRPC_FAILED_PRECONDITION, "etcdserver: bad leader transferee");
+    }
+}
+
+/* -- Downgrade: raftd cannot become an older etcd, so no target version is valid -- */
+
+/* Returns true for two or three numbers with dots between them. */
+static bool is_version(struct json_span text) {
+    size_t numbers = 0;
+    for (size_t i = 0; i < text.size; i++) {
+        bool follows_digit = i > 0 && text.data[i - 1] != '.';
+        if (text.data[i] == '.' ? !follows_digit || i + 1 == text.size : text.data[i] < '0' || text.data[i] > '9') {
+            return false;
+        }
+        numbers += follows_digit ? 0 : 1;
+    }
+    return numbers == 2 || numbers == 3;
+}
+
+void gateway_downgrade(struct gateway_call *call, const void *message) {
+    const struct etcd_downgrade_request *request = message;
+    if (request->action == ETCD_DOWNGRADE_CANCEL) {
+        gateway_fail(call, GRPC_FAILED_PRECONDITION, "etcdserver: no inflight downgrade job");
+    } else if (is_version(request->version)) {
+        gateway_fail(call, GRPC_INVALID_ARGUMENT, "etcdserver: invalid downgrade target version");
+    } else {
+        gateway_fail(call, GRPC_INVALID_ARGUMENT, "etcdserver: wrong downgrade target version format");
     }
 }
 

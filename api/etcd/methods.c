@@ -30,10 +30,10 @@
     ENDPOINTS(json_path, name, min_role, route_class), .handle = gateway_call_machine, .write_role = TOKENS_WRITE,         \
                                                        .machine_call = call
 #define MACHINE_WRITE(json_path, name, call) MACHINE_CALL(json_path, name, TOKENS_WRITE, ROUTE_CLASS_PROPOSE, call)
-/* A method that a handler of this module serves. It accepts a token even if authentication is off. */
+/* A method that a handler of this module serves. */
 #define HANDLED(json_path, name, min_role, handler, request_schema, response_schema)                                       \
-    ENDPOINTS(json_path, name, min_role, ROUTE_CLASS_STATUS), .handle = handler, .ignores_token = true,                    \
-                                                              .request = &(request_schema), .response = &(response_schema)
+    ENDPOINTS(json_path, name, min_role, ROUTE_CLASS_STATUS), .handle = handler, .request = &(request_schema),             \
+                                                              .response = &(response_schema)
 /* A lock or election method, which its handler builds from state machine requests. */
 #define ELECTION(json_path, name, min_role, handler, request_schema, response_schema)                                      \
     ENDPOINTS(json_path, name, min_role, ROUTE_CLASS_PROPOSE), .handle = handler, .request = &(request_schema),            \
@@ -103,13 +103,11 @@ static const struct gateway_method methods[] = {
     {MACHINE_WRITE("/lease/revoke", "etcdserverpb.Lease/LeaseRevoke", ETCD_CALL_REVOKE)},
     /* TimeToLive is usually a command, because only the log has the exact time. */
     {ENDPOINTS("/lease/timetolive", "etcdserverpb.Lease/LeaseTimeToLive", TOKENS_READ, ROUTE_CLASS_PROPOSE),
-     .handle = gateway_call_machine, .write_role = TOKENS_READ, .machine_call = ETCD_CALL_TIMETOLIVE,
-     .ignores_token = true},
-    {MACHINE_CALL("/lease/leases", "etcdserverpb.Lease/LeaseLeases", TOKENS_READ, ROUTE_CLASS_QUERY, ETCD_CALL_LEASES),
-     .ignores_token = true},
+     .handle = gateway_call_machine, .write_role = TOKENS_READ, .machine_call = ETCD_CALL_TIMETOLIVE},
+    {MACHINE_CALL("/lease/leases", "etcdserverpb.Lease/LeaseLeases", TOKENS_READ, ROUTE_CLASS_QUERY, ETCD_CALL_LEASES)},
 
-    {HANDLED("/cluster/member/list", "etcdserverpb.Cluster/MemberList", TOKENS_NO_ROLE, gateway_members, etcd_empty_request,
-             etcd_members_response_schema)},
+    {HANDLED("/cluster/member/list", "etcdserverpb.Cluster/MemberList", TOKENS_NO_ROLE, gateway_members,
+             etcd_member_list_request_schema, etcd_members_response_schema)},
     {ADMIN("/cluster/member/remove", "etcdserverpb.Cluster/MemberRemove", gateway_remove_member, etcd_member_request_schema,
            etcd_members_response_schema)},
     {ADMIN("/cluster/member/promote", "etcdserverpb.Cluster/MemberPromote", gateway_promote_member,
@@ -133,6 +131,8 @@ static const struct gateway_method methods[] = {
            etcd_header_response)},
     {ADMIN("/maintenance/transfer-leadership", "etcdserverpb.Maintenance/MoveLeader", gateway_move_leader,
            etcd_move_leader_request_schema, etcd_header_response)},
+    {ADMIN("/maintenance/downgrade", "etcdserverpb.Maintenance/Downgrade", gateway_downgrade, etcd_downgrade_request_schema,
+           etcd_header_response)},
     {ADMIN("/maintenance/snapshot", "etcdserverpb.Maintenance/Snapshot", gateway_snapshot, etcd_empty_request,
            etcd_snapshot_response_schema),
      .streams = true},
@@ -183,6 +183,7 @@ static const struct gateway_method methods[] = {
 static const struct route root_routes[] = {
     {.method = "GET", .path = "/version", .handle = gateway_version, .class = ROUTE_CLASS_MONITOR},
     {.method = "GET", .path = "/health", .handle = gateway_health, .class = ROUTE_CLASS_MONITOR},
+    {.method = "GET", .path = "/livez", .handle = gateway_livez, .class = ROUTE_CLASS_MONITOR},
 };
 
 static const struct grpc_method health[] = {
@@ -218,10 +219,6 @@ static size_t version_prefix_size(const char *path, size_t size) {
     return 0;
 }
 
-bool gateway_owns(const char *path, size_t size) {
-    return version_prefix_size(path, size) > 0 || path_equals(path, size, "/version") || path_equals(path, size, "/health");
-}
-
 static const struct route *find_root_route(const char *path, size_t size) {
     for (size_t i = 0; i < ROOT_ROUTES; i++) {
         if (path_equals(path, size, root_routes[i].path)) {
@@ -229,6 +226,10 @@ static const struct route *find_root_route(const char *path, size_t size) {
         }
     }
     return NULL;
+}
+
+bool gateway_owns(const char *path, size_t size) {
+    return version_prefix_size(path, size) > 0 || find_root_route(path, size) != NULL;
 }
 
 static const struct route *find_versioned_route(const char *path, size_t size) {

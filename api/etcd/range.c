@@ -67,5 +67,5 @@ void gateway_range(struct gateway_call *call, const void *message) {
     saved->range.range_end = copy_span(range->range_end, saved->bytes + range->key.size);
     call->state = saved;
     call->release = free;
-    gateway_call_adopt(call, true, on_adopted);
+    gateway_call_adopt(call, range->serializable ? GATEWAY_STALE_READ : GATEWAY_READ, on_adopted);
 }

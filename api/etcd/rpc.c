@@ -222,23 +222,10 @@ static struct gateway_call *create_call(struct grpc_call *rpc) {
     return call;
 }
 
-/* Returns the error message and sets `out_code` if the request must be rejected before parsing; otherwise returns NULL. */
-static const char *check_request(const struct gateway_method *method, const struct grpc_call *rpc, size_t size,
-                                 enum grpc_code *out_code) {
-    if (!method->ignores_token && !gateway_token_is_expected(rpc->api, rpc->has_token)) {
-        *out_code = GRPC_UNAUTHENTICATED;
-        return "etcdserver: invalid auth token";
-    }
-    *out_code = GRPC_INVALID_ARGUMENT;
-    return method->route.changing && size > WRITE_BYTES_MAX ? "etcdserver: request is too large" : NULL;
-}
-
 void gateway_rpc_message(struct grpc_call *rpc, const char *bytes, size_t size) {
     const struct gateway_method *method = gateway_method_of_rpc(rpc->method);
-    enum grpc_code code;
-    const char *error = check_request(method, rpc, size, &code);
-    if (error != NULL) {
-        grpc_end(rpc, code, error);
+    if (method->route.changing && size > WRITE_BYTES_MAX) {
+        grpc_end(rpc, GRPC_INVALID_ARGUMENT, "etcdserver: request is too large");
         return;
     }
     struct etcd_arena arena = {0};

@@ -20,6 +20,7 @@ struct backup {
     struct snapshot_file *file;
     gnutls_hash_hd_t hash;
     uint64_t size;   /* Size of the file. */
+    uint64_t total;  /* Size of the file with its envelope. */
     uint64_t offset; /* Bytes of the file sent so far. */
     size_t length;   /* Size of the current chunk. */
     bool reading;    /* A disk thread owns `chunk`. */
@@ -92,7 +93,7 @@ static void on_chunk_read(void *context, bool read) {
     } else {
         backup->offset += backup->length;
         gnutls_hash(backup->hash, backup->chunk, backup->length);
-        send_chunk(backup, backup->length, backup->size - backup->offset);
+        send_chunk(backup, backup->length, backup->total - backup->offset);
         read_next_chunk(backup->call);
     }
 }
@@ -116,6 +117,7 @@ static void on_snapshot_opened(void *context, const struct node_snapshot_answer 
     backup->call = call;
     backup->file = result->file;
     backup->size = result->snapshot.length;
+    backup->total = backup->size + snapshot_envelope_write(backup->size, backup->chunk);
     if (gnutls_hash_init(&backup->hash, GNUTLS_DIG_SHA256) != 0) {
         abort(); /* Out of memory. */
     }

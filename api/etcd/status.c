@@ -1,24 +1,14 @@
-/* Calls that do not need the state machine: version, health and status. */
+/* Calls that do not need the state machine: version and status. */
 #include "api/etcd/internal.h"
 
 #include "server/base/memory.h"
 
 #include <stdlib.h>
-#include <string.h>
-
-static void respond_fixed(struct request *request, unsigned status, const char *text) {
-    answer_send(request,
-                &(struct answer){.status = status, .content_type = ANSWER_JSON, .fixed_body = text, .size = strlen(text)});
-}
 
 void gateway_version(struct request *request) {
-    respond_fixed(request, 200, "{\"etcdserver\":\"" GATEWAY_VERSION "\",\"etcdcluster\":\"" GATEWAY_VERSION "\"}");
-}
-
-void gateway_health(struct request *request) {
-    char why[PROBLEM_DETAIL_SIZE];
-    bool ready = node_ready(request->api->node, why, sizeof why);
-    respond_fixed(request, ready ? 200 : 503, ready ? "{\"health\":\"true\"}" : "{\"health\":\"false\"}");
+    static const char text[] = "{\"etcdserver\":\"" GATEWAY_VERSION "\",\"etcdcluster\":\"" GATEWAY_CLUSTER_VERSION "\"}";
+    answer_send(request,
+                &(struct answer){.status = 200, .content_type = ANSWER_JSON, .fixed_body = text, .size = sizeof text - 1});
 }
 
 void gateway_reject(struct gateway_call *call, const void *message) {
@@ -34,15 +24,17 @@ static void send_status(struct gateway_call *call) {
     node_status(api->node, status);
     int64_t bytes = (int64_t)api->host.storage_bytes(api->host.context);
     struct json_span error = json_span_of("etcdserver: no leader");
+    const struct members_member *self = members_find(&status->members, status->id);
     struct etcd_status_response response = {
         .version = json_span_of(GATEWAY_VERSION),
         .db_size = bytes,
         .leader = status->raft.leader,
-        .raft_index = status->raft.last.index,
+        .raft_index = status->raft.commit_index,
         .raft_term = status->raft.hard_state.term,
         .raft_applied_index = status->applied_index,
         .errors = {.items = &error, .count = status->raft.leader == 0 ? 1 : 0},
         .db_size_in_use = bytes,
+        .is_learner = self != NULL && members_is_learner(self),
     };
     free(status);
     gateway_respond(call, gateway_revision(api), &response);

@@ -6,6 +6,9 @@ const struct etcd_message etcd_empty_request = {.size = 1};
 
 /* -- Cluster and Maintenance -- */
 
+static const struct etcd_field member_list_fields[] = {ETCD_FIELD(1, etcd_member_list_request, linearizable, ETCD_BOOL)};
+const struct etcd_message etcd_member_list_request_schema = ETCD_MESSAGE_OF(etcd_member_list_request, member_list_fields);
+
 static const struct etcd_field member_fields[] = {ETCD_NAMED(1, etcd_member_request, id, ETCD_UINT64, "ID")};
 const struct etcd_message etcd_member_request_schema = ETCD_MESSAGE_OF(etcd_member_request, member_fields);
 
@@ -26,6 +29,15 @@ const struct etcd_message etcd_hash_request_schema = ETCD_MESSAGE_OF(etcd_hash_r
 static const struct etcd_field move_fields[] = {
     ETCD_NAMED(1, etcd_move_leader_request, target_id, ETCD_UINT64, "targetID")};
 const struct etcd_message etcd_move_leader_request_schema = ETCD_MESSAGE_OF(etcd_move_leader_request, move_fields);
+
+static const char *const downgrade_actions[] = {"VALIDATE", "ENABLE", "CANCEL"};
+static const struct etcd_enum downgrade_action =
+    ETCD_ENUM_OF("etcdserverpb.DowngradeRequest_DowngradeAction", downgrade_actions);
+static const struct etcd_field downgrade_fields[] = {
+    ETCD_ENUM_FIELD(1, etcd_downgrade_request, action, downgrade_action),
+    ETCD_FIELD(2, etcd_downgrade_request, version, ETCD_TEXT),
+};
+const struct etcd_message etcd_downgrade_request_schema = ETCD_MESSAGE_OF(etcd_downgrade_request, downgrade_fields);
 
 /* -- Auth -- */
 

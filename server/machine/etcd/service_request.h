@@ -10,6 +10,11 @@ extern const struct etcd_message etcd_empty_request;
 
 /* -- Cluster and Maintenance -- */
 
+struct etcd_member_list_request {
+    bool linearizable;
+};
+extern const struct etcd_message etcd_member_list_request_schema;
+
 /* The request of MemberRemove, MemberPromote and MemberUpdate. */
 struct etcd_member_request {
     uint64_t id;
@@ -34,6 +39,13 @@ struct etcd_move_leader_request {
     uint64_t target_id;
 };
 extern const struct etcd_message etcd_move_leader_request_schema;
+
+enum { ETCD_DOWNGRADE_VALIDATE, ETCD_DOWNGRADE_ENABLE, ETCD_DOWNGRADE_CANCEL };
+struct etcd_downgrade_request {
+    int32_t action;
+    struct json_span version;
+};
+extern const struct etcd_message etcd_downgrade_request_schema;
 
 /* -- Auth -- */
 

@@ -8,9 +8,11 @@
 #include <string.h>
 
 #define ERROR(text, code) "{\"error\":\"" text "\",\"message\":\"" text "\",\"code\":" code "}"
+/* The configuration that the fake node reports as the result of a change. */
 #define MEMBERS                                                                                                            \
     "{\"header\":{" HEADER_IDS ",\"raft_term\":\"7\"},\"members\":[{\"ID\":\"1\",\"name\":\"node1\",\"peerURLs\":["        \
-    "\"http://node1.test:8001\"],\"clientURLs\":[\"http://client1.test:8001\"]}]}"
+    "\"http://a:1\"],\"clientURLs\":[\"http://client1.test:8001\"]},{\"ID\":\"4\",\"name\":\"node4\",\"peerURLs\":["       \
+    "\"http://d:1\"],\"clientURLs\":[\"http://d:1\"],\"isLearner\":true}]}"
 #define IN_FILE "etcdserver: raftd's users are the lines of its --token-file"
 
 static const struct {
@@ -31,9 +33,15 @@ static const struct {
     {"/v3/maintenance/defragment", "{}", 200, "{}"},
     {"/v3/maintenance/alarm", "{\"action\":\"ACTIVATE\",\"alarm\":\"NOSPACE\"}", 501,
      ERROR("etcdserver: raftd sets its alarms itself, and ends them", "12")},
+    {"/v3/maintenance/alarm", "{\"alarm\":\"CORRUPT\"}", 200, "{" HEADER("1") "}"},
+    {"/v3/maintenance/alarm", "{\"action\":\"DEACTIVATE\",\"alarm\":\"NOSPACE\"}", 200, "{" HEADER("1") "}"},
+    {"/v3/maintenance/downgrade", "{\"version\":\"3.4\"}", 400, ERROR("etcdserver: invalid downgrade target version", "3")},
+    {"/v3/maintenance/downgrade", "{\"version\":\"3..4\"}", 400,
+     ERROR("etcdserver: wrong downgrade target version format", "3")},
+    {"/v3/maintenance/downgrade", "{\"action\":\"CANCEL\"}", 412, ERROR("etcdserver: no inflight downgrade job", "9")},
     {"/v3/maintenance/hashkv", "{\"revision\":9}", 400,
      ERROR("etcdserver: mvcc: required revision is a future revision", "11")},
-    {"/v3/auth/status", "{}", 200, "{" HEADER("1") "}"},
+    {"/v3/auth/status", "{}", 200, "{" HEADER("1") ",\"authRevision\":\"1\"}"},
     {"/v3/auth/disable", "{}", 200, "{" HEADER("1") "}"},
     {"/v3/auth/enable", "{}", 412, ERROR("etcdserver: root user does not exist", "9")},
     {"/v3/auth/user/list", "{}", 200, "{" HEADER("1") "}"},
@@ -54,10 +62,7 @@ START_TEST(a_learner_is_promoted_and_a_member_removed) {
     struct harness *harness = gateway_begin();
     harness->node->status.members.count = 1;
     harness->node->status.members.list[0].voter = false;
-    check_post(harness, "/v3/cluster/member/promote", "{\"ID\":\"1\"}", 200,
-               "{\"header\":{" HEADER_IDS
-               ",\"raft_term\":\"7\"},\"members\":[{\"ID\":\"1\",\"name\":\"node1\",\"peerURLs\":["
-               "\"http://node1.test:8001\"],\"clientURLs\":[\"http://client1.test:8001\"],\"isLearner\":true}]}");
+    check_post(harness, "/v3/cluster/member/promote", "{\"ID\":\"1\"}", 200, MEMBERS);
     ck_assert_int_eq(fake_node_last(harness->node)->change.kind, CHANGE_PROMOTE);
     ck_assert_uint_eq(change_subject(&fake_node_last(harness->node)->change)->id, 1);
     struct reply reply = post(harness, "/v3/cluster/member/remove", "{\"ID\":\"1\"}");
@@ -74,7 +79,8 @@ START_TEST(node_timeout_reaches_the_client) {
         {"/v3/cluster/member/remove", "{\"ID\":1}"},    {"/v3/maintenance/transfer-leadership", "{\"targetID\":1}"},
         {"/v3/maintenance/defragment", "{}"},           {"/v3/maintenance/hash", "{}"},
         {"/v3/election/leader", "{\"name\":\"YQ==\"}"}, {"/v3/lock/unlock", "{\"key\":\"YQ==\"}"},
-        {"/v3/lock/lock", "{\"name\":\"YQ==\"}"},
+        {"/v3/lock/lock", "{\"name\":\"YQ==\"}"},       {"/v3/cluster/member/list", "{\"linearizable\":true}"},
+        {"/v3/cluster/member/remove", "{\"ID\":77}"},
     };
     struct harness *harness = gateway_begin();
     struct reply reply = post(harness, "/v3/kv/put", "{\"key\":\"YQ==\"}"); /* Adopts the state. */
@@ -83,6 +89,80 @@ START_TEST(node_timeout_reaches_the_client) {
     for (size_t i = 0; i < sizeof bodies / sizeof bodies[0]; i++) {
         check_post(harness, bodies[i][0], bodies[i][1], 503, ERROR("etcdserver: request timed out", "14"));
     }
+    gateway_end(harness);
+}
+END_TEST
+
+static const struct {
+    const char *path;
+    enum problem_code problem;
+    unsigned status;
+    const char *expected;
+} rejected_changes[] = {
+    {"/v3/cluster/member/promote", PROBLEM_CATCH_UP_FAILED, 412,
+     ERROR("etcdserver: can only promote a learner member which is in sync with leader", "9")},
+    {"/v3/cluster/member/promote", PROBLEM_NOT_FOUND, 404, ERROR("etcdserver: member not found", "5")},
+    {"/v3/cluster/member/remove", PROBLEM_CONFLICT, 503, ERROR("etcdserver: unhealthy cluster", "14")},
+    {"/v3/cluster/member/remove", PROBLEM_CHANGE_IN_PROGRESS, 503, ERROR("etcdserver: unhealthy cluster", "14")},
+};
+
+START_TEST(rejected_change_has_etcds_error) {
+    struct harness *harness = gateway_begin();
+    harness->node->status.members.count = 1;
+    harness->node->status.members.list[0].voter = false;
+    problem_set(&harness->node->problem, rejected_changes[_i].problem, false, "the leader's reason");
+    check_post(harness, rejected_changes[_i].path, "{\"ID\":1}", rejected_changes[_i].status,
+               rejected_changes[_i].expected);
+    gateway_end(harness);
+}
+END_TEST
+
+static void check_probe(struct harness *harness, const char *path, const char *reason) {
+    char expected[128];
+    snprintf(expected, sizeof expected, "{\"health\":\"%s\",\"reason\":\"%s\"}", reason[0] ? "false" : "true", reason);
+    struct reply reply = get(harness, path);
+    check_reply(&reply, reason[0] ? 503 : 200, expected);
+}
+
+START_TEST(health_names_its_reason_unless_the_probe_excludes_it) {
+    struct harness *harness = gateway_begin();
+    check_probe(harness, "/health", "");
+    harness->node->ready = false;
+    harness->node->status.disk.full = true;
+    check_probe(harness, "/health?serializable=true", "ALARM NOSPACE");
+    check_probe(harness, "/health?exclude=CORRUPT&exclude=NOSPACE", "");
+    harness->node->leader = 0;
+    check_probe(harness, "/health?exclude=NOSPACE", "RAFT NO LEADER");
+    check_probe(harness, "/health?exclude=NOSPACE&serializable=true", "");
+    harness->node->status.diverged_since = 5;
+    check_probe(harness, "/health?exclude=NOSPACE&serializable=true", "ALARM CORRUPT");
+    struct reply reply = get(harness, "/livez");
+    check_reply(&reply, 200, "ok\n");
+    gateway_end(harness);
+}
+END_TEST
+
+START_TEST(status_shows_a_learner_and_the_revision_of_a_removed_member) {
+    struct harness *harness = gateway_begin();
+    check_post(harness, "/v3/kv/put", "{\"key\":\"YQ==\"}", 200, "{" HEADER("2") "}");
+    harness->node->status.members.list[0].voter = false;
+    struct reply reply = post(harness, "/v3/maintenance/status", "{}");
+    ck_assert_ptr_nonnull(strstr(reply.body, "\"isLearner\":true"));
+    reply_free(&reply);
+    harness->node->status.role = NODE_REMOVED;
+    reply = post(harness, "/v3/maintenance/status", "{}");
+    ck_assert_ptr_nonnull(strstr(reply.body, HEADER("2")));
+    reply_free(&reply);
+    gateway_end(harness);
+}
+END_TEST
+
+START_TEST(serializable_range_of_a_new_state_needs_no_other_node) {
+    struct harness *harness = gateway_begin();
+    size_t calls = harness->node->call_count;
+    check_post(harness, "/v3/kv/range", "{\"key\":\"YQ==\",\"serializable\":true}", 200, "{" HEADER("1") "}");
+    ck_assert_uint_eq(harness->node->call_count, calls + 1);
+    ck_assert_int_eq(fake_node_last(harness->node)->consistency, NODE_STALE);
     gateway_end(harness);
 }
 END_TEST
@@ -177,6 +257,11 @@ static void add_tests(TCase *tcase) {
     tcase_add_loop_test(tcase, each_call_returns_the_expected_response, 0, (int)(sizeof cases / sizeof cases[0]));
     tcase_add_test(tcase, a_learner_is_promoted_and_a_member_removed);
     tcase_add_test(tcase, node_timeout_reaches_the_client);
+    tcase_add_loop_test(tcase, rejected_change_has_etcds_error, 0,
+                        (int)(sizeof rejected_changes / sizeof rejected_changes[0]));
+    tcase_add_test(tcase, health_names_its_reason_unless_the_probe_excludes_it);
+    tcase_add_test(tcase, status_shows_a_learner_and_the_revision_of_a_removed_member);
+    tcase_add_test(tcase, serializable_range_of_a_new_state_needs_no_other_node);
     tcase_add_test(tcase, hash_covers_the_keys_at_a_revision);
     tcase_add_test(tcase, an_election_goes_from_campaign_to_resignation);
     tcase_add_test(tcase, lock_without_a_lease_is_granted_one);

@@ -122,7 +122,7 @@ START_TEST(a_backup_in_json_is_a_stream_too) {
     client_send_text(harness, text.client,
                      "POST /v3/maintenance/snapshot HTTP/1.1\r\nHost: localhost\r\nContent-Length: 2\r\n\r\n{}");
     harness_until(harness, is_complete, &text);
-    const char *first = strstr(text.bytes, "{\"result\":{\"blob\":\"cmFmdHNuYX"); /* The file's first bytes. */
+    const char *first = strstr(text.bytes, "\",\"blob\":\"cmFmdHNuYX"); /* The file's first bytes. */
     ck_assert_ptr_nonnull(first);
     ck_assert_ptr_nonnull(strstr(first + 1, "{\"result\":{\"blob\":\""));
     close(text.client);
