@@ -182,6 +182,8 @@ static bool start_node(struct reactor *reactor, uint64_t now_ms, struct storage_
         .cache_bytes = options->cache_bytes,
         .queued_bytes_max = options->queued_bytes_max,
         .queued_commands_max = (uint32_t)options->queued_commands_max,
+        .state_bytes_max = options->state_bytes_max,
+        .txn_operations_max = (uint32_t)options->txn_operations_max,
         .snapshot_entries = options->snapshot_entries,
     };
     fill_random(NULL, &node_options.seed, sizeof node_options.seed);
@@ -238,6 +240,8 @@ static bool start_api(struct reactor *reactor, uint64_t now_ms, struct storage_m
         .diagnostics = reactor->diagnostics,
         .backups = reactor->backups,
         .command_bytes_max = options->command_bytes_max,
+        .rpc_write_bytes_max = options->rpc_write_bytes_max,
+        .txn_operations_max = (uint32_t)options->txn_operations_max,
         .query_bytes_max = options->query_bytes_max,
         .ndjson_bytes_max = options->ndjson_bytes_max,
         .unread_bytes_max = options->unread_bytes_max,

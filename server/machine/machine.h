@@ -98,7 +98,7 @@ struct machine_input {
 enum {
     MACHINE_LEVEL_TIME = 1,   /* Time; `hashmap`: set, touch, txn, and the index of a key's last change. */
     MACHINE_LEVEL_LIMITS = 2, /* `etcd`: a longer history, and more keys on a lease. */
-    MACHINE_LEVEL_EVENTS = 3  /* `etcd`: a compaction keeps all events of the compacted revision. */
+    MACHINE_LEVEL_EVENTS = 3  /* `etcd`: a compaction keeps all events of its revision; larger txns and deletions. */
 };
 
 struct machine {
@@ -155,6 +155,15 @@ struct machine {
      * Called in log order, before the first command that needs the level; a snapshot holds what came of it. Levels in
      * between may never be told: who has level 3 has level 2. */
     void (*raise)(void *state, uint32_t level, uint64_t index);
+
+    /* Returns about how many bytes of memory the state takes, for --max-state-bytes. Called often, so it must be cheap.
+     * The result never influences `apply`, and may differ between nodes. NULL: the state has no quota. */
+    uint64_t (*size)(const void *state);
+    /* Returns about how many bytes the command would add to `size`. 0 means none: such a command is admitted even if the
+     * state has reached its quota. An estimate that is too high only delays commands. Called on the leader before the log,
+     * also for commands that `check` has not seen. NULL: at the quota, the leader tries one command at a time, and rejects
+     * all commands for a second after one that has grown the state. */
+    uint64_t (*growth)(const void *state, const char *command, size_t size);
 };
 
 /* What a shared library exports: its table, which stays where it is. */

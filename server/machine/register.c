@@ -211,6 +211,20 @@ static bool restore(void *state, struct machine_input snapshot, struct machine_o
     return fault == NULL;
 }
 
+static uint64_t measure_size(const void *opaque) {
+    const struct state *state = opaque;
+    return state->value != NULL ? state->value->size : 0;
+}
+
+static uint64_t estimate_growth(const void *state, const char *command, size_t size) {
+    struct operation operation;
+    if (!operation_read(command, size, &operation) || !operation_has(&operation, OPERATION_VALUE)) {
+        return 0;
+    }
+    uint64_t after = operation.members[OPERATION_VALUE].size;
+    return after > measure_size(state) ? after - measure_size(state) : 0;
+}
+
 uint64_t register_revision(const void *opaque) {
     const struct state *state = opaque;
     return state->changes;
@@ -230,6 +244,8 @@ const struct machine *machine_register(void) {
         .write = write,
         .release = release,
         .restore = restore,
+        .size = measure_size,
+        .growth = estimate_growth,
     };
     return &machine;
 }

@@ -42,6 +42,24 @@ enum machine_verdict machine_query(const struct machine *machine, const void *st
     return verdict;
 }
 
+static bool is_etcd(const struct machine *machine) {
+    return machine->create == machine_etcd()->create;
+}
+
+enum machine_verdict machine_check_operations(const struct machine *machine, struct json_span request, uint32_t limit,
+                                              struct machine_output why) {
+    return is_etcd(machine) ? etcd_check_operations(request, limit, why) : MACHINE_DONE;
+}
+
+uint64_t machine_history_bytes(const struct machine *machine, const void *state) {
+    return is_etcd(machine) ? etcd_history_bytes(state) : 0;
+}
+
+bool machine_write_compaction(const struct machine *machine, const void *state, uint64_t keep_bytes,
+                              struct json_writer *writer) {
+    return is_etcd(machine) && etcd_write_compaction(state, keep_bytes, writer);
+}
+
 uint32_t machine_founding_level(const struct machine *machine) {
     return machine == machine_etcd() ? 1 : 0;
 }

@@ -14,10 +14,32 @@ uint64_t hashmap_revision(const void *state);
 uint64_t register_revision(const void *state);
 uint64_t etcd_revision(const void *state);
 
+/* The implementations of the functions below for `etcd` (server/machine/etcd/limits.c). */
+enum machine_verdict etcd_check_operations(struct json_span request, uint32_t limit, struct machine_output why);
+uint64_t etcd_history_bytes(const void *state);
+bool etcd_write_compaction(const void *state, uint64_t keep_bytes, struct json_writer *writer);
+
 /* Calls machine->query. Aborts if that changes the revision of a built-in state machine: the change is not in the log, so
  * the state would differ from that of the other nodes. */
 enum machine_verdict machine_query(const struct machine *machine, const void *state, struct json_span query,
                                    struct machine_output result);
+
+/* -- Limits that only `etcd` has. For other state machines these functions do nothing. -- */
+
+enum {
+    MACHINE_TXN_OPERATIONS_DEFAULT = 128, /* etcd's default, and the limit of `apply` below MACHINE_LEVEL_EVENTS. */
+    MACHINE_TXN_OPERATIONS_MAX = 100000   /* The limit of `apply` from that level on, and so of --max-txn-ops. */
+};
+
+/* Rejects a command or query with more than `limit` operations. A `limit` of 0 means the default. */
+enum machine_verdict machine_check_operations(const struct machine *machine, struct json_span request, uint32_t limit,
+                                              struct machine_output why);
+/* Returns the size of the history, which `size` does not include. */
+uint64_t machine_history_bytes(const struct machine *machine, const void *state);
+/* Writes a command that reduces the history to `keep_bytes`, as far as that is possible. Returns false, and writes nothing,
+ * if no command would reduce it. */
+bool machine_write_compaction(const struct machine *machine, const void *state, uint64_t keep_bytes,
+                              struct json_writer *writer);
 
 /* The shipped machine of that name; NULL when there is none. */
 const struct machine *machine_by_name(const char *name);

@@ -28,6 +28,7 @@
 #include "server/disk/disk.h"
 #include "server/machine/machine.h"
 #include "server/node/node_metrics.h"
+#include "server/node/node_status.h"
 #include "server/members/members.h"
 #include "server/peers/message.h"
 #include "server/common/problem.h"
@@ -74,6 +75,8 @@ struct node_options {
     uint64_t cache_bytes;      /* Recent entries kept in memory once they are on disk and applied (entry_cache.h). */
     uint64_t queued_bytes_max; /* Commands proposed here and not yet answered; beyond: 429 overloaded. */
     uint32_t queued_commands_max;
+    uint64_t state_bytes_max;    /* The quota (server/node/clients/state_quota.h); 0: none. */
+    uint32_t txn_operations_max; /* Operations in a txn of `etcd`; 0: the default. */
     uint64_t snapshot_entries;   /* At least 1. A snapshot is due after so many (server/node/snapshots/snapshots.h), */
     uint64_t snapshot_log_bytes; /* or after so much of the log, or as much as the state; 0: as said there. */
     uint32_t batch_entries;      /* In one AppendEntries; 0: NODE_BATCH_ENTRIES_MAX, which is the most. */
@@ -161,6 +164,8 @@ struct node_proposal {
      * lie inside the body (origin_with_key). One that opens or closes a session has an empty command, and needs no body: it
      * is answered by the session's index, or session_expired when there is none to close. */
     const struct origin *origins;
+    /* For the forwarded requests of several clients: true for each command that begins a request. NULL: one request. */
+    const bool *starts;
 };
 
 /* Any role: a follower passes them to the leader; without a leader they are held. Answers a ticket for node_cancel. */
@@ -371,72 +376,6 @@ bool node_withdraw(struct node *node, uint64_t ticket);
 
 /* -- Looking -- */
 
-enum node_role { NODE_LEADER, NODE_FOLLOWER, NODE_CANDIDATE, NODE_PRE_CANDIDATE, NODE_LEARNER, NODE_WAITING, NODE_REMOVED };
-const char *node_role_name(enum node_role role);
-
-struct node_waiting {
-    raft_node_id id;
-    char url[MEMBERS_URL_SIZE];
-    char why[PROBLEM_DETAIL_SIZE];
-};
-
-/* The entries from index `from` on, up to the next run or the end of the log, are of one term. */
-struct node_term_run {
-    raft_index from;
-    raft_term term;
-};
-enum { NODE_TERM_RUNS_MAX = 32 };
-
-struct node_disk_status {
-    uint64_t oldest_write_ms; /* How long the oldest unfinished write has taken so far; 0: there is none. */
-    size_t writes_waiting;    /* Unfinished ones, */
-    uint64_t bytes_waiting;   /* and their bytes, about. */
-    bool stalled;             /* It took an election time-out: this node leads only while the others are no majority. */
-    uint64_t free_bytes;      /* On the file system; UINT64_MAX: unknown. */
-    bool full;                /* There is no room for commands. */
-    bool files_deleted;       /* Of the data directory, under the running node. */
-};
-
-struct node_status {
-    raft_node_id id;
-    enum node_role role;
-    char incarnation[STORAGE_INCARNATION_SIZE + 1];
-    char cluster_id[STORAGE_CLUSTER_ID_SIZE + 1]; /* Empty: waiting. */
-    struct raft_status raft;                      /* Zeroed while waiting. */
-    int snapshot_percent[RAFT_MEMBERS_MAX];       /* As raft.peers: how much of a snapshot each has; -1: it gets none. */
-    raft_index applied_index;
-    raft_term applied_term;
-    size_t log_term_count; /* The newest runs of terms in the log, oldest first. */
-    struct node_term_run log_terms[NODE_TERM_RUNS_MAX];
-    size_t commands_waiting; /* Proposed here and not answered, */
-    uint64_t bytes_waiting;  /* and their bytes. */
-    size_t queries_waiting;
-    size_t watches;             /* Of commands, */
-    size_t query_watches;       /* and of queries. */
-    uint64_t query_watch_reads; /* How often watched queries were read, in this life. */
-    size_t calls;               /* Requests to other nodes that have no answer yet. */
-    uint64_t leader_changes;    /* In this life: how often there was a leader, or another one, */
-    uint64_t elections;         /* and how often this node stood for election. */
-    uint64_t events;            /* Noted so far, of node_events. */
-    uint64_t sessions;          /* In memory: what is over may still count. */
-    uint64_t keys;
-    struct storage_snapshot snapshot; /* The one that counts; length 0: none yet. */
-    uint64_t snapshots_taken;         /* In this life, here. */
-    uint64_t snapshots_failed;
-    uint64_t snapshots_installed;  /* From a leader. */
-    uint64_t snapshot_duration_ms; /* Of the last one. */
-    struct members members;        /* Empty while waiting. */
-    raft_index members_index;
-    size_t waiting_count;
-    struct node_waiting waiting[RAFT_MEMBERS_MAX];
-    struct node_disk_status disk;
-    struct state_hash_report state_hash; /* The newest report; index 0: none yet. */
-    raft_index diverged_since;           /* This node's state differs from the majority's; 0: not that it knows. */
-    bool divergence_alarm;               /* It leads, and no majority of voters agrees on the state. */
-    uint32_t level;                      /* Of the cluster, as far as this node has applied the log. */
-    uint32_t newest_level;               /* That its program knows. */
-    const char *upgrade_adds;            /* What that would add for users of this machine, in words; NULL: nothing. */
-};
 void node_status(const struct node *node, struct node_status *out_status);
 
 /* Borrowed until the next turn. */

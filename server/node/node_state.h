@@ -55,6 +55,7 @@ struct node {
     struct peer_table *peer_table;
     struct proposals *proposals;
     struct forwards *forwards;
+    struct state_quota *state_quota;
     struct cluster_time *cluster_time;
     struct level_raise *level_raise;
     struct first_level *first_level;

@@ -4,6 +4,7 @@
 #include <limits.h>
 #include <stdio.h>
 #include <string.h>
+#include <unistd.h>
 
 /* cgroup v1 reports "no limit" as a number near 2^63. */
 static const uint64_t UNLIMITED_MIN = UINT64_C(1) << 60;
@@ -57,4 +58,21 @@ uint64_t memory_limit_bytes(const char *root) {
         fclose(file);
     }
     return lowest;
+}
+
+uint64_t memory_limit_machine_bytes(void) {
+    long pages = sysconf(_SC_PHYS_PAGES);
+    long page_size = sysconf(_SC_PAGESIZE);
+    return pages > 0 && page_size > 0 ? (uint64_t)pages * (uint64_t)page_size : UINT64_MAX;
+}
+
+/* A node holds the state twice while it installs a snapshot, and at worst while it writes one. So the state gets two fifths
+ * of the memory that the program leaves, and one fifth remains for requests. */
+uint64_t memory_limit_state_bytes(uint64_t limit_bytes, uint64_t machine_bytes) {
+    const uint64_t program_bytes = UINT64_C(32) << 20;
+    uint64_t memory = limit_bytes < machine_bytes ? limit_bytes : machine_bytes;
+    if (memory == UINT64_MAX) {
+        return 0;
+    }
+    return (memory > 2 * program_bytes ? memory - program_bytes : memory / 2) / 5 * 2;
 }

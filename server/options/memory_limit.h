@@ -7,5 +7,9 @@
 /* Returns the lowest limit of the process's cgroup and its ancestors, or UINT64_MAX if there is none. `root` is a prefix
  * for the paths in /proc and /sys: "", except in tests. */
 uint64_t memory_limit_bytes(const char *root);
+/* Returns the machine's physical memory, or UINT64_MAX if it is unknown. */
+uint64_t memory_limit_machine_bytes(void);
+/* Returns the default of --max-state-bytes for the lower of both sizes, or 0 if neither is known. */
+uint64_t memory_limit_state_bytes(uint64_t limit_bytes, uint64_t machine_bytes);
 
 #endif

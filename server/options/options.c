@@ -278,6 +278,7 @@ static void settle_command_bytes(const struct given *given, struct options *opti
         options->command_bytes_max < room) {
         options->command_bytes_max = wanted < room ? wanted : room;
     }
+    options->rpc_write_bytes_max = given_for(given, "max-command-bytes")->text != NULL ? options->command_bytes_max : 0;
 }
 
 /* With the defaults, all that is sent and not yet answered takes up to 2 GiB (docs/limits.md). Where there is less memory,
@@ -291,6 +292,9 @@ static void settle_memory(const struct given *given, struct options *options) {
     }
     if (given_for(given, "max-ndjson-bytes")->text == NULL && options->ndjson_bytes_max > body) {
         options->ndjson_bytes_max = body;
+    }
+    if (given_for(given, "max-state-bytes")->text == NULL) {
+        options->state_bytes_max = memory_limit_state_bytes(memory_limit_bytes(""), memory_limit_machine_bytes());
     }
     options->unread_bytes_max = 2 * part > options->ndjson_bytes_max ? 2 * part : options->ndjson_bytes_max;
 }

@@ -56,6 +56,9 @@ struct options {
     char **allow_hosts;   /* Owned, NULL-terminated; so is each text. */
     char **allow_origins; /* The same. */
     uint64_t command_bytes_max;
+    uint64_t rpc_write_bytes_max; /* A write request over gRPC: --max-command-bytes if given, else 0 for the default. */
+    uint64_t txn_operations_max;
+    uint64_t state_bytes_max; /* 0: no quota. */
     uint64_t query_bytes_max;
     uint64_t ndjson_bytes_max;
     uint64_t connections_max;

@@ -1,5 +1,7 @@
 #include "server/options/options_table.h"
 
+#include "server/machine/registry.h"
+
 #define FIELD(name) offsetof(struct options, name)
 #define GIB         (UINT64_C(1) << 30)
 
@@ -69,7 +71,11 @@ const struct option options_table[] = {
     {"allow-origin", "ORIGIN,...", NULL, OPTION_LIST, FIELD(allow_origins), 0, 0,
      "web sites whose pages may use this node, such as http://app:3000"},
     {"max-command-bytes", "SIZE", "1MiB", OPTION_SIZE, FIELD(command_bytes_max), 1024, GIB / 16,
-     "maximum size of a command"},
+     "maximum size of a command; with --machine etcd also of a write over gRPC"},
+    {"max-txn-ops", "N", "128", OPTION_NUMBER, FIELD(txn_operations_max), 1, MACHINE_TXN_OPERATIONS_MAX,
+     "with --machine etcd: maximum number of operations in a txn"},
+    {"max-state-bytes", "SIZE", NULL, OPTION_SIZE, FIELD(state_bytes_max), 0, 65536 * GIB,
+     "the quota: at this size of the state, commands that would grow it are rejected with 507; 0: none; default: about 40% of the memory"},
     {"max-query-bytes", "SIZE", "64KiB", OPTION_SIZE, FIELD(query_bytes_max), 1024, GIB / 16, "maximum size of a query"},
     {"max-ndjson-bytes", "SIZE", "64MiB", OPTION_SIZE, FIELD(ndjson_bytes_max), 1024, GIB,
      "maximum size of an NDJSON batch of commands"},

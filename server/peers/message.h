@@ -64,6 +64,7 @@ struct message_propose {
     size_t count;
     struct json_span *commands; /* Owned array of spans into the body; of what opens or closes a session size 0. */
     struct origin *origins;     /* Owned array, as long; NULL: all are plain. Keys inside the body. */
+    bool *starts;               /* Owned array, as long: true where a client's request begins. NULL: all are one request. */
 };
 
 struct message_transfer {
@@ -103,6 +104,7 @@ struct message_request {
     enum state_votes_verdict state;
     raft_index diverged_since;
     bool majority_full; /* APPEND_ENTRIES: no majority of the voters has room for commands. */
+    bool state_full;    /* APPEND_ENTRIES: the leader's state has reached its quota. */
     /* Which of its entries (APPEND_ENTRIES: by index) or commands (PROPOSE: by place, from 1 on) are traced. */
     size_t traced_count;
     raft_index traced[MESSAGE_TRACED_MAX];

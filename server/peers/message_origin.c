@@ -110,3 +110,38 @@ bool message_origins_read(struct json_span array, struct message_propose *propos
     }
     return true;
 }
+
+void message_starts_write(const struct message_propose *propose, struct json_writer *writer) {
+    if (propose->starts == NULL) {
+        return;
+    }
+    json_write_name(writer, "requests");
+    json_write_array_begin(writer);
+    size_t start = 0;
+    for (size_t i = 1; i <= propose->count; i++) {
+        if (i == propose->count || propose->starts[i]) {
+            json_write_uint64(writer, i - start);
+            start = i;
+        }
+    }
+    json_write_array_end(writer);
+}
+
+bool message_starts_read(struct json_span array, struct message_propose *propose, struct problem *out_problem) {
+    struct json_cursor cursor = json_open(array);
+    struct json_span value;
+    size_t start = 0;
+    bool valid = true;
+    propose->starts = memory_zalloc(propose->count * sizeof *propose->starts);
+    while (valid && json_next_element(&cursor, &value)) {
+        uint64_t count = 0;
+        valid = json_number_uint64(value, propose->count - start, &count) && count > 0;
+        if (valid) {
+            propose->starts[start] = true;
+            start += count;
+        }
+    }
+    return (valid && start == propose->count) ||
+           message_field_refuse(out_problem, top, "requests",
+                                "must be positive numbers whose sum is the number of commands");
+}

@@ -8,8 +8,8 @@
 
 enum {
     HEAD_FIELDS = 6,
-    FIELDS_MAX = HEAD_FIELDS + 9, /* Of AppendEntries. */
-    ENTRY_FRAME_BYTES = 128       /* Of an entry around its command, about. */
+    FIELDS_MAX = HEAD_FIELDS + 10, /* Of AppendEntries. */
+    ENTRY_FRAME_BYTES = 128        /* Of an entry around its command, about. */
 };
 
 /* What all requests begin with, and the table that is being made for one object. */
@@ -63,6 +63,9 @@ static void write_append_entries(const struct message_request *request, struct j
     if (request->majority_full) {
         json_write_member_bool(writer, "majority_full", true);
     }
+    if (request->state_full) {
+        json_write_member_bool(writer, "state_full", true);
+    }
     size_t size = 0;
     for (size_t i = 0; i < append->entry_count; i++) {
         size += append->entries[i].size + append->entries[i].key_size + ENTRY_FRAME_BYTES;
@@ -92,6 +95,7 @@ static void write_propose(const struct message_propose *propose, struct json_wri
     }
     json_write_array_end(writer);
     message_origins_write(propose, writer);
+    message_starts_write(propose, writer);
 }
 
 /* Only a probe leaves out what it does not know: any other request is for somebody, if perhaps for nobody here. */
@@ -228,6 +232,7 @@ static bool read_append_entries(struct json_span value, struct head *head, struc
     add_field(head, "diverged", MESSAGE_FIELD_BOOL, true, &diverged);
     add_field(head, "diverged_since", MESSAGE_FIELD_NUMBER, true, &request->diverged_since);
     add_field(head, "majority_full", MESSAGE_FIELD_BOOL, true, &request->majority_full);
+    add_field(head, "state_full", MESSAGE_FIELD_BOOL, true, &request->state_full);
     if (!read_fields(value, head, out_problem) || !check_sender(head, leader, "leader_id", out_problem) ||
         !check_entry_id(append->prev, raft->term, "prev_log_term", out_problem)) {
         return false;
@@ -260,6 +265,8 @@ static struct json_span *read_commands(struct json_span array, size_t *out_count
 static void free_propose(struct message_propose *propose) {
     free(propose->commands);
     free(propose->origins);
+    free(propose->starts);
+    propose->starts = NULL;
     propose->commands = NULL;
     propose->origins = NULL;
     propose->count = 0;
@@ -269,6 +276,7 @@ static bool read_propose(struct json_span value, struct head *head, struct messa
                          struct problem *out_problem) {
     struct json_span array = {0};
     struct json_span origins = {0};
+    struct json_span requests = {0};
     propose->run = 0;
     add_field(head, "term", MESSAGE_FIELD_NUMBER, false, &propose->term);
     add_field(head, "run", MESSAGE_FIELD_NUMBER, true, &propose->run);
@@ -276,15 +284,18 @@ static bool read_propose(struct json_span value, struct head *head, struct messa
     add_field(head, "timeout_ms", MESSAGE_FIELD_NUMBER, false, &propose->timeout_ms);
     add_field(head, "commands", MESSAGE_FIELD_ARRAY, false, &array);
     add_field(head, "origins", MESSAGE_FIELD_ARRAY, true, &origins);
+    add_field(head, "requests", MESSAGE_FIELD_ARRAY, true, &requests);
     if (!read_fields(value, head, out_problem)) {
         return false;
     }
     propose->commands = read_commands(array, &propose->count);
     propose->origins = NULL;
+    propose->starts = NULL;
     if (propose->count == 0) {
         return message_field_refuse(out_problem, top, "commands", "must not be empty");
     }
-    if (origins.size > 0 && !message_origins_read(origins, propose, out_problem)) {
+    if ((origins.size > 0 && !message_origins_read(origins, propose, out_problem)) ||
+        (requests.size > 0 && !message_starts_read(requests, propose, out_problem))) {
         free_propose(propose);
         return false;
     }
@@ -362,6 +373,7 @@ bool message_request_read(enum message_kind kind, struct json_span value, struct
     request.state = STATE_VOTES_UNKNOWN;
     request.diverged_since = 0;
     request.majority_full = false;
+    request.state_full = false;
     request.traced_count = 0;
     add_head(&head, kind);
     bool good = false;

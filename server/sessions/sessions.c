@@ -125,6 +125,17 @@ enum sessions_verdict sessions_begin(struct sessions *sessions, const struct ses
     return origin->key == NULL ? SESSIONS_APPLY : begin_with_key(sessions, origin, command, out_answer);
 }
 
+bool sessions_would_apply(const struct sessions *sessions, const struct sessions_origin *origin) {
+    struct sessions_client client;
+    struct sessions_key record;
+    if (origin->session != 0) {
+        return sessions_clients_find(&sessions->clients, origin->session, sessions->now_ms, &client) &&
+               origin->sequence > client.sequence;
+    }
+    return origin->key == NULL ||
+           !sessions_keys_find(&sessions->keys, origin->key, origin->key_size, sessions->now_ms, &record);
+}
+
 static void end_in_session(struct sessions *sessions, const struct sessions_origin *origin, struct raft_entry_id id,
                            struct json_span kept) {
     struct sessions_client client;

@@ -84,6 +84,8 @@ void sessions_advance(struct sessions *sessions, uint64_t time_ms);
  * alone. In a session, sequence 0 is SESSIONS_STALE. `out_answer` is set for SESSIONS_DUPLICATE. */
 enum sessions_verdict sessions_begin(struct sessions *sessions, const struct sessions_origin *origin,
                                      struct json_span command, struct sessions_answer *out_answer);
+/* Returns true if sessions_begin would return SESSIONS_APPLY at the table's current time. Changes nothing. */
+bool sessions_would_apply(const struct sessions *sessions, const struct sessions_origin *origin);
 /* Remembers the answer of a command that SESSIONS_APPLY was said of, with no other change in between. `refused` commands
  * leave no trace. */
 void sessions_end(struct sessions *sessions, const struct sessions_origin *origin, struct json_span command,

@@ -118,6 +118,17 @@ struct pair *cow_node_extract(struct cow_node *leaf, size_t at) {
     return pair;
 }
 
+uint64_t cow_node_drop_child(struct cow_node *node, size_t child_at, size_t pair_at) {
+    assert(!node->leaf && (pair_at == child_at || pair_at + 1 == child_at));
+    uint64_t removed = node->children[child_at]->total + 1;
+    cow_node_release(node->children[child_at]);
+    pair_release(node->pairs[pair_at]);
+    close_child(node, child_at, node->count + 1u);
+    close_pair(node, pair_at);
+    node->total -= removed;
+    return removed;
+}
+
 void cow_node_split(struct cow_node *parent, size_t at) {
     struct cow_node *left = cow_node_own(&parent->children[at]);
     assert(left->count == COW_NODE_PAIRS_MAX);

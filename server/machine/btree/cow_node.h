@@ -50,6 +50,9 @@ size_t cow_node_search(const struct cow_node *node, const char *key, size_t key_
 void cow_node_insert(struct cow_node *leaf, size_t at, struct pair *pair_take);
 /* Takes the pair at place `at` out of a leaf; its reference goes to the caller. */
 struct pair *cow_node_extract(struct cow_node *leaf, size_t at);
+/* Releases children[child_at] of an owned node with all below it, and the adjacent pair at `pair_at`. Returns the number of
+ * pairs removed. The caller updates `total` in the nodes above. */
+uint64_t cow_node_drop_child(struct cow_node *node, size_t child_at, size_t pair_at);
 
 /* The moves. `parent` is owned, the children concerned are made so; what is below `parent` stays below it.
  * Splits the full children[at] in the middle; the middle pair goes up to place `at`. `parent` has room. */

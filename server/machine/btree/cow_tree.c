@@ -167,15 +167,87 @@ static struct pair *take(struct cow_node *node, const char *key, size_t key_size
     }
 }
 
-struct pair *cow_tree_remove(struct cow_tree *tree, const char *key, size_t key_size) {
-    if (cow_tree_get(tree, key, key_size) == NULL) {
-        return NULL;
-    }
-    struct pair *pair = take(cow_node_own(&tree->root), key, key_size);
+static void drop_empty_root(struct cow_tree *tree) {
     if (tree->root->count == 0) {
         struct cow_node *root = tree->root;
         tree->root = root->leaf ? NULL : cow_node_retain(root->children[0]);
         cow_node_release(root);
     }
+}
+
+struct pair *cow_tree_remove(struct cow_tree *tree, const char *key, size_t key_size) {
+    if (cow_tree_get(tree, key, key_size) == NULL) {
+        return NULL;
+    }
+    struct pair *pair = take(cow_node_own(&tree->root), key, key_size);
+    drop_empty_root(tree);
     return pair;
+}
+
+/* -- Removing a run of pairs. Positions count the pairs of the whole tree, from 0. -- */
+
+struct run {
+    uint64_t first;
+    uint64_t end; /* The position after the last pair. */
+};
+
+static uint64_t count_overlap(struct run run, uint64_t first, uint64_t end) {
+    first = first > run.first ? first : run.first;
+    end = end < run.end ? end : run.end;
+    return end > first ? end - first : 0;
+}
+
+/* Removes some pairs of the run below `node`, whose first pair is at `offset`. The node is owned and has a pair to spare.
+ * Returns how many. If it returns 0, the only pair of the run below `node` is `*out_inner`, in an inner node. */
+static uint64_t remove_part(struct cow_node *node, uint64_t offset, struct run run, const struct pair **out_inner) {
+    if (node->leaf) {
+        pair_release(cow_node_extract(node, run.first > offset ? (size_t)(run.first - offset) : 0));
+        return 1;
+    }
+    size_t best = 0;
+    uint64_t best_overlap = 0;
+    uint64_t first = offset;
+    for (size_t at = 0; at <= node->count && first <= run.end; at++) {
+        uint64_t end = first + node->children[at]->total;
+        if (at < node->count && first >= run.first && end < run.end) {
+            return cow_node_drop_child(node, at, at);
+        }
+        if (at > 0 && first > run.first && end <= run.end) {
+            return cow_node_drop_child(node, at, at - 1);
+        }
+        if (count_overlap(run, first, end) > best_overlap) {
+            best = at;
+            best_overlap = count_overlap(run, first, end);
+        }
+        if (at < node->count && count_overlap(run, end, end + 1) > 0) {
+            *out_inner = node->pairs[at];
+        }
+        first = end + 1;
+    }
+    if (best_overlap == 0) {
+        return 0;
+    }
+    best = fatten(node, best);
+    for (size_t at = 0; at < best; at++) {
+        offset += node->children[at]->total + 1;
+    }
+    uint64_t removed = remove_part(node->children[best], offset, run, out_inner);
+    node->total -= removed;
+    return removed;
+}
+
+void cow_tree_remove_run(struct cow_tree *tree, uint64_t first, uint64_t count) {
+    assert(first + count <= cow_tree_count(tree));
+    struct run run = {.first = first, .end = first + count};
+    while (run.end > run.first) {
+        const struct pair *inner = NULL;
+        uint64_t removed = remove_part(cow_node_own(&tree->root), 0, run, &inner);
+        drop_empty_root(tree);
+        if (removed == 0) {
+            assert(inner != NULL);
+            pair_release(cow_tree_remove(tree, inner->bytes, inner->key_size));
+            removed = 1;
+        }
+        run.end -= removed;
+    }
 }

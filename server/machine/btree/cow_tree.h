@@ -43,4 +43,8 @@ struct pair *cow_tree_put(struct cow_tree *tree, struct pair *pair_take);
 /* Takes the pair of that key out; its reference goes to the caller. NULL, and nothing copied, when there is none. */
 struct pair *cow_tree_remove(struct cow_tree *tree, const char *key, size_t key_size);
 
+/* Removes and releases `count` consecutive pairs, which must exist. `first` is the number of pairs before them. Drops whole
+ * subtrees, so it needs no comparisons of keys and little more time than releasing the pairs. */
+void cow_tree_remove_run(struct cow_tree *tree, uint64_t first, uint64_t count);
+
 #endif

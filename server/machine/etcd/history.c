@@ -7,6 +7,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+enum { CHANGE_OVERHEAD_BYTES = 64 /* The memory of a change besides change_size. */ };
+
 /* Returns the size that counts towards the limits: that of the previous pair, or of the key if the change created it. */
 static uint64_t change_size(const struct etcd_change *change) {
     return change->previous != NULL ? kv_size(change->previous) : change->pair != NULL ? change->pair->key_size : 0;
@@ -61,6 +63,7 @@ static void put_at(struct history *history, size_t at, struct etcd_change change
     uint64_t after = change_size(&change);
     block->bytes += after - before;
     history->bytes += after - before;
+    block->ascending = false;
     *slot = change;
 }
 
@@ -98,8 +101,7 @@ static void release_dropped_block(struct history *history) {
     }
 }
 
-void history_add(struct history *history, struct etcd_change change_take) {
-    release_dropped_block(history);
+static void append_change(struct history *history, struct etcd_change change_take) {
     if (history->first + history->count == history->block_count * HISTORY_BLOCK_SIZE) {
         history->blocks =
             memory_grow((void *)history->blocks, &history->capacity, history->block_count + 1, sizeof *history->blocks);
@@ -108,6 +110,23 @@ void history_add(struct history *history, struct etcd_change change_take) {
         history->blocks[history->block_count++] = block;
     }
     put_at(history, history->count++, change_take);
+}
+
+void history_add(struct history *history, struct etcd_change change_take) {
+    release_dropped_block(history);
+    append_change(history, change_take);
+}
+
+void history_add_deletions(struct history *history, int64_t revision, struct cow_cursor *cursor, uint64_t count) {
+    release_dropped_block(history);
+    for (uint64_t added = 1; added <= count; added++) {
+        struct pair *pair =
+            pair_retain((struct pair *)cow_cursor_next(cursor)); /* The count is not part of its contents. */
+        append_change(history, (struct etcd_change){.revision = revision, .previous = pair});
+        if (added >= HISTORY_BLOCK_SIZE && (history->first + history->count) % HISTORY_BLOCK_SIZE == 0) {
+            history->blocks[history->block_count - 1]->ascending = true;
+        }
+    }
 }
 
 struct etcd_change history_pop(struct history *history) {
@@ -186,6 +205,47 @@ size_t history_find(const struct history *history, int64_t revision) {
         }
     }
     return low;
+}
+
+static bool is_outside(const struct history_block *block, const struct key_range *range) {
+    struct json_span lowest = change_key(&block->list[0]);
+    struct json_span highest = change_key(&block->list[HISTORY_BLOCK_SIZE - 1]);
+    return key_compare(highest, range->begin) < 0 ||
+           (key_compare(lowest, range->begin) > 0 && !key_range_has(range, lowest));
+}
+
+size_t history_skip_outside(const struct history *history, size_t at, size_t end, const struct key_range *range) {
+    while (at + HISTORY_BLOCK_SIZE <= end && (history->first + at) % HISTORY_BLOCK_SIZE == 0) {
+        const struct history_block *block = history->blocks[(history->first + at) / HISTORY_BLOCK_SIZE];
+        if (!block->ascending || !is_outside(block, range)) {
+            break;
+        }
+        at += HISTORY_BLOCK_SIZE;
+    }
+    return at;
+}
+
+/* -- Memory -- */
+
+uint64_t history_memory_bytes(const struct history *history) {
+    return history->bytes + ((uint64_t)history->count * CHANGE_OVERHEAD_BYTES);
+}
+
+size_t history_count_excess(const struct history *history, uint64_t keep_bytes) {
+    uint64_t left = history_memory_bytes(history);
+    size_t at = 0;
+    while (left > keep_bytes) {
+        const struct history_block *block = history->blocks[(history->first + at) / HISTORY_BLOCK_SIZE];
+        uint64_t block_bytes = block->bytes + ((uint64_t)HISTORY_BLOCK_SIZE * CHANGE_OVERHEAD_BYTES);
+        bool is_whole = (history->first + at) % HISTORY_BLOCK_SIZE == 0 && at + HISTORY_BLOCK_SIZE <= history->count;
+        if (is_whole && left - block_bytes >= keep_bytes) {
+            left -= block_bytes;
+            at += HISTORY_BLOCK_SIZE;
+        } else {
+            left -= change_size(history_at(history, at++)) + CHANGE_OVERHEAD_BYTES;
+        }
+    }
+    return at;
 }
 
 /* -- Time -- */

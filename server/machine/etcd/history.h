@@ -6,6 +6,8 @@
 #ifndef RAFTD_MACHINE_ETCD_HISTORY_H
 #define RAFTD_MACHINE_ETCD_HISTORY_H
 
+#include "server/machine/btree/cow_cursor.h"
+#include "server/machine/etcd/key_range.h"
 #include "server/machine/etcd/kv.h"
 
 /* Holds one reference to each pair. At least one of the pairs is not NULL. */
@@ -25,6 +27,7 @@ enum {
 struct history_block {
     uint64_t bytes; /* The block's share of `bytes` in struct history. */
     uint32_t references;
+    bool ascending; /* The block is full of deletions from one revision, in key order. Not replicated: false is safe. */
     struct etcd_change list[HISTORY_BLOCK_SIZE]; /* Unused slots are zero. */
 };
 
@@ -51,6 +54,8 @@ struct history history_share(const struct history *history);
 void history_clear(struct history *history);
 /* Appends a change, and takes over its references. */
 void history_add(struct history *history, struct etcd_change change_take);
+/* Appends the deletions of the next `count` pairs of the cursor, and retains these pairs. */
+void history_add_deletions(struct history *history, int64_t revision, struct cow_cursor *cursor, uint64_t count);
 /* Removes and returns the newest change. The caller owns its references. The history must not be empty. */
 struct etcd_change history_pop(struct history *history);
 /* Drops the `count` oldest changes, which must exist. */
@@ -70,6 +75,13 @@ static inline const struct etcd_change *history_at(const struct history *history
 }
 /* Returns the position of the first change at or after `revision`, or `count` if there is none. */
 size_t history_find(const struct history *history, int64_t revision);
+/* Returns the first position from `at` on that may have a key of `range`, or `end`. It skips only deletions of many keys.
+ */
+size_t history_skip_outside(const struct history *history, size_t at, size_t end, const struct key_range *range);
+/* Returns the memory that the history holds. */
+uint64_t history_memory_bytes(const struct history *history);
+/* Returns how many of the oldest changes must be dropped to reduce history_memory_bytes to `keep_bytes`. */
+size_t history_count_excess(const struct history *history, uint64_t keep_bytes);
 
 /* Records that `revision` was created at the cluster time `now_ms`. */
 void history_record_time(struct history *history, uint64_t now_ms, int64_t revision);

@@ -4,6 +4,7 @@
 #include "server/machine/etcd/range.h"
 #include "server/machine/etcd/store.h"
 #include "server/machine/etcd/txn_check.h"
+#include "server/machine/registry.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -188,14 +189,14 @@ static bool any_has_unknown_sort_target(const struct etcd_list *list) {
 }
 
 /* Applies the rules that also hold for entries of the log below MACHINE_LEVEL_EVENTS. */
-static const char *validate_leniently(const struct etcd_request *request) {
+static const char *validate_leniently(const struct etcd_request *request, uint32_t operations_max) {
     switch (request->call) {
     case ETCD_CALL_PUT:
         return etcd_put_validate(&request->put);
     case ETCD_CALL_DELETE:
         return etcd_key_validate(request->delete_range.key);
     case ETCD_CALL_TXN:
-        return etcd_txn_validate(&request->txn);
+        return etcd_txn_validate(&request->txn, operations_max);
     case ETCD_CALL_RANGE:
         return etcd_key_validate(request->range.key);
     case ETCD_CALL_WATCH:
@@ -224,7 +225,7 @@ static const char *validate_leniently(const struct etcd_request *request) {
 }
 
 const char *etcd_request_validate(const struct etcd_request *request) {
-    const char *error = validate_leniently(request);
+    const char *error = validate_leniently(request, MACHINE_TXN_OPERATIONS_DEFAULT);
     bool unsortable = request->call == ETCD_CALL_RANGE
                           ? has_unknown_sort_target(&request->range)
                           : request->call == ETCD_CALL_TXN && (any_has_unknown_sort_target(&request->txn.success) ||
@@ -270,7 +271,8 @@ static bool read_request(const char *text, size_t size, bool lenient, struct etc
     if (!read) {
         return false;
     }
-    const char *error = lenient ? validate_leniently(out_request) : etcd_request_validate(out_request);
+    const char *error =
+        lenient ? validate_leniently(out_request, MACHINE_TXN_OPERATIONS_DEFAULT) : etcd_request_validate(out_request);
     if (error != NULL) {
         snprintf(out_why->text, sizeof out_why->text, "%s", error);
     }

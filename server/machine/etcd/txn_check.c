@@ -3,7 +3,9 @@
 #include "server/base/memory.h"
 #include "server/machine/etcd/key_range.h"
 #include "server/machine/btree/pair.h"
+#include "server/machine/registry.h"
 
+#include <search.h>
 #include <stdlib.h>
 
 static const char duplicate_key[] = "etcdserver: duplicate key given in txn request";
@@ -82,43 +84,78 @@ struct write_set {
     struct key_range *deletes; /* Owned. */
     size_t delete_count;
     size_t delete_capacity;
+    /* The same keys for lookups: trees of tsearch, whose items are owned, disjoint key ranges. */
+    void *put_tree;
+    void *delete_tree;
 };
+
+/* Returns true if all keys of `left` are below those of `right`. Neither is empty or KEY_RANGE_FROM. */
+static bool is_below(const struct key_range *left, const struct key_range *right) {
+    return left->kind == KEY_RANGE_ONE ? key_compare(left->begin, right->begin) < 0
+                                       : key_compare(left->end, right->begin) <= 0;
+}
+
+/* Returns 0 if the ranges overlap. */
+static int compare_ranges(const void *left, const void *right) {
+    return (int)is_below(right, left) - (int)is_below(left, right);
+}
+
+static bool tree_has_key(void *const *tree, struct json_span key) {
+    const struct key_range range = {.kind = KEY_RANGE_ONE, .begin = key};
+    return tfind(&range, tree, compare_ranges) != NULL;
+}
+
+/* Adds a range, and merges it with those that it overlaps. */
+static void tree_add_range(void **tree, struct key_range range) {
+    void *found;
+    while ((found = tfind(&range, tree, compare_ranges)) != NULL) {
+        struct key_range *other = *(struct key_range **)found;
+        if (range.kind == KEY_RANGE_ONE) {
+            return;
+        }
+        if (other->kind == KEY_RANGE_UP_TO) {
+            range.begin = key_compare(other->begin, range.begin) < 0 ? other->begin : range.begin;
+            range.end = key_compare(other->end, range.end) > 0 ? other->end : range.end;
+        }
+        tdelete(other, tree, compare_ranges);
+        free(other);
+    }
+    if (tsearch(memory_copy(&range, sizeof range), tree, compare_ranges) == NULL) {
+        abort(); /* Out of memory. */
+    }
+}
 
 static void add_put(struct write_set *write_set, struct json_span key) {
     write_set->puts =
         memory_grow(write_set->puts, &write_set->put_capacity, write_set->put_count + 1, sizeof *write_set->puts);
     write_set->puts[write_set->put_count++] = key;
+    tree_add_range(&write_set->put_tree, (struct key_range){.kind = KEY_RANGE_ONE, .begin = key});
 }
 
 static void add_delete(struct write_set *write_set, struct key_range range) {
+    /* etcd's check ignores a delete of all keys from one on. */
+    if (range.kind == KEY_RANGE_FROM || !key_range_has(&range, range.begin)) {
+        return;
+    }
     write_set->deletes = memory_grow(write_set->deletes, &write_set->delete_capacity, write_set->delete_count + 1,
                                      sizeof *write_set->deletes);
     write_set->deletes[write_set->delete_count++] = range;
+    tree_add_range(&write_set->delete_tree, range);
 }
 
 static void free_write_set(struct write_set *write_set) {
     free(write_set->puts);
     free(write_set->deletes);
+    tdestroy(write_set->put_tree, free);
+    tdestroy(write_set->delete_tree, free);
 }
 
 static bool has_put(const struct write_set *write_set, struct json_span key) {
-    for (size_t i = 0; i < write_set->put_count; i++) {
-        if (key_compare(write_set->puts[i], key) == 0) {
-            return true;
-        }
-    }
-    return false;
+    return tree_has_key(&write_set->put_tree, key);
 }
 
 static bool has_delete(const struct write_set *write_set, struct json_span key) {
-    for (size_t i = 0; i < write_set->delete_count; i++) {
-        const struct key_range *range = &write_set->deletes[i];
-        /* etcd's check ignores a delete of all keys from one on. */
-        if (range->kind != KEY_RANGE_FROM && key_range_has(range, key)) {
-            return true;
-        }
-    }
-    return false;
+    return tree_has_key(&write_set->delete_tree, key);
 }
 
 static bool collect_writes(const struct etcd_list *list, struct write_set *write_set);
@@ -183,8 +220,8 @@ static bool has_no_duplicates(const struct etcd_list *list) {
     return good;
 }
 
-const char *etcd_txn_validate(const struct etcd_txn *txn) {
-    const char *error = check_txn(txn, ETCD_TXN_OPERATIONS_MAX);
+const char *etcd_txn_validate(const struct etcd_txn *txn, uint32_t limit) {
+    const char *error = check_txn(txn, limit > 0 ? limit : MACHINE_TXN_OPERATIONS_DEFAULT);
     if (error == NULL && !(has_no_duplicates(&txn->success) && has_no_duplicates(&txn->failure))) {
         error = duplicate_key;
     }

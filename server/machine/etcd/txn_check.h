@@ -5,14 +5,12 @@
 
 #include "server/machine/etcd/request.h"
 
-enum {
-    ETCD_TXN_OPERATIONS_MAX = 128, /* Same as etcd's default. */
-    ETCD_KEY_SIZE_MAX = 4080       /* Leaves space for a lease ID in the key of a pair (lease.h). */
-};
+enum { ETCD_KEY_SIZE_MAX = 4080 /* Leaves space for a lease ID in the key of a pair (lease.h). */ };
 
 /* Each function returns the error message in etcd's style, as a static string, or NULL if the argument is valid. */
 const char *etcd_key_validate(struct json_span key);
 const char *etcd_put_validate(const struct etcd_put *put);
-const char *etcd_txn_validate(const struct etcd_txn *txn);
+/* Allows `limit` operations, counted as etcd counts them for --max-txn-ops. A `limit` of 0 means the default. */
+const char *etcd_txn_validate(const struct etcd_txn *txn, uint32_t limit);
 
 #endif

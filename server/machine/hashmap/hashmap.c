@@ -132,6 +132,8 @@ const struct machine *machine_hashmap(void) {
         .expire = expire,
         .level = command_level,
         .raise = raise_level,
+        .size = hashmap_size,
+        .growth = hashmap_growth,
     };
     return &hashmap;
 }

@@ -28,7 +28,8 @@ enum {
     /* What the results of a transaction have, and the values that it compares: a small command can ask for a large value
      * many times, and nothing else is done meanwhile. */
     HASHMAP_TXN_BYTES_MAX = 16 * 1000 * 1000,
-    HASHMAP_EXPIRE_KEYS_MAX = 500, /* Ended by one entry: a few milliseconds. */
+    HASHMAP_KEY_OVERHEAD_BYTES = 48, /* The memory of a key besides its name and value. */
+    HASHMAP_EXPIRE_KEYS_MAX = 500,   /* Ended by one entry: a few milliseconds. */
 };
 
 /* A time to live, at most a hundred years. Part of what `apply` accepts, hence never a flag. */
@@ -49,6 +50,7 @@ struct hashmap {
     struct hashmap_undo *undo; /* While a transaction runs. */
     uint64_t index;            /* Of the entry that is being applied. */
     uint64_t read_bytes;       /* Of values, by all commands: what a transaction may read is limited. */
+    uint64_t bytes;            /* The sum of hashmap_key_bytes over all keys. */
     uint64_t changes;          /* Counts changes of `now`, for machine_query. Not part of a snapshot. */
 };
 
@@ -144,6 +146,16 @@ enum machine_verdict hashmap_run_txn(struct hashmap *map, const struct hashmap_c
 
 /* Ends keys whose time is over, the one that is due first before the others. */
 void hashmap_expire(struct hashmap *map, struct machine_output result);
+
+/* -- hashmap_size.c -- */
+
+/* Returns the bytes that a key counts towards the quota. */
+static inline uint64_t hashmap_key_bytes(size_t key_size, size_t value_size) {
+    return HASHMAP_KEY_OVERHEAD_BYTES + (uint64_t)key_size + value_size;
+}
+/* The functions `size` and `growth` of machine.h. */
+uint64_t hashmap_size(const void *state);
+uint64_t hashmap_growth(const void *state, const char *command, size_t size);
 
 /* -- hashmap_query.c -- */
 

@@ -51,6 +51,8 @@ static void record_change(struct hashmap *map, struct pair *before, struct pair 
         map->news.count_changed = map->index;
     }
     map->changes++;
+    map->bytes += after != NULL ? hashmap_key_bytes(after->key_size, after->value_size) : 0;
+    map->bytes -= before != NULL ? hashmap_key_bytes(before->key_size, before->value_size) : 0;
     struct hashmap_undo *undo = map->undo;
     if (undo != NULL) {
         undo->steps = memory_grow(undo->steps, &undo->capacity, undo->count + 1, sizeof *undo->steps);

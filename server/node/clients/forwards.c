@@ -86,6 +86,20 @@ static struct origin *gather_origins(const struct proposal_list *list, size_t co
     return origins;
 }
 
+/* Returns an array that marks the first command of each proposal, or NULL if there is only one proposal. */
+static bool *mark_starts(const struct proposal_list *list, size_t count) {
+    if (list->head == list->tail) {
+        return NULL;
+    }
+    bool *starts = memory_zalloc(count * sizeof *starts);
+    size_t at = 0;
+    for (const struct proposal *proposal = list->head; proposal != NULL; proposal = proposal->next) {
+        starts[at] = true;
+        at += proposal->count - proposal->resolved;
+    }
+    return starts;
+}
+
 static void send_one(struct node *node, const struct members_member *leader, raft_term term) {
     size_t count;
     uint64_t deadline_ms;
@@ -94,6 +108,7 @@ static void send_one(struct node *node, const struct members_member *leader, raf
     forward->term = term;
     struct json_span *commands = memory_alloc(count * sizeof *commands);
     struct origin *origins = gather_origins(&forward->proposals, count);
+    bool *starts = mark_starts(&forward->proposals, count);
     size_t at = 0;
     for (const struct proposal *proposal = forward->proposals.head; proposal != NULL; proposal = proposal->next) {
         size_t left = proposal->count - proposal->resolved;
@@ -113,8 +128,10 @@ static void send_one(struct node *node, const struct members_member *leader, raf
         .count = count,
         .commands = commands,
         .origins = origins,
+        .starts = starts,
     };
     requests_in_flight_send(node, leader, &request, forward->number, (uint32_t)timeout_ms + WAITING_MARGIN_MS);
+    free(starts);
     free(origins);
     free(commands);
 }
@@ -371,8 +388,11 @@ void forwards_receive(struct node *node, const struct message_request *request, 
         return;
     }
     note_taken(sender, propose->sequence);
-    const struct node_proposal content = {
-        .body = body, .commands = propose->commands, .origins = propose->origins, .count = propose->count};
+    const struct node_proposal content = {.body = body,
+                                          .commands = propose->commands,
+                                          .origins = propose->origins,
+                                          .starts = propose->starts,
+                                          .count = propose->count};
     uint64_t own = node_propose(node, &content, waiting_peer_wait(propose->timeout_ms), answer_peer,
                                 waiting_peer_create(node, request, ticket));
     if (request->traced_count > 0) {

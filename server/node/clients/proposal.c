@@ -62,6 +62,28 @@ size_t proposal_piece(const struct node *node, const struct proposal *proposal, 
     return count;
 }
 
+uint64_t proposal_next_bytes(const struct proposal *proposal, size_t count) {
+    uint64_t bytes = 0;
+    for (size_t i = 0; i < count; i++) {
+        bytes += line_bytes(proposal, proposal->resolved + i);
+    }
+    return bytes;
+}
+
+static bool has_origin(const struct proposal *proposal, size_t line) {
+    return proposal->origins != NULL && !origin_is_plain(&proposal->origins[line]);
+}
+
+/* Versions before 0.3.0 forward no `starts`, but a command with a session or a key is always a request of its own. */
+size_t proposal_request_end(const struct proposal *proposal, size_t line) {
+    size_t end = line + 1;
+    while (end < proposal->count && !has_origin(proposal, line) && !has_origin(proposal, end) &&
+           (proposal->starts == NULL || !proposal->starts[end])) {
+        end++;
+    }
+    return end;
+}
+
 /* Returns the feature level that the proposal's commands need, or that it requests. */
 static uint32_t find_level(const struct node *node, const struct proposal *proposal) {
     const struct machine *machine = node->options.machine;
@@ -93,6 +115,9 @@ struct proposal *proposal_create(struct node *node, const struct node_proposal *
     if (content->origins != NULL) {
         proposal->origins = memory_copy(content->origins, count * sizeof *content->origins);
     }
+    if (content->starts != NULL) {
+        proposal->starts = memory_copy(content->starts, count * sizeof *content->starts);
+    }
     proposal->count = count;
     proposal->outcomes = memory_alloc(count * sizeof *proposal->outcomes);
     proposal->bytes = count_bytes(proposal);
@@ -106,6 +131,7 @@ void proposal_destroy(struct proposal *proposal) {
     json_writer_discard(&proposal->results);
     free(proposal->commands);
     free(proposal->origins);
+    free(proposal->starts);
     free(proposal->outcomes);
     free(proposal);
 }

@@ -1,8 +1,6 @@
 #include "server/node/clients/proposals.h"
 
 #include "server/base/memory.h"
-#include "server/node/clients/cluster_time.h"
-#include "server/node/disk_space.h"
 #include "server/node/membership/admission.h"
 #include "server/node/node_state.h"
 #include "server/node/traces.h"
@@ -205,55 +203,6 @@ bool proposals_withdraw(struct node *node, uint64_t ticket, bool *out_dropped) {
 
 /* -- On the leader -- */
 
-/* Appends the proposal's next `count` commands. Returns false if this leader accepts no more proposals. */
-static bool append_chunk(struct node *node, struct proposal *proposal, size_t count, uint64_t time_ms) {
-    struct raft_entry *entries = memory_zalloc(count * sizeof *entries);
-    for (size_t i = 0; i < count; i++) {
-        size_t line = proposal->resolved + i;
-        struct origin plain = origin_plain();
-        origin_to_entry(proposal->origins == NULL ? &plain : &proposal->origins[line], &entries[i]);
-        entries[i].time_ms = time_ms;
-        entries[i].size = (uint32_t)proposal->commands[line].size;
-        entries[i].data = entries[i].size == 0 ? NULL : proposal->commands[line].data;
-        entries[i].buffer = entries[i].size == 0 ? NULL : proposal->body;
-    }
-    bool appended = raft_propose(node->core, entries, count);
-    if (appended) {
-        proposal->in_log = count;
-        proposal->term = entries[0].id.term;
-        proposal->next_index = entries[0].id.index;
-        proposal->moved_ms = node->now_ms;
-        traces_appended(node, proposal->ticket, entries[0].id);
-    }
-    free(entries);
-    return appended;
-}
-
-/* Appends one chunk of each queued proposal, as one batch (one write, one AppendEntries per follower). A leader that is not
- * in the newest configuration stops appending (§4.2.2); the proposals then wait for the next leader. */
-static void append_all(struct node *node) {
-    struct proposals *proposals = node->proposals;
-    struct proposal *proposal;
-    uint64_t time_ms = cluster_time_stamp(node);
-    while ((proposal = proposals->queued.head) != NULL) {
-        struct problem no_space;
-        if (proposal_raises(proposal)) {
-            proposal_list_push(&proposals->held, proposal_list_pop(&proposals->queued));
-            continue;
-        }
-        uint64_t bytes;
-        size_t count = proposal_piece(node, proposal, &bytes);
-        if (!disk_space_admit(node, count, bytes, &no_space)) {
-            proposals_fail(node, proposal_list_pop(&proposals->queued), &no_space);
-            continue;
-        }
-        if (!append_chunk(node, proposal, count, time_ms)) {
-            return;
-        }
-        proposal_list_push(&proposals->appended, proposal_list_pop(&proposals->queued));
-    }
-}
-
 static bool covers_index(const struct proposal *proposal, raft_index index) {
     return index >= proposal->next_index && index - proposal->next_index < proposal->in_log;
 }
@@ -366,19 +315,6 @@ void proposals_time_out_problem(const struct node *node, const struct proposal *
     }
 }
 
-/* Limits the wait of proposals whose leadership term has ended to two more election timeouts. Either the next leader soon
- * commits an entry at their index, or the outcome stays unknown for a long time. */
-static void mark_lost(struct node *node) {
-    bool leading = node_is_leader(node);
-    uint64_t limit_ms = node->now_ms + 2 * (uint64_t)node->options.election_timeout_ms;
-    for (struct proposal *proposal = node->proposals->appended.head; proposal != NULL; proposal = proposal->next) {
-        if (!proposal->lost && !(leading && proposal->term == raft_current_term(node->core))) {
-            proposal->lost = true;
-            proposal->deadline_ms = proposal->deadline_ms < limit_ms ? proposal->deadline_ms : limit_ms;
-        }
-    }
-}
-
 static void end_overdue(struct node *node, struct proposal *proposal) {
     struct message_outcome outcome = {.problem = {.code = PROBLEM_NONE}};
     proposals_time_out_problem(node, proposal, true, &outcome.problem);
@@ -427,44 +363,6 @@ static void end_appended(struct node *node) {
             proposal_list_push(&node->proposals->appended, create_placeholder(node, proposal));
         }
         end_overdue(node, proposal);
-    }
-}
-
-static bool must_not_be_forwarded(const struct node *node, const struct proposal *proposal) {
-    (void)node;
-    return !proposal->forward;
-}
-
-static void reject_unforwardable(struct node *node) {
-    struct proposal_list rejected = proposal_list_take_if(&node->proposals->queued, must_not_be_forwarded, node);
-    raft_node_id leader = node_leader(node);
-    struct proposal *proposal;
-    while ((proposal = proposal_list_pop(&rejected)) != NULL) {
-        struct problem problem;
-        if (leader != 0) {
-            waiting_not_leader_problem(node, &problem);
-        } else {
-            proposals_time_out_problem(node, proposal, false, &problem);
-        }
-        proposals_fail(node, proposal, &problem);
-    }
-}
-
-void proposals_turn(struct node *node) {
-    struct proposals *proposals = node->proposals;
-    if (proposals->queued.head != NULL) {
-        if (node_is_leader(node)) {
-            /* Proposals stay queued during a leadership transfer (§3.10) and while this leader leaves the cluster (§4.2.2).
-             * They soon go to the next leader, or into this log after all. */
-            if (raft_accepts(node->core)) {
-                append_all(node);
-            }
-        } else {
-            reject_unforwardable(node);
-        }
-    }
-    if (node->core != NULL) {
-        mark_lost(node);
     }
 }
 

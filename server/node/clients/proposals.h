@@ -40,6 +40,8 @@ struct proposal {
     struct buffer *body;        /* One reference. */
     struct json_span *commands; /* Owned; spans into the body. */
     struct origin *origins;     /* Owned; NULL: all are plain. */
+    bool *starts;               /* Owned; as in struct node_proposal. */
+    bool waits_for_quota;       /* Its next command would grow the state (state_quota.h). */
     size_t count;
     size_t bytes;   /* Of commands and keys. */
     uint32_t level; /* Of the cluster: needed by the commands, or wished for (server/node/clients/level_raise.h). */
@@ -116,6 +118,10 @@ struct proposal *proposal_create(struct node *node, const struct node_proposal *
 void proposal_destroy(struct proposal *proposal);
 /* How many of the commands without an outcome are the next piece: at least one. */
 size_t proposal_piece(const struct node *node, const struct proposal *proposal, uint64_t *out_bytes);
+/* Returns the bytes of the next `count` commands without an outcome, with their idempotency keys. */
+uint64_t proposal_next_bytes(const struct proposal *proposal, size_t count);
+/* Returns the position after the last command of the client's request that contains the command at `line`. */
+size_t proposal_request_end(const struct proposal *proposal, size_t line);
 /* It is no command but a client's wish to raise the cluster's level. */
 bool proposal_raises(const struct proposal *proposal);
 

@@ -1,5 +1,6 @@
 #include "server/node/node.h"
 
+#include "server/machine/registry.h"
 #include "server/node/snapshots/restoring.h"
 #include "server/node/turn/node_parts.h"
 
@@ -12,6 +13,7 @@
 static void applied(struct node *node, const struct raft_entry *entry, struct message_outcome *outcome) {
     snapshots_applied(node, entry);
     cluster_level_applied(node, entry->id.index);
+    state_quota_applied(node);
     if (state_differs_is_news(node, entry->id.index)) {
         state_differs_doubt(node, outcome);
         proposals_applied(node, entry, outcome);
@@ -257,6 +259,7 @@ void node_turn(struct node *node, uint64_t now_ms) {
     disk_space_turn(node);
     first_level_turn(node);
     level_raise_turn(node);
+    state_quota_turn(node);
     proposals_turn(node);
     forwards_turn(node);
     proposals_end_overdue(node);
@@ -343,7 +346,11 @@ bool node_check(const struct node *node, struct json_span command, struct proble
         return true;
     }
     struct json_writer why = {0};
-    enum machine_verdict verdict = node->options.machine->check(command.data, command.size, applier_output(&why));
+    enum machine_verdict verdict =
+        machine_check_operations(node->options.machine, command, node->options.txn_operations_max, applier_output(&why));
+    if (verdict == MACHINE_DONE) {
+        verdict = node->options.machine->check(command.data, command.size, applier_output(&why));
+    }
     if (verdict == MACHINE_REFUSED) {
         problem_set(out_problem, PROBLEM_INVALID_COMMAND, false, "%.*s", (int)why.size, why.size == 0 ? "" : why.data);
     }

@@ -16,6 +16,7 @@ struct node *node_parts_create(void) {
     node->peer_table = &parts->peer_table;
     node->proposals = &parts->proposals;
     node->forwards = &parts->forwards;
+    node->state_quota = &parts->state_quota;
     node->cluster_time = &parts->cluster_time;
     node->level_raise = &parts->level_raise;
     node->first_level = &parts->first_level;

@@ -10,6 +10,7 @@
 #include "server/node/clients/proposals.h"
 #include "server/node/clients/query_watches.h"
 #include "server/node/clients/reads.h"
+#include "server/node/clients/state_quota.h"
 #include "server/node/clients/watches.h"
 #include "server/node/contacts.h"
 #include "server/node/disk_space.h"
@@ -48,6 +49,7 @@ struct node_parts {
     struct peer_table peer_table;
     struct proposals proposals;
     struct forwards forwards;
+    struct state_quota state_quota;
     struct cluster_time cluster_time;
     struct level_raise level_raise;
     struct first_level first_level;

@@ -1,6 +1,7 @@
 #include "server/node/clients/proposals.h"
 #include "server/node/clients/query_watches.h"
 #include "server/node/clients/reads.h"
+#include "server/node/clients/state_quota.h"
 #include "server/node/clients/watches.h"
 #include "server/node/disk_space.h"
 #include "server/node/disk_watch.h"
@@ -132,6 +133,7 @@ void node_status(const struct node *node, struct node_status *out_status) {
         .full = disk_space_is_full(node),
         .files_deleted = node->disk_space->room.files_deleted,
     };
+    out_status->quota = state_quota_status(node);
     memcpy(out_status->incarnation, node->identity.incarnation, sizeof out_status->incarnation);
     if (node->core == NULL) {
         if (joining_is_wanted(node)) {

@@ -1,4 +1,5 @@
 /* Peers' requests and the ends of our own: checked at the door, then handed to whom they are for. */
+#include "server/node/clients/state_quota.h"
 #include "server/node/clients/forwards.h"
 #include "server/node/clients/reads.h"
 #include "server/node/contacts.h"
@@ -130,6 +131,7 @@ static void receive_raft(struct node *node, const struct message_request *reques
         failovers_contact(node, message.from);
         learn_ready_index(node, &message.append_entries);
         disk_space_heard_leader(node, request);
+        state_quota_receive(node, request);
         if (state_differs_told(node, request)) {
             snapshots_distrust(node);
         }

@@ -1,0 +1,58 @@
+/* The size of a `hashmap`, and how much a command would add to it, for the quota. */
+#include "server/machine/hashmap/hashmap.h"
+
+uint64_t hashmap_size(const void *state) {
+    const struct hashmap *map = state;
+    return map->bytes;
+}
+
+static bool discard_output(void *context, const void *bytes, size_t size) {
+    (void)context;
+    (void)bytes;
+    (void)size;
+    return true;
+}
+
+static bool parse_command(struct json_span text, struct hashmap_command *out_command) {
+    return hashmap_read(text.data, text.size, out_command, (struct machine_output){.append = discard_output}) ==
+           MACHINE_DONE;
+}
+
+/* Returns the growth of a single-key command, on the assumption that its condition holds. */
+static uint64_t estimate_command(const struct hashmap *map, const struct hashmap_command *command) {
+    if ((command->kind->required & FORM_MEMBER(VALUE)) == 0) {
+        return 0;
+    }
+    const struct pair *current = cow_tree_get(&map->now.tree, command->key.bytes, command->key.size);
+    if (current == NULL) {
+        return hashmap_key_bytes(command->key.size, command->value.size);
+    }
+    return command->value.size > current->value_size ? command->value.size - current->value_size : 0;
+}
+
+static uint64_t estimate_branch(const struct hashmap *map, struct json_span commands) {
+    if (commands.data == NULL) {
+        return 0;
+    }
+    uint64_t growth = 0;
+    struct json_cursor cursor = json_open(commands);
+    struct json_span element;
+    while (json_next_element(&cursor, &element)) {
+        struct hashmap_command command;
+        growth += parse_command(element, &command) ? estimate_command(map, &command) : 0;
+    }
+    return growth;
+}
+
+uint64_t hashmap_growth(const void *state, const char *command, size_t size) {
+    struct hashmap_command parsed;
+    if (!parse_command((struct json_span){command, size}, &parsed)) {
+        return 0; /* `apply` rejects it. */
+    }
+    if (!hashmap_is_txn(parsed.kind)) {
+        return estimate_command(state, &parsed);
+    }
+    uint64_t then = estimate_branch(state, parsed.then);
+    uint64_t otherwise = estimate_branch(state, parsed.otherwise);
+    return then > otherwise ? then : otherwise;
+}

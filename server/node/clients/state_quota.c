@@ -1,0 +1,287 @@
+#include "server/node/clients/state_quota.h"
+
+#include "server/machine/registry.h"
+#include "server/node/clients/cluster_time.h"
+#include "server/node/disk_space.h"
+#include "server/node/membership/admission.h"
+#include "server/node/node_state.h"
+
+#include <inttypes.h>
+
+enum {
+    /* While half of the quota is free, each command counts as this much plus a multiple of its size. That saves the call of
+     * `growth`, which parses the command. */
+    ASSUMED_BYTES = 1024 * 1024,
+    ASSUMED_FACTOR = 8,
+    OVERHEAD_BYTES = 128 /* Added to a command's size if the state machine has no `growth`. */
+};
+
+static bool is_enforced(const struct node *node) {
+    return node->options.state_bytes_max > 0 && node->options.machine->size != NULL;
+}
+
+bool state_quota_is_full(const struct node *node) {
+    return is_enforced(node) && node->options.machine->size(node->applier.state) >= node->options.state_bytes_max;
+}
+
+struct node_quota_status state_quota_status(const struct node *node) {
+    const struct machine *machine = node->options.machine;
+    const struct state_quota *quota = node->state_quota;
+    bool full = state_quota_is_full(node);
+    bool reported = quota->leader_full_term != 0 && quota->leader_full_term == raft_current_term(node->core);
+    return (struct node_quota_status){
+        .known = machine->size != NULL,
+        .full = full,
+        .leader_full = node_is_leader(node) ? full : reported,
+        .bytes = machine->size != NULL ? machine->size(node->applier.state) : 0,
+        .history_bytes = machine_history_bytes(machine, node->applier.state),
+        .max_bytes = node->options.state_bytes_max,
+        .rejected = quota->rejected,
+    };
+}
+
+void state_quota_receive(struct node *node, const struct message_request *request) {
+    if (request->raft.term == raft_current_term(node->core)) {
+        node->state_quota->leader_full_term = request->state_full ? request->raft.term : 0;
+    }
+}
+
+void state_quota_set_problem(const struct node *node, struct problem *out_problem) {
+    problem_set(out_problem, PROBLEM_STORAGE_FULL, false,
+                "the state has %" PRIu64 " bytes, and --max-state-bytes of the leader, node %" PRIu64 ", is %" PRIu64
+                ": delete data, or raise the quota",
+                node->state_quota->bytes, node->options.id, node->options.state_bytes_max);
+}
+
+/* -- Unapplied entries -- */
+
+static uint64_t count_unapplied_bytes(const struct state_quota *quota) {
+    return quota->older.bytes + quota->newer.bytes;
+}
+
+static void begin_term(struct node *node) {
+    struct state_quota *quota = node->state_quota;
+    quota->term = raft_current_term(node->core);
+    quota->inherited = raft_last_index(node->core);
+    quota->compaction = quota->inherited; /* An earlier leader may have proposed one. */
+    quota->older = (struct state_quota_batch){.index = quota->inherited,
+                                              .bytes = (quota->inherited - node->applier.applied.index) * ASSUMED_BYTES};
+    quota->newer = (struct state_quota_batch){0};
+}
+
+static void drop_applied_batches(struct state_quota *quota, raft_index applied) {
+    if (quota->older.index <= applied) {
+        quota->older = quota->newer.index <= applied ? (struct state_quota_batch){0} : quota->newer;
+        quota->newer = (struct state_quota_batch){0};
+    }
+}
+
+void state_quota_record(struct node *node, uint64_t growth) {
+    struct state_quota *quota = node->state_quota;
+    if (growth > 0) {
+        quota->newer.index = raft_last_index(node->core);
+        quota->newer.bytes += growth;
+        quota->admitted_at_bytes = quota->bytes;
+        quota->admitted_ms = node->now_ms;
+    }
+}
+
+void state_quota_applied(struct node *node) {
+    node->work = node->work || node->state_quota->has_waiters;
+}
+
+/* -- Retries -- */
+
+/* Returns true if the table of sessions would keep the command from the state machine. */
+static bool is_known_retry(const struct node *node, const struct origin *origin) {
+    struct origin_key key = {.size = 0};
+    if (origin->key.size > 0) {
+        key = origin_read_key(origin->key);
+    }
+    const struct sessions_origin known = {.session = origin->session,
+                                          .sequence = origin->sequence,
+                                          .key = key.size == 0 ? NULL : key.bytes,
+                                          .key_size = key.size};
+    return !sessions_would_apply(node->applier.sessions, &known);
+}
+
+static void on_read_done(void *context, const struct node_query_answer *response) {
+    struct node *node = context;
+    struct state_quota *quota = node->state_quota;
+    if (response->problem.code == PROBLEM_NONE) {
+        quota->checked_ticket = quota->read_ticket;
+    } else {
+        quota->read_retry_ms = node->now_ms + node->options.heartbeat_ms;
+    }
+    quota->read_ticket = 0;
+    node->work = true;
+}
+
+/* Starts a read that completes once every earlier attempt of the queued commands is applied here: those in this log, and
+ * those that a newer leader has committed. */
+static void start_read(struct node *node) {
+    struct state_quota *quota = node->state_quota;
+    if (quota->read_ticket == 0 && node_is_due(node, quota->read_retry_ms)) {
+        const struct node_query query = {.min_index = raft_last_index(node->core),
+                                         .wait = {.timeout_ms = node->options.election_timeout_ms}};
+        quota->read_ticket = node_query(node, &query, on_read_done, node);
+    }
+}
+
+/* -- Decisions -- */
+
+/* Returns the estimated growth of a command, at most the quota. `used` includes all entries before it. */
+static uint64_t estimate_growth(const struct node *node, struct json_span command, uint64_t used) {
+    const struct machine *machine = node->options.machine;
+    uint64_t max_bytes = node->options.state_bytes_max;
+    uint64_t growth = ASSUMED_BYTES + (ASSUMED_FACTOR * (uint64_t)command.size);
+    if (used + growth > max_bytes / 2) {
+        growth = machine->growth != NULL ? machine->growth(node->applier.state, command.data, command.size)
+                                         : command.size + OVERHEAD_BYTES;
+    }
+    return growth < max_bytes ? growth : max_bytes;
+}
+
+/* Decides on a command that may grow a state that has reached the quota. */
+static enum state_quota_verdict judge_when_full(struct node *node, const struct proposal *proposal, bool may_be_retry,
+                                                bool is_idle) {
+    const struct state_quota *quota = node->state_quota;
+    if (node->applier.applied.index < quota->inherited) {
+        return STATE_QUOTA_WAIT; /* A deletion that the last leader has acknowledged may be among these entries. */
+    }
+    if (node->options.machine->growth == NULL) {
+        if (!is_idle) {
+            return STATE_QUOTA_WAIT;
+        }
+        if (quota->bytes <= quota->admitted_at_bytes || node->now_ms >= quota->admitted_ms + STATE_QUOTA_PAUSE_MS) {
+            return STATE_QUOTA_ADMIT;
+        }
+    }
+    if (may_be_retry && proposal->ticket > quota->checked_ticket) {
+        start_read(node);
+        return STATE_QUOTA_WAIT;
+    }
+    return STATE_QUOTA_REJECT;
+}
+
+/* Decides on the command at `line`. `ahead` is the growth of all unapplied entries before it. */
+static enum state_quota_verdict judge_command(struct node *node, const struct proposal *proposal, size_t line,
+                                              uint64_t ahead, uint64_t *out_growth) {
+    struct state_quota *quota = node->state_quota;
+    const struct origin *origin = proposal->origins != NULL ? &proposal->origins[line] : NULL;
+    uint64_t used = quota->bytes + quota->history_bytes + ahead;
+    bool is_command = origin == NULL || origin->type == RAFT_COMMAND;
+    *out_growth = is_command ? estimate_growth(node, proposal->commands[line], used) : 0;
+    if (*out_growth == 0 || used < node->options.state_bytes_max) {
+        return STATE_QUOTA_ADMIT;
+    }
+    bool may_be_retry = origin != NULL && !origin_is_plain(origin);
+    if (may_be_retry && is_known_retry(node, origin)) {
+        *out_growth = 0;
+        return STATE_QUOTA_ADMIT;
+    }
+    if (quota->bytes >= node->options.state_bytes_max) {
+        return judge_when_full(node, proposal, may_be_retry, ahead == 0);
+    }
+    if (ahead == 0 && node->applier.applied.index >= quota->compaction) {
+        return STATE_QUOTA_ADMIT; /* The history of the newest revision can only be dropped after the next write. */
+    }
+    quota->lacks_space = true;
+    return STATE_QUOTA_WAIT;
+}
+
+void state_quota_decide(struct node *node, struct proposal *proposal, struct state_quota_decision *out_decision) {
+    struct state_quota *quota = node->state_quota;
+    if (proposal->waits_for_quota && quota->lacks_space) {
+        *out_decision = (struct state_quota_decision){.verdict = STATE_QUOTA_WAIT};
+        return;
+    }
+    uint64_t bytes;
+    size_t count = proposal_piece(node, proposal, &bytes);
+    enum state_quota_verdict verdict = STATE_QUOTA_ADMIT;
+    *out_decision = (struct state_quota_decision){.count = is_enforced(node) ? 0 : count};
+    while (verdict == STATE_QUOTA_ADMIT && out_decision->count < count) {
+        uint64_t growth;
+        verdict = judge_command(node, proposal, proposal->resolved + out_decision->count,
+                                count_unapplied_bytes(quota) + out_decision->growth, &growth);
+        if (verdict == STATE_QUOTA_ADMIT) {
+            out_decision->count++;
+            out_decision->growth += growth;
+        }
+    }
+    out_decision->verdict = out_decision->count > 0 ? STATE_QUOTA_ADMIT : verdict;
+    proposal->waits_for_quota = out_decision->verdict == STATE_QUOTA_WAIT;
+    quota->has_waiters = quota->has_waiters || verdict == STATE_QUOTA_WAIT;
+}
+
+/* -- The turn -- */
+
+/* Proposes a compaction if the history takes more than 7/8 of the space that the state leaves. It keeps 3/4. */
+static void compact_if_due(struct node *node) {
+    struct state_quota *quota = node->state_quota;
+    uint64_t max_bytes = node->options.state_bytes_max;
+    uint64_t space = quota->bytes < max_bytes ? max_bytes - quota->bytes : 0;
+    if (quota->history_bytes <= space / 8 * 7 || node->applier.applied.index < quota->compaction ||
+        !raft_accepts(node->core) || node->shutting_down || admission_blocks_commands(node)) {
+        return;
+    }
+    struct json_writer command = {0};
+    struct problem ignored;
+    if (machine_write_compaction(node->options.machine, node->applier.state, space / 4 * 3, &command) &&
+        disk_space_admit(node, 1, command.size, &ignored)) {
+        struct buffer *buffer = buffer_copy(command.data, command.size);
+        struct raft_entry entry = {.type = RAFT_COMMAND,
+                                   .time_ms = cluster_time_stamp(node),
+                                   .size = (uint32_t)buffer->size,
+                                   .data = buffer->data,
+                                   .buffer = buffer};
+        if (raft_propose(node->core, &entry, 1)) {
+            quota->compaction = entry.id.index;
+            quota->has_waiters = true; /* Another compaction may be due after this one. */
+        }
+        buffer_release(buffer);
+    }
+    json_writer_discard(&command);
+}
+
+static void log_usage(struct node *node) {
+    static const char *const consequences[] = {
+        [STATE_QUOTA_NORMAL] = "there is enough space again",
+        [STATE_QUOTA_HIGH] = "at the quota, commands that would grow it are rejected",
+        [STATE_QUOTA_FULL] =
+            "while this node leads, commands that would grow it are rejected; delete data, or raise the quota",
+    };
+    struct state_quota *quota = node->state_quota;
+    uint64_t max_bytes = node->options.state_bytes_max;
+    enum state_quota_usage usage = quota->bytes >= max_bytes ? STATE_QUOTA_FULL : STATE_QUOTA_NORMAL;
+    if (usage == STATE_QUOTA_NORMAL && quota->bytes * 100 >= max_bytes * STATE_QUOTA_WARNING_PERCENT) {
+        usage = STATE_QUOTA_HIGH;
+    }
+    if (usage > quota->logged || (usage < quota->logged && node->now_ms >= quota->next_log_ms)) {
+        quota->logged = usage;
+        quota->next_log_ms = node->now_ms + STATE_QUOTA_LOG_MS;
+        diagnostics_write(node->io.diagnostics, usage == STATE_QUOTA_NORMAL ? DIAGNOSTICS_INFO : DIAGNOSTICS_WARNING,
+                          "quota", "the state has %" PRIu64 " bytes, and --max-state-bytes is %" PRIu64 ": %s",
+                          quota->bytes, max_bytes, consequences[usage]);
+    }
+}
+
+void state_quota_turn(struct node *node) {
+    struct state_quota *quota = node->state_quota;
+    if (!is_enforced(node)) {
+        return;
+    }
+    quota->bytes = node->options.machine->size(node->applier.state);
+    quota->history_bytes = machine_history_bytes(node->options.machine, node->applier.state);
+    quota->has_waiters = false;
+    quota->lacks_space = false;
+    log_usage(node);
+    if (!node_is_leader(node)) {
+        return;
+    }
+    if (quota->term != raft_current_term(node->core)) {
+        begin_term(node);
+    }
+    drop_applied_batches(quota, node->applier.applied.index);
+    compact_if_due(node);
+}

@@ -1,0 +1,89 @@
+/* The status of a node, as node_status in server/node/node.h reports it. */
+#ifndef RAFTD_NODE_STATUS_H
+#define RAFTD_NODE_STATUS_H
+
+#include "server/common/problem.h"
+#include "server/members/members.h"
+#include "server/peers/state_hash.h"
+#include "storage/storage.h"
+
+enum node_role { NODE_LEADER, NODE_FOLLOWER, NODE_CANDIDATE, NODE_PRE_CANDIDATE, NODE_LEARNER, NODE_WAITING, NODE_REMOVED };
+const char *node_role_name(enum node_role role);
+
+struct node_waiting {
+    raft_node_id id;
+    char url[MEMBERS_URL_SIZE];
+    char why[PROBLEM_DETAIL_SIZE];
+};
+
+/* The entries from index `from` on, up to the next run or the end of the log, are of one term. */
+struct node_term_run {
+    raft_index from;
+    raft_term term;
+};
+enum { NODE_TERM_RUNS_MAX = 32 };
+
+struct node_disk_status {
+    uint64_t oldest_write_ms; /* How long the oldest unfinished write has taken so far; 0: there is none. */
+    size_t writes_waiting;    /* Unfinished ones, */
+    uint64_t bytes_waiting;   /* and their bytes, about. */
+    bool stalled;             /* It took an election time-out: this node leads only while the others are no majority. */
+    uint64_t free_bytes;      /* On the file system; UINT64_MAX: unknown. */
+    bool full;                /* There is no room for commands. */
+    bool files_deleted;       /* Of the data directory, under the running node. */
+};
+
+/* The size of the state machine's state, and its quota (server/node/clients/state_quota.h). */
+struct node_quota_status {
+    bool known;             /* The state machine reports its size. Otherwise the sizes are 0. */
+    bool full;              /* `bytes` has reached `max_bytes`. */
+    bool leader_full;       /* The leader, which may be this node, rejects commands that would grow the state. */
+    uint64_t bytes;         /* Without the history. */
+    uint64_t history_bytes; /* History that the leader drops to stay within the quota. */
+    uint64_t max_bytes;     /* 0: no quota. */
+    uint64_t rejected;      /* Commands that this node has rejected as the leader since it started. */
+};
+
+struct node_status {
+    raft_node_id id;
+    enum node_role role;
+    char incarnation[STORAGE_INCARNATION_SIZE + 1];
+    char cluster_id[STORAGE_CLUSTER_ID_SIZE + 1]; /* Empty: waiting. */
+    struct raft_status raft;                      /* Zeroed while waiting. */
+    int snapshot_percent[RAFT_MEMBERS_MAX];       /* As raft.peers: how much of a snapshot each has; -1: it gets none. */
+    raft_index applied_index;
+    raft_term applied_term;
+    size_t log_term_count; /* The newest runs of terms in the log, oldest first. */
+    struct node_term_run log_terms[NODE_TERM_RUNS_MAX];
+    size_t commands_waiting; /* Proposed here and not answered, */
+    uint64_t bytes_waiting;  /* and their bytes. */
+    size_t queries_waiting;
+    size_t watches;             /* Of commands, */
+    size_t query_watches;       /* and of queries. */
+    uint64_t query_watch_reads; /* How often watched queries were read, in this life. */
+    size_t calls;               /* Requests to other nodes that have no answer yet. */
+    uint64_t leader_changes;    /* In this life: how often there was a leader, or another one, */
+    uint64_t elections;         /* and how often this node stood for election. */
+    uint64_t events;            /* Noted so far, of node_events. */
+    uint64_t sessions;          /* In memory: what is over may still count. */
+    uint64_t keys;
+    struct storage_snapshot snapshot; /* The one that counts; length 0: none yet. */
+    uint64_t snapshots_taken;         /* In this life, here. */
+    uint64_t snapshots_failed;
+    uint64_t snapshots_installed;  /* From a leader. */
+    uint64_t snapshot_duration_ms; /* Of the last one. */
+    struct members members;        /* Empty while waiting. */
+    raft_index members_index;
+    size_t waiting_count;
+    struct node_waiting waiting[RAFT_MEMBERS_MAX];
+    struct node_disk_status disk;
+    struct node_quota_status quota;
+    struct state_hash_report state_hash; /* The newest report; index 0: none yet. */
+    raft_index diverged_since;           /* This node's state differs from the majority's; 0: not that it knows. */
+    bool divergence_alarm;               /* It leads, and no majority of voters agrees on the state. */
+    uint32_t level;                      /* Of the cluster, as far as this node has applied the log. */
+    uint32_t newest_level;               /* That its program knows. */
+    const char *upgrade_adds;            /* What that would add for users of this machine, in words; NULL: nothing. */
+};
+
+#endif
