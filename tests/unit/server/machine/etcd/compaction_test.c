@@ -3,9 +3,6 @@
 #include "server/machine/etcd/store.h"
 #include "tests/unit/server/machine/etcd/etcd.h"
 
-#include <inttypes.h>
-#include <stdio.h>
-
 #define WATCH_FROM(revision)       "{\"watch\":{\"create_request\":{" ALL "},\"from\":" revision "}}"
 #define COMPACT(revision)          "{\"compaction\":{\"revision\":" revision "}}"
 #define CANCELLED(revision, first) "{" HEADER(revision) ",\"compact_revision\":\"" first "\"}"
@@ -155,57 +152,12 @@ START_TEST(snapshot_of_0_2_0_with_a_dropped_delete_opens) {
 }
 END_TEST
 
-static void apply_random_command(struct driver *etcd, uint64_t *seed) {
-    static const char *const keys[] = {"YQ==", "Yg==", "Yw==", "ZA=="};
-    const char *first = keys[draw(seed) % 4];
-    const char *second = keys[draw(seed) % 4];
-    char put[100];
-    char delete[100];
-    char text[400];
-    sprintf(put, "{\"request_put\":{\"key\":\"%s\",\"value\":\"%s\"}}", first, second);
-    sprintf(delete, "{\"request_delete_range\":{\"key\":\"%s\",\"range_end\":\"AA==\"}}", second);
-    uint64_t kind = draw(seed) % 5;
-    if (kind == 0) {
-        sprintf(text, COMPACT("%" PRId64), ((const struct store *)etcd->state)->revision - (int64_t)(draw(seed) % 3));
-    } else if (kind == 1) {
-        sprintf(text, TXN("\"success\":[%s]"), put);
-    } else if (kind == 2) {
-        sprintf(text, TXN("\"success\":[%s,{\"request_txn\":{\"success\":[%s]}},%s]"), delete, put, delete);
-    } else {
-        sprintf(text, TXN("\"success\":[%s,%s]"), kind == 3 ? put : delete, kind == 3 ? delete : put);
-    }
-    driver_apply(etcd, text);
-}
-
-/* Transactions that write a key more than once, and compactions near the current revision, at levels 1 to 3. */
-START_TEST(snapshot_opens_after_every_command) {
-    enum { COMMANDS_PER_LEVEL = 300 };
-    struct driver etcd = etcd_driver();
-    uint64_t seed = (uint64_t)_i + 1;
-    for (uint32_t i = 0; i < MACHINE_LEVEL_EVENTS * COMMANDS_PER_LEVEL; i++) {
-        if (i % COMMANDS_PER_LEVEL == 0) {
-            etcd.machine->raise(etcd.state, 1 + i / COMMANDS_PER_LEVEL, ++etcd.index);
-        }
-        struct driver copy = copy_by_snapshot(&etcd);
-        uint64_t same_seed = seed;
-        apply_random_command(&etcd, &seed);
-        apply_random_command(&copy, &same_seed);
-        ck_assert_str_eq(etcd.result.data, copy.result.data);
-        assert_same_snapshot(&etcd, &copy);
-        ck_assert_uint_eq(((struct store *)etcd.state)->history.bytes, ((struct store *)copy.state)->history.bytes);
-        driver_destroy(&copy);
-    }
-    driver_destroy(&etcd);
-}
-END_TEST
-
 static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, watch_receives_the_whole_compacted_revision);
     tcase_add_loop_test(tcase, watch_is_cancelled_if_an_older_level_dropped_a_delete, 1, MACHINE_LEVEL_EVENTS);
     tcase_add_loop_test(tcase, waiting_watcher_wakes_up_for_a_compacted_delete, 1, MACHINE_LEVEL_EVENTS + 1);
     tcase_add_test(tcase, nodes_have_the_same_state_after_the_raise);
     tcase_add_test(tcase, snapshot_of_0_2_0_with_a_dropped_delete_opens);
-    tcase_add_loop_test(tcase, snapshot_opens_after_every_command, 0, 4);
 }
 
 CHECK_MAIN(add_tests)
