@@ -45,9 +45,17 @@ void gateway_count_commands(struct api *api, uint64_t begun_us, const struct mes
     }
 }
 
+static void on_adopted(void *context, const struct problem *problem, raft_index min_index);
+
 static void on_applied(void *context, const struct message_outcome *outcomes, size_t count) {
     struct gateway_call *call = context;
     assert(count == 1);
+    if (outcomes[0].problem.code == PROBLEM_STORAGE_FULL && call->method->machine_call == ETCD_CALL_TIMETOLIVE) {
+        /* Reads continue on a full disk. The time of the last entry must do. */
+        ((struct encoded_request *)call->state)->reads = true;
+        on_adopted(call, &(struct problem){.code = PROBLEM_NONE}, 0);
+        return;
+    }
     gateway_count_commands(call->api, call->begun_us, outcomes, count);
     if (outcomes[0].problem.code != PROBLEM_NONE) {
         gateway_fail_problem(call, &outcomes[0].problem);

@@ -1,4 +1,4 @@
-/* Revisions do not go back at a node that has responded to a write before it has applied it. */
+/* Reads of the local state. Revisions do not go back at a node that has responded to a write before it has applied it. */
 #include "server/machine/etcd/service_request.h"
 #include "tests/unit/api/etcd/rpc.h"
 
@@ -60,6 +60,22 @@ START_TEST(only_a_transaction_of_serializable_ranges_reads_the_local_state) {
 }
 END_TEST
 
+static void reject_commands(void *context, enum fake_call_kind kind) {
+    struct node *node = context;
+    node->problem.code = kind == FAKE_PROPOSE ? PROBLEM_STORAGE_FULL : PROBLEM_NONE;
+}
+
+START_TEST(time_to_live_is_served_on_a_full_disk) {
+    struct harness *harness = begin();
+    check_post(harness, "/v3/lease/grant", "{\"ID\":9,\"TTL\":60}", 200, "{" HEADER("2") ",\"ID\":\"9\",\"TTL\":\"60\"}");
+    harness->node->called = reject_commands;
+    harness->node->called_context = harness->node;
+    check_post(harness, "/v3/lease/timetolive", "{\"ID\":9}", 200,
+               "{" HEADER("2") ",\"ID\":\"9\",\"TTL\":\"59\",\"grantedTTL\":\"60\"}");
+    gateway_end(harness);
+}
+END_TEST
+
 START_TEST(status_reports_the_acknowledged_revision_even_if_the_wait_fails) {
     struct harness *harness = begin();
     put_unapplied(harness);
@@ -98,6 +114,7 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, a_progress_request_waits_for_the_acknowledged_revision);
     tcase_add_loop_test(tcase, only_a_transaction_of_serializable_ranges_reads_the_local_state, 0,
                         (int)(sizeof txns / sizeof txns[0]));
+    tcase_add_test(tcase, time_to_live_is_served_on_a_full_disk);
 }
 
 CHECK_MAIN(add_tests)
