@@ -1,5 +1,5 @@
-/* Fuzzes the gRPC server with arbitrary frames on one connection to echo methods. Checks that the server sends only valid
- * frames, that each call that begins also ends, and that nothing leaks after the client has disconnected.
+/* Fuzzes the HTTP/2 server with arbitrary frames on one connection to gRPC methods and HTTP routes. Checks that the server
+ * sends only valid frames, that each call that begins also ends, and that nothing leaks after the client has disconnected.
  *
  *     byte 0   bytes in one write; 0: all
  *     others   frames: type, flags, stream and length (one byte each), then the payload
@@ -7,6 +7,9 @@
  * Types from 0x10 on are actions: 'r' sends the raw payload, 't' advances the clock by `flags` seconds, 'd' makes the
  * client stop reading, and 'l' removes the leader. */
 #include "api/grpc/grpc.h"
+#include "api/http/answer.h"
+#include "api/http/http.h"
+#include "api/routes/watch.h"
 
 #include "server/base/memory.h"
 #include "tests/unit/api/fake_node.h"
@@ -86,6 +89,33 @@ static const struct grpc_method *find_method(const char *path, size_t size) {
     return NULL;
 }
 
+/* -- The routes -- */
+
+static void echo_body(struct request *request) {
+    size_t size = request->body.size;
+    char *body = size > 0 ? memory_copy(request->body.data, size) : NULL;
+    answer_send(request, &(struct answer){.status = 200, .body = body, .size = size});
+}
+
+static void on_request_cancelled(struct request *request) {
+    (void)request;
+    open_calls--;
+}
+
+static void wait_forever(struct request *request) {
+    open_calls++;
+    request_wait(request, on_request_cancelled, NULL);
+}
+
+static const struct route *find_route(const char *method, const char *path, size_t size, char out_allow[ROUTE_ALLOW_SIZE]) {
+    static const struct route routes[] = {
+        {.method = "POST", .path = "/echo", .handle = echo_body, .role = TOKENS_READ, .body = ROUTE_MESSAGE},
+        {.method = "GET", .path = "/wait", .handle = wait_forever},
+        {.method = "GET", .path = "/watch", .handle = watch_handle, .role = TOKENS_READ},
+    };
+    return route_search(routes, sizeof routes / sizeof routes[0], method, path, size, out_allow);
+}
+
 /* -- The client -- */
 
 struct world {
@@ -100,7 +130,9 @@ struct world {
 
 static void run_turn(struct world *world) {
     for (int i = 0; i < TURNS_MAX; i++) {
+        http_run(world->api->http, 0);
         grpc_run(world->api->grpc, true);
+        fake_node_turn(world->api->node);
         if (grpc_timeout_ms(world->api->grpc, world->api->now_ms) > 0) {
             break;
         }
@@ -170,12 +202,15 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
     static const char hello[] = "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n\0\0\0\4\0\0\0\0\0";
     struct api api = {.node = fake_node_create(),
                       .now_ms = 1000000,
-                      .options = {.connections_max = 2},
+                      .find_route = find_route,
+                      .options = {.connections_max = 2, .command_bytes_max = 300},
                       .bodies = {.max = 100000},
                       .responses = {.max = 100000}};
     int sockets[2];
     require(socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0, sockets) == 0, "no sockets");
     struct world world = {.api = &api, .client = sockets[0]};
+    api.guard = (struct guard){.node = api.node, .advertise_url = "http://node", .client_url = "http://node"};
+    api.http = http_create(&api);
     api.grpc = grpc_create(&api, find_method);
     open_calls = 0;
     grpc_add_connection(api.grpc, &(struct accepted_connection){.descriptor = sockets[1]}, false);
@@ -186,7 +221,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
     run_turn(&world);
     require(api.grpc_connections == 0 && open_calls == 0, "something is left of a client that has gone");
     require(api.bodies.used == 0 && api.responses.used == 0, "some of an allowance is gone");
+    require(http_is_idle(api.http), "a request has outlived its connection");
     grpc_destroy(api.grpc);
+    http_destroy(api.http);
     fake_node_destroy(api.node);
     free(world.received);
     return 0;
