@@ -2,6 +2,7 @@
 
 #include "server/base/memory.h"
 
+#include <stdlib.h>
 #include <string.h>
 #include <strings.h>
 
@@ -39,6 +40,10 @@ void header_list_add(struct header_list *list, const char *name, size_t name_siz
 }
 
 void header_list_reset(struct header_list *list) {
+    if (list->capacity > HEADER_LIST_SMALL_BYTES) {
+        free(list->text);
+        *list = (struct header_list){0};
+    }
     list->size = 0;
     list->malformed = false;
 }

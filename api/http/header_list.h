@@ -4,6 +4,8 @@
 
 #include "api/http/head.h"
 
+enum { HEADER_LIST_SMALL_BYTES = 2048 };
+
 /* Must be zero-initialized. */
 struct header_list {
     char *text; /* Owned; the name and the value of each field, each followed by a NUL. */
@@ -13,7 +15,7 @@ struct header_list {
 };
 
 void header_list_add(struct header_list *list, const char *name, size_t name_size, const char *value, size_t value_size);
-/* Removes all fields, and keeps the memory for the next request. */
+/* Removes all fields, and keeps the memory for the next request if it is small. */
 void header_list_reset(struct header_list *list);
 
 /* Returns the field with this name, in any case. The value is borrowed from the list. */

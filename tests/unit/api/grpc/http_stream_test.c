@@ -1,4 +1,5 @@
 /* Tests requests that are not gRPC on HTTP/2, and gRPC calls that arrive by HTTP/1. */
+#include "api/grpc/internal.h"
 #include "api/http/connections.h"
 #include "api/http/http.h"
 #include "api/routes/event_stream.h"
@@ -257,6 +258,26 @@ START_TEST(requests_count_toward_the_limit_on_connections) {
 }
 END_TEST
 
+START_TEST(large_header_fields_count_toward_a_budget) {
+    struct harness *harness = gateway_begin();
+    struct caller *caller = caller_open(harness);
+    char cookie[4000] = "";
+    memset(cookie, 'c', sizeof cookie - 1);
+    struct allowance *anonymous = &harness->api->grpc->anonymous_bytes;
+    anonymous->max = 5 * sizeof cookie; /* Enough for one such request. */
+    caller_request(caller, "POST", "/v3/kv/put", FIELDS("cookie", cookie), "{", false);
+    caller_request(caller, "POST", "/nothing", FIELDS("cookie", cookie, "content-length", "2"), "{", false);
+    check_response(fetch(caller, "GET", "/healthz", FIELDS("cookie", cookie), NULL), "429", "");
+    anonymous->max = anonymous->used;
+    check_response(fetch(caller, "GET", "/healthz", NULL, NULL), "200", "");
+    ck_assert_uint_gt(harness->api->bodies.used, sizeof cookie); /* The put is not anonymous. */
+    shutdown(caller->client, SHUT_WR);
+    caller_until(caller, has_no_requests);
+    ck_assert_uint_eq(harness->api->bodies.used + anonymous->used, 0);
+    finish(caller);
+}
+END_TEST
+
 static void send_command(struct harness *harness, const char *text) {
     struct fake_call *call = fake_node_last(harness->node);
     const struct raft_entry entry = {.id = {5, 7}, .type = RAFT_COMMAND, .data = text, .size = (uint32_t)strlen(text)};
@@ -334,6 +355,7 @@ static void add_tests(TCase *tcase) {
     tcase_add_loop_test(tcase, waiting_request_is_cancelled_by_a_reset_or_a_disconnect, 0, 2);
     tcase_add_test(tcase, incomplete_body_times_out);
     tcase_add_test(tcase, requests_count_toward_the_limit_on_connections);
+    tcase_add_test(tcase, large_header_fields_count_toward_a_budget);
     tcase_add_test(tcase, stream_delivers_events_and_is_reset_if_it_is_not_read);
     tcase_add_test(tcase, shutdown_completes_open_requests);
     tcase_add_test(tcase, grpc_call_by_http_1_gets_an_error_that_names_alpn);
