@@ -90,10 +90,12 @@ unit-linear: $(linear_tests) $(BUILD)/linear
 	@output=$$(LINEAR=$(BUILD)/linear python3 -B tests/support/linear/program_test.py 2>&1) || { echo "$$output"; exit 1; }; echo "linear/program_test: OK"
 
 # The simulator: whole clusters in one process. Its harness is the unit tests', with a stand-in for Check.
-simulation_objects := $(patsubst %.c,$(BUILD)/%.o,$(wildcard tests/simulation/*.c))
+simulation_objects := $(patsubst %.c,$(BUILD)/%.o,$(wildcard tests/simulation/*.c tests/simulation/etcd/*.c))
 $(simulation_objects): ALL_CFLAGS += -Itests/simulation/check
-$(BUILD)/simulate: $(simulation_objects) $(LIB)/liblinear.a $(uses_server:%=$(LIB)/lib%.a)
-	$(call say,link)$(CC) $(ALL_LDFLAGS) -o $@ $^ $(LIBS)
+# tests/simulation/etcd/transport.c replaces these functions of the gRPC server.
+simulation_wraps := $(patsubst %,-Xlinker --wrap=grpc_%,send send_source unsent end)
+$(BUILD)/simulate: $(simulation_objects) $(LIB)/liblinear.a $(uses_api:%=$(LIB)/lib%.a)
+	$(call say,link)$(CC) $(ALL_LDFLAGS) $(FAST_LINKER) $(simulation_wraps) -o $@ $^ $(LIBS)
 
 # A program that proposes through raftclient from many threads, for tests.
 $(BUILD)/tests/support/client/hammer: $(BUILD)/tests/support/client/hammer.o $(uses_client:%=$(LIB)/lib%.a)
@@ -155,8 +157,8 @@ simulate-program: $(BUILD)/simulate ## build the simulator
 simulate-tests: simulate-program ## test the simulator, and run some seeds
 	@tests/simulation/run-tests $(BUILD)/simulate $(or $(SEEDS),40)
 
-simulate: simulate-program ## simulate whole clusters with faults, new ones each time: SEED= SEEDS=200 STEPS=400
-	$(BUILD)/simulate --seed $(or $(SEED),$(strip $(shell od -An -N4 -tu4 /dev/urandom))) --seeds $(or $(SEEDS),200) --steps $(or $(STEPS),400) $(QUIET)
+simulate: simulate-program ## simulate whole clusters with faults, new ones each time: SEED= SEEDS=200 STEPS=400 MACHINE=all
+	$(BUILD)/simulate --machine $(or $(MACHINE),all) --seed $(or $(SEED),$(strip $(shell od -An -N4 -tu4 /dev/urandom))) --seeds $(or $(SEEDS),200) --steps $(or $(STEPS),400) $(QUIET)
 
 # Built from patched copies of the tree in build/mutants.
 .PHONY: mutants

@@ -1,6 +1,8 @@
 /* What the seed makes of a cluster. */
 #include "simulation.h"
 
+#include "etcd/etcd.h"
+
 enum { LONG_LOG_ENTRIES = 1000 };
 
 static const char *const names[FAULT_COUNT] = {
@@ -67,7 +69,8 @@ static void draw_plan(struct simulation *simulation) {
     enum { SLOW_HEARTBEAT_MS = 30000, LATE_MS = 200 };
     struct plan *plan = &simulation->plan;
     plan->heartbeat_ms = heartbeats[pick(simulation, 4)];
-    plan->slow = pick(simulation, 16) == 0;
+    /* Timeouts of minutes are for sessions, which `etcd` does not use. */
+    plan->slow = pick(simulation, 16) == 0 && !simulation_runs_etcd(&simulation->options);
     plan->heartbeat_ms = plan->slow ? SLOW_HEARTBEAT_MS : plan->heartbeat_ms;
     uint64_t late_ms = plan->slow ? LATE_MS : plan->heartbeat_ms / 2 * (pick(simulation, 4) == 0 ? 3 : 1);
     plan->election_ms = plan->heartbeat_ms * (uint32_t)(5 + pick(simulation, 6));
@@ -202,8 +205,14 @@ struct simulation *simulation_create(const struct simulation_options *options) {
     draw_plan(simulation);
     draw_members(simulation);
     draw_extremes(simulation);
+    if (simulation_runs_etcd(options)) {
+        simulation->plan.keys = 1 + (size_t)pick(simulation, KEYS_MAX);
+        world_create(simulation);
+    }
     holders_draw(simulation);
-    watchers_begin(simulation);
+    if (simulation->etcd == NULL) {
+        watchers_begin(simulation);
+    }
     for (size_t i = 0; i < simulation->plan.actors; i++) {
         simulation->actors[i].kind = (enum actor_kind)pick(simulation, ACTOR_KINDS);
     }
@@ -215,6 +224,9 @@ struct simulation *simulation_create(const struct simulation_options *options) {
 }
 
 void simulation_destroy(struct simulation *simulation) {
+    if (simulation->etcd != NULL) {
+        world_destroy(simulation->etcd);
+    }
     cluster_destroy(simulation->cluster);
     truth_free(simulation->truth);
     for (size_t i = 0; i < simulation->operation_count; i++) {

@@ -2,6 +2,8 @@
  * take a write through every member, and all members must come to the same state. */
 #include "simulation.h"
 
+#include "etcd/etcd.h"
+
 enum { CALM_MS = 120000, CALM_ELECTIONS = 20, WRITE_MS = 30000 };
 
 static uint64_t calm_ms(const struct simulation *simulation) {
@@ -75,13 +77,11 @@ static void mend(struct simulation *simulation) {
         if (member->node->core != NULL && i != leader && is_misplaced(cluster, leader, i)) {
             /* All whom it knows may have been removed meanwhile: where the cluster is only an operator can say. */
             member->options.join_url = cluster->members[leader].url;
-            cluster_kill(cluster, i);
-            faults_start(simulation, i);
+            faults_restart(simulation, i);
         } else if (member->node->core == NULL && i != leader) {
             member->options.join_url = cluster->members[leader].url;
             member->options.replace = true;
-            cluster_kill(cluster, i);
-            faults_start(simulation, i);
+            faults_restart(simulation, i);
         }
     }
 }
@@ -116,8 +116,7 @@ static void restart_stranded(struct simulation *simulation) {
         if (is_stranded(simulation, i)) {
             TELL(simulation, "node %zu gets a list of the current URLs", i + 1);
             cluster->members[i].options.cluster = current;
-            cluster_kill(cluster, i);
-            faults_start(simulation, i);
+            faults_restart(simulation, i);
         }
     }
 }
@@ -193,7 +192,10 @@ void ending_run(struct simulation *simulation) {
         why = await_rest(simulation);
     }
     struct members members = why == NULL ? *faults_settled(simulation) : (struct members){0};
-    for (size_t i = 0; i < members.count; i++) {
+    if (simulation->etcd != NULL && why == NULL) {
+        world_finish(simulation->etcd, &members);
+    }
+    for (size_t i = 0; simulation->etcd == NULL && i < members.count; i++) {
         write_through(simulation, (size_t)members.list[i].id - 1);
     }
     why = await_rest(simulation);

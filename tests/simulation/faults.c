@@ -2,6 +2,7 @@
 #include "simulation.h"
 
 #include "disk.h"
+#include "etcd/etcd.h"
 
 enum { FORMING_MS = 2000 };
 
@@ -242,9 +243,22 @@ static void move(struct simulation *simulation, size_t at) {
     TELL(simulation, "node %zu moves to %s", at + 1, cluster->members[at].url);
 }
 
+static void stop_gateway(struct simulation *simulation, size_t at, bool clean) {
+    if (simulation->etcd != NULL) {
+        world_stop_node(simulation->etcd, at, clean);
+    }
+}
+
+void faults_restart(struct simulation *simulation, size_t at) {
+    stop_gateway(simulation, at, false);
+    cluster_kill(simulation->cluster, at);
+    faults_start(simulation, at);
+}
+
 void faults_kill(struct simulation *simulation, size_t at) {
     struct cluster *cluster = simulation->cluster;
     struct member *member = &cluster->members[at];
+    stop_gateway(simulation, at, false);
     /* Some of what was on the way to the disk may be there, though the node was not told. */
     while (member->write_count > 0 && draw(simulation, FAULT_CRASH, 2) == 0) {
         disk_perform_write(member);
@@ -260,6 +274,7 @@ void faults_kill(struct simulation *simulation, size_t at) {
 static void stop_cleanly(struct simulation *simulation, size_t at) {
     struct member *member = &simulation->cluster->members[at];
     raft_index applied = member->node->applier.applied.index;
+    stop_gateway(simulation, at, true);
     node_store_commit_index(member->node);
     while (member->write_count > 0) {
         disk_perform_write(member);

@@ -6,11 +6,13 @@
 #include <sys/resource.h>
 
 static const char help[] =
-    "usage: simulate [--seed N] [--seeds N] [--steps N] [--without FAULT,...] [--trace] [--shrink] [--quiet]\n"
+    "usage: simulate [--machine NAME] [--seed N] [--seeds N] [--steps N] [--without FAULT,...] [--trace] [--shrink]\n"
+    "                [--quiet]\n"
     "\n"
     "Runs whole clusters in memory, one for each seed from --seed (0) on, --seeds (1) of them, with faults for --steps\n"
     "steps, and checks what must hold. Ends with the first failure.\n"
     "\n"
+    "  --machine  core (the default: hashmap or register), etcd, or all: etcd for odd seeds and core for even ones\n"
     "  --trace    one line per decision: time in ms, step, what happens\n"
     "  --shrink   a seed that fails is run again with fewer steps and fewer kinds of faults while it fails the same way\n"
     "  --without  switches kinds of faults off; the others stay as they are\n"
@@ -36,7 +38,8 @@ struct run {
 static const char *program = "simulate";
 
 void verdict_command(const struct simulation_options *options, bool trace) {
-    printf("%s --seed %" PRIu64 " --steps %" PRIu64, program, options->seed, options->steps);
+    printf("%s%s --seed %" PRIu64 " --steps %" PRIu64, program, simulation_runs_etcd(options) ? " --machine etcd" : "",
+           options->seed, options->steps);
     const char *before = " --without ";
     for (enum fault fault = 0; fault < FAULT_COUNT; fault++) {
         if (options->without[fault]) {
@@ -86,6 +89,16 @@ static enum simulation_end planted(const char *name) {
     refuse("'%s' is no way to fail", name);
 }
 
+static enum machines parse_machines(const char *name) {
+    static const char *const names[] = {[MACHINES_CORE] = "core", [MACHINES_ETCD] = "etcd", [MACHINES_ALL] = "all"};
+    for (enum machines machines = MACHINES_CORE; machines <= MACHINES_ALL; machines++) {
+        if (strcmp(names[machines], name) == 0) {
+            return machines;
+        }
+    }
+    refuse("--machine must be core, etcd or all, not '%s'", name);
+}
+
 static void print_help(void) {
     fputs(help, stdout);
     for (enum fault fault = 0; fault < FAULT_COUNT; fault++) {
@@ -96,16 +109,25 @@ static void print_help(void) {
 
 static struct run read_options(int argc, char **argv) {
     static const struct option names[] = {
-        {"seed", required_argument, NULL, 's'},  {"seeds", required_argument, NULL, 'n'},
-        {"steps", required_argument, NULL, 't'}, {"without", required_argument, NULL, 'w'},
-        {"trace", no_argument, NULL, 'T'},       {"quiet", no_argument, NULL, 'q'},
-        {"plant", required_argument, NULL, 'p'}, {"shrink", no_argument, NULL, 'S'},
-        {"help", no_argument, NULL, 'h'},        {0},
+        {"seed", required_argument, NULL, 's'},
+        {"seeds", required_argument, NULL, 'n'},
+        {"steps", required_argument, NULL, 't'},
+        {"without", required_argument, NULL, 'w'},
+        {"trace", no_argument, NULL, 'T'},
+        {"quiet", no_argument, NULL, 'q'},
+        {"plant", required_argument, NULL, 'p'},
+        {"shrink", no_argument, NULL, 'S'},
+        {"help", no_argument, NULL, 'h'},
+        {"machine", required_argument, NULL, 'm'},
+        {0},
     };
     struct run run = {.options = {.steps = STEPS_DEFAULT}, .seeds = 1};
     int option;
     while ((option = getopt_long(argc, argv, "", names, NULL)) != -1) {
         switch (option) {
+        case 'm':
+            run.options.machines = parse_machines(optarg);
+            break;
         case 's':
             run.options.seed = number(optarg);
             break;

@@ -82,13 +82,25 @@ const char *fault_name(enum fault fault);
 /* Streams of random numbers: one for each fault, and these. */
 enum stream { STREAM_CONFIGURATION = FAULT_COUNT, STREAM_TIME, STREAM_NETWORK, STREAM_CLIENTS, STREAM_COUNT };
 
+/* The state machines of a run (--machine). */
+enum machines {
+    MACHINES_CORE, /* `hashmap`, `register`, or the tests' state machine with leases; the seed chooses. */
+    MACHINES_ETCD,
+    MACHINES_ALL /* MACHINES_ETCD for odd seeds, MACHINES_CORE for even ones. */
+};
+
 struct simulation_options {
+    enum machines machines;
     uint64_t seed;
     uint64_t steps;
     bool trace;
     enum simulation_end plant; /* Fails so after some steps: for the tests of the program. SIMULATION_CLEAN: it does not. */
     bool without[FAULT_COUNT];
 };
+
+static inline bool simulation_runs_etcd(const struct simulation_options *options) {
+    return options->machines == MACHINES_ETCD || (options->machines == MACHINES_ALL && options->seed % 2 == 1);
+}
 
 /* What of a disk stands still; the harness's fields `hold_...`. */
 enum part { PART_WRITES = 1, PART_READS = 2, PART_JOBS = 4, PART_ENDS = 8, PARTS_ALL = 15, PART_LONG = 16 };
@@ -193,6 +205,7 @@ struct simulation {
     uint64_t streams[STREAM_COUNT];
     struct cluster *cluster;
     struct truth *truth;
+    struct world *etcd; /* Owned; NULL unless the nodes run `etcd`. It then replaces all other clients (etcd/etcd.h). */
     uint64_t step;
 
     struct trouble troubles[TROUBLES_MAX];
@@ -257,6 +270,8 @@ const struct members *faults_settled(struct simulation *simulation);
 bool faults_hopeless(struct simulation *simulation);
 bool faults_is_lost(const struct cluster *cluster, const struct members_member *member);
 
+/* Kills a node and starts it again at once. */
+void faults_restart(struct simulation *simulation, size_t at);
 /* It dies, and comes back after a while. */
 void faults_kill(struct simulation *simulation, size_t at);
 

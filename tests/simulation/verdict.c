@@ -1,5 +1,7 @@
 #include "verdict.h"
 
+#include "etcd/etcd.h"
+
 #include <assert.h>
 #include <signal.h>
 #include <stdarg.h>
@@ -33,7 +35,7 @@ static void note(const struct simulation *simulation) {
     running = simulation;
     shared->step = simulation->step;
     shared->messages = simulation->cluster->messages;
-    shared->operations = simulation->operation_count;
+    shared->operations = simulation->etcd != NULL ? world_count_requests(simulation->etcd) : simulation->operation_count;
     shared->committed = simulation->truth->committed;
     shared->configurations = simulation->truth->configurations;
     shared->snapshots_installed = simulation->truth->installed;
@@ -104,8 +106,12 @@ static void run(const struct simulation_options *options) {
     for (simulation->step = 0; simulation->step < options->steps; simulation->step++) {
         faults_step(simulation);
         operators_step(simulation);
-        clients_step(simulation);
-        watchers_step(simulation);
+        if (simulation->etcd != NULL) {
+            world_step(simulation->etcd);
+        } else {
+            clients_step(simulation);
+            watchers_step(simulation);
+        }
         holders_step(simulation);
         cluster_run(simulation->cluster, draw(simulation, STREAM_TIME, simulation->plan.step_ms + 1));
         note(simulation);
@@ -115,7 +121,11 @@ static void run(const struct simulation_options *options) {
     }
     shared->at_end = true;
     ending_run(simulation);
-    answers_check(simulation);
+    if (simulation->etcd != NULL) {
+        world_check(simulation->etcd);
+    } else {
+        answers_check(simulation);
+    }
     holders_check_beginning(simulation);
     note(simulation);
     running = NULL;

@@ -1,0 +1,176 @@
+/* Feeds the committed log to the model, and checks that the clients' requests account for every write in it. */
+#include "world.h"
+
+#include "server/machine/etcd/codec/protobuf.h"
+#include "server/machine/etcd/request.h"
+#include "server/sessions/cluster_entry.h"
+
+enum { TTL_PERCENT = 95 /* The share of a TTL that passes on the simulator's clock if the leader's is the fastest. */ };
+
+void ledger_init(struct world *world) {
+    struct ledger *ledger = &world->ledger;
+    ledger->records = memory_grow(NULL, &ledger->record_capacity, 1, sizeof *ledger->records);
+    ledger->records[0] = (struct record){.method = METHOD_COUNT};
+    ledger->id_source = machine_etcd()->create();
+}
+
+void ledger_free(struct world *world) {
+    for (size_t i = 0; i < world->model.state_count; i++) {
+        free(world->ledger.records[i].result.body.data);
+    }
+    free(world->ledger.records);
+    free(world->ledger.expiries);
+    machine_etcd()->destroy(world->ledger.id_source);
+}
+
+/* -- Applying entries -- */
+
+static enum method method_of(enum etcd_call call) {
+    switch (call) {
+    case ETCD_CALL_PUT:
+        return METHOD_PUT;
+    case ETCD_CALL_DELETE:
+        return METHOD_DELETE;
+    case ETCD_CALL_TXN:
+        return METHOD_TXN;
+    case ETCD_CALL_COMPACT:
+        return METHOD_COMPACT;
+    case ETCD_CALL_GRANT:
+        return METHOD_GRANT;
+    case ETCD_CALL_REVOKE:
+        return METHOD_REVOKE;
+    case ETCD_CALL_KEEPALIVE:
+        return METHOD_KEEPALIVE;
+    default:
+        return METHOD_COUNT;
+    }
+}
+
+/* Applies an adoption or a grant to `id_source`. Returns the ID in the result, or 0. */
+static int64_t generate_lease_id(struct ledger *ledger, const struct raft_entry *entry) {
+    struct json_writer result = {0};
+    struct json_span id;
+    uint64_t number = 0;
+    machine_etcd()->apply(ledger->id_source, entry->id.index, entry->data, entry->size, applier_output(&result));
+    if (json_member((struct json_span){result.data, result.size}, "ID", &id)) {
+        ck_assert(json_number_uint64((struct json_span){id.data + 1, id.size - 2}, INT64_MAX, &number));
+    }
+    json_writer_discard(&result);
+    return (int64_t)number;
+}
+
+/* Converts a command to protobuf, and applies it. raftd's codec does the conversion, but cannot hide an error: the result
+ * must equal the bytes that a client sent. */
+static void apply_command(struct world *world, const struct raft_entry *entry, struct record *record) {
+    struct etcd_arena arena = {0};
+    struct etcd_request request;
+    struct etcd_why why;
+    ck_assert_msg(etcd_request_read(entry->data, entry->size, &request, &arena, &why),
+                  "entry %" PRIu64 " is not a valid request: %s", entry->id.index, why.text);
+    bool generates = request.call == ETCD_CALL_ADOPT || (request.call == ETCD_CALL_GRANT && request.lease.id == 0);
+    int64_t id = generates ? generate_lease_id(&world->ledger, entry) : 0;
+    record->method = method_of(request.call);
+    if (record->method != METHOD_COUNT) {
+        struct protobuf_writer writer = {0};
+        size_t size;
+        protobuf_write(etcd_request_schema(request.call), &request.range, &writer);
+        char *bytes = protobuf_take(&writer, &size);
+        record->request = model_keep(&world->model, (struct bytes){bytes, size});
+        free(bytes);
+        record->result = model_apply(&world->model, record->method, record->request, id);
+    }
+    etcd_arena_free(&arena);
+}
+
+static void apply_cluster_entry(struct world *world, const struct raft_entry *entry, struct record *record) {
+    struct ledger *ledger = &world->ledger;
+    struct cluster_entry parsed;
+    ck_assert(cluster_entry_read((struct json_span){entry->data, entry->size}, &parsed));
+    if (parsed.kind == CLUSTER_ENTRY_LEVEL) {
+        record->level = parsed.level > record->level ? parsed.level : record->level;
+        return;
+    }
+    for (struct model_lease lease; model_expire(&world->model, &lease);) {
+        ledger->expiries =
+            memory_grow(ledger->expiries, &ledger->expiry_capacity, ledger->expiry_count + 1, sizeof *ledger->expiries);
+        ledger->expiries[ledger->expiry_count++] = (struct expiry){lease, world->cluster->now_ms};
+    }
+}
+
+void ledger_advance(struct world *world) {
+    struct ledger *ledger = &world->ledger;
+    struct truth *truth = world->simulation->truth;
+    for (size_t index = world->model.state_count; index <= truth->committed; index++) {
+        const struct raft_entry *entry = &truth_find(truth, index, truth->at[index].committed)->entry;
+        ledger->records = memory_grow(ledger->records, &ledger->record_capacity, index + 1, sizeof *ledger->records);
+        struct record *record = &ledger->records[index];
+        *record = (struct record){.method = METHOD_COUNT, .level = ledger->records[index - 1].level};
+        model_begin_entry(&world->model, entry->time_ms);
+        if (entry->type == RAFT_COMMAND) {
+            apply_command(world, entry, record);
+        } else if (cluster_entry_is(entry)) {
+            apply_cluster_entry(world, entry, record);
+        }
+        TELL(world->simulation, "model: index %zu, revision %" PRId64 ": %.*s", index,
+             model_latest(&world->model)->revision, entry->type == RAFT_CONFIGURATION ? 0 : (int)entry->size,
+             entry->size > 0 ? entry->data : "");
+    }
+}
+
+/* -- The final checks -- */
+
+/* Attributes an entry whose result no client received to an equal request with an open outcome. */
+static void attribute_entry(struct world *world, size_t index) {
+    const struct record *record = &world->ledger.records[index];
+    const struct invocation *rejected = NULL;
+    for (size_t i = 0; i < world->invocation_count && world->invocations[i]->committed < index; i++) {
+        struct invocation *invocation = world->invocations[i];
+        if (invocation->matched || invocation->method != record->method ||
+            !bytes_equal(invocation->request, record->request)) {
+            continue;
+        }
+        if (invocation->outcome == OUTCOME_OPEN) {
+            invocation->matched = true;
+            return;
+        }
+        rejected = invocation;
+    }
+    ck_assert_msg(rejected == NULL, "call %zu was rejected, but took effect at index %zu: %s", rejected->number, index,
+                  wire_format(record->request));
+    ck_abort_msg("no request accounts for the write at index %zu: %s", index, wire_format(record->request));
+}
+
+static size_t count_grants(const struct world *world, int64_t id) {
+    size_t count = 0;
+    for (size_t i = 0; i < world->model.state_count; i++) {
+        const struct record *record = &world->ledger.records[i];
+        count +=
+            record->method == METHOD_GRANT && record->result.error == NULL && wire_int(record->request, GRANT_ID) == id;
+    }
+    return count;
+}
+
+/* The model expires leases by cluster time. This checks that against the clock of the client that renewed the lease. */
+static void check_expiry(const struct world *world, const struct expiry *expiry) {
+    const struct invocation *renewal = world->ledger.records[expiry->lease.renewed_index].invocation;
+    if (renewal == NULL || expiry->at_ms >= renewal->sent_ms + (uint64_t)expiry->lease.ttl_s * 10 * TTL_PERCENT) {
+        return;
+    }
+    /* Equal renewals of two leases with the same ID cannot be distinguished. */
+    ck_assert_msg(count_grants(world, expiry->lease.id) > 1,
+                  "lease %" PRId64 " with a TTL of %" PRId64 " s ended %" PRIu64 " ms after call %zu renewed it",
+                  expiry->lease.id, expiry->lease.ttl_s, expiry->at_ms - renewal->sent_ms, renewal->number);
+}
+
+void ledger_check(struct world *world) {
+    ledger_advance(world);
+    for (size_t index = 1; index < world->model.state_count; index++) {
+        const struct record *record = &world->ledger.records[index];
+        if (record->method != METHOD_COUNT && record->invocation == NULL && !lock_clients_check_entry(world, index)) {
+            attribute_entry(world, index);
+        }
+    }
+    for (size_t i = 0; i < world->ledger.expiry_count; i++) {
+        check_expiry(world, &world->ledger.expiries[i]);
+    }
+}

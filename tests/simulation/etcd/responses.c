@@ -1,0 +1,158 @@
+/* Checks the result of one request against the model.
+ *
+ * A write must equal a log entry that was committed after the request was sent and before its result was read. A read must
+ * see a state of that interval. This makes the history linearizable in the order of the log. A serializable read may see an
+ * earlier state, but none older than a revision that its node has served. */
+#include "world.h"
+
+/* The result that a client received. */
+struct observation {
+    const struct model_error *error;
+    int64_t revision;
+    struct bytes body; /* The response without its header. */
+};
+
+int64_t responses_revision(struct bytes response) {
+    return wire_int(wire_bytes(response, RESPONSE_HEADER), HEADER_REVISION);
+}
+
+static bool has_prefix(const char *text, const char *prefix) {
+    return strncmp(text, prefix, strlen(prefix)) == 0;
+}
+
+/* Follows "Did a failed call take effect?" in docs/etcd.md. */
+enum outcome responses_classify(const struct rpc_status *status) {
+    ck_assert_msg(status->code != CODE_INTERNAL, "a valid request fails with an internal error: %s", status->text);
+    bool open = status->code == CODE_UNKNOWN || status->code == CODE_DEADLINE_EXCEEDED ||
+                has_prefix(status->text, "etcdserver: request timed out") ||
+                has_prefix(status->text, "etcdserver: server stopped");
+    return open ? OUTCOME_OPEN : OUTCOME_REJECTED;
+}
+
+static bool is_observed(const struct model_result *result, const struct observation *seen) {
+    return result->error == seen->error && result->revision == seen->revision &&
+           bytes_equal(wire_view(&result->body), seen->body);
+}
+
+static _Noreturn void report_mismatch(const struct invocation *invocation, const struct observation *seen,
+                                      const struct model_result *closest) {
+    ck_abort_msg("call %zu at node %zu got revision %" PRId64 " %.120s, but the model has revision %" PRId64 " %.120s",
+                 invocation->number, invocation->at + 1, seen->revision,
+                 seen->error != NULL ? seen->error->text : wire_format(seen->body), closest->revision,
+                 closest->error != NULL ? closest->error->text : wire_format(wire_view(&closest->body)));
+}
+
+/* Takes the earliest entry that fits, which leaves the most choice for equal requests. */
+static void check_write(struct world *world, struct invocation *invocation, const struct observation *seen) {
+    const struct record *closest = NULL;
+    for (size_t index = invocation->committed + 1; index < world->model.state_count; index++) {
+        struct record *record = &world->ledger.records[index];
+        if (record->invocation != NULL || record->method != invocation->method ||
+            !bytes_equal(record->request, invocation->request)) {
+            continue;
+        }
+        if (is_observed(&record->result, seen)) {
+            record->invocation = invocation;
+            invocation->matched = true;
+            return;
+        }
+        closest = record;
+    }
+    ck_assert_msg(closest != NULL, "call %zu has a result, but no entry was committed for it", invocation->number);
+    report_mismatch(invocation, seen, &closest->result);
+}
+
+static void check_read(struct world *world, const struct invocation *invocation, const struct observation *seen) {
+    const struct model *model = &world->model;
+    bool stale = invocation->method == METHOD_RANGE && wire_int(invocation->request, RANGE_SERIALIZABLE) != 0;
+    size_t first = stale ? 0 : invocation->committed;
+    struct model_result closest = {0};
+    ck_assert_msg(seen->error != NULL || seen->revision >= model->states[first].revision,
+                  "call %zu reads revision %" PRId64 ", but %" PRId64 " was committed before it began", invocation->number,
+                  seen->revision, model->states[first].revision);
+    for (size_t index = model->state_count; index-- > first && model->states[index].revision >= invocation->floor;) {
+        if (seen->error == NULL && model->states[index].revision != seen->revision) {
+            continue;
+        }
+        free(closest.body.data);
+        closest = model_read(model, &model->states[index], invocation->method, invocation->request);
+        if (is_observed(&closest, seen)) {
+            free(closest.body.data);
+            return;
+        }
+    }
+    report_mismatch(invocation, seen, &closest);
+}
+
+static void check_observation(struct world *world, struct invocation *invocation, const struct observation *seen) {
+    invocation->outcome = OUTCOME_DONE;
+    if (model_is_write(invocation->method, invocation->request)) {
+        check_write(world, invocation, seen);
+    } else if (invocation->method != METHOD_STATUS && invocation->method != METHOD_HASH) {
+        check_read(world, invocation, seen);
+    }
+}
+
+static void check_header(const struct world *world, const struct invocation *invocation, int64_t revision) {
+    /* Status responds even if a node that has just started cannot read its log in time. */
+    int64_t floor = invocation->method == METHOD_STATUS ? invocation->served : invocation->floor;
+    ck_assert_msg(revision >= floor, "node %zu has served revision %" PRId64 ", and goes back to %" PRId64 " in call %zu",
+                  invocation->at + 1, floor, revision, invocation->number);
+    ck_assert_msg(revision >= 1 && revision <= model_latest(&world->model)->revision,
+                  "call %zu reports revision %" PRId64 ", which is not committed", invocation->number, revision);
+}
+
+void responses_check(struct world *world, struct invocation *invocation, struct bytes response) {
+    struct observation seen = {.revision = responses_revision(response), .body = response};
+    struct bytes header;
+    ck_assert_msg(wire_next(&seen.body, RESPONSE_HEADER, &header), "call %zu gets no header", invocation->number);
+    check_header(world, invocation, seen.revision);
+    if (invocation->method >= METHOD_LOCK && invocation->method <= METHOD_RESIGN) {
+        invocation->outcome = OUTCOME_DONE; /* lock_clients.c checks the rest. */
+    } else {
+        check_observation(world, invocation, &seen);
+    }
+}
+
+/* -- Calls with one response -- */
+
+void unary_begin(struct world *world, struct unary *unary, size_t at, enum method method, struct wire *request) {
+    *unary = (struct unary){.rpc = rpc_open(world, at, method)};
+    unary->invocation = rpc_send(unary->rpc, request);
+}
+
+static void check_status(struct world *world, struct unary *unary, const struct rpc_status *status) {
+    struct invocation *invocation = unary->invocation;
+    const struct model_error *error = model_find_error(status->code, status->text);
+    if (status->code == CODE_OK) {
+        ck_assert_msg(unary->response.data != NULL, "call %zu succeeds without a response", invocation->number);
+        responses_check(world, invocation, unary->response);
+    } else if (error != NULL) {
+        check_observation(world, invocation, &(struct observation){.error = error});
+    } else {
+        ck_assert_msg(invocation->conflicting || strstr(status->text, "duplicate key") == NULL,
+                      "call %zu is a valid transaction, but is rejected", invocation->number);
+        invocation->outcome = responses_classify(status);
+    }
+    snprintf(unary->error, sizeof unary->error, "%s", status->text);
+}
+
+bool unary_poll(struct world *world, struct unary *unary) {
+    if (unary->rpc == NULL) {
+        return false;
+    }
+    for (struct bytes message; rpc_receive(unary->rpc, &message);) {
+        ck_assert_msg(unary->response.data == NULL, "call %zu gets two responses", unary->invocation->number);
+        unary->response = model_keep(&world->model, message);
+    }
+    const struct rpc_status *status = rpc_status(unary->rpc);
+    if (status != NULL) {
+        check_status(world, unary, status);
+    } else if (!world_must_leave(world, rpc_node(unary->rpc)) &&
+               !draw_fault(world->simulation, FAULT_CANCEL, world->simulation->plan.rate[FAULT_CANCEL] / 8)) {
+        return false;
+    }
+    rpc_close(unary->rpc);
+    unary->rpc = NULL;
+    return true;
+}

@@ -1,0 +1,177 @@
+/* Declarations that the files of this folder share. See etcd.h. */
+#ifndef TESTS_SIMULATION_ETCD_WORLD_H
+#define TESTS_SIMULATION_ETCD_WORLD_H
+
+#include "etcd.h"
+#include "model.h"
+
+struct api;
+struct rpc;
+
+/* The gateway of one node. */
+struct server {
+    struct api *api;   /* Owned; NULL until a client or a turn needs it, and while the node is down. */
+    struct rpc *calls; /* The calls that the gateway has not ended, or whose messages it still holds. */
+    int64_t served;    /* The highest revision in a response since the node started. */
+    int64_t promised;  /* The revision that the node served before a clean stop, and must start with. */
+};
+
+enum outcome {
+    OUTCOME_OPEN,    /* The request is pending, or may take effect at any time. */
+    OUTCOME_DONE,    /* The client has its result. */
+    OUTCOME_REJECTED /* The client got an error that promises "no effect". */
+};
+
+/* A request of a client. */
+struct invocation {
+    size_t number;
+    enum method method;
+    struct bytes request; /* Kept by the model. */
+    size_t at;            /* The node that received it. */
+    uint64_t sent_ms;
+    raft_index committed; /* The cluster's commit index when it was sent. */
+    int64_t served;       /* `served` of its node when it was sent. */
+    int64_t floor;        /* The higher of `served` and `promised`. */
+    enum outcome outcome;
+    bool matched;     /* A log entry is attributed to it. */
+    bool conflicting; /* A transaction that may write a key twice, and may be rejected for that. */
+};
+
+/* A committed log entry. */
+struct record {
+    enum method method;   /* METHOD_COUNT unless the entry is a write. */
+    struct bytes request; /* Kept by the model. */
+    struct model_result result;
+    uint32_t level;                      /* The cluster's feature level. */
+    const struct invocation *invocation; /* The request that the entry is attributed to, or NULL. */
+};
+
+struct expiry {
+    struct model_lease lease;
+    uint64_t at_ms; /* The simulator's time of the commit. */
+};
+
+struct ledger {
+    struct record *records; /* Owned; by log index, like the model's states. */
+    size_t record_capacity;
+    struct expiry *expiries; /* Owned. */
+    size_t expiry_count;
+    size_t expiry_capacity;
+    void *id_source; /* Owned; a real state that only generates lease IDs, because the log does not record them. */
+};
+
+struct world {
+    struct simulation *simulation;
+    struct cluster *cluster;
+    struct server servers[CLUSTER_MAX];
+    struct model model;
+    struct ledger ledger;
+    struct invocation **invocations; /* Owned, and so is each item. */
+    size_t invocation_count;
+    size_t invocation_capacity;
+    int64_t last_lease_id;         /* The last ID that a client chose. */
+    uint64_t upgrade_step;         /* From this step on all members support the newest feature level. */
+    const struct members *members; /* The members at the end, when clients only finish their work; NULL before. */
+    struct kv_clients *kv_clients;
+    struct watch_clients *watch_clients;
+    struct lock_clients *lock_clients;
+};
+
+/* -- world.c -- */
+
+static inline uint64_t world_pick(struct world *world, uint64_t bound) {
+    return draw(world->simulation, STREAM_CLIENTS, bound);
+}
+/* Returns true once in `times` calls, on average. */
+static inline bool world_chance(struct world *world, uint64_t times) {
+    return world_pick(world, times) == 0;
+}
+/* Returns a node that can accept a call now, or CLUSTER_MAX. */
+size_t world_pick_node(struct world *world);
+/* Returns a revision near the newest or the compacted one. It may be compacted, or in the future. */
+int64_t world_pick_revision(struct world *world);
+/* Returns the ID of a lease, which usually exists. */
+int64_t world_pick_lease(struct world *world);
+/* Returns a TTL that is likely to end within the run. */
+int64_t world_pick_ttl(struct world *world);
+/* Returns one of the keys that clients write. The keys of locks and elections sort before all of them. */
+struct bytes world_pick_key(struct world *world);
+/* Returns the end of a range that begins at `key`; it is empty for a single key. */
+struct bytes world_pick_end(struct world *world, struct bytes key);
+/* Returns true if the faults are over and the node is not a member, so that its clients must move. */
+bool world_must_leave(const struct world *world, size_t at);
+
+/* -- transport.c -- */
+
+struct rpc_status {
+    int code;
+    const char *text;
+};
+
+/* Runs a turn of the gateway of a node that is up, and enforces the deadlines of its calls. */
+void transport_turn(struct world *world, size_t at);
+void transport_stop_node(struct world *world, size_t at, bool clean);
+/* Begins a call at a node that is up. Draws its deadline, and how slowly its client reads. */
+struct rpc *rpc_open(struct world *world, size_t at, enum method method);
+/* Returns the node of the call. */
+size_t rpc_node(const struct rpc *rpc);
+/* Returns true if the call is open, and its node is not paused. */
+bool rpc_can_send(const struct rpc *rpc);
+/* Sends a message, and empties `request`. Returns its record, which the world owns. */
+struct invocation *rpc_send(struct rpc *rpc, struct wire *request);
+/* Reads a message, which is valid until the next read. Returns false if there is none, or the client is slow. */
+bool rpc_receive(struct rpc *rpc, struct bytes *out_message);
+/* Returns the status once the call has ended and all its messages are read; otherwise NULL. */
+const struct rpc_status *rpc_status(const struct rpc *rpc);
+/* Frees the call, and cancels it if it is open. The node may notice that later. Does nothing if `rpc` is NULL. */
+void rpc_close(struct rpc *rpc);
+
+/* -- ledger.c -- */
+
+void ledger_init(struct world *world);
+void ledger_free(struct world *world);
+/* Applies the newly committed entries to the model. */
+void ledger_advance(struct world *world);
+/* Checks that each write in the log has a request that was not rejected, and that no lease ended early. */
+void ledger_check(struct world *world);
+
+/* -- responses.c -- */
+
+/* A call with one request and one response. */
+struct unary {
+    struct rpc *rpc; /* NULL if no call is in progress. */
+    struct invocation *invocation;
+    struct bytes response; /* Kept by the model; `data` is NULL if there is none. */
+    char error[128];       /* The text of the status. */
+};
+
+/* Begins a call, and empties `request`. */
+void unary_begin(struct world *world, struct unary *unary, size_t at, enum method method, struct wire *request);
+/* Returns true if the call has just ended. Checks its result, except for the calls of lock_clients.c that write. */
+bool unary_poll(struct world *world, struct unary *unary);
+/* Checks a successful response against the model. */
+void responses_check(struct world *world, struct invocation *invocation, struct bytes response);
+/* Returns the outcome of the pending requests of a call that ended with this error. */
+enum outcome responses_classify(const struct rpc_status *status);
+int64_t responses_revision(struct bytes response);
+
+/* -- Clients. A `step` returns true if the clients have no work left, which matters only at the end. -- */
+
+void kv_clients_create(struct world *world);
+void kv_clients_destroy(struct world *world);
+bool kv_clients_step(struct world *world);
+
+void watch_clients_create(struct world *world);
+void watch_clients_destroy(struct world *world);
+/* `revision` is the revision that all watches must reach at the end. */
+bool watch_clients_step(struct world *world, int64_t revision);
+/* Returns the revision at which some watch would resume, or 0. */
+int64_t watch_clients_pick_resume_revision(struct world *world);
+
+void lock_clients_create(struct world *world);
+void lock_clients_destroy(struct world *world);
+bool lock_clients_step(struct world *world);
+/* Returns true if the gateway wrote this entry for a lock or an election. Checks that a request accounts for it. */
+bool lock_clients_check_entry(struct world *world, size_t index);
+
+#endif
