@@ -52,7 +52,8 @@ $(BUILD)/raftd: $(TOP_SOURCES:%.c=$(BUILD)/%.o) $(uses_api:%=$(LIB)/lib%.a)
 $(BUILD)/raftctl: $(CTL_SOURCES:%.c=$(BUILD)/%.o) $(uses_raftctl:%=$(LIB)/lib%.a)
 	$(call say,link)$(CC) $(ALL_LDFLAGS) -o $@ $^ -lcurl -lcjson
 
--include $(shell find $(BUILD) -name '*.d' 2>/dev/null)
+# Builds in subfolders have their own dependency files, and may be writing them.
+-include $(filter-out $(addsuffix %,$(dir $(wildcard $(BUILD)/*/flags))),$(shell find $(BUILD) -name '*.d' 2>/dev/null))
 
 .PHONY: all
 all: $(BUILD)/raftd $(BUILD)/raftctl ## build raftd and raftctl (the default)
