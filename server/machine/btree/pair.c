@@ -60,7 +60,7 @@ struct json_span pair_value(const struct pair *pair) {
 
 int pair_compare(const char *key, size_t key_size, const struct pair *pair) {
     size_t shorter = key_size < pair->key_size ? key_size : pair->key_size;
-    int order = memcmp(key, pair->bytes, shorter);
+    int order = shorter > 0 ? memcmp(key, pair->bytes, shorter) : 0; /* An empty key may be NULL. */
     if (order != 0) {
         return order;
     }
