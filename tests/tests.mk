@@ -25,6 +25,16 @@ TEST_MACHINES := $(patsubst %.c,$(BUILD)/%.so,$(wildcard tests/support/machines/
 $(BUILD)/tests/unit/server/machine/plugin/machine_library_test $(BUILD)/tests/unit/server/machine/sqlite/sqlite_machine_test $(BUILD)/tests/unit/server/machine/sqlite/sqlite_machine_thread_test \
     $(BUILD)/tests/unit/server/machine/sqlite/sqlite_machine_work_test: | $(TEST_MACHINES)
 
+# The properties of all state machines: one program, with a generator for each.
+properties_test := $(BUILD)/tests/unit/server/machine/properties/properties_test
+properties_objects := $(patsubst %.c,$(BUILD)/%.o,$(wildcard tests/unit/server/machine/properties/*.c))
+$(properties_test): $(properties_objects) $(uses_machine:%=$(LIB)/lib%.a) | $(BUILD)/machines/sqlite.so
+	$(call say,link)$(CC) $(ALL_LDFLAGS) $(FAST_LINKER) -o $@ $^ $(LIBS) $(CHECK_LIBS)
+$(properties_objects): | $(SETUP)-test
+unit-machine: $(properties_test)
+machine_tests += $(properties_test)
+machine_helpers += $(properties_objects)
+
 # Tests of the dissertation's rules, and of whole clusters in memory. They use the helpers of the unit tests of server/raft.
 thesis_tests := $(patsubst %.c,$(BUILD)/%,$(wildcard tests/raft/thesis/*_test.c))
 thesis_helpers := $(patsubst %.c,$(BUILD)/%.o,$(filter-out %_test.c,$(wildcard tests/raft/thesis/*.c))) $(raft_helpers)
@@ -146,11 +156,12 @@ other-debian: ## build and test under the other release of Debian, in a folder m
 arm64: ## build for arm64, and run the unit tests and a cluster in an emulator: needs root
 	@.ci/debian trixie-arm64 tests/packaging/platforms/arm64
 
-soak: $(BUILD)/tests/raft/thesis/random_cluster_test $(patsubst %,$(BUILD)/tests/unit/server/node/%_test,turn/node_random turn/node_member_random membership/discovery) ## random clusters of consensus cores, many seeds: SEEDS=10000
+soak: $(BUILD)/tests/raft/thesis/random_cluster_test $(patsubst %,$(BUILD)/tests/unit/server/node/%_test,turn/node_random turn/node_member_random membership/discovery) $(properties_test) ## random clusters of consensus cores and properties of state machines, many seeds: SEEDS=10000
 	RAFT_SEEDS=$(or $(SEEDS),10000) $(BUILD)/tests/raft/thesis/random_cluster_test
 	CLUSTER_SEEDS=$(or $(SEEDS),1000) $(BUILD)/tests/unit/server/node/turn/node_random_test
 	CLUSTER_SEEDS=$(or $(SEEDS),1000) $(BUILD)/tests/unit/server/node/turn/node_member_random_test
 	CK_FORK=no CLUSTER_SEEDS=$(or $(SEEDS),1000) $(BUILD)/tests/unit/server/node/membership/discovery_test
+	MACHINE_SEEDS=$(or $(SEEDS),1000) $(properties_test)
 
 .PHONY: simulate simulate-program simulate-tests
 simulate-program: $(BUILD)/simulate ## build the simulator

@@ -85,12 +85,17 @@ static bool has_same_bytes(struct run *run, enum role role) {
     return same;
 }
 
+static uint64_t size_of(const struct run *run, enum role role) {
+    return run->machine->size != NULL ? run->machine->size(run->replicas[role].state) : 0;
+}
+
 static void require_same_state(struct run *run, enum role role) {
     const struct machine *machine = run->machine;
     const void *original = run->replicas[ORIGINAL].state;
     const void *state = run->replicas[role].state;
     require(run, has_same_bytes(run, role), role, "its snapshot differs");
     require(run, machine->due == NULL || machine->due(state) == machine->due(original), role, "its next expiry differs");
+    require(run, size_of(run, role) == size_of(run, ORIGINAL), role, "its size differs");
     require(run, run->subject->measure == NULL || run->subject->measure(state) == run->subject->measure(original), role,
             "a derived figure differs");
 }
@@ -232,8 +237,12 @@ static enum machine_verdict check_command(struct run *run, enum role role, const
 static void run_command(struct run *run, const struct sample *sample) {
     const struct machine *machine = run->machine;
     begin_action(run, "command", text_for(sample, ORIGINAL));
-    bool same = check_command(run, ORIGINAL, sample) == check_command(run, TWIN, sample) && has_same_result(run, TWIN);
+    enum machine_verdict checked = check_command(run, ORIGINAL, sample);
+    bool same = check_command(run, TWIN, sample) == checked && has_same_result(run, TWIN);
     require(run, same, TWIN, "the check before the log differs");
+    uint64_t size = size_of(run, ORIGINAL);
+    bool may_grow =
+        machine->growth == NULL || machine->growth(run->generator.state, run->action.data, run->action.size) > 0;
     run->generator.index++;
     enum machine_verdict verdict = apply_to_replica(run, ORIGINAL, sample);
     bool changed = update_snapshot(run);
@@ -243,6 +252,8 @@ static void run_command(struct run *run, const struct sample *sample) {
             rejected || machine->level == NULL ||
                 machine->level(run->action.data, run->action.size) <= run->generator.level,
             ORIGINAL, "a command of a higher feature level was applied");
+    require(run, may_grow || checked == MACHINE_REFUSED || size_of(run, ORIGINAL) <= size, ORIGINAL,
+            "a command without growth has grown the state");
     run->changes += changed;
     run->rejections += rejected;
     for (enum role role = FRESH; role < ROLES; role++) {

@@ -4,6 +4,7 @@
  * - A frozen view keeps its bytes while later entries are applied.
  * - No query changes the state, and neither does a rejected command. Each command is also sent as a query.
  * - A request does the same in each encoding.
+ * - The size of the state is equal in each copy, and a command whose `growth` is 0 does not increase it.
  * - A result is JSON, and a rejection has a reason.
  *
  * `apply` also receives the commands that `check` rejects, because an older version may have let them into the log. */
