@@ -1,17 +1,22 @@
-"""Runs Debian's etcd next to a raftd with the state machine `etcd`, and sends the same requests to both. The responses must be equal,
-except for cluster ID, member ID, term and server-chosen lease IDs."""
+"""Runs Debian 13's etcd next to a raftd with the state machine `etcd`, and sends the same JSON requests to both. The responses must be
+equal. The IDs and the term in a header must be those that the server's Status reports."""
 
 import json
 import os
 import shutil
 import socket
+import subprocess
 import sys
 import tempfile
 import threading
+from http import HTTPStatus
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "cluster"))
 from harness import Client, Node, free_ports, wait_for  # noqa: E402
 
+REFERENCE = subprocess.run([os.path.join(os.path.dirname(os.path.abspath(__file__)), "reference")], stdout=subprocess.PIPE, text=True,
+                           check=True).stdout.strip()
+ETCD, ETCDCTL = os.path.join(REFERENCE, "etcd"), os.path.join(REFERENCE, "etcdctl")
 SERVER_SPECIFIC_FIELDS = {"cluster_id", "member_id", "raft_term"}
 
 
@@ -25,25 +30,40 @@ class Etcd(Node):
             "--name", "other", "--data-dir", os.path.join(directory, "etcd"), "--listen-client-urls", url, "--advertise-client-urls", url,
             "--listen-peer-urls", peer_url, "--initial-advertise-peer-urls", peer_url, "--initial-cluster", f"other={peer_url}",
             "--unsafe-no-fsync", "--log-level", "error"])
-        self.program = shutil.which("etcd")
+        self.program = ETCD
 
     def ready(self):
         return self.ask("GET", "/health", timeout=2.0).status == 200
 
 
-def strip_ids(value):
-    """Returns a response without the fields that may differ."""
-    if isinstance(value, dict):
-        return {name: strip_ids(member) for name, member in value.items() if name not in SERVER_SPECIFIC_FIELDS}
-    if isinstance(value, list):
-        return [strip_ids(element) for element in value]
-    return value
+def remove_additions(status, body):
+    """Returns the status and the body of raftd's JSON response as etcd sends them. For its clients, raftd keeps the members of an error
+    that other builds of etcd have, and the status 412 (docs/etcd.md). Fails if they are missing or wrong."""
+    if not isinstance(body, dict) or "error" not in body:
+        return status, body
+    if isinstance(body["error"], dict):  # An error of a stream.
+        error = dict(body["error"])
+        assert error.pop("grpc_code") == error["code"] and status in (200, error["http_code"]), body
+        assert error.pop("http_status") == HTTPStatus(error.pop("http_code")).phrase, body
+        return status, {**body, "error": error}
+    assert body["error"] == body["message"] and (status == 412) == (body["code"] == 9), body
+    return 400 if status == 412 else status, {name: value for name, value in body.items() if name != "error"}
+
+
+def normalize(response):
+    """Checks the remaining TTL against the granted one, and sorts a lease's keys, whose order is random in etcd."""
+    if isinstance(response, dict):
+        response = {name: normalize(member) for name, member in response.items()}
+        if "grantedTTL" in response:
+            response["TTL"] = 0 <= int(response["grantedTTL"]) - int(response["TTL"]) < 300 or response["TTL"]
+            response["keys"] = sorted(response.get("keys", []))
+    elif isinstance(response, list):
+        response = [normalize(element) for element in response]
+    return response
 
 
 class Comparison:
     """One raftd and one etcd, in this order."""
-
-    normalize = staticmethod(strip_ids)
 
     def __init__(self):
         self.directory = tempfile.mkdtemp(prefix="raftd-gateway-")
@@ -57,6 +77,14 @@ class Comparison:
         for node in self.nodes:
             wait_for(node.ready, f"{node.program} serves")
         self.clients = [Client(node.port) for node in self.nodes]
+        self.headers = [client.ask("POST", "/v3/maintenance/status", "{}").json()["header"] for client in self.clients]
+
+    def describe(self, side, value):
+        """Returns a response of server 0 or 1 with a fixed text for each of SERVER_SPECIFIC_FIELDS that has the value from Status."""
+        if isinstance(value, dict):
+            return {name: "that of Status" if name in SERVER_SPECIFIC_FIELDS and member == self.headers[side][name] else self.describe(side, member)
+                    for name, member in value.items()}
+        return [self.describe(side, element) for element in value] if isinstance(value, list) else value
 
     def close(self):
         for client in self.clients:
@@ -71,14 +99,14 @@ class Comparison:
         self.log.append((path, text))
         responses = [client.ask(method, path, text) for client in self.clients]
         found = []
-        for response in responses:
+        for side, response in enumerate(responses):
             try:
-                found.append((response.status, response.json()))
+                found.append((response.status, self.describe(side, response.json())))
             except ValueError:
                 found.append((response.status, response.body.decode()))
-        return found
+        return remove_additions(*found[0]), found[1]
 
-    def request(self, path, body, method="POST", normalize=strip_ids):
+    def request(self, path, body, method="POST"):
         """Sends a request to both servers, asserts that the responses are equal, and returns the body."""
         ours, theirs = ((status, normalize(response)) for status, response in self.request_each(path, body, method))
         if ours != theirs:

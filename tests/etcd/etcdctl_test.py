@@ -1,4 +1,4 @@
-"""Runs Debian's etcdctl against etcd and raftd. The output must be equal, except for IDs, log indexes, terms, sizes, hashes and
+"""Runs Debian 13's etcdctl against etcd and raftd. The output must be equal, except for IDs, log indexes, terms, sizes, hashes and
 versions."""
 
 import os
@@ -8,7 +8,7 @@ import subprocess
 import tempfile
 import unittest
 
-from comparison import Comparison, wait_for
+from comparison import ETCDCTL, Comparison, wait_for
 from harness import RAFTD
 
 TXN_BOTH = 'mod("a") > "0"\ncreate("nobody") = "0"\n\nput a "from txn"\nget a\ndel b\n\nput never x\n\n'
@@ -72,7 +72,7 @@ class Shell:
         words = shlex.split(words) if isinstance(words, str) else words
         words = [word.format(lease=self.lease, file=self.file) for word in words]
         watches = words[0] == "watch"
-        program = ["timeout", "2" if watches else "60", "etcdctl", f"--endpoints=127.0.0.1:{self.port}", *words]
+        program = ["timeout", "2" if watches else "60", ETCDCTL, f"--endpoints=127.0.0.1:{self.port}", *words]
         read = ["sh", "-c", 'printf %s "$0"; [ "$1" = 60 ] || exec sleep 3', text, program[1]]
         with subprocess.Popen(read, stdout=subprocess.PIPE) as source:
             return subprocess.Popen(program, stdin=source.stdout, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True, errors="replace")
@@ -106,11 +106,11 @@ class EtcdctlTest(unittest.TestCase):
         ours, theirs = (f"127.0.0.1:{node.port}" for node in comparison.nodes)
 
         def run(endpoint, *words):
-            return subprocess.run(["etcdctl", f"--endpoints={endpoint}", *words], check=True, capture_output=True, text=True).stdout
+            return subprocess.run([ETCDCTL, f"--endpoints={endpoint}", *words], check=True, capture_output=True, text=True).stdout
 
         for number in range(5):
             run(theirs, "put", f"key{number}", f"value {number}")
-        program = ["etcdctl", f"--endpoints={theirs}", "make-mirror", ours]
+        program = [ETCDCTL, f"--endpoints={theirs}", "make-mirror", ours]
         with subprocess.Popen(program, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL) as mirror:
             self.addCleanup(mirror.kill)
             wait_for(lambda: run(ours, "get", "--prefix", "key") == run(theirs, "get", "--prefix", "key"), "all keys are there")

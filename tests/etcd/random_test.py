@@ -133,18 +133,6 @@ class RequestGenerator:
             ("/v3/kv/compaction", {"revision": self.near()})], [20, 25, 8, 30, 6, 2, 2, 3, 0.7])[0]
 
 
-def normalize(response):
-    """Removes what may differ: IDs, the remaining TTL, and the order of a lease's keys, which is random in etcd."""
-    if isinstance(response, dict):
-        response = {name: normalize(member) for name, member in response.items() if name not in ("cluster_id", "member_id", "raft_term")}
-        if "grantedTTL" in response:
-            response.pop("TTL", None)
-            response["keys"] = sorted(response.get("keys", []))
-    elif isinstance(response, list):
-        response = [normalize(element) for element in response]
-    return response
-
-
 class RandomTest(unittest.TestCase):
     def test_random_requests_get_the_same_responses(self):
         first, count = int(os.environ.get("GATEWAY_SEED", "1")), int(os.environ.get("GATEWAY_SEEDS", "4"))
@@ -162,7 +150,7 @@ class RandomTest(unittest.TestCase):
         narrow = {"create_request": {"key": text(b"a"), "range_end": text(b"b"), "filters": ["NOPUT"]}}
         watches = [[Watch(node, body) for node in comparison.nodes] for body in (watched, narrow)]
         for _ in range(count):
-            response = comparison.request(*generator.request(), normalize=normalize)
+            response = comparison.request(*generator.request())
             header = response.get("header") or response.get("result", {}).get("header") or {}
             generator.revision = int(header.get("revision", generator.revision))
         for ours, theirs in watches:
@@ -171,8 +159,7 @@ class RandomTest(unittest.TestCase):
             except AssertionError:
                 pass
             self.assertEqual(ours.events(), theirs.events())
-            self.assertEqual([message["result"].get("header", {}).get("revision") for message in ours.messages],
-                             [message["result"].get("header", {}).get("revision") for message in theirs.messages])
+            self.assertEqual(comparison.describe(0, ours.messages), comparison.describe(1, theirs.messages))
             ours.close()
             theirs.close()
 
