@@ -8,6 +8,7 @@ import subprocess
 import tempfile
 import unittest
 
+from clusters import EtcdCluster, RaftdCluster, password_of
 from comparison import ETCDCTL, Comparison, wait_for
 from harness import RAFTD
 
@@ -37,7 +38,7 @@ COMMANDS = [
     "endpoint health", "endpoint health --cluster", "endpoint status", "endpoint status -w json", "endpoint hashkv", "alarm list", "alarm disarm",
     "defrag", "move-leader 77", "move-leader zz", "snapshot save {file}", "user list", "user get nobody", "user delete nobody", "role list",
     "role get nobody", "role delete nobody", "role grant-permission nobody readwrite a b", "user grant-role nobody nothing", "auth enable",
-    "auth disable",
+    "auth disable", "auth status", "auth status -w json", "alarm list -w json", "get --prefix c --count-only -w fields", "endpoint hashkv -w json",
     "--user a:b get a", "nonsense", "make-mirror", "check datascale --load=s", "get --prefix /etcdctl-check-datascale/",
 ]
 
@@ -101,16 +102,20 @@ class EtcdctlTest(unittest.TestCase):
             self.assertIn("is complete", verified.stdout)
 
     def test_make_mirror_migrates_from_etcd(self):
-        comparison = Comparison()
-        self.addCleanup(comparison.close)
-        ours, theirs = (f"127.0.0.1:{node.port}" for node in comparison.nodes)
+        clusters = RaftdCluster(1, tokens=True), EtcdCluster(1)
+        for cluster in clusters:
+            self.addCleanup(cluster.close)
+            cluster.start()
+        ours, theirs = (cluster.url(1) for cluster in clusters)
+        user = f"writer:{password_of('writer')}"
 
         def run(endpoint, *words):
-            return subprocess.run([ETCDCTL, f"--endpoints={endpoint}", *words], check=True, capture_output=True, text=True).stdout
+            program = [ETCDCTL, f"--endpoints={endpoint}", *([f"--user={user}"] if endpoint == ours else []), *words]
+            return subprocess.run(program, check=True, capture_output=True, text=True).stdout
 
         for number in range(5):
             run(theirs, "put", f"key{number}", f"value {number}")
-        program = [ETCDCTL, f"--endpoints={theirs}", "make-mirror", ours]
+        program = [ETCDCTL, f"--endpoints={theirs}", "make-mirror", f"--dest-user={user}", ours]
         with subprocess.Popen(program, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL) as mirror:
             self.addCleanup(mirror.kill)
             wait_for(lambda: run(ours, "get", "--prefix", "key") == run(theirs, "get", "--prefix", "key"), "all keys are there")
