@@ -23,10 +23,10 @@ static bool is_past_end(struct json_span key, const struct key_range *range) {
                                            : key_compare(key, range->end) >= 0;
 }
 
-/* Defines the order of the tree. Addresses break ties, so no two watchers are equal. */
+/* Defines the order of the tree. The time of insertion breaks ties, so watchers wake in a reproducible order. */
 static bool sorts_before(const struct etcd_watcher *left, const struct etcd_watcher *right) {
     int order = key_compare(left->range.begin, right->range.begin);
-    return order != 0 ? order < 0 : (uintptr_t)left < (uintptr_t)right;
+    return order != 0 ? order < 0 : left->number < right->number;
 }
 
 /* -- The tree -- */
@@ -126,6 +126,7 @@ static void mark_ready(struct etcd_watcher_index *index, struct etcd_watcher *wa
 
 static void mark_waiting(struct etcd_watcher_index *index, struct etcd_watcher *watcher) {
     index->seed = index->seed * 1664525U + 1013904223U;
+    watcher->number = ++index->insertions;
     watcher->priority = index->seed ^ index->seed >> 16;
     watcher->left = NULL;
     watcher->right = NULL;

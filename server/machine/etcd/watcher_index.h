@@ -34,6 +34,7 @@ struct etcd_watcher {
      * higher priorities nearer the root. Ready watchers form a doubly linked list. */
     enum { ETCD_WATCHER_IDLE, ETCD_WATCHER_WAITING, ETCD_WATCHER_READY } status;
     uint32_t priority;
+    uint64_t number;           /* Unique among the waiting watchers. */
     struct etcd_watcher *left; /* In the ready list, `left` is the previous watcher and `right` the next. */
     struct etcd_watcher *right;
     const struct etcd_watcher *farthest; /* The watcher in this subtree whose range ends last. */
@@ -44,6 +45,7 @@ struct etcd_watcher_index {
     struct etcd_watcher *root;
     struct etcd_watcher *ready;
     uint32_t seed;
+    uint64_t insertions;
     int64_t revision; /* The last revision that the index has processed. */
 };
 
