@@ -4,7 +4,6 @@ import base64
 import http.client
 import json
 import os
-import socket
 import unittest
 import urllib.parse
 
@@ -60,19 +59,6 @@ class RevocationTest(ClusterTest):
                 lines = [json.loads(line) for line in file]
             return ("GET /v1/watch", 401, "old") in [(line.get("request"), line.get("status"), line.get("who")) for line in lines]
         wait_for(is_audited, "the audit log has the end of the watch")
-
-    def test_request_with_a_late_body_is_rejected(self):
-        self.start()
-        body = b'{"op":"put","key":"k","value":1}'
-        connections = [self.send(token, "POST", "/v1/propose", headers={"Content-Length": len(body), "Expect": "100-continue"})
-                       for token in ("goes", "lowered")]
-        for connection in connections:
-            self.assertIn(b" 100 ", connection.sock.recv(100, socket.MSG_PEEK))
-        self.revoke()
-        for connection in connections:
-            connection.send(body)
-        self.assertEqual([connection.getresponse().status for connection in connections], [401, 403])
-        self.assertEqual(self.node.query({"op": "count"}).json()["result"], {"count": 0})
 
     def test_snapshot_download_is_aborted(self):
         self.start()

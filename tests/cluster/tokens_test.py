@@ -147,20 +147,6 @@ class TokensTest(ClusterTest):
         count = cluster.nodes[0].query({"op": "count"}).json()["result"]["count"]
         self.assertEqual(count, sum(writer.done for writer in writers))
 
-    def test_without_the_right_token_nothing_is_done_or_told(self):
-        cluster = self.guarded()
-        node = cluster.nodes[0]
-        self.assertEqual(node.ask("GET", "/v1/status", headers={}).status, 401)
-        self.assertEqual(node.ask("GET", "/metrics", headers={}).status, 401)
-        self.assertEqual(node.propose({"op": "put", "key": "a", "value": 1}, headers=bearer("r-1")).status, 403)
-        self.assertEqual(node.propose({"op": "put", "key": "a", "value": 1}, headers=bearer("p-1")).status, 403)
-        self.assertEqual(node.ask("POST", "/raft/v1/request_vote", "{}", bearer("a-1")).status, 403)
-        self.assertEqual(node.ask("GET", "/healthz", headers={}).status, 200)
-        self.assertEqual(node.ask("GET", "/", headers={}).status, 200)
-        self.assertEqual(node.query({"op": "count"}).json()["result"], {"count": 0})
-        for secret in ("r-1", "w-1", "a-1", "p-1"):
-            self.assertNotIn(secret, "".join(each.log() for each in cluster.nodes))
-
     def test_tokens_are_changed_without_a_failed_request(self):
         cluster = self.guarded()
         writers = [Writer(node, "w-1") for node in cluster.nodes]

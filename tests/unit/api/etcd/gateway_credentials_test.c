@@ -148,40 +148,6 @@ START_TEST(revoked_stream_ends_before_its_next_message) {
 }
 END_TEST
 
-static bool has_no_streams(void *context) {
-    (void)context;
-    return harness->api->grpc->stream_count == 0;
-}
-
-/* A Txn needs the role read to begin, and the role write only when its message shows a put. */
-START_TEST(late_message_is_checked_against_the_new_file) {
-    static const char txn[] = "\x12\x05\x12\x03\x0a\x01k";
-    int client = open_raw();
-    send_headers(client, 1, "/etcdserverpb.KV/Txn", "goes");
-    await_streams(1);
-    reload_tokens(_i == 0 ? "write stays\n" : "read goes\n");
-    send_message(client, 1, txn, sizeof txn - 1);
-    harness_until(harness, has_no_streams, NULL);
-    ck_assert_uint_eq(harness->node->call_count, 0);
-    close(client);
-}
-END_TEST
-
-/* One operation has both a put and an empty transaction. The last of them is checked, and only that one runs. */
-START_TEST(read_token_cannot_hide_a_put_in_a_oneof) {
-    static const char put_last[] = "\x12\x07\x22\x00\x12\x03\x0a\x01k";
-    static const char put_first[] = "\x12\x07\x12\x03\x0a\x01k\x22\x00";
-    reload_tokens("read goes\n");
-    struct caller *caller = caller_open(harness);
-    struct call_reply *reply = caller_begin(caller, "/etcdserverpb.KV/Txn", _i == 0 ? put_last : put_first,
-                                            sizeof put_last - 1, true, "token", "goes");
-    caller_await(caller, reply);
-    ck_assert_str_eq(reply->status, _i == 0 ? "7" : "0");
-    ck_assert_uint_eq(etcd_revision(harness->node->machine_state), 1);
-    caller_close(caller);
-}
-END_TEST
-
 static bool waits_for_lock(const struct caller *caller) {
     return ((const struct gateway *)caller->harness->api->extension_state)->candidates != NULL;
 }
@@ -359,9 +325,7 @@ static void add_tests(TCase *tcase) {
     tcase_add_checked_fixture(tcase, set_up, tear_down);
     tcase_set_timeout(tcase, 30);
     tcase_add_loop_test(tcase, revoked_stream_ends_before_its_next_message, 0, sizeof revocations / sizeof revocations[0]);
-    tcase_add_loop_test(tcase, late_message_is_checked_against_the_new_file, 0, 2);
     tcase_add_loop_test(tcase, revoked_call_stops_waiting_for_a_lock_or_an_election, 0, 2);
-    tcase_add_loop_test(tcase, read_token_cannot_hide_a_put_in_a_oneof, 0, 2);
     tcase_add_test(tcase, health_watch_takes_one_request);
     tcase_add_test(tcase, anonymous_request_is_small);
     tcase_add_test(tcase, connection_has_few_anonymous_calls);

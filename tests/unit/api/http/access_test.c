@@ -1,4 +1,4 @@
-/* Every route, with every token: none, a wrong one, and one of each role. */
+/* How a request presents its token, and how it is rejected. tests/cluster/permissions_test.py checks each route's role. */
 #include "api/http/access.h"
 
 #include "api/route_table.h"
@@ -31,77 +31,6 @@ static struct harness *begin(struct tokens *tokens) {
     return harness;
 }
 
-/* The words of docs/tokens.md, not the table's: who gets through, of read, write, admin and peer; "*": anybody. */
-static const struct row {
-    const char *method;
-    const char *path;
-    const char *allowed;
-} rows[] = {
-    {"POST", "/v1/propose", "wa"},
-    {"POST", "/v1/query", "rwa"},
-    {"GET", "/v1/query", "rwa"},
-    {"GET", "/v1/query/watch", "rwa"},
-    {"POST", "/raft/v1/append_entries", "p"},
-    {"POST", "/raft/v1/request_vote", "p"},
-    {"POST", "/raft/v1/read_index", "p"},
-    {"POST", "/raft/v1/propose", "p"},
-    {"POST", "/raft/v1/probe", "p"},
-    {"POST", "/raft/v1/timeout_now", "p"},
-    {"POST", "/raft/v1/transfer", "p"},
-    {"POST", "/raft/v1/members", "p"},
-    {"POST", "/raft/v1/install_snapshot", "p"},
-    {"GET", "/raft/v1/status", "p"},
-    {"GET", "/raft/v1/events", "p"},
-    {"GET", "/raft/v1/reach", "p"},
-    {"GET", "/raft/v1/trace/{id}", "p"},
-    {"GET", "/raft/v1/failover", "p"},
-    {"POST", "/v1/upgrade", "a"},
-    {"POST", "/v1/leader/transfer", "a"},
-    {"POST", "/v1/sessions", "wa"},
-    {"GET", "/v1/sessions/{id}", "wa"},
-    {"DELETE", "/v1/sessions/{id}", "wa"},
-    {"POST", "/v1/snapshot", "a"},
-    {"GET", "/v1/snapshot", "a"},
-    {"GET", "/v1/status", "rwa"},
-    {"GET", "/v1/cluster", "rwa"},
-    {"GET", "/v1/cluster/watch", "rwa"},
-    {"GET", "/v1/doctor", "rwa"},
-    {"GET", "/v1/events", "rwa"},
-    {"GET", "/v1/trace/{id}", "rwa"},
-    {"GET", "/v1/failover", "rwa"},
-    {"GET", "/v1/members", "rwa"},
-    {"POST", "/v1/members", "a"},
-    {"PUT", "/v1/members", "a"},
-    {"POST", "/v1/members/{id}/promote", "a"},
-    {"DELETE", "/v1/members/{id}", "a"},
-    {"GET", "/v1/log", "rwa"},
-    {"GET", "/v1/watch", "rwa"},
-    {"GET", "/healthz", "*"},
-    {"GET", "/readyz", "*"},
-    {"GET", "/metrics", "rwa"},
-    {"GET", "/openapi.json", "*"},
-    {"GET", "/", "*"},
-    {"GET", "/{file}", "*"},
-};
-enum { ROWS = sizeof rows / sizeof rows[0] };
-
-static const struct row *find_row(const struct route *route) {
-    for (size_t i = 0; i < ROWS; i++) {
-        if (strcmp(rows[i].path, route->path) == 0 && strcmp(rows[i].method, route->method) == 0) {
-            return &rows[i];
-        }
-    }
-    return NULL;
-}
-
-START_TEST(every_route_stands_in_this_table) {
-    ck_assert_uint_eq(ROWS, route_count);
-    for (size_t i = 0; i < route_count; i++) {
-        ck_assert_msg(find_row(&route_table[i]) != NULL, "who may %s %s?", route_table[i].method, route_table[i].path);
-    }
-}
-END_TEST
-
 static bool check(const struct tokens *tokens, const struct route *route, const char *field, struct problem *out_problem) {
     struct head head = {0};
     if (field != NULL) {
@@ -110,30 +39,6 @@ static bool check(const struct tokens *tokens, const struct route *route, const 
     struct access_principal who;
     return access_check(tokens, NULL, route, &head, &who, out_problem);
 }
-
-START_TEST(every_route_takes_the_tokens_of_the_contract_and_no_others) {
-    struct tokens *tokens = make_tokens();
-    for (size_t i = 0; i < route_count; i++) {
-        const struct route *route = &route_table[i];
-        const char *allowed = find_row(route)->allowed;
-        bool open = strcmp(allowed, "*") == 0;
-        struct problem problem = {0};
-        ck_assert_msg(check(tokens, route, NULL, &problem) == open, "%s", route->path);
-        ck_assert(open || problem.code == PROBLEM_UNAUTHORIZED);
-        ck_assert_msg(check(tokens, route, "Bearer x-token", &problem) == open, "%s", route->path);
-        ck_assert(open || problem.code == PROBLEM_UNAUTHORIZED);
-        for (const char *role = "rwap"; *role != '\0'; role++) {
-            char field[] = "Bearer ?-token";
-            field[7] = *role;
-            bool expected = open || strchr(allowed, *role) != NULL;
-            ck_assert_msg(check(tokens, route, field, &problem) == expected, "%s %s: %s", route->method, route->path,
-                          field);
-            ck_assert(expected || (problem.code == PROBLEM_FORBIDDEN && !problem.outcome_unknown));
-        }
-    }
-    tokens_close(tokens);
-}
-END_TEST
 
 START_TEST(optional_tokens_may_be_missing_but_not_wrong) {
     struct tokens *tokens = make_tokens();
@@ -260,8 +165,6 @@ START_TEST(a_refused_body_is_not_waited_for) {
 END_TEST
 
 static void add_tests(TCase *tcase) {
-    tcase_add_test(tcase, every_route_stands_in_this_table);
-    tcase_add_test(tcase, every_route_takes_the_tokens_of_the_contract_and_no_others);
     tcase_add_test(tcase, optional_tokens_may_be_missing_but_not_wrong);
     tcase_add_test(tcase, without_a_token_file_nobody_is_asked);
     tcase_add_test(tcase, the_field_is_read_as_the_standard_says);
