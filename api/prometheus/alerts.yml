@@ -102,6 +102,21 @@ groups:
           summary: "{{ $labels.instance }}: at this rate, the disk is full within six hours"
           description: "Add space, or see what fills it; raftd_storage_bytes is raftd's own part."
 
+      - alert: RaftdStateNearlyFull
+        expr: raftd_state_bytes{job="raftd"} / (raftd_state_max_bytes{job="raftd"} > 0) >= 0.8
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }}: the state has {{ $value | humanizePercentage }} of its quota"
+          description: "Delete data, or give each node more memory and a higher --max-state-bytes."
+
+      - alert: RaftdStateFull
+        expr: raftd_state_full{job="raftd"} == 1
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }}: the state has reached its quota"
+          description: "Commands that would grow the state are rejected (507). Delete data, or raise --max-state-bytes."
+
       - alert: RaftdCommandsRejected
         expr: |
           sum by (job) (rate(raftd_proposals_total{job="raftd", outcome=~"rejected|unknown"}[5m]))

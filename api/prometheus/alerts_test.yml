@@ -153,6 +153,24 @@ tests:
         eval_time: 120m
         exp_samples: [{labels: 'ALERTS{alertname="RaftdDiskFilling", alertstate="firing", instance="a", job="raftd", severity="warning"}', value: 1}]
 
+  - name: "RaftdStateNearlyFull, RaftdStateFull: 80 % after 5 minutes, and 100 % after 10; node b has no quota"
+    interval: 15s
+    input_series:
+      - {series: 'raftd_state_bytes{job="raftd", instance="a"}', values: '799x20 800x19 1000x20'}
+      - {series: 'raftd_state_max_bytes{job="raftd", instance="a"}', values: '1000x60'}
+      - {series: 'raftd_state_full{job="raftd", instance="a"}', values: '0x40 1x20'}
+      - {series: 'raftd_state_bytes{job="raftd", instance="b"}', values: '1000x60'}
+      - {series: 'raftd_state_max_bytes{job="raftd", instance="b"}', values: '0x60'}
+    promql_expr_test:
+      - {expr: 'ALERTS{alertname="RaftdStateNearlyFull", alertstate="firing"}', eval_time: 5m, exp_samples: []}
+      - expr: 'ALERTS{alertname="RaftdStateNearlyFull", alertstate="firing"}'
+        eval_time: 8m
+        exp_samples: [{labels: 'ALERTS{alertname="RaftdStateNearlyFull", alertstate="firing", instance="a", job="raftd", severity="warning"}', value: 1}]
+      - {expr: 'ALERTS{alertname="RaftdStateFull", alertstate="firing"}', eval_time: 8m, exp_samples: []}
+      - expr: 'ALERTS{alertname="RaftdStateFull", alertstate="firing"}'
+        eval_time: 12m
+        exp_samples: [{labels: 'ALERTS{alertname="RaftdStateFull", alertstate="firing", instance="a", job="raftd", severity="critical"}', value: 1}]
+
   - name: "RaftdCommandsRejected: every second command is refused from 10 minutes on"
     interval: 15s
     input_series:

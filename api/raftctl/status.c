@@ -13,6 +13,8 @@ static const char *trouble(const struct view *view, const struct view_node *node
            : node->divergence_alarm           ? "states differ"
            : node->disk_full                  ? "disk full"
            : node->disk_stalled               ? "disk stalled"
+           : node->state_full                 ? "quota reached"
+           : node->state_nearly_full          ? "near its quota"
            : node->level < view->newest_level ? "older raftd"
                                               : "";
 }

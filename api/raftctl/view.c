@@ -27,6 +27,8 @@ static void read_status(const cJSON *status, struct view_node *node) {
     node->divergence_alarm = response_json_is_true(status, "divergence_alarm");
     node->disk_stalled = response_json_is_true(disk, "stalled");
     node->disk_full = response_json_is_true(disk, "full");
+    node->state_full = response_json_is_true(response_json_object(status, "state"), "full");
+    node->state_nearly_full = response_json_is_true(response_json_object(status, "state"), "nearly_full");
 }
 
 /* Nobody tells a node that was removed who leads. A leader of an earlier term may lead no more. */

@@ -16,7 +16,7 @@ struct view_node {
     uint64_t term, last_index, commit_index, applied_index, uptime_seconds, storage_bytes;
     uint64_t level;        /* The newest that its program knows. */
     char upgrade_adds[96]; /* What `raftctl upgrade` would add; empty: nothing. */
-    bool diverged, divergence_alarm, disk_stalled, disk_full;
+    bool diverged, divergence_alarm, disk_stalled, disk_full, state_full, state_nearly_full;
 };
 
 struct view {

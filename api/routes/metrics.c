@@ -122,9 +122,26 @@ static void write_disk(struct exposition *text, const struct api *api, const str
     }
 }
 
+static void write_quota(struct exposition *text, const struct node_quota_status *quota) {
+    if (!quota->known) {
+        return;
+    }
+    exposition_gauge(text, "raftd_state_bytes", "Size of the state machine's state, without its history.", quota->bytes);
+    exposition_gauge(text, "raftd_state_history_bytes",
+                     "Size of the history, which the leader drops to stay within the quota.", quota->history_bytes);
+    exposition_gauge(text, "raftd_state_max_bytes", "The quota of this node, --max-state-bytes; 0 if there is none.",
+                     quota->max_bytes);
+    exposition_gauge(text, "raftd_state_full", "1 while the state has reached the quota of this node or of its leader.",
+                     quota->full || quota->leader_full ? 1 : 0);
+    exposition_begin(text, "raftd_state_quota_rejections_total", "counter",
+                     "Commands that this node rejected as the leader because of the quota.");
+    exposition_number(text, NULL, quota->rejected);
+}
+
 static void write_machine(struct exposition *text, const struct api *api, const struct node_status *status) {
     exposition_begin(text, "raftd_apply_duration_seconds", "histogram", "How long it took to apply one log entry.");
     exposition_histogram(text, NULL, &node_measures(api->node)->apply, FIRST_OF_APPLYING);
+    write_quota(text, &status->quota);
     exposition_gauge(text, "raftd_sessions", "Open sessions; some may have expired.", status->sessions);
     exposition_gauge(text, "raftd_idempotency_keys", "Idempotency keys remembered; some may have expired.", status->keys);
     exposition_gauge(text, "raftd_state_diverged",

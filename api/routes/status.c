@@ -158,6 +158,22 @@ static void write_disk(const struct node_disk_status *disk, struct json_writer *
     json_write_object_end(writer);
 }
 
+static void write_quota(const struct node_quota_status *quota, struct json_writer *writer) {
+    if (!quota->known) {
+        write_null(writer, "state");
+        return;
+    }
+    bool is_high = quota->max_bytes > 0 && quota->bytes >= quota->max_bytes - (quota->max_bytes / 5); /* 80 % */
+    json_write_name(writer, "state");
+    json_write_object_begin(writer);
+    json_write_member_uint64(writer, "bytes", quota->bytes);
+    json_write_member_uint64(writer, "history_bytes", quota->history_bytes);
+    json_write_member_uint64(writer, "max_bytes", quota->max_bytes);
+    json_write_member_bool(writer, "nearly_full", is_high);
+    json_write_member_bool(writer, "full", quota->full || quota->leader_full);
+    json_write_object_end(writer);
+}
+
 static void write_state(const struct node_status *status, struct json_writer *writer) {
     json_write_name(writer, "state_hash");
     if (status->state_hash.index == 0) {
@@ -244,6 +260,7 @@ void status_write(const struct api *api, const struct node_status *status, struc
     write_peers(api, status, writer);
     write_host(api, writer);
     write_disk(&status->disk, writer);
+    write_quota(&status->quota, writer);
     write_state(status, writer);
     write_log_terms(status, writer);
     write_proposals(api, status, writer);

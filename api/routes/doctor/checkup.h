@@ -79,6 +79,9 @@ struct checkup_node {
     bool files_deleted;
     uint64_t free_bytes; /* UINT64_MAX: not known. */
     uint64_t storage_bytes;
+    uint64_t state_bytes;
+    uint64_t state_max_bytes; /* 0: the node has no quota, or does not report it. */
+    bool state_nearly_full;
     uint64_t diverged_since;
     bool divergence_alarm;
     uint64_t certificate_expires_s; /* 0: there is none, or it does not say. */

@@ -119,6 +119,28 @@ static void look_at_room(const struct checkup_node *node, struct checkup_finding
 
 /* -- State, certificate -- */
 
+static void check_quota(const struct checkup_node *node, struct checkup_findings *findings) {
+    if (!node->state_nearly_full || node->state_max_bytes == 0) {
+        return;
+    }
+    struct checkup_finding *found;
+    if (node->state_bytes >= node->state_max_bytes) {
+        found = checkup_add(findings, CHECKUP_PROBLEM, "state_full", node->id);
+        checkup_say(found->problem,
+                    "the state has reached the quota of node %" PRIu64
+                    "; as the leader, it rejects commands that would grow it",
+                    node->id);
+    } else {
+        found = checkup_add(findings, CHECKUP_WARNING, "state_nearly_full", node->id);
+        checkup_say(found->problem, "the state is close to the quota of node %" PRIu64, node->id);
+    }
+    checkup_say(found->evidence, "the state has %" PRIu64 " bytes, %.0f %% of --max-state-bytes (%" PRIu64 ")",
+                node->state_bytes, 100.0 * (double)node->state_bytes / (double)node->state_max_bytes,
+                node->state_max_bytes);
+    checkup_say(found->command,
+                "delete data; or give each node more memory, and restart it with a higher --max-state-bytes");
+}
+
 static void look_at_state(const struct checkup *checkup, const struct checkup_node *node,
                           struct checkup_findings *findings) {
     if (node->diverged_since != 0) {
@@ -266,6 +288,7 @@ void checkup_nodes(const struct checkup *checkup, struct checkup_findings *findi
         look_at_speed(node, findings);
         look_at_files(node, findings);
         look_at_room(node, findings);
+        check_quota(node, findings);
         look_at_state(checkup, node, findings);
         look_at_certificate(checkup, node, findings);
         look_at_tokens(node, findings);

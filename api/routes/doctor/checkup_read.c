@@ -41,6 +41,12 @@ static void read_disk(const cJSON *status, struct checkup_node *node) {
         node->full = response_json_is_true(part, "full");
         node->files_deleted = response_json_is_true(part, "files_deleted");
     }
+    part = response_json_object(status, "state");
+    if (part != NULL) {
+        response_json_number(part, "bytes", &node->state_bytes);
+        response_json_number(part, "max_bytes", &node->state_max_bytes);
+        node->state_nearly_full = response_json_is_true(part, "nearly_full");
+    }
 }
 
 static void read_waiting(const cJSON *status, struct checkup_node *node) {

@@ -18,6 +18,7 @@ static char *program_path;
 static char name[MACHINE_NAME_SIZE_MAX + 1];
 static uint32_t deadline_ms = MACHINE_EXEC_DEADLINE_MS;
 static bool has_time;
+static bool has_size;
 static struct machine table;
 static const struct machine *opened; /* The table behind its guard. */
 
@@ -26,6 +27,7 @@ struct exec_state {
     struct program *program; /* Owned. */
     uint64_t time_ms;
     uint64_t due_ms;
+    uint64_t size_bytes; /* The size that the program last reported. */
 };
 
 /* -- What it said -- */
@@ -77,6 +79,8 @@ struct greeting {
     char name[MACHINE_NAME_SIZE_MAX + 1];
     uint32_t deadline_ms;
     bool has_time;
+    bool has_size;
+    bool has_growth;
 };
 
 static bool greet(struct program *program, struct greeting *out_greeting, struct program_message *out_message) {
@@ -94,6 +98,8 @@ static bool greet(struct program *program, struct greeting *out_greeting, struct
                     MACHINE_EXEC_VERSION);
     }
     out_greeting->has_time = json_member_true(answer, "time");
+    out_greeting->has_size = json_member_true(answer, "size");
+    out_greeting->has_growth = json_member_true(answer, "growth");
     return read_name(answer, out_greeting->name, out_message) &&
            read_deadline(answer, &out_greeting->deadline_ms, out_message);
 }
@@ -181,6 +187,14 @@ static void read_due(struct exec_state *state, struct json_span answer) {
     }
 }
 
+/* Keeps the last size if the response has none. */
+static void read_size(struct exec_state *state, struct json_span response) {
+    uint64_t bytes;
+    if (has_size && json_member_uint64(response, "size_bytes", UINT64_MAX, &bytes)) {
+        state->size_bytes = bytes;
+    }
+}
+
 static enum machine_verdict apply(void *opaque, uint64_t index, const char *command, size_t size,
                                   struct machine_output result) {
     struct exec_state *state = opaque;
@@ -197,6 +211,7 @@ static enum machine_verdict apply(void *opaque, uint64_t index, const char *comm
     enum machine_verdict verdict = pass_on(state->program, answer, doing, result);
     if (verdict == MACHINE_DONE) {
         read_due(state, answer);
+        read_size(state, answer);
     }
     return verdict;
 }
@@ -247,6 +262,28 @@ static void expire(void *opaque, uint64_t index, struct machine_output result) {
     }
     result.append(result.context, value.data, value.size);
     read_due(state, answer);
+    read_size(state, answer);
+}
+
+/* -- The quota -- */
+
+static uint64_t get_size(const void *opaque) {
+    const struct exec_state *state = opaque;
+    return state->size_bytes;
+}
+
+static uint64_t request_growth(const void *opaque, const char *command, size_t size) {
+    static const char doing[] = "estimating the growth of a command";
+    const struct exec_state *state = opaque;
+    const struct json_span parts[] = {json_span_of("{\"do\":\"growth\",\"command\":"), {command, size}, json_span_of("}")};
+    struct json_span response;
+    struct program_message message;
+    uint64_t bytes;
+    if (!program_ask(state->program, parts, 3, deadline_ms, &response, &message)) {
+        end_node(state->program, doing, message.text);
+    }
+    /* A command for which the program has no estimate counts as growing. */
+    return json_member_uint64(response, "growth_bytes", UINT64_MAX, &bytes) ? bytes : size;
 }
 
 /* -- Snapshots: the JSON value as the program wrote it -- */
@@ -297,6 +334,7 @@ static bool ask_to_restore(struct exec_state *state, struct json_span value, str
         end_node(program, doing, "answers with neither \"restored\":true nor \"refused\"");
     }
     read_due(state, answer);
+    read_size(state, answer);
     return true;
 }
 
@@ -354,6 +392,7 @@ const struct machine *machine_exec_open(const char *path, struct machine_exec_me
     memcpy(name, greeting.name, sizeof name);
     deadline_ms = greeting.deadline_ms;
     has_time = greeting.has_time;
+    has_size = greeting.has_size;
     table = (struct machine){
         .abi_version = MACHINE_ABI_VERSION,
         .table_size = sizeof table,
@@ -369,6 +408,8 @@ const struct machine *machine_exec_open(const char *path, struct machine_exec_me
         .advance = has_time ? advance : NULL,
         .due = has_time ? due : NULL,
         .expire = has_time ? expire : NULL,
+        .size = has_size ? get_size : NULL,
+        .growth = greeting.has_growth ? request_growth : NULL,
     };
     opened = machine_guard(&table);
     return opened;

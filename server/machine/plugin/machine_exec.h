@@ -13,6 +13,10 @@
  *   {"do":"expire","index":13,"time_ms":T}      {"result":R}: what was due has ended, a fixed number of things at most
  * and adds to its answers to apply, expire and restore "due_ms":T, when something ends next; left out: nothing does.
  *
+ * For the quota (`size` and `growth` in machine.h), a program adds "size":true to its response to hello, and
+ * "size_bytes":N to those to apply, expire and restore. With "growth":true it gets one more request:
+ *   {"do":"growth","command":C}                 {"growth_bytes":N}, without changing the state
+ *
  * hello comes first, once to each process. A program may add "deadline_ms" to its answer: how long apply and query may
  * take, 10 to 60,000, 5,000 when left out. The others may take MACHINE_EXEC_LONG_MS. The rules of determinism are
  * machine.h's.

@@ -303,6 +303,20 @@ const char *image_vfs(const struct image *image) {
 
 /* -- Set aside -- */
 
+uint64_t image_used_bytes(const struct image *image) {
+    enum { PAGE_SIZE_AT = 16, FREE_PAGES_AT = 36 }; /* Big-endian numbers in SQLite's file header. */
+    const struct piece *first = piece_at(&image->pieces, 0);
+    if (first == NULL) {
+        return image->pieces.size;
+    }
+    uint64_t free_pages = 0;
+    for (size_t i = 0; i < sizeof(uint32_t); i++) {
+        free_pages = free_pages << 8 | first->bytes[FREE_PAGES_AT + i];
+    }
+    uint64_t free_bytes = free_pages * ((uint64_t)first->bytes[PAGE_SIZE_AT] << 8 | first->bytes[PAGE_SIZE_AT + 1]);
+    return free_bytes < image->pieces.size ? image->pieces.size - free_bytes : 0;
+}
+
 struct image_frozen *image_freeze(struct image *image) {
     struct image_frozen *frozen = get_memory(sizeof *frozen);
     const struct pieces *from = &image->pieces;

@@ -21,6 +21,8 @@ void image_destroy(struct image *image);
 const char *image_vfs(const struct image *image);
 /* Behind the end. */
 void image_append(struct image *image, const void *bytes, size_t size);
+/* Returns the size of the database without its free pages, which SQLite reuses before the file grows. */
+uint64_t image_used_bytes(const struct image *image);
 
 struct image_frozen;
 struct image_frozen *image_freeze(struct image *image);

@@ -175,6 +175,51 @@ static enum machine_verdict query(const void *opaque, const char *text, size_t s
     return answer(output, done, &result, &why);
 }
 
+/* -- The quota -- */
+
+static uint64_t measure_size(const void *opaque) {
+    const struct state *state = opaque;
+    return image_used_bytes(state->image);
+}
+
+/* Returns the text after any white space and comments. */
+static const char *skip_comments(const char *sql) {
+    for (;;) {
+        sql += strspn(sql, " \t\r\n\f");
+        const char *end_mark = strncmp(sql, "--", 2) == 0 ? "\n" : "*/";
+        const char *end = strncmp(sql, "--", 2) == 0 || strncmp(sql, "/*", 2) == 0 ? strstr(sql + 2, end_mark) : NULL;
+        if (end == NULL) {
+            return sql;
+        }
+        sql = end + strlen(end_mark);
+    }
+}
+
+static bool add_growth(void *context, struct value statement, struct text *why) {
+    static const char *const never_growing[] = {"DELETE", "DROP", "SELECT"};
+    uint64_t *growth = context;
+    struct value sql;
+    size_t size;
+    (void)why;
+    char *text = value_member(statement, "sql", &sql) && sql.data[0] == '"' ? value_text(sql, &size) : NULL;
+    bool grows = text != NULL;
+    for (size_t i = 0; grows && i < sizeof never_growing / sizeof *never_growing; i++) {
+        grows = sqlite3_strnicmp(skip_comments(text), never_growing[i], (int)strlen(never_growing[i])) != 0;
+    }
+    free(text);
+    *growth += grows ? VALUE_BYTES_MAX + statement.size : 0; /* A short statement can compute a long row. */
+    return true;
+}
+
+static uint64_t estimate_growth(const void *state, const char *command, size_t size) {
+    struct text why = {NULL, 0, 0};
+    uint64_t growth = 0;
+    (void)state;
+    (void)each_statement((struct value){command, size}, add_growth, &growth, &why);
+    free(why.bytes);
+    return growth;
+}
+
 /* -- Snapshots -- */
 
 static void *freeze(void *opaque) {
@@ -230,6 +275,8 @@ const struct machine *raftd_machine(void) {
         .write = write,
         .release = release,
         .restore = restore,
+        .size = measure_size,
+        .growth = estimate_growth,
     };
     return &machine;
 }

@@ -52,10 +52,20 @@ START_TEST(a_container_sees_its_own_group_as_the_root) {
 }
 END_TEST
 
+START_TEST(default_quota_is_two_fifths_of_the_lower_memory_after_the_program) {
+    const uint64_t mib = UINT64_C(1) << 20;
+    ck_assert_uint_eq(memory_limit_state_bytes(532 * mib, 8192 * mib), 200 * mib);
+    ck_assert_uint_eq(memory_limit_state_bytes(UINT64_MAX, 1032 * mib), 400 * mib);
+    ck_assert_uint_eq(memory_limit_state_bytes(20 * mib, UINT64_MAX), 4 * mib);
+    ck_assert_uint_eq(memory_limit_state_bytes(UINT64_MAX, UINT64_MAX), 0);
+}
+END_TEST
+
 static void add_tests(TCase *tcase) {
     tcase_add_checked_fixture(tcase, make_root, remove_root);
     tcase_add_test(tcase, without_a_group_there_is_no_limit);
     tcase_add_test(tcase, lowest_limit_of_group_and_ancestors_applies);
+    tcase_add_test(tcase, default_quota_is_two_fifths_of_the_lower_memory_after_the_program);
     tcase_add_test(tcase, a_container_sees_its_own_group_as_the_root);
 }
 

@@ -476,7 +476,22 @@ START_TEST(etcd_takes_larger_commands) {
 }
 END_TEST
 
+START_TEST(quota_has_a_default_and_grpc_follows_a_given_command_limit) {
+    struct options options = good("--machine etcd", "");
+    ck_assert_uint_gt(options.state_bytes_max, 0);
+    ck_assert_uint_eq(options.rpc_write_bytes_max, 0);
+    ck_assert_uint_eq(options.txn_operations_max, 128);
+    options_clear(&options);
+    options = good("--machine etcd --max-state-bytes 0 --max-command-bytes 8MiB --max-txn-ops 100000", "");
+    ck_assert_uint_eq(options.state_bytes_max, 0);
+    ck_assert_uint_eq(options.rpc_write_bytes_max, 8388608);
+    ck_assert_uint_eq(options.txn_operations_max, 100000);
+    options_clear(&options);
+}
+END_TEST
+
 static void add_tests(TCase *tcase) {
+    tcase_add_test(tcase, quota_has_a_default_and_grpc_follows_a_given_command_limit);
     tcase_add_test(tcase, etcd_takes_larger_commands);
     tcase_add_test(tcase, without_an_argument_it_is_a_cluster_of_one_on_loopback);
     tcase_add_test(tcase, a_node_of_a_cluster_takes_its_url_from_the_list);

@@ -128,7 +128,29 @@ START_TEST(origins_that_make_no_sense_are_refused) {
 }
 END_TEST
 
+START_TEST(bounds_of_requests_must_cover_the_commands) {
+    bool starts[] = {true, false, false, true, true};
+    struct message_propose propose = {
+        .term = 7, .timeout_ms = 5000, .count = 5, .commands = commands, .origins = origins, .starts = starts};
+    char *text = propose_text(&propose);
+    char *counts = strstr(text, "\"requests\":[3,1,1]");
+    ck_assert_ptr_nonnull(counts);
+    struct message_request read;
+    struct problem problem = {0};
+    ck_assert(message_request_read(MESSAGE_PROPOSE, value_of(text), NULL, &read, &problem));
+    ck_assert_int_eq(memcmp(read.propose.starts, starts, sizeof starts), 0);
+    message_request_clear(&read);
+    const char *const invalid[] = {"[3,1,2]", "[2,1,1]", "[5,0,0]", "[5,1,1]", "[null ]", "[     ]"};
+    for (size_t i = 0; i < sizeof invalid / sizeof *invalid; i++) {
+        memcpy(strchr(counts, '['), invalid[i], strlen(invalid[i]));
+        ck_assert_msg(!message_request_read(MESSAGE_PROPOSE, value_of(text), NULL, &read, &problem), "%s", invalid[i]);
+    }
+    free(text);
+}
+END_TEST
+
 static void add_tests(TCase *tcase) {
+    tcase_add_test(tcase, bounds_of_requests_must_cover_the_commands);
     tcase_add_test(tcase, origins_come_back_as_they_went_out);
     tcase_add_test(tcase, plain_commands_cost_nothing);
     tcase_add_test(tcase, the_wish_to_raise_the_level_comes_alone_and_names_one_that_is_known);
