@@ -4,10 +4,15 @@
 #include "server/base/memory.h"
 #include "server/machine/etcd/etcd.h"
 #include "server/machine/etcd/txn.h"
+#include "server/machine/etcd/txn_check.h"
 
 #include <assert.h>
 #include <stdlib.h>
 #include <string.h>
+
+/* A request grows when it is encoded as JSON. It may exceed --max-ndjson-bytes by this much, and still fits in a message
+ * between nodes. */
+enum { ENCODING_MARGIN_BYTES = 8 * 1024 * 1024 };
 
 /* The command or query for the state machine. */
 struct encoded_request {
@@ -129,7 +134,9 @@ void gateway_call_machine(struct gateway_call *call, const void *message) {
     struct etcd_request request = {.call = method->machine_call};
     struct problem problem;
     memcpy(&request.range, message, schema->size);
-    const char *error = etcd_request_validate(&request);
+    const char *error =
+        request.call == ETCD_CALL_TXN ? etcd_txn_check_count(&request.txn, call->api->options.txn_operations_max) : NULL;
+    error = error != NULL ? error : etcd_request_validate(&request);
     bool reads = etcd_is_query(node_machine_state(call->api->node), &request);
     if (error != NULL) { /* An invalid request is not worth a log entry. */
         gateway_fail_invalid(call, error);
@@ -146,5 +153,9 @@ void gateway_call_machine(struct gateway_call *call, const void *message) {
                                         .consistency = serializable ? NODE_STALE : NODE_LINEARIZABLE};
     call->state = encoded;
     call->release = free_encoded_request;
+    if (!reads && encoded->body->size > call->api->options.ndjson_bytes_max + ENCODING_MARGIN_BYTES) {
+        gateway_fail_invalid(call, "etcdserver: request is too large");
+        return;
+    }
     gateway_call_adopt(call, !reads ? GATEWAY_WRITE : serializable ? GATEWAY_STALE_READ : GATEWAY_READ, on_adopted);
 }

@@ -39,6 +39,25 @@ struct cow_cursor cow_cursor_seek(const struct cow_tree *tree, const char *key, 
     return cursor;
 }
 
+/* Starts to load the pairs of the current leaf, and the next leaf. They are scattered over the heap, and a long walk would
+ * otherwise wait for memory once for each pair. */
+static void prefetch_leaf(const struct cow_cursor *cursor) {
+    enum { CACHE_LINE = 64 };
+    const struct cow_node *leaf = cursor->nodes[cursor->depth - 1];
+    const struct cow_node *parent = cursor->nodes[cursor->depth - 2];
+    size_t next = cursor->places[cursor->depth - 2] + 1;
+    for (size_t i = 0; i < leaf->count; i++) {
+        __builtin_prefetch(leaf->pairs[i]);
+        __builtin_prefetch((const char *)leaf->pairs[i] + CACHE_LINE);
+    }
+    if (next <= parent->count) {
+        __builtin_prefetch(parent->pairs[next - 1]);
+        for (size_t offset = 0; offset < sizeof *leaf; offset += CACHE_LINE) {
+            __builtin_prefetch((const char *)parent->children[next] + offset);
+        }
+    }
+}
+
 const struct pair *cow_cursor_next(struct cow_cursor *cursor) {
     while (cursor->depth > 0) {
         size_t top = cursor->depth - 1;
@@ -51,6 +70,7 @@ const struct pair *cow_cursor_next(struct cow_cursor *cursor) {
         cursor->places[top] = at + 1;
         if (!node->leaf) {
             enter_first(cursor, node->children[at + 1]);
+            prefetch_leaf(cursor);
         }
         return node->pairs[at];
     }

@@ -37,10 +37,10 @@ void checkpoints_record_undo(struct checkpoints *checkpoints, size_t changes, in
     }
 }
 
-void checkpoints_drop_before(struct checkpoints *checkpoints, int64_t revision) {
+void checkpoints_drop_before(struct checkpoints *checkpoints, int64_t revision, struct cow_garbage *garbage) {
     size_t count = 0;
     while (count < checkpoints->count && checkpoints->list[count].revision < revision) {
-        count++;
+        cow_garbage_add(garbage, &checkpoints->list[count++].keys);
     }
     drop_oldest(checkpoints, count);
 }

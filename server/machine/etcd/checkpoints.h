@@ -6,7 +6,7 @@
 #ifndef RAFTD_MACHINE_ETCD_CHECKPOINTS_H
 #define RAFTD_MACHINE_ETCD_CHECKPOINTS_H
 
-#include "server/machine/btree/cow_tree.h"
+#include "server/machine/btree/cow_garbage.h"
 #include "server/machine/etcd/history.h"
 #include "server/machine/etcd/key_range.h"
 
@@ -31,8 +31,8 @@ void checkpoints_record(struct checkpoints *checkpoints, size_t changes, int64_t
 /* Like checkpoints_record, for a caller that undoes changes. `revision` must be older than all checkpoints. */
 void checkpoints_record_undo(struct checkpoints *checkpoints, size_t changes, int64_t revision,
                              const struct cow_tree *keys);
-/* Drops the checkpoints before `revision`. */
-void checkpoints_drop_before(struct checkpoints *checkpoints, int64_t revision);
+/* Drops the checkpoints before `revision`, and moves their trees to `garbage`. */
+void checkpoints_drop_before(struct checkpoints *checkpoints, int64_t revision, struct cow_garbage *garbage);
 
 /* Returns a tree with the keys of `range` as they were at `revision`. Keys outside the range may be at another revision.
  * The history must contain all changes after `revision`. The caller releases the tree with cow_tree_clear. */

@@ -7,6 +7,7 @@
 
 #include "server/machine/etcd/codec/base64.h"
 #include "server/machine/etcd/events.h"
+#include "server/machine/etcd/limits.h"
 #include "server/machine/etcd/range.h"
 #include "server/machine/etcd/snapshot.h"
 #include "server/machine/etcd/txn.h"
@@ -422,6 +423,8 @@ const struct machine *machine_etcd(void) {
         .due = due,
         .expire = expire,
         .raise = raise_level,
+        .size = etcd_size,
+        .growth = etcd_growth,
     };
     return &etcd;
 }

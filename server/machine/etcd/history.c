@@ -117,15 +117,11 @@ void history_add(struct history *history, struct etcd_change change_take) {
     append_change(history, change_take);
 }
 
-void history_add_deletions(struct history *history, int64_t revision, struct cow_cursor *cursor, uint64_t count) {
-    release_dropped_block(history);
-    for (uint64_t added = 1; added <= count; added++) {
-        struct pair *pair =
-            pair_retain((struct pair *)cow_cursor_next(cursor)); /* The count is not part of its contents. */
-        append_change(history, (struct etcd_change){.revision = revision, .previous = pair});
-        if (added >= HISTORY_BLOCK_SIZE && (history->first + history->count) % HISTORY_BLOCK_SIZE == 0) {
-            history->blocks[history->block_count - 1]->ascending = true;
-        }
+void history_add_deletion(struct history *history, int64_t revision, const struct pair *pair, uint64_t run) {
+    struct pair *retained = pair_retain((struct pair *)pair); /* The reference count is not part of the contents. */
+    append_change(history, (struct etcd_change){.revision = revision, .previous = retained});
+    if (run >= HISTORY_BLOCK_SIZE && (history->first + history->count) % HISTORY_BLOCK_SIZE == 0) {
+        history->blocks[history->block_count - 1]->ascending = true;
     }
 }
 
@@ -226,6 +222,20 @@ size_t history_skip_outside(const struct history *history, size_t at, size_t end
 }
 
 /* -- Memory -- */
+
+size_t history_count_excess_blocks(const struct history *history, size_t count_max, uint64_t bytes_max) {
+    uint64_t bytes = history->bytes;
+    size_t excess = 0;
+    for (size_t block = history->first / HISTORY_BLOCK_SIZE; block + 1 < history->block_count; block++) {
+        size_t end = ((block + 1) * HISTORY_BLOCK_SIZE) - history->first;
+        bytes -= history->blocks[block]->bytes;
+        if (history->count - end <= count_max && bytes <= bytes_max) {
+            break;
+        }
+        excess = end;
+    }
+    return excess;
+}
 
 uint64_t history_memory_bytes(const struct history *history) {
     return history->bytes + ((uint64_t)history->count * CHANGE_OVERHEAD_BYTES);

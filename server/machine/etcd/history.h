@@ -6,7 +6,6 @@
 #ifndef RAFTD_MACHINE_ETCD_HISTORY_H
 #define RAFTD_MACHINE_ETCD_HISTORY_H
 
-#include "server/machine/btree/cow_cursor.h"
 #include "server/machine/etcd/key_range.h"
 #include "server/machine/etcd/kv.h"
 
@@ -54,8 +53,9 @@ struct history history_share(const struct history *history);
 void history_clear(struct history *history);
 /* Appends a change, and takes over its references. */
 void history_add(struct history *history, struct etcd_change change_take);
-/* Appends the deletions of the next `count` pairs of the cursor, and retains these pairs. */
-void history_add_deletions(struct history *history, int64_t revision, struct cow_cursor *cursor, uint64_t count);
+/* Appends the deletion of a pair, and retains the pair. `run` counts the deletions so far, this one included, that the
+ * caller has appended in a row, in ascending key order. Unlike history_add, it releases no dropped changes. */
+void history_add_deletion(struct history *history, int64_t revision, const struct pair *pair, uint64_t run);
 /* Removes and returns the newest change. The caller owns its references. The history must not be empty. */
 struct etcd_change history_pop(struct history *history);
 /* Drops the `count` oldest changes, which must exist. */
@@ -78,6 +78,8 @@ size_t history_find(const struct history *history, int64_t revision);
 /* Returns the first position from `at` on that may have a key of `range`, or `end`. It skips only deletions of many keys.
  */
 size_t history_skip_outside(const struct history *history, size_t at, size_t end, const struct key_range *range);
+/* Returns the number of changes in the oldest blocks without which the history would still exceed one of the limits. */
+size_t history_count_excess_blocks(const struct history *history, size_t count_max, uint64_t bytes_max);
 /* Returns the memory that the history holds. */
 uint64_t history_memory_bytes(const struct history *history);
 /* Returns how many of the oldest changes must be dropped to reduce history_memory_bytes to `keep_bytes`. */

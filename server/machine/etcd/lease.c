@@ -35,12 +35,25 @@ int64_t lease_of_pair(const struct pair *pair, struct lease *out_lease) {
     return (int64_t)get_number(pair->bytes);
 }
 
-bool leases_find(const struct leases *leases, int64_t id, struct lease *out_lease) {
+static const struct pair *find_pair(const struct leases *leases, int64_t id) {
     char key[NUMBER_SIZE];
     put_number(key, (uint64_t)id);
-    const struct pair *pair = cow_tree_get(&leases->all, key, sizeof key);
+    return cow_tree_get(&leases->all, key, sizeof key);
+}
+
+static uint64_t count_attachments_below(const struct leases *leases, uint64_t id) {
+    char prefix[NUMBER_SIZE];
+    put_number(prefix, id);
+    return cow_tree_count_below(&leases->attachments, prefix, sizeof prefix);
+}
+
+bool leases_find(const struct leases *leases, int64_t id, struct lease *out_lease) {
+    const struct pair *pair = find_pair(leases, id);
     if (pair != NULL) {
         (void)lease_of_pair(pair, out_lease);
+        uint64_t next = (uint64_t)id + 1; /* 0 after the highest ID. */
+        uint64_t end = next != 0 ? count_attachments_below(leases, next) : cow_tree_count(&leases->attachments);
+        out_lease->keys = end - count_attachments_below(leases, (uint64_t)id);
     }
     return pair != NULL;
 }
@@ -65,7 +78,9 @@ static void remove_expiry(struct leases *leases, int64_t id, uint64_t ends_ms) {
 
 void leases_set(struct leases *leases, int64_t id, int64_t ttl_s, uint64_t ends_ms) {
     struct lease lease = {0};
-    if (leases_find(leases, id, &lease)) {
+    const struct pair *before = find_pair(leases, id);
+    if (before != NULL) {
+        (void)lease_of_pair(before, &lease);
         remove_expiry(leases, id, lease.ends_ms);
     }
     lease.ttl_s = ttl_s;
@@ -95,34 +110,46 @@ static size_t encode_attachment(char bytes[PAIR_KEY_SIZE_MAX], int64_t id, struc
 }
 
 void leases_attach(struct leases *leases, int64_t id, struct json_span key) {
-    struct lease lease;
-    if (id == 0 || !leases_find(leases, id, &lease)) {
+    if (id == 0 || find_pair(leases, id) == NULL) {
         leases->has_orphans = leases->has_orphans || id != 0;
         return;
     }
     char attachment[PAIR_KEY_SIZE_MAX];
     size_t size = encode_attachment(attachment, id, key);
-    struct pair *before = cow_tree_put(&leases->attachments, pair_create(attachment, size, empty_value));
-    if (before == NULL) {
-        lease.keys++;
-        save_lease(leases, id, &lease);
-    }
-    pair_release(before);
+    pair_release(cow_tree_put(&leases->attachments, pair_create(attachment, size, empty_value)));
 }
 
 void leases_detach(struct leases *leases, int64_t id, struct json_span key) {
+    if (id != 0) {
+        char attachment[PAIR_KEY_SIZE_MAX];
+        size_t size = encode_attachment(attachment, id, key);
+        pair_release(cow_tree_remove(&leases->attachments, attachment, size));
+    }
+}
+
+void leases_detach_all(struct leases *leases, int64_t id) {
     struct lease lease;
-    if (id == 0 || !leases_find(leases, id, &lease)) {
-        return;
+    if (leases_find(leases, id, &lease)) {
+        cow_tree_remove_run(&leases->attachments, count_attachments_below(leases, (uint64_t)id), lease.keys);
     }
-    char attachment[PAIR_KEY_SIZE_MAX];
-    size_t size = encode_attachment(attachment, id, key);
-    struct pair *before = cow_tree_remove(&leases->attachments, attachment, size);
-    if (before != NULL) {
-        lease.keys--;
-        save_lease(leases, id, &lease);
+}
+
+void leases_detach_range(struct leases *leases, const struct key_range *range) {
+    struct cow_tree before = cow_tree_share(&leases->attachments);
+    struct cow_cursor cursor = cow_cursor_seek(&before, "", 0, false);
+    uint64_t kept = 0;
+    uint64_t run = 0; /* The attachments to remove that directly follow the kept ones. */
+    const struct pair *pair;
+    while ((pair = cow_cursor_next(&cursor)) != NULL) {
+        if (key_range_has(range, (struct json_span){pair->bytes + NUMBER_SIZE, pair->key_size - NUMBER_SIZE})) {
+            run++;
+        } else {
+            cow_tree_remove_run(&leases->attachments, kept++, run);
+            run = 0;
+        }
     }
-    pair_release(before);
+    cow_tree_remove_run(&leases->attachments, kept, run);
+    cow_tree_clear(&before);
 }
 
 bool leases_first(const struct leases *leases, uint64_t *out_ends_ms, int64_t *out_id) {
@@ -133,19 +160,6 @@ bool leases_first(const struct leases *leases, uint64_t *out_ends_ms, int64_t *o
         *out_id = (int64_t)get_number(first->bytes + NUMBER_SIZE);
     }
     return first != NULL;
-}
-
-bool leases_first_key(const struct leases *leases, int64_t id, char out_key[PAIR_KEY_SIZE_MAX], size_t *out_size) {
-    char prefix[NUMBER_SIZE];
-    put_number(prefix, (uint64_t)id);
-    struct cow_cursor cursor = cow_cursor_seek(&leases->attachments, prefix, sizeof prefix, false);
-    const struct pair *pair = cow_cursor_next(&cursor);
-    if (pair == NULL || memcmp(pair->bytes, prefix, sizeof prefix) != 0) {
-        return false;
-    }
-    *out_size = pair->key_size - sizeof prefix;
-    memcpy(out_key, pair->bytes + sizeof prefix, *out_size);
-    return true;
 }
 
 void leases_each_key(const struct leases *leases, int64_t id, void (*visit)(void *context, struct json_span key),

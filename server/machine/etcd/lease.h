@@ -7,16 +7,19 @@
 #define RAFTD_MACHINE_ETCD_LEASE_H
 
 #include "server/machine/btree/cow_tree.h"
+#include "server/machine/etcd/key_range.h"
 
 enum {
-    LEASE_TTL_MIN_S = 2 /* Same as etcd with its default election timeout. */
+    LEASE_BYTES = 160,           /* The memory of a lease. */
+    LEASE_ATTACHMENT_BYTES = 56, /* The memory of an attachment besides the key. */
+    LEASE_TTL_MIN_S = 2          /* Same as etcd with its default election timeout. */
 };
 #define LEASE_TTL_MAX_S INT64_C(9000000000)
 
 struct lease {
     int64_t ttl_s;
     uint64_t ends_ms;
-    uint64_t keys; /* Number of attached keys. */
+    uint64_t keys; /* Number of attached keys. Only leases_find sets it. */
 };
 
 /* Zero-initialise before use. */
@@ -40,11 +43,13 @@ void leases_remove(struct leases *leases, int64_t id);
  * lease sets `has_orphans`. */
 void leases_attach(struct leases *leases, int64_t id, struct json_span key);
 void leases_detach(struct leases *leases, int64_t id, struct json_span key);
+/* Detaches all keys of a lease. */
+void leases_detach_all(struct leases *leases, int64_t id);
+/* Detaches all keys of `range`, from whichever lease. Reads every attachment, so use it only for many keys. */
+void leases_detach_range(struct leases *leases, const struct key_range *range);
 
 /* Finds the lease that expires first. Returns false if there are no leases. */
 bool leases_first(const struct leases *leases, uint64_t *out_ends_ms, int64_t *out_id);
-/* Copies the first key of a lease. Returns false if the lease has no keys. */
-bool leases_first_key(const struct leases *leases, int64_t id, char out_key[PAIR_KEY_SIZE_MAX], size_t *out_size);
 /* Calls `visit` for each key of a lease. `visit` must not change the leases. */
 void leases_each_key(const struct leases *leases, int64_t id, void (*visit)(void *context, struct json_span key),
                      void *context);

@@ -1,12 +1,66 @@
-/* The functions for `etcd` in server/machine/registry.h. */
+#include "server/machine/etcd/limits.h"
+
 #include "server/machine/etcd/store.h"
 #include "server/machine/etcd/txn_check.h"
 #include "server/machine/operation.h"
 #include "server/machine/registry.h"
 
 enum {
-    OPERATION_BYTES_MIN = 3 /* "{}," */
+    PUT_OVERHEAD_BYTES = 256, /* An upper bound for the metadata of a pair, its attachment and its change. */
+    OPERATION_BYTES_MIN = 3   /* "{}," */
 };
+
+uint64_t etcd_size(const void *state) {
+    const struct store *store = state;
+    return store->key_bytes + (cow_tree_count(&store->leases.all) * LEASE_BYTES);
+}
+
+/* -- Growth -- */
+
+static uint64_t estimate_put(const struct store *store, const struct etcd_put *put) {
+    const struct pair *kept = put->ignore_value ? store_get(store, put->key) : NULL;
+    return PUT_OVERHEAD_BYTES + (3 * (uint64_t)put->key.size) + (kept != NULL ? kept->value_size : put->value.size);
+}
+
+static uint64_t estimate_txn(const struct store *store, const struct etcd_txn *txn) {
+    const struct etcd_list *branches[] = {&txn->success, &txn->failure};
+    uint64_t largest = 0;
+    for (size_t branch = 0; branch < 2; branch++) {
+        const struct etcd_operation *operations = branches[branch]->items;
+        uint64_t growth = 0;
+        for (size_t i = 0; i < branches[branch]->count; i++) {
+            growth += operations[i].put != NULL ? estimate_put(store, operations[i].put) : 0;
+            growth += operations[i].txn != NULL ? estimate_txn(store, operations[i].txn) : 0;
+        }
+        largest = growth > largest ? growth : largest;
+    }
+    return largest;
+}
+
+static uint64_t estimate_request(const struct store *store, const struct etcd_request *request) {
+    switch (request->call) {
+    case ETCD_CALL_PUT:
+        return estimate_put(store, &request->put);
+    case ETCD_CALL_TXN:
+        return estimate_txn(store, &request->txn);
+    case ETCD_CALL_GRANT:
+        return LEASE_BYTES;
+    default:
+        return 0;
+    }
+}
+
+uint64_t etcd_growth(const void *state, const char *command, size_t size) {
+    const struct store *store = state;
+    struct etcd_arena arena = {0};
+    struct etcd_request request;
+    struct etcd_why why;
+    bool valid = store->level >= MACHINE_LEVEL_EVENTS ? etcd_request_read(command, size, &request, &arena, &why)
+                                                      : etcd_request_read_lenient(command, size, &request, &arena, &why);
+    uint64_t growth = valid ? estimate_request(store, &request) : 0;
+    etcd_arena_free(&arena);
+    return growth;
+}
 
 /* -- The history -- */
 
@@ -43,7 +97,7 @@ enum machine_verdict etcd_check_operations(struct json_span request, uint32_t li
     struct etcd_why text;
     const char *error = NULL; /* The state machine reports any other error itself. */
     if (etcd_request_read(request.data, request.size, &parsed, &arena, &text) && parsed.call == ETCD_CALL_TXN) {
-        error = etcd_txn_validate(&parsed.txn, limit);
+        error = etcd_txn_check_count(&parsed.txn, limit);
     }
     etcd_arena_free(&arena);
     return error != NULL ? operation_refuse(why, error) : MACHINE_DONE;

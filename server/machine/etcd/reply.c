@@ -21,6 +21,9 @@ const struct etcd_error etcd_error_lease_full[2] = {
 _Static_assert(STORE_DELETED_MAX == 100000, "the sentence below names the limit");
 const struct etcd_error etcd_error_too_many_deleted = {
     RESOURCE_EXHAUSTED, "etcdserver: one request may delete at most 100000 keys; delete them in parts"};
+_Static_assert(STORE_REQUEST_DELETED_MAX == 2000000, "the message below names the limit");
+const struct etcd_error etcd_error_request_deletes_too_many = {
+    RESOURCE_EXHAUSTED, "etcdserver: one request may delete at most 2000000 keys; delete them in parts"};
 const struct etcd_error etcd_error_too_large = {RESOURCE_EXHAUSTED,
                                                 "etcdserver: the answer would be too large; ask for less with a limit"};
 

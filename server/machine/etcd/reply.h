@@ -17,7 +17,8 @@ extern const struct etcd_error etcd_error_lease_exists;
 extern const struct etcd_error etcd_error_lease_ttl;
 extern const struct etcd_error etcd_error_lease_full[2]; /* Below STORE_LEVEL, and from that level on. */
 extern const struct etcd_error etcd_error_key_not_found;
-extern const struct etcd_error etcd_error_too_many_deleted;
+extern const struct etcd_error etcd_error_too_many_deleted; /* Below MACHINE_LEVEL_EVENTS. */
+extern const struct etcd_error etcd_error_request_deletes_too_many;
 extern const struct etcd_error etcd_error_too_large;
 
 /* Limit for the size of one result as JSON. It leaves a margin below MACHINE_RESULT_BYTES_MAX, 16 MiB. */

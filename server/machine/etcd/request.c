@@ -225,7 +225,7 @@ static const char *validate_leniently(const struct etcd_request *request, uint32
 }
 
 const char *etcd_request_validate(const struct etcd_request *request) {
-    const char *error = validate_leniently(request, MACHINE_TXN_OPERATIONS_DEFAULT);
+    const char *error = validate_leniently(request, MACHINE_TXN_OPERATIONS_MAX);
     bool unsortable = request->call == ETCD_CALL_RANGE
                           ? has_unknown_sort_target(&request->range)
                           : request->call == ETCD_CALL_TXN && (any_has_unknown_sort_target(&request->txn.success) ||

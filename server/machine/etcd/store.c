@@ -7,7 +7,12 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum { AGED_REVISIONS_MAX = 100 /* Limit for the revisions that one transaction drops because of their age. */ };
+enum {
+    AGED_REVISIONS_MAX = 100, /* Limit for the revisions that one transaction drops because of their age. */
+    COLLECTED_NODES = 16,     /* Nodes of garbage that a transaction frees, besides one for each put. */
+    SAVEPOINT_KEYS = 256,     /* A deletion of at least this many keys sets a savepoint. */
+    DETACH_COST = 16          /* Detaching a key by its name takes about as long as reading this many attachments. */
+};
 
 /* The limits below STORE_LEVEL, and from that level on. The latter cover more than ten minutes at 1,000 changes a
  * second. */
@@ -47,6 +52,7 @@ void store_destroy(struct store *store) {
         history_clear(&store->tail.changes);
         checkpoints_clear(&store->checkpoints);
         leases_clear(&store->leases);
+        cow_garbage_clear(&store->garbage);
         free(store);
     }
 }
@@ -55,6 +61,7 @@ void store_destroy(struct store *store) {
 
 void store_begin(struct store *store) {
     store->txn_start = store->history.count;
+    store->txn_deleted = 0;
 }
 
 static bool has_changed(const struct store *store) {
@@ -72,6 +79,8 @@ static struct pair *replace_pair(struct store *store, struct json_span key, stru
         pair_take != NULL ? cow_tree_put(&store->keys, pair_take) : cow_tree_remove(&store->keys, key.data, key.size);
     int64_t lease_before = previous != NULL ? kv_of(previous).lease : 0;
     int64_t lease = pair_take != NULL ? kv_of(pair_take).lease : 0;
+    store->key_bytes += pair_take != NULL ? store_pair_bytes(pair_take) : 0;
+    store->key_bytes -= previous != NULL ? store_pair_bytes(previous) : 0;
     if (lease != lease_before) {
         leases_detach(&store->leases, lease_before, key);
         leases_attach(&store->leases, lease, key);
@@ -90,6 +99,7 @@ const struct pair *store_put(struct store *store, struct json_span key, struct j
         kv.version = old.version + 1;
     }
     struct pair *pair = kv_pair(&kv);
+    cow_garbage_collect(&store->garbage, 1);
     struct pair *previous = replace_pair(store, key, pair);
     history_add(&store->history,
                 (struct etcd_change){.revision = revision, .pair = pair_retain(pair), .previous = previous});
@@ -104,7 +114,84 @@ bool store_delete(struct store *store, struct json_span key) {
     return previous != NULL;
 }
 
+static void set_savepoint(struct store *store) {
+    store->savepoint = (struct store_savepoint){.exists = true,
+                                                .keys = cow_tree_share(&store->keys),
+                                                .attachments = cow_tree_share(&store->leases.attachments),
+                                                .key_bytes = store->key_bytes,
+                                                .history_count = store->history.count};
+}
+
+static void release_savepoint(struct store *store) {
+    cow_garbage_add(&store->garbage, &store->savepoint.keys);
+    cow_garbage_add(&store->garbage, &store->savepoint.attachments);
+    store->savepoint.exists = false;
+}
+
+static void restore_savepoint(struct store *store) {
+    struct store_savepoint *savepoint = &store->savepoint;
+    while (store->history.count > savepoint->history_count) {
+        struct etcd_change change = history_pop(&store->history);
+        pair_release(change.pair);
+        pair_release(change.previous);
+    }
+    cow_tree_clear(&store->keys);
+    cow_tree_clear(&store->leases.attachments);
+    store->keys = savepoint->keys;
+    store->leases.attachments = savepoint->attachments;
+    store->key_bytes = savepoint->key_bytes;
+    *savepoint = (struct store_savepoint){0};
+}
+
+/* Detaches the deleted keys of `range`, which are in the history from position `first` on. `leased` of them have a lease.
+ */
+static void detach_deleted(struct store *store, const struct key_range *range, size_t first, uint64_t leased) {
+    if (leased >= SAVEPOINT_KEYS && leased * DETACH_COST >= cow_tree_count(&store->leases.attachments)) {
+        leases_detach_range(&store->leases, range);
+        return;
+    }
+    for (size_t at = first; leased > 0; at++) {
+        struct kv kv = kv_of(history_at(&store->history, at)->previous);
+        leases_detach(&store->leases, kv.lease, kv.key);
+        leased -= kv.lease != 0;
+    }
+}
+
+bool store_may_delete(const struct store *store, uint64_t count) {
+    return store->level < MACHINE_LEVEL_EVENTS ? count <= STORE_DELETED_MAX
+                                               : store->txn_deleted + count <= STORE_REQUEST_DELETED_MAX;
+}
+
+void store_delete_range(struct store *store, const struct key_range *range) {
+    uint64_t count = store_count_range(store, range);
+    store->txn_deleted += count;
+    if (count == 0) {
+        return;
+    }
+    if (range->kind == KEY_RANGE_ONE) {
+        (void)store_delete(store, range->begin);
+        return;
+    }
+    if (store->txn_deleted >= SAVEPOINT_KEYS && !store->savepoint.exists) {
+        set_savepoint(store);
+    }
+    size_t first = store->history.count;
+    struct cow_cursor cursor = cow_cursor_seek(&store->keys, range->begin.data, range->begin.size, false);
+    uint64_t leased = 0;
+    for (uint64_t run = 1; run <= count; run++) {
+        const struct pair *pair = cow_cursor_next(&cursor);
+        history_add_deletion(&store->history, store->revision + 1, pair, run);
+        store->key_bytes -= store_pair_bytes(pair);
+        leased += kv_of(pair).lease != 0;
+    }
+    cow_tree_remove_run(&store->keys, cow_tree_count_below(&store->keys, range->begin.data, range->begin.size), count);
+    detach_deleted(store, range, first, leased);
+}
+
 void store_undo(struct store *store) {
+    if (store->savepoint.exists) {
+        restore_savepoint(store);
+    }
     while (has_changed(store)) {
         struct etcd_change change = history_pop(&store->history);
         struct json_span key = change_key(&change);
@@ -113,14 +200,15 @@ void store_undo(struct store *store) {
     }
 }
 
-static void drop_oldest_revision(struct store *store) {
-    int64_t revision = history_at(&store->history, 0)->revision;
-    while (store->history.count > 0 && history_at(&store->history, 0)->revision == revision) {
-        history_drop_oldest(&store->history, 1);
-    }
+/* Drops the revision of the change at position `at`, and all before it. */
+static void drop_revisions(struct store *store, size_t at) {
+    struct history *history = &store->history;
+    int64_t revision = history_at(history, at)->revision;
+    bool is_last = at + 1 == history->count || history_at(history, at + 1)->revision != revision;
+    history_drop_oldest(history, is_last ? at + 1 : history_find(history, revision + 1));
     store->compacted = revision + 1;
     store->compacted_lossy = false;
-    checkpoints_drop_before(&store->checkpoints, store->compacted);
+    checkpoints_drop_before(&store->checkpoints, store->compacted, &store->garbage);
 }
 
 static bool exceeds_limits(const struct history *history, const struct store_limits *bounds) {
@@ -130,23 +218,35 @@ static bool exceeds_limits(const struct history *history, const struct store_lim
 /* Drops the revisions that exceed the limits. Always keeps the newest revision, however large it is. */
 static void trim_history(struct store *store) {
     const struct history *history = &store->history;
-    while (exceeds_limits(history, store_limits(store)) && history_at(history, 0)->revision < store->revision) {
-        drop_oldest_revision(store);
+    const struct store_limits *bounds = store_limits(store);
+    /* A large revision displaces many others. Dropping whole blocks defers the work of freeing them. */
+    size_t excess = history_count_excess_blocks(history, bounds->changes, bounds->change_bytes);
+    excess = excess < store->txn_start ? excess : store->txn_start;
+    if (excess > 0) {
+        drop_revisions(store, excess - 1);
+    }
+    while (exceeds_limits(history, bounds) && history_at(history, 0)->revision < store->revision) {
+        drop_revisions(store, 0);
     }
     /* Revisions older than HISTORY_OLD_MS are kept only within the limits that apply below STORE_LEVEL. After a quiet hour
      * many may be old at once, so each call drops only a few. */
     int64_t old = history_newest_old_revision(history, store->now_ms);
     for (int i = 0;
          i < AGED_REVISIONS_MAX && exceeds_limits(history, &limits[0]) && history_at(history, 0)->revision <= old; i++) {
-        drop_oldest_revision(store);
+        drop_revisions(store, 0);
     }
 }
 
 void store_end(struct store *store) {
+    release_savepoint(store);
+    cow_garbage_collect(&store->garbage, COLLECTED_NODES);
     if (has_changed(store)) {
         store->revision++;
         if (store->level >= STORE_LEVEL) {
             history_record_time(&store->history, store->now_ms, store->revision);
+        }
+        if (store->checkpoints.count == CHECKPOINTS_MAX) { /* Keeps space for the next one. */
+            checkpoints_drop_before(&store->checkpoints, store->checkpoints.list[0].revision + 1, &store->garbage);
         }
         checkpoints_record(&store->checkpoints, store->history.count - store->txn_start, store->revision, &store->keys);
         trim_history(store);
@@ -169,15 +269,19 @@ void store_attach_orphans(struct store *store) {
     }
 }
 
+static void delete_leased_key(void *context, struct json_span key) {
+    struct store *store = context;
+    struct pair *pair = cow_tree_remove(&store->keys, key.data, key.size);
+    assert(pair != NULL);
+    store->key_bytes -= store_pair_bytes(pair);
+    history_add_deletion(&store->history, store->revision + 1, pair, store->history.count - store->txn_start + 1);
+    pair_release(pair);
+}
+
 void store_revoke(struct store *store, int64_t lease) {
-    char key[PAIR_KEY_SIZE_MAX];
-    size_t size;
     store_begin(store);
-    while (leases_first_key(&store->leases, lease, key, &size)) {
-        bool deleted = store_delete(store, (struct json_span){.data = key, .size = size});
-        assert(deleted);
-        (void)deleted;
-    }
+    leases_each_key(&store->leases, lease, delete_leased_key, store);
+    leases_detach_all(&store->leases, lease);
     store_end(store);
     leases_remove(&store->leases, lease);
 }
@@ -191,7 +295,7 @@ void store_compact(struct store *store, int64_t revision) {
     store->compacted_lossy = store->level < MACHINE_LEVEL_EVENTS && history_keep_puts(&store->history, revision) > 0;
     store->txn_start = store->history.count;
     store->compacted = revision;
-    checkpoints_drop_before(&store->checkpoints, revision);
+    checkpoints_drop_before(&store->checkpoints, revision, &store->garbage);
 }
 
 void store_adopt(struct store *store, struct json_span cluster) {
@@ -210,6 +314,21 @@ void store_adopt(struct store *store, struct json_span cluster) {
 }
 
 /* -- Reading -- */
+
+uint64_t store_count_range(const struct store *store, const struct key_range *range) {
+    if (range->kind == KEY_RANGE_ONE) {
+        return store_get(store, range->begin) != NULL;
+    }
+    uint64_t first = cow_tree_count_below(&store->keys, range->begin.data, range->begin.size);
+    uint64_t end = range->kind == KEY_RANGE_FROM ? cow_tree_count(&store->keys)
+                                                 : cow_tree_count_below(&store->keys, range->end.data, range->end.size);
+    return end > first ? end - first : 0;
+}
+
+uint64_t store_pair_bytes(const struct pair *pair) {
+    uint64_t attachment = kv_of(pair).lease != 0 ? LEASE_ATTACHMENT_BYTES + pair->key_size : 0;
+    return STORE_KEY_OVERHEAD_BYTES + kv_size(pair) + attachment;
+}
 
 struct cow_tree store_view(const struct store *store, int64_t revision, const struct key_range *range) {
     return checkpoints_view(&store->checkpoints, &store->keys, &store->history, revision, range);

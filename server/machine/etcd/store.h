@@ -18,7 +18,11 @@
 enum {
     STORE_LEVEL = MACHINE_LEVEL_LIMITS, /* The feature level that raises the limits. */
     STORE_CLUSTER_SIZE_MAX = 64,
-    STORE_DELETED_MAX = 100000 /* Keys that one DeleteRange may delete. The deletion blocks the node. */
+    /* A deletion blocks the node. These are the keys that one operation may delete below MACHINE_LEVEL_EVENTS, and the keys
+     * that all operations of a request may delete together from that level on. */
+    STORE_DELETED_MAX = 100000,
+    STORE_REQUEST_DELETED_MAX = 2000000,
+    STORE_KEY_OVERHEAD_BYTES = 48 /* The memory of a key besides kv_size. */
 };
 /* Added to the revision when a cluster adopts the state of another cluster. */
 #define STORE_REVISION_JUMP INT64_C(1000000000)
@@ -29,18 +33,31 @@ struct store_limits {
     uint64_t lease_keys;   /* Keys per lease. They all expire in one entry, which blocks the node. */
 };
 
+/* The state before the first large deletion of a transaction. It makes undoing that deletion cheap. */
+struct store_savepoint {
+    bool exists;
+    struct cow_tree keys;
+    struct cow_tree attachments;
+    uint64_t key_bytes;
+    size_t history_count;
+};
+
 struct store {
     struct cow_tree keys;
-    uint32_t level;    /* Feature level of the cluster. All levels below STORE_LEVEL are stored as 0. */
-    int64_t revision;  /* 1 until the first write. */
-    int64_t compacted; /* Older revisions cannot be read. -1 until the first compaction. */
+    uint64_t key_bytes; /* The sum of store_pair_bytes over `keys`. */
+    uint32_t level;     /* Feature level of the cluster. All levels below STORE_LEVEL are stored as 0. */
+    int64_t revision;   /* 1 until the first write. */
+    int64_t compacted;  /* Older revisions cannot be read. -1 until the first compaction. */
     /* The history may lack events of revision `compacted`: see store_compact. Below MACHINE_LEVEL_EVENTS snapshots do not
      * record this, so it can differ between nodes, and only queries may depend on it. */
     bool compacted_lossy;
     struct history history;
     struct history_tail tail;
     struct checkpoints checkpoints;
-    size_t txn_start; /* Length of the history when the current transaction began. */
+    size_t txn_start;     /* Length of the history when the current transaction began. */
+    uint64_t txn_deleted; /* Keys that store_delete_range has deleted in the current transaction. */
+    struct store_savepoint savepoint;
+    struct cow_garbage garbage; /* Savepoints and checkpoints that are no longer needed. */
     struct leases leases;
     uint64_t now_ms;     /* Latest cluster time. Not in snapshots. */
     uint64_t changed_at; /* Log index of the last command that may have changed a query result. Not in snapshots. */
@@ -62,6 +79,10 @@ void store_begin(struct store *store);
 const struct pair *store_put(struct store *store, struct json_span key, struct json_span value, int64_t lease);
 /* Deletes a key. Returns false if it does not exist. */
 bool store_delete(struct store *store, struct json_span key);
+/* Returns true if the current transaction may delete `count` more keys in one operation. */
+bool store_may_delete(const struct store *store, uint64_t count);
+/* Deletes all keys of the range, in ascending order. */
+void store_delete_range(struct store *store, const struct key_range *range);
 /* Returns the revision that reads in the current transaction see: the next revision once the transaction has written. */
 int64_t store_revision(const struct store *store);
 void store_end(struct store *store);
@@ -88,6 +109,11 @@ void store_adopt(struct store *store, struct json_span cluster);
 static inline const struct pair *store_get(const struct store *store, struct json_span key) {
     return cow_tree_get(&store->keys, key.data, key.size);
 }
+
+/* Returns the number of keys in the range. */
+uint64_t store_count_range(const struct store *store, const struct key_range *range);
+/* Returns the bytes that a key counts towards the quota, with its attachment to a lease. */
+uint64_t store_pair_bytes(const struct pair *pair);
 
 /* Returns the oldest revision of which all events are kept. A watch must not start before it. */
 static inline int64_t store_first_watchable(const struct store *store) {

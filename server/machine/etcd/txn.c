@@ -3,13 +3,11 @@
  * them. */
 #include "server/machine/etcd/txn.h"
 
-#include "server/base/memory.h"
 #include "server/machine/btree/cow_cursor.h"
 #include "server/machine/etcd/listing.h"
 #include "server/machine/etcd/range.h"
 
 #include <assert.h>
-#include <stdlib.h>
 
 /* -- Comparisons -- */
 
@@ -169,36 +167,32 @@ static void put_key(struct store *store, const struct etcd_put *put, struct json
     json_write_object_end(writer);
 }
 
+/* Writes the response first, so that a deletion whose response is too large need not be undone. */
 static const struct etcd_error *delete_keys(struct store *store, const struct etcd_delete *request,
                                             struct json_writer *writer) {
     struct key_range range = key_range_of(request->key, request->range_end);
-    struct cow_cursor cursor = cow_cursor_seek(&store->keys, range.begin.data, range.begin.size, false);
-    const struct pair **found = NULL;
-    size_t capacity = 0;
-    size_t count = 0;
-    const struct pair *pair;
-    while (count <= STORE_DELETED_MAX && (pair = etcd_range_next(&cursor, &range)) != NULL) {
-        found = memory_grow(found, &capacity, count + 1, sizeof *found);
-        found[count++] = pair;
-    }
-    const struct etcd_error *error = count > STORE_DELETED_MAX ? &etcd_error_too_many_deleted : NULL;
-    for (size_t i = 0; i < count && error == NULL; i++) {
-        store_delete(store, kv_key(found[i])); /* The history keeps the pair alive. */
+    uint64_t count = store_count_range(store, &range);
+    if (!store_may_delete(store, count)) {
+        return store->level < MACHINE_LEVEL_EVENTS ? &etcd_error_too_many_deleted : &etcd_error_request_deletes_too_many;
     }
     json_write_object_begin(writer);
-    reply_header(writer, store_revision(store));
+    reply_header(writer, count > 0 ? store->revision + 1 : store_revision(store));
     reply_int64(writer, "deleted", (int64_t)count);
-    if (request->prev_kv && count > 0 && error == NULL) {
+    if (request->prev_kv && count > 0) {
+        struct cow_cursor cursor = cow_cursor_seek(&store->keys, range.begin.data, range.begin.size, false);
         json_write_name(writer, "prev_kvs");
         json_write_array_begin(writer);
-        for (size_t i = 0; i < count && writer->size <= REPLY_BYTES_MAX; i++) {
-            reply_kv(writer, found[i], false);
+        for (uint64_t i = 0; i < count && writer->size <= REPLY_BYTES_MAX; i++) {
+            reply_kv(writer, cow_cursor_next(&cursor), false);
         }
         json_write_array_end(writer);
     }
     json_write_object_end(writer);
-    free((void *)found);
-    return error != NULL ? error : writer->size > REPLY_BYTES_MAX ? &etcd_error_too_large : NULL;
+    if (writer->size > REPLY_BYTES_MAX) {
+        return &etcd_error_too_large;
+    }
+    store_delete_range(store, &range);
+    return NULL;
 }
 
 /* The access that the operations of a transaction have to the store. */

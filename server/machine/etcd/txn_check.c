@@ -220,8 +220,12 @@ static bool has_no_duplicates(const struct etcd_list *list) {
     return good;
 }
 
+const char *etcd_txn_check_count(const struct etcd_txn *txn, uint32_t limit) {
+    return check_txn(txn, limit > 0 ? limit : MACHINE_TXN_OPERATIONS_DEFAULT);
+}
+
 const char *etcd_txn_validate(const struct etcd_txn *txn, uint32_t limit) {
-    const char *error = check_txn(txn, limit > 0 ? limit : MACHINE_TXN_OPERATIONS_DEFAULT);
+    const char *error = etcd_txn_check_count(txn, limit);
     if (error == NULL && !(has_no_duplicates(&txn->success) && has_no_duplicates(&txn->failure))) {
         error = duplicate_key;
     }

@@ -10,7 +10,9 @@ enum { ETCD_KEY_SIZE_MAX = 4080 /* Leaves space for a lease ID in the key of a p
 /* Each function returns the error message in etcd's style, as a static string, or NULL if the argument is valid. */
 const char *etcd_key_validate(struct json_span key);
 const char *etcd_put_validate(const struct etcd_put *put);
-/* Allows `limit` operations, counted as etcd counts them for --max-txn-ops. A `limit` of 0 means the default. */
+/* Validates the operations, and allows `limit` of them, counted as etcd counts them. A `limit` of 0 means the default. */
+const char *etcd_txn_check_count(const struct etcd_txn *txn, uint32_t limit);
+/* Like etcd_txn_check_count, and also rejects a transaction that writes a key twice. */
 const char *etcd_txn_validate(const struct etcd_txn *txn, uint32_t limit);
 
 #endif

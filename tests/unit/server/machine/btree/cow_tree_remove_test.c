@@ -1,3 +1,5 @@
+#include "server/machine/btree/cow_cursor.h"
+#include "server/machine/btree/cow_garbage.h"
 #include "tests/unit/server/machine/btree/tree.h"
 
 #include "tests/support/check_main.h"
@@ -85,7 +87,57 @@ START_TEST(a_view_keeps_what_is_removed) {
 }
 END_TEST
 
+/* Removes runs of all lengths, with and without a view, until the tree is empty. */
+START_TEST(removing_a_run_keeps_the_other_pairs_and_the_view) {
+    unsigned *numbers = calloc(MANY, sizeof *numbers);
+    struct cow_tree tree = tree_of(MANY);
+    struct cow_tree view = _i % 2 == 0 ? cow_tree_share(&tree) : (struct cow_tree){0};
+    uint64_t random = (uint64_t)_i;
+    for (unsigned i = 0; i < MANY; i++) {
+        numbers[i] = i;
+    }
+    for (size_t left = MANY; left > 0;) {
+        random = random * 6364136223846793005U + 1442695040888963407U;
+        size_t count = 1 + (random >> 40) % (1 + ((left - 1) >> (random >> 20) % 8));
+        size_t first = (random >> 8) % 4 == 0 ? (left - count) * (random >> 16 & 1) : (random >> 28) % (left - count + 1);
+        cow_tree_remove_run(&tree, first, count);
+        left -= count;
+        memmove(numbers + first, numbers + first + count, (left - first) * sizeof *numbers);
+        tree_check(&tree);
+        ck_assert_uint_eq(cow_tree_count(&tree), left);
+        struct cow_cursor cursor = cow_cursor_seek(&tree, "", 0, false);
+        for (size_t i = 0; i < left; i++) {
+            ck_assert_int_eq(tree_value(cow_cursor_next(&cursor)), (int)numbers[i]);
+        }
+    }
+    ck_assert_ptr_null(tree.root);
+    tree_check(&view);
+    ck_assert_uint_eq(cow_tree_count(&view), _i % 2 == 0 ? MANY : 0);
+    cow_tree_clear(&view);
+    free(numbers);
+}
+END_TEST
+
+START_TEST(garbage_is_released_gradually_and_spares_shared_nodes) {
+    struct cow_tree tree = tree_of(MANY);
+    struct cow_tree old = cow_tree_share(&tree);
+    struct pair *first = pair_retain((struct pair *)cow_tree_get(&tree, tree_key(0).text, strlen(tree_key(0).text)));
+    struct cow_garbage garbage = {0};
+    cow_tree_remove_run(&tree, 0, MANY / 2);
+    cow_garbage_add(&garbage, &old);
+    cow_garbage_collect(&garbage, 4);
+    ck_assert_uint_eq(first->references, 2);
+    cow_garbage_clear(&garbage);
+    ck_assert_uint_eq(first->references, 1);
+    tree_check(&tree);
+    pair_release(first);
+    cow_tree_clear(&tree);
+}
+END_TEST
+
 static void add_tests(TCase *tcase) {
+    tcase_add_loop_test(tcase, removing_a_run_keeps_the_other_pairs_and_the_view, 0, 24);
+    tcase_add_test(tcase, garbage_is_released_gradually_and_spares_shared_nodes);
     tcase_add_loop_test(tcase, a_tree_stays_a_tree_in_whatever_order_it_shrinks, 0, 4);
     tcase_add_test(tcase, every_single_pair_can_go_first);
     tcase_add_test(tcase, removing_an_absent_key_changes_and_copies_nothing);

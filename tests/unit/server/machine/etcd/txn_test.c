@@ -188,25 +188,6 @@ START_TEST(both_branches_of_a_nested_transaction_may_put_a_key) {
 }
 END_TEST
 
-START_TEST(number_of_operations_is_limited) {
-    struct driver etcd = etcd_driver();
-    for (int count = 128; count <= 129; count++) {
-        char text[129 * 60];
-        int size = sprintf(text, "{\"txn\":{\"success\":[");
-        for (int i = 0; i < count; i++) {
-            size += sprintf(text + size, "%s{\"request_range\":{\"key\":\"YQ==\"}}", i > 0 ? "," : "");
-        }
-        sprintf(text + size, "]}}");
-        if (count == 128) {
-            driver_apply(&etcd, text);
-        } else {
-            ck_assert_str_eq(driver_refusal(&etcd, text), "etcdserver: too many operations in txn request");
-        }
-    }
-    driver_destroy(&etcd);
-}
-END_TEST
-
 static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, create_if_absent_succeeds_only_once);
     tcase_add_loop_test(tcase, comparisons_choose_the_branch, 0, (int)(sizeof compares / sizeof compares[0]));
@@ -217,7 +198,6 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, too_large_response_rolls_back_the_transaction);
     tcase_add_loop_test(tcase, check_rejects_invalid_requests, 0, (int)(sizeof refusals / sizeof refusals[0]));
     tcase_add_test(tcase, both_branches_of_a_nested_transaction_may_put_a_key);
-    tcase_add_test(tcase, number_of_operations_is_limited);
 }
 
 CHECK_MAIN(add_tests)

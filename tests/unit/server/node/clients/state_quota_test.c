@@ -1,0 +1,225 @@
+/* The quota on the size of the state, in a simulated cluster. */
+#include "server/node/clients/state_quota.h"
+#include "tests/support/check_main.h"
+#include "tests/unit/server/cluster.h"
+
+#define DELETE(key) "{\"op\":\"delete\",\"key\":\"" key "\"}"
+
+enum { QUOTA = 10000, VALUE_SIZE = 947, KEY_BYTES = 1000 /* With a key of 3 bytes, two quotes and the overhead. */ };
+
+struct setting {
+    struct cluster *cluster;
+    size_t leader;
+    size_t follower;
+};
+
+static struct setting start_cluster(const struct machine *machine) {
+    struct cluster *cluster = cluster_create(3, 1);
+    for (size_t i = 0; i < 3; i++) {
+        cluster->members[i].options.state_bytes_max = QUOTA;
+        cluster->members[i].options.machine = machine;
+    }
+    size_t leader = cluster_form(cluster);
+    return (struct setting){cluster, leader, cluster_other(cluster, leader)};
+}
+
+/* Returns a put of the key kNN, in a static buffer. */
+static const char *format_put(int number) {
+    static char text[VALUE_SIZE + 64];
+    snprintf(text, sizeof text, "{\"op\":\"put\",\"key\":\"k%02d\",\"value\":\"%0*d\"}", number, VALUE_SIZE, 0);
+    return text;
+}
+
+static enum problem_code propose(struct setting setting, size_t at, const char *commands) {
+    const struct client *client = client_await(cluster_propose(setting.cluster, at, commands));
+    ck_assert(!client->lines[0].problem.outcome_unknown);
+    return client->lines[0].problem.code;
+}
+
+static void fill(struct setting setting, int first, int end) {
+    for (int i = first; i < end; i++) {
+        ck_assert_int_eq(propose(setting, setting.leader, format_put(i)), PROBLEM_NONE);
+    }
+}
+
+static struct node_quota_status get_quota(struct setting setting, size_t at) {
+    return cluster_status(setting.cluster, at).quota;
+}
+
+START_TEST(full_state_rejects_only_growth_and_recovers_by_itself) {
+    struct setting setting = start_cluster(machine_hashmap());
+    size_t at = _i == 0 ? setting.leader : setting.follower;
+    fill(setting, 0, 10);
+    raft_index last = cluster_status(setting.cluster, setting.leader).raft.last.index;
+    ck_assert_int_eq(propose(setting, at, PUT("a", "1")), PROBLEM_STORAGE_FULL);
+    ck_assert_int_eq(propose(setting, at, "{\"op\":\"txn\",\"else\":[" PUT("a", "1") "]}"), PROBLEM_STORAGE_FULL);
+    ck_assert_uint_eq(cluster_status(setting.cluster, setting.leader).raft.last.index, last);
+    ck_assert_int_eq(propose(setting, at, format_put(3)), PROBLEM_NONE);
+    ck_assert_int_eq(propose(setting, at, "{\"op\":\"touch\",\"key\":\"k00\",\"ttl_ms\":3000}"), PROBLEM_NONE);
+    assert_result(client_await(cluster_change_session(setting.cluster, at, 0)), "null");
+    cluster_run(setting.cluster, 2 * HEARTBEAT_MS);
+    struct node_quota_status quota = get_quota(setting, at);
+    ck_assert(quota.full && quota.leader_full && quota.bytes == QUOTA);
+    ck_assert_uint_eq(get_quota(setting, setting.leader).rejected, 2);
+    cluster_run(setting.cluster, 4000); /* k00 expires. */
+    ck_assert(!get_quota(setting, at).full && !get_quota(setting, at).leader_full);
+    fill(setting, 10, 11);
+    ck_assert_int_eq(propose(setting, at, PUT("a", "1")), PROBLEM_STORAGE_FULL);
+    ck_assert_int_eq(propose(setting, at, DELETE("k01")), PROBLEM_NONE);
+    ck_assert_int_eq(propose(setting, at, PUT("a", "1")), PROBLEM_NONE);
+    cluster_destroy(setting.cluster);
+}
+END_TEST
+
+START_TEST(follower_with_a_lower_quota_applies_everything) {
+    struct setting setting = start_cluster(machine_hashmap());
+    cluster_node(setting.cluster, setting.follower)->options.state_bytes_max = 1;
+    fill(setting, 0, 3);
+    cluster_run(setting.cluster, 2 * HEARTBEAT_MS);
+    ck_assert_int_eq(propose(setting, setting.follower, PUT("a", "1")), PROBLEM_NONE);
+    cluster_run(setting.cluster, 2 * HEARTBEAT_MS);
+    assert_machines_equal(setting.cluster);
+    cluster_destroy(setting.cluster);
+}
+END_TEST
+
+START_TEST(burst_fills_the_quota_exactly_and_overwrites_are_not_rejected) {
+    struct setting setting = start_cluster(machine_hashmap());
+    struct client *clients[90];
+    setting.cluster->network_ms = setting.cluster->disk_ms = 3;
+    for (int i = 0; i < 90; i++) {
+        clients[i] = cluster_propose(setting.cluster, (size_t)i % 3, format_put(_i == 0 ? i : 0));
+    }
+    int applied = 0;
+    for (int i = 0; i < 90; i++) {
+        enum problem_code code = client_await(clients[i])->lines[0].problem.code;
+        ck_assert(code == PROBLEM_NONE || code == PROBLEM_STORAGE_FULL);
+        applied += code == PROBLEM_NONE;
+    }
+    ck_assert_int_eq(applied, _i == 0 ? QUOTA / KEY_BYTES : 90);
+    cluster_destroy(setting.cluster);
+}
+END_TEST
+
+/* A follower forwards these requests together. */
+START_TEST(rejection_ends_its_batch_but_not_the_requests_of_other_clients) {
+    struct setting setting = start_cluster(machine_hashmap());
+    size_t at = _i == 0 ? setting.leader : setting.follower;
+    fill(setting, 0, 10);
+    struct client *batch = cluster_propose(setting.cluster, at, DELETE("x") "\n" PUT("a", "1") "\n" DELETE("k00"));
+    struct client *put = cluster_propose(setting.cluster, at, PUT("b", "1"));
+    struct client *deletion = cluster_propose(setting.cluster, at, DELETE("y"));
+    assert_result(client_await(deletion), "{\"deleted\":false}");
+    assert_problem(client_await(put), PROBLEM_STORAGE_FULL, false);
+    assert_line(client_await(batch), 0, "{\"deleted\":false}");
+    ck_assert_int_eq(batch->lines[1].problem.code, PROBLEM_STORAGE_FULL);
+    ck_assert_int_eq(batch->lines[2].problem.code, PROBLEM_STORAGE_FULL);
+    batch = client_await(cluster_propose(setting.cluster, at, DELETE("k00") "\n" PUT("a", "1")));
+    assert_line(batch, 1, "{}");
+    cluster_destroy(setting.cluster);
+}
+END_TEST
+
+/* The first attempt creates a key that is deleted again, so that the retry would grow the state. */
+START_TEST(retry_gets_its_first_result) {
+    struct setting setting = start_cluster(machine_hashmap());
+    struct cluster *cluster = setting.cluster;
+    uint64_t session = _i == 0 ? 0 : client_await(cluster_change_session(cluster, setting.leader, 0))->lines[0].id.index;
+    uint64_t sequence = (uint64_t)_i;
+    const char *key = _i == 0 ? "first" : NULL;
+    assert_result(client_await(cluster_propose_once(cluster, setting.leader, PUT("a", "1"), key, session, sequence)), "{}");
+    ck_assert_int_eq(propose(setting, setting.leader, DELETE("a")), PROBLEM_NONE);
+    fill(setting, 0, 10);
+    struct client *retry =
+        client_await(cluster_propose_once(cluster, setting.follower, PUT("a", "1"), key, session, sequence));
+    assert_result(retry, "{}");
+    ck_assert(retry->lines[0].duplicate);
+    struct client *other =
+        cluster_propose_once(cluster, setting.follower, PUT("a", "1"), _i == 0 ? "second" : NULL, session, 2 * sequence);
+    assert_problem(client_await(other), PROBLEM_STORAGE_FULL, false);
+    cluster_destroy(cluster);
+}
+END_TEST
+
+/* The others apply the command while the old leader, whose state is full, still takes itself for the leader. */
+START_TEST(deposed_leader_does_not_reject_a_retry) {
+    struct setting setting = start_cluster(machine_hashmap());
+    struct cluster *cluster = setting.cluster;
+    size_t old = setting.leader;
+    fill(setting, 0, 10);
+    cluster_set_around(cluster, cluster->refused, old, true);
+    struct client *retry = cluster_propose_once(cluster, old, PUT("a", "1"), "key", 0, 0);
+    cluster_settle(cluster);
+    cluster->members[old].paused = true;
+    ck_assert_int_eq(propose(setting, setting.follower, DELETE("k00")), PROBLEM_NONE);
+    assert_result(client_await(cluster_propose_once(cluster, setting.follower, PUT("a", "1"), "key", 0, 0)), "{}");
+    cluster->members[old].paused = false;
+    cluster_set_around(cluster, cluster->refused, old, false);
+    assert_result(client_await(retry), "{}");
+    ck_assert(retry->lines[0].duplicate);
+    cluster_destroy(cluster);
+}
+END_TEST
+
+START_TEST(machine_without_growth_is_throttled_and_can_still_delete) {
+    static struct machine machine;
+    machine = *machine_hashmap();
+    machine.growth = NULL;
+    struct setting setting = start_cluster(&machine);
+    fill(setting, 0, 10);
+    ck_assert_int_eq(propose(setting, setting.leader, format_put(10)), PROBLEM_STORAGE_FULL);
+    cluster_run(setting.cluster, STATE_QUOTA_PAUSE_MS);
+    fill(setting, 10, 11);
+    ck_assert_int_eq(propose(setting, setting.leader, DELETE("k00")), PROBLEM_STORAGE_FULL);
+    cluster_run(setting.cluster, STATE_QUOTA_PAUSE_MS);
+    struct client *batch = client_await(cluster_propose(setting.cluster, setting.leader, DELETE("k00") "\n" DELETE("k01")));
+    ck_assert_int_eq(batch->lines[1].problem.code, PROBLEM_NONE);
+    ck_assert(!get_quota(setting, setting.leader).full);
+    cluster_destroy(setting.cluster);
+}
+END_TEST
+
+static enum problem_code put_in_etcd(struct setting setting, int number) {
+    char text[1100];
+    snprintf(text, sizeof text, "{\"put\":{\"key\":\"%04d\",\"value\":\"%01000d\"}}", number, 0);
+    return propose(setting, setting.follower, text);
+}
+
+START_TEST(etcd_drops_history_before_it_rejects_a_put) {
+    struct setting setting = start_cluster(machine_etcd());
+    for (int i = 0; i < 100; i++) {
+        ck_assert_int_eq(put_in_etcd(setting, i % 4), PROBLEM_NONE);
+        struct node_quota_status quota = get_quota(setting, setting.leader);
+        ck_assert_uint_le(quota.bytes + quota.history_bytes, QUOTA);
+        ck_assert(i < 20 || quota.history_bytes > QUOTA / 3);
+    }
+    int count = 4;
+    while (put_in_etcd(setting, count) == PROBLEM_NONE) {
+        ck_assert_int_lt(++count, 20);
+    }
+    ck_assert(get_quota(setting, setting.leader).full);
+    ck_assert_uint_lt(get_quota(setting, setting.leader).history_bytes, 100);
+    /* The history of this deletion fills the quota, and only a later revision can displace it. */
+    ck_assert_int_eq(propose(setting, setting.leader, "{\"deleterange\":{\"key\":\"AA==\",\"range_end\":\"AA==\"}}"),
+                     PROBLEM_NONE);
+    ck_assert_uint_ge(get_quota(setting, setting.leader).history_bytes, QUOTA);
+    ck_assert_int_eq(put_in_etcd(setting, 0), PROBLEM_NONE);
+    cluster_run(setting.cluster, 2 * HEARTBEAT_MS);
+    ck_assert_uint_lt(get_quota(setting, setting.follower).history_bytes, 100);
+    assert_machines_equal(setting.cluster);
+    cluster_destroy(setting.cluster);
+}
+END_TEST
+
+static void add_tests(TCase *tcase) {
+    tcase_add_loop_test(tcase, full_state_rejects_only_growth_and_recovers_by_itself, 0, 2);
+    tcase_add_test(tcase, follower_with_a_lower_quota_applies_everything);
+    tcase_add_loop_test(tcase, burst_fills_the_quota_exactly_and_overwrites_are_not_rejected, 0, 2);
+    tcase_add_loop_test(tcase, rejection_ends_its_batch_but_not_the_requests_of_other_clients, 0, 2);
+    tcase_add_loop_test(tcase, retry_gets_its_first_result, 0, 2);
+    tcase_add_test(tcase, deposed_leader_does_not_reject_a_retry);
+    tcase_add_test(tcase, machine_without_growth_is_throttled_and_can_still_delete);
+    tcase_add_test(tcase, etcd_drops_history_before_it_rejects_a_put);
+}
+
+CHECK_MAIN(add_tests)
