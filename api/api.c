@@ -2,6 +2,7 @@
 #include "api/route_table.h"
 
 #include "api/grpc/grpc.h"
+#include "api/http/connections.h"
 #include "api/http/http.h"
 #include "api/http/internal.h"
 #include "api/http/listen.h"
@@ -205,6 +206,33 @@ void api_run(struct api *api, uint64_t now_ms, unsigned ready) {
 
 void api_reply(void *context, uint64_t ticket, const struct message_answer *answer) {
     peer_reply(context, ticket, answer);
+}
+
+void api_drain(const struct api *api) {
+    if (api->grpc != NULL) {
+        grpc_drain(api->grpc);
+    }
+}
+
+bool api_is_drained(const struct api *api) {
+    return api->grpc == NULL || grpc_is_drained(api->grpc);
+}
+
+static bool has_unused_connection(const struct connections *connections) {
+    for (size_t i = 0; i < connections->slot_count; i++) {
+        const struct connection *connection = connections->slots[i];
+        if (connection != NULL && !connection->used && !connection->closing && !connection->hung_up) {
+            return true;
+        }
+    }
+    return false;
+}
+
+bool api_has_handshakes(const struct api *api) {
+    /* In the order in which a connection passes these stages, so that none slips through. */
+    return listen_has_half_open(api->port) || acceptor_has_backlog(api->acceptor) ||
+           acceptor_pending_count(api->acceptor) > 0 || has_unused_connection(http_connections(api->http)) ||
+           (api->grpc != NULL && grpc_has_handshakes(api->grpc));
 }
 
 void api_refuse_callers(const struct api *api) {

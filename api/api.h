@@ -32,6 +32,12 @@ void api_run(struct api *api, uint64_t now_ms, unsigned ready);
 /* node_io.reply, with the api as context: answers a peer's request. */
 void api_reply(void *context, uint64_t ticket, const struct message_answer *answer);
 
+/* Begins the shutdown: tells gRPC clients to use other nodes. The node must go on serving until api_is_drained. */
+void api_drain(const struct api *api);
+/* Returns true if no gRPC call needs the node any more. */
+bool api_is_drained(const struct api *api);
+/* Returns true if a client has begun to connect, and its first request has not arrived yet. */
+bool api_has_handshakes(const struct api *api);
 /* Before api_stop_accepting: refuses whoever calls from now on. The system may still be making connections, and these are
  * served. */
 void api_refuse_callers(const struct api *api);

@@ -17,7 +17,10 @@ enum {
     REACTOR_API_DESCRIPTORS = 8, /* More than the API has. */
     REACTOR_WAIT_MAX_MS = 60000, /* Nothing is due later than this without being looked at again. */
     REACTOR_SHUTDOWN_MAX_MS = 5000,
-    REACTOR_CLOSING_MS = 100,  /* A round trip: until a connection is made that a client has begun. */
+    REACTOR_CLOSING_MS = 100,     /* A round trip: until a connection is made that a client has begun. */
+    REACTOR_DRAIN_MS = 1000,      /* Longest wait for gRPC calls in flight, before the node rejects commands. */
+    REACTOR_HANDSHAKES_MS = 2000, /* Longest wait for slow handshakes. It covers one lost SYN-ACK. */
+    REACTOR_HANDSHAKE_POLL_MS = 20,
     REACTOR_REFRESH_MS = 1000, /* Between two looks at what is watched. */
     REACTOR_LONG_MS = 50       /* Others may have been heard meanwhile. */
 };
@@ -182,16 +185,29 @@ static int wait_ms(const struct reactor *reactor, uint64_t now_ms) {
         wait = left < wait ? left : wait;
         uint64_t open = reactor->closing_ms > now_ms ? reactor->closing_ms - now_ms : wait;
         wait = open < wait ? open : wait;
+        uint64_t drain = reactor->drain_until_ms > now_ms ? reactor->drain_until_ms - now_ms : wait;
+        wait = drain < wait ? drain : wait;
     }
     return wait < REACTOR_WAIT_MAX_MS ? (int)wait : REACTOR_WAIT_MAX_MS;
+}
+
+/* Shuts the node down once gRPC clients have stopped sending calls. They do not repeat a write that the node rejects. */
+static void shut_down_when_drained(struct reactor *reactor, uint64_t now_ms) {
+    if (reactor->drain_until_ms != 0 && (now_ms >= reactor->drain_until_ms || api_is_drained(reactor->api))) {
+        reactor->drain_until_ms = 0;
+        node_shut_down(reactor->node);
+    }
 }
 
 static void begin_shutdown(struct reactor *reactor, const char *why) {
     diagnostics_write(reactor->diagnostics, DIAGNOSTICS_INFO, "raftd", "%s: finishes the requests in flight", why);
     reactor->shutting_down = true;
-    reactor->shutdown_deadline_ms = reactor_clock_ms() + REACTOR_SHUTDOWN_MAX_MS;
+    uint64_t now_ms = reactor_clock_ms();
+    reactor->shutdown_deadline_ms = now_ms + REACTOR_SHUTDOWN_MAX_MS;
+    reactor->drain_until_ms = now_ms + REACTOR_DRAIN_MS;
     supervisor_stopping(reactor->supervisor);
-    node_shut_down(reactor->node);
+    api_drain(reactor->api);
+    shut_down_when_drained(reactor, now_ms);
     /* From here on a second signal ends the process at once, wherever it is: a disk that hangs would hold it for ever. */
     if (reactor->signal_descriptor >= 0) {
         sigset_t signals = reactor_ending_signals();
@@ -262,12 +278,16 @@ static void await(struct reactor *reactor, int timeout_ms) {
 /* The next leader, and those who vote for it, may have to open connections to this node: no more are taken only when
  * leadership is handed over. True in the turn in which that is so. */
 static bool end_when_handed_over(struct reactor *reactor, uint64_t now_ms) {
-    if (!reactor->shutting_down || reactor->ending || !node_may_end(reactor->node)) {
+    if (!reactor->shutting_down || reactor->ending || reactor->drain_until_ms != 0 || !node_may_end(reactor->node)) {
         return false;
     }
     if (reactor->closing_ms == 0) {
         reactor->closing_ms = now_ms + REACTOR_CLOSING_MS;
+        reactor->handshakes_until_ms = now_ms + REACTOR_HANDSHAKES_MS;
         api_refuse_callers(reactor->api);
+    }
+    if (now_ms >= reactor->closing_ms && now_ms < reactor->handshakes_until_ms && api_has_handshakes(reactor->api)) {
+        reactor->closing_ms = now_ms + REACTOR_HANDSHAKE_POLL_MS;
     }
     if (now_ms < reactor->closing_ms) {
         return false;
@@ -315,6 +335,7 @@ void reactor_run(struct reactor *reactor, struct supervisor *supervisor) {
         tell_supervisor(reactor, now_ms);
         end_founding(reactor);
         heap_rest(now_ms);
+        shut_down_when_drained(reactor, now_ms);
         bool at_once = end_when_handed_over(reactor, now_ms) || finished(reactor, now_ms) || node_has_work(reactor->node);
         await(reactor, at_once ? 0 : wait_ms(reactor, now_ms));
         now_ms = reactor_clock_ms();

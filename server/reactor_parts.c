@@ -250,7 +250,6 @@ static bool start_api(struct reactor *reactor, uint64_t now_ms, struct storage_m
         .idle_timeout_ms = options->idle_timeout_ms,
         .machine_name = options->machine->name,
         .extension_api = options->machine == machine_etcd() ? &gateway_api : NULL,
-        .election_timeout_ms = options->election_timeout_ms,
         .started_ms = now_ms,
     };
     const struct api_host host = {.context = reactor,

@@ -43,7 +43,9 @@ struct reactor {
     enum node_founding founding;             /* What the data directory keeps in mind (server/bootstrap/marks.h). */
     unsigned asked;                          /* Something has come in for the api: on which of its descriptors (api_run). */
     bool shutting_down;
-    bool ending; /* Leadership is handed over, nobody new is let in. */
+    uint64_t drain_until_ms;      /* Until then the node still serves gRPC calls in flight; 0: it does not. */
+    uint64_t handshakes_until_ms; /* Until then slow handshakes may delay `closing_ms`. */
+    bool ending;                  /* Leadership is handed over, nobody new is let in. */
     uint64_t shutdown_deadline_ms;
     uint64_t closing_ms;           /* Then no more connections are taken; 0: leadership is not handed over yet. */
     uint64_t refresh_ms;           /* When what is watched is looked at next. */

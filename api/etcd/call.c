@@ -2,6 +2,7 @@
 
 #include "server/base/memory.h"
 #include "server/machine/etcd/etcd.h"
+#include "server/machine/etcd/txn.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -9,6 +10,7 @@
 /* -- Life cycle -- */
 
 bool gateway_call_begin(struct gateway_call *call, const void *message) {
+    call->begun_ms = call->api->now_ms;
     call->handling = true;
     call->method->handle(call, message);
     call->handling = false;
@@ -50,18 +52,21 @@ void gateway_call_cancel(struct gateway_call *call) {
 
 /* -- Responses -- */
 
-bool gateway_is_isolated(const struct api *api) {
-    const struct gateway *gateway = api->extension_state;
-    struct node_brief brief;
-    node_brief(api->node, &brief);
-    return brief.removed ||
-           (gateway->leaderless_since_ms != 0 &&
-            api->now_ms - gateway->leaderless_since_ms >= GATEWAY_ISOLATED_ELECTIONS * api->options.election_timeout_ms);
+const struct node_outage *gateway_blocking_outage(const struct api *api) {
+    const struct node_outage *outage = node_outage(api->node);
+    return outage != NULL && outage->cause != NODE_OUTAGE_DISK_LOW ? outage : NULL;
+}
+
+bool gateway_is_serializable(const struct gateway_method *method, const void *message) {
+    if (method->handle == gateway_range) {
+        return ((const struct etcd_range *)message)->serializable;
+    }
+    return method->machine_call == ETCD_CALL_TXN && etcd_txn_is_serializable(message);
 }
 
 bool gateway_should_disconnect(const struct api *api, const struct problem *problem) {
     bool unavailable = problem_status(problem->code) == 503 || problem->code == PROBLEM_TIMEOUT;
-    return unavailable && !problem->outcome_unknown && gateway_is_isolated(api);
+    return unavailable && !problem->outcome_unknown && gateway_blocking_outage(api) != NULL;
 }
 
 void gateway_brief(const struct api *api, struct node_brief *out_brief) {
@@ -136,6 +141,10 @@ void gateway_fail_problem(struct gateway_call *call, const struct problem *probl
         gateway_call_end(call);
         return;
     }
+    if (call->rpc != NULL && !call->may_take_effect) {
+        call->rpc->unprocessed =
+            call->rpc->needs_cluster && (problem->code == PROBLEM_SHUTTING_DOWN || problem->code == PROBLEM_NOT_READY);
+    }
     struct gateway_error error = gateway_error_of(problem, &call->principal, true);
     /* In etcd, these two calls look for the leader. All others wait for their result, and time out. */
     bool seeks_leader =
@@ -151,8 +160,4 @@ void gateway_fail_invalid(struct gateway_call *call, const char *text) {
     call->transport->fail(call, &(struct gateway_error){.code = GRPC_INVALID_ARGUMENT,
                                                         .text = text,
                                                         .name = problem_name(PROBLEM_INVALID_COMMAND)});
-}
-
-bool gateway_token_is_expected(const struct api *api, bool has_token) {
-    return api->options.tokens != NULL || !has_token;
 }

@@ -475,11 +475,14 @@ void gateway_observe(struct gateway_call *call, const void *message) {
 
 /* -- The event loop -- */
 
-void gateway_elections_turn(struct gateway *gateway, const struct gateway_error *end) {
-    while (end != NULL && gateway->candidates != NULL) {
-        struct gateway_call *call = gateway->candidates->call;
-        stop_waiting(gateway->candidates);
-        gateway_fail_error(call, end);
+void gateway_elections_turn(struct gateway *gateway, const struct gateway_ending *ending) {
+    struct gateway_candidate *following;
+    for (struct gateway_candidate *at = gateway->candidates; ending != NULL && at != NULL; at = following) {
+        following = at->next;
+        if (gateway_ending_applies(gateway, ending, at->call->begun_ms)) {
+            stop_waiting(at);
+            gateway_fail_error(at->call, &ending->error);
+        }
     }
     if (gateway->candidates == NULL) {
         return;

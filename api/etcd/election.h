@@ -14,7 +14,8 @@ void gateway_leader(struct gateway_call *call, const void *message);
 /* Streams the changes of an election's leader. */
 void gateway_observe(struct gateway_call *call, const void *message);
 
-/* Checks the candidates and observers whose keys have changed. If `end` is not NULL, fails all of them with it instead. */
-void gateway_elections_turn(struct gateway *gateway, const struct gateway_error *end);
+/* Checks the candidates and observers whose keys have changed. First fails those to which `ending` applies, unless
+ * it is NULL. */
+void gateway_elections_turn(struct gateway *gateway, const struct gateway_ending *ending);
 
 #endif

@@ -18,30 +18,22 @@ static void destroy_gateway(void *state) {
     free(state);
 }
 
-/* Returns true if watches and waiting calls must end, because this node can no longer learn of changes. `out_error`
- * receives the error to send them. */
-static bool must_end_streams(const struct gateway *gateway, bool removed, struct gateway_error *out_error) {
-    const struct api *api = gateway->api;
-    bool leaderless =
-        gateway->leaderless_since_ms != 0 && api->now_ms - gateway->leaderless_since_ms >= GATEWAY_LEADERLESS_MS;
-    *out_error = (struct gateway_error){.code = GRPC_UNAVAILABLE,
-                                        .text = api->stopping ? "etcdserver: server stopped" : "etcdserver: no leader"};
-    return api->stopping || removed || leaderless;
+/* Returns true if watches and waiting calls must end, because this node stops or has an outage. */
+static bool find_ending(const struct api *api, struct gateway_ending *out_ending) {
+    const struct node_outage *outage = api->stopping ? NULL : node_outage(api->node);
+    const char *text = outage == NULL                           ? GRPC_SERVER_STOPPED
+                       : outage->cause == NODE_OUTAGE_NO_LEADER ? GRPC_NO_LEADER
+                                                                : GRPC_CANNOT_SERVE;
+    *out_ending = (struct gateway_ending){.outage = outage, .error = {.code = GRPC_UNAVAILABLE, .text = text}};
+    return api->stopping || outage != NULL;
 }
 
 static void run_turn(void *state) {
     struct gateway *gateway = state;
-    struct node_brief brief;
-    node_brief(gateway->api->node, &brief);
-    if (brief.leader != 0) {
-        gateway->leaderless_since_ms = 0;
-    } else if (gateway->leaderless_since_ms == 0) {
-        gateway->leaderless_since_ms = gateway->api->now_ms;
-    }
-    struct gateway_error error;
-    bool ends = must_end_streams(gateway, brief.removed, &error);
-    gateway_watches_turn(gateway, ends ? &error : NULL);
-    gateway_elections_turn(gateway, ends ? &error : NULL);
+    struct gateway_ending ending;
+    bool ends = find_ending(gateway->api, &ending);
+    gateway_watches_turn(gateway, ends ? &ending : NULL);
+    gateway_elections_turn(gateway, ends ? &ending : NULL);
 }
 
 const struct extension_api gateway_api = {

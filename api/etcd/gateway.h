@@ -15,10 +15,8 @@
 #include "api/http/extension_api.h"
 
 enum {
-    GATEWAY_TIMEOUT_MS = 2400,      /* Below Patroni's default 2.5 s per attempt with two nodes. */
-    GATEWAY_PROGRESS_MS = 5000,     /* Idle time until a progress notification, as kubeadm sets it in etcd. */
-    GATEWAY_ISOLATED_ELECTIONS = 2, /* Election timeouts without a leader until gateway_is_isolated is true. */
-    GATEWAY_LEADERLESS_MS = 10000   /* Time without a leader until watches end, so that clients try another node. */
+    GATEWAY_TIMEOUT_MS = 2400, /* Below Patroni's default 2.5 s per attempt with two nodes. */
+    GATEWAY_PROGRESS_MS = 5000 /* Idle time until a progress notification, as kubeadm sets it in etcd. */
 };
 
 /* The etcd version that is reported to clients. The version of a cluster has no patch level. */

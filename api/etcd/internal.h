@@ -93,6 +93,7 @@ struct gateway_call {
     struct access_principal principal;
     struct json_span request_json; /* The request's text while the handler runs; empty for gRPC. */
     uint64_t begun_us;
+    uint64_t begun_ms; /* The same on the API's clock. */
     struct gateway_pending pending;
     struct gateway_adoption adoption;
     void *state;                                   /* Private to the handler. */
@@ -112,12 +113,23 @@ struct gateway {
     struct gateway_candidate *candidates; /* Waiting candidates and observers; each is owned by its call. */
     struct etcd_watcher_index elections;  /* The key ranges that candidates and observers wait on. */
     uint64_t next_progress_ms;            /* When idle watches are next checked for progress notifications. */
-    uint64_t leaderless_since_ms;         /* Since when no leader is known; 0 while one is. */
     uint64_t served_revision;             /* The highest revision in a response. */
     bool progress_deferred;               /* Some stream's progress request waits for the state to catch up. */
     /* Storage for gateway_brief. */
     char former_cluster_id[STORAGE_CLUSTER_ID_SIZE + 1];
 };
+
+/* The reason why watches and waiting calls end. */
+struct gateway_ending {
+    const struct node_outage *outage; /* NULL: the node is stopping. */
+    struct gateway_error error;
+};
+
+/* Returns true if a watch stream or a waiting call that began at `begun_ms` must end now. */
+static inline bool gateway_ending_applies(const struct gateway *gateway, const struct gateway_ending *ending,
+                                          uint64_t begun_ms) {
+    return ending->outage == NULL || gateway->api->now_ms >= node_outage_stream_end_ms(ending->outage, begun_ms);
+}
 
 /* -- Methods -- */
 
@@ -153,12 +165,13 @@ void gateway_fail_invalid(struct gateway_call *call, const char *text);
 /* Responds with `message` after setting its first member, the header. A `revision` of 0 is omitted. */
 void gateway_respond(struct gateway_call *call, uint64_t revision, void *message);
 
-/* Returns true if this node was removed, or has had no leader for so long that another node is the better choice. The JSON
- * transport then closes the connection to make the client fail over: after an error response, many clients retry at the
- * same node. */
-bool gateway_is_isolated(const struct api *api);
-/* Returns true if the connection of a waiting request should be closed for that reason: the node is isolated now, and
- * `problem` is an unavailability after which the request can never take effect. */
+/* Returns the node's outage if that keeps it from serving calls that need the cluster, or else NULL. The JSON transport
+ * then closes the connection to make the client fail over: after an error response, many clients retry at the same node. */
+const struct node_outage *gateway_blocking_outage(const struct api *api);
+/* Returns true if the request is a read that accepts this node's state, however old it is. */
+bool gateway_is_serializable(const struct gateway_method *method, const void *message);
+/* Returns true if the connection of a waiting request should be closed: the node has such an outage now, and `problem` is
+ * an unavailability after which the request can never take effect. */
 bool gateway_should_disconnect(const struct api *api, const struct problem *problem);
 
 /* Like node_brief, but a removed node keeps the ID of its cluster, to which its state still belongs. */
@@ -169,9 +182,6 @@ uint64_t gateway_result_revision(struct json_span result);
 struct etcd_header gateway_header(const struct api *api, uint64_t revision);
 /* Returns the revision of the state here, or of a newer write that this node has responded to. */
 uint64_t gateway_revision(const struct api *api);
-/* Returns false if the request has a token although authentication is off. etcd rejects such a request, and its clients
- * then retry without the token. */
-bool gateway_token_is_expected(const struct api *api, bool has_token);
 
 /* -- error.c -- */
 
@@ -252,8 +262,8 @@ void gateway_watch_begin(struct grpc_call *call);
 void gateway_watch_message(struct grpc_call *call, const char *bytes, size_t size);
 void gateway_watch_drained(struct grpc_call *call);
 void gateway_watch_cancel(struct grpc_call *call);
-/* Advances the watches whose keys have changed. If `end` is not NULL, ends all watch streams with it instead. */
-void gateway_watches_turn(struct gateway *gateway, const struct gateway_error *end);
+/* Advances the watches whose keys have changed. First ends the streams to which `ending` applies, unless it is NULL. */
+void gateway_watches_turn(struct gateway *gateway, const struct gateway_ending *ending);
 
 /* -- health.c -- */
 
@@ -278,6 +288,8 @@ void gateway_promote_member(struct gateway_call *call, const void *message);
 
 /* -- maintenance.c -- */
 
+/* Lists the alarms of all members, and returns their number. */
+size_t gateway_list_alarms(const struct api *api, struct etcd_alarm out_alarms[RAFT_MEMBERS_MAX]);
 void gateway_alarm(struct gateway_call *call, const void *message);
 void gateway_defragment(struct gateway_call *call, const void *message);
 void gateway_move_leader(struct gateway_call *call, const void *message);

@@ -4,7 +4,6 @@
 #include "api/http/revocation.h"
 
 #include "server/base/memory.h"
-#include "server/machine/etcd/txn.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -151,11 +150,8 @@ static bool is_local_call(const struct gateway_call *call, const void *message) 
     if (method->handle == gateway_status || brief.removed) {
         return method->handle == gateway_status;
     }
-    if (method->handle == gateway_range) {
-        return ((const struct etcd_range *)message)->serializable;
-    }
-    if (method->machine_call == ETCD_CALL_TXN) {
-        return etcd_txn_is_serializable(message);
+    if (gateway_is_serializable(method, message)) {
+        return true;
     }
     return method->handle == gateway_hash || method->handle == gateway_hash_kv || method->handle == gateway_snapshot ||
            method->handle == gateway_defragment || method->handle == gateway_alarm;
@@ -175,7 +171,7 @@ static bool dispatch_call(struct request *request, const struct buffer *body, st
     }
     void *message = etcd_arena_alloc(&arena, schema->size);
     valid = etcd_message_read(schema, call->request_json, message, &arena, out_why);
-    if (valid && gateway_is_isolated(call->api) && !is_local_call(call, message)) {
+    if (valid && gateway_blocking_outage(call->api) != NULL && !is_local_call(call, message)) {
         request_close(request);
         gateway_call_end(call);
     } else if (valid && call->method->streams) {

@@ -154,7 +154,7 @@ static bool read_messages(struct request *request, const struct buffer *input, s
 }
 
 void gateway_keepalive(struct request *request) {
-    if (gateway_is_isolated(request->api)) {
+    if (gateway_blocking_outage(request->api) != NULL) {
         request_close(request);
         return;
     }

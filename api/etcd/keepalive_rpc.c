@@ -128,6 +128,8 @@ void gateway_keepalive_message(struct grpc_call *rpc, const char *bytes, size_t 
     struct etcd_lease_request lease;
     if (!protobuf_read(etcd_request_schema(ETCD_CALL_KEEPALIVE), (struct json_span){bytes, size}, &lease, &arena, &why)) {
         fail_stream(rpc, &(struct gateway_error){.code = GRPC_INTERNAL, .text = why.text});
+    } else if (gateway_blocking_outage(rpc->api) != NULL) { /* The lease would expire while its renewal waits here. */
+        fail_stream(rpc, &(struct gateway_error){.code = GRPC_UNAVAILABLE, .text = GRPC_CANNOT_SERVE});
     } else if (renewals->count == WAITING_MAX) {
         fail_stream(rpc, &(struct gateway_error){.code = GRPC_RESOURCE_EXHAUSTED, .text = "etcdserver: too many requests"});
     } else {

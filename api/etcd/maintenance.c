@@ -8,19 +8,33 @@
 
 /* -- Alarms: raised and cleared automatically with their cause -- */
 
+size_t gateway_list_alarms(const struct api *api, struct etcd_alarm out_alarms[RAFT_MEMBERS_MAX]) {
+    raft_node_id ids[RAFT_MEMBERS_MAX];
+    size_t count = node_full_members(api->node, ids);
+    struct node_status *status = memory_alloc(sizeof *status);
+    node_status(api->node, status);
+    if (count == 0 && status->quota.leader_full) { /* The leader enforces the quota. */
+        ids[count++] = status->raft.leader != 0 ? status->raft.leader : status->id;
+    }
+    free(status);
+    for (size_t i = 0; i < count; i++) {
+        out_alarms[i] = (struct etcd_alarm){.member_id = ids[i], .alarm = ETCD_ALARM_NOSPACE};
+    }
+    return count;
+}
+
 void gateway_alarm(struct gateway_call *call, const void *message) {
     const struct etcd_alarm_request *request = message;
     if (request->action == ETCD_ALARM_ACTIVATE && request->alarm != ETCD_ALARM_NONE) {
         gateway_fail(call, GRPC_UNIMPLEMENTED, "etcdserver: raftd sets its alarms itself, and ends them");
         return;
     }
-    struct node_status *status = memory_alloc(sizeof *status);
-    node_status(call->api->node, status);
-    struct etcd_alarm full = {.member_id = status->id, .alarm = ETCD_ALARM_NOSPACE};
+    struct etcd_alarm alarms[RAFT_MEMBERS_MAX];
     /* DEACTIVATE lists the alarms that it has cleared: none. */
-    bool listed = request->action == ETCD_ALARM_GET && (request->alarm == ETCD_ALARM_NONE || request->alarm == full.alarm);
-    struct etcd_alarm_response response = {.alarms = {.items = &full, .count = listed && status->disk.full ? 1 : 0}};
-    free(status);
+    bool listed =
+        request->action == ETCD_ALARM_GET && (request->alarm == ETCD_ALARM_NONE || request->alarm == ETCD_ALARM_NOSPACE);
+    struct etcd_alarm_response response = {
+        .alarms = {.items = alarms, .count = listed ? gateway_list_alarms(call->api, alarms) : 0}};
     gateway_respond(call, gateway_revision(call->api), &response);
 }
 

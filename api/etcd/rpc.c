@@ -3,8 +3,10 @@
 
 #include "server/base/memory.h"
 #include "server/machine/etcd/codec/protobuf.h"
+#include "server/machine/etcd/service_request.h"
 
 #include <assert.h>
+#include <stdio.h>
 #include <stdlib.h>
 
 enum {
@@ -222,6 +224,45 @@ static struct gateway_call *create_call(struct grpc_call *rpc) {
     return call;
 }
 
+/* Returns true if the call waits for the leader or for the log. A stale read does so only if this node has responded to a
+ * write that it has not applied yet. */
+static bool needs_cluster(const struct grpc_call *rpc, const void *message) {
+    const struct gateway_method *method = gateway_method_of_rpc(rpc->method);
+    if (method->handle == gateway_members) {
+        return ((const struct etcd_member_list_request *)message)->linearizable;
+    }
+    if (gateway_is_serializable(method, message)) {
+        return node_is_behind(rpc->api->node);
+    }
+    return rpc->method->class == ROUTE_CLASS_PROPOSE || rpc->method->class == ROUTE_CLASS_QUERY;
+}
+
+/* Ends the call as unprocessed if this node has an outage. A client without another node may wait for the outage to end,
+ * unless the disk is full: that lasts, and a forwarded write would block the stale reads here. Returns true if the call has
+ * ended. */
+static bool reject_during_outage(struct grpc_call *rpc) {
+    const struct node_outage *outage = rpc->needs_cluster ? gateway_blocking_outage(rpc->api) : NULL;
+    if (outage == NULL || (rpc->has_no_other_node && outage->cause != NODE_OUTAGE_DISK_FULL)) {
+        return false;
+    }
+    char text[sizeof GRPC_CANNOT_SERVE ": " + PROBLEM_DETAIL_SIZE];
+    snprintf(text, sizeof text, GRPC_CANNOT_SERVE ": %s", outage->problem.detail);
+    rpc->unprocessed = true;
+    grpc_end(rpc, GRPC_UNAVAILABLE, text);
+    return true;
+}
+
+static void begin_call(struct grpc_call *rpc, const void *message) {
+    rpc->needs_cluster = needs_cluster(rpc, message);
+    if (reject_during_outage(rpc)) {
+        return;
+    }
+    struct gateway_call *call = create_call(rpc);
+    rpc->state = call;
+    rpc->long_lived = call->method->streams || call->method->blocks;
+    (void)gateway_call_begin(call, message);
+}
+
 void gateway_rpc_message(struct grpc_call *rpc, const char *bytes, size_t size) {
     const struct gateway_method *method = gateway_method_of_rpc(rpc->method);
     if (method->route.changing && size > WRITE_BYTES_MAX) {
@@ -235,10 +276,7 @@ void gateway_rpc_message(struct grpc_call *rpc, const char *bytes, size_t size) 
     if (!protobuf_read(schema, (struct json_span){bytes, size}, message, &arena, &why)) {
         grpc_end(rpc, GRPC_INTERNAL, why.text);
     } else {
-        struct gateway_call *call = create_call(rpc);
-        rpc->state = call;
-        rpc->long_lived = method->streams || method->blocks;
-        (void)gateway_call_begin(call, message);
+        begin_call(rpc, message);
     }
     etcd_arena_free(&arena);
 }

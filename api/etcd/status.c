@@ -3,6 +3,8 @@
 
 #include "server/base/memory.h"
 
+#include <inttypes.h>
+#include <stdio.h>
 #include <stdlib.h>
 
 void gateway_version(struct request *request) {
@@ -18,12 +20,34 @@ void gateway_reject(struct gateway_call *call, const void *message) {
 
 /* -- Status -- */
 
+struct status_errors {
+    struct json_span list[1 + RAFT_MEMBERS_MAX];
+    size_t count;
+    char texts[RAFT_MEMBERS_MAX][sizeof "memberID:18446744073709551615 alarm:NOSPACE "];
+};
+
+/* Lists the lack of a leader and the cluster's alarms, with etcd's texts. */
+static void list_errors(const struct api *api, bool has_leader, struct status_errors *out_errors) {
+    struct etcd_alarm alarms[RAFT_MEMBERS_MAX];
+    size_t count = gateway_list_alarms(api, alarms);
+    out_errors->count = 0;
+    if (!has_leader) {
+        out_errors->list[out_errors->count++] = json_span_of(GRPC_NO_LEADER);
+    }
+    for (size_t i = 0; i < count; i++) {
+        snprintf(out_errors->texts[i], sizeof out_errors->texts[i], "memberID:%" PRIu64 " alarm:NOSPACE ",
+                 alarms[i].member_id);
+        out_errors->list[out_errors->count++] = json_span_of(out_errors->texts[i]);
+    }
+}
+
 static void send_status(struct gateway_call *call) {
     const struct api *api = call->api;
     struct node_status *status = memory_alloc(sizeof *status);
     node_status(api->node, status);
     int64_t bytes = (int64_t)api->host.storage_bytes(api->host.context);
-    struct json_span error = json_span_of("etcdserver: no leader");
+    struct status_errors errors;
+    list_errors(api, status->raft.leader != 0, &errors);
     const struct members_member *self = members_find(&status->members, status->id);
     struct etcd_status_response response = {
         .version = json_span_of(GATEWAY_VERSION),
@@ -32,7 +56,7 @@ static void send_status(struct gateway_call *call) {
         .raft_index = status->raft.commit_index,
         .raft_term = status->raft.hard_state.term,
         .raft_applied_index = status->applied_index,
-        .errors = {.items = &error, .count = status->raft.leader == 0 ? 1 : 0},
+        .errors = {.items = errors.list, .count = errors.count},
         .db_size_in_use = bytes,
         .is_learner = self != NULL && members_is_learner(self),
     };

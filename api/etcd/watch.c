@@ -3,7 +3,6 @@
 #include "server/base/list.h"
 #include "server/base/memory.h"
 #include "server/machine/etcd/etcd.h"
-#include "server/machine/etcd/events.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -26,12 +25,17 @@ struct gateway_watch {
     bool held;             /* The `created` response waits for that of the watch before it. */
     bool cancelled;        /* The client cancelled the watch before it had begun. */
     bool caught_up;        /* All history has been sent; each revision now gets its own message. */
+    bool synced;           /* The watch has waited in the index, and its client has not held it back since. */
     uint64_t sent_ms;      /* When the last response was sent. */
     char bytes[];
 };
 
 static struct api *api_of(const struct gateway_watch *watch) {
     return watch->stream->gateway->api;
+}
+
+static struct etcd_watch make_request(struct gateway_watch *watch) {
+    return (struct etcd_watch){.create_request = &watch->create, .from = (int64_t)watch->from, .synced = watch->synced};
 }
 
 /* -- Messages -- */
@@ -69,6 +73,19 @@ static void send_changes(struct gateway_watch *watch, const struct etcd_changes 
     for (size_t i = 0; i < changes->count; i++) {
         send_events(watch, (uint64_t)changes->list[i].revision, &changes->list[i], 1, arena);
     }
+}
+
+/* Sends the large revision `watch->from`. Returns false if it fits in no message. */
+static bool send_large_revision(struct gateway_watch *watch, uint64_t current_revision) {
+    struct gateway_stream *stream = watch->stream;
+    const struct store *store = node_machine_state(api_of(watch)->node);
+    struct etcd_header header = gateway_header(api_of(watch), watch->caught_up ? watch->from : current_revision);
+    const struct etcd_watch_response response = {.header = &header, .watch_id = watch->id};
+    watch->sent_ms = api_of(watch)->now_ms;
+    const struct etcd_watch request = make_request(watch);
+    watch->from++;
+    return stream->transport->send_large(stream, &response, etcd_event_cursor_open(store, &request),
+                                         watch->create.fragment);
 }
 
 /* -- Progress -- */
@@ -178,6 +195,13 @@ static bool process_changes(struct gateway_watch *watch, const struct etcd_chang
     }
     send_changes(watch, changes, arena);
     watch->from = (uint64_t)changes->next;
+    if (changes->next_is_large && !send_large_revision(watch, revision)) {
+        struct etcd_watch_response response = {
+            .canceled = true, .cancel_reason = json_span_of("etcdserver: a revision exceeds 2 GiB; watch with fragments")};
+        send_response(watch, revision, &response);
+        free_watch(watch);
+        return false;
+    }
     watch->caught_up = watch->caught_up || watch->from > revision;
     return true;
 }
@@ -202,8 +226,10 @@ static void on_readable(void *context, const struct node_query_answer *result) {
         return;
     }
     struct etcd_arena arena = {0};
-    const struct etcd_watch request = {.create_request = &watch->create, .from = (int64_t)watch->from};
-    struct etcd_changes changes = etcd_events_read(node_machine_state(api_of(watch)->node), &request, &arena);
+    const struct etcd_watch request = make_request(watch);
+    const struct store *store = node_machine_state(api_of(watch)->node);
+    struct etcd_changes changes = stream->transport->send_large != NULL ? etcd_events_read_small(store, &request, &arena)
+                                                                        : etcd_events_read(store, &request, &arena);
     bool active = process_changes(watch, &changes, &arena);
     etcd_arena_free(&arena);
     if (!active && stream->transport->single_watch) {
@@ -233,9 +259,12 @@ static void advance_watch(struct gateway_watch *watch) {
         return;
     }
     if (etcd_revision(state) < watch->from) {
+        watch->synced = true;
         etcd_watcher_index_add(&stream->gateway->watchers, state, &watch->watcher, (int64_t)watch->from);
     } else if (stream->transport->has_space(stream)) {
         query_events(watch, 0);
+    } else {
+        watch->synced = false;
     }
 }
 
@@ -256,6 +285,7 @@ static void register_stream(struct gateway_stream *stream) {
     if (gateway->streams == stream || stream->previous != NULL) {
         return;
     }
+    stream->begun_ms = gateway->api->now_ms;
     LIST_PUSH(gateway->streams, stream);
 }
 
@@ -285,8 +315,8 @@ static const char *check_create_request(const struct gateway_stream *stream, con
     if (create->start_revision < 0) {
         return etcd_error_compacted.text;
     }
-    if (!gateway_token_is_expected(stream->gateway->api, stream->has_token)) {
-        return "rpc error: code = Unauthenticated desc = etcdserver: invalid auth token";
+    if (stream->count >= GATEWAY_STREAM_WATCHES_MAX) {
+        return "etcdserver: a stream may have at most 100000 watches";
     }
     if (range.kind == KEY_RANGE_UP_TO && key_compare(range.begin, range.end) >= 0) {
         return "mvcc: watcher range is empty";
@@ -325,7 +355,7 @@ void gateway_stream_create_watch(struct gateway_stream *stream, const struct etc
     watch->pending = (struct gateway_pending){.wait = {stream->timeout_ms, true}};
     watch->adoption =
         (struct gateway_adoption){.api = api_of(watch), .pending = &watch->pending, .context = watch, .done = on_adopted};
-    gateway_adopt(&watch->adoption, true);
+    gateway_adopt(&watch->adoption, GATEWAY_STALE_READ);
 }
 
 void gateway_stream_cancel_watch(struct gateway_stream *stream, int64_t id) {
@@ -393,18 +423,19 @@ static void send_deferred_progress(struct gateway *gateway) {
     }
 }
 
-static void end_all_streams(struct gateway *gateway, const struct gateway_error *error) {
+static void end_old_streams(struct gateway *gateway, const struct gateway_ending *ending) {
     struct gateway_stream *following;
     for (struct gateway_stream *stream = gateway->streams; stream != NULL; stream = following) {
         following = stream->next;
-        stream->transport->end(stream, error);
+        if (gateway_ending_applies(gateway, ending, stream->begun_ms)) {
+            stream->transport->end(stream, &ending->error);
+        }
     }
 }
 
-void gateway_watches_turn(struct gateway *gateway, const struct gateway_error *end) {
-    if (end != NULL) {
-        end_all_streams(gateway, end);
-        return;
+void gateway_watches_turn(struct gateway *gateway, const struct gateway_ending *ending) {
+    if (ending != NULL) {
+        end_old_streams(gateway, ending);
     }
     if (gateway->streams == NULL) {
         return;

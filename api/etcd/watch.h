@@ -10,6 +10,9 @@
 #define RAFTD_API_ETCD_WATCH_H
 
 #include "api/etcd/internal.h"
+#include "server/machine/etcd/events.h"
+
+enum { GATEWAY_STREAM_WATCHES_MAX = 100000 };
 
 struct gateway_stream;
 struct gateway_watch;
@@ -17,6 +20,10 @@ struct gateway_watch;
 struct gateway_stream_transport {
     /* Sends a response. If `may_fragment` is true, the client accepts a large response in fragments. */
     void (*send)(struct gateway_stream *stream, const struct etcd_watch_response *response, bool may_fragment);
+    /* Sends `response` with the events of a large revision, and takes ownership of the cursor. Returns false and sends
+     * nothing if they exceed the largest possible message. If this is NULL, `send` gets large revisions too. */
+    bool (*send_large)(struct gateway_stream *stream, const struct etcd_watch_response *response,
+                       struct etcd_event_cursor *cursor, bool may_fragment);
     /* Returns false if the send buffer is full. Watches then pause until gateway_stream_resume. */
     bool (*has_space)(const struct gateway_stream *stream);
     /* Ends the stream and frees it. `error` is NULL for a normal end, which happens only with `single_watch`. */
@@ -36,6 +43,7 @@ struct gateway_stream {
     struct gateway_stream *previous;
     struct gateway_watch *watches; /* Owned. */
     size_t count;                  /* The number of watches. */
+    uint64_t begun_ms;             /* When the stream got its first watch. */
     int64_t next_id;
     bool has_client_ids;        /* The client has chosen a watch ID itself. */
     unsigned progress_requests; /* Progress requests to serve once all watches are up to date. */

@@ -90,7 +90,7 @@ static void open_stream(struct request *request, const struct etcd_watch_create 
 }
 
 void gateway_watch(struct request *request) {
-    if (gateway_is_isolated(request->api)) {
+    if (gateway_blocking_outage(request->api) != NULL) {
         request_close(request);
         return;
     }

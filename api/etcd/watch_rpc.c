@@ -4,12 +4,14 @@
 #include "server/base/memory.h"
 #include "server/machine/etcd/codec/protobuf.h"
 
+#include <assert.h>
 #include <stdlib.h>
+#include <string.h>
 
 enum {
     UNSENT_BYTES_MAX = 256 * 1024,    /* Watches pause while this much is unsent. */
     FRAGMENT_BYTES_MAX = 1536 * 1024, /* Larger responses are fragmented if the client allows it. */
-    WATCHES_MAX = 100000              /* Per stream. */
+    REJECTED_MAX = 1000               /* Watches beyond the limit of a stream that may wait for their rejection. */
 };
 
 struct rpc_stream {
@@ -65,6 +67,119 @@ static void send_protobuf(struct gateway_stream *stream, const struct etcd_watch
     gateway_rpc_send(rpc_of(stream)->rpc, &etcd_watch_response_schema, &part);
 }
 
+/* -- Large revisions. They are encoded while they are sent, so their size does not count in the budget for responses. All
+ * fragments are queued at once, because clients expect no other message between them. -- */
+
+/* The revision, which its fragments share. */
+struct revision {
+    struct etcd_event_cursor *cursor;
+    struct node_state_hold *hold;
+    size_t references;
+};
+
+/* One message. Protobuf merges concatenated encodings, so it consists of a chunk without events, and one for each event. */
+struct fragment {
+    struct revision *revision;
+    size_t at;                    /* The cursor's position for the next event. */
+    struct protobuf_writer chunk; /* The current chunk. */
+    size_t left;                  /* Bytes of the message that have not been sent. */
+    size_t sent;                  /* Bytes of the current chunk that have been sent. */
+};
+
+static void release_revision(struct revision *revision) {
+    if (--revision->references == 0) {
+        etcd_event_cursor_close(revision->cursor);
+        node_release_state(revision->hold);
+        free(revision);
+    }
+}
+
+/* Encodes the event at `*io_at`, and advances the position. Returns false if there is none. */
+static bool write_event(const struct revision *revision, size_t *io_at, struct protobuf_writer *writer) {
+    struct etcd_cursor_event next;
+    if (!etcd_event_cursor_next(revision->cursor, io_at, &next)) {
+        return false;
+    }
+    const struct etcd_watch_response one = {.events = {.items = &next.event, .count = 1}};
+    protobuf_write(&etcd_watch_response_schema, &one, writer);
+    return true;
+}
+
+static size_t read_fragment(void *context, char *bytes, size_t capacity) {
+    struct fragment *fragment = context;
+    struct protobuf_writer *chunk = &fragment->chunk;
+    capacity = capacity < fragment->left ? capacity : fragment->left;
+    fragment->left -= capacity;
+    for (size_t size = 0; size < capacity;) {
+        if (fragment->sent == chunk->size) {
+            fragment->sent = chunk->size = 0;
+            bool written = write_event(fragment->revision, &fragment->at, chunk);
+            assert(written);
+            (void)written;
+        }
+        size_t left = chunk->size - fragment->sent;
+        size_t part = left < capacity - size ? left : capacity - size;
+        memcpy(bytes + size, chunk->data + chunk->capacity - left, part);
+        fragment->sent += part;
+        size += part;
+    }
+    return capacity;
+}
+
+static void close_fragment(void *context) {
+    struct fragment *fragment = context;
+    release_revision(fragment->revision);
+    free(fragment->chunk.data);
+    free(fragment);
+}
+
+/* Advances `*io_at` past the events that fit in `limit` bytes, at least one. Returns their encoded size. */
+static size_t measure_events(const struct revision *revision, size_t *io_at, size_t limit, bool *out_more) {
+    struct protobuf_writer counter = {.count_only = true};
+    size_t size = 0;
+    size_t at = *io_at;
+    while ((*out_more = write_event(revision, &at, &counter)) && (size == 0 || counter.size <= limit)) {
+        size = counter.size;
+        *io_at = at;
+    }
+    return size;
+}
+
+static void send_fragment(struct grpc_call *rpc, const struct etcd_watch_response *response, struct revision *revision,
+                          size_t at, size_t events_size) {
+    struct fragment *fragment = memory_alloc(sizeof *fragment);
+    *fragment = (struct fragment){.revision = revision, .at = at};
+    revision->references++;
+    protobuf_write(&etcd_watch_response_schema, response, &fragment->chunk);
+    fragment->left = fragment->chunk.size + events_size;
+    const struct grpc_source source = {.context = fragment, .read = read_fragment, .close = close_fragment};
+    grpc_send_source(rpc, fragment->left, &source);
+}
+
+static bool send_large(struct gateway_stream *stream, const struct etcd_watch_response *response,
+                       struct etcd_event_cursor *cursor, bool may_fragment) {
+    struct grpc_call *rpc = rpc_of(stream)->rpc;
+    enum { HEAD_BYTES = 128 /* Upper bound of a response without events. */ };
+    size_t limit = (may_fragment ? FRAGMENT_BYTES_MAX : INT32_MAX) - HEAD_BYTES;
+    struct revision *revision = memory_alloc(sizeof *revision);
+    *revision = (struct revision){.cursor = cursor, .hold = node_hold_state(rpc->api->node), .references = 1};
+    struct etcd_watch_response part = *response;
+    size_t end = 0;
+    bool fits = true;
+    do {
+        size_t begin = end;
+        size_t size = measure_events(revision, &end, limit, &part.fragment);
+        fits = may_fragment || !part.fragment;
+        if (fits) {
+            send_fragment(rpc, &part, revision, begin, size);
+        }
+    } while (fits && part.fragment);
+    release_revision(revision);
+    return fits;
+}
+
+/* -- The transport -- */
+
 static bool has_space(const struct gateway_stream *stream) {
     return grpc_unsent(((const struct rpc_stream *)(const void *)stream)->rpc) < UNSENT_BYTES_MAX;
 }
@@ -74,14 +189,29 @@ static void free_stream(struct rpc_stream *rpc) {
     free(rpc);
 }
 
+/* Returns true if etcd's Go client would give up its watches after the error, although another attempt can succeed. It
+ * resumes them only after UNAVAILABLE or INTERNAL, and not after "no leader". */
+static bool is_final_by_mistake(const struct grpc_call *call, const struct gateway_error *error) {
+    if (error->code == GRPC_UNAVAILABLE && strcmp(error->text, GRPC_NO_LEADER) == 0) {
+        struct node_brief brief;
+        node_brief(call->api->node, &brief);
+        return !call->requires_leader || brief.leader != 0 || brief.removed;
+    }
+    return error->code == GRPC_RESOURCE_EXHAUSTED;
+}
+
 static void end_stream(struct gateway_stream *stream, const struct gateway_error *error) {
     struct grpc_call *call = rpc_of(stream)->rpc;
     free_stream(rpc_of(stream));
-    grpc_end(call, (enum grpc_code)error->code, error->text);
+    if (is_final_by_mistake(call, error)) {
+        grpc_end(call, GRPC_UNAVAILABLE, error->code == GRPC_UNAVAILABLE ? GRPC_CANNOT_SERVE : error->text);
+    } else {
+        grpc_end(call, (enum grpc_code)error->code, error->text);
+    }
 }
 
 static const struct gateway_stream_transport rpc_transport = {
-    .send = send_protobuf, .has_space = has_space, .end = end_stream};
+    .send = send_protobuf, .send_large = send_large, .has_space = has_space, .end = end_stream};
 
 /* -- The call -- */
 
@@ -103,7 +233,7 @@ void gateway_watch_message(struct grpc_call *call, const char *bytes, size_t siz
     struct etcd_watch_message message;
     if (!protobuf_read(&etcd_watch_message_schema, (struct json_span){bytes, size}, &message, &arena, &why)) {
         end_stream(&rpc->stream, &(struct gateway_error){.code = GRPC_INTERNAL, .text = why.text});
-    } else if (message.create_request != NULL && rpc->stream.count >= WATCHES_MAX) {
+    } else if (message.create_request != NULL && rpc->stream.count >= GATEWAY_STREAM_WATCHES_MAX + REJECTED_MAX) {
         end_stream(&rpc->stream, &(struct gateway_error){.code = GRPC_RESOURCE_EXHAUSTED,
                                                          .text = "etcdserver: a stream may have at most 100000 watches"});
     } else if (message.create_request != NULL) {

@@ -65,9 +65,10 @@ struct grpc_call {
     struct api *api;
     const struct grpc_method *method;
     struct access_principal principal;
-    bool inside;          /* The client used the host of a member's own URL. Only for ROUTE_CLASS_STATUS. */
-    bool has_token;       /* The call carries a token. */
-    bool requires_leader; /* Metadata "hasleader: true": the call ends after GRPC_LEADERLESS_MS without a leader. */
+    bool inside;            /* The client used the host of a member's own URL. Only for ROUTE_CLASS_STATUS. */
+    bool has_token;         /* The call carries a token. */
+    bool requires_leader;   /* Metadata "hasleader: true": the call ends if the node has an outage without a leader. */
+    bool has_no_other_node; /* The client has repeated a refused call at this node (api/grpc/failover.c). */
     /* Set by the method, at the latest in `cancel`: a command of the call has taken effect, or still may (outcome.h). */
     bool may_take_effect;
     uint64_t begun_us;   /* Start of the call, on the monotonic clock. */
@@ -76,7 +77,11 @@ struct grpc_call {
     void *state;         /* Reserved for the method. */
     uint64_t ticket;     /* Reserved for the method. */
 
-    bool long_lived; /* Set by the method: no timeout ends the call, so the loss of its credentials must. */
+    bool long_lived;    /* Set by the method: no timeout ends the call, so the loss of its credentials must. */
+    bool needs_cluster; /* Set by the method: the call waits for the leader, or for the log. */
+    /* Set by the method before grpc_end: this node cannot serve the call. If it has an outage or is stopping, the server
+     * may then refuse the stream instead of sending the status, so that the client repeats the call on another node. */
+    bool unprocessed;
 };
 
 /* Queues a message and takes ownership of `bytes`, which must come from malloc. If the budget for unsent responses is used

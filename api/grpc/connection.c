@@ -91,6 +91,7 @@ static bool wants_write(const struct grpc_connection *connection) {
 }
 
 static bool write_output(struct grpc_connection *connection) {
+    grpc_connection_submit_drain(connection);
     if (connection->backlog != NULL && !send_backlog(connection)) {
         return false;
     }
@@ -116,25 +117,19 @@ static bool read_input(struct grpc_connection *connection) {
     if (!grpc_channel_receive(&connection->channel, grpc->input, sizeof grpc->input, &size)) {
         return false;
     }
-    if (size == 0) {
+    if (size == 0 || connection->closing) { /* Input must not keep a closing connection open. */
         return true;
     }
     connection->received_ms = grpc->api->now_ms;
     connection->ping_sent_ms = 0;
-    return connection->closing || nghttp2_session_mem_recv(connection->session, (const uint8_t *)grpc->input, size) >= 0;
+    return nghttp2_session_mem_recv(connection->session, (const uint8_t *)grpc->input, size) >= 0;
 }
 
 /* -- Closing -- */
 
-void grpc_connection_send_goaway(struct grpc_connection *connection) {
-    nghttp2_submit_goaway(connection->session, NGHTTP2_FLAG_NONE,
-                          nghttp2_session_get_last_proc_stream_id(connection->session), NGHTTP2_NO_ERROR, NULL, 0);
-    grpc_connection_wake(connection);
-}
-
 void grpc_connection_evict(struct grpc_connection *connection) {
     if (!connection->channel.handshaking) {
-        grpc_connection_send_goaway(connection);
+        grpc_connection_drain(connection, GRPC_DRAIN_FINAL, "grpc: too many connections");
         (void)write_output(connection);
     }
     grpc_connection_destroy(connection);
@@ -153,17 +148,36 @@ static bool is_flooding(const struct grpc_connection *connection) {
            nghttp2_session_get_outbound_queue_size(connection->session) > GRPC_ANONYMOUS_FRAMES_MAX;
 }
 
+/* Returns true while the server holds back its first frame. Clients send no call on the connection until they have it. */
+static bool is_held(struct grpc_connection *connection) {
+    struct grpc *grpc = connection->grpc;
+    if (connection->released) {
+        return false;
+    }
+    if (connection->release_ms == 0) {
+        uint64_t outage_ms = grpc_failover_delay_ms(grpc);
+        uint64_t certificate_ms = grpc_connection_check_certificate(connection);
+        connection->delayed = outage_ms > 0;
+        connection->release_ms = grpc->api->now_ms + (outage_ms > certificate_ms ? outage_ms : certificate_ms);
+    }
+    connection->released = grpc->stopping || (!grpc->draining && grpc->api->now_ms >= connection->release_ms);
+    if (!connection->released && !grpc->draining) {
+        grpc_schedule_sweep(grpc, connection->release_ms);
+    }
+    return !connection->released;
+}
+
 void grpc_connection_turn(struct grpc_connection *connection) {
     struct grpc_channel *channel = &connection->channel;
     bool alive = !channel->handshaking || grpc_channel_handshake(channel);
-    if (alive && channel->handshaking) {
+    if (alive && (channel->handshaking || is_held(connection))) {
         return;
     }
     if (!alive || !write_output(connection) || is_flooding(connection) || !read_input(connection)) {
         grpc_connection_destroy(connection);
         return;
     }
-    bool writes = wants_write(connection);
+    bool writes = wants_write(connection) || connection->drain.wanted > connection->drain.sent;
     /* Closes only the sending side. If the client has sent more, close(2) would reset the connection and discard responses
      * that the client has not read. */
     if (!connection->closing && connection->backlog == NULL && !writes && is_finished(connection)) {
@@ -172,7 +186,7 @@ void grpc_connection_turn(struct grpc_connection *connection) {
         grpc_schedule_sweep(connection->grpc, connection->received_ms + CONNECTIONS_FAREWELL_MS);
         grpc_channel_shutdown(channel);
     }
-    if (!connection->closing && (writes || (channel->readable && connection->backlog == NULL))) {
+    if (!connection->closing && (writes || channel->readable) && connection->backlog == NULL) {
         grpc_connection_wake(connection);
     }
 }
@@ -196,7 +210,10 @@ static uint64_t next_deadline_ms(const struct grpc_connection *connection) {
 }
 
 uint64_t grpc_connection_sweep(struct grpc_connection *connection, uint64_t now_ms) {
-    uint64_t next = UINT64_MAX;
+    if (!connection->released && connection->release_ms != 0) {
+        grpc_connection_wake(connection); /* Its turn releases it, or schedules the next sweep. */
+    }
+    uint64_t next = grpc_connection_sweep_drain(connection, now_ms);
     for (struct grpc_stream *stream = connection->streams; stream != NULL; stream = stream->next) {
         uint64_t due = grpc_stream_sweep(stream, now_ms);
         next = due < next ? due : next;

@@ -6,6 +6,60 @@
 
 #include <stdio.h>
 
+enum { RECONNECT_MS = 2000 /* Time within which a client reconnects after GOAWAY. */ };
+
+/* -- The certificate of a connection -- */
+
+static bool is_invalid(const struct certificate_identity *certificate) {
+    return certificate->presented && !certificate->verified;
+}
+
+static void verify_certificate(struct grpc_connection *connection) {
+    const struct api *api = connection->grpc->api;
+    certificate_identity_verify(&connection->certified, api->options.tls, connection->channel.session, api->now_ms);
+}
+
+uint64_t grpc_connection_check_certificate(struct grpc_connection *connection) {
+    const struct grpc *grpc = connection->grpc;
+    if (grpc->api->options.tokens == NULL || connection->channel.session == NULL) {
+        return 0;
+    }
+    verify_certificate(connection);
+    connection->certificate_accepted = connection->certified.verified;
+    bool delays = is_invalid(&connection->certified) && grpc->api->now_ms < grpc->certificate_delay_until_ms;
+    return delays ? GRPC_CERTIFICATE_DELAY_MS : 0;
+}
+
+bool grpc_connection_close_if_lapsed(struct grpc_connection *connection) {
+    if (!connection->certificate_accepted) {
+        return false;
+    }
+    verify_certificate(connection);
+    if (connection->certified.verified) {
+        return false;
+    }
+    if (connection->drain.wanted == GRPC_DRAIN_NONE) {
+        char why[PROBLEM_DETAIL_SIZE];
+        snprintf(why, sizeof why, "%s; the connection is closed, so that the client can present a renewed one",
+                 connection->certified.why);
+        access_log_certificate(connection->grpc->api, connection->channel.descriptor, &connection->certified, why);
+        grpc_connection_drain(connection, GRPC_DRAIN_NOTICE, GRPC_CERTIFICATE_LAPSED);
+    }
+    return true;
+}
+
+/* Closes a connection whose certificate was invalid from the start, since it may be renewed later. The delay of the next
+ * connection keeps a client that retries from causing a flood of handshakes. */
+static void close_if_invalid(const struct grpc_stream *stream) {
+    struct grpc_connection *connection = stream->connection;
+    if (stream->call.principal.certificate_rejected && is_invalid(&connection->certified)) {
+        connection->grpc->certificate_delay_until_ms = stream->call.api->now_ms + RECONNECT_MS;
+        grpc_connection_drain(connection, GRPC_DRAIN_FINAL, GRPC_CERTIFICATE_LAPSED);
+    }
+}
+
+/* -- Calls -- */
+
 /* Returns the client's certificate identity, or NULL if the call has a token, or authentication or TLS is off. */
 static const struct certificate_identity *find_certificate(struct grpc_stream *stream) {
     struct grpc_connection *connection = stream->connection;
@@ -13,7 +67,7 @@ static const struct certificate_identity *find_certificate(struct grpc_stream *s
     if (api->options.tokens == NULL || stream->call.has_token || connection->channel.session == NULL) {
         return NULL;
     }
-    certificate_identity_verify(&connection->certified, api->options.tls, connection->channel.session, api->now_ms);
+    verify_certificate(connection);
     return &connection->certified;
 }
 
@@ -102,6 +156,7 @@ enum grpc_code grpc_stream_record_denied(struct grpc_stream *stream, const struc
     enum grpc_code code = problem->code == PROBLEM_FORBIDDEN ? GRPC_PERMISSION_DENIED : GRPC_UNAUTHENTICATED;
     grpc_stream_record_rejected(stream, code, problem_name(problem->code));
     if (code == GRPC_UNAUTHENTICATED && !call->has_token) {
+        close_if_invalid(stream);
         *out_text = grpc_format_no_token(call->api, &call->principal, problem, buffer);
         return GRPC_INVALID_ARGUMENT;
     }

@@ -1,5 +1,7 @@
 #include "api/grpc/internal.h"
 
+#include "api/grpc/outcome.h"
+
 #include "server/base/memory.h"
 #include "server/base/now.h"
 
@@ -128,35 +130,12 @@ static bool poll_events(const struct grpc *grpc) {
     return any;
 }
 
-static void end_calls(const struct grpc *grpc, bool (*matches)(const struct grpc_call *call), const char *text) {
-    for (struct grpc_connection *connection = grpc->connections; connection != NULL; connection = connection->next) {
-        for (struct grpc_stream *stream = connection->streams; stream != NULL; stream = stream->next) {
-            if (stream->open && matches(&stream->call)) {
-                grpc_stream_fail(stream, GRPC_UNAVAILABLE, text);
-            }
-        }
-    }
-}
-
-static bool needs_leader(const struct grpc_call *call) {
-    return call->requires_leader;
-}
-
-static bool is_stream(const struct grpc_call *call) {
-    return call->method->streams || call->method->endless;
-}
-
 static void sweep_deadlines(struct grpc *grpc) {
     uint64_t now_ms = grpc->api->now_ms;
     if (now_ms < grpc->next_sweep_ms) {
         return;
     }
     grpc->next_sweep_ms = UINT64_MAX;
-    if (grpc_is_leaderless(grpc)) {
-        end_calls(grpc, needs_leader, GRPC_NO_LEADER);
-    } else if (grpc->leaderless_ms != 0) {
-        grpc_schedule_sweep(grpc, grpc->leaderless_ms + GRPC_LEADERLESS_MS);
-    }
     uint64_t next = UINT64_MAX;
     struct grpc_connection *following;
     for (struct grpc_connection *connection = grpc->connections; connection != NULL; connection = following) {
@@ -167,17 +146,6 @@ static void sweep_deadlines(struct grpc *grpc) {
     grpc_schedule_sweep(grpc, next);
     if (grpc->next_sweep_ms < now_ms + SWEEP_MS) {
         grpc->next_sweep_ms = now_ms + SWEEP_MS;
-    }
-}
-
-static void check_leader(struct grpc *grpc) {
-    struct node_brief brief;
-    node_brief(grpc->api->node, &brief);
-    if (brief.leader != 0) {
-        grpc->leaderless_ms = 0;
-    } else if (grpc->leaderless_ms == 0) {
-        grpc->leaderless_ms = grpc->api->now_ms;
-        grpc_schedule_sweep(grpc, grpc->leaderless_ms + GRPC_LEADERLESS_MS);
     }
 }
 
@@ -206,11 +174,11 @@ static void enforce_anonymous_budget(const struct grpc *grpc) {
 }
 
 void grpc_run(struct grpc *grpc, bool ready) {
-    check_leader(grpc);
     if (ready) {
         poll_events(grpc);
     }
     sweep_deadlines(grpc);
+    grpc_failover_turn(grpc);
     /* The more requests a run accepts, the more of them share one disk write. */
     const uint64_t begin_us = now_us(CLOCK_BOOTTIME);
     do {
@@ -224,19 +192,53 @@ void grpc_recheck_access(struct grpc *grpc) {
         for (struct grpc_stream *stream = connection->streams; stream != NULL; stream = stream->next) {
             grpc_stream_recheck_access(stream);
         }
+        if (grpc->api->now_ms >= connection->certified.expires_ms) { /* It may be idle. */
+            (void)grpc_connection_close_if_lapsed(connection);
+        }
     }
 }
 
+void grpc_drain(struct grpc *grpc) {
+    grpc->draining = true;
+    for (struct grpc_connection *connection = grpc->connections; connection != NULL; connection = connection->next) {
+        grpc_connection_drain(connection, GRPC_DRAIN_NOTICE, GRPC_SERVER_STOPPED);
+    }
+}
+
+bool grpc_is_drained(const struct grpc *grpc) {
+    for (const struct grpc_connection *at = grpc->connections; at != NULL; at = at->next) {
+        if (at->released && !at->closing && at->drain.sent != GRPC_DRAIN_FINAL) {
+            return false;
+        }
+        for (const struct grpc_stream *stream = at->streams; stream != NULL; stream = stream->next) {
+            const struct grpc_call *call = &stream->call;
+            if (stream->open && !call->long_lived && (call->needs_cluster || !stream->has_message)) {
+                return false;
+            }
+        }
+    }
+    return true;
+}
+
+bool grpc_has_handshakes(const struct grpc *grpc) {
+    for (const struct grpc_connection *at = grpc->connections; at != NULL; at = at->next) {
+        if (at->channel.handshaking) {
+            return true;
+        }
+    }
+    return false;
+}
+
 void grpc_stop(struct grpc *grpc) {
+    grpc->draining = true;
     grpc->stopping = true;
-    end_calls(grpc, is_stream, "etcdserver: server stopped");
     struct grpc_connection *following;
     for (struct grpc_connection *connection = grpc->connections; connection != NULL; connection = following) {
         following = connection->next;
         if (connection->channel.handshaking) {
             grpc_connection_destroy(connection);
         } else {
-            grpc_connection_send_goaway(connection);
+            grpc_connection_drain(connection, GRPC_DRAIN_FINAL, GRPC_SERVER_STOPPED);
         }
     }
 }

@@ -14,14 +14,17 @@
 #include "api/http/acceptor.h"
 
 enum {
-    GRPC_STREAMS_MAX = 10000,     /* Open calls of all clients, except anonymous ones. */
-    GRPC_HANDSHAKE_MS = 10000,    /* Timeout for the client's first frame, and for a header block to end. */
-    GRPC_MESSAGE_MS = 60000,      /* Timeout for a whole request message to arrive. */
-    GRPC_STALLED_MS = 60000,      /* Timeout for a client to read any of a stream's unsent bytes. */
-    GRPC_SILENCE_MS = 60000,      /* Silence after which the server sends a PING; also the timeout for a blocked write. */
-    GRPC_PING_TIMEOUT_MS = 20000, /* Further silence after which the server closes the connection. */
-    GRPC_LEADERLESS_MS = 3000,    /* Time without a leader after which calls that require one end. */
-    GRPC_PINGS_MAX = 1000         /* Client PINGs per GRPC_SILENCE_MS with no HEADERS or DATA between them. */
+    GRPC_STREAMS_MAX = 10000,      /* Open calls of all clients, except anonymous ones. */
+    GRPC_HANDSHAKE_MS = 10000,     /* Timeout for the client's first frame, and for a header block to end. */
+    GRPC_MESSAGE_MS = 60000,       /* Timeout for a whole request message to arrive. */
+    GRPC_STALLED_MS = 60000,       /* Timeout for a client to read any of a stream's unsent bytes. */
+    GRPC_SILENCE_MS = 60000,       /* Silence after which the server sends a PING; also the timeout for a blocked write. */
+    GRPC_PING_TIMEOUT_MS = 20000,  /* Further silence after which the server closes the connection. */
+    GRPC_NOTICE_MS = 500,          /* Longest time between the first GOAWAY and the final one. */
+    GRPC_RECONNECT_DELAY_MS = 250, /* Delay of a new connection, after clients were sent away because of an outage. */
+    GRPC_OUTAGE_CONNECTION_MS = 10000, /* Time until a connection that begins during an outage gets GOAWAY. */
+    GRPC_CERTIFICATE_DELAY_MS = 1000,  /* Delay of a connection with an invalid certificate, after such a one was closed. */
+    GRPC_PINGS_MAX = 1000              /* Client PINGs per GRPC_SILENCE_MS with no HEADERS or DATA between them. */
 };
 
 /* The budget of anonymous calls: those without valid credentials, whether their method needs none or they are rejected.
@@ -55,7 +58,14 @@ void grpc_run(struct grpc *grpc, bool ready);
  * being handled and has a timeout. */
 void grpc_recheck_access(struct grpc *grpc);
 
-/* Begins the shutdown: sends GOAWAY to all clients and ends streaming calls. Open unary calls still complete. */
+/* Begins the shutdown: sends GOAWAY to all clients and ends streaming calls. Unary calls that are open or in flight are
+ * still served. New connections get no response until grpc_stop, so that clients use other nodes. */
+void grpc_drain(struct grpc *grpc);
+/* After grpc_drain, returns true if no call needs the cluster, and none can arrive. */
+bool grpc_is_drained(const struct grpc *grpc);
+/* Returns true if a TLS handshake is in progress. */
+bool grpc_has_handshakes(const struct grpc *grpc);
+/* Completes grpc_drain once no more connections are added: sends the final GOAWAY on each. */
 void grpc_stop(struct grpc *grpc);
 /* Returns true if every connection has sent all its output and only waits for the client to close. */
 bool grpc_is_idle(const struct grpc *grpc);

@@ -14,7 +14,8 @@ enum {
     GRPC_INPUT_BYTES = 64 * 1024,  /* Maximum size of one read. */
     GRPC_OUTPUT_BYTES = 64 * 1024, /* Size of one write; the last frame may extend beyond it. */
     GRPC_FRAME_BYTES = 16 * 1024 + 9,
-    GRPC_WINDOW_BYTES = 1024 * 1024 /* Flow control window of each stream and each connection. */
+    GRPC_WINDOW_BYTES = 1024 * 1024, /* Flow control window of each stream and each connection. */
+    GRPC_REFUSALS_MAX = 1024         /* Refused calls that the server remembers. */
 };
 
 /* A queued response message. */
@@ -35,17 +36,19 @@ struct grpc_stream {
     struct grpc_stream *next_drained;
     struct grpc_http_stream *http; /* Owned; NULL: the stream carries a gRPC call. */
     int32_t id;
-    bool open;         /* The method has begun, and has neither ended nor been cancelled. */
-    bool half_closed;  /* The client has closed its side of the stream. */
-    bool has_message;  /* At least one request message has arrived. */
-    bool headers_sent; /* The response headers have been submitted to nghttp2. */
-    bool deferred;     /* nghttp2 has paused the stream until there is more to send. */
-    bool drained;      /* The stream is in the connection's `drained` list. */
-    bool ended;        /* The call has ended; `code` and `text` follow the queued messages. */
-    bool recorded;     /* The outcome has been recorded in the metrics and the audit log. */
-    bool overflowed;   /* A response message exceeded the budget, so the call fails. */
-    bool anonymous;    /* The stream counts in the budget of anonymous calls. */
-    bool admitted;     /* The stream counts as an open call in the anonymous budget. */
+    bool open;            /* The method has begun, and has neither ended nor been cancelled. */
+    bool half_closed;     /* The client has closed its side of the stream. */
+    bool has_message;     /* At least one request message has arrived. */
+    bool headers_sent;    /* The response headers have been submitted to nghttp2. */
+    bool deferred;        /* nghttp2 has paused the stream until there is more to send. */
+    bool drained;         /* The stream is in the connection's `drained` list. */
+    bool ended;           /* The call has ended; `code` and `text` follow the queued messages. */
+    bool recorded;        /* The outcome has been recorded in the metrics and the audit log. */
+    bool overflowed;      /* A response message exceeded the budget, so the call fails. */
+    bool anonymous;       /* The stream counts in the budget of anonymous calls. */
+    bool admitted;        /* The stream counts as an open call in the anonymous budget. */
+    bool refused;         /* The call had no effect, and the client may repeat it. It gets no status. */
+    uint64_t fingerprint; /* A hash of the method and of the request of a unary call. */
     enum grpc_code code;
     char *text; /* Owned; NULL: none. */
     struct grpc_incoming incoming;
@@ -66,6 +69,30 @@ struct grpc_anonymous_use {
     size_t open;
 };
 
+enum grpc_drain_step {
+    GRPC_DRAIN_NONE,
+    GRPC_DRAIN_NOTICE, /* The first GOAWAY, after which calls in flight are still served. */
+    GRPC_DRAIN_FINAL
+};
+
+/* The graceful close of a connection. */
+struct grpc_drain {
+    enum grpc_drain_step wanted;
+    enum grpc_drain_step sent;
+    const char *reason;     /* A literal: the debug data of the final GOAWAY, and the error of streaming calls. */
+    uint64_t final_ms;      /* When the final GOAWAY follows the first one at the latest. */
+    int32_t last_id;        /* The last stream that the final GOAWAY reports as processed. */
+    int32_t last_closed_id; /* The last stream that was processed and is closed. */
+    bool resets_due;        /* A stream was refused, and may need RST_STREAM. */
+};
+
+/* A call that was refused because of an outage. */
+struct grpc_refusal {
+    uint64_t fingerprint;
+    uint64_t at_ms;
+    uint64_t deadline_ms;
+};
+
 struct grpc_connection {
     struct grpc *grpc;
     struct grpc_connection *previous;
@@ -81,11 +108,17 @@ struct grpc_connection {
     struct header_list fields;   /* The same block, complete, in case it is not that of a gRPC call. */
     struct certificate_identity certified;
     struct grpc_anonymous_use anonymous;
-    bool authenticated;  /* The connection has had a call that was not anonymous. */
-    bool established;    /* The client's first frame has arrived. */
-    bool too_many_pings; /* The client has sent too many PINGs, and gets GOAWAY. */
-    bool closing;        /* Everything is sent; the server waits for the client to close. */
-    char *backlog;       /* Owned; output that the socket did not accept; NULL: none. */
+    bool authenticated;        /* The connection has had a call that was not anonymous. */
+    bool established;          /* The client's first frame has arrived. */
+    bool too_many_pings;       /* The client has sent too many PINGs, and gets GOAWAY. */
+    bool closing;              /* Everything is sent; the server waits for the client to close. */
+    bool released;             /* The server has stopped holding back its first frame. */
+    bool delayed;              /* The connection was held because of an outage. */
+    bool has_no_other_node;    /* The client has repeated a refused call on this connection. */
+    bool certificate_accepted; /* The client's certificate was valid at the handshake. */
+    uint64_t release_ms;       /* When the server sends its first frame; 0: not decided yet. */
+    struct grpc_drain drain;
+    char *backlog; /* Owned; output that the socket did not accept; NULL: none. */
     size_t backlog_size;
     size_t backlog_sent;
     uint64_t begun_ms;
@@ -112,8 +145,13 @@ struct grpc {
     struct grpc_anonymous_use anonymous;
     struct allowance anonymous_bytes;
     uint64_t next_sweep_ms;
-    uint64_t leaderless_ms; /* Since when this node has known no leader; 0: it knows one. */
-    bool stopping;
+    uint64_t outage_check_ms;            /* When the connections are next checked during an outage. */
+    uint64_t delay_until_ms;             /* Until then, new connections are delayed because of an outage. */
+    uint64_t certificate_delay_until_ms; /* Until then, new connections with an invalid certificate are delayed. */
+    struct grpc_refusal refusals[GRPC_REFUSALS_MAX]; /* A ring buffer. */
+    size_t refusal_count;
+    bool draining; /* grpc_drain was called. */
+    bool stopping; /* grpc_stop was called. */
     char input[GRPC_INPUT_BYTES];
     char output[GRPC_OUTPUT_BYTES + GRPC_FRAME_BYTES]; /* Shared: holds the output of one connection at a time. */
     size_t output_size;
@@ -121,10 +159,11 @@ struct grpc {
 
 #define GRPC_TOO_MANY_ANONYMOUS "etcdserver: too many requests without a token"
 
-#define GRPC_NO_LEADER "etcdserver: no leader"
-/* Returns true if this node has known no leader for GRPC_LEADERLESS_MS. */
-static inline bool grpc_is_leaderless(const struct grpc *grpc) {
-    return grpc->leaderless_ms != 0 && grpc->api->now_ms - grpc->leaderless_ms >= GRPC_LEADERLESS_MS;
+#define GRPC_CERTIFICATE_LAPSED "etcdserver: the certificate of this connection is no longer valid; connect again"
+
+/* Returns true if a call of the method has no end of its own. */
+static inline bool grpc_method_is_stream(const struct grpc_method *method) {
+    return method->streams || method->endless;
 }
 
 /* -- scheduler.c -- */
@@ -143,12 +182,36 @@ void grpc_schedule_sweep(struct grpc *grpc, uint64_t at_ms);
 void grpc_connection_turn(struct grpc_connection *connection);
 struct grpc_connection *grpc_connection_create(struct grpc *grpc, int descriptor, bool secured);
 void grpc_connection_destroy(struct grpc_connection *connection);
-/* Queues GOAWAY, so that the client uses another connection for new calls. Open calls continue. */
-void grpc_connection_send_goaway(struct grpc_connection *connection);
 /* Tries to send GOAWAY, and frees the connection at once. */
 void grpc_connection_evict(struct grpc_connection *connection);
 /* Handles the expired deadlines of the connection and its calls. Returns the next deadline. May free the connection. */
 uint64_t grpc_connection_sweep(struct grpc_connection *connection, uint64_t now_ms);
+
+/* -- draining.c: GOAWAY and refused calls -- */
+
+/* Advances the graceful close to `step`, in the connection's next turn. Streaming calls then end with `reason`, a literal
+ * of which the first one counts. Unary calls continue. */
+void grpc_connection_drain(struct grpc_connection *connection, enum grpc_drain_step step, const char *reason);
+/* Submits the frames that are due. Call it before writing, and not from a method's callback: it cancels calls. */
+void grpc_connection_submit_drain(struct grpc_connection *connection);
+void grpc_connection_on_ping_ack(struct grpc_connection *connection, const uint8_t payload[8]);
+/* Stops waiting for calls in flight if the time is over. Returns the next deadline. */
+uint64_t grpc_connection_sweep_drain(struct grpc_connection *connection, uint64_t now_ms);
+/* Reports a call that is not open as never processed, and sends the final GOAWAY. */
+void grpc_stream_refuse(struct grpc_stream *stream, const char *reason);
+
+/* -- failover.c: outages of this node -- */
+
+/* Returns true if this node has an outage because it knows no leader. */
+bool grpc_is_leaderless(const struct grpc *grpc);
+/* Sends clients away during an outage. Call it in every run. */
+void grpc_failover_turn(struct grpc *grpc);
+/* Returns how long a new connection is held back. */
+uint64_t grpc_failover_delay_ms(const struct grpc *grpc);
+/* Checks whether the request of a unary call repeats a refused one. Call it before the method receives the request. */
+void grpc_failover_check_request(struct grpc_stream *stream, const char *bytes, size_t size);
+/* Refuses a call that is ending, if another node should serve it. Returns false if the call needs its status instead. */
+bool grpc_failover_refuse(struct grpc_stream *stream);
 
 /* -- session.c: nghttp2 callbacks -- */
 
@@ -185,6 +248,11 @@ void grpc_http_stream_destroy(struct grpc_stream *stream);
 bool grpc_stream_authenticate(struct grpc_stream *stream, const struct grpc_method *method, struct problem *out_problem);
 /* Checks the credentials of an open call again. Returns false with the problem if the call must end. */
 bool grpc_stream_reauthenticate(struct grpc_stream *stream, struct problem *out_problem);
+/* Verifies the client's certificate when the handshake is complete. Returns how long the connection is held back. */
+uint64_t grpc_connection_check_certificate(struct grpc_connection *connection);
+/* Returns true if the certificate was valid at the handshake, and no longer is. The connection then closes, because a
+ * client presents a renewed certificate only in its next handshake. */
+bool grpc_connection_close_if_lapsed(struct grpc_connection *connection);
 /* Audits the problem, and returns the status for it. The text may be written to `buffer`. */
 enum grpc_code grpc_stream_record_denied(struct grpc_stream *stream, const struct problem *problem,
                                          char buffer[GRPC_UNAUTHORIZED_TEXT_SIZE], const char **out_text);

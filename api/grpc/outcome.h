@@ -5,6 +5,10 @@
 
 #include "api/grpc/call.h"
 
+#define GRPC_NO_LEADER      "etcdserver: no leader"
+#define GRPC_SERVER_STOPPED "etcdserver: server stopped"
+/* Unlike GRPC_NO_LEADER, this text lets etcd's Go client resume a watch. */
+#define GRPC_CANNOT_SERVE     "etcdserver: this member cannot serve now"
 #define GRPC_TIMED_OUT        "etcdserver: request timed out"
 #define GRPC_LEADER_FAILED    GRPC_TIMED_OUT ", possibly due to previous leader failure"
 #define GRPC_RESPONSE_DROPPED "etcdserver: it is done, but there is no room for the answer"

@@ -65,6 +65,8 @@ static int on_frame(nghttp2_session *session, const nghttp2_frame *frame, void *
         connection->pings = 0;
     } else if (frame->hd.type == NGHTTP2_PING && (frame->hd.flags & NGHTTP2_FLAG_ACK) == 0) {
         count_ping(connection);
+    } else if (frame->hd.type == NGHTTP2_PING) {
+        grpc_connection_on_ping_ack(connection, frame->ping.opaque_data);
     }
     if (headers) {
         connection->header_ms = 0;

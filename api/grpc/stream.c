@@ -65,6 +65,9 @@ void grpc_stream_destroy(struct grpc_stream *stream) {
     grpc_stream_drop_output(stream);
     grpc_incoming_clear(&stream->incoming, grpc_stream_budget(stream, &connection->grpc->api->bodies));
     grpc_anonymous_remove(stream);
+    if (!stream->refused && stream->id > connection->drain.last_closed_id) {
+        connection->drain.last_closed_id = stream->id;
+    }
     LIST_UNLINK(connection->streams, stream);
     connection->stream_count--;
     connection->grpc->stream_count--;
@@ -86,6 +89,9 @@ static void end_call(struct grpc_stream *stream, enum grpc_code code, const char
     grpc_stream_record(stream, code, stream->call.problem);
     stream->open = false;
     grpc_anonymous_close(stream);
+    if (grpc_failover_refuse(stream)) {
+        return;
+    }
     stream->ended = true;
     stream->code = code;
     stream->text = text != NULL ? memory_text(text, strlen(text)) : NULL;
@@ -116,7 +122,13 @@ static void deny_call(struct grpc_stream *stream, const struct problem *problem)
 
 void grpc_stream_recheck_access(struct grpc_stream *stream) {
     struct problem problem;
-    if (stream->open && !grpc_stream_reauthenticate(stream, &problem)) {
+    if (!stream->open || grpc_stream_reauthenticate(stream, &problem)) {
+        return;
+    }
+    if (!stream->call.has_token && grpc_connection_close_if_lapsed(stream->connection)) {
+        grpc_stream_record_rejected(stream, GRPC_UNAUTHENTICATED, problem_name(problem.code));
+        grpc_stream_fail(stream, GRPC_UNAVAILABLE, GRPC_CERTIFICATE_LAPSED);
+    } else {
         deny_call(stream, &problem);
     }
 }
@@ -143,15 +155,20 @@ static bool admit_call(struct grpc_stream *stream, bool allowed, const struct pr
     return false;
 }
 
-static bool check_preconditions(struct grpc_stream *stream) {
+/* Returns `code` for a unary call. Clients reopen a stream only after UNAVAILABLE, and take most other codes as final. */
+static enum grpc_code code_for_retry(const struct grpc_method *method, enum grpc_code code) {
+    return method != NULL && method->streams ? GRPC_UNAVAILABLE : code;
+}
+
+static bool check_preconditions(struct grpc_stream *stream, const struct grpc_method *method) {
     const struct grpc_headers *headers = &stream->connection->headers;
     struct grpc *grpc = stream->connection->grpc;
-    if (grpc->stopping) {
-        grpc_stream_fail(stream, GRPC_UNAVAILABLE, "etcdserver: server stopped");
+    if (stream->connection->drain.wanted != GRPC_DRAIN_NONE && method != NULL && grpc_method_is_stream(method)) {
+        grpc_stream_refuse(stream, NULL);
     } else if (stream->connection->too_many_pings) { /* GOAWAY reports this stream as not processed. */
         grpc_stream_fail(stream, GRPC_UNAVAILABLE, "grpc: the connection is closing");
     } else if (!stream->anonymous && grpc->stream_count - grpc->anonymous.streams > GRPC_STREAMS_MAX) {
-        grpc_stream_fail(stream, GRPC_RESOURCE_EXHAUSTED, "etcdserver: too many requests");
+        grpc_stream_fail(stream, code_for_retry(method, GRPC_RESOURCE_EXHAUSTED), "etcdserver: too many requests");
     } else if (headers->bad_timeout) {
         grpc_stream_fail(stream, GRPC_INTERNAL, "malformed grpc-timeout");
     } else if (headers->requires_leader && grpc_is_leaderless(grpc)) {
@@ -174,7 +191,7 @@ static void begin_non_grpc(struct grpc_stream *stream, const struct grpc_method 
     const struct grpc_connection *connection = stream->connection;
     if (method != NULL) {
         grpc_stream_reject_non_grpc(stream);
-    } else if (connection->grpc->stopping || connection->too_many_pings) { /* GOAWAY reports it as not processed. */
+    } else if (connection->too_many_pings) { /* GOAWAY reports it as not processed. */
         nghttp2_submit_rst_stream(connection->session, NGHTTP2_FLAG_NONE, stream->id, NGHTTP2_REFUSED_STREAM);
     } else {
         grpc_http_stream_begin(stream, has_body);
@@ -186,6 +203,10 @@ void grpc_stream_begin(struct grpc_stream *stream, bool has_body) {
     struct grpc_call *call = &stream->call;
     const struct grpc_method *method =
         headers->path_size <= GRPC_PATH_MAX ? stream->connection->grpc->find(headers->path, headers->path_size) : NULL;
+    if (headers->authorization.count == 0 && grpc_connection_close_if_lapsed(stream->connection)) {
+        grpc_stream_refuse(stream, NULL);
+        return;
+    }
     if (!headers->is_post || !headers->is_grpc) {
         begin_non_grpc(stream, method, has_body);
         return;
@@ -193,7 +214,7 @@ void grpc_stream_begin(struct grpc_stream *stream, bool has_body) {
     call->begun_us = propose_latency_now_us();
     struct problem problem;
     bool allowed = grpc_stream_authenticate(stream, method, &problem);
-    if (!check_preconditions(stream)) {
+    if (!check_preconditions(stream, method)) {
         return;
     }
     call->method = method;
@@ -235,7 +256,8 @@ static void reject_message(struct grpc_stream *stream, enum grpc_incoming_result
         grpc_stream_fail(stream, GRPC_RESOURCE_EXHAUSTED, text);
         break;
     case GRPC_INCOMING_NO_SPACE:
-        grpc_stream_fail(stream, GRPC_RESOURCE_EXHAUSTED, "etcdserver: too many requests");
+        grpc_stream_fail(stream, code_for_retry(stream->call.method, GRPC_RESOURCE_EXHAUSTED),
+                         "etcdserver: too many requests");
         break;
     case GRPC_INCOMING_PARTIAL:
     case GRPC_INCOMING_MESSAGE:
@@ -261,6 +283,9 @@ void grpc_stream_receive(struct grpc_stream *stream, const char *bytes, size_t s
         } else {
             stream->has_message = true;
             stream->message_due_ms = UINT64_MAX;
+            if (!stream->call.method->streams) {
+                grpc_failover_check_request(stream, message, length);
+            }
             stream->call.method->message(&stream->call, message, length);
         }
     }
@@ -286,14 +311,16 @@ void grpc_stream_half_close(struct grpc_stream *stream) {
 
 /* -- Deadlines -- */
 
-/* Resets a stream whose client does not read the response, or not in time. */
-static void reset_stream(struct grpc_stream *stream) {
+/* Resets a stream whose client does not read the response, or not in time. CANCEL would tell the client that it has given
+ * up the call itself, and it would not resume a watch. */
+static void reset_stream(struct grpc_stream *stream, uint64_t now_ms) {
+    uint32_t error = stream->open && stream->deadline_ms <= now_ms ? NGHTTP2_CANCEL : NGHTTP2_INTERNAL_ERROR;
     if (stream->open) {
         grpc_stream_record_abandoned(stream);
     }
     cancel_method(stream);
     stream->deadline_ms = UINT64_MAX;
-    nghttp2_submit_rst_stream(stream->connection->session, NGHTTP2_FLAG_NONE, stream->id, NGHTTP2_CANCEL);
+    nghttp2_submit_rst_stream(stream->connection->session, NGHTTP2_FLAG_NONE, stream->id, error);
     grpc_connection_wake(stream->connection);
 }
 
@@ -303,7 +330,7 @@ static uint64_t stall_deadline_ms(const struct grpc_stream *stream) {
 
 static void end_if_late(struct grpc_stream *stream, uint64_t now_ms) {
     if (stall_deadline_ms(stream) <= now_ms || (stream->deadline_ms <= now_ms && (!stream->open || stream->unsent > 0))) {
-        reset_stream(stream);
+        reset_stream(stream, now_ms);
     } else if (!stream->open) {
         return;
     } else if (stream->overflowed) {
@@ -311,7 +338,8 @@ static void end_if_late(struct grpc_stream *stream, uint64_t now_ms) {
     } else if (stream->deadline_ms <= now_ms) {
         grpc_stream_fail(stream, GRPC_DEADLINE_EXCEEDED, "context deadline exceeded");
     } else if (stream->message_due_ms <= now_ms) {
-        grpc_stream_fail(stream, GRPC_DEADLINE_EXCEEDED, "grpc: the message did not arrive in time");
+        grpc_stream_fail(stream, code_for_retry(stream->call.method, GRPC_DEADLINE_EXCEEDED),
+                         "grpc: the message did not arrive in time");
     }
 }
 

@@ -8,6 +8,7 @@
 #include <assert.h>
 #include <errno.h>
 #include <limits.h>
+#include <poll.h>
 #include <stdlib.h>
 #include <sys/epoll.h>
 #include <unistd.h>
@@ -230,6 +231,11 @@ void acceptor_destroy(struct acceptor *acceptor) {
         assert(acceptor->events < 0);
         free(acceptor);
     }
+}
+
+bool acceptor_has_backlog(const struct acceptor *acceptor) {
+    struct pollfd listening = {.fd = acceptor->options.listening, .events = POLLIN};
+    return poll(&listening, 1, 0) == 1 && (listening.revents & POLLIN) != 0;
 }
 
 size_t acceptor_pending_count(const struct acceptor *acceptor) {

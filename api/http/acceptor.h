@@ -47,6 +47,8 @@ void acceptor_reject_new(const struct acceptor *acceptor);
 /* Hands over all pending connections, even with an undecided protocol, and the backlogged ones as far as `has_capacity`
  * allows. Then stops listening. */
 void acceptor_close(struct acceptor *acceptor, uint64_t now_ms);
+/* Returns true if the kernel has a connection that is not accepted yet. */
+bool acceptor_has_backlog(const struct acceptor *acceptor);
 size_t acceptor_pending_count(const struct acceptor *acceptor);
 
 #endif

@@ -24,6 +24,7 @@
 #define SENT_BY_PAGES "Authorization, Content-Type, Idempotency-Key, If-None-Match, Last-Event-ID, Raft-Cluster, Raft-Token"
 
 enum { SOURCE_BLOCK_BYTES = 256 * 1024 }; /* Read at once: other connections wait for it. */
+enum { CERTIFICATE_MARGIN_MS = 60000 };   /* The default idle timeout, so that no connection outlives its certificate. */
 
 static void add(struct fields *fields, const char *name, const char *value) {
     if (value != NULL) {
@@ -57,6 +58,17 @@ static void add_raft_fields(struct fields *fields, const struct request *request
     add(fields, "Raft-Consistency", answer->consistency);
 }
 
+/* Returns true if the client's certificate is invalid or about to expire. A client presents a renewed certificate
+ * only in its next handshake. Peers reconnect every minute by themselves. */
+static bool needs_new_handshake(const struct request *request) {
+    const struct certificate_identity *certificate = &request->connection->certified;
+    if (!certificate->presented || request->head.authorization.count > 0 ||
+        (request->route != NULL && request->route->class == ROUTE_CLASS_PEER)) {
+        return false;
+    }
+    return !certificate->verified || certificate->expires_ms <= request->api->now_ms + CERTIFICATE_MARGIN_MS;
+}
+
 static void collect(struct fields *fields, const struct request *request, const struct answer *answer) {
     fields->count = 0;
     fields->number_count = 0;
@@ -88,7 +100,7 @@ static void collect(struct fields *fields, const struct request *request, const 
         add(fields, "Access-Control-Max-Age", answer->preflight ? "600" : NULL);
         add(fields, "Vary", "Origin");
     }
-    add(fields, "Connection", request->api->stopping ? "close" : NULL);
+    add(fields, "Connection", request->api->stopping || needs_new_handshake(request) ? "close" : NULL);
 }
 
 /* Past the library, which takes no answer in the middle of a body. Nothing of this connection is on its way to the client,

@@ -36,7 +36,6 @@ struct api_options {
     uint32_t idle_timeout_ms; /* 75 s: longer than load balancers keep a connection, mostly 60 s. */
     const char *machine_name;
     const struct extension_api *extension_api; /* The state machine's own routes (api/http/extension_api.h); NULL: none. */
-    uint32_t election_timeout_ms;
     uint64_t started_ms;
 };
 

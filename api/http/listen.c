@@ -3,10 +3,15 @@
 #include <errno.h>
 #include <netdb.h>
 #include <netinet/in.h>
+#include <netinet/tcp.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/socket.h>
 #include <unistd.h>
+
+#include <linux/inet_diag.h>
+#include <linux/netlink.h>
+#include <linux/sock_diag.h>
 
 static int open_at(const struct addrinfo *address) {
     int descriptor = socket(address->ai_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
@@ -89,4 +94,34 @@ int listen_open(const char *host, uint16_t port, uint16_t *out_port, struct stor
     }
     *out_port = port_of(descriptor);
     return descriptor;
+}
+
+static bool has_half_open_in(uint8_t family, uint16_t port) {
+    int descriptor = socket(AF_NETLINK, SOCK_DGRAM | SOCK_CLOEXEC | SOCK_NONBLOCK, NETLINK_SOCK_DIAG);
+    if (descriptor < 0) {
+        return false;
+    }
+    const struct {
+        struct nlmsghdr header;
+        struct inet_diag_req_v2 body;
+    } request = {
+        .header = {.nlmsg_len = sizeof request,
+                   .nlmsg_type = SOCK_DIAG_BY_FAMILY,
+                   .nlmsg_flags = NLM_F_REQUEST | NLM_F_DUMP},
+        .body = {.sdiag_family = family,
+                 .sdiag_protocol = IPPROTO_TCP,
+                 .idiag_states = 1U << TCP_SYN_RECV,
+                 .id.idiag_sport = htons(port)},
+    };
+    /* The kernel queues its response during send(2). The first message is a socket, or the end of the list. */
+    struct nlmsghdr first;
+    bool exists = send(descriptor, &request, sizeof request, 0) == (ssize_t)sizeof request &&
+                  recv(descriptor, &first, sizeof first, 0) == (ssize_t)sizeof first &&
+                  first.nlmsg_type == SOCK_DIAG_BY_FAMILY;
+    close(descriptor);
+    return exists;
+}
+
+bool listen_has_half_open(uint16_t port) {
+    return has_half_open_in(AF_INET, port) || has_half_open_in(AF_INET6, port);
 }

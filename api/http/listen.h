@@ -12,4 +12,8 @@
  * in `out_message`. */
 int listen_open(const char *host, uint16_t port, uint16_t *out_port, struct storage_message *out_message);
 
+/* Returns true if the kernel has responded to a SYN for the local `port`, and waits for the client's ACK. Closing the
+ * socket would reset that client. Returns false if the kernel does not report it (sock_diag(7)). */
+bool listen_has_half_open(uint16_t port);
+
 #endif

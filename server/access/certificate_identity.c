@@ -7,6 +7,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <time.h>
 
 enum {
     SANS_MAX = 1000,
@@ -81,7 +82,7 @@ void certificate_identity_clear(struct certificate_identity *identity) {
 
 void certificate_identity_verify(struct certificate_identity *identity, const struct tls *tls, gnutls_session_t session,
                                  uint64_t now_ms) {
-    if (identity->verified && now_ms < identity->checked_ms + TLS_CHECKED_MS) {
+    if (identity->verified && now_ms < identity->checked_ms + TLS_CHECKED_MS && now_ms < identity->expires_ms) {
         return;
     }
     certificate_identity_clear(identity);
@@ -94,6 +95,8 @@ void certificate_identity_verify(struct certificate_identity *identity, const st
     identity->presented = true;
     identity->verified = identity->why == NULL;
     identity->node = identity->verified ? tls_node(certificate) : 0;
+    int64_t left_s = (int64_t)gnutls_x509_crt_get_expiration_time(certificate) - (int64_t)time(NULL);
+    identity->expires_ms = now_ms + 1000 * (uint64_t)(left_s > 0 ? left_s + 1 : 1); /* Its last second is valid. */
     read_common_name(identity, certificate);
     read_sans(identity, certificate);
     gnutls_x509_crt_deinit(certificate);

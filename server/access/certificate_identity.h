@@ -17,10 +17,11 @@ struct certificate_identity {
     size_t names_size;
     char *escaped_name; /* Owned; the common name as RFC 4514 escapes it. NULL: it needs no escapes. */
     uint64_t checked_ms;
+    uint64_t expires_ms; /* When a verified certificate expires, on the clock of `checked_ms`. */
 };
 
-/* Verifies the session's certificate, unless it was verified within the last TLS_CHECKED_MS. Call it for each request,
- * before the functions below. If `tls` is NULL, there is no certificate. */
+/* Verifies the session's certificate, unless it was verified within the last TLS_CHECKED_MS and has not expired since. Call
+ * it for each request, before the functions below. If `tls` is NULL, there is no certificate. */
 void certificate_identity_verify(struct certificate_identity *identity, const struct tls *tls, gnutls_session_t session,
                                  uint64_t now_ms);
 /* Frees the names and resets `identity`. Call it when the connection closes. */

@@ -6,6 +6,7 @@
 
 #include <inttypes.h>
 #include <stdlib.h>
+#include <string.h>
 
 enum {
     ENTRY_BYTES = 128, /* Around an entry's data: its key, its record, LevelDB's own. */
@@ -99,6 +100,8 @@ bool disk_space_take(struct node *node, const struct raft_append_entries *append
 void disk_space_heard_leader(struct node *node, const struct message_request *request) {
     if (request->raft.term == raft_current_term(node->core)) {
         node->disk_space->majority_full_term = request->majority_full ? request->raft.term : 0;
+        node->disk_space->full_count = request->full_count;
+        memcpy(node->disk_space->full_members, request->full_members, request->full_count * sizeof *request->full_members);
     }
 }
 
@@ -148,6 +151,30 @@ static bool is_full(const struct node *node, raft_node_id id) {
 bool disk_space_refuses(const struct node *node, raft_node_id id) {
     const struct disk_space_peer *peer = find(node->disk_space, id);
     return is_full(node, id) && peer->refused && peer->term == raft_current_term(node->core);
+}
+
+static bool is_reported_full(const struct disk_space *space, raft_node_id id) {
+    for (size_t i = 0; i < space->full_count; i++) {
+        if (space->full_members[i] == id) {
+            return true;
+        }
+    }
+    return false;
+}
+
+size_t node_full_members(const struct node *node, raft_node_id out_ids[RAFT_MEMBERS_MAX]) {
+    const struct members *members = &members_history_current(&node->members_history)->members;
+    size_t count = 0;
+    for (size_t i = 0; i < members->count; i++) {
+        raft_node_id id = members->list[i].id;
+        bool full = id == node->options.id ? disk_space_is_full(node)
+                    : node_is_leader(node) ? is_full(node, id)
+                                           : is_reported_full(node->disk_space, id);
+        if (full) {
+            out_ids[count++] = id;
+        }
+    }
+    return count;
 }
 
 /* -- The leader -- */

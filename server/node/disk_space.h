@@ -27,6 +27,8 @@ struct disk_space {
     struct disk_space_peer *peers; /* Owned: those that are full. */
     size_t peer_count;
     size_t peer_capacity;
+    raft_node_id full_members[RAFT_MEMBERS_MAX]; /* The members with full disks, as the leader last reported them. */
+    size_t full_count;
 };
 
 void disk_space_init(struct disk_space *space);

@@ -29,6 +29,7 @@
 #include "server/machine/machine.h"
 #include "server/node/node_metrics.h"
 #include "server/node/node_status.h"
+#include "server/node/outage.h"
 #include "server/members/members.h"
 #include "server/peers/message.h"
 #include "server/common/problem.h"
@@ -329,7 +330,7 @@ void node_watch_resume(struct node *node, uint64_t ticket);
 
 enum {
     NODE_QUERY_WATCH_PAUSE_MS = 20,    /* Equal queries are read anew once in this time at most. */
-    NODE_QUERY_WATCH_SILENT_MS = 30000 /* Without a leader, or with a state that differs: watchers do better elsewhere. */
+    NODE_QUERY_WATCH_SILENT_MS = 30000 /* Timeout for the first result of a streamed query. */
 };
 
 /* A result of a query that is watched. */
@@ -349,7 +350,7 @@ struct node_query_watcher {
      * node_watch_query_resume, and then the newest. */
     bool (*result)(void *context, const struct node_query_result *result);
     /* No more will come: the machine refuses the query, its first read failed as node_query's may, the node ends
-     * (shutting_down), was removed, has known no leader or differed from the majority for NODE_QUERY_WATCH_SILENT_MS. */
+     * (shutting_down), or has an outage (server/node/outage.h). */
     void (*ended)(void *context, const struct problem *problem);
 };
 

@@ -25,6 +25,10 @@ raft_node_id node_leader(const struct node *node) {
     return node->core == NULL ? 0 : raft_leader(node->core);
 }
 
+const struct node_outage *node_outage(const struct node *node) {
+    return node->outage.cause != NODE_OUTAGE_NONE ? &node->outage : NULL;
+}
+
 const char *node_member_url(const struct node *node, raft_node_id id) {
     const struct members_member *member = members_history_find(&node->members_history, id);
     if (member == NULL) {

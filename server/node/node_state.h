@@ -45,6 +45,9 @@ struct node {
 
     bool ready_known;       /* `ready_index` is known. */
     raft_index ready_index; /* The first commit index confirmed by a leader in this run. Readiness waits for it. */
+    bool unready;           /* The node cannot serve, since `unready_since_ms`. If that lasts, it has an outage. */
+    uint64_t unready_since_ms;
+    struct node_outage outage;
 
     /* The parts, each owned by the file of the same name. A part is opaque unless its header is included. */
     struct disk_watch *disk_watch;

@@ -105,6 +105,8 @@ struct message_request {
     raft_index diverged_since;
     bool majority_full; /* APPEND_ENTRIES: no majority of the voters has room for commands. */
     bool state_full;    /* APPEND_ENTRIES: the leader's state has reached its quota. */
+    size_t full_count;  /* APPEND_ENTRIES: the number of members whose disks have no space for commands. */
+    raft_node_id full_members[RAFT_MEMBERS_MAX];
     /* Which of its entries (APPEND_ENTRIES: by index) or commands (PROPOSE: by place, from 1 on) are traced. */
     size_t traced_count;
     raft_index traced[MESSAGE_TRACED_MAX];

@@ -8,7 +8,7 @@
 
 enum {
     HEAD_FIELDS = 6,
-    FIELDS_MAX = HEAD_FIELDS + 10, /* Of AppendEntries. */
+    FIELDS_MAX = HEAD_FIELDS + 11, /* Of AppendEntries. */
     ENTRY_FRAME_BYTES = 128        /* Of an entry around its command, about. */
 };
 
@@ -46,6 +46,18 @@ static void write_timeout_now(const struct message_request *request, struct json
     json_write_member_uint64(writer, "leader_id", request->address.from);
 }
 
+static void write_full_members(const struct message_request *request, struct json_writer *writer) {
+    if (request->full_count == 0) {
+        return;
+    }
+    json_write_name(writer, "full_members");
+    json_write_array_begin(writer);
+    for (size_t i = 0; i < request->full_count; i++) {
+        json_write_uint64(writer, request->full_members[i]);
+    }
+    json_write_array_end(writer);
+}
+
 static void write_append_entries(const struct message_request *request, struct json_writer *writer) {
     const struct raft_append_entries *append = &request->raft.append_entries;
     assert(request->raft.type == RAFT_APPEND_ENTRIES);
@@ -66,6 +78,7 @@ static void write_append_entries(const struct message_request *request, struct j
     if (request->state_full) {
         json_write_member_bool(writer, "state_full", true);
     }
+    write_full_members(request, writer);
     size_t size = 0;
     for (size_t i = 0; i < append->entry_count; i++) {
         size += append->entries[i].size + append->entries[i].key_size + ENTRY_FRAME_BYTES;
@@ -214,6 +227,23 @@ static bool read_timeout_now(struct json_span value, struct head *head, struct r
     return read_fields(value, head, out_problem) && check_sender(head, leader, "leader_id", out_problem);
 }
 
+/* Reads the optional array "full_members". Returns false if it is not a list of member IDs. */
+static bool read_full_members(struct json_span array, struct message_request *request, struct problem *out_problem) {
+    if (array.size == 0) {
+        return true;
+    }
+    struct json_cursor cursor = json_open(array);
+    struct json_span element;
+    while (json_next_element(&cursor, &element)) {
+        uint64_t id;
+        if (request->full_count == RAFT_MEMBERS_MAX || !json_number_uint64(element, RAFT_NUMBER_MAX, &id) || id == 0) {
+            return message_field_refuse(out_problem, top, "full_members", "must be a list of member IDs");
+        }
+        request->full_members[request->full_count++] = id;
+    }
+    return true;
+}
+
 static bool read_append_entries(struct json_span value, struct head *head, struct buffer *body,
                                 struct message_request *request, struct problem *out_problem) {
     raft_node_id leader = 0;
@@ -232,9 +262,12 @@ static bool read_append_entries(struct json_span value, struct head *head, struc
     add_field(head, "diverged", MESSAGE_FIELD_BOOL, true, &diverged);
     add_field(head, "diverged_since", MESSAGE_FIELD_NUMBER, true, &request->diverged_since);
     add_field(head, "majority_full", MESSAGE_FIELD_BOOL, true, &request->majority_full);
+    struct json_span full_members = {0};
+    add_field(head, "full_members", MESSAGE_FIELD_ARRAY, true, &full_members);
     add_field(head, "state_full", MESSAGE_FIELD_BOOL, true, &request->state_full);
     if (!read_fields(value, head, out_problem) || !check_sender(head, leader, "leader_id", out_problem) ||
-        !check_entry_id(append->prev, raft->term, "prev_log_term", out_problem)) {
+        !check_entry_id(append->prev, raft->term, "prev_log_term", out_problem) ||
+        !read_full_members(full_members, request, out_problem)) {
         return false;
     }
     struct raft_entry *entries = NULL;
@@ -373,6 +406,7 @@ bool message_request_read(enum message_kind kind, struct json_span value, struct
     request.state = STATE_VOTES_UNKNOWN;
     request.diverged_since = 0;
     request.majority_full = false;
+    request.full_count = 0;
     request.state_full = false;
     request.traced_count = 0;
     add_head(&head, kind);

@@ -1,5 +1,10 @@
 #include "server/machine/etcd/events.h"
 
+#include "server/base/memory.h"
+
+#include <stdlib.h>
+#include <string.h>
+
 struct selector {
     const struct etcd_watch_create *create;
     struct key_range range;
@@ -40,29 +45,34 @@ static const struct pair *find_previous(const struct selector *selector, size_t 
     return change->previous;
 }
 
-static struct etcd_key_value *make_key_value(const struct pair *pair, struct etcd_arena *arena, size_t *io_bytes) {
+static struct etcd_key_value key_value_of(const struct pair *pair) {
     struct kv kv = kv_of(pair);
-    struct etcd_key_value *key_value = etcd_arena_alloc(arena, sizeof *key_value);
-    *key_value = (struct etcd_key_value){kv.key, kv.create_revision, kv.mod_revision, kv.version, kv.value, kv.lease};
-    *io_bytes += kv_size(pair);
-    return key_value;
+    return (struct etcd_key_value){kv.key, kv.create_revision, kv.mod_revision, kv.version, kv.value, kv.lease};
+}
+
+/* Fills in the event for the change at `at`. Returns the approximate size of its keys and values. */
+static size_t fill_event(const struct selector *selector, size_t at, struct etcd_cursor_event *out_event) {
+    const struct etcd_change *change = history_at(selector->history, at);
+    bool is_put = change->pair != NULL;
+    out_event->event = (struct etcd_event){.type = is_put ? ETCD_EVENT_PUT : ETCD_EVENT_DELETE, .kv = &out_event->kv};
+    out_event->kv = is_put ? key_value_of(change->pair)
+                           : (struct etcd_key_value){.key = change_key(change), .mod_revision = change->revision};
+    size_t bytes = is_put ? kv_size(change->pair) : out_event->kv.key.size;
+    bool created = is_put && out_event->kv.version == 1;
+    const struct pair *previous = selector->create->prev_kv && !created ? find_previous(selector, at) : NULL;
+    if (previous != NULL) {
+        out_event->prev_kv = key_value_of(previous);
+        out_event->event.prev_kv = &out_event->prev_kv;
+        bytes += kv_size(previous);
+    }
+    return bytes;
 }
 
 static struct etcd_event make_event(const struct selector *selector, size_t at, struct etcd_arena *arena,
                                     size_t *io_bytes) {
-    const struct etcd_change *change = history_at(selector->history, at);
-    struct etcd_event event = {.type = change->pair != NULL ? ETCD_EVENT_PUT : ETCD_EVENT_DELETE};
-    if (change->pair != NULL) {
-        event.kv = make_key_value(change->pair, arena, io_bytes);
-    } else {
-        event.kv = etcd_arena_alloc(arena, sizeof *event.kv);
-        *event.kv = (struct etcd_key_value){.key = change_key(change), .mod_revision = change->revision};
-        *io_bytes += event.kv->key.size;
-    }
-    bool created = change->pair != NULL && kv_of(change->pair).version == 1;
-    const struct pair *previous = selector->create->prev_kv && !created ? find_previous(selector, at) : NULL;
-    event.prev_kv = previous != NULL ? make_key_value(previous, arena, io_bytes) : NULL;
-    return event;
+    struct etcd_cursor_event *made = etcd_arena_alloc(arena, sizeof *made);
+    *io_bytes += fill_event(selector, at, made);
+    return made->event;
 }
 
 /* Returns the selected events of the revision that starts at position `*io_at`, and advances `*io_at` to the next
@@ -89,7 +99,24 @@ static struct etcd_revision_events collect_revision(const struct selector *selec
     return batch;
 }
 
-struct etcd_changes etcd_events_read(const struct store *store, const struct etcd_watch *watch, struct etcd_arena *arena) {
+/* Returns true if the selected events of the revision that starts at position `at` exceed EVENTS_LARGE_BYTES. */
+static bool is_large(const struct selector *selector, size_t at) {
+    const struct history *history = selector->history;
+    int64_t revision = history_at(history, at)->revision;
+    size_t bytes = 0;
+    for (; at < history->count && history_at(history, at)->revision == revision && bytes <= EVENTS_LARGE_BYTES; at++) {
+        const struct etcd_change *change = history_at(history, at);
+        if (is_wanted(selector, change)) {
+            bytes +=
+                sizeof(struct etcd_cursor_event) + (change->pair != NULL ? kv_size(change->pair) : change_key(change).size);
+            bytes += selector->create->prev_kv && change->previous != NULL ? kv_size(change->previous) : 0;
+        }
+    }
+    return bytes > EVENTS_LARGE_BYTES;
+}
+
+static struct etcd_changes read_changes(const struct store *store, const struct etcd_watch *watch, bool only_small,
+                                        struct etcd_arena *arena) {
     struct etcd_changes changes = {.revision = store->revision};
     int64_t from = watch->from > 0 ? watch->from : store->revision + 1; /* 0 means the next revision. */
     if (from < (watch->synced ? store_first_followable(store) : store_first_watchable(store))) {
@@ -104,7 +131,9 @@ struct etcd_changes etcd_events_read(const struct store *store, const struct etc
     size_t capacity = history->count - at < EVENTS_REVISIONS_MAX ? history->count - at : EVENTS_REVISIONS_MAX;
     struct etcd_revision_events *list = etcd_arena_alloc(arena, capacity * sizeof *list);
     for (size_t seen = 0; at < history->count; seen++) {
-        if (seen == EVENTS_REVISIONS_MAX || changes.bytes > EVENTS_RESULT_BYTES) {
+        bool is_full = seen == EVENTS_REVISIONS_MAX || changes.bytes > EVENTS_RESULT_BYTES;
+        changes.next_is_large = !is_full && only_small && is_large(&selector, at);
+        if (is_full || changes.next_is_large) {
             changes.next = history_at(history, at)->revision;
             break;
         }
@@ -114,6 +143,67 @@ struct etcd_changes etcd_events_read(const struct store *store, const struct etc
     changes.list = list;
     return changes;
 }
+
+struct etcd_changes etcd_events_read(const struct store *store, const struct etcd_watch *watch, struct etcd_arena *arena) {
+    return read_changes(store, watch, false, arena);
+}
+
+struct etcd_changes etcd_events_read_small(const struct store *store, const struct etcd_watch *watch,
+                                           struct etcd_arena *arena) {
+    return read_changes(store, watch, true, arena);
+}
+
+/* -- Cursors -- */
+
+struct etcd_event_cursor {
+    struct selector selector;
+    struct history history;          /* Shared with the store. */
+    size_t begin;                    /* The position of the revision's first change in `history`. */
+    size_t end;                      /* The position after its last change. */
+    struct etcd_watch_create create; /* Its keys point into `bytes`. */
+    char bytes[];
+};
+
+static struct json_span copy_key(struct json_span key, char *to) {
+    if (key.size > 0) {
+        memcpy(to, key.data, key.size);
+    }
+    return (struct json_span){to, key.size};
+}
+
+struct etcd_event_cursor *etcd_event_cursor_open(const struct store *store, const struct etcd_watch *watch) {
+    const struct etcd_watch_create *create = watch->create_request;
+    struct etcd_event_cursor *cursor = memory_alloc(sizeof *cursor + create->key.size + create->range_end.size);
+    cursor->create = *create;
+    cursor->create.key = copy_key(create->key, cursor->bytes);
+    cursor->create.range_end = copy_key(create->range_end, cursor->bytes + create->key.size);
+    struct etcd_watch copy = *watch;
+    copy.create_request = &cursor->create;
+    cursor->selector = make_selector(store, &copy, watch->from < store_first_watchable(store));
+    cursor->history = history_share(cursor->selector.history);
+    cursor->selector.history = &cursor->history;
+    cursor->begin = history_find(&cursor->history, watch->from);
+    cursor->end = history_find(&cursor->history, watch->from + 1);
+    return cursor;
+}
+
+void etcd_event_cursor_close(struct etcd_event_cursor *cursor) {
+    history_clear(&cursor->history);
+    free(cursor);
+}
+
+bool etcd_event_cursor_next(const struct etcd_event_cursor *cursor, size_t *io_at, struct etcd_cursor_event *out_event) {
+    while (cursor->begin + *io_at < cursor->end) {
+        size_t at = cursor->begin + (*io_at)++;
+        if (is_wanted(&cursor->selector, history_at(&cursor->history, at))) {
+            (void)fill_event(&cursor->selector, at, out_event);
+            return true;
+        }
+    }
+    return false;
+}
+
+/* -- JSON -- */
 
 static void write_changes(const struct etcd_changes *changes, struct json_writer *writer) {
     json_write_object_begin(writer);

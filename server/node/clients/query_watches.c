@@ -329,18 +329,13 @@ static bool check_state(struct node *node) {
     return true;
 }
 
-static uint64_t silent_until_ms(const struct node *node, const struct query_watches_watch *watch) {
-    const struct query_watches *watches = node->query_watches;
-    uint64_t since_ms = UINT64_MAX;
-    if (watches->diverged_ms != 0) {
-        since_ms = watches->diverged_ms;
-    } else if (node_leader(node) == 0 && !watch->stale) {
-        since_ms = node->own_membership.led_ms;
-    }
-    if (since_ms == UINT64_MAX || watch->state == QUERY_WATCHES_READING || watch->state == QUERY_WATCHES_GONE) {
+/* Returns when the node's outage ends the watch, or UINT64_MAX. A watch that allows stale reads needs no leader. */
+static uint64_t outage_end_ms(const struct node *node, const struct query_watches_watch *watch) {
+    const struct node_outage *outage = node_outage(node);
+    if (outage == NULL || (watch->stale && outage->cause == NODE_OUTAGE_NO_LEADER)) {
         return UINT64_MAX;
     }
-    return (since_ms > watch->added_ms ? since_ms : watch->added_ms) + NODE_QUERY_WATCH_SILENT_MS;
+    return node_outage_stream_end_ms(outage, watch->added_ms);
 }
 
 static bool must_end(const struct node *node, const struct query_watches_watch *watch, struct problem *out_problem) {
@@ -351,20 +346,17 @@ static bool must_end(const struct node *node, const struct query_watches_watch *
         waiting_shutting_down_problem(node, false, out_problem);
     } else if (own_membership_is_removed(node)) {
         own_membership_removed_problem(node, out_problem);
-    } else if (!node_is_due(node, silent_until_ms(node, watch))) {
-        return false;
-    } else if (node->query_watches->diverged_ms != 0) {
-        state_differs_problem(node, out_problem);
+    } else if (node_is_due(node, outage_end_ms(node, watch))) {
+        *out_problem = node_outage(node)->problem;
     } else {
-        own_membership_no_leader_problem(node, out_problem);
+        return false;
     }
     return true;
 }
 
 static void end_unservable_watches(struct node *node) {
     struct problem problem;
-    bool healthy = !node->shutting_down && !own_membership_is_removed(node) && node_leader(node) != 0 &&
-                   node->query_watches->diverged_ms == 0;
+    bool healthy = !node->shutting_down && node_outage(node) == NULL;
     for (size_t i = 0; i < node->query_watches->count && !healthy; i++) {
         struct query_watches_watch *watch = node->query_watches->list[i]->first;
         for (; watch != NULL; watch = watch->next) {

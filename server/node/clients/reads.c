@@ -339,6 +339,11 @@ static bool is_over(const struct node *node, const struct reads_query *query, st
         own_membership_removed_problem(node, out_problem);
         return true;
     }
+    const struct node_outage *outage = node_outage(node);
+    if (outage != NULL && outage->cause == NODE_OUTAGE_DISK_FULL && query->question != 0) {
+        *out_problem = outage->problem; /* The entries up to its read index cannot be stored. */
+        return true;
+    }
     if (query->forward || query->state != READS_NEW || node_is_leader(node)) {
         return false;
     }

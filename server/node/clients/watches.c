@@ -131,19 +131,13 @@ static bool must_end(struct node *node, size_t at, raft_index first, struct prob
     return false;
 }
 
-/* A node that is cut off would stay silent, and alive, for as long as that lasts. */
-static uint64_t alone_until_ms(const struct node *node, const struct watches_watch *watch) {
-    uint64_t since_ms = watch->begun_ms > node->own_membership.led_ms ? watch->begun_ms : node->own_membership.led_ms;
-    return node_leader(node) != 0 ? UINT64_MAX : since_ms + WATCHES_ALONE_MS;
-}
-
-static void end_alone(struct node *node, size_t at) {
+/* Ends a watch that has received every applied command, if the node has an outage. It would otherwise stay silent. */
+static void end_during_outage(struct node *node, size_t at) {
     const struct watches_watch *watch = watch_at(node, at);
-    struct problem problem;
-    if (watch->state == WATCHES_OPEN && watch->next > node->applier.applied.index &&
-        node_is_due(node, alone_until_ms(node, watch))) {
-        own_membership_no_leader_problem(node, &problem);
-        end(node, at, &problem, 0);
+    const struct node_outage *outage = node_outage(node);
+    if (outage != NULL && watch->state == WATCHES_OPEN && watch->next > node->applier.applied.index &&
+        node_is_due(node, node_outage_stream_end_ms(outage, watch->begun_ms))) {
+        end(node, at, &outage->problem, 0);
     }
 }
 
@@ -170,7 +164,7 @@ static void move_on(struct node *node, size_t at, raft_index first) {
         watcher.opened(watcher.context, watch->next);
     }
     feed(node, at);
-    end_alone(node, at);
+    end_during_outage(node, at);
 }
 
 static void forget_gone(struct watches *watches) {

@@ -11,7 +11,6 @@
 
 enum {
     WATCHES_READ_BYTES = 64 * 1024, /* Asked of the disk at once; a larger entry comes alone. */
-    WATCHES_ALONE_MS = 30000,       /* Without a leader; then whoever has seen all there is does better elsewhere. */
     WATCHES_READS_MAX = 4           /* On their way from the disk, for all together: others wait for it as well. */
 };
 
@@ -45,7 +44,6 @@ void watches_clear(struct watches *watches);
 bool watches_cancel(struct watches *watches, uint64_t ticket);
 /* Hands out what is applied, to everybody who has room. Free while nobody watches. */
 void watches_turn(struct node *node);
-/* UINT64_MAX while there is a leader. */
 /* The disk has read entries. False: not for here. */
 bool watches_loaded(struct node *node, uint64_t token, const struct raft_entry *entries, size_t count);
 

@@ -79,6 +79,7 @@ static void send_request(struct node *node, const struct raft_message *message, 
     if (message->type == RAFT_APPEND_ENTRIES) {
         request.raft.append_entries.entries = entries;
         request.majority_full = disk_space_majority_is_full(node);
+        request.full_count = node_full_members(node, request.full_members);
         request.state_full = state_quota_is_full(node);
         state_repair_complete_request(node, message->to, &request);
         if (message->append_entries.entry_count > 0) {

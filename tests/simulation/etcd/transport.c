@@ -90,7 +90,8 @@ static void set_status(struct rpc *rpc, struct grpc_status status) {
 }
 
 static void end_call(struct rpc *rpc, enum grpc_code code, const char *text) {
-    struct grpc_status status = {code, text};
+    /* A client repeats a refused call, so that must never take effect. */
+    struct grpc_status status = {code, rpc->call.unprocessed && !rpc->call.may_take_effect ? "the call was refused" : text};
     set_status(rpc, rpc->call.may_take_effect ? grpc_leave_outcome_open(status) : status);
 }
 
@@ -181,7 +182,6 @@ static void start_server(struct world *world, size_t at) {
     struct server *server = &world->servers[at];
     struct api *api = memory_zalloc(sizeof *api);
     api->node = member->node;
-    api->options.election_timeout_ms = member->options.election_timeout_ms;
     api->options.extension_api = &gateway_api;
     api->host.storage_bytes = measure_storage;
     api->responses.max = API_RESPONSES_MAX;
@@ -195,17 +195,22 @@ static void start_server(struct world *world, size_t at) {
     server->promised = revision < server->promised ? revision : server->promised;
 }
 
-/* Ends a call as api/grpc does: at its deadline, and if it requires a leader that the node has lacked for a while. */
+/* Ends a call as api/grpc does: at its deadline, and if it needs a leader that the node has lacked for a while. */
 static void sweep_call(struct rpc *rpc) {
     struct cluster *cluster = rpc->world->cluster;
     if (node_leader(cluster->members[rpc->at].node) != 0) {
         rpc->leaderless_since_ms = cluster->now_ms;
     }
+    const struct node_outage *outage = node_outage(cluster->members[rpc->at].node);
     uint64_t limit_ms = LEADERLESS_ELECTIONS * (uint64_t)rpc->world->simulation->plan.heartbeat_ms;
     if (cluster->now_ms >= rpc->deadline_ms) {
         cancel_call(rpc, GRPC_DEADLINE_EXCEEDED, "context deadline exceeded");
     } else if (rpc->call.requires_leader && cluster->now_ms - rpc->leaderless_since_ms >= limit_ms) {
-        cancel_call(rpc, GRPC_UNAVAILABLE, "etcdserver: no leader");
+        cancel_call(rpc, GRPC_UNAVAILABLE, GRPC_NO_LEADER);
+    } else if (outage != NULL && outage->cause == NODE_OUTAGE_NO_LEADER && rpc->call.needs_cluster &&
+               !rpc->call.long_lived && !rpc->call.has_no_other_node) {
+        rpc->call.unprocessed = true;
+        cancel_call(rpc, GRPC_UNAVAILABLE, GRPC_NO_LEADER);
     } else if (rpc->drained && rpc->call.method->drained != NULL) {
         rpc->drained = false;
         rpc->call.method->drained(&rpc->call);
@@ -281,7 +286,8 @@ struct rpc *rpc_open(struct world *world, size_t at, enum method method) {
     *rpc = (struct rpc){
         .call = {.api = server->api,
                  .method = gateway_api.find_method(paths[method], strlen(paths[method])),
-                 .principal = {.role = TOKENS_ADMIN}},
+                 .principal = {.role = TOKENS_ADMIN},
+                 .has_no_other_node = world->invocation_count % 2 == 0},
         .world = world,
         .at = at,
         .method = method,

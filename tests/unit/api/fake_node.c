@@ -477,6 +477,29 @@ bool node_ready(const struct node *node, char *out_why, size_t why_size) {
     return node->ready;
 }
 
+void fake_node_begin_outage(struct node *node, enum node_outage_cause cause, uint64_t now_ms) {
+    bool leaderless = cause == NODE_OUTAGE_NO_LEADER;
+    node->ready = false;
+    node->leader = leaderless ? 0 : node->leader;
+    node->outage = (struct node_outage){.cause = cause, .since_ms = now_ms};
+    problem_set(&node->outage.problem, leaderless ? PROBLEM_NO_LEADER : PROBLEM_NOT_READY, false, "the cause");
+}
+
+const struct node_outage *node_outage(const struct node *node) {
+    return node->outage.cause != NODE_OUTAGE_NONE ? &node->outage : NULL;
+}
+
+size_t node_full_members(const struct node *node, raft_node_id out_ids[RAFT_MEMBERS_MAX]) {
+    size_t count = 0;
+    if (node->status.disk.full) {
+        out_ids[count++] = node->status.id;
+    }
+    if (node->full_member != 0) {
+        out_ids[count++] = node->full_member;
+    }
+    return count;
+}
+
 const char *node_member_url(const struct node *node, raft_node_id id) {
     const struct members_member *member = members_find(&node->status.members, id);
     return member != NULL ? member->url : NULL;

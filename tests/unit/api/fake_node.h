@@ -68,6 +68,8 @@ struct node {
     struct failover failover;  /* At events_ms. */
     raft_node_id leader;
     bool ready;
+    struct node_outage outage;        /* The result of node_outage, unless its cause is NODE_OUTAGE_NONE. */
+    raft_node_id full_member;         /* Another member whose disk is full; 0: none. */
     bool behind;                      /* The result of node_is_behind. */
     bool forwarded;                   /* Pending commands have left the node, so node_withdraw cannot drop them. */
     bool full;                        /* No command finds room. */
@@ -108,6 +110,8 @@ struct node *fake_node_create(void);
 void fake_node_destroy(struct node *node);
 /* Answers those who wait, unless told to hold. */
 void fake_node_turn(struct node *node);
+/* Begins an outage at `now_ms`. */
+void fake_node_begin_outage(struct node *node, enum node_outage_cause cause, uint64_t now_ms);
 /* The call made last. */
 struct fake_call *fake_node_last(struct node *node);
 

@@ -59,7 +59,6 @@ struct harness *harness_create(void) {
         .connections_max = 100,
         .idle_timeout_ms = 75000,
         .machine_name = "hashmap",
-        .election_timeout_ms = 1000,
         .started_ms = harness->now_ms,
     };
     return harness;

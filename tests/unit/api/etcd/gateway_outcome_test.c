@@ -52,10 +52,8 @@ static struct call_reply *begin_write(struct caller *caller, size_t row, const c
     return reply;
 }
 
-static void lose_leader(struct caller *caller, uint64_t for_ms) {
-    caller->harness->node->leader = 0;
-    caller_turn(caller);
-    caller->harness->now_ms += for_ms;
+static void lose_leader(struct caller *caller) {
+    fake_node_begin_outage(caller->harness->node, NODE_OUTAGE_NO_LEADER, ++caller->harness->now_ms);
 }
 
 static void check_unavailable(struct caller *caller, struct call_reply *reply, const char *text) {
@@ -70,7 +68,7 @@ START_TEST(hasleader_reports_no_leader_only_for_a_withdrawn_command) {
         caller->harness->node->hold = true;
         caller->harness->node->forwarded = forwarded;
         struct call_reply *reply = begin_write(caller, (size_t)_i, "true", 1);
-        lose_leader(caller, GRPC_LEADERLESS_MS);
+        lose_leader(caller);
         check_unavailable(caller, reply, forwarded ? GRPC_LEADER_FAILED : "etcdserver: no leader");
         end(caller);
     }
@@ -91,7 +89,7 @@ START_TEST(a_lock_that_has_put_its_key_never_reports_no_leader) {
     struct caller *caller = begin();
     post_ok(caller->harness, "/v3/lock/lock", writes[LOCK].text);
     struct call_reply *reply = begin_write(caller, LOCK, _i == 0 ? "true" : "false", 3); /* Grant, put, read. */
-    lose_leader(caller, _i == 0 ? GRPC_LEADERLESS_MS : GATEWAY_LEADERLESS_MS);
+    lose_leader(caller);
     check_unavailable(caller, reply, GRPC_LEADER_FAILED);
     end(caller);
 }

@@ -145,7 +145,7 @@ START_TEST(unreachable_members_are_listed) {
     reply_free(&reply);
     harness->node->leader = 0;
     reply = post(harness, "/v3/maintenance/status", "{}");
-    ck_assert_ptr_nonnull(strstr(reply.body, "\"errors\":[\"etcdserver: no leader\"]"));
+    ck_assert_ptr_nonnull(strstr(reply.body, "\"errors\":[\"etcdserver: no leader\","));
     reply_free(&reply);
     gateway_end(harness);
 }
@@ -184,9 +184,11 @@ START_TEST(version_members_and_status_need_no_state_machine) {
                "{\"header\":{" HEADER_IDS
                ",\"raft_term\":\"7\"},\"members\":[{\"ID\":\"1\",\"name\":\"node1\",\"peerURLs\":["
                "\"http://node1.test:8001\"],\"clientURLs\":[\"http://client1.test:8001\"]}]}");
-    check_post(harness, "/v3/maintenance/status", "{}", 200,
-               "{" HEADER("1") ",\"version\":\"3.5.24\",\"dbSize\":\"102400\",\"leader\":\"2\",\"raftIndex\":\"40\","
-                               "\"raftTerm\":\"7\",\"raftAppliedIndex\":\"40\",\"dbSizeInUse\":\"102400\"}");
+    check_post(
+        harness, "/v3/maintenance/status", "{}", 200,
+        "{" HEADER(
+            "1") ",\"version\":\"3.5.24\",\"dbSize\":\"102400\",\"leader\":\"2\",\"raftIndex\":\"40\","
+                 "\"raftTerm\":\"7\",\"raftAppliedIndex\":\"40\",\"errors\":[\"memberID:1 alarm:NOSPACE \"],\"dbSizeInUse\":\"102400\"}");
     check_post(harness, "/v3/maintenance/alarm", "{\"action\":\"GET\"}", 200,
                "{" HEADER("1") ",\"alarms\":[{\"memberID\":\"1\",\"alarm\":\"NOSPACE\"}]}");
     gateway_end(harness);
@@ -346,9 +348,7 @@ START_TEST(isolated_node_closes_connections) {
     harness->node->leader = 0;
     problem_set(&harness->node->problem, PROBLEM_NO_LEADER, false, "so it is");
     check_post(harness, "/v3/kv/put", "{\"key\":\"YQ==\"}", 503, ERROR("etcdserver: no leader", "14")); /* Still open. */
-    harness->now_ms += 1999;
-    check_post(harness, "/v3/kv/put", "{\"key\":\"YQ==\"}", 503, ERROR("etcdserver: no leader", "14"));
-    harness->now_ms += 1;
+    fake_node_begin_outage(harness->node, NODE_OUTAGE_NO_LEADER, harness->now_ms);
     size_t calls = harness->node->call_count;
     check_closed(harness, "/v3/kv/put", "{\"key\":\"YQ==\"}");
     check_closed(harness, "/v3/kv/range", "{\"key\":\"YQ==\"}");
@@ -365,7 +365,11 @@ START_TEST(isolated_node_closes_connections) {
     check_post(harness, "/v3/kv/range", "{\"key\":\"YQ==\",\"serializable\":true,\"count_only\":true}", 200,
                "{" HEADER("2") ",\"count\":\"1\"}");
     harness->node->leader = 2;
+    fake_node_begin_outage(harness->node, NODE_OUTAGE_DISK_LOW, harness->now_ms);
     check_post(harness, "/v3/kv/put", "{\"key\":\"YQ==\"}", 200, "{" HEADER("3") "}");
+    fake_node_begin_outage(harness->node, NODE_OUTAGE_DISK_FULL, harness->now_ms);
+    check_closed(harness, "/v3/kv/range", "{\"key\":\"YQ==\"}");
+    fake_node_begin_outage(harness->node, NODE_OUTAGE_NOT_READY, harness->now_ms);
     harness->node->status.role = NODE_REMOVED;
     check_closed(harness, "/v3/kv/range", "{\"key\":\"YQ==\"}");
     check_closed(harness, "/v3/kv/range", "{\"key\":\"YQ==\",\"serializable\":true}");
@@ -390,14 +394,14 @@ START_TEST(isolation_closes_a_waiting_request_unless_it_may_take_effect) {
         client_send_text(harness, client, waiting[_i]);
         harness_until_calls(harness, calls + 1);
         harness_turn(harness);
-        harness->now_ms += 2000;
+        fake_node_begin_outage(harness->node, NODE_OUTAGE_NO_LEADER, ++harness->now_ms);
         problem_set(&harness->node->problem, unknown ? PROBLEM_TIMEOUT : PROBLEM_NO_LEADER, unknown, "so it is");
         harness->node->hold = false;
         struct reply reply = client_read(harness, client);
         ck_assert_uint_eq(reply.status, unknown ? 503 : 0);
         reply_free(&reply);
         close(client);
-        harness->node->leader = 2;
+        harness->node->outage.cause = NODE_OUTAGE_NONE;
         harness_turn(harness);
     }
     gateway_end(harness);

@@ -1,4 +1,4 @@
-/* The responses of a watch stream that carry no events: created, canceled and progress. */
+/* When a watch stream sends created, canceled and progress responses, and in which order. */
 #include "tests/unit/api/etcd/rpc.h"
 
 #define CREATE(rest)  "{\"create_request\":{\"key\":\"YQ==\"" rest "}}"
@@ -8,6 +8,7 @@
 #define CREATED       ",\"created\":true"
 #define CANCELED      ",\"canceled\":true"
 #define AT(rev, rest) "{" HEADER(rev) rest "}"
+#define KV            "{\"key\":\"YQ==\",\"create_revision\":\"3\",\"mod_revision\":\"3\",\"version\":\"1\"}"
 
 struct watching {
     struct harness *harness;
@@ -134,6 +135,40 @@ START_TEST(watches_are_created_in_the_order_of_their_requests) {
 }
 END_TEST
 
+static bool discard(void *context, const void *bytes, size_t size) {
+    (void)context;
+    (void)bytes;
+    (void)size;
+    return true;
+}
+
+/* A follower that catches up applies many entries before its watches run. */
+START_TEST(synced_watches_survive_a_compaction_of_changes_that_they_have_not_seen) {
+    static const char *const commands[] = {"{\"put\":{\"key\":\"YQ==\"}}", "{\"deleterange\":{\"key\":\"YQ==\"}}",
+                                           "{\"put\":{\"key\":\"Yg==\"}}", "{\"compaction\":{\"revision\":5}}",
+                                           "{\"put\":{\"key\":\"Yg==\"}}", "{\"compaction\":{\"revision\":6}}"};
+    struct watching stream = open_stream(CREATE(",\"prev_kv\":true"), false);
+    send_message(&stream, "{\"create_request\":{\"key\":\"eg==\"}}");
+    expect(&stream, AT("2", CREATED));
+    expect(&stream, AT("2", ID("1") CREATED));
+    struct node *node = stream.harness->node;
+    for (size_t i = 0; i < sizeof commands / sizeof commands[0]; i++) {
+        node->machine->apply(node->machine_state, ++node->highest_index, commands[i], strlen(commands[i]),
+                             (struct machine_output){.append = discard});
+    }
+    expect(&stream, AT("3", ",\"events\":[{\"kv\":" KV "}]"));
+    expect(
+        &stream,
+        AT("4", ",\"events\":[{\"type\":\"DELETE\",\"kv\":{\"key\":\"YQ==\",\"mod_revision\":\"4\"},\"prev_kv\":" KV "}]"));
+    send_message(&stream, PROGRESS);
+    expect(&stream, AT("6", ID("-1")));
+    send_message(&stream, CREATE(",\"start_revision\":3"));
+    expect(&stream, AT("6", ID("2") CREATED));
+    expect(&stream, "{\"header\":{" HEADER_IDS ",\"raft_term\":\"7\"}" ID("2") CANCELED ",\"compact_revision\":\"6\"}");
+    close_stream(&stream);
+}
+END_TEST
+
 static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, negative_start_revision_is_rejected_and_uses_no_id);
     tcase_add_test(tcase, watch_of_a_future_revision_gets_no_notification_before_it);
@@ -141,6 +176,7 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, early_cancel_is_confirmed_after_the_creation);
     tcase_add_test(tcase, rejected_watch_cannot_be_cancelled);
     tcase_add_test(tcase, watches_are_created_in_the_order_of_their_requests);
+    tcase_add_test(tcase, synced_watches_survive_a_compaction_of_changes_that_they_have_not_seen);
 }
 
 CHECK_MAIN(add_tests)

@@ -136,10 +136,7 @@ START_TEST(a_node_without_a_leader_ends_its_watches) {
     put(harness, "YQ==");
     struct stream stream = begin(harness, "{\"create_request\":{" ALL "}}");
     expect(&stream, CREATED("2"));
-    harness->node->leader = 0;
-    harness->node->status.raft.leader = 0;
-    harness_turn(harness);
-    harness->now_ms += GATEWAY_LEADERLESS_MS;
+    fake_node_begin_outage(harness->node, NODE_OUTAGE_NO_LEADER, ++harness->now_ms);
     expect(&stream, "{\"error\":{\"grpc_code\":14,\"code\":14,\"http_code\":503,\"message\":\"etcdserver: no leader\","
                     "\"http_status\":\"Service Unavailable\"}}\n");
     expect(&stream, "");

@@ -200,9 +200,11 @@ static int on_frame(nghttp2_session *session, const nghttp2_frame *frame, void *
     struct caller *caller = context;
     if (frame->hd.type == NGHTTP2_GOAWAY) {
         caller->got_goaway = true;
+        caller->goaway_id = frame->goaway.last_stream_id;
         copy_text(caller->goaway_text, sizeof caller->goaway_text, frame->goaway.opaque_data,
                   frame->goaway.opaque_data_len);
     }
+    caller->got_settings = caller->got_settings || frame->hd.type == NGHTTP2_SETTINGS;
     caller->pings += frame->hd.type == NGHTTP2_PING && (frame->hd.flags & NGHTTP2_FLAG_ACK) != 0 ? 1 : 0;
     return 0;
 }

@@ -38,6 +38,8 @@ struct caller {
     bool ended;               /* The server has closed the connection. */
     bool got_goaway;          /* The server has sent GOAWAY. */
     char goaway_text[32];     /* The debug data of that GOAWAY. */
+    int32_t goaway_id;        /* The last stream that the latest GOAWAY reports as processed. */
+    bool got_settings;        /* The server has sent SETTINGS. */
     bool not_reading;         /* The client reads nothing. */
     size_t pings;             /* PINGs that the server has acknowledged. */
     struct call_body *bodies; /* Owned; the request bodies of all calls. */

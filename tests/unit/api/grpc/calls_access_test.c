@@ -148,20 +148,19 @@ START_TEST(leaderless_node_ends_calls_that_require_a_leader) {
     struct call_reply *other = caller_begin(caller, "/test.Echo/Stream", "hello", 5, false, NULL, NULL);
     caller_await_bytes(caller, needs_leader, 10);
     caller_await_bytes(caller, other, 10);
-    harness->node->leader = 0;
-    caller_turn(caller);
-    harness->now_ms += GRPC_LEADERLESS_MS - 1;
-    caller_turn(caller);
-    ck_assert(!needs_leader->closed);
-    harness->now_ms += 1;
+    fake_node_begin_outage(harness->node, NODE_OUTAGE_NO_LEADER, ++harness->now_ms);
     caller_await(caller, needs_leader);
     ck_assert_str_eq(needs_leader->status, "14");
     ck_assert_str_eq(needs_leader->text, "etcdserver: no leader");
-    ck_assert(!other->closed);
+    caller_await(caller, other);
+    ck_assert_str_eq(other->text, "etcdserver: this member cannot serve now");
+    caller_close(caller);
+    harness->now_ms += GRPC_OUTAGE_CONNECTION_MS;
+    caller = caller_open(harness);
     needs_leader = caller_begin(caller, "/test.Echo/Stream", "hello", 5, false, "hasleader", "true");
     caller_await(caller, needs_leader);
     ck_assert_str_eq(needs_leader->text, "etcdserver: no leader");
-    harness->node->leader = 2;
+    harness->node->outage.cause = NODE_OUTAGE_NONE;
     needs_leader = caller_begin(caller, "/test.Echo/Stream", "hello", 5, false, "hasleader", "true");
     caller_await_bytes(caller, needs_leader, 10);
     caller_close(caller);
@@ -204,9 +203,33 @@ START_TEST(shutdown_ends_streams_completes_unary_calls_and_sends_goaway) {
 }
 END_TEST
 
+static bool has_ended(const struct caller *caller) {
+    return caller->ended;
+}
+
+START_TEST(closing_connection_ends_although_its_client_keeps_sending) {
+    struct harness *harness = calls_create();
+    harness_start(harness);
+    struct caller *caller = caller_open(harness);
+    check_call(caller, "/test.Echo/One", "hello", "0", "hello");
+    api_drain(harness->api);
+    caller_until(caller, has_ended); /* The server has closed its side. */
+    ck_assert_uint_eq(harness->api->grpc_connections, 1);
+    for (int i = 0; i < 30 && harness->api->grpc_connections > 0; i++) {
+        (void)caller_send(caller, "more", 4);
+        harness_turn(harness);
+        harness->now_ms += 100;
+    }
+    ck_assert_uint_eq(harness->api->grpc_connections, 0);
+    caller_close(caller);
+    harness_end(harness);
+}
+END_TEST
+
 static void add_tests(TCase *tcase) {
     tcase_add_loop_test(tcase, admin_call_needs_a_token_and_is_audited, 0, sizeof credentials / sizeof credentials[0]);
     tcase_add_test(tcase, calls_are_counted_in_http_metrics);
+    tcase_add_test(tcase, closing_connection_ends_although_its_client_keeps_sending);
     tcase_add_test(tcase, wrong_password_is_audited);
     tcase_add_test(tcase, leaderless_node_ends_calls_that_require_a_leader);
     tcase_add_test(tcase, shutdown_ends_streams_completes_unary_calls_and_sends_goaway);

@@ -192,7 +192,7 @@ START_TEST(unread_stream_is_reset) {
     ck_assert_uint_gt(api_timeout_ms(harness->api, harness->now_ms), 0);
     advance_seconds(caller, 3);
     ck_assert_uint_eq(calls_seen.cancelled, 1);
-    ck_assert(reply->closed && reply->error == NGHTTP2_CANCEL);
+    ck_assert(reply->closed && reply->error == NGHTTP2_INTERNAL_ERROR); /* After CANCEL, clients give up a watch. */
     stop_server(caller);
 }
 END_TEST

@@ -7,6 +7,7 @@
 #include "server/base/memory.h"
 
 #include <errno.h>
+#include <time.h>
 
 struct secured {
     struct tls *tls;
@@ -167,10 +168,11 @@ END_TEST
 
 static const struct {
     const char *command;
+    const char *status;
     const char *text;
-} revocations[] = {
-    {"echo certificate read other >tokens", "is not listed in the token file"},
-    {"cp node1.key other.key; openssl req -x509 -new -key other.key -subj /CN=other -out ca.pem", "is not signed by"}};
+} revocations[] = {{"echo certificate read other >tokens", "3", "is not listed in the token file"},
+                   {"cp node1.key other.key; openssl req -x509 -new -key other.key -subj /CN=other -out ca.pem", "14",
+                    "is no longer valid"}};
 
 START_TEST(stream_ends_when_its_certificate_is_no_longer_accepted) {
     struct secured secured;
@@ -197,8 +199,119 @@ START_TEST(stream_ends_when_its_certificate_is_no_longer_accepted) {
         }
     }
     caller_await(caller, reply);
-    ck_assert_str_eq(reply->status, "3");
+    ck_assert_str_eq(reply->status, revocations[_i].status);
+    ck_assert(caller->got_goaway == (_i == 1));
     ck_assert_msg(strstr(reply->text, revocations[_i].text) != NULL, "%s", reply->text);
+    caller_close(caller);
+    stop_server(&secured);
+}
+END_TEST
+
+static time_t in_three_days(time_t *out_time) {
+    time_t later = time(NULL) + (time_t)3 * 24 * 60 * 60;
+    if (out_time != NULL) {
+        *out_time = later;
+    }
+    return later;
+}
+
+static struct caller *connect_as(struct harness *harness, const char *name, const char *const *protocols) {
+    char certificate[128];
+    char key[128];
+    snprintf(certificate, sizeof certificate, "%s/%s.pem", folder, name);
+    snprintf(key, sizeof key, "%s/%s.key", folder, name);
+    return caller_open_tls(harness, protocols, SIZE_MAX / 2, certificate, key);
+}
+
+static bool has_ended(const struct caller *caller) {
+    return caller->ended;
+}
+
+/* Returns true if the response to an HTTP/1 request has the status, and closes the connection. */
+static bool closes_with(struct caller *caller, const char *status) {
+    static const char request[] = "GET /v1/members HTTP/1.1\r\nHost: localhost\r\n\r\n";
+    ck_assert(caller_send(caller, request, sizeof request - 1));
+    char response[4096] = "";
+    while (strstr(response, "HTTP/1.1") == NULL) { /* It skips the body of an earlier response. */
+        memset(response, 0, sizeof response);
+        ck_assert(caller_receive(caller, response, sizeof response - 1) > 0 || errno == EAGAIN);
+        harness_turn(caller->harness);
+    }
+    ck_assert_msg(strstr(response, status) != NULL, "%s", response);
+    return strstr(response, "Connection: close") != NULL;
+}
+
+START_TEST(connection_closes_when_its_certificate_expires) {
+    struct secured secured;
+    start_with_tokens(&secured, "certificate read shop\n");
+    struct harness *harness = secured.harness;
+    issue_to("/CN=shop", "old", "extendedKeyUsage=clientAuth", "-days 2");
+    issue_to("/CN=shop", "new", "extendedKeyUsage=clientAuth", "-days 9");
+    struct caller *used = connect_as(harness, "old", http2);
+    struct caller *idle = connect_as(harness, "old", http2);
+    struct caller *http1 = connect_as(harness, "old", http1_offers[1]);
+    check_call(used, "/test.Echo/One", "hello", "0", "hello");
+    check_call(idle, "/test.Echo/One", "hello", "0", "hello");
+    ck_assert(!closes_with(http1, "HTTP/1.1 200"));
+    gnutls_global_set_time_function(in_three_days);
+    for (int i = 0; i < TLS_CHECKED_MS / API_RECHECK_MS; i++) {
+        ck_assert(!closes_with(http1, "HTTP/1.1 200"));
+        check_call(used, "/test.Echo/One", "hello", "0", "hello");
+        caller_turn(idle);
+        harness->now_ms += API_RECHECK_MS;
+    }
+    struct call_reply *reply = caller_begin(used, "/test.Echo/One", "hello", 5, true, NULL, NULL);
+    caller_await(used, reply);
+    ck_assert_uint_eq(reply->error, NGHTTP2_REFUSED_STREAM);
+    ck_assert_int_lt(used->goaway_id, reply->id);
+    ck_assert(closes_with(http1, "HTTP/1.1 401"));
+    ck_assert(!idle->got_goaway);
+    harness->now_ms += (uint64_t)3 * 24 * 60 * 60 * 1000;
+    caller_until(idle, has_ended);
+    ck_assert(idle->got_goaway);
+
+    /* A client that has not renewed its certificate yet learns why, and may try again after a pause. */
+    struct caller *late = connect_as(harness, "old", http2);
+    reply = caller_begin(late, "/test.Echo/One", "hello", 5, true, NULL, NULL);
+    caller_until(late, has_ended);
+    ck_assert_msg(strcmp(reply->status, "3") == 0 && strstr(reply->text, "expired") != NULL, "%s", reply->text);
+    struct caller *again = connect_as(harness, "old", http2);
+    struct caller *renewed = connect_as(harness, "new", http2);
+    caller_turn(again);
+    check_call(renewed, "/test.Echo/One", "hello", "0", "hello");
+    caller_turn(again);
+    ck_assert(!again->got_settings);
+    gnutls_global_set_time_function(time);
+    struct caller *callers[] = {used, idle, http1, late, again, renewed};
+    for (size_t i = 0; i < sizeof callers / sizeof callers[0]; i++) {
+        caller_close(callers[i]);
+    }
+    stop_server(&secured);
+}
+END_TEST
+
+static bool has_handshakes(void *context) {
+    return api_has_handshakes(context);
+}
+
+START_TEST(shutdown_waits_for_a_slow_handshake_and_then_sends_goaway) {
+    struct secured secured;
+    start_server(&secured);
+    struct harness *harness = secured.harness;
+    ck_assert(!api_has_handshakes(harness->api));
+    int silent = client_open(harness);
+    harness_until(harness, has_handshakes, harness->api);
+    api_drain(harness->api);
+    struct caller *caller = caller_open_tls(harness, http2, SIZE_MAX / 2, NULL, NULL);
+    struct call_reply *reply = caller_begin(caller, "/test.Echo/One", "hello", 5, true, NULL, NULL);
+    close(silent);
+    while (api_has_handshakes(harness->api)) {
+        caller_turn(caller);
+    }
+    ck_assert(!caller->got_settings && api_is_drained(harness->api));
+    api_stop_accepting(harness->api);
+    caller_await(caller, reply);
+    ck_assert(caller->got_goaway && caller->goaway_id == 0 && calls_seen.begun == 0);
     caller_close(caller);
     stop_server(&secured);
 }
@@ -230,6 +343,8 @@ START_TEST(optional_tls_serves_plaintext_and_tls) {
 END_TEST
 
 static void add_tests(TCase *tcase) {
+    tcase_add_test(tcase, connection_closes_when_its_certificate_expires);
+    tcase_add_test(tcase, shutdown_waits_for_a_slow_handshake_and_then_sends_goaway);
     tcase_add_loop_test(tcase, offering_only_h2_selects_http_2_at_any_chunk_size, 0, 3);
     tcase_add_test(tcase, large_message_is_echoed_over_tls);
     tcase_add_loop_test(tcase, offering_http_1_or_nothing_selects_http_1, 0, 3);

@@ -5,7 +5,10 @@
 #include <arpa/inet.h>
 #include <errno.h>
 #include <linux/filter.h>
+#include <linux/netlink.h>
 #include <linux/seccomp.h>
+#include <netinet/tcp.h>
+#include <poll.h>
 #include <stddef.h>
 #include <string.h>
 #include <sys/prctl.h>
@@ -114,7 +117,34 @@ START_TEST(all_addresses_are_those_of_ipv4_where_there_is_no_other) {
 }
 END_TEST
 
+/* Emulators and sandboxes may lack this protocol. */
+static bool has_sock_diag(void) {
+    int descriptor = socket(AF_NETLINK, SOCK_DGRAM | SOCK_CLOEXEC, NETLINK_SOCK_DIAG);
+    return descriptor >= 0 && close(descriptor) == 0;
+}
+
+START_TEST(half_open_connection_is_reported_until_it_is_complete) {
+    uint16_t port;
+    struct storage_message message;
+    int listening = listen_open("127.0.0.1", 0, &port, &message);
+    const int seconds = 60; /* The kernel then ignores the client's ACK until data arrives. */
+    ck_assert_int_eq(setsockopt(listening, IPPROTO_TCP, TCP_DEFER_ACCEPT, &seconds, sizeof seconds), 0);
+    ck_assert(!listen_has_half_open(port));
+    int client = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
+    const struct sockaddr_in address = {
+        .sin_family = AF_INET, .sin_port = htons(port), .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
+    ck_assert_int_eq(connect(client, (const struct sockaddr *)&address, sizeof address), 0);
+    ck_assert(listen_has_half_open(port) || !has_sock_diag());
+    ck_assert_int_eq(write(client, "x", 1), 1);
+    ck_assert_int_eq(poll(&(struct pollfd){.fd = listening, .events = POLLIN}, 1, -1), 1);
+    ck_assert(!listen_has_half_open(port));
+    close(client);
+    close(listening);
+}
+END_TEST
+
 static void add_tests(TCase *tcase) {
+    tcase_add_test(tcase, half_open_connection_is_reported_until_it_is_complete);
     tcase_add_test(tcase, port_0_lets_the_kernel_choose_and_tells_what);
     tcase_add_test(tcase, a_port_that_is_taken_is_said_to_be);
     tcase_add_test(tcase, an_address_of_another_host_is_said_to_be);

@@ -217,7 +217,62 @@ START_TEST(a_peer_that_took_no_more_is_sent_nothing_until_it_has_room) {
 }
 END_TEST
 
+static enum node_outage_cause outage_of(struct setting *now, size_t at) {
+    const struct node_outage *outage = node_outage(cluster_node(now->cluster, at));
+    return outage != NULL ? outage->cause : NODE_OUTAGE_NONE;
+}
+
+START_TEST(full_follower_has_an_outage_and_ends_the_queries_that_wait) {
+    struct setting now = begin(12);
+    tell(&now, now.follower, NONE, NONE);
+    cluster_run(now.cluster, NODE_OUTAGE_MS - 3 * HEARTBEAT_MS);
+    ck_assert_int_eq(outage_of(&now, now.follower), NODE_OUTAGE_NONE);
+    cluster_run(now.cluster, 2 * HEARTBEAT_MS);
+    ck_assert_int_eq(outage_of(&now, now.follower), NODE_OUTAGE_DISK_LOW);
+    assert_result(client_await(cluster_get(now.cluster, now.follower)), "{\"found\":false}");
+    assert_result(put(&now, now.leader), "{}");
+    assert_problem(client_await(cluster_get(now.cluster, now.follower)), PROBLEM_NOT_READY, false);
+    ck_assert_int_eq(outage_of(&now, now.follower), NODE_OUTAGE_DISK_FULL);
+    ck_assert(outage_of(&now, now.leader) == NODE_OUTAGE_NONE && outage_of(&now, now.third) == NODE_OUTAGE_NONE);
+    tell(&now, now.follower, PLENTY, PLENTY);
+    cluster_run(now.cluster, 2 * HEARTBEAT_MS);
+    ck_assert_int_eq(outage_of(&now, now.follower), NODE_OUTAGE_NONE);
+    cluster_destroy(now.cluster);
+}
+END_TEST
+
+START_TEST(no_node_has_an_outage_if_most_are_full) {
+    struct setting now = begin(13);
+    tell(&now, now.follower, NONE, PLENTY);
+    tell(&now, now.third, NONE, PLENTY);
+    cluster_run(now.cluster, 2 * NODE_OUTAGE_MS);
+    for (size_t i = 0; i < 3; i++) {
+        ck_assert(!is_ready(&now, i));
+        ck_assert_int_eq(outage_of(&now, i), NODE_OUTAGE_NONE);
+    }
+    cluster_destroy(now.cluster);
+}
+END_TEST
+
+START_TEST(every_node_lists_a_full_member) {
+    struct setting now = begin(14);
+    for (size_t full = 2; full-- > 0;) {
+        tell(&now, now.follower, full == 1 ? NONE : PLENTY, PLENTY);
+        cluster_run(now.cluster, 2 * HEARTBEAT_MS);
+        for (size_t i = 0; i < 3; i++) {
+            raft_node_id ids[RAFT_MEMBERS_MAX];
+            ck_assert_uint_eq(node_full_members(cluster_node(now.cluster, i), ids), full);
+            ck_assert(full == 0 || ids[0] == now.follower + 1);
+        }
+    }
+    cluster_destroy(now.cluster);
+}
+END_TEST
+
 static void add_tests(TCase *tcase) {
+    tcase_add_test(tcase, full_follower_has_an_outage_and_ends_the_queries_that_wait);
+    tcase_add_test(tcase, no_node_has_an_outage_if_most_are_full);
+    tcase_add_test(tcase, every_node_lists_a_full_member);
     tcase_add_test(tcase, a_leader_without_room_refuses_commands_whoever_was_asked_and_answers_queries);
     tcase_add_test(tcase, a_leader_without_room_hands_over_to_one_that_has_and_nobody_is_refused);
     tcase_add_test(tcase, what_is_on_its_way_to_the_disk_counts);

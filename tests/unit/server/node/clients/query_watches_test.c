@@ -378,10 +378,10 @@ START_TEST(leaderless_node_ends_all_but_stale_watches) {
     struct seen stale = {0};
     seen_watch(cluster_node(cluster, alone), &seen);
     seen_watch_with(cluster_node(cluster, alone), GET("a"), (struct node_query){.consistency = NODE_STALE}, NULL, &stale);
-    cluster_run(cluster, 2 * NODE_QUERY_WATCH_SILENT_MS);
+    cluster_run(cluster, 2 * NODE_OUTAGE_MS);
     ck_assert_uint_eq(seen.ended, 0);
     cluster_set_around(cluster, cluster->lost, alone, true);
-    cluster_run(cluster, NODE_QUERY_WATCH_SILENT_MS - 2 * HEARTBEAT_MS);
+    cluster_run(cluster, NODE_OUTAGE_MS - 2 * HEARTBEAT_MS);
     ck_assert_uint_eq(seen.ended, 0);
     cluster_run(cluster, 2 * HEARTBEAT_MS + 2 * ELECTION_MS);
     ck_assert_int_eq(seen.problem.code, PROBLEM_NO_LEADER);
@@ -505,7 +505,39 @@ START_TEST(expensive_queries_leave_time_to_others_and_each_has_its_turn) {
 }
 END_TEST
 
+START_TEST(follower_with_a_full_disk_ends_even_stale_watches) {
+    struct cluster *cluster = cluster_create(3, 9);
+    size_t leader = cluster_form(cluster);
+    struct node *full = cluster_node(cluster, cluster_other(cluster, leader));
+    struct seen seen = {0};
+    struct seen stale = {0};
+    seen_watch(full, &seen);
+    seen_watch_with(full, GET("a"), (struct node_query){.consistency = NODE_STALE}, NULL, &stale);
+    cluster_run(cluster, HEARTBEAT_MS);
+    node_room(full, &(struct storage_room){0});
+    put(cluster, leader, PUT("a", "2"));
+    cluster_run(cluster, NODE_OUTAGE_MS + HEARTBEAT_MS);
+    ck_assert(seen.problem.code == PROBLEM_NOT_READY && stale.problem.code == PROBLEM_NOT_READY);
+    cluster_destroy(cluster);
+}
+END_TEST
+
+START_TEST(watch_outlasts_an_election) {
+    struct cluster *cluster = cluster_create(3, 9);
+    size_t leader = cluster_form(cluster);
+    struct seen seen = {0};
+    seen_watch(cluster_node(cluster, cluster_other(cluster, leader)), &seen);
+    cluster_run(cluster, HEARTBEAT_MS);
+    cluster_kill(cluster, leader);
+    cluster_run(cluster, 10 * ELECTION_MS);
+    ck_assert(seen.results == 1 && seen.ended == 0);
+    cluster_destroy(cluster);
+}
+END_TEST
+
 static void add_tests(TCase *tcase) {
+    tcase_add_test(tcase, follower_with_a_full_disk_ends_even_stale_watches);
+    tcase_add_test(tcase, watch_outlasts_an_election);
     tcase_add_test(tcase, watch_sends_the_result_and_each_change);
     tcase_add_test(tcase, known_result_is_not_sent_again);
     tcase_add_test(tcase, equal_queries_are_read_once_for_all_and_not_too_often);

@@ -279,16 +279,16 @@ START_TEST(a_watch_without_a_leader_ends_in_the_end_and_may_begin_anew) {
     cluster_run(cluster, HEARTBEAT_MS);
     struct seen seen[2] = {{.node = NULL}, {.node = NULL}};
     seen_watch(cluster_node(cluster, alone), 1, &seen[0]);
-    cluster_run(cluster, 2 * WATCHES_ALONE_MS);
+    cluster_run(cluster, 2 * NODE_OUTAGE_MS);
     ck_assert_uint_eq(seen[0].ended, 0);
     cluster_set_around(cluster, cluster->lost, alone, true);
-    cluster_run(cluster, WATCHES_ALONE_MS - 2 * HEARTBEAT_MS);
+    cluster_run(cluster, NODE_OUTAGE_MS);
     ck_assert_uint_eq(seen[0].ended, 0);
-    cluster_run(cluster, 2 * HEARTBEAT_MS);
+    cluster_run(cluster, 2 * ELECTION_MS);
     ck_assert_uint_eq(seen[0].ended, 1);
     ck_assert_int_eq(seen[0].problem.code, PROBLEM_NO_LEADER);
     seen_watch(cluster_node(cluster, alone), 1, &seen[1]);
-    cluster_run(cluster, WATCHES_ALONE_MS - 1);
+    cluster_run(cluster, NODE_OUTAGE_MS - 1);
     ck_assert_uint_eq(seen[1].count, 1);
     ck_assert_uint_eq(seen[1].ended, 0);
     cluster_run(cluster, 1);
@@ -558,7 +558,22 @@ START_TEST(so_does_one_for_which_the_disk_reads_what_is_compacted_meanwhile) {
 }
 END_TEST
 
+START_TEST(follower_with_a_full_disk_ends_its_watches) {
+    struct cluster *cluster = cluster_create(3, 9);
+    size_t leader = cluster_form(cluster);
+    struct node *full = cluster_node(cluster, cluster_other(cluster, leader));
+    struct seen seen = {0};
+    seen_watch(full, 1, &seen);
+    node_room(full, &(struct storage_room){0});
+    put(cluster, leader, 1);
+    cluster_run(cluster, NODE_OUTAGE_MS + HEARTBEAT_MS);
+    ck_assert(seen.count == 0 && seen.ended == 1 && seen.problem.code == PROBLEM_NOT_READY);
+    cluster_destroy(cluster);
+}
+END_TEST
+
 static void add_tests(TCase *tcase) {
+    tcase_add_test(tcase, follower_with_a_full_disk_ends_its_watches);
     tcase_add_loop_test(tcase, a_watch_from_before_the_log_never_begins, 0, 2);
     tcase_add_test(tcase, a_slow_watch_ends_when_what_is_next_is_compacted);
     tcase_add_test(tcase, so_does_one_for_which_the_disk_reads_what_is_compacted_meanwhile);
