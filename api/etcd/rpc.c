@@ -10,11 +10,10 @@
 #include <stdlib.h>
 
 enum {
-    TIMEOUT_MS = 7000,             /* etcd's request timeout, after which its clients expect an error. */
-    WRITE_BYTES_MAX = 1536 * 1024, /* etcd's default limit for the size of a write. */
-    UNSENT_BYTES_MAX = 64 * 1024,  /* A stream pauses while this much is unsent. */
-    SMALL_RANGE_PAIRS = 4,         /* A range with at most this many pairs is encoded at once. */
-    SMALL_RANGE_BYTES = 64 * 1024  /* A range with more bytes is encoded in chunks, however few its pairs. */
+    TIMEOUT_MS = 7000,            /* etcd's request timeout, after which its clients expect an error. */
+    UNSENT_BYTES_MAX = 64 * 1024, /* A stream pauses while this much is unsent. */
+    SMALL_RANGE_PAIRS = 4,        /* A range with at most this many pairs is encoded at once. */
+    SMALL_RANGE_BYTES = 64 * 1024 /* A range with more bytes is encoded in chunks, however few its pairs. */
 };
 
 /* -- Responses -- */
@@ -265,7 +264,7 @@ static void begin_call(struct grpc_call *rpc, const void *message) {
 
 void gateway_rpc_message(struct grpc_call *rpc, const char *bytes, size_t size) {
     const struct gateway_method *method = gateway_method_of_rpc(rpc->method);
-    if (method->route.changing && size > WRITE_BYTES_MAX) {
+    if (method->route.changing && size > grpc_write_limit(rpc->api)) {
         grpc_end(rpc, GRPC_INVALID_ARGUMENT, "etcdserver: request is too large");
         return;
     }

@@ -104,4 +104,7 @@ const char *grpc_format_no_token(const struct api *api, const struct access_prin
 /* Returns the method with this path, or NULL. The extension API supplies this function (api/http/extension_api.h). */
 typedef const struct grpc_method *(*grpc_find_method)(const char *path, size_t size);
 
+/* Returns the size limit for the request of a call that changes the state. */
+size_t grpc_write_limit(const struct api *api);
+
 #endif

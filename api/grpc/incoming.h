@@ -8,7 +8,8 @@
 
 #include <stdint.h>
 
-enum { GRPC_MESSAGE_MAX = 2 * 1024 * 1024 };
+/* etcd's default limits. --max-command-bytes replaces the second, and raises the first with it. */
+enum { GRPC_MESSAGE_MAX = 2 * 1024 * 1024, GRPC_WRITE_DEFAULT = 1536 * 1024 };
 
 /* Must be zero-initialized. */
 struct grpc_incoming {

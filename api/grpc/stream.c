@@ -240,8 +240,16 @@ void grpc_stream_begin(struct grpc_stream *stream, bool has_body) {
 
 /* -- Messages -- */
 
+size_t grpc_write_limit(const struct api *api) {
+    return api->options.rpc_write_bytes_max > 0 ? api->options.rpc_write_bytes_max : GRPC_WRITE_DEFAULT;
+}
+
+/* As in etcd, a message may be somewhat larger than a write, so that a write just beyond its limit gets the better error.
+ */
 static size_t message_limit(const struct grpc_stream *stream) {
-    return stream->anonymous ? GRPC_ANONYMOUS_MESSAGE_MAX : GRPC_MESSAGE_MAX;
+    size_t limit = grpc_write_limit(stream->call.api);
+    limit = limit > GRPC_WRITE_DEFAULT ? limit + (GRPC_MESSAGE_MAX - GRPC_WRITE_DEFAULT) : GRPC_MESSAGE_MAX;
+    return stream->anonymous ? GRPC_ANONYMOUS_MESSAGE_MAX : limit;
 }
 
 static void reject_message(struct grpc_stream *stream, enum grpc_incoming_result result) {

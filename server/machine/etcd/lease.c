@@ -47,13 +47,16 @@ static uint64_t count_attachments_below(const struct leases *leases, uint64_t id
     return cow_tree_count_below(&leases->attachments, prefix, sizeof prefix);
 }
 
+static uint64_t count_attachments_through(const struct leases *leases, int64_t id) {
+    uint64_t next = (uint64_t)id + 1; /* 0 after the highest ID. */
+    return next != 0 ? count_attachments_below(leases, next) : cow_tree_count(&leases->attachments);
+}
+
 bool leases_find(const struct leases *leases, int64_t id, struct lease *out_lease) {
     const struct pair *pair = find_pair(leases, id);
     if (pair != NULL) {
         (void)lease_of_pair(pair, out_lease);
-        uint64_t next = (uint64_t)id + 1; /* 0 after the highest ID. */
-        uint64_t end = next != 0 ? count_attachments_below(leases, next) : cow_tree_count(&leases->attachments);
-        out_lease->keys = end - count_attachments_below(leases, (uint64_t)id);
+        out_lease->keys = count_attachments_through(leases, id) - count_attachments_below(leases, (uint64_t)id);
     }
     return pair != NULL;
 }
@@ -134,7 +137,31 @@ void leases_detach_all(struct leases *leases, int64_t id) {
     }
 }
 
+/* Returns the number of attachments before (id, bound). Bytes of `bound` beyond the longest key do not matter. */
+static uint64_t count_attachments_before(const struct leases *leases, int64_t id, struct json_span bound) {
+    char attachment[PAIR_KEY_SIZE_MAX];
+    bound.size = bound.size < sizeof attachment - NUMBER_SIZE ? bound.size : sizeof attachment - NUMBER_SIZE;
+    return cow_tree_count_below(&leases->attachments, attachment, encode_attachment(attachment, id, bound));
+}
+
+static void detach_range_by_lease(struct leases *leases, const struct key_range *range) {
+    struct cow_cursor cursor = cow_cursor_seek(&leases->all, "", 0, false);
+    const struct pair *pair;
+    while ((pair = cow_cursor_next(&cursor)) != NULL) {
+        int64_t id = (int64_t)get_number(pair->bytes);
+        uint64_t first = count_attachments_before(leases, id, range->begin);
+        uint64_t end = range->kind == KEY_RANGE_FROM ? count_attachments_through(leases, id)
+                                                     : count_attachments_before(leases, id, range->end);
+        cow_tree_remove_run(&leases->attachments, first, end - first);
+    }
+}
+
 void leases_detach_range(struct leases *leases, const struct key_range *range) {
+    enum { KEYS_PER_LEASE = 256 /* From this average on, searching each lease is faster than reading all attachments. */ };
+    if (cow_tree_count(&leases->all) * KEYS_PER_LEASE <= cow_tree_count(&leases->attachments)) {
+        detach_range_by_lease(leases, range);
+        return;
+    }
     struct cow_tree before = cow_tree_share(&leases->attachments);
     struct cow_cursor cursor = cow_cursor_seek(&before, "", 0, false);
     uint64_t kept = 0;

@@ -45,7 +45,8 @@ void leases_attach(struct leases *leases, int64_t id, struct json_span key);
 void leases_detach(struct leases *leases, int64_t id, struct json_span key);
 /* Detaches all keys of a lease. */
 void leases_detach_all(struct leases *leases, int64_t id);
-/* Detaches all keys of `range`, from whichever lease. Reads every attachment, so use it only for many keys. */
+/* Detaches all keys of `range`, which must be an interval with keys. May read every attachment, so use it only for many
+ * keys. */
 void leases_detach_range(struct leases *leases, const struct key_range *range);
 
 /* Finds the lease that expires first. Returns false if there are no leases. */

@@ -100,10 +100,12 @@ END_TEST
 START_TEST(write_size_limit_and_its_error_match_etcd) {
     struct harness *harness = gateway_begin();
     struct caller *caller = caller_open(harness);
-    enum { WRITE_BYTES_MAX = 1536 * 1024 };
+    const size_t limits[] = {1536 * 1024, 3 * 1024 * 1024, 100000}; /* The default, and two of --max-command-bytes. */
+    const size_t limit = limits[_i];
+    harness->api->options.rpc_write_bytes_max = _i > 0 ? limit : 0;
     struct etcd_put request = {.key = {"a", 1}};
-    char *value = memory_zalloc(WRITE_BYTES_MAX + 1);
-    for (size_t size = WRITE_BYTES_MAX - 8; size <= WRITE_BYTES_MAX + 1; size += 9) {
+    char *value = memory_zalloc(limit + 1);
+    for (size_t size = limit - 8; size <= limit + 1; size += 9) {
         struct protobuf_writer writer = {0};
         request.value = (struct json_span){value, size};
         protobuf_write(etcd_request_schema(ETCD_CALL_PUT), &request, &writer);
@@ -112,16 +114,16 @@ START_TEST(write_size_limit_and_its_error_match_etcd) {
         struct call_reply *reply = caller_begin(caller, "/etcdserverpb.KV/Put", message, all, true, NULL, NULL);
         free(message);
         caller_await(caller, reply);
-        ck_assert_str_eq(reply->status, size < WRITE_BYTES_MAX ? "0" : "3");
-        ck_assert_str_eq(reply->text, size < WRITE_BYTES_MAX ? "" : "etcdserver: request is too large");
+        ck_assert_str_eq(reply->status, size < limit ? "0" : "3");
+        ck_assert_str_eq(reply->text, size < limit ? "" : "etcdserver: request is too large");
     }
     harness->node->status.applied_index = harness->node->highest_index;
     struct call_reply *range =
         begin_call(caller, "/etcdserverpb.KV/Range", etcd_request_schema(ETCD_CALL_RANGE), "{\"key\":\"YQ==\"}", true);
     caller_await(caller, range);
     ck_assert_str_eq(range->status, "0");
-    ck_assert_uint_gt(range->size, WRITE_BYTES_MAX - 8);
-    ck_assert_uint_lt(range->size, WRITE_BYTES_MAX + 100);
+    ck_assert_uint_gt(range->size, limit - 8);
+    ck_assert_uint_lt(range->size, limit + 100);
     ck_assert_uint_eq(harness->node->state_holds_taken, 1); /* The response outlives the turn. */
     free(value);
     caller_close(caller);
@@ -484,7 +486,7 @@ END_TEST
 static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, recorded_etcdctl_connection_is_served);
     tcase_add_test(tcase, keys_and_leases_mean_the_same_as_in_json);
-    tcase_add_test(tcase, write_size_limit_and_its_error_match_etcd);
+    tcase_add_loop_test(tcase, write_size_limit_and_its_error_match_etcd, 0, 3);
     tcase_add_test(tcase, large_range_is_read_at_one_revision);
     tcase_add_test(tcase, one_stream_has_several_watches);
     tcase_add_test(tcase, health_check_reports_serving_without_a_leader);

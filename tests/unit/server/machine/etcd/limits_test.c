@@ -145,7 +145,7 @@ END_TEST
 
 /* -- Deletions -- */
 
-enum { KEYS = 3000, LEASES = 5 };
+enum { KEYS = 3000, LEASES = 5, OPEN_END = 2 * KEYS /* Above all keys. */ };
 
 static void assert_stores_equal(struct driver *left, struct driver *right) {
     struct bytes snapshots[] = {driver_snapshot(left), driver_snapshot(right)};
@@ -171,6 +171,7 @@ static void run_random_txn(struct store *store, uint64_t random, bool by_range) 
         uint32_t longest = KEYS >> (draw(&random) % 6);
         uint32_t end = first + (uint32_t)(draw(&random) % longest);
         bool deletes = draw(&random) % 3 == 0;
+        end = deletes && end % 4 == 0 ? OPEN_END : end;
         for (uint32_t i = first; i < end && !deletes; i++) {
             store_put(store, make_key(i, keys), json_span_of("v"), (int64_t)(draw(&random) % (LEASES + 1)));
         }
@@ -178,7 +179,8 @@ static void run_random_txn(struct store *store, uint64_t random, bool by_range) 
             store_delete(store, make_key(i, keys));
         }
         if (deletes && by_range) {
-            struct key_range range = key_range_of(make_key(first, &keys[0]), make_key(end, &keys[1]));
+            struct key_range range = key_range_of(make_key(first, &keys[0]),
+                                                  end == OPEN_END ? (struct json_span){"", 1} : make_key(end, &keys[1]));
             store_delete_range(store, &range);
         }
     }
@@ -190,12 +192,12 @@ static void run_random_txn(struct store *store, uint64_t random, bool by_range) 
 
 START_TEST(deleting_a_range_equals_deleting_each_key) {
     struct driver etcds[] = {etcd_driver(), etcd_driver()};
-    for (int id = 1; id <= LEASES; id++) {
+    for (int id = 1; id <= (_i == 0 ? LEASES : 100); id++) { /* The number of leases decides how keys are detached. */
         leases_set(&((struct store *)etcds[0].state)->leases, id, 60, 60000);
         leases_set(&((struct store *)etcds[1].state)->leases, id, 60, 60000);
     }
     uint64_t random = 7;
-    for (int round = 0; round < 80; round++) {
+    for (int round = 0; round < 60; round++) {
         uint64_t seed = draw(&random);
         run_random_txn(etcds[0].state, seed, true);
         run_random_txn(etcds[1].state, seed, false);
@@ -262,7 +264,7 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, compaction_for_the_quota_drops_just_enough);
     tcase_add_loop_test(tcase, apply_allows_128_operations_below_level_3_and_the_option_counts_only_before_the_log, 2, 4);
     tcase_add_test(tcase, put_conflicts_with_exactly_the_deletions_that_contain_its_key);
-    tcase_add_test(tcase, deleting_a_range_equals_deleting_each_key);
+    tcase_add_loop_test(tcase, deleting_a_range_equals_deleting_each_key, 0, 2);
     tcase_add_test(tcase, large_revision_displaces_only_the_revisions_beyond_the_limit);
     tcase_add_loop_test(tcase, more_than_100000_keys_go_in_one_revision_from_level_3_on, 2, 4);
     tcase_add_test(tcase, limit_of_deleted_keys_counts_all_operations_of_a_request);

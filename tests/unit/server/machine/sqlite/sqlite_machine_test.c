@@ -389,6 +389,28 @@ START_TEST(large_rejected_command_leaves_no_bytes_behind) {
 }
 END_TEST
 
+static uint64_t estimate_growth(const struct driver *driver, const char *command) {
+    return driver->machine->growth(driver->state, command, strlen(command));
+}
+
+START_TEST(size_counts_the_pages_in_use_and_deletions_do_not_grow_it) {
+    static const char insert[] = "{\"sql\":\"INSERT INTO t VALUES (zeroblob(500000))\"}";
+    static const char deletion[] = "{\"sql\":\" /* all */ -- rows\\n delete FROM t\"}";
+    struct driver driver = sqlite_driver();
+    sqlite_apply(&driver, "{\"sql\":\"CREATE TABLE t (v)\"}", MACHINE_DONE);
+    uint64_t empty = driver.machine->size(driver.state);
+    sqlite_apply(&driver, insert, MACHINE_DONE);
+    ck_assert_uint_ge(driver.machine->size(driver.state), empty + 490000);
+    ck_assert_uint_le(driver.machine->size(driver.state), empty + estimate_growth(&driver, insert));
+    ck_assert_uint_eq(estimate_growth(&driver, deletion), 0);
+    ck_assert_uint_gt(estimate_growth(&driver, "{\"batch\":[{\"sql\":\"DROP TABLE t\"},{\"sql\":\"CREATE TABLE u (v)\"}]}"),
+                      0);
+    sqlite_apply(&driver, deletion, MACHINE_DONE);
+    ck_assert_uint_eq(driver.machine->size(driver.state), empty);
+    driver_destroy(&driver);
+}
+END_TEST
+
 static void add_tests(TCase *tcase) {
     if (!sqlite_there()) {
         return;
@@ -400,6 +422,7 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, a_batch_is_done_whole_or_not_at_all);
     tcase_add_test(tcase, queries_change_nothing);
     tcase_add_test(tcase, each_limit_holds);
+    tcase_add_test(tcase, size_counts_the_pages_in_use_and_deletions_do_not_grow_it);
     tcase_add_test(tcase, a_frozen_view_stays_as_it_was);
     tcase_add_test(tcase, bytes_that_are_no_database_are_refused);
     tcase_add_test(tcase, query_sees_the_current_schema);
