@@ -130,6 +130,7 @@ static void send_once(struct simulation *simulation, struct actor *actor, size_t
     bool keys = actor->kind == ACTOR_KEYS;
     actor->attempt = cluster_propose_once(simulation->cluster, at, actor->command, keys ? key : NULL,
                                           keys ? 0 : actor->session, keys ? 0 : actor->sequence);
+    actor->attempt->floor = simulation->truth->committed;
     tell_asked(simulation, actor, actor->command);
 }
 
@@ -209,6 +210,7 @@ static bool hear_line(struct simulation *simulation, struct actor *actor, struct
         ck_assert_msg(line->problem.code != PROBLEM_STALE_SEQUENCE && line->problem.code != PROBLEM_KEY_REUSED &&
                           line->problem.code != PROBLEM_INVALID_COMMAND && line->problem.code != PROBLEM_WRONG_CLUSTER,
                       "%s", line->problem.detail);
+        quota_check_rejection(simulation, actor, operation, line_number);
         operation->rejected = !line->problem.outcome_unknown && !operation->again;
         if (line->problem.code == PROBLEM_SESSION_EXPIRED) {
             ck_assert_uint_gt(simulation->cluster->now_ms - actor->used_ms, EXPIRES_AFTER_MS);

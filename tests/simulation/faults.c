@@ -348,6 +348,7 @@ void faults_begin(struct simulation *simulation) {
 }
 
 void faults_step(struct simulation *simulation) {
+    quota_step(simulation);
     troubles_end(simulation, false);
     troubles_begin_due(simulation);
     change_lives(simulation);
@@ -360,6 +361,7 @@ void faults_step(struct simulation *simulation) {
 void faults_end(struct simulation *simulation) {
     struct cluster *cluster = simulation->cluster;
     troubles_end(simulation, true);
+    quota_end(simulation);
     for (enum fault fault = 0; fault < FAULT_COUNT; fault++) {
         simulation->plan.rate[fault] = 0;
     }

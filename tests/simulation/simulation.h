@@ -74,6 +74,7 @@ enum fault {
     FAULT_CANCEL,   /* Clients give up waiting. */
     FAULT_WATCH,    /* Clients watch queries, and go from node to node. */
     FAULT_LEVELS,   /* The machine has time, and some begin with an older program (holders.c). */
+    FAULT_QUOTA,    /* Nodes have small, different quotas on the size of the state (quota.c). */
     FAULT_COUNT
 };
 
@@ -207,6 +208,7 @@ struct simulation {
     struct truth *truth;
     struct world *etcd; /* Owned; NULL unless the nodes run `etcd`. It then replaces all other clients (etcd/etcd.h). */
     uint64_t step;
+    bool had_quota; /* A node has had a quota, so leaders may have proposed compactions. */
 
     struct trouble troubles[TROUBLES_MAX];
     size_t trouble_count;
@@ -317,6 +319,14 @@ void holders_step(struct simulation *simulation);
 void holders_check_beginning(struct simulation *simulation);
 /* A member that does not run may get a newer program. */
 void holders_upgrade(struct simulation *simulation, size_t at);
+
+/* -- quota.c -- */
+void quota_step(struct simulation *simulation);
+/* Removes all quotas. */
+void quota_end(struct simulation *simulation);
+/* Checks a failed line of the actor's response, if the quota has rejected it. */
+void quota_check_rejection(struct simulation *simulation, const struct actor *actor, const struct operation *operation,
+                           size_t line);
 
 /* -- operators.c -- */
 void operators_step(struct simulation *simulation);

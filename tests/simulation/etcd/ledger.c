@@ -135,6 +135,9 @@ static void attribute_entry(struct world *world, size_t index) {
         }
         rejected = invocation;
     }
+    if (record->method == METHOD_COMPACT && world->simulation->had_quota) {
+        return; /* The leader's own. */
+    }
     ck_assert_msg(rejected == NULL, "call %zu was rejected, but took effect at index %zu: %s", rejected->number, index,
                   wire_format(record->request));
     ck_abort_msg("no request accounts for the write at index %zu: %s", index, wire_format(record->request));
