@@ -31,6 +31,9 @@ static bool has_room(void *context) {
 
 static void take(void *context, const struct accepted_connection *guest, enum protocol greeting) {
     struct api *api = context;
+    if (greeting == PROTOCOL_TLS_EITHER) {
+        greeting = api->options.prefer_http2 ? PROTOCOL_TLS_HTTP2 : PROTOCOL_TLS;
+    }
     bool says_tls = greeting == PROTOCOL_TLS || greeting == PROTOCOL_TLS_HTTP2;
     struct tls *tls = api->options.tls;
     bool secured = tls != NULL && (says_tls || !tls_is_optional(tls));

@@ -247,6 +247,7 @@ static bool start_api(struct reactor *reactor, uint64_t now_ms, struct storage_m
         .unread_bytes_max = options->unread_bytes_max,
         .peer_bytes_max = options->ndjson_bytes_max + REACTOR_FRAMING_BYTES,
         .connections_max = (unsigned)options->connections_max,
+        .prefer_http2 = options->prefer_http2,
         .idle_timeout_ms = options->idle_timeout_ms,
         .machine_name = options->machine->name,
         .extension_api = options->machine == machine_etcd() ? &gateway_api : NULL,

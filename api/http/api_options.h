@@ -34,6 +34,7 @@ struct api_options {
     size_t peer_bytes_max;    /* Bodies on /raft/: an AppendEntries or a forwarded batch with its framing. */
     unsigned connections_max; /* Client connections; beyond it the longest idle one is closed. */
     uint32_t idle_timeout_ms; /* 75 s: longer than load balancers keep a connection, mostly 60 s. */
+    bool prefer_http2;        /* Selects HTTP/2 for a client that offers both protocols, if gRPC is served. */
     const char *machine_name;
     const struct extension_api *extension_api; /* The state machine's own routes (api/http/extension_api.h); NULL: none. */
     uint64_t started_ms;

@@ -48,7 +48,7 @@ static bool equals(const struct cursor *name, const char *text) {
     return name->left == strlen(text) && memcmp(name->at, text, name->left) == 0;
 }
 
-static bool prefers_http2(struct cursor extension) {
+static enum protocol read_alpn(struct cursor extension) {
     struct cursor names = take_vector(&extension, 2);
     bool http2 = false;
     bool http1 = false;
@@ -57,7 +57,7 @@ static bool prefers_http2(struct cursor extension) {
         http2 = http2 || equals(&name, "h2");
         http1 = http1 || equals(&name, "http/1.1");
     }
-    return http2 && !http1;
+    return !http2 ? PROTOCOL_TLS : http1 ? PROTOCOL_TLS_EITHER : PROTOCOL_TLS_HTTP2;
 }
 
 static enum protocol read_client_hello(struct cursor hello) {
@@ -70,7 +70,7 @@ static enum protocol read_client_hello(struct cursor hello) {
         size_t type = take_number(&extensions, 2);
         struct cursor extension = take_vector(&extensions, 2);
         if (type == EXTENSION_ALPN) {
-            return prefers_http2(extension) ? PROTOCOL_TLS_HTTP2 : PROTOCOL_TLS;
+            return read_alpn(extension);
         }
     }
     return PROTOCOL_TLS;

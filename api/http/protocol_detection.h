@@ -9,8 +9,9 @@ enum protocol {
     PROTOCOL_UNDECIDED, /* More bytes are needed. */
     PROTOCOL_HTTP,      /* Neither TLS nor the HTTP/2 preface. */
     PROTOCOL_HTTP2,     /* The preface of RFC 9113 §3.4. */
-    PROTOCOL_TLS,       /* A TLS handshake that does not select HTTP/2, even a malformed one. */
-    PROTOCOL_TLS_HTTP2  /* A ClientHello that offers "h2" and not "http/1.1" (RFC 7301). */
+    PROTOCOL_TLS,       /* A TLS handshake that does not offer HTTP/2, even a malformed one. */
+    PROTOCOL_TLS_HTTP2, /* A ClientHello that offers "h2" and not "http/1.1" (RFC 7301). */
+    PROTOCOL_TLS_EITHER /* A ClientHello that offers both: browsers and curl do, and so do some proxies. */
 };
 
 enum { PROTOCOL_DETECT_BYTES_MAX = 16 * 1024 }; /* A longer ClientHello counts as PROTOCOL_TLS. */

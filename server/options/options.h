@@ -52,6 +52,7 @@ struct options {
     char *tls_key;   /* Owned; there when tls_cert is. */
     char *tls_ca;    /* Owned; NULL: nodes show no certificates of theirs. */
     bool tls_optional;
+    bool prefer_http2;
     bool insecure;
     char **allow_hosts;   /* Owned, NULL-terminated; so is each text. */
     char **allow_origins; /* The same. */

@@ -123,6 +123,15 @@ class ProxiesTest(ClusterTest):
         self.start_haproxy("alpn h2 check-alpn h2", "alpn h2,http/1.1")
         self.assertRegex(self.etcdctl("put", "a", "1"), "code = Unimplemented.*ALPN")
         self.assertRegex(self.curl("/v3/kv/range", body='{"key":"YQ=="}'), "^200 ")
+        self.url = f"https://127.0.0.1:{self.node.port}"
+        self.assertRegex(self.curl("/readyz", "-i"), "^200 HTTP/1.1 ")
+
+    def test_haproxy_that_offers_both_protocols_with_prefer_http2(self):
+        self.start_node(True, "--prefer-http2")
+        self.start_haproxy("alpn h2 check-alpn h2", "alpn h2,http/1.1 check-alpn http/1.1")
+        self.check_everything()
+        self.url = f"https://127.0.0.1:{self.node.port}"
+        self.assertRegex(self.curl("/readyz", "-i"), "^200 HTTP/2 ")
 
     def test_nginx(self):
         self.start_node(True)

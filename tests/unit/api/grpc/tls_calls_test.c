@@ -100,6 +100,19 @@ START_TEST(offering_http_1_or_nothing_selects_http_1) {
 }
 END_TEST
 
+START_TEST(prefer_http2_selects_http_2_if_both_are_offered) {
+    struct secured secured;
+    start_server(&secured);
+    secured.harness->api->options.prefer_http2 = true;
+    struct caller *caller = caller_open_tls(secured.harness, http1_offers[0], SIZE_MAX / 2, NULL, NULL);
+    check_call(caller, "/test.Echo/One", "hello", "0", "hello");
+    caller_close(caller);
+    check_http(secured.harness, http1_offers[1]);
+    check_http(secured.harness, http1_offers[2]);
+    stop_server(&secured);
+}
+END_TEST
+
 START_TEST(plaintext_call_is_rejected_if_tls_is_required) {
     struct secured secured;
     start_server(&secured);
@@ -351,6 +364,7 @@ static void add_tests(TCase *tcase) {
     tcase_add_loop_test(tcase, listed_certificate_replaces_a_token, 0, sizeof certificates / sizeof certificates[0]);
     tcase_add_loop_test(tcase, stream_ends_when_its_certificate_is_no_longer_accepted, 0, 2);
     tcase_add_test(tcase, optional_tls_serves_plaintext_and_tls);
+    tcase_add_test(tcase, prefer_http2_selects_http_2_if_both_are_offered);
     tcase_add_test(tcase, plaintext_call_is_rejected_if_tls_is_required);
     tcase_add_test(tcase, incomplete_client_hello_times_out_without_busy_loop);
 }
