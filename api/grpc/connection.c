@@ -106,6 +106,15 @@ static bool write_output(struct grpc_connection *connection) {
 
 /* -- Receiving -- */
 
+/* Only a TLS client can lack the preface, because other connections come here only if they begin with it. */
+static void log_missing_preface(struct grpc *grpc) {
+    static const char line[] = "a client negotiated h2 in ALPN, but did not send HTTP/2. HAProxy's health checks do this "
+                               "unless the server line has check-alpn";
+    if (log_limit_allow(&grpc->api->certificate_log, line, grpc->api->now_ms)) {
+        diagnostics_write(grpc->api->options.diagnostics, DIAGNOSTICS_WARNING, "tls", "%s", line);
+    }
+}
+
 /* Reads once and passes the bytes to nghttp2. Reads nothing while output waits for the socket, which bounds the responses
  * to a client that does not read. Returns false if the connection must be closed. */
 static bool read_input(struct grpc_connection *connection) {
@@ -122,7 +131,11 @@ static bool read_input(struct grpc_connection *connection) {
     }
     connection->received_ms = grpc->api->now_ms;
     connection->ping_sent_ms = 0;
-    return nghttp2_session_mem_recv(connection->session, (const uint8_t *)grpc->input, size) >= 0;
+    ssize_t result = nghttp2_session_mem_recv(connection->session, (const uint8_t *)grpc->input, size);
+    if (result == NGHTTP2_ERR_BAD_CLIENT_MAGIC) {
+        log_missing_preface(grpc);
+    }
+    return result >= 0;
 }
 
 /* -- Closing -- */

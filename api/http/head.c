@@ -118,7 +118,7 @@ static enum MHD_Result take(void *context, enum MHD_ValueKind kind, const char *
     reading->value_end = value + value_size;
     head->odd_name = head->odd_name || !is_name(name, name_size) || !is_glued(name + name_size, value);
     struct head_value *found = head_add_field(head, name, name_size, value, value_size);
-    /* In Transfer-Encoding the library has already looked for "chunked", and no other. */
+    /* libmicrohttpd has already compared the untrimmed Transfer-Encoding with "chunked". */
     if (found != NULL && found != &head->transfer_encoding) {
         found->size = trim(found->text, found->size);
     }

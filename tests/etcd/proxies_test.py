@@ -53,22 +53,22 @@ class ProxiesTest(ClusterTest):
         configuration = re.sub(r":?2379", f"127.0.0.1:{self.port}", configuration)
         path.write_text(configuration.replace("/etc/raftd/ca.pem", self.authority), encoding="utf-8")
         self.start_process(*command, path)
-        wait_for(lambda: self.curl("/healthz").startswith("200"), "the proxy listens")
 
-    def start_haproxy(self, old="", new=""):
+    def start_haproxy(self, old="", new="", check="L7OK"):
         """Starts HAProxy with `new` in the place of `old` in its configuration."""
         both = pathlib.Path(self.folder, "both.pem")
         both.write_bytes(pathlib.Path(self.certificate).read_bytes() + pathlib.Path(self.key).read_bytes())
         text = read_configuration("gRPC through HAProxy").replace("/etc/haproxy/raftd.pem", str(both)).replace(old, new)
         settings = "global\n    maxconn 100\n    max-spread-checks 1\n"
         self.start_proxy(settings + text + "    stats uri /stats\n", "/usr/sbin/haproxy", "-db", "-f")
-        wait_for(lambda: self.curl("/stats;csv").count(",L7OK,") == 3, "the health checks pass")
+        wait_for(lambda: self.curl("/stats;csv").count(f",{check},") == 3, f"the health checks end with {check}")
 
     def start_nginx(self, tls):
         text = read_configuration("gRPC through nginx").replace("/etc/nginx/raftd.pem", self.certificate).replace("/etc/nginx/raftd.key", self.key)
         if not tls:
             text = text.replace("grpcs://", "grpc://").replace("https://", "http://")
         self.start_proxy(NGINX.format(folder=self.folder, servers=text), "/usr/sbin/nginx", "-e", "stderr", "-c")
+        wait_for(lambda: self.curl("/healthz").startswith("200"), "nginx listens")
 
     def curl_command(self, path, *options):
         return ["curl", "-sN", "--noproxy", "*", "-m", str(DEADLINE), "--cacert", self.authority, *options, self.url + path]
@@ -132,6 +132,11 @@ class ProxiesTest(ClusterTest):
         self.check_everything()
         self.url = f"https://127.0.0.1:{self.node.port}"
         self.assertRegex(self.curl("/readyz", "-i"), "^200 HTTP/2 ")
+
+    def test_node_logs_a_health_check_that_lacks_check_alpn(self):
+        self.start_node(True)
+        self.start_haproxy(" check-alpn h2", "", check="L7RSP")
+        wait_for(lambda: "check-alpn" in self.node.log(), "the node logs the cause")
 
     def test_nginx(self):
         self.start_node(True)
