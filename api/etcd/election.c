@@ -460,7 +460,7 @@ static void on_adopted(void *context, const struct problem *problem, raft_index 
 
 void gateway_leader(struct gateway_call *call, const void *message) {
     (void)create_candidate(call, message);
-    gateway_call_adopt(call, true, on_adopted);
+    gateway_call_adopt(call, GATEWAY_READ, on_adopted);
 }
 
 static void on_drained(struct gateway_call *call) {

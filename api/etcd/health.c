@@ -78,21 +78,22 @@ static bool has_parameter(const struct target *target, const char *name, const c
     return false;
 }
 
-/* Returns the reason why a node that is not ready fails the probe: etcd's text where it has one, and otherwise `why`.
- * Returns
- * "" if the probe's parameters exclude the cause. */
-static const char *find_failure(const struct request *request, const char *why) {
+/* Returns the reason why the node fails the probe: etcd's text where it has one, and otherwise the node's, in `why`.
+ * Returns "" if there is none, or the probe's parameters exclude it. */
+static const char *find_failure(const struct request *request, char why[PROBLEM_DETAIL_SIZE]) {
     const struct target *target = &request->target;
+    bool ready = node_ready(request->api->node, why, PROBLEM_DETAIL_SIZE);
     struct node_status *status = memory_alloc(sizeof *status);
     node_status(request->api->node, status);
     bool local = has_parameter(target, "serializable", "true");
-    bool only_full = status->disk.full && status->raft.leader != 0 && status->applied_index >= status->raft.commit_index;
+    bool full = (!ready && status->disk.full) || status->quota.leader_full;
+    bool only_full = full && status->raft.leader != 0 && status->applied_index >= status->raft.commit_index;
     const char *reason = status->raft.leader == 0 ? "RAFT NO LEADER" : why;
     if (status->diverged_since != 0 && !has_parameter(target, "exclude", "CORRUPT")) {
         reason = "ALARM CORRUPT";
-    } else if (status->disk.full && !has_parameter(target, "exclude", "NOSPACE")) {
+    } else if (full && !has_parameter(target, "exclude", "NOSPACE")) {
         reason = "ALARM NOSPACE";
-    } else if (status->role != NODE_REMOVED && (local || only_full)) {
+    } else if (ready || (status->role != NODE_REMOVED && (local || only_full))) {
         reason = "";
     }
     free(status);
@@ -101,7 +102,7 @@ static const char *find_failure(const struct request *request, const char *why) 
 
 void gateway_health(struct request *request) {
     char why[PROBLEM_DETAIL_SIZE];
-    const char *reason = node_ready(request->api->node, why, sizeof why) ? "" : find_failure(request, why);
+    const char *reason = find_failure(request, why);
     bool healthy = reason[0] == '\0';
     struct json_writer writer = {0};
     json_write_object_begin(&writer);

@@ -74,12 +74,13 @@ class Cluster:
 
     version = ""
 
-    def __init__(self, voters, tokens=False):
+    def __init__(self, voters, tokens=False, quota=1 << 30):
         self.directory = tempfile.mkdtemp(prefix="raftd-fields-")
         self.voters = range(1, voters + 1)
         self.ports = {number: free_ports(2) for number in range(1, voters + 2)}  # For clients and for peers; the last is a learner's.
         self.nodes, self.ids, self.tokens, self.terms, self.cluster_id = {}, {}, {}, {}, None
-        self.has_tokens = tokens
+        self.has_tokens, self.quota = tokens, quota
+        self.full_revision = None  # The revision at which a test has filled the cluster to its quota.
 
     def start(self):
         for number in self.voters:
@@ -157,6 +158,8 @@ class Cluster:
             "cluster_id": lambda: value == self.cluster_id and "that of all members",
             "member_id": lambda: members.get(value), "memberID": lambda: members.get(value), "leader": lambda: members.get(value),
             "raft_term": lambda: int(value) in terms and "that of Status", "raftTerm": lambda: int(value) in terms and "that of Status",
+            "revision": lambda: self.full_revision and f"{int(value) - self.full_revision} after it was full",
+            "errors": lambda: next((value.replace(f"memberID:{key} ", f"{name} ") for key, name in members.items() if f":{key} " in value), None),
             "hash": lambda: isinstance(value, int) and 0 < value < 2 ** 32 and "32 bits",
             "authRevision": lambda: (value == "1" or self.has_tokens and int(value) > 0) and "1, or more with users",
             "token": lambda: len(value) >= 16 and "a token",
@@ -202,7 +205,8 @@ class EtcdCluster(Cluster):
             "--name", f"node{number}", "--data-dir", data, "--listen-client-urls", self.url(number), "--advertise-client-urls", self.url(number),
             "--listen-peer-urls", self.peer_url(number), "--initial-advertise-peer-urls", self.peer_url(number), "--initial-cluster", members,
             "--initial-cluster-state", "new" if number in self.voters else "existing", "--unsafe-no-fsync", "--log-level", "error",
-            "--bcrypt-cost", "4", f"--strict-reconfig-check={len(self.voters) == 1}"])  # The check delays changes for 5 s after a start.
+            "--quota-backend-bytes", str(self.quota), "--bcrypt-cost", "4",
+            f"--strict-reconfig-check={len(self.voters) == 1}"])  # The check delays changes for 5 s after a start.
         node.program = ETCD
         return node
 
@@ -231,7 +235,8 @@ class RaftdCluster(Cluster):
 
     def create_node(self, number):
         data = os.path.join(self.directory, f"data{number}")
-        arguments = ["--machine", "etcd", "--id", str(number), "--listen", f"127.0.0.1:{self.ports[number][0]}", "--data-dir", data]
+        arguments = ["--machine", "etcd", "--id", str(number), "--listen", f"127.0.0.1:{self.ports[number][0]}", "--data-dir", data,
+                     "--max-state-bytes", str(self.quota)]
         if number in self.voters:
             arguments += ["--cluster", ",".join(f"{voter}={self.url(voter)}" for voter in self.voters)]
         else:

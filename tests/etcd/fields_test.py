@@ -16,6 +16,7 @@ STALE = {**ALL, "serializable": True}
 LEADER = {"name": B, "key": "Yi83", "lease": 7}  # The key is "b/7".
 HTTP_STATUS = {2: 500, 3: 400, 4: 504, 5: 404, 7: 403, 9: 400, 12: 501, 14: 503, 16: 401}
 ENDLESS = ("Watch", "Observe", "Snapshot")  # Only the first message is read, unless a test sets `count`.
+CANNOT_SERVE = "etcdserver: this member cannot serve now"  # Ends raftd's streams: clients take "no leader" as final.
 
 # Calls that a member serves from its own state.
 LOCAL = [
@@ -88,9 +89,9 @@ class Situations:
 
     maxDiff = None
 
-    def start(self, voters, tokens=False):
+    def start(self, voters, **options):
         """Starts both clusters, with member 1 as the leader."""
-        self.raftd, self.etcd = self.clusters = RaftdCluster(voters, tokens), EtcdCluster(voters, tokens)
+        self.raftd, self.etcd = self.clusters = RaftdCluster(voters, **options), EtcdCluster(voters, **options)
         self.pool = ThreadPoolExecutor(100)
         self.addCleanup(self.pool.shutdown)
         for cluster in self.clusters:
@@ -151,7 +152,7 @@ class Situations:
             self.compare_probes(at)
         for at in (1, 2):
             self.compare(at, WRITES + ALL_READS)
-        self.compare(2, WRITES + READS + OTHER_READS[:2], user="unexpected.1")  # Without authentication, a token is ignored.
+        self.compare(2, WRITES + READS + OTHER_READS, user="unexpected.1")  # Without authentication, a token is ignored.
         self.check_order_of_leases()
         self.check_rare_calls()
         self.check_watches()
@@ -230,11 +231,13 @@ class Situations:
         self.assertEqual(self.call(self.raftd, 4, "Status", {}), status)
         for name, request in LOCAL[1:] + READS + OTHER_READS[:-1] + SETTINGS + USERS_AND_ROLES + WRITES:
             with self.subTest(name=name, request=request):
-                ours = self.call(self.raftd, 4, name, request)
+                ours = self.call(self.raftd, 4, name, request, count=None)
                 if self.transport is call_json:
                     self.assertEqual(ours, CLOSED)
                 elif (name, request) in LOCAL + SETTINGS + USERS_AND_ROLES and name != "Snapshot":
                     self.assertEqual(ours, rename(self.call(self.etcd, 2, name, request), "member 2", "member 4"))
+                elif name in ("Watch", "LeaseKeepAlive"):
+                    self.assertEqual(self.error_of(ours), (14, CANNOT_SERVE))
                 else:
                     self.assertEqual(ours, self.error(14, "etcdserver: no leader"))
         self.assertEqual(self.raftd.nodes[4].ask("GET", "/health").status, 503)
@@ -259,7 +262,7 @@ class Situations:
 
     def compare_local_calls(self):
         if self.transport is call_grpc:
-            self.compare(1, LOCAL)
+            self.compare(1, LOCAL + [("Watch", {"create_request": ALL})])
         else:  # JSON clients choose a node that responds to MemberList.
             self.compare(1, [call for call in LOCAL if call[0] != "MemberList"])
             self.assertEqual(self.call(self.raftd, 1, "MemberList", {}), CLOSED)
@@ -284,11 +287,29 @@ class Situations:
                 code, text = self.error_of(theirs.result())
                 if (code, text) in [(4, "context deadline exceeded"), (2, "etcdserver: request timed out")]:  # Depends on etcd's timers.
                     code, text = self.error_of(timed_out)
+                if call[0] == "LeaseKeepAlive":
+                    self.assertEqual((code, text), (14, "etcdserver: no leader"))
+                    text = CANNOT_SERVE
                 self.assertEqual(ours.result(), self.error(code, text) if self.transport is call_grpc else CLOSED)
         for ours in only_raftd:
             self.assertEqual(ours.result(), timed_out if self.transport is call_grpc else CLOSED)
         if self.transport is call_grpc:
             self.compare(1, LOCAL + READS + OTHER_READS + SETTINGS + USERS_AND_ROLES + WRITES, headers={"Grpc-Metadata-hasleader": "true"})
+
+    def test_above_the_quota(self):
+        self.start(1, quota=1 << 20)
+        self.compare(1, [("Put", {"key": A}), ("LeaseGrant", {"ID": 7, "TTL": 600})])
+
+        def fill(cluster):
+            keys = (base64.b64encode(b"z%d" % number).decode() for number in range(1000))
+            wait_for(lambda: cluster.post(1, "Put", {"key": next(keys), "value": "A" * 200000}).get("code") == 8, "the state is full")
+            cluster.full_revision = int(cluster.status(1)["header"]["revision"])
+        self.on_both(fill)
+        put = {"key": B, "value": "A" * 400000}
+        self.compare(1, [("Put", put), ("Txn", {"success": [{"request_put": put}]}), ("LeaseGrant", {"ID": 8, "TTL": 600}), ("Status", {}),
+                         ("Alarm", {}), ("Alarm", {"alarm": "NOSPACE"}), ("Alarm", {"alarm": "CORRUPT"}), ("Range", {"key": A}),
+                         ("LeaseKeepAlive", {"ID": 7}), ("LeaseTimeToLive", {"ID": 7}), ("LeaseRevoke", {"ID": 7}), ("DeleteRange", {"key": A})])
+        self.compare_probes(1)
 
     def test_tokens(self):
         self.start(1, tokens=True)

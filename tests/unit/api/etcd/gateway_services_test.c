@@ -127,6 +127,10 @@ static void check_probe(struct harness *harness, const char *path, const char *r
 START_TEST(health_names_its_reason_unless_the_probe_excludes_it) {
     struct harness *harness = gateway_begin();
     check_probe(harness, "/health", "");
+    harness->node->status.quota.leader_full = true;
+    check_probe(harness, "/health", "ALARM NOSPACE");
+    check_probe(harness, "/health?exclude=NOSPACE", "");
+    harness->node->status.quota.leader_full = false;
     harness->node->ready = false;
     harness->node->status.disk.full = true;
     check_probe(harness, "/health?serializable=true", "ALARM NOSPACE");
