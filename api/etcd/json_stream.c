@@ -13,11 +13,13 @@ struct gateway_json_stream {
     struct request *request; /* Borrowed; its `state` points to this stream. */
     struct gateway_json_owner owner;
     struct json_writer out;
-    bool begun;           /* The response headers have been sent. */
-    bool ended;           /* No message will be added to `out`. */
-    size_t sent;          /* Bytes of `out` passed to the HTTP library. */
-    size_t unsent;        /* Bytes in the socket's send buffer at the last check. */
-    uint64_t progress_ms; /* When the client last made progress, or had nothing to read. */
+    struct gateway_json_source source; /* The rest of the last message in `out`; `write` is NULL if there is none. */
+    struct json_writer later;          /* The messages that follow the source. */
+    bool begun;                        /* The response headers have been sent. */
+    bool ended;                        /* No message will be added to `out`. */
+    size_t sent;                       /* Bytes of `out` passed to the HTTP library. */
+    size_t unsent;                     /* Bytes in the socket's send buffer at the last check. */
+    uint64_t progress_ms;              /* When the client last made progress, or had nothing to read. */
 };
 
 static size_t pending_bytes(const struct gateway_json_stream *stream) {
@@ -27,7 +29,11 @@ static size_t pending_bytes(const struct gateway_json_stream *stream) {
 static void free_stream(struct gateway_json_stream *stream) {
     http_release_stream(stream->request->api->http);
     stream->request->revoke = NULL;
+    if (stream->source.write != NULL) {
+        stream->source.close(stream->source.context);
+    }
     json_writer_discard(&stream->out);
+    json_writer_discard(&stream->later);
     free(stream);
 }
 
@@ -55,6 +61,25 @@ static void on_stall_check(struct request *request) {
     http_set_due(request, EVENT_STREAM_CHECK_MS);
 }
 
+/* Appends the next part of the source to `out`. At its end, the later messages follow. */
+static void read_source(struct gateway_json_stream *stream) {
+    enum { PART_BYTES = 128 * 1024 };
+    bool more;
+    do {
+        more = stream->source.write(stream->source.context, &stream->out);
+    } while (more && pending_bytes(stream) < PART_BYTES);
+    if (!more) {
+        stream->source.close(stream->source.context);
+        stream->source = (struct gateway_json_source){0};
+        json_write_bytes(&stream->out, "\n", 1);
+        if (stream->later.size > 0) {
+            json_write_bytes(&stream->out, stream->later.data, stream->later.size);
+        }
+        json_writer_discard(&stream->later);
+        stream->out.need_comma = false;
+    }
+}
+
 /* Copies the next output into the HTTP library's buffer. Returns the number of bytes (0 if nothing is queued), or
  * HTTP_STREAM_END. */
 static ssize_t read_output(struct request *request, char *buffer, size_t capacity) {
@@ -64,17 +89,18 @@ static ssize_t read_output(struct request *request, char *buffer, size_t capacit
         return stream->ended ? HTTP_STREAM_END : 0;
     }
     const char *at = stream->out.data + stream->sent;
-    const char *end = memchr(at, '\n', size); /* One message is one chunk. */
-    assert(end != NULL);
-    size = (size_t)(end - at) + 1;
     size = size < capacity ? size : capacity;
+    const char *end = memchr(at, '\n', size); /* One message is one chunk. */
+    size = end != NULL ? (size_t)(end - at) + 1 : size;
     memcpy(buffer, at, size);
     stream->sent += size;
     stream->progress_ms = request->api->now_ms;
     if (pending_bytes(stream) == 0) {
         stream->sent = 0;
         json_writer_discard(&stream->out);
-        if (!stream->ended) {
+        if (stream->source.write != NULL) {
+            read_source(stream);
+        } else if (!stream->ended) {
             stream->owner.on_drained(stream->owner.context);
         }
     }
@@ -104,7 +130,8 @@ struct gateway_json_stream *gateway_json_stream_open(struct request *request, co
     return stream;
 }
 
-static void begin_message(struct gateway_json_stream *stream) {
+/* Returns the writer for the message. */
+static struct json_writer *begin_message(struct gateway_json_stream *stream) {
     struct request *request = stream->request;
     if (!stream->begun) {
         stream->begun = true;
@@ -117,25 +144,34 @@ static void begin_message(struct gateway_json_stream *stream) {
     if (pending_bytes(stream) == 0) {
         stream->progress_ms = request->api->now_ms;
     }
+    return stream->source.write != NULL ? &stream->later : &stream->out;
 }
 
-static void end_message(struct gateway_json_stream *stream) {
-    json_write_bytes(&stream->out, "\n", 1);
-    stream->out.need_comma = false;
+static void end_message(struct gateway_json_stream *stream, struct json_writer *writer) {
+    json_write_bytes(writer, "\n", 1);
+    writer->need_comma = false;
     http_resume(stream->request);
 }
 
 void gateway_json_stream_send(struct gateway_json_stream *stream, const struct etcd_message *schema, const void *message) {
-    begin_message(stream);
-    json_write_object_begin(&stream->out);
-    json_write_name(&stream->out, "result");
-    etcd_message_write(schema, message, &stream->out);
-    json_write_object_end(&stream->out);
-    end_message(stream);
+    struct json_writer *writer = begin_message(stream);
+    json_write_object_begin(writer);
+    json_write_name(writer, "result");
+    etcd_message_write(schema, message, writer);
+    json_write_object_end(writer);
+    end_message(stream, writer);
+}
+
+void gateway_json_stream_send_source(struct gateway_json_stream *stream, const struct gateway_json_source *source) {
+    assert(stream->source.write == NULL);
+    (void)begin_message(stream);
+    stream->source = *source;
+    read_source(stream);
+    http_resume(stream->request);
 }
 
 bool gateway_json_stream_has_space(const struct gateway_json_stream *stream) {
-    return pending_bytes(stream) < EVENT_STREAM_PENDING_MAX;
+    return stream->source.write == NULL && pending_bytes(stream) < EVENT_STREAM_PENDING_MAX;
 }
 
 void gateway_json_stream_end(struct gateway_json_stream *stream, const struct gateway_error *error) {
@@ -146,9 +182,9 @@ void gateway_json_stream_end(struct gateway_json_stream *stream, const struct ga
         return;
     }
     if (error != NULL) {
-        begin_message(stream);
-        gateway_json_stream_error(error, &stream->out);
-        end_message(stream);
+        struct json_writer *writer = begin_message(stream);
+        gateway_json_stream_error(error, writer);
+        end_message(stream, writer);
     } else {
         http_resume(stream->request);
     }

@@ -20,6 +20,17 @@ struct gateway_json_owner {
 struct gateway_json_stream *gateway_json_stream_open(struct request *request, const struct gateway_json_owner *owner);
 
 void gateway_json_stream_send(struct gateway_json_stream *stream, const struct etcd_message *schema, const void *message);
+
+/* The text of a message that is too large to write at once. */
+struct gateway_json_source {
+    void *context;
+    bool (*write)(void *context, struct json_writer *writer); /* Appends some text. Returns false after the last. */
+    void (*close)(void *context);
+};
+/* Sends a message that is written while the client reads it. The stream has no space until then, so only one such message
+ * can be in progress. */
+void gateway_json_stream_send_source(struct gateway_json_stream *stream, const struct gateway_json_source *source);
+
 bool gateway_json_stream_has_space(const struct gateway_json_stream *stream);
 
 /* Ends the stream after the queued messages and `error`, which may be NULL. The owner receives no further callbacks. */

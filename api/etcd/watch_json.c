@@ -6,6 +6,7 @@
 
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
 struct json_watch {
     struct gateway_stream stream; /* Must be first: the callbacks cast it to this struct. */
@@ -29,6 +30,59 @@ static void send_json(struct gateway_stream *stream, const struct etcd_watch_res
     gateway_json_stream_send(json->out, &etcd_watch_response_schema, response);
 }
 
+/* -- Large revisions. They are written while the client reads, so that a million events do not block the node. -- */
+
+struct large_revision {
+    struct etcd_event_cursor *cursor;
+    struct node_state_hold *hold;
+    struct json_writer head; /* The message up to its first event; empty once it is written. */
+    size_t at;               /* The cursor's position. */
+};
+
+static bool write_large_revision(void *context, struct json_writer *writer) {
+    struct large_revision *revision = context;
+    struct etcd_cursor_event next;
+    bool is_first = revision->head.size > 0;
+    if (is_first) {
+        json_write_bytes(writer, revision->head.data, revision->head.size);
+        json_writer_discard(&revision->head);
+    }
+    if (!etcd_event_cursor_next(revision->cursor, &revision->at, &next)) {
+        json_write_bytes(writer, "]}}", strlen("]}}"));
+        return false;
+    }
+    writer->need_comma = !is_first;
+    etcd_message_write(&etcd_event_schema, &next.event, writer);
+    return true;
+}
+
+static void close_large_revision(void *context) {
+    struct large_revision *revision = context;
+    etcd_event_cursor_close(revision->cursor);
+    node_release_state(revision->hold);
+    free(revision);
+}
+
+static bool send_large(struct gateway_stream *stream, const struct etcd_watch_response *response,
+                       struct etcd_event_cursor *cursor, bool may_fragment) {
+    (void)may_fragment;
+    struct json_watch *json = (struct json_watch *)(void *)stream;
+    struct large_revision *revision = memory_alloc(sizeof *revision);
+    *revision = (struct large_revision){.cursor = cursor, .hold = node_hold_state(stream->gateway->api->node)};
+    json_write_object_begin(&revision->head);
+    json_write_name(&revision->head, "result");
+    etcd_message_write(&etcd_watch_response_schema, response, &revision->head);
+    revision->head.size--; /* Reopens the response. "events" is its last member. */
+    json_write_name(&revision->head, "events");
+    json_write_array_begin(&revision->head);
+    const struct gateway_json_source source = {
+        .context = revision, .write = write_large_revision, .close = close_large_revision};
+    gateway_json_stream_send_source(json->out, &source);
+    return true;
+}
+
+/* -- The transport -- */
+
 static bool has_space(const struct gateway_stream *stream) {
     return gateway_json_stream_has_space(((const struct json_watch *)(const void *)stream)->out);
 }
@@ -40,7 +94,7 @@ static void end_stream(struct gateway_stream *stream, const struct gateway_error
 }
 
 static const struct gateway_stream_transport json_transport = {
-    .send = send_json, .has_space = has_space, .end = end_stream, .single_watch = true};
+    .send = send_json, .send_large = send_large, .has_space = has_space, .end = end_stream, .single_watch = true};
 
 /* -- The request -- */
 

@@ -90,7 +90,7 @@ static const struct etcd_field event_fields[] = {
     ETCD_PART(2, etcd_event, kv, ETCD_MESSAGE, "kv", etcd_key_value_schema),
     ETCD_PART(3, etcd_event, prev_kv, ETCD_MESSAGE, "prev_kv", etcd_key_value_schema),
 };
-static const struct etcd_message event_schema = SCHEMA(etcd_event, event_fields);
+const struct etcd_message etcd_event_schema = SCHEMA(etcd_event, event_fields);
 static const struct etcd_field watch_fields[] = {
     HEADER(etcd_watch_response),
     ETCD_FIELD(2, etcd_watch_response, watch_id, ETCD_INT64),
@@ -99,13 +99,13 @@ static const struct etcd_field watch_fields[] = {
     ETCD_FIELD(5, etcd_watch_response, compact_revision, ETCD_INT64),
     ETCD_FIELD(6, etcd_watch_response, cancel_reason, ETCD_TEXT),
     ETCD_FIELD(7, etcd_watch_response, fragment, ETCD_BOOL),
-    ETCD_PART(11, etcd_watch_response, events, ETCD_LIST, "events", event_schema),
+    ETCD_PART(11, etcd_watch_response, events, ETCD_LIST, "events", etcd_event_schema),
 };
 const struct etcd_message etcd_watch_response_schema = SCHEMA(etcd_watch_response, watch_fields);
 
 static const struct etcd_field revision_events_fields[] = {
     ETCD_FIELD(0, etcd_revision_events, revision, ETCD_INT64),
-    ETCD_PART(0, etcd_revision_events, events, ETCD_LIST, "events", event_schema),
+    ETCD_PART(0, etcd_revision_events, events, ETCD_LIST, "events", etcd_event_schema),
 };
 const struct etcd_message etcd_revision_events_schema = SCHEMA(etcd_revision_events, revision_events_fields);
 

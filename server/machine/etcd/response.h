@@ -56,6 +56,7 @@ struct etcd_event {
     struct etcd_key_value *kv;
     struct etcd_key_value *prev_kv;
 };
+extern const struct etcd_message etcd_event_schema;
 
 struct etcd_watch_response {
     struct etcd_header *header;

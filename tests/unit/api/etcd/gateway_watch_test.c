@@ -1,4 +1,5 @@
 /* Watches on loopback sockets, chunk by chunk. */
+#include "server/machine/etcd/store.h"
 #include "tests/unit/api/etcd/gateway.h"
 #include "tests/unit/api/stream_reader.h"
 
@@ -238,7 +239,54 @@ START_TEST(ended_watch_reports_the_reason) {
 }
 END_TEST
 
+/* Returns the next message, which may span chunks. The caller frees it. */
+static char *read_message(struct stream *stream, size_t *out_size) {
+    struct json_writer message = {0};
+    while (message.size == 0 || message.data[message.size - 1] != '\n') {
+        harness_until(stream->harness, has_chunk, stream);
+        char *end;
+        unsigned long size = strtoul(stream->bytes + stream->at, &end, 16);
+        json_write_bytes(&message, end + 2, size);
+        stream->at = (size_t)(end + 2 - stream->bytes) + size + 2;
+    }
+    return json_writer_take(&message, out_size);
+}
+
+START_TEST(large_revision_is_one_message_that_is_written_while_the_client_reads) {
+    enum { KEYS = 30000 };
+    struct harness *harness = gateway_begin();
+    put(harness, "YQ==");
+    struct store *store = harness->node->machine_state;
+    store_raise(store, MACHINE_LEVEL_EVENTS); /* For a longer history. */
+    store_begin(store);
+    for (uint32_t i = 0; i < KEYS; i++) {
+        store_put(store, (struct json_span){(const char *)&i, sizeof i}, json_span_of(""), 0);
+    }
+    store_end(store);
+    put(harness, "Yg==");
+    struct stream stream = begin(harness, "{\"create_request\":{" ALL ",\"start_revision\":3}}");
+    expect(&stream, CREATED("4"));
+    size_t size;
+    size_t offset;
+    char *text = read_message(&stream, &size);
+    struct json_span value;
+    ck_assert(json_scan(text, size, &value, &offset));
+    ck_assert(json_member(value, "result", &value) && json_member(value, "events", &value));
+    size_t count = 0;
+    for (struct json_cursor cursor = json_open(value); json_next_element(&cursor, &value);) {
+        count++;
+    }
+    ck_assert_uint_eq(count, KEYS);
+    ck_assert_uint_eq(harness->node->state_holds_taken, 1); /* The events outlive the turn. */
+    expect(&stream, "{\"result\":{" HEADER("4") ",\"events\":[" EVENT("Yg==", "4") "]}}\n");
+    free(text);
+    stream_close(&stream);
+    gateway_end(harness);
+}
+END_TEST
+
 static void add_tests(TCase *tcase) {
+    tcase_add_test(tcase, large_revision_is_one_message_that_is_written_while_the_client_reads);
     tcase_add_test(tcase, each_message_is_one_chunk_and_each_revision_one_message);
     tcase_add_test(tcase, watch_of_a_compacted_revision_is_cancelled_and_closed);
     tcase_add_test(tcase, watch_of_an_empty_range_is_rejected_in_its_first_message);
