@@ -26,7 +26,7 @@ const char *cluster_level_adds(const struct node *node) {
         return "a longer history for watches and more keys on a lease";
     }
     if (reached < MACHINE_LEVEL_EVENTS && known >= MACHINE_LEVEL_EVENTS && machine == machine_etcd()) {
-        return "watches that start at the compacted revision";
+        return "larger txns and deletions, and watches that start at the compacted revision";
     }
     return NULL;
 }

@@ -29,7 +29,7 @@ struct node_disk_status {
     uint64_t bytes_waiting;   /* and their bytes, about. */
     bool stalled;             /* It took an election time-out: this node leads only while the others are no majority. */
     uint64_t free_bytes;      /* On the file system; UINT64_MAX: unknown. */
-    bool full;                /* There is no room for commands. */
+    bool full;                /* There is no space for commands. */
     bool files_deleted;       /* Of the data directory, under the running node. */
 };
 
@@ -55,13 +55,13 @@ struct node_status {
     raft_term applied_term;
     size_t log_term_count; /* The newest runs of terms in the log, oldest first. */
     struct node_term_run log_terms[NODE_TERM_RUNS_MAX];
-    size_t commands_waiting; /* Proposed here and not answered, */
-    uint64_t bytes_waiting;  /* and their bytes. */
+    size_t commands_waiting; /* Proposed here, without a response yet. */
+    uint64_t bytes_waiting;  /* The size of those commands. */
     size_t queries_waiting;
     size_t watches;             /* Of commands, */
     size_t query_watches;       /* and of queries. */
     uint64_t query_watch_reads; /* How often watched queries were read, in this life. */
-    size_t calls;               /* Requests to other nodes that have no answer yet. */
+    size_t calls;               /* Requests to other nodes that have no response yet. */
     uint64_t leader_changes;    /* In this life: how often there was a leader, or another one, */
     uint64_t elections;         /* and how often this node stood for election. */
     uint64_t events;            /* Noted so far, of node_events. */
