@@ -135,6 +135,21 @@ class ProcessTest(ClusterTest):
         for connection in idle:
             connection.close()
 
+    def test_a_stop_waits_for_a_client_that_is_slow_to_send_its_first_bytes(self):
+        node = self.cluster(count=1, extra=["--machine", "etcd"]).start().nodes[0]
+
+        def rejects_connections():
+            with socket.socket() as probe:
+                return probe.connect_ex(("127.0.0.1", node.port)) != 0
+
+        with socket.create_connection(("127.0.0.1", node.port), timeout=20) as slow:
+            node.process.terminate()
+            wait_for(rejects_connections, "new connections are rejected")
+            time.sleep(0.5)  # The delay of this client.
+            slow.sendall(b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n" + bytes([0, 0, 0, 4, 0, 0, 0, 0, 0]))
+            self.assertIn(b"etcdserver: server stopped", slow.makefile("rb").read())  # The debug data of GOAWAY.
+        self.assertEqual(node.wait_exit(), 0)
+
     def held_node(self):
         """A node alone whose disk takes writes and does not end them while a file exists."""
         cluster = self.cluster(count=1)
