@@ -13,6 +13,7 @@ struct cow_node *cow_node_create(bool leaf) {
     node->references = 1;
     node->count = 0;
     node->leaf = leaf;
+    node->least_slot = COW_NODE_SLOT_UNKNOWN;
     return node;
 }
 
@@ -45,6 +46,7 @@ struct cow_node *cow_node_own(struct cow_node **slot) {
     struct cow_node *shared = *slot;
     assert(shared->references > 0);
     if (shared->references == 1) {
+        shared->least_slot = COW_NODE_SLOT_UNKNOWN;
         return shared;
     }
     struct cow_node *copy = cow_node_create(shared->leaf);

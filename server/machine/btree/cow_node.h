@@ -23,11 +23,14 @@ enum { COW_NODE_PAIRS_MIN = 15, COW_NODE_PAIRS_MAX = 2 * COW_NODE_PAIRS_MIN + 1 
 /* Levels a tree can have: a tree so high would hold 16^15 pairs, which no memory does. */
 enum { COW_NODE_LEVELS_MAX = 16 };
 
+enum { COW_NODE_SLOT_UNKNOWN = UINT8_MAX };
+
 struct cow_node {
     uint64_t total; /* Pairs here and in all nodes below. */
     uint32_t references;
     uint16_t count; /* Pairs; COW_NODE_PAIRS_MIN at least, but in the root. */
     bool leaf;
+    uint8_t least_slot; /* The cache of cow_least.h, or COW_NODE_SLOT_UNKNOWN. Other threads do not read it. */
     struct pair *pairs[COW_NODE_PAIRS_MAX]; /* In order of keys; one reference each. */
     struct cow_node *children[];            /* One reference each; count + 1 of them, none in a leaf. */
 };

@@ -1,6 +1,7 @@
 #include "server/machine/etcd/listing.h"
 
 #include "server/base/memory.h"
+#include "server/machine/btree/cow_least.h"
 
 #include <stdlib.h>
 
@@ -23,6 +24,20 @@ const struct etcd_error *etcd_listing_check_revision(const struct store *store, 
 const struct pair *etcd_range_next(struct cow_cursor *cursor, const struct key_range *range) {
     const struct pair *pair = cow_cursor_next(cursor);
     return pair != NULL && key_range_has(range, kv_key(pair)) ? pair : NULL;
+}
+
+static int64_t rank_by_creation(const struct pair *pair) {
+    return kv_of(pair).create_revision;
+}
+
+const struct pair *etcd_range_find_oldest(const struct cow_tree *keys, const struct key_range *range) {
+    if (range->kind == KEY_RANGE_ONE) {
+        return cow_tree_get(keys, range->begin.data, range->begin.size);
+    }
+    uint64_t first = cow_tree_count_below(keys, range->begin.data, range->begin.size);
+    uint64_t end =
+        range->kind == KEY_RANGE_FROM ? cow_tree_count(keys) : cow_tree_count_below(keys, range->end.data, range->end.size);
+    return cow_least_find(keys, first, end, rank_by_creation);
 }
 
 /* -- Filtering -- */

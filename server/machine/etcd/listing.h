@@ -37,5 +37,7 @@ const struct etcd_error *etcd_listing_check_revision(const struct store *store, 
 
 /* Advances the cursor. Returns the next pair in `range`, or NULL at the end of the range. */
 const struct pair *etcd_range_next(struct cow_cursor *cursor, const struct key_range *range);
+/* Returns the pair in `range` with the lowest create revision, or NULL if the range has no key. Takes logarithmic time. */
+const struct pair *etcd_range_find_oldest(const struct cow_tree *keys, const struct key_range *range);
 
 #endif

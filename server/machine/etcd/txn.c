@@ -59,6 +59,11 @@ static bool evaluate_compare(const struct store *store, const struct etcd_compar
     if (pair == NULL) {
         return compare->target != ETCD_VALUE && kv_matches(compare, &(struct kv){0});
     }
+    if (range.kind != KEY_RANGE_ONE && compare->target == ETCD_CREATE && compare->result == ETCD_GREATER) {
+        /* Locks compare all of their waiters this way (candidate.c). The oldest key decides. */
+        struct kv oldest = kv_of(etcd_range_find_oldest(&store->keys, &range));
+        return kv_matches(compare, &oldest);
+    }
     for (; pair != NULL; pair = etcd_range_next(&cursor, &range)) {
         struct kv kv = kv_of(pair);
         if (!kv_matches(compare, &kv)) {

@@ -206,6 +206,15 @@ void etcd_watcher_index_update(struct etcd_watcher_index *index, const void *sta
     index->revision = store->revision;
 }
 
+void etcd_watcher_index_wake_key(struct etcd_watcher_index *index, struct json_span key) {
+    wake_watchers(index, key, INT64_MAX);
+}
+
+void etcd_watcher_index_wake(struct etcd_watcher_index *index, struct etcd_watcher *watcher) {
+    etcd_watcher_index_remove(index, watcher);
+    mark_ready(index, watcher);
+}
+
 struct etcd_watcher *etcd_watcher_index_next(struct etcd_watcher_index *index) {
     struct etcd_watcher *next = index->ready;
     if (next != NULL) {

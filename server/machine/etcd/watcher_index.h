@@ -58,6 +58,10 @@ void etcd_watcher_index_remove(struct etcd_watcher_index *index, struct etcd_wat
 
 /* Processes the changes since the last update, and marks the affected watchers as ready. */
 void etcd_watcher_index_update(struct etcd_watcher_index *index, const void *state);
+/* Marks the waiting watchers of `key` as ready, although it has not changed. Their `from` becomes meaningless. */
+void etcd_watcher_index_wake_key(struct etcd_watcher_index *index, struct json_span key);
+/* Marks a watcher as ready, whatever its status. */
+void etcd_watcher_index_wake(struct etcd_watcher_index *index, struct etcd_watcher *watcher);
 /* Removes and returns a ready watcher. Returns NULL if there is none. */
 struct etcd_watcher *etcd_watcher_index_next(struct etcd_watcher_index *index);
 
