@@ -47,6 +47,10 @@ static void take(void *context, const struct accepted_connection *guest, enum pr
     }
 }
 
+static void on_limit(void *context, enum limit limit) {
+    api_record_limit(context, limit);
+}
+
 /* False: one of them did not start. */
 static bool start(struct api *api, int listening) {
     const struct extension_api *other_api = api->options.extension_api;
@@ -58,7 +62,8 @@ static bool start(struct api *api, int listening) {
                                              .pending_max = api->options.connections_max,
                                              .context = api,
                                              .has_capacity = has_room,
-                                             .on_connection = take};
+                                             .on_connection = take,
+                                             .on_limit = on_limit};
     api->acceptor = acceptor_open(&options);
     if (api->http != NULL && api->acceptor != NULL && (api->grpc != NULL || !grpc)) {
         return true;

@@ -125,6 +125,7 @@ void gateway_respond(struct gateway_call *call, uint64_t revision, void *message
 }
 
 void gateway_fail_error(struct gateway_call *call, const struct gateway_error *error) {
+    api_record_limit_of_etcd_error(call->api, error->text);
     struct gateway_error sent = call->may_take_effect ? gateway_leave_outcome_open(*error) : *error;
     call->transport->fail(call, &sent);
 }
@@ -134,6 +135,10 @@ void gateway_fail(struct gateway_call *call, unsigned code, const char *text) {
 }
 
 void gateway_fail_problem(struct gateway_call *call, const struct problem *problem) {
+    /* gateway_fail_error records those of the state machine, whose text it sends unchanged. */
+    if (problem->code != PROBLEM_INVALID_COMMAND) {
+        api_record_limit_of_problem(call->api, problem);
+    }
     call->may_take_effect = call->may_take_effect || problem->outcome_unknown;
     if (call->request != NULL && call->json_stream == NULL && !call->may_take_effect &&
         gateway_should_disconnect(call->api, problem)) {
@@ -156,6 +161,7 @@ void gateway_fail_problem(struct gateway_call *call, const struct problem *probl
 }
 
 void gateway_fail_invalid(struct gateway_call *call, const char *text) {
+    api_record_limit_of_etcd_error(call->api, text);
     call->api->http_metrics.commands[HTTP_METRICS_INVALID] += call->method->route.changing ? 1 : 0;
     call->transport->fail(call, &(struct gateway_error){.code = GRPC_INVALID_ARGUMENT,
                                                         .text = text,

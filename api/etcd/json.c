@@ -195,6 +195,7 @@ void gateway_json_handle(struct request *request) {
     struct gateway_call *call = create_call(request);
     struct etcd_why why;
     if (!dispatch_call(request, body, call, &why)) {
+        api_record_limit_of_etcd_error(request->api, why.text);
         request->api->http_metrics.commands[HTTP_METRICS_INVALID] += method->route.changing ? 1 : 0;
         fail_call(call, &(struct gateway_error){.code = GRPC_INVALID_ARGUMENT,
                                                 .text = why.text,

@@ -138,6 +138,7 @@ static void format_syntax_error(const char *text, size_t offset, char why[PROBLE
     struct scanner scanner = {.at = text, .end = text + offset, .open = memory_alloc(offset)};
     find_expected(&scanner);
     unsigned char byte = (unsigned char)text[offset];
+    bool is_too_deep = scanner.depth == JSON_DEPTH_MAX && (byte == '[' || byte == '{');
     char shown[8];
     if (byte == '\'' || byte == '\\') {
         snprintf(shown, sizeof shown, "\\%c", byte);
@@ -148,7 +149,8 @@ static void format_syntax_error(const char *text, size_t offset, char why[PROBLE
     } else {
         snprintf(shown, sizeof shown, "\\x%02x", byte);
     }
-    snprintf(why, PROBLEM_DETAIL_SIZE, "invalid character '%s' %s", shown, scanner.expected);
+    snprintf(why, PROBLEM_DETAIL_SIZE, "invalid character '%s' %s", shown,
+             is_too_deep ? "exceeded max depth" : scanner.expected);
     free(scanner.open);
 }
 

@@ -65,6 +65,7 @@ static void on_renewed(void *context, const struct message_outcome *outcomes, si
         write_line(request, &outcomes[done++], &writer);
     }
     if (done < count) {
+        api_record_limit_of_problem(request->api, &outcomes[done].problem);
         struct gateway_error error = outcomes[done].omitted
                                          ? gateway_response_dropped
                                          : gateway_error_of(&outcomes[done].problem, &request->who, true);
@@ -172,6 +173,7 @@ void gateway_keepalive(struct request *request) {
     if (renewals->count == 0) { /* etcd's streams report such errors as Unknown. */
         error = (struct gateway_error){.code = 2, .text = why};
     } else if (renewals->count > API_NDJSON_LINES_MAX) {
+        api_record_limit(request->api, LIMIT_RENEWED_LEASES);
         error = (struct gateway_error){.code = 3, .text = "etcdserver: one request may renew at most 100000 leases"};
     } else if (!answer_has_room(request, renewals->count * LINE_BYTES)) {
         error = (struct gateway_error){.code = 14, .text = "etcdserver: too many requests"};

@@ -52,6 +52,7 @@ static void fail_stream(struct grpc_call *rpc, const struct gateway_error *error
 
 static void fail_problem(struct renewal *renewal, const struct problem *problem) {
     struct grpc_call *rpc = renewal->rpc;
+    api_record_limit_of_problem(rpc->api, problem);
     struct gateway_error error = gateway_error_of(problem, &rpc->principal, true);
     free_renewal(renewal); /* Its request is complete, and must not be withdrawn. */
     fail_stream(rpc, &error);
@@ -131,6 +132,7 @@ void gateway_keepalive_message(struct grpc_call *rpc, const char *bytes, size_t 
     } else if (gateway_blocking_outage(rpc->api) != NULL) { /* The lease would expire while its renewal waits here. */
         fail_stream(rpc, &(struct gateway_error){.code = GRPC_UNAVAILABLE, .text = GRPC_CANNOT_SERVE});
     } else if (renewals->count == WAITING_MAX) {
+        api_record_limit(rpc->api, LIMIT_RENEWED_LEASES);
         fail_stream(rpc, &(struct gateway_error){.code = GRPC_RESOURCE_EXHAUSTED, .text = "etcdserver: too many requests"});
     } else {
         start_renewal(rpc, &lease);

@@ -31,6 +31,7 @@ static void respond_result(struct gateway_call *call, struct json_span result) {
     char text[PROBLEM_DETAIL_SIZE];
     struct gateway_error error;
     if (gateway_read_error(result, text, &error)) {
+        api_record_limit_of_etcd_error(call->api, error.text);
         call->transport->fail(call, &error);
     } else {
         call->transport->respond_result(call, result);
@@ -65,6 +66,7 @@ static void on_applied(void *context, const struct message_outcome *outcomes, si
     if (outcomes[0].problem.code != PROBLEM_NONE) {
         gateway_fail_problem(call, &outcomes[0].problem);
     } else if (outcomes[0].omitted) {
+        api_record_limit_of_result(call->api, &outcomes[0]);
         call->transport->fail(call, &gateway_response_dropped);
     } else {
         respond_result(call, outcomes[0].result);
@@ -154,6 +156,7 @@ void gateway_call_machine(struct gateway_call *call, const void *message) {
     call->state = encoded;
     call->release = free_encoded_request;
     if (!reads && encoded->body->size > call->api->options.ndjson_bytes_max + ENCODING_MARGIN_BYTES) {
+        api_record_limit(call->api, LIMIT_NDJSON_BYTES);
         gateway_fail_invalid(call, "etcdserver: request is too large");
         return;
     }

@@ -107,6 +107,7 @@ static void on_snapshot_opened(void *context, const struct node_snapshot_answer 
         return;
     }
     if (api->downloads >= SNAPSHOT_DOWNLOADS_MAX) {
+        api_record_limit(api, LIMIT_DOWNLOADS);
         node_snapshot_close(api->node, result->file);
         gateway_fail(call, GRPC_UNAVAILABLE, "etcdserver: too many requests");
         return;

@@ -155,10 +155,15 @@ static bool is_finished(const struct grpc_connection *connection) {
     return connection->too_many_pings || nghttp2_session_want_read(connection->session) == 0;
 }
 
-/* Returns true if an anonymous client causes many frames, such as acknowledgements or errors, and does not read them. */
-static bool is_flooding(const struct grpc_connection *connection) {
-    return !connection->authenticated && connection->backlog != NULL &&
-           nghttp2_session_get_outbound_queue_size(connection->session) > GRPC_ANONYMOUS_FRAMES_MAX;
+/* Returns true, and records the hit, if an anonymous client causes many frames, such as acknowledgements or errors, and
+ * does not read them. */
+static bool detect_flood(const struct grpc_connection *connection) {
+    bool floods = !connection->authenticated && connection->backlog != NULL &&
+                  nghttp2_session_get_outbound_queue_size(connection->session) > GRPC_ANONYMOUS_FRAMES_MAX;
+    if (floods) {
+        api_record_limit(connection->grpc->api, LIMIT_ANONYMOUS_BYTES);
+    }
+    return floods;
 }
 
 /* Returns true while the server holds back its first frame. Clients send no call on the connection until they have it. */
@@ -186,7 +191,7 @@ void grpc_connection_turn(struct grpc_connection *connection) {
     if (alive && (channel->handshaking || is_held(connection))) {
         return;
     }
-    if (!alive || !write_output(connection) || is_flooding(connection) || !read_input(connection)) {
+    if (!alive || !write_output(connection) || detect_flood(connection) || !read_input(connection)) {
         grpc_connection_destroy(connection);
         return;
     }
@@ -222,6 +227,14 @@ static uint64_t next_deadline_ms(const struct grpc_connection *connection) {
                                          : connection->received_ms + GRPC_SILENCE_MS;
 }
 
+/* Returns the limit that next_deadline_ms stands for, or LIMIT_COUNT if the connection is closing anyway. */
+static enum limit name_deadline(const struct grpc_connection *connection) {
+    return connection->closing                                      ? LIMIT_COUNT
+           : !connection->established || connection->header_ms != 0 ? LIMIT_HEADER_TIME
+           : connection->backlog != NULL                            ? LIMIT_READ_TIME
+                                                                    : LIMIT_PING_TIME;
+}
+
 uint64_t grpc_connection_sweep(struct grpc_connection *connection, uint64_t now_ms) {
     if (!connection->released && connection->release_ms != 0) {
         grpc_connection_wake(connection); /* Its turn releases it, or schedules the next sweep. */
@@ -235,6 +248,7 @@ uint64_t grpc_connection_sweep(struct grpc_connection *connection, uint64_t now_
         bool needs_ping = !connection->closing && connection->established && connection->header_ms == 0 &&
                           connection->backlog == NULL && connection->ping_sent_ms == 0;
         if (!needs_ping) {
+            api_record_limit(connection->grpc->api, name_deadline(connection));
             grpc_connection_destroy(connection);
             return next;
         }

@@ -54,6 +54,11 @@ void grpc_destroy(struct grpc *grpc) {
     free(grpc);
 }
 
+size_t grpc_calls_max(const struct grpc *grpc) {
+    size_t calls = (size_t)GRPC_CALLS_PER_CONNECTION * grpc->api->options.connections_max;
+    return calls > GRPC_STREAMS_MAX ? calls : GRPC_STREAMS_MAX;
+}
+
 /* Returns the longest silent connection that has no calls except anonymous ones, or NULL. Considers only connections whose
  * `established` equals the argument. */
 static struct grpc_connection *find_longest_idle(const struct grpc *grpc, bool established) {
@@ -74,6 +79,7 @@ static bool make_space(struct grpc *grpc) {
     }
     struct grpc_connection *victim = find_longest_idle(grpc, false);
     victim = victim != NULL ? victim : find_longest_idle(grpc, true);
+    api_record_limit(grpc->api, victim != NULL ? LIMIT_IDLE_CONNECTIONS : LIMIT_CONNECTIONS);
     if (victim != NULL) {
         grpc_connection_evict(victim);
     }
@@ -165,10 +171,12 @@ static void run_busy_connections(const struct grpc *grpc, uint64_t end_us) {
 static void enforce_anonymous_budget(const struct grpc *grpc) {
     struct grpc_connection *connection;
     while ((connection = grpc_anonymous_excess_connection(grpc)) != NULL) {
+        api_record_limit(grpc->api, LIMIT_ANONYMOUS_CALLS);
         grpc_connection_destroy(connection);
     }
     struct grpc_stream *stream;
     while ((stream = grpc_anonymous_excess_call(grpc)) != NULL) {
+        api_record_limit(grpc->api, LIMIT_ANONYMOUS_CALLS);
         grpc_stream_fail(stream, GRPC_UNAVAILABLE, GRPC_TOO_MANY_ANONYMOUS);
     }
 }

@@ -14,7 +14,8 @@
 #include "api/http/acceptor.h"
 
 enum {
-    GRPC_STREAMS_MAX = 10000,      /* Open calls of all clients, except anonymous ones. */
+    GRPC_STREAMS_MAX = 10000,      /* Open calls on a connection; also the least value of grpc_calls_max. */
+    GRPC_CALLS_PER_CONNECTION = 4, /* The factor from --max-connections to grpc_calls_max. */
     GRPC_HANDSHAKE_MS = 10000,     /* Timeout for the client's first frame, and for a header block to end. */
     GRPC_MESSAGE_MS = 60000,       /* Timeout for a whole request message to arrive. */
     GRPC_STALLED_MS = 60000,       /* Timeout for a client to read any of a stream's unsent bytes. */
@@ -29,7 +30,7 @@ enum {
 
 /* The budget of anonymous calls: those without valid credentials, whether their method needs none or they are rejected.
  * A call that is granted its role because tokens are off or optional is not anonymous. Anonymous calls do not count toward
- * GRPC_STREAMS_MAX. */
+ * grpc_calls_max. */
 enum {
     GRPC_ANONYMOUS_CONNECTION_MAX = 256, /* Open calls on a connection. */
     GRPC_ANONYMOUS_OPEN_MAX = 2048,      /* Open calls of all connections. */
@@ -40,6 +41,10 @@ enum {
 };
 
 struct grpc;
+
+/* Returns the limit on the open calls of all clients, except anonymous ones. It leaves space for other calls when each
+ * connection holds a watch. */
+size_t grpc_calls_max(const struct grpc *grpc);
 
 /* Creates the server. Returns NULL if its epoll descriptor or library state cannot be allocated. */
 struct grpc *grpc_create(struct api *api, grpc_find_method find);

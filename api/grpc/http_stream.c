@@ -140,6 +140,7 @@ static size_t fields_footprint(const struct header_list *fields) {
 /* Responds without creating a request, and therefore without a body. */
 static void reject_large_fields(struct grpc_stream *stream) {
     const nghttp2_nv list[] = {make_field(":status", "429"), make_field("Retry-After", "1")};
+    api_record_limit(stream->call.api, LIMIT_ANONYMOUS_BYTES);
     grpc_stream_record(stream, GRPC_RESOURCE_EXHAUSTED, NULL);
     nghttp2_submit_response(stream->connection->session, stream->id, list, sizeof list / sizeof list[0], NULL);
 }
@@ -148,8 +149,9 @@ static void reject_large_fields(struct grpc_stream *stream) {
 static void count_authenticated(struct grpc_stream *stream, struct request *request) {
     struct grpc *grpc = stream->connection->grpc;
     size_t held = 0;
-    if (grpc->stream_count - grpc->anonymous.streams >= GRPC_STREAMS_MAX ||
-        !allowance_grow(&grpc->api->bodies, &held, stream->http->held)) {
+    bool is_full = grpc->stream_count - grpc->anonymous.streams >= grpc_calls_max(grpc);
+    if (is_full || !allowance_grow(&grpc->api->bodies, &held, stream->http->held)) {
+        api_record_limit(grpc->api, is_full ? LIMIT_OPEN_CALLS : LIMIT_REQUEST_MEMORY);
         struct problem problem;
         problem_set(&problem, PROBLEM_OVERLOADED, false, "too many HTTP/2 streams are open; try again soon");
         answer_problem(request, &problem);

@@ -109,6 +109,9 @@ static bool reserve_space(struct grpc_stream *stream, size_t size) {
         stream->owned = owned;
         return true;
     }
+    if (!stream->overflowed) {
+        api_record_limit(stream->call.api, stream->anonymous ? LIMIT_ANONYMOUS_BYTES : LIMIT_RESPONSE_MEMORY);
+    }
     stream->overflowed = true;
     grpc_schedule_sweep(stream->connection->grpc, stream->call.api->now_ms);
     return false;

@@ -30,6 +30,7 @@ static int on_header(nghttp2_session *session, const nghttp2_frame *frame, const
     (void)flags;
     struct grpc_connection *connection = context;
     if (!grpc_headers_add(&connection->headers, (const char *)name, name_size, (const char *)value, value_size)) {
+        api_record_limit(connection->grpc->api, LIMIT_HEADER_BYTES);
         return NGHTTP2_ERR_TEMPORAL_CALLBACK_FAILURE; /* The stream is reset. */
     }
     header_list_add(&connection->fields, (const char *)name, name_size, (const char *)value, value_size);
@@ -50,6 +51,7 @@ static void count_ping(struct grpc_connection *connection) {
         connection->pings = 0;
     }
     if (++connection->pings > GRPC_PINGS_MAX && !connection->too_many_pings) {
+        api_record_limit(connection->grpc->api, LIMIT_PINGS);
         connection->too_many_pings = true;
         nghttp2_submit_goaway(connection->session, NGHTTP2_FLAG_NONE,
                               nghttp2_session_get_last_proc_stream_id(connection->session), NGHTTP2_ENHANCE_YOUR_CALM,

@@ -148,6 +148,7 @@ static bool admit_call(struct grpc_stream *stream, bool allowed, const struct pr
     } else if (!allowed) {
         deny_call(stream, problem);
     } else if (stream->anonymous && !grpc_anonymous_admit(stream)) {
+        api_record_limit(stream->call.api, LIMIT_ANONYMOUS_CALLS);
         grpc_stream_fail(stream, GRPC_RESOURCE_EXHAUSTED, GRPC_TOO_MANY_ANONYMOUS);
     } else {
         return true;
@@ -167,7 +168,8 @@ static bool check_preconditions(struct grpc_stream *stream, const struct grpc_me
         grpc_stream_refuse(stream, NULL);
     } else if (stream->connection->too_many_pings) { /* GOAWAY reports this stream as not processed. */
         grpc_stream_fail(stream, GRPC_UNAVAILABLE, "grpc: the connection is closing");
-    } else if (!stream->anonymous && grpc->stream_count - grpc->anonymous.streams > GRPC_STREAMS_MAX) {
+    } else if (!stream->anonymous && grpc->stream_count - grpc->anonymous.streams > grpc_calls_max(grpc)) {
+        api_record_limit(grpc->api, LIMIT_OPEN_CALLS);
         grpc_stream_fail(stream, code_for_retry(method, GRPC_RESOURCE_EXHAUSTED), "etcdserver: too many requests");
     } else if (headers->bad_timeout) {
         grpc_stream_fail(stream, GRPC_INTERNAL, "malformed grpc-timeout");
@@ -259,11 +261,13 @@ static void reject_message(struct grpc_stream *stream, enum grpc_incoming_result
         grpc_stream_fail(stream, GRPC_UNIMPLEMENTED, "grpc: messages must not be compressed");
         break;
     case GRPC_INCOMING_TOO_LARGE:
+        api_record_limit(stream->call.api, stream->anonymous ? LIMIT_ANONYMOUS_BYTES : LIMIT_COMMAND_BYTES);
         snprintf(text, sizeof text, "grpc: received message larger than max (%zu vs. %zu)",
                  grpc_incoming_length(&stream->incoming), message_limit(stream));
         grpc_stream_fail(stream, GRPC_RESOURCE_EXHAUSTED, text);
         break;
     case GRPC_INCOMING_NO_SPACE:
+        api_record_limit(stream->call.api, stream->anonymous ? LIMIT_ANONYMOUS_BYTES : LIMIT_REQUEST_MEMORY);
         grpc_stream_fail(stream, code_for_retry(stream->call.method, GRPC_RESOURCE_EXHAUSTED),
                          "etcdserver: too many requests");
         break;
@@ -287,6 +291,7 @@ void grpc_stream_receive(struct grpc_stream *stream, const char *bytes, size_t s
         if (result != GRPC_INCOMING_MESSAGE) {
             reject_message(stream, result);
         } else if (!stream->call.method->streams && stream->has_message) {
+            api_record_limit(stream->call.api, stream->anonymous ? LIMIT_ANONYMOUS_BYTES : LIMIT_COUNT);
             grpc_stream_fail(stream, GRPC_INTERNAL, "grpc: this method takes one message");
         } else {
             stream->has_message = true;
@@ -323,6 +328,7 @@ void grpc_stream_half_close(struct grpc_stream *stream) {
  * up the call itself, and it would not resume a watch. */
 static void reset_stream(struct grpc_stream *stream, uint64_t now_ms) {
     uint32_t error = stream->open && stream->deadline_ms <= now_ms ? NGHTTP2_CANCEL : NGHTTP2_INTERNAL_ERROR;
+    api_record_limit(stream->call.api, error == NGHTTP2_CANCEL ? LIMIT_COUNT : LIMIT_READ_TIME);
     if (stream->open) {
         grpc_stream_record_abandoned(stream);
     }
@@ -346,6 +352,7 @@ static void end_if_late(struct grpc_stream *stream, uint64_t now_ms) {
     } else if (stream->deadline_ms <= now_ms) {
         grpc_stream_fail(stream, GRPC_DEADLINE_EXCEEDED, "context deadline exceeded");
     } else if (stream->message_due_ms <= now_ms) {
+        api_record_limit(stream->call.api, LIMIT_BODY_TIME);
         grpc_stream_fail(stream, code_for_retry(stream->call.method, GRPC_DEADLINE_EXCEEDED),
                          "grpc: the message did not arrive in time");
     }

@@ -66,13 +66,21 @@ static void close_pending(struct acceptor *acceptor, struct pending *pending) {
     remove_pending(acceptor, pending);
 }
 
+static void report_limit(const struct acceptor *acceptor, enum limit limit) {
+    if (acceptor->options.on_limit != NULL) {
+        acceptor->options.on_limit(acceptor->options.context, limit);
+    }
+}
+
 static void close_oldest_pending(struct acceptor *acceptor) {
     if (acceptor->first != NULL) {
+        report_limit(acceptor, LIMIT_IDLE_CONNECTIONS);
         close_pending(acceptor, acceptor->first);
     }
 }
 
 static void pause_listening(struct acceptor *acceptor, uint64_t now_ms) {
+    report_limit(acceptor, LIMIT_FILE_DESCRIPTORS);
     if (acceptor->paused_until_ms == 0) {
         (void)epoll_ctl(acceptor->events, EPOLL_CTL_DEL, acceptor->options.listening, NULL);
     }
@@ -165,6 +173,10 @@ void acceptor_run(struct acceptor *acceptor, uint64_t now_ms) {
         return;
     }
     while (acceptor->first != NULL && acceptor->first->until_ms <= now_ms) {
+        char byte;
+        if (recv(acceptor->first->accepted.descriptor, &byte, 1, MSG_PEEK | MSG_DONTWAIT) > 0) { /* Else it is only idle. */
+            report_limit(acceptor, LIMIT_HEADER_TIME);
+        }
         close_pending(acceptor, acceptor->first);
     }
     if (acceptor->paused_until_ms != 0 && now_ms >= acceptor->paused_until_ms) {

@@ -7,6 +7,7 @@
 #define RAFTD_API_ACCEPTOR_H
 
 #include "api/http/protocol_detection.h"
+#include "api/metrics/limit_table.h"
 
 #include <stdbool.h>
 #include <stdint.h>
@@ -27,6 +28,8 @@ struct acceptor_options {
     bool (*has_capacity)(void *context);
     /* Receives a connection. `protocol` is PROTOCOL_UNDECIDED if detection is off, or was unfinished at acceptor_close. */
     void (*on_connection)(void *context, const struct accepted_connection *accepted, enum protocol protocol);
+    /* Reports that a limit has closed a connection, or keeps new ones waiting. May be NULL. */
+    void (*on_limit)(void *context, enum limit limit);
 };
 
 struct acceptor;

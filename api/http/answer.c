@@ -209,7 +209,11 @@ static bool is_changing(const struct request *request) {
 
 bool answer_has_room(struct request *request, size_t size) {
     bool counts = size > API_SMALL_BODY && (request->route == NULL || request->route->role != TOKENS_PEER);
-    return !counts || allowance_grow(&request->api->responses, &request->answer_held, size);
+    if (counts && !allowance_grow(&request->api->responses, &request->answer_held, size)) {
+        api_record_limit(request->api, LIMIT_RESPONSE_MEMORY);
+        return false;
+    }
+    return true;
 }
 
 static void refuse_for_room(struct request *request, const struct answer *answer) {
@@ -277,6 +281,7 @@ bool answer_retry(enum problem_code code) {
 }
 
 void answer_problem_with(struct request *request, const struct problem *problem, const char *member, uint64_t number) {
+    api_record_limit_of_problem(request->api, problem);
     if (misdirected_is_grpc(request) && misdirected_reads_status(request)) {
         answer_send(request,
                     &(struct answer){.status = 200, .content_type = "application/grpc", .grpc_message = MISDIRECTED_GRPC});

@@ -146,6 +146,7 @@ static void make_room(struct connections *connections, const struct connection *
         victim = quietest(connections, true, newcomer);
     }
     if (victim != NULL) {
+        api_record_limit(connections->api, is_served(victim) ? LIMIT_CONNECTIONS : LIMIT_IDLE_CONNECTIONS);
         connections_shut(victim);
     }
 }
@@ -285,6 +286,19 @@ void connections_hang_up(struct connection *connection) {
     }
 }
 
+/* Returns the limit that the connection's deadline stands for, or LIMIT_COUNT if closing it turns no client away. A
+ * connection without a request counts as idle: browsers and peers open some in advance. */
+static enum limit name_deadline(const struct connection *connection) {
+    enum request_stage stage = connection->request.stage;
+    if (connection->hung_up || connection->draining || connection->peer) {
+        return LIMIT_COUNT;
+    }
+    return stage == REQUEST_TARGET     ? LIMIT_HEADER_TIME
+           : stage == REQUEST_BODY     ? LIMIT_BODY_TIME
+           : stage == REQUEST_ANSWERED ? LIMIT_READ_TIME
+                                       : LIMIT_COUNT;
+}
+
 static void end_time(struct connection *connection) {
     if (connection->hung_up && is_worth_waiting(connection)) {
         connection->all->events->hung_up(&connection->request);
@@ -292,6 +306,7 @@ static void end_time(struct connection *connection) {
                !is_stuck(connection)) {
         connections_set_deadline(connection, CONNECTIONS_FAREWELL_MS); /* The library has not read all of it yet. */
     } else if (!connection->all->events->due(&connection->request)) {
+        api_record_limit(connection->all->api, name_deadline(connection));
         connections_shut(connection);
     }
 }

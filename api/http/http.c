@@ -238,6 +238,15 @@ static unsigned connection_limit(void) {
     return (unsigned)(usable < most ? usable : most);
 }
 
+/* The library rejects a header that exceeds its buffer by itself, and reports that only in its log. */
+static void on_library_log(void *context, const char *format, va_list arguments) {
+    static const char rejection[] = "Error processing request (HTTP response code is %u";
+    unsigned status = strncmp(format, rejection, sizeof rejection - 1) == 0 ? va_arg(arguments, unsigned) : 0;
+    if (status == 413 || status == 414 || status == 431) {
+        api_record_limit(context, LIMIT_HEADER_BYTES);
+    }
+}
+
 static struct MHD_Daemon *start(struct http *http, bool secured) {
     const struct MHD_OptionItem more[] = {
         /* What is wrong with a head (spaces in the target, no Host) requests refuse themselves, with a problem. Version 1.0
@@ -247,12 +256,13 @@ static struct MHD_Daemon *start(struct http *http, bool secured) {
         {MHD_OPTION_HTTPS_PRIORITIES, 0, (void *)(uintptr_t)TLS_PRIORITIES},
         {MHD_OPTION_END, 0, NULL},
     };
-    return MHD_start_daemon(
-        MHD_USE_EPOLL | MHD_ALLOW_SUSPEND_RESUME | MHD_USE_NO_LISTEN_SOCKET | (secured ? MHD_USE_TLS : 0), 0, NULL, NULL,
-        on_request, http, MHD_OPTION_NOTIFY_CONNECTION, on_connection, http, MHD_OPTION_NOTIFY_COMPLETED, on_completed,
-        http, MHD_OPTION_URI_LOG_CALLBACK, on_target, http, MHD_OPTION_UNESCAPE_CALLBACK, leave_encoded, http,
-        MHD_OPTION_CONNECTION_MEMORY_LIMIT, (size_t)HTTP_POOL_BYTES, MHD_OPTION_CONNECTION_LIMIT, http->limit,
-        MHD_OPTION_CONNECTION_TIMEOUT, 0U, MHD_OPTION_ARRAY, more, MHD_OPTION_END);
+    return MHD_start_daemon(MHD_USE_EPOLL | MHD_ALLOW_SUSPEND_RESUME | MHD_USE_NO_LISTEN_SOCKET | MHD_USE_ERROR_LOG |
+                                (secured ? MHD_USE_TLS : 0),
+                            0, NULL, NULL, on_request, http, MHD_OPTION_EXTERNAL_LOGGER, on_library_log, http->api,
+                            MHD_OPTION_NOTIFY_CONNECTION, on_connection, http, MHD_OPTION_NOTIFY_COMPLETED, on_completed,
+                            http, MHD_OPTION_URI_LOG_CALLBACK, on_target, http, MHD_OPTION_UNESCAPE_CALLBACK, leave_encoded,
+                            http, MHD_OPTION_CONNECTION_MEMORY_LIMIT, (size_t)HTTP_POOL_BYTES, MHD_OPTION_CONNECTION_LIMIT,
+                            http->limit, MHD_OPTION_CONNECTION_TIMEOUT, 0U, MHD_OPTION_ARRAY, more, MHD_OPTION_END);
 }
 
 static int descriptor_of(struct MHD_Daemon *daemon) {
@@ -448,6 +458,7 @@ struct connections *http_connections(struct http *http) {
 
 bool http_reserve_stream(struct http *http) {
     if (http->streams >= http->api->options.connections_max) {
+        api_record_limit(http->api, LIMIT_WATCHES);
         return false;
     }
     http->streams++;

@@ -7,6 +7,7 @@
 #include "api/http/client_urls.h"
 #include "api/metrics/http_metrics.h"
 #include "api/http/guard.h"
+#include "api/metrics/limit_hits.h"
 #include "api/http/route.h"
 #include "api/metrics/samples.h"
 #include "server/access/log_limit.h"
@@ -69,6 +70,28 @@ struct api {
     uint64_t tokens_generation; /* Version of the token file against which open requests were last checked. */
     uint64_t next_recheck_ms;
     struct log_limit certificate_log;
+    struct limit_hits limit_hits[LIMIT_COUNT];
 };
+
+/* Records that a limit has turned a client away. Does nothing for LIMIT_COUNT. */
+static inline void api_record_limit(struct api *api, enum limit limit) {
+    limit_hits_add(api->limit_hits, limit, api->now_ms, api->options.diagnostics);
+}
+
+/* Records the limit that the problem reports, if any. */
+static inline void api_record_limit_of_problem(struct api *api, const struct problem *problem) {
+    api_record_limit(api,
+                     problem->code != PROBLEM_NONE ? limit_find_by_error(problem->code, problem->detail) : LIMIT_COUNT);
+}
+
+/* Records the limit that this error of etcd's API reports, if any. */
+static inline void api_record_limit_of_etcd_error(struct api *api, const char *text) {
+    api_record_limit(api, limit_find_by_error(PROBLEM_NONE, text));
+}
+
+/* Records the limit that has dropped or replaced the result of an applied command, if any. */
+static inline void api_record_limit_of_result(struct api *api, const struct message_outcome *outcome) {
+    api_record_limit(api, limit_hits_find_in_result(outcome));
+}
 
 #endif

@@ -178,6 +178,15 @@ static size_t body_limit(const struct request *request) {
     return API_DROPPED_BODY_MAX;
 }
 
+/* Returns the limit that body_limit stands for, or LIMIT_COUNT if the body is a peer's, or is not used. */
+static enum limit name_body_limit(const struct request *request) {
+    enum route_body body = request->route != NULL && !request->refused ? request->route->body : ROUTE_NO_BODY;
+    return body == ROUTE_COMMAND   ? (head_is_ndjson(&request->head) ? LIMIT_NDJSON_BYTES : LIMIT_COMMAND_BYTES)
+           : body == ROUTE_MESSAGE ? (request->route->role == TOKENS_NO_ROLE ? LIMIT_ANONYMOUS_BYTES : LIMIT_COMMAND_BYTES)
+           : body == ROUTE_QUERY || body == ROUTE_WISH ? LIMIT_QUERY_BYTES
+                                                       : LIMIT_COUNT;
+}
+
 static size_t least(uint64_t left, uint64_t right) {
     return (size_t)(left < right ? left : right);
 }
@@ -212,6 +221,7 @@ static void judge_body(struct request *request) {
     body->drop = request->refused || request->preflight || request->route->body == ROUTE_NO_BODY;
     if (request->head.body_bytes > body->limit && !request->refused) {
         bool is_command = request->route != NULL && request->route->body == ROUTE_COMMAND;
+        api_record_limit(request->api, name_body_limit(request));
         request->refused = true;
         problem_set(&request->problem, PROBLEM_TOO_LARGE, false,
                     "the body has %llu bytes, but at most %zu are allowed here%s",
@@ -278,6 +288,7 @@ bool request_data(struct request *request, const char *bytes, size_t size) {
     assert(request->stage == REQUEST_BODY);
     size_t limit = body->drop ? API_DROPPED_BODY_MAX : body->limit;
     if (size > limit - body->size) {
+        api_record_limit(request->api, name_body_limit(request));
         return cut(request, PROBLEM_TOO_LARGE, "the body is larger than allowed here");
     }
     if (body->drop) {
@@ -307,6 +318,7 @@ bool request_data(struct request *request, const char *bytes, size_t size) {
 
 void request_refuse_framing(struct request *request) {
     assert(request->stage == REQUEST_BODY);
+    api_record_limit(request->api, LIMIT_HEADER_BYTES);
     (void)cut(request, PROBLEM_TOO_LARGE, "the extension of a chunk, or the trailer, is longer than this server can read");
 }
 
@@ -343,6 +355,7 @@ static bool is_as_asked(const struct request *request, size_t *out_offset) {
 void request_handle(struct request *request) {
     assert(request->stage == REQUEST_BODY);
     if (!http_has_room(request, 0)) { /* The library would close without a word, when all is done. */
+        api_record_limit(request->api, LIMIT_HEADER_BYTES);
         cut(request, PROBLEM_TOO_LARGE,
             "the header fields of this request are too large: they leave no room for the response's");
         request->gone = true;

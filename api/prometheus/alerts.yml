@@ -127,6 +127,13 @@ groups:
           summary: "{{ $labels.job }}: {{ $value | humanizePercentage }} of the commands are rejected or have an unknown outcome"
           description: "There is no leader, too much load (429), a full disk (507) or a timeout. The other alerts and the leader's log say which."
 
+      - alert: RaftdLimitReached
+        expr: increase(raftd_limit_hits_total{job="raftd", kind="node", limit!="queue"}[5m]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }}: the limit {{ $labels.limit }} turns clients away"
+          description: "{{ if $labels.option }}Raise {{ $labels.option }}. {{ end }}raftd doctor and the node's log give advice."
+
       - alert: RaftdQueueLong
         expr: rate(raftd_http_requests_overloaded_total{job="raftd"}[1m]) > 1
         for: 1m

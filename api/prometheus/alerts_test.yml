@@ -182,6 +182,18 @@ tests:
         eval_time: 20m
         exp_samples: [{labels: 'ALERTS{alertname="RaftdCommandsRejected", alertstate="firing", job="raftd", severity="critical"}', value: 1}]
 
+  - name: "RaftdLimitReached: one connection is rejected after 5 minutes; commands that are too large do not count"
+    interval: 15s
+    input_series:
+      - {series: 'raftd_limit_hits_total{job="raftd", instance="a", limit="connections", kind="node"}', values: '0x20 1x60'}
+      - {series: 'raftd_limit_hits_total{job="raftd", instance="a", limit="command_bytes", kind="client"}', values: '0+1x80'}
+    promql_expr_test:
+      - {expr: 'ALERTS{alertname="RaftdLimitReached", alertstate="firing"}', eval_time: 4m, exp_samples: []}
+      - expr: 'ALERTS{alertname="RaftdLimitReached", alertstate="firing"}'
+        eval_time: 7m
+        exp_samples: [{labels: 'ALERTS{alertname="RaftdLimitReached", alertstate="firing", instance="a", job="raftd", kind="node", limit="connections", severity="warning"}', value: 1}]
+      - {expr: 'ALERTS{alertname="RaftdLimitReached", alertstate="firing"}', eval_time: 12m, exp_samples: []}
+
   - name: "RaftdQueueLong: ten requests a second are refused from 5 minutes on"
     interval: 15s
     input_series:

@@ -51,6 +51,7 @@ static void write_line(struct event_stream *stream, const char *name, const char
 
 static void write_end(struct event_stream *stream, const struct problem *problem, const char *member, uint64_t number) {
     static const char head[] = "event: end\ndata: ";
+    api_record_limit_of_problem(stream->request->api, problem);
     struct json_writer *out = event_stream_write(stream);
     json_write_bytes(out, head, sizeof head - 1);
     answer_problem_body(stream->request, problem, problem_status(problem->code), member, number, out);
@@ -118,6 +119,7 @@ static void on_timer(struct request *request) {
             return;
         }
         struct problem problem;
+        api_record_limit(request->api, LIMIT_READ_TIME);
         problem_set(&problem, PROBLEM_TIMEOUT, false, "nothing was read from this stream for %d seconds",
                     EVENT_STREAM_STALLED_MS / 1000);
         node_cancel(request->api->node, request->ticket);

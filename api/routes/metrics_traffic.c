@@ -202,6 +202,7 @@ void metrics_traffic_write(struct exposition *text, const struct api *api, const
     write_proposals(text, &api->http_metrics);
     write_requests(text, &api->http_metrics);
     write_queues(text, api, status);
+    limit_hits_write_metrics(api->limit_hits, text);
     write_lag(text, api, status);
     write_states(text, status);
     write_round_trips(text, node_measures(api->node), status);

@@ -29,6 +29,7 @@ static void on_proposed(void *context, const struct message_outcome *outcomes, s
     uint64_t latency_us = propose_latency_now_us() - request->begun_us;
     propose_latency_add(&request->api->propose_latency, request->api->now_ms, latency_us);
     histogram_add(&request->api->http_metrics.propose, latency_us);
+    api_record_limit_of_result(request->api, &outcomes[0]);
     struct message_outcome outcome = outcomes[0];
     if (!answer_has_room(request, outcome.result.size + API_LINE_BYTES)) {
         outcome.omitted = true;

@@ -124,14 +124,17 @@ static void write_verdict(const struct request *request, const struct verdict *v
     if (verdict->code == PROBLEM_BAD_JSON) {
         problem_set(&problem, verdict->code, false, "the line stops being JSON at its byte %zu%s", verdict->offset,
                     verdict->reason);
+        api_record_limit_of_problem(request->api, &problem);
         answer_problem_body(request, &problem, problem_status(problem.code), "offset", verdict->offset, writer);
         return;
     }
     if (verdict->code == PROBLEM_TOO_LARGE) {
+        api_record_limit(request->api, LIMIT_COMMAND_BYTES);
         problem_set(&problem, verdict->code, false, "the command is longer than the allowed %zu bytes",
                     request->api->options.command_bytes_max);
     } else {
         problem_set(&problem, verdict->code, false, "%s", verdict->detail);
+        api_record_limit_of_problem(request->api, &problem);
     }
     answer_problem_body(request, &problem, problem_status(problem.code), NULL, 0, writer);
 }
@@ -159,6 +162,8 @@ static void answer_lines(struct request *request, const struct batch *batch, con
         } else {
             highest = outcomes->id.index > highest ? outcomes->id.index : highest;
             struct message_outcome outcome = *outcomes++;
+            api_record_limit_of_problem(request->api, &outcome.problem);
+            api_record_limit_of_result(request->api, &outcome);
             if (!room && outcome.result.size > 0) {
                 outcome.omitted = true;
                 outcome.result = (struct json_span){0};
@@ -263,6 +268,7 @@ void propose_lines_handle(struct request *request) {
     struct batch *batch = memory_zalloc(sizeof *batch);
     if (!read_lines(request, body, batch)) {
         struct problem problem;
+        api_record_limit(request->api, LIMIT_NDJSON_COMMANDS);
         problem_set(&problem, PROBLEM_TOO_LARGE, false, "one body may have at most %d commands", API_NDJSON_LINES_MAX);
         answer_problem(request, &problem);
         batch_destroy(batch);

@@ -107,6 +107,7 @@ void redirect_or_problem(struct request *request, const struct problem *problem)
     if (client_url != NULL) {
         answer_redirect(request, brief.leader, url, client_url);
     } else if (api->redirects == API_REDIRECTS_MAX) {
+        api_record_limit(api, LIMIT_REDIRECTS);
         answer_problem(request, problem); /* 503: a leader that hangs shall not cost a descriptor for each client. */
     } else {
         ask(request, brief.leader, url);

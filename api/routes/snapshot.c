@@ -67,6 +67,7 @@ static bool reject_if_busy(struct request *request) {
         return false;
     }
     struct problem problem;
+    api_record_limit(request->api, LIMIT_DOWNLOADS);
     problem_set(&problem, PROBLEM_OVERLOADED, false,
                 "%d other clients are already downloading a backup from this node; try again soon", SNAPSHOT_DOWNLOADS_MAX);
     answer_problem(request, &problem);

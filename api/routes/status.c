@@ -275,6 +275,7 @@ void status_write(const struct api *api, const struct node_status *status, struc
     json_write_object_end(writer);
     write_times(api, writer);
     write_token_warnings(api->options.tokens, writer);
+    limit_hits_write_status(api->limit_hits, api->now_ms, writer);
     write_waiting(status, writer);
     json_write_object_end(writer);
 }

@@ -11,5 +11,7 @@ uint64_t memory_limit_bytes(const char *root);
 uint64_t memory_limit_machine_bytes(void);
 /* Returns the default of --max-state-bytes for the lower of both sizes, or 0 if neither is known. */
 uint64_t memory_limit_state_bytes(uint64_t limit_bytes, uint64_t machine_bytes);
+/* Returns the default of --max-connections for the state machine `etcd`, whose clients keep many connections open. */
+uint64_t memory_limit_etcd_connections(uint64_t limit_bytes, uint64_t machine_bytes);
 
 #endif

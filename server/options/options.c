@@ -296,6 +296,9 @@ static void settle_memory(const struct given *given, struct options *options) {
     if (given_for(given, "max-state-bytes")->text == NULL) {
         options->state_bytes_max = memory_limit_state_bytes(memory_limit_bytes(""), memory_limit_machine_bytes());
     }
+    if (options->machine == machine_etcd() && given_for(given, "max-connections")->text == NULL) {
+        options->connections_max = memory_limit_etcd_connections(memory_limit_bytes(""), memory_limit_machine_bytes());
+    }
     options->unread_bytes_max = 2 * part > options->ndjson_bytes_max ? 2 * part : options->ndjson_bytes_max;
 }
 

@@ -82,7 +82,7 @@ const struct option options_table[] = {
     {"max-ndjson-bytes", "SIZE", "64MiB", OPTION_SIZE, FIELD(ndjson_bytes_max), 1024, GIB,
      "maximum size of an NDJSON batch of commands"},
     {"max-connections", "N", "1024", OPTION_NUMBER, FIELD(connections_max), 1, 1000000,
-     "maximum number of concurrent client connections"},
+     "maximum number of concurrent client connections; with --machine etcd the default is up to 10000"},
     {"idle-timeout", "TIME", "75s", OPTION_DURATION, FIELD(idle_timeout_ms), 1000, 86400000,
      "close idle client connections after this; must exceed the idle timeout of any load balancer in front"},
     {"max-queued-bytes", "SIZE", "128MiB", OPTION_SIZE, FIELD(queued_bytes_max), 1024, 64 * GIB,

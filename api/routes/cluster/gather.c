@@ -54,6 +54,7 @@ void gather_begin(struct request *request, const struct gather *gather) {
     struct api *api = request->api;
     if (api->traces == API_TRACES_MAX) {
         struct problem problem;
+        api_record_limit(api, LIMIT_REPORTS);
         problem_set(&problem, PROBLEM_OVERLOADED, false,
                     "%d other clients are already requesting a trace or a failover report from this node; try again soon",
                     API_TRACES_MAX);

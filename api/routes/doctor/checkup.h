@@ -7,6 +7,7 @@
 #ifndef RAFTD_API_CHECKUP_H
 #define RAFTD_API_CHECKUP_H
 
+#include "api/metrics/limit_table.h"
 #include "server/access/token_warnings.h"
 #include "server/node/events.h"
 #include "server/members/members.h"
@@ -29,7 +30,9 @@ enum {
     CHECKUP_LEADER_CHANGES = 3,                 /* So many are borne */
     CHECKUP_LEADER_CHANGES_MS = 15 * 60 * 1000, /* in so long. */
     CHECKUP_WALL_APART_MS = 5000,
-    CHECKUP_DRIFT_PER_MILLE = 10, /* Clocks worth a look; */
+    CHECKUP_LIMIT_WARNING_MS = 60 * 1000,   /* A hit of a limit of the node is a warning for this long. */
+    CHECKUP_LIMIT_HINT_MS = 15 * 60 * 1000, /* Any hit is a hint for this long. */
+    CHECKUP_DRIFT_PER_MILLE = 10,           /* Clocks worth a look; */
     CHECKUP_DRIFT_BAD_PER_MILLE =
         RAFT_LEASE_DRIFT_PERCENT * 10 / 2 /* half of what leases allow: others may err the other way. */
 };
@@ -48,6 +51,11 @@ struct checkup_clock {
     uint64_t elapsed_us; /* Theirs. */
     uint64_t got_wall_ms;
     uint64_t wall_ms; /* Theirs; 0: not told. */
+};
+
+struct checkup_limit {
+    uint64_t hits;
+    uint64_t last_hit_ms; /* The time since the last hit. */
 };
 
 struct checkup_node {
@@ -90,6 +98,7 @@ struct checkup_node {
     bool tls_optional;              /* The same of connections */
     uint64_t without_tls;           /* without TLS. */
     struct checkup_clock clocks[2];
+    struct checkup_limit limits[LIMIT_COUNT];
     /* The lines of its token file with each kind of warning; empty: none. */
     char token_warnings[TOKEN_WARNING_KINDS][TOKEN_WARNING_TEXT_SIZE];
 };
@@ -207,5 +216,6 @@ void checkup_contacts(const struct checkup *checkup, struct checkup_findings *fi
 void checkup_nodes(const struct checkup *checkup, struct checkup_findings *findings);    /* Each by itself. */
 void checkup_removed(const struct checkup *checkup, const struct checkup_node *node, struct checkup_findings *findings);
 void checkup_clocks(const struct checkup *checkup, struct checkup_findings *findings);
+void checkup_limits(const struct checkup *checkup, struct checkup_findings *findings);
 
 #endif

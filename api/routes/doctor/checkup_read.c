@@ -81,6 +81,20 @@ static void read_token_warnings(const cJSON *status, struct checkup_node *node) 
     }
 }
 
+static void read_limits(const cJSON *status, struct checkup_node *node) {
+    const cJSON *element;
+    memset(node->limits, 0, sizeof node->limits);
+    cJSON_ArrayForEach(element, response_json_array(status, "limits")) {
+        char name[64] = "";
+        read_text(element, "name", name, sizeof name);
+        enum limit limit = limit_find_by_name(name);
+        if (limit != LIMIT_COUNT) { /* A newer version may have more limits. */
+            response_json_number(element, "hits", &node->limits[limit].hits);
+            response_json_number(element, "last_hit_ms", &node->limits[limit].last_hit_ms);
+        }
+    }
+}
+
 static void read_clock(const cJSON *status, struct checkup_clock *clock) {
     const cJSON *reported = response_json_object(status, "clock");
     clock->known = response_json_number(reported, "elapsed_us", &clock->elapsed_us);
@@ -133,6 +147,7 @@ bool checkup_take_status(struct checkup *checkup, size_t place, size_t time, con
     read_disk(status, node);
     read_waiting(status, node);
     read_token_warnings(status, node);
+    read_limits(status, node);
     node->diverged_since = 0;
     response_json_number(response_json_object(status, "diverged"), "since_index", &node->diverged_since);
     node->divergence_alarm = response_json_is_true(status, "divergence_alarm");

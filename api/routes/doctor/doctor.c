@@ -49,6 +49,7 @@ static void judge(const struct checkup *checkup, struct checkup_findings *out_fi
     checkup_contacts(checkup, out_findings);
     checkup_nodes(checkup, out_findings);
     checkup_clocks(checkup, out_findings);
+    checkup_limits(checkup, out_findings);
 }
 
 void checkup_judge(const struct checkup *checkup, struct checkup_findings *out_findings) {
@@ -272,6 +273,7 @@ void doctor_handle(struct request *request) {
     struct api *api = request->api;
     if (api->doctors == API_DOCTORS_MAX) {
         struct problem problem;
+        api_record_limit(api, LIMIT_REPORTS);
         problem_set(&problem, PROBLEM_OVERLOADED, false,
                     "%d other clients are already requesting a diagnosis from this node; try again soon", API_DOCTORS_MAX);
         answer_problem(request, &problem);

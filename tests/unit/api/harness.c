@@ -1,5 +1,6 @@
 #include "tests/unit/api/harness.h"
 
+#include "api/http/internal.h"
 #include "api/http/connections.h"
 
 #include "server/base/memory.h"
@@ -152,6 +153,10 @@ void harness_hang_up(struct harness *harness, int client) {
         harness_turn(harness);
         harness->now_ms += CONNECTIONS_FAREWELL_MS / 50;
     }
+}
+
+void check_limit_hits(const struct harness *harness, enum limit limit, uint64_t count) {
+    ck_assert_uint_eq(harness->api->limit_hits[limit].count, count);
 }
 
 int client_open(struct harness *harness) {

@@ -4,6 +4,7 @@
 #define RAFTD_TESTS_HARNESS_H
 
 #include "api/api.h"
+#include "api/metrics/limit_table.h"
 #include "tests/unit/api/fake_node.h"
 
 struct harness {
@@ -37,6 +38,9 @@ void harness_until(struct harness *harness, bool (*done)(void *context), void *c
 void harness_until_calls(struct harness *harness, size_t count);
 /* Closes the client's end and lets the time pass in which it might only have closed its side. */
 void harness_hang_up(struct harness *harness, int client);
+
+/* Checks that the server has recorded this many hits of the limit. */
+void check_limit_hits(const struct harness *harness, enum limit limit, uint64_t count);
 
 int client_open(struct harness *harness);
 /* Everything, turning the loop while the socket is full. False: the server has closed. */

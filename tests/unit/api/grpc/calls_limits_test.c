@@ -52,6 +52,7 @@ START_TEST(call_ends_at_its_grpc_timeout) {
     advance_seconds(caller, 2);
     ck_assert_str_eq(reply->status, "4");
     ck_assert_uint_eq(calls_seen.cancelled, 1);
+    check_limit_hits(caller->harness, LIMIT_READ_TIME, 0);
     stop_server(caller);
 }
 END_TEST
@@ -70,6 +71,7 @@ START_TEST(idle_client_stays_connected_while_it_acknowledges_pings) {
     advance_seconds(caller, GRPC_SILENCE_MS / 1000 + GRPC_PING_TIMEOUT_MS / 1000 + 2);
     ck_assert_uint_eq(calls_seen.cancelled, 1);
     ck_assert_uint_eq(caller->harness->api->grpc_connections, 0);
+    check_limit_hits(caller->harness, LIMIT_PING_TIME, 1);
     stop_server(caller);
 }
 END_TEST
@@ -84,6 +86,7 @@ START_TEST(incomplete_message_times_out) {
     advance_seconds(caller, 2);
     ck_assert_str_eq(reply->status, "4");
     ck_assert_uint_eq(caller->harness->api->bodies.used, 0);
+    check_limit_hits(caller->harness, LIMIT_BODY_TIME, 1);
     stop_server(caller);
 }
 END_TEST
@@ -100,6 +103,7 @@ START_TEST(connection_without_a_first_frame_is_closed) {
         client_sees_end(harness, client);
         close(client);
     }
+    check_limit_hits(harness, LIMIT_HEADER_TIME, 2);
     harness_end(harness);
 }
 END_TEST
@@ -170,6 +174,7 @@ START_TEST(unread_large_responses_are_bounded) {
     caller_await(other, reply);
     ck_assert_str_eq(reply->status, "14");
     ck_assert_uint_eq(reply->size, 0);
+    ck_assert_uint_gt(harness->api->limit_hits[LIMIT_RESPONSE_MEMORY].count, 0);
     caller_close(other);
     advance_seconds(caller, 120);
     ck_assert_uint_eq(harness->api->responses.used, 0);
@@ -193,6 +198,7 @@ START_TEST(unread_stream_is_reset) {
     advance_seconds(caller, 3);
     ck_assert_uint_eq(calls_seen.cancelled, 1);
     ck_assert(reply->closed && reply->error == NGHTTP2_INTERNAL_ERROR); /* After CANCEL, clients give up a watch. */
+    check_limit_hits(harness, LIMIT_READ_TIME, 1);
     stop_server(caller);
 }
 END_TEST
@@ -249,6 +255,7 @@ START_TEST(pings_between_calls_are_acknowledged_but_a_flood_gets_goaway) {
     }
     caller_until(caller, got_goaway);
     ck_assert_str_eq(caller->goaway_text, "too_many_pings");
+    check_limit_hits(caller->harness, LIMIT_PINGS, 1);
     stop_server(caller);
 }
 END_TEST
@@ -286,7 +293,18 @@ START_TEST(connection_beyond_the_limit_evicts_an_idle_one) {
     for (int i = 0; i < 3; i++) {
         caller_close(callers[i]);
     }
+    check_limit_hits(harness, LIMIT_IDLE_CONNECTIONS, 1);
+    check_limit_hits(harness, LIMIT_CONNECTIONS, 1);
     stop_server(fourth);
+}
+END_TEST
+
+START_TEST(limit_of_open_calls_grows_with_the_connections) {
+    struct harness *harness = start_server();
+    ck_assert_uint_eq(grpc_calls_max(harness->api->grpc), GRPC_STREAMS_MAX);
+    harness->api->options.connections_max = 10000;
+    ck_assert_uint_eq(grpc_calls_max(harness->api->grpc), 40000);
+    harness_end(harness);
 }
 END_TEST
 
@@ -328,6 +346,7 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, reset_calls_are_all_cancelled);
     tcase_add_test(tcase, pings_between_calls_are_acknowledged_but_a_flood_gets_goaway);
     tcase_add_test(tcase, connection_beyond_the_limit_evicts_an_idle_one);
+    tcase_add_test(tcase, limit_of_open_calls_grows_with_the_connections);
 }
 
 CHECK_MAIN(add_tests)

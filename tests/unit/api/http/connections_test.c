@@ -32,6 +32,7 @@ static void check_closed_after(struct harness *harness, int client, uint64_t mil
 START_TEST(a_connection_that_says_nothing_is_closed_after_ten_seconds) {
     struct harness *harness = harness_begin();
     check_closed_after(harness, client_open(harness), CONNECTIONS_HEAD_MS);
+    check_limit_hits(harness, LIMIT_HEADER_TIME, 0); /* Peers and browsers open connections in advance. */
     harness_end(harness);
 }
 END_TEST
@@ -49,6 +50,7 @@ START_TEST(a_drip_feeder_of_the_head_is_closed_though_it_goes_on) {
     harness->now_ms += 1000 + SWEEP_MS;
     ck_assert(client_sees_end(harness, client));
     close(client);
+    check_limit_hits(harness, LIMIT_HEADER_TIME, 1);
     harness_end(harness);
 }
 END_TEST
@@ -60,6 +62,8 @@ START_TEST(a_kept_connection_may_be_idle_for_longer_than_load_balancers_keep_it)
     struct reply reply = client_read(harness, client);
     check_reply(&reply, 200, "{\"status\":\"ok\"}");
     check_closed_after(harness, client, 75000);
+    check_limit_hits(harness, LIMIT_HEADER_TIME, 0);
+    check_limit_hits(harness, LIMIT_READ_TIME, 0);
     harness_end(harness);
 }
 END_TEST
@@ -87,6 +91,7 @@ START_TEST(a_body_has_half_a_minute_and_a_second_for_each_64_kib) {
                      "POST /v1/propose HTTP/1.1\r\nHost: localhost\r\nContent-Type: application/x-ndjson\r\n"
                      "Content-Length: 655360\r\n\r\n1");
     check_closed_after(harness, client, CONNECTIONS_BYTES_MS + 10000);
+    check_limit_hits(harness, LIMIT_BODY_TIME, 2);
     harness_end(harness);
 }
 END_TEST
@@ -123,6 +128,7 @@ START_TEST(whoever_does_not_read_its_answer_is_closed) {
     settle(harness);
     ck_assert(!client_sees_end(harness, client)); /* Part of the answer, then the end. */
     close(client);
+    check_limit_hits(harness, LIMIT_READ_TIME, 1);
     harness_end(harness);
     free(result);
 }
@@ -380,6 +386,8 @@ START_TEST(beyond_the_limit_the_longest_idle_client_goes) {
     for (int i = 0; i < 4; i++) {
         close(clients[i]);
     }
+    check_limit_hits(harness, LIMIT_IDLE_CONNECTIONS, 1);
+    check_limit_hits(harness, LIMIT_CONNECTIONS, 0);
     harness_end(harness);
 }
 END_TEST
@@ -538,6 +546,7 @@ START_TEST(when_all_are_busy_twice_the_limit_is_where_waiting_clients_go) {
     for (int i = 0; i < 5; i++) {
         close(clients[i]);
     }
+    check_limit_hits(harness, LIMIT_CONNECTIONS, 1);
     harness_end(harness);
 }
 END_TEST

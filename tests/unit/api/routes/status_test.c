@@ -36,9 +36,10 @@ START_TEST(a_follower_tells_all_there_is_to_tell) {
         "\"disk_write_ms\":{\"p50\":0.250,\"p99\":2.125,\"count\":4321},"
         "\"disk\":{\"oldest_write_ms\":12,\"stalled\":true,\"free_bytes\":5000000,\"full\":true,"
         "\"files_deleted\":true},"
-        "\"state_hash\":null,\"diverged\":null,\"divergence_alarm\":false,"
+        "\"state\":null,\"state_hash\":null,\"diverged\":null,\"divergence_alarm\":false,"
         "\"log_terms\":[],\"proposals\":{\"waiting\":0,\"latency_ms\":null},\"events\":0,\"level\":{\"reached\":0,\"known\":0},"
-        "\"certificate_expires\":null,\"without_token\":null,\"without_tls\":null,\"token_warnings\":{},\"waiting_for\":[]}");
+        "\"certificate_expires\":null,\"without_token\":null,\"without_tls\":null,\"token_warnings\":{},"
+        "\"limits\":[],\"waiting_for\":[]}");
     harness_end(harness);
 }
 END_TEST

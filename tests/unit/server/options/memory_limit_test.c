@@ -61,11 +61,21 @@ START_TEST(default_quota_is_two_fifths_of_the_lower_memory_after_the_program) {
 }
 END_TEST
 
+START_TEST(default_connections_of_etcd_shrink_with_the_memory) {
+    const uint64_t mib = UINT64_C(1) << 20;
+    ck_assert_uint_eq(memory_limit_etcd_connections(UINT64_MAX, UINT64_MAX), 10000);
+    ck_assert_uint_eq(memory_limit_etcd_connections(2048 * mib, 8192 * mib), 10000);
+    ck_assert_uint_eq(memory_limit_etcd_connections(UINT64_MAX, 512 * mib), 4096);
+    ck_assert_uint_eq(memory_limit_etcd_connections(64 * mib, 8192 * mib), 1024);
+}
+END_TEST
+
 static void add_tests(TCase *tcase) {
     tcase_add_checked_fixture(tcase, make_root, remove_root);
     tcase_add_test(tcase, without_a_group_there_is_no_limit);
     tcase_add_test(tcase, lowest_limit_of_group_and_ancestors_applies);
     tcase_add_test(tcase, default_quota_is_two_fifths_of_the_lower_memory_after_the_program);
+    tcase_add_test(tcase, default_connections_of_etcd_shrink_with_the_memory);
     tcase_add_test(tcase, a_container_sees_its_own_group_as_the_root);
 }
 

@@ -782,6 +782,22 @@ START_TEST(another_time_of_day_is_a_hint) {
 }
 END_TEST
 
+START_TEST(hit_of_a_limit_fades_with_time) {
+    given_a_healthy_cluster();
+    struct checkup_limit *limits = checkup->nodes[1].limits;
+    limits[LIMIT_CONNECTIONS] = (struct checkup_limit){.hits = 76, .last_hit_ms = CHECKUP_LIMIT_WARNING_MS - 1};
+    says(found("limit_hit", CHECKUP_WARNING, 2)->command, "--max-connections");
+    limits[LIMIT_CONNECTIONS].last_hit_ms++;
+    says(found("limit_hit", CHECKUP_HINT, 2)->evidence, "76 hits");
+    limits[LIMIT_CONNECTIONS].last_hit_ms = CHECKUP_LIMIT_HINT_MS;
+    limits[LIMIT_DISK_SPACE].hits = 1;
+    nothing_is_found();
+    limits[LIMIT_COMMAND_BYTES].hits = 1;
+    says(found("limit_hit", CHECKUP_HINT, 2)->problem, "--max-command-bytes");
+    end();
+}
+END_TEST
+
 START_TEST(the_worst_comes_first) {
     with_voters(2);
     checkup->nodes[2].clocks[1].wall_ms += 60000;
@@ -926,6 +942,7 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, who_has_forgotten_what_it_acknowledged_is_told);
     tcase_add_test(tcase, clocks_that_run_at_another_rate_are_told_when_it_is_certain);
     tcase_add_test(tcase, another_time_of_day_is_a_hint);
+    tcase_add_test(tcase, hit_of_a_limit_fades_with_time);
     tcase_add_test(tcase, the_worst_comes_first);
     tcase_add_test(tcase, too_many_findings_are_cut_off);
     tcase_add_test(tcase, a_status_is_read);
