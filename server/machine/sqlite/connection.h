@@ -29,6 +29,9 @@ struct connection {
     bool counts;    /* Steps of what runs count. */
     int64_t steps;  /* Since connection_begin. */
     char why[200];  /* The rule that was broken; "": none. */
+
+    bool inspects;       /* Statements are only compiled, so even a connection that reads allows writes. */
+    bool trigger_writes; /* While `inspects` was set, a statement had a trigger that inserts or updates rows. */
 };
 
 /* False: it cannot be opened; `connection` is then good for connection_close only. */

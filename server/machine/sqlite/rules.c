@@ -133,7 +133,6 @@ static int refuse(struct connection *connection, const char *what, const char *n
 static int authorize(void *context, int action, const char *first, const char *second, const char *database,
                      const char *inside) {
     struct connection *connection = context;
-    (void)inside;
     if (connection->free) {
         return SQLITE_OK;
     }
@@ -161,6 +160,10 @@ static int authorize(void *context, int action, const char *first, const char *s
     case SQLITE_UPDATE:
     case SQLITE_ALTER_TABLE:
     case SQLITE_REINDEX:
+        if (connection->inspects) {
+            connection->trigger_writes |= inside != NULL && (action == SQLITE_INSERT || action == SQLITE_UPDATE);
+            return SQLITE_OK;
+        }
         if (connection->reads) {
             snprintf(connection->why, sizeof connection->why, "a query changes nothing: propose this");
             return SQLITE_DENY;

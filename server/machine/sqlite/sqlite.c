@@ -163,13 +163,17 @@ static enum machine_verdict apply(void *opaque, uint64_t index, const char *comm
     return answer(output, done, &result, &why);
 }
 
+/* SQLite would notice a changed schema only in a statement's first step, after compiling it for the old one. If this
+ * fails, so does the next statement. */
+static void reload_schema(struct connection *reader) {
+    (void)connection_run(reader, "SELECT 1 FROM sqlite_schema LIMIT 1");
+}
+
 static enum machine_verdict query(const void *opaque, const char *text, size_t size, struct machine_output output) {
     const struct state *state = opaque;
     struct connection *reader = state->reader;
     struct text result = {NULL, 0, 0}, why = {NULL, 0, 0};
-    /* Reloads a changed schema. SQLite would notice it only in the first step, after the columns have been taken from the
-     * old one. If this fails, so does the query. */
-    (void)connection_run(reader, "SELECT 1 FROM sqlite_schema LIMIT 1");
+    reload_schema(reader);
     connection_begin(reader);
     bool done = statement_run(reader, (struct value){text, size}, &result, &why);
     return answer(output, done, &result, &why);
@@ -195,29 +199,55 @@ static const char *skip_comments(const char *sql) {
     }
 }
 
+static bool starts_with(const char *sql, const char *keyword) {
+    return sqlite3_strnicmp(skip_comments(sql), keyword, (int)strlen(keyword)) == 0;
+}
+
+/* Returns true if the statement can fire a trigger that inserts or updates rows, also through a foreign key. */
+static bool has_writing_trigger(struct connection *reader, const char *sql) {
+    sqlite3_stmt *statement = NULL;
+    reload_schema(reader);
+    reader->inspects = true;
+    reader->trigger_writes = false;
+    (void)went_well(sqlite3_prepare_v2(reader->db, sql, -1, &statement, NULL)); /* `apply` reports any error. */
+    sqlite3_finalize(statement);
+    reader->inspects = false;
+    return reader->trigger_writes;
+}
+
+static bool may_grow(struct connection *reader, const char *sql) {
+    if (starts_with(sql, "DELETE") || starts_with(sql, "DROP")) {
+        return has_writing_trigger(reader, sql);
+    }
+    return !starts_with(sql, "SELECT");
+}
+
+struct estimate {
+    struct connection *reader;
+    uint64_t growth;
+};
+
 static bool add_growth(void *context, struct value statement, struct text *why) {
-    static const char *const never_growing[] = {"DELETE", "DROP", "SELECT"};
-    uint64_t *growth = context;
+    struct estimate *estimate = context;
     struct value sql;
     size_t size;
     (void)why;
     char *text = value_member(statement, "sql", &sql) && sql.data[0] == '"' ? value_text(sql, &size) : NULL;
-    bool grows = text != NULL;
-    for (size_t i = 0; grows && i < sizeof never_growing / sizeof *never_growing; i++) {
-        grows = sqlite3_strnicmp(skip_comments(text), never_growing[i], (int)strlen(never_growing[i])) != 0;
+    if (text != NULL && may_grow(estimate->reader, text)) {
+        estimate->growth += VALUE_BYTES_MAX + statement.size; /* A short statement can compute a long row. */
     }
     free(text);
-    *growth += grows ? VALUE_BYTES_MAX + statement.size : 0; /* A short statement can compute a long row. */
     return true;
 }
 
-static uint64_t estimate_growth(const void *state, const char *command, size_t size) {
+static uint64_t estimate_growth(const void *opaque, const char *command, size_t size) {
+    const struct state *state = opaque;
     struct text why = {NULL, 0, 0};
-    uint64_t growth = 0;
-    (void)state;
-    (void)each_statement((struct value){command, size}, add_growth, &growth, &why);
+    struct estimate estimate = {.reader = state->reader};
+    connection_begin(state->reader);
+    (void)each_statement((struct value){command, size}, add_growth, &estimate, &why);
     free(why.bytes);
-    return growth;
+    return estimate.growth;
 }
 
 /* -- Snapshots -- */

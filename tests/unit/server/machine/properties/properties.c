@@ -252,8 +252,8 @@ static void run_command(struct run *run, const struct sample *sample) {
             rejected || machine->level == NULL ||
                 machine->level(run->action.data, run->action.size) <= run->generator.level,
             ORIGINAL, "a command of a higher feature level was applied");
-    require(run, may_grow || run->subject->has_triggers || checked == MACHINE_REFUSED || size_of(run, ORIGINAL) <= size,
-            ORIGINAL, "a command without growth has grown the state");
+    require(run, may_grow || checked == MACHINE_REFUSED || size_of(run, ORIGINAL) <= size, ORIGINAL,
+            "a command without growth has grown the state");
     run->changes += changed;
     run->rejections += rejected;
     for (enum role role = FRESH; role < ROLES; role++) {

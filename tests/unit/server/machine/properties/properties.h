@@ -19,7 +19,6 @@ struct subject {
     const struct machine *machine;
     unsigned steps; /* Commands for each seed. */
     void (*generate)(struct generator *generator, bool query, struct sample *sample);
-    bool has_triggers; /* A command can run others, of which `growth` knows nothing. */
     /* Returns true if a result with the verdict MACHINE_DONE reports that the request failed. */
     bool (*is_error)(struct json_span result);
     /* Returns true if the client receives the same result in each encoding. */

@@ -43,8 +43,7 @@ START_TEST(sqlite_has_the_properties) {
     struct machine_library_message message = {.text = ""};
     const struct machine *machine = machine_library_open(sqlite_path(), &message);
     ck_assert_msg(machine != NULL, "%s", message.text);
-    check_properties(&(struct subject){machine, 100, .generate = generate_sqlite_request, .has_triggers = true},
-                     (unsigned)_i);
+    check_properties(&(struct subject){machine, 100, .generate = generate_sqlite_request}, (unsigned)_i);
 }
 END_TEST
 

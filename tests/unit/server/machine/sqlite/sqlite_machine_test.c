@@ -411,6 +411,37 @@ START_TEST(size_counts_the_pages_in_use_and_deletions_do_not_grow_it) {
 }
 END_TEST
 
+START_TEST(deletion_counts_as_growth_if_it_fires_a_trigger_that_writes) {
+    static const char deletion[] = "{\"sql\":\"DELETE FROM parent\"}";
+    static const struct {
+        const char *trigger;
+        bool grows;
+    } cases[] = {
+        {"AFTER DELETE ON parent BEGIN INSERT INTO audit VALUES (zeroblob(9000)); END", true},
+        {"BEFORE DELETE ON parent BEGIN UPDATE audit SET v = v || v; END", true},
+        {"AFTER DELETE ON child BEGIN INSERT INTO audit VALUES (1); END", true},
+        {"AFTER DELETE ON parent BEGIN DELETE FROM audit; END", false},
+        {"AFTER INSERT ON parent BEGIN INSERT INTO audit VALUES (1); END", false},
+    };
+    struct driver driver = sqlite_driver();
+    sqlite_apply(&driver, "{\"sql\":\"CREATE TABLE parent (id INTEGER PRIMARY KEY)\"}", MACHINE_DONE);
+    sqlite_apply(&driver, "{\"sql\":\"CREATE TABLE child (id REFERENCES parent ON DELETE CASCADE)\"}", MACHINE_DONE);
+    sqlite_apply(&driver, "{\"sql\":\"CREATE TABLE audit (v)\"}", MACHINE_DONE);
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+        static const char drop[] = "{\"sql\":\"DROP TRIGGER g\"}";
+        char create[200];
+        snprintf(create, sizeof create, "{\"sql\":\"CREATE TRIGGER g %s\"}", cases[i].trigger);
+        sqlite_apply(&driver, create, MACHINE_DONE);
+        ck_assert_msg((estimate_growth(&driver, deletion) > 0) == cases[i].grows, "%s", cases[i].trigger);
+        ck_assert_uint_eq(estimate_growth(&driver, "{\"sql\":\"DELETE FROM audit\"}"), 0);
+        ck_assert_uint_eq(estimate_growth(&driver, drop), 0);
+        sqlite_apply(&driver, drop, MACHINE_DONE);
+        ck_assert_uint_eq(estimate_growth(&driver, deletion), 0);
+    }
+    driver_destroy(&driver);
+}
+END_TEST
+
 static void add_tests(TCase *tcase) {
     if (!sqlite_there()) {
         return;
@@ -423,6 +454,7 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, queries_change_nothing);
     tcase_add_test(tcase, each_limit_holds);
     tcase_add_test(tcase, size_counts_the_pages_in_use_and_deletions_do_not_grow_it);
+    tcase_add_test(tcase, deletion_counts_as_growth_if_it_fires_a_trigger_that_writes);
     tcase_add_test(tcase, a_frozen_view_stays_as_it_was);
     tcase_add_test(tcase, bytes_that_are_no_database_are_refused);
     tcase_add_test(tcase, query_sees_the_current_schema);
