@@ -1,5 +1,6 @@
 #include "api/etcd/election.h"
 
+#include "api/etcd/election_cleanup.h"
 #include "api/grpc/outcome.h"
 #include "server/base/list.h"
 #include "server/base/memory.h"
@@ -22,6 +23,7 @@ struct gateway_candidate {
     bool owns_lease; /* This call granted the lease. */
     int64_t lease;
     int64_t created;       /* The create revision of `key`, once it is known. */
+    int64_t put_created;   /* The revision at which this call created `key`; 0 if it has not. */
     uint64_t put_revision; /* The revision in the result of the command that put or found `key`; 0 until then. */
     int64_t sent_revision; /* Observers: the mod revision of the leader key last sent. */
     struct json_span name;
@@ -195,6 +197,12 @@ static void on_value_updated(void *context, const struct message_outcome *outcom
     }
 }
 
+static void update_key(struct gateway_candidate *candidate, int64_t created, struct json_span value) {
+    struct etcd_put put = {.key = candidate->key, .value = value, .lease = candidate->lease};
+    stop_waiting(candidate);
+    propose_if(candidate->call, put.key, created, (struct etcd_operation){.put = &put}, on_value_updated, candidate);
+}
+
 /* As in etcd, the header has the revision of the put, except for a lock that had to wait. */
 static void respond_acquired(struct gateway_candidate *candidate, uint64_t revision, const struct kv *own) {
     struct etcd_leader_key leader = {candidate->name, own->key, own->create_revision, own->lease};
@@ -218,10 +226,13 @@ static void check_acquired(struct gateway_candidate *candidate) {
     }
     struct kv own = kv_of(pair);
     candidate->created = own.create_revision;
-    if (etcd_candidate_find_holder(store, &candidate->watcher.range) == pair) {
-        respond_acquired(candidate, (uint64_t)store->revision, &own);
-    } else {
+    if (etcd_candidate_find_holder(store, &candidate->watcher.range) != pair) {
         wait_for_change(candidate, store);
+    } else if (own.create_revision != candidate->put_created &&
+               etcd_candidate_is_removable(store, &candidate->watcher.range, &own)) {
+        update_key(candidate, own.create_revision, own.value);
+    } else {
+        respond_acquired(candidate, (uint64_t)store->revision, &own);
     }
 }
 
@@ -236,12 +247,9 @@ static void on_key_applied(void *context, const struct node_query_answer *respon
     struct kv own = pair != NULL ? kv_of(pair) : (struct kv){.value = candidate->value};
     if (is_lock(candidate) || key_compare(own.value, candidate->value) == 0) {
         check_acquired(candidate);
-        return;
+    } else { /* The key exists from an earlier campaign with another value. */
+        update_key(candidate, own.create_revision, candidate->value);
     }
-    /* The key exists from an earlier campaign with another value: update it. */
-    struct etcd_put change = {.key = candidate->key, .value = candidate->value, .lease = candidate->lease};
-    propose_if(call, candidate->key, own.create_revision, (struct etcd_operation){.put = &change}, on_value_updated,
-               candidate);
 }
 
 static void on_key_committed(void *context, const struct message_outcome *outcomes, size_t count) {
@@ -250,6 +258,8 @@ static void on_key_committed(void *context, const struct message_outcome *outcom
     if (check_outcome(call, &outcomes[count - 1])) {
         if (!outcomes[count - 1].omitted) {
             candidate->put_revision = gateway_result_revision(outcomes[count - 1].result);
+            bool put = json_member(outcomes[count - 1].result, "succeeded", &(struct json_span){0});
+            candidate->put_created = put ? (int64_t)candidate->put_revision : 0;
         }
         const struct node_query query = {.consistency = NODE_STALE,
                                          .catch_up = NODE_CATCH_UP_NONE,
@@ -272,48 +282,20 @@ static void on_lease_granted(void *context, const struct message_outcome *outcom
     }
 }
 
-static void ignore_outcome(void *context, const struct message_outcome *outcomes, size_t count) {
-    (void)context;
-    (void)outcomes;
-    (void)count;
-}
-
-/* Proposes the command in `writer`, for which no client waits. The context of `done` is the node. */
-static void propose_cleanup(struct node *node, struct json_writer *writer, node_propose_done done) {
-    size_t size;
-    char *text = json_writer_take(writer, &size);
-    const struct json_span command = {text, size};
-    const struct node_proposal proposal = {.body = buffer_take(text, size), .commands = &command, .count = 1};
-    (void)node_propose(node, &proposal, (struct node_wait){GATEWAY_TIMEOUT_MS, true}, done, node);
-    buffer_release(proposal.body);
-}
-
-static void on_key_looked_up(void *context, const struct message_outcome *outcomes, size_t count) {
-    const struct message_outcome *outcome = &outcomes[count - 1];
-    struct json_writer writer = {0};
-    if (outcome->problem.code == PROBLEM_NONE && !outcome->omitted &&
-        etcd_candidate_write_withdrawal(outcome->result, &writer)) {
-        propose_cleanup(context, &writer, ignore_outcome);
-    }
-}
-
-/* Deletes the key of a client that has disconnected, so that it cannot acquire the lock later. If the call had not begun to
- * wait, a key that holds the lock stays: an earlier call or a retry with the same lease may have acquired it. */
+/* Deletes the key of a client that has disconnected, so that it cannot acquire the lock later. A key stays if an earlier
+ * call or a retry with the same lease may have acquired the lock with it. */
 static void cancel_campaign(struct gateway_call *call) {
     struct gateway_candidate *candidate = call->state;
-    struct json_writer writer = {0};
+    struct node *node = call->api->node;
     if (candidate->waiting) {
-        etcd_candidate_write_removal(candidate->key, candidate->created, &writer);
-        propose_cleanup(call->api->node, &writer, ignore_outcome);
+        gateway_remove_candidate(node, candidate->key, candidate->created, candidate->created == candidate->put_created);
         return;
     }
     gateway_withdraw(call);
     if (candidate->owns_lease) {
-        etcd_request_write(&(struct etcd_request){.call = ETCD_CALL_REVOKE, .lease = {.id = candidate->lease}}, &writer);
-        propose_cleanup(call->api->node, &writer, ignore_outcome);
+        gateway_revoke_candidate_lease(node, candidate->lease);
     } else if (call->may_take_effect && candidate->key.size > 0) {
-        etcd_candidate_write_lookup(candidate->key, &writer);
-        propose_cleanup(call->api->node, &writer, on_key_looked_up);
+        gateway_withdraw_candidate(node, candidate->key);
     }
 }
 

@@ -1,18 +1,20 @@
 #include "server/machine/etcd/candidate.h"
 
+#include "server/base/memory.h"
 #include "server/machine/etcd/listing.h"
 #include "server/machine/etcd/response.h"
 
 #include <inttypes.h>
 #include <stdio.h>
+#include <stdlib.h>
 
 void etcd_candidate_format_suffix(int64_t lease, char out_suffix[ETCD_CANDIDATE_SUFFIX_SIZE]) {
     uint64_t magnitude = lease < 0 ? 0 - (uint64_t)lease : (uint64_t)lease;
     (void)snprintf(out_suffix, ETCD_CANDIDATE_SUFFIX_SIZE, "/%s%" PRIx64, lease < 0 ? "-" : "", magnitude);
 }
 
-const struct pair *etcd_candidate_find_holder(const struct store *store, const struct key_range *range) {
-    struct cow_cursor cursor = cow_cursor_seek(&store->keys, range->begin.data, range->begin.size, false);
+static const struct pair *find_oldest(const struct cow_tree *keys, const struct key_range *range) {
+    struct cow_cursor cursor = cow_cursor_seek(keys, range->begin.data, range->begin.size, false);
     const struct pair *first = NULL;
     const struct pair *pair;
     while ((pair = etcd_range_next(&cursor, range)) != NULL) {
@@ -21,6 +23,25 @@ const struct pair *etcd_candidate_find_holder(const struct store *store, const s
         }
     }
     return first;
+}
+
+const struct pair *etcd_candidate_find_holder(const struct store *store, const struct key_range *range) {
+    return find_oldest(&store->keys, range);
+}
+
+bool etcd_candidate_is_removable(const struct store *store, const struct key_range *range, const struct kv *holder) {
+    if (holder->version > 1) {
+        return false;
+    }
+    if (holder->create_revision < store->compacted) {
+        return true;
+    }
+    /* A creator that never had to wait sends no such removal. */
+    struct cow_tree keys = store_view(store, holder->create_revision, range);
+    const struct pair *oldest = find_oldest(&keys, range);
+    bool waited = oldest == NULL || key_compare(kv_key(oldest), holder->key) != 0;
+    cow_tree_clear(&keys);
+    return waited;
 }
 
 /* -- Commands for a candidate whose client has disconnected -- */
@@ -39,11 +60,6 @@ static struct etcd_txn build_removal(struct json_span key, int64_t created, stru
     parts->operation = (struct etcd_operation){.delete_range = &parts->deletion};
     return (struct etcd_txn){.compare = {.items = &parts->compare, .count = 1},
                              .success = {.items = &parts->operation, .count = 1}};
-}
-
-void etcd_candidate_write_removal(struct json_span key, int64_t created, struct json_writer *writer) {
-    struct removal parts;
-    etcd_request_write(&(struct etcd_request){.call = ETCD_CALL_TXN, .txn = build_removal(key, created, &parts)}, writer);
 }
 
 void etcd_candidate_write_lookup(struct json_span key, struct json_writer *writer) {
@@ -69,26 +85,31 @@ static const struct etcd_key_value *read_lookup(struct json_span result, struct 
     return found ? range.kvs.items : NULL;
 }
 
-static void write_withdrawal(const struct etcd_key_value *own, struct etcd_arena *arena, struct json_writer *writer) {
-    size_t size = own->key.size;
-    while (size > 1 && own->key.data[size - 1] != '/') {
+void etcd_candidate_write_removal(struct json_span key, int64_t created, bool is_creator, struct json_writer *writer) {
+    size_t size = key.size;
+    while (size > 1 && key.data[size - 1] != '/') {
         size--;
     }
-    char *end = etcd_arena_alloc(arena, size);
-    memcpy(end, own->key.data, size);
+    char *end = memory_copy(key.data, size);
     end[size - 1] = '/' + 1;
-    struct etcd_compare is_oldest = {.result = ETCD_GREATER,
-                                     .target = ETCD_CREATE,
-                                     .key = {own->key.data, size},
-                                     .range_end = {end, size},
-                                     .create_revision = own->create_revision - 1};
+    struct etcd_compare must_stay[] = {
+        /* The key is the oldest. */
+        {.result = ETCD_GREATER,
+         .target = ETCD_CREATE,
+         .key = {key.data, size},
+         .range_end = {end, size},
+         .create_revision = created - 1},
+        /* Another call has put the key since its creation. */
+        {.result = ETCD_GREATER, .target = ETCD_VERSION, .key = key, .version = 1},
+    };
     struct removal parts;
-    struct etcd_txn removal = build_removal(own->key, own->create_revision, &parts);
+    struct etcd_txn removal = build_removal(key, created, &parts);
     struct etcd_operation operation = {.txn = &removal};
-    const struct etcd_request request = {
-        .call = ETCD_CALL_TXN,
-        .txn = {.compare = {.items = &is_oldest, .count = 1}, .failure = {.items = &operation, .count = 1}}};
+    const struct etcd_request request = {.call = ETCD_CALL_TXN,
+                                         .txn = {.compare = {.items = must_stay, .count = is_creator ? 2 : 1},
+                                                 .failure = {.items = &operation, .count = 1}}};
     etcd_request_write(&request, writer);
+    free(end);
 }
 
 bool etcd_candidate_write_withdrawal(struct json_span lookup_result, struct json_writer *writer) {
@@ -96,7 +117,7 @@ bool etcd_candidate_write_withdrawal(struct json_span lookup_result, struct json
     const struct etcd_key_value *own = read_lookup(lookup_result, &arena);
     bool found = own != NULL;
     if (found) {
-        write_withdrawal(own, &arena, writer);
+        etcd_candidate_write_removal(own->key, own->create_revision, false, writer);
     }
     etcd_arena_free(&arena);
     return found;

@@ -12,8 +12,13 @@ void etcd_candidate_format_suffix(int64_t lease, char out_suffix[ETCD_CANDIDATE_
 /* Returns the oldest key in `range`, or NULL if there is none. */
 const struct pair *etcd_candidate_find_holder(const struct store *store, const struct key_range *range);
 
-/* Writes a command that deletes `key` if it still has the create revision `created`. */
-void etcd_candidate_write_removal(struct json_span key, int64_t created, struct json_writer *writer);
+/* Writes a command that deletes `key` if it still has the create revision `created`. The command may arrive after a retry
+ * with the same lease has acquired the lock. So it spares the holder's key, unless the cancelled call created that key
+ * (`is_creator`) and it was not put again. */
+void etcd_candidate_write_removal(struct json_span key, int64_t created, bool is_creator, struct json_writer *writer);
+/* Returns true if a removal by its creator could still delete the holder's key. Another call must then put the key again
+ * before it reports that it has the lock. */
+bool etcd_candidate_is_removable(const struct store *store, const struct key_range *range, const struct kv *holder);
 /* Writes a command that only reads `key`. Unlike a query, it is ordered after the commands that precede it. */
 void etcd_candidate_write_lookup(struct json_span key, struct json_writer *writer);
 /* Writes a command that deletes the key in `lookup_result`, unless that key is the holder's when the command is applied.

@@ -104,6 +104,35 @@ START_TEST(late_cleanup_spares_a_newer_key_of_the_same_lease) {
 }
 END_TEST
 
+/* The client gives up, and the holder unlocks before the cleanup is applied. In the first case the client has retried. */
+START_TEST(late_cleanup_deletes_the_holder_only_without_a_retry) {
+    bool retries = _i == 0;
+    struct harness *harness = begin_with_leases();
+    struct node *node = harness->node;
+    post_ok(harness, "/v3/lock/lock", NAME(",\"lease\":1"));
+    struct caller *caller = caller_open(harness);
+    (void)begin_call(caller, "/v3lockpb.Lock/Lock", &etcd_lock_request_schema, NAME(",\"lease\":2"), true);
+    for (int i = 0; i < 20; i++) {
+        caller_turn(caller);
+    }
+    node->hold = true;
+    caller_close(caller);
+    run_turns(harness);
+    struct fake_call *cleanup = fake_node_last(node);
+    ck_assert(cleanup->kind == FAKE_PROPOSE && !cleanup->answered);
+    cleanup->answered = true; /* The cleanup is delayed. */
+    node->hold = false;
+    post_ok(harness, "/v3/lock/unlock", "{\"key\":\"YS8x\"}");
+    if (retries) {
+        post_ok(harness, "/v3/lock/lock", NAME(",\"lease\":2"));
+    }
+    cleanup->answered = false;
+    run_turns(harness);
+    ck_assert((find_key(harness, "a/2") != NULL) == retries);
+    gateway_end(harness);
+}
+END_TEST
+
 START_TEST(campaign_that_waited_has_the_revision_of_its_put) {
     struct harness *harness = begin_with_leases();
     post_ok(harness, "/v3/election/campaign", NAME(",\"lease\":1"));
@@ -166,6 +195,7 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, disconnect_of_a_repeated_call_does_not_release_the_lock);
     tcase_add_test(tcase, disconnect_revokes_the_lease_that_the_call_granted);
     tcase_add_test(tcase, late_cleanup_spares_a_newer_key_of_the_same_lease);
+    tcase_add_loop_test(tcase, late_cleanup_deletes_the_holder_only_without_a_retry, 0, 2);
     tcase_add_test(tcase, campaign_that_waited_has_the_revision_of_its_put);
     tcase_add_test(tcase, lock_keeps_the_value_of_an_existing_key);
     tcase_add_test(tcase, key_of_a_negative_lease_has_a_sign);
