@@ -228,8 +228,9 @@ static void on_readable(void *context, const struct node_query_answer *result) {
     struct etcd_arena arena = {0};
     const struct etcd_watch request = make_request(watch);
     const struct store *store = node_machine_state(api_of(watch)->node);
-    struct etcd_changes changes = stream->transport->send_large != NULL ? etcd_events_read_small(store, &request, &arena)
-                                                                        : etcd_events_read(store, &request, &arena);
+    struct etcd_changes changes = stream->transport->send_large != NULL
+                                      ? etcd_events_read_small(store, &request, stream->large_bytes, &arena)
+                                      : etcd_events_read(store, &request, &arena);
     bool active = process_changes(watch, &changes, &arena);
     etcd_arena_free(&arena);
     if (!active && stream->transport->single_watch) {

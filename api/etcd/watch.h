@@ -37,7 +37,9 @@ struct gateway_stream {
     const struct gateway_stream_transport *transport;
     const struct access_principal *principal; /* Borrowed. */
     bool has_token;
-    uint32_t timeout_ms; /* How long a new watch waits for a leader. */
+    uint32_t timeout_ms;   /* How long a new watch waits for a leader. */
+    size_t fragment_bytes; /* gRPC only: larger responses are fragmented if the client allows it. */
+    size_t large_bytes;    /* gRPC only: a revision whose events take more memory goes to `send_large`. */
 
     struct gateway_stream *next; /* In the gateway's list, once it has a watch. */
     struct gateway_stream *previous;

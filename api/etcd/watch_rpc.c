@@ -30,7 +30,7 @@ static size_t encoded_size(const struct etcd_watch_response *response) {
 }
 
 /* Returns how many events fit in one fragment; at least one. */
-static size_t count_fitting_events(const struct etcd_watch_response *response) {
+static size_t count_fitting_events(const struct etcd_watch_response *response, size_t fragment_bytes) {
     const struct etcd_event *events = response->events.items;
     struct etcd_watch_response part = *response;
     part.events.count = 0;
@@ -39,7 +39,7 @@ static size_t count_fitting_events(const struct etcd_watch_response *response) {
     while (count < response->events.count) {
         const struct etcd_watch_response one = {.events = {.items = (void *)(uintptr_t)&events[count], .count = 1}};
         size += encoded_size(&one);
-        if (count > 0 && size > FRAGMENT_BYTES_MAX) {
+        if (count > 0 && size > fragment_bytes) {
             break;
         }
         count++;
@@ -52,7 +52,7 @@ static void send_protobuf(struct gateway_stream *stream, const struct etcd_watch
     struct etcd_event *events = response->events.items;
     for (size_t left = response->events.count; may_fragment && left > 0;) {
         part.events = (struct etcd_list){.items = events, .count = left};
-        size_t count = count_fitting_events(&part);
+        size_t count = count_fitting_events(&part, stream->fragment_bytes);
         if (count == left) {
             break;
         }
@@ -160,7 +160,7 @@ static bool send_large(struct gateway_stream *stream, const struct etcd_watch_re
                        struct etcd_event_cursor *cursor, bool may_fragment) {
     struct grpc_call *rpc = rpc_of(stream)->rpc;
     enum { HEAD_BYTES = 128 /* Upper bound of a response without events. */ };
-    size_t limit = (may_fragment ? FRAGMENT_BYTES_MAX : INT32_MAX) - HEAD_BYTES;
+    size_t limit = (may_fragment ? stream->fragment_bytes : INT32_MAX) - HEAD_BYTES;
     struct revision *revision = memory_alloc(sizeof *revision);
     *revision = (struct revision){.cursor = cursor, .hold = node_hold_state(rpc->api->node), .references = 1};
     struct etcd_watch_response part = *response;
@@ -223,6 +223,8 @@ void gateway_watch_begin(struct grpc_call *call) {
     rpc->stream.principal = &call->principal;
     rpc->stream.has_token = call->has_token;
     rpc->stream.timeout_ms = gateway_rpc_timeout_ms(call);
+    rpc->stream.fragment_bytes = FRAGMENT_BYTES_MAX;
+    rpc->stream.large_bytes = EVENTS_LARGE_BYTES;
     call->state = rpc;
 }
 

@@ -35,14 +35,16 @@ static const struct pair *find_previous(const struct selector *selector, size_t 
     if (change->revision <= selector->compacted) {
         return NULL;
     }
-    /* One transaction can delete a key and put it again. */
-    while (change->previous != NULL && kv_of(change->previous).mod_revision == change->revision) {
-        const struct pair *intermediate = change->previous;
-        do {
-            change = history_at(selector->history, --at);
-        } while (change->pair != intermediate);
+    if (change->previous == NULL || kv_of(change->previous).mod_revision != change->revision) {
+        return change->previous;
     }
-    return change->previous;
+    /* One transaction can put and delete a key several times. Its first change of the key has the previous pair. */
+    const struct etcd_change *first = change;
+    while (at > 0 && history_at(selector->history, --at)->revision == change->revision) {
+        const struct etcd_change *earlier = history_at(selector->history, at);
+        first = key_compare(change_key(earlier), change_key(change)) == 0 ? earlier : first;
+    }
+    return first->previous;
 }
 
 static struct etcd_key_value key_value_of(const struct pair *pair) {
@@ -99,12 +101,12 @@ static struct etcd_revision_events collect_revision(const struct selector *selec
     return batch;
 }
 
-/* Returns true if the selected events of the revision that starts at position `at` exceed EVENTS_LARGE_BYTES. */
-static bool is_large(const struct selector *selector, size_t at) {
+/* Returns true if the selected events of the revision that starts at position `at` exceed `large_bytes`. */
+static bool is_large(const struct selector *selector, size_t at, size_t large_bytes) {
     const struct history *history = selector->history;
     int64_t revision = history_at(history, at)->revision;
     size_t bytes = 0;
-    for (; at < history->count && history_at(history, at)->revision == revision && bytes <= EVENTS_LARGE_BYTES; at++) {
+    for (; at < history->count && history_at(history, at)->revision == revision && bytes <= large_bytes; at++) {
         const struct etcd_change *change = history_at(history, at);
         if (is_wanted(selector, change)) {
             bytes +=
@@ -112,10 +114,10 @@ static bool is_large(const struct selector *selector, size_t at) {
             bytes += selector->create->prev_kv && change->previous != NULL ? kv_size(change->previous) : 0;
         }
     }
-    return bytes > EVENTS_LARGE_BYTES;
+    return bytes > large_bytes;
 }
 
-static struct etcd_changes read_changes(const struct store *store, const struct etcd_watch *watch, bool only_small,
+static struct etcd_changes read_changes(const struct store *store, const struct etcd_watch *watch, size_t large_bytes,
                                         struct etcd_arena *arena) {
     struct etcd_changes changes = {.revision = store->revision};
     int64_t from = watch->from > 0 ? watch->from : store->revision + 1; /* 0 means the next revision. */
@@ -131,8 +133,8 @@ static struct etcd_changes read_changes(const struct store *store, const struct 
     size_t capacity = history->count - at < EVENTS_REVISIONS_MAX ? history->count - at : EVENTS_REVISIONS_MAX;
     struct etcd_revision_events *list = etcd_arena_alloc(arena, capacity * sizeof *list);
     for (size_t seen = 0; at < history->count; seen++) {
-        bool is_full = seen == EVENTS_REVISIONS_MAX || changes.bytes > EVENTS_RESULT_BYTES;
-        changes.next_is_large = !is_full && only_small && is_large(&selector, at);
+        bool is_full = seen == EVENTS_REVISIONS_MAX || changes.bytes > EVENTS_RESULT_BYTES || changes.bytes > large_bytes;
+        changes.next_is_large = !is_full && large_bytes != SIZE_MAX && is_large(&selector, at, large_bytes);
         if (is_full || changes.next_is_large) {
             changes.next = history_at(history, at)->revision;
             break;
@@ -145,12 +147,12 @@ static struct etcd_changes read_changes(const struct store *store, const struct 
 }
 
 struct etcd_changes etcd_events_read(const struct store *store, const struct etcd_watch *watch, struct etcd_arena *arena) {
-    return read_changes(store, watch, false, arena);
+    return read_changes(store, watch, SIZE_MAX, arena);
 }
 
-struct etcd_changes etcd_events_read_small(const struct store *store, const struct etcd_watch *watch,
+struct etcd_changes etcd_events_read_small(const struct store *store, const struct etcd_watch *watch, size_t large_bytes,
                                            struct etcd_arena *arena) {
-    return read_changes(store, watch, true, arena);
+    return read_changes(store, watch, large_bytes, arena);
 }
 
 /* -- Cursors -- */

@@ -14,7 +14,7 @@
 enum {
     EVENTS_REVISIONS_MAX = 1000,         /* Revisions examined for one result, as in one message of etcd. */
     EVENTS_RESULT_BYTES = 1024 * 1024,   /* A result ends after the revision that exceeds this size. */
-    EVENTS_LARGE_BYTES = 4 * 1024 * 1024 /* A revision whose events take more memory than this is large. */
+    EVENTS_LARGE_BYTES = 4 * 1024 * 1024 /* The usual `large_bytes` of etcd_events_read_small. */
 };
 
 struct etcd_changes {
@@ -31,8 +31,9 @@ struct etcd_changes {
  * are valid only until the store changes. */
 struct etcd_changes etcd_events_read(const struct store *store, const struct etcd_watch *watch, struct etcd_arena *arena);
 
-/* Like etcd_events_read, but stops before a large revision. The caller reads that one with a cursor. */
-struct etcd_changes etcd_events_read_small(const struct store *store, const struct etcd_watch *watch,
+/* Like etcd_events_read, but stops before a revision whose events take more than `large_bytes`. The caller reads that one
+ * with a cursor. */
+struct etcd_changes etcd_events_read_small(const struct store *store, const struct etcd_watch *watch, size_t large_bytes,
                                            struct etcd_arena *arena);
 
 /* The events of one revision for one watch, which stay readable while the store changes. A cursor shares reference counts

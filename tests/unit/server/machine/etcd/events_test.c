@@ -70,6 +70,18 @@ START_TEST(the_previous_value_is_that_of_the_revision_before) {
 }
 END_TEST
 
+#define DELETE_FROM_B "{\"request_delete_range\":{" KEY("Yg==") ",\"range_end\":\"AA==\"}}"
+#define B_DELETED     "{\"type\":\"DELETE\",\"kv\":{\"key\":\"Yg==\",\"mod_revision\":\"5\"},\"prev_kv\":" B "}"
+
+START_TEST(second_deletion_in_a_txn_has_the_previous_value) {
+    struct driver etcd = with_history();
+    driver_apply(&etcd, TXN("\"success\":[" DELETE_FROM_B ",{\"request_put\":{" KEY("Yg==") "}}," DELETE_FROM_B "]"));
+    ck_assert_str_eq(driver_query(&etcd, WATCH(ALL ",\"prev_kv\":true,\"filters\":[\"NOPUT\"]", "5")),
+                     EVENTS("5", "6", CHANGE("5", B_DELETED "," B_DELETED)));
+    driver_destroy(&etcd);
+}
+END_TEST
+
 START_TEST(long_history_is_returned_in_pages) {
     struct driver etcd = etcd_driver();
     for (int i = 0; i < EVENTS_REVISIONS_MAX + 5; i++) {
@@ -177,6 +189,7 @@ static void add_tests(TCase *tcase) {
     tcase_add_loop_test(tcase, watch_returns_events_from_its_start_revision, 0, (int)(sizeof watches / sizeof watches[0]));
     tcase_add_test(tcase, watch_of_a_compacted_revision_reports_the_compaction);
     tcase_add_test(tcase, the_previous_value_is_that_of_the_revision_before);
+    tcase_add_test(tcase, second_deletion_in_a_txn_has_the_previous_value);
     tcase_add_test(tcase, long_history_is_returned_in_pages);
     tcase_add_loop_test(tcase, history_is_bounded_and_ends_with_whole_revisions, 1, 3);
     tcase_add_test(tcase, history_beyond_the_lower_limit_keeps_only_the_last_hour);
