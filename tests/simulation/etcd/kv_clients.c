@@ -24,10 +24,11 @@ struct kv_clients {
     uint64_t last_value;
 };
 
-/* The keys that a transaction writes so far. */
+/* The kind of a transaction, and the keys that it writes so far. */
 struct txn_plan {
     bool read_only;
-    bool conflicting; /* It may write a key twice. etcd accepts some of those transactions. */
+    bool serializable; /* All its ranges are serializable. */
+    bool conflicting;  /* It may write a key twice. etcd accepts some of those transactions. */
     struct {
         struct bytes key;
         struct bytes end;
@@ -37,7 +38,7 @@ struct txn_plan {
 
 /* -- Requests -- */
 
-static void write_range(struct world *world, bool in_txn, struct wire *out) {
+static void write_range(struct world *world, bool in_txn, bool serializable, struct wire *out) {
     bool all = world_chance(world, 4);
     struct bytes key = all ? (struct bytes){"", 1} : world_pick_key(world);
     wire_put_bytes(out, RANGE_KEY, key);
@@ -48,7 +49,7 @@ static void write_range(struct world *world, bool in_txn, struct wire *out) {
         wire_put_int(out, RANGE_ORDER, world_chance(world, 2) ? ORDER_ASCEND : ORDER_DESCEND);
         wire_put_int(out, RANGE_TARGET, (int64_t)world_pick(world, SORT_COUNT));
     }
-    wire_put_int(out, RANGE_SERIALIZABLE, !in_txn && world_chance(world, 2));
+    wire_put_int(out, RANGE_SERIALIZABLE, serializable);
     wire_put_int(out, RANGE_KEYS_ONLY, world_chance(world, 8));
     wire_put_int(out, RANGE_COUNT_ONLY, world_chance(world, 12));
     for (unsigned filter = RANGE_MIN_MOD; filter <= RANGE_MAX_CREATE; filter++) {
@@ -120,6 +121,10 @@ static void write_operation(struct world *world, struct txn_plan *plan, unsigned
     struct bytes key = world_pick_key(world);
     struct bytes end = kind >= 4 ? world_pick_end(world, key) : (struct bytes){0};
     size_t mark;
+    if (plan->conflicting && kind >= 4 && !world_chance(world, 4)) { /* etcd lets such a deletion overlap a put. */
+        key = bytes_of("a");
+        end = (struct bytes){"", 1};
+    }
     if (kind < 4 && plan_write(plan, key, end)) {
         mark = wire_begin(out, OP_PUT);
         write_put(world, key, !plan->conflicting, out);
@@ -131,7 +136,7 @@ static void write_operation(struct world *world, struct txn_plan *plan, unsigned
         write_txn(world, plan, depth + 1, out);
     } else {
         mark = wire_begin(out, OP_RANGE);
-        write_range(world, true, out);
+        write_range(world, true, plan->serializable || world_chance(world, 4), out);
     }
     wire_end(out, mark);
 }
@@ -142,6 +147,7 @@ static void write_txn(struct world *world, struct txn_plan *plan, unsigned depth
     }
     for (unsigned branch = TXN_SUCCESS; branch <= TXN_FAILURE; branch++) {
         uint64_t count = branch == TXN_SUCCESS ? 1 + world_pick(world, BRANCH_OPERATIONS_MAX) : world_pick(world, 3);
+        count += plan->conflicting && depth == 0;
         plan->write_count = depth == 0 ? 0 : plan->write_count; /* The outer branches exclude each other. */
         for (; count > 0; count--) {
             size_t mark = wire_begin(out, branch);
@@ -179,11 +185,12 @@ static enum method pick_method(struct world *world) {
 static void begin_call(struct world *world, struct kv_client *client) {
     struct wire request = {0};
     struct txn_plan plan = {.read_only = world_chance(world, 5)};
+    plan.serializable = world_chance(world, 2);
     plan.conflicting = world_chance(world, 4);
     enum method method = pick_method(world);
     struct bytes key = world_pick_key(world);
     if (method == METHOD_RANGE) {
-        write_range(world, false, &request);
+        write_range(world, false, plan.serializable, &request);
     } else if (method == METHOD_PUT) {
         write_put(world, key, true, &request);
     } else if (method == METHOD_DELETE) {

@@ -43,6 +43,14 @@ static struct bytes format_key(struct bytes name, int64_t lease, char out[KEY_SI
     return bytes_of(out);
 }
 
+static bool is_acquisition(const struct invocation *invocation) {
+    return invocation->method == METHOD_LOCK || invocation->method == METHOD_CAMPAIGN;
+}
+
+static bool is_release(const struct invocation *invocation) {
+    return invocation->method == METHOD_UNLOCK || invocation->method == METHOD_RESIGN;
+}
+
 static bool has_key(struct model_keys keys, const struct model_kv *kv) {
     const struct model_kv *found = model_find_key(keys, kv->key);
     return found != NULL && found->create == kv->create;
@@ -119,9 +127,9 @@ static void handle_result(const struct world *world, struct contender *contender
     const struct invocation *invocation = contender->call.invocation;
     const char *error = contender->call.error;
     bool done = invocation->outcome == OUTCOME_DONE;
-    bool releases = invocation->method == METHOD_UNLOCK || invocation->method == METHOD_RESIGN;
-    if (invocation->method == METHOD_GRANT) {
-        contender->has_lease = done;
+    bool releases = is_release(invocation);
+    if (invocation->method == METHOD_GRANT || invocation->method == METHOD_REVOKE) {
+        contender->has_lease = done && invocation->method == METHOD_GRANT;
     } else if (strstr(error, "session is expired") != NULL || strstr(error, "lease not found") != NULL ||
                strstr(error, "election: not leader") != NULL) {
         check_lost(world, contender);
@@ -164,11 +172,19 @@ static enum method write_holder_request(struct world *world, struct contender *c
     return METHOD_RESIGN;
 }
 
+/* Begins the client's next call, unless `at` is CLUSTER_MAX. */
 static void begin_call(struct world *world, struct contender *contender, size_t at) {
     struct wire request = {0};
     enum method method;
+    if (at == CLUSTER_MAX) {
+        return;
+    }
     if (contender->holds) {
         method = write_holder_request(world, contender, &request);
+    } else if (!contender->has_lease && model_find_lease(model_latest(&world->model), contender->lease) != NULL &&
+               world_chance(world, 2)) {
+        method = METHOD_REVOKE; /* A key of the abandoned lease may block the lock. */
+        wire_put_int(&request, LEASE_ID, contender->lease);
     } else if (!contender->has_lease && !world_chance(world, 16)) {
         method = METHOD_GRANT;
         contender->lease = ++world->last_lease_id;
@@ -196,12 +212,25 @@ static bool is_settled(const struct world *world, const struct contender *conten
     struct model_keys keys = model_latest(&world->model)->keys;
     const struct model_kv *own = model_find_key(keys, format_key(name_of(contender), contender->lease, text));
     const struct model_kv *owner = model_find_owner(keys, name_of(contender));
-    return (invocation->method == METHOD_LOCK || invocation->method == METHOD_CAMPAIGN) && owner != NULL &&
-           (contender->lease == 0 || (own != NULL && own != owner));
+    return is_acquisition(invocation) && owner != NULL && (contender->lease == 0 || (own != NULL && own != owner));
 }
 
 static size_t pick_node_if_due(struct world *world, uint64_t steps) {
     return world->members == NULL && world_chance(world, steps) ? world_pick_node(world) : CLUSTER_MAX;
+}
+
+/* Returns true if the client stops waiting for the lock, to try again with the same lease at another node. It often does so
+ * while the holder releases the lock. */
+static bool gives_up(struct world *world, const struct contender *contender) {
+    const struct lock_clients *all = world->lock_clients;
+    uint64_t steps = 8 * all->action_steps;
+    for (size_t i = 0; i < all->count; i++) {
+        const struct unary *call = &all->contenders[i].call;
+        bool releases = call->rpc != NULL && is_release(call->invocation);
+        steps = releases ? 2 : steps;
+    }
+    return contender->call.rpc != NULL && is_acquisition(contender->call.invocation) && contender->lease != 0 &&
+           world->simulation->plan.rate[FAULT_CANCEL] != 0 && world_chance(world, steps);
 }
 
 static void step_contender(struct world *world, struct contender *contender) {
@@ -209,9 +238,13 @@ static void step_contender(struct world *world, struct contender *contender) {
         handle_result(world, contender);
     }
     check_holder(world, contender);
-    size_t at = contender->call.rpc == NULL ? pick_node_if_due(world, world->lock_clients->action_steps) : CLUSTER_MAX;
-    if (at != CLUSTER_MAX) {
-        begin_call(world, contender, at);
+    if (gives_up(world, contender)) {
+        rpc_close(contender->call.rpc);
+        contender->call.rpc = NULL;
+        begin_call(world, contender, world_pick_node(world));
+    }
+    if (contender->call.rpc == NULL) {
+        begin_call(world, contender, pick_node_if_due(world, world->lock_clients->action_steps));
     }
 }
 
@@ -315,8 +348,7 @@ static bool revokes_default_lease(const struct world *world, size_t index) {
     }
     for (size_t i = 0; i < world->invocation_count && world->invocations[i]->committed < index; i++) {
         const struct invocation *call = world->invocations[i];
-        if ((call->method == METHOD_LOCK || call->method == METHOD_CAMPAIGN) && call->outcome == OUTCOME_OPEN &&
-            wire_int(call->request, LOCK_LEASE) == 0) {
+        if (is_acquisition(call) && call->outcome == OUTCOME_OPEN && wire_int(call->request, LOCK_LEASE) == 0) {
             return true;
         }
     }

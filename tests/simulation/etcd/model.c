@@ -3,6 +3,9 @@
 #include "server/base/memory.h"
 
 #include <check.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
 #include <stdlib.h>
 
 enum { TTL_MIN_S = 2, KEYS_MAX = 512, EVENTS_MAX = 512 };

@@ -62,9 +62,25 @@ static void check_write(struct world *world, struct invocation *invocation, cons
     report_mismatch(invocation, seen, &closest->result);
 }
 
+/* Returns true for a serializable range, and for a transaction that has no other operations. */
+static bool is_serializable(const struct invocation *invocation) {
+    if (invocation->method != METHOD_TXN) {
+        return invocation->method == METHOD_RANGE && wire_int(invocation->request, RANGE_SERIALIZABLE) != 0;
+    }
+    for (unsigned branch = TXN_SUCCESS; branch <= TXN_FAILURE; branch++) {
+        struct bytes rest = invocation->request;
+        for (struct bytes operation; wire_next(&rest, branch, &operation);) {
+            if (wire_int(wire_bytes(operation, OP_RANGE), RANGE_SERIALIZABLE) == 0) {
+                return false;
+            }
+        }
+    }
+    return true;
+}
+
 static void check_read(struct world *world, const struct invocation *invocation, const struct observation *seen) {
     const struct model *model = &world->model;
-    bool stale = invocation->method == METHOD_RANGE && wire_int(invocation->request, RANGE_SERIALIZABLE) != 0;
+    bool stale = is_serializable(invocation);
     size_t first = stale ? 0 : invocation->committed;
     struct model_result closest = {0};
     ck_assert_msg(seen->error != NULL || seen->revision >= model->states[first].revision,
@@ -84,11 +100,26 @@ static void check_read(struct world *world, const struct invocation *invocation,
     report_mismatch(invocation, seen, &closest);
 }
 
+/* The hash of a revision must be the same on every node. */
+static void check_hash(const struct world *world, struct invocation *invocation, const struct observation *seen) {
+    invocation->hash = wire_int(seen->body, HASHED_HASH);
+    invocation->hashed_revision = seen->revision;
+    for (size_t i = 0; i < world->invocation_count; i++) {
+        const struct invocation *other = world->invocations[i];
+        ck_assert_msg(other->method != METHOD_HASH || other->hashed_revision != seen->revision ||
+                          other->hash == invocation->hash,
+                      "calls %zu and %zu get different hashes of revision %" PRId64, other->number, invocation->number,
+                      seen->revision);
+    }
+}
+
 static void check_observation(struct world *world, struct invocation *invocation, const struct observation *seen) {
     invocation->outcome = OUTCOME_DONE;
     if (model_is_write(invocation->method, invocation->request)) {
         check_write(world, invocation, seen);
-    } else if (invocation->method != METHOD_STATUS && invocation->method != METHOD_HASH) {
+    } else if (invocation->method == METHOD_HASH) {
+        check_hash(world, invocation, seen);
+    } else if (invocation->method != METHOD_STATUS) {
         check_read(world, invocation, seen);
     }
 }

@@ -1,11 +1,11 @@
 /* gRPC calls in memory. The linker redirects the gateway's calls of api/grpc/call.h to this file (tests/tests.mk). */
 #include "world.h"
 
-#include "api/etcd/gateway.h"
+#include "api/etcd/watch.h"
 #include "api/grpc/outcome.h"
 #include "server/base/list.h"
 
-enum { SOURCE_CHUNK_BYTES = 97, LEADERLESS_ELECTIONS = 2 };
+enum { SOURCE_CHUNK_BYTES = 97, FRAGMENT_BYTES_MIN = 130, LEADERLESS_HEARTBEATS = 2 };
 
 static const char *const paths[METHOD_COUNT] = {
     [METHOD_RANGE] = "/etcdserverpb.KV/Range",
@@ -80,6 +80,7 @@ static void enqueue_message(struct rpc *rpc, struct queued_message message) {
     rpc->queue = memory_grow(rpc->queue, &rpc->queue_capacity, rpc->queue_count + 1, sizeof *rpc->queue);
     rpc->queue[rpc->queue_count++] = message;
     rpc->unsent += message.size;
+    rpc->world->cluster->moments++;
 }
 
 static void set_status(struct rpc *rpc, struct grpc_status status) {
@@ -202,7 +203,7 @@ static void sweep_call(struct rpc *rpc) {
         rpc->leaderless_since_ms = cluster->now_ms;
     }
     const struct node_outage *outage = node_outage(cluster->members[rpc->at].node);
-    uint64_t limit_ms = LEADERLESS_ELECTIONS * (uint64_t)rpc->world->simulation->plan.heartbeat_ms;
+    uint64_t limit_ms = LEADERLESS_HEARTBEATS * (uint64_t)rpc->world->simulation->plan.heartbeat_ms;
     if (cluster->now_ms >= rpc->deadline_ms) {
         cancel_call(rpc, GRPC_DEADLINE_EXCEEDED, "context deadline exceeded");
     } else if (rpc->call.requires_leader && cluster->now_ms - rpc->leaderless_since_ms >= limit_ms) {
@@ -303,6 +304,12 @@ struct rpc *rpc_open(struct world *world, size_t at, enum method method) {
     LIST_PUSH(server->calls, rpc);
     if (rpc->call.method->begin != NULL) {
         rpc->call.method->begin(&rpc->call);
+    }
+    if (method == METHOD_WATCH &&
+        !world_chance(world, 3)) { /* Small limits let small values reach the code for large ones. */
+        struct gateway_stream *stream = rpc->call.state;
+        stream->fragment_bytes = FRAGMENT_BYTES_MIN + world_pick(world, FRAGMENT_BYTES_MIN);
+        stream->large_bytes = (size_t)1 << (7 + world_pick(world, 5));
     }
     return rpc;
 }

@@ -7,7 +7,7 @@
 
 enum { STREAMS = 3, STREAM_WATCHES = 3, ALL_WATCHES = -1 };
 enum watch_filter { FILTER_PUTS, FILTER_DELETES, FILTER_NONE };
-enum watch_phase { PHASE_UNUSED, PHASE_DETACHED, PHASE_CREATING, PHASE_RUNNING, PHASE_CANCELING };
+enum watch_phase { PHASE_UNUSED, PHASE_DETACHED, PHASE_CREATING, PHASE_RUNNING };
 
 struct client_watch {
     enum watch_phase phase;
@@ -17,8 +17,9 @@ struct client_watch {
     bool prev_kv;
     bool notify;
     bool fragment;
-    int64_t id;   /* While it is being created, 0 lets the node choose. */
-    int64_t next; /* The first revision that it has not received; 0 until a watch from "now" is created. */
+    bool canceling; /* The client has sent a cancel request. */
+    int64_t id;     /* While it is being created, 0 lets the node choose. */
+    int64_t next;   /* The first revision that it has not received; 0 until a watch from "now" is created. */
     const struct invocation *creation;
     uint64_t creation_order;
 };
@@ -125,13 +126,9 @@ static void check_compacted(const struct world *world, const struct client_watch
 
 /* -- Responses -- */
 
-static bool is_created(const struct client_watch *watch) {
-    return watch->phase == PHASE_RUNNING || watch->phase == PHASE_CANCELING;
-}
-
 static struct client_watch *find_watch(struct client_stream *stream, int64_t id) {
     for (size_t i = 0; i < STREAM_WATCHES; i++) {
-        if (is_created(&stream->watches[i]) && stream->watches[i].id == id) {
+        if (stream->watches[i].phase == PHASE_RUNNING && stream->watches[i].id == id) {
             return &stream->watches[i];
         }
     }
@@ -167,7 +164,7 @@ static void receive_stream_progress(const struct world *world, struct client_str
     stream->progress_requests--;
     stream->progress = revision;
     for (size_t i = 0; i < STREAM_WATCHES; i++) {
-        if (is_created(&stream->watches[i])) {
+        if (stream->watches[i].phase == PHASE_RUNNING) {
             check_progress(world, &stream->watches[i], revision);
         }
     }
@@ -179,7 +176,7 @@ static void receive_canceled(const struct world *world, struct client_watch *wat
         check_compacted(world, watch, compacted);
         watch->next = compacted;
     } else {
-        CHECK_WATCH(watch, watch->phase == PHASE_CANCELING, "is cancelled without a reason: %s", wire_format(response));
+        CHECK_WATCH(watch, watch->canceling, "is cancelled without a reason: %s", wire_format(response));
     }
     watch->phase = PHASE_DETACHED;
 }
@@ -237,12 +234,14 @@ static void draw_watch(struct world *world, struct client_watch *watch) {
     watch->notify = world_chance(world, 2);
     watch->fragment = world_chance(world, 2);
     watch->next = world_chance(world, 3) ? 0 : world_pick_revision(world);
+    watch->next += watch->next != 0 && world_chance(world, 12) ? (int64_t)world_pick(world, 30) : 0;
 }
 
 static void send_create(struct client_stream *stream, struct client_watch *watch) {
     const char filter = (char)watch->filter;
     struct wire request = {0};
     watch->phase = PHASE_CREATING;
+    watch->canceling = false;
     watch->creation_order = ++stream->creations;
     watch->id = stream->chooses_ids ? (int64_t)watch->creation_order : 0;
     size_t mark = wire_begin(&request, WATCH_CREATE);
@@ -263,7 +262,7 @@ static void send_cancel(struct client_stream *stream, struct client_watch *watch
     size_t mark = wire_begin(&request, WATCH_CANCEL);
     wire_put_int(&request, CANCEL_ID, watch->id);
     wire_end(&request, mark);
-    watch->phase = PHASE_CANCELING;
+    watch->canceling = true;
     (void)rpc_send(stream->rpc, &request);
 }
 
@@ -292,7 +291,7 @@ static void change_stream(struct world *world, struct client_stream *stream) {
         draw_watch(world, watch);
     } else if (choice < 2) {
         disconnect_stream(stream);
-    } else if (choice < 4 && watch->phase == PHASE_RUNNING) {
+    } else if (choice < 4 && !watch->canceling && (watch->phase == PHASE_RUNNING || watch->id != 0)) {
         send_cancel(stream, watch);
     } else {
         request_progress(stream);
@@ -305,7 +304,7 @@ static bool finish_stream(struct world *world, struct client_stream *stream, int
     for (size_t i = 0; i < STREAM_WATCHES; i++) {
         const struct client_watch *watch = &stream->watches[i];
         if (watch->phase != PHASE_UNUSED &&
-            (watch->phase != PHASE_RUNNING || find_missing_revision(world, watch, revision) != 0)) {
+            (watch->phase != PHASE_RUNNING || watch->canceling || find_missing_revision(world, watch, revision) != 0)) {
             return false;
         }
         confirmable = confirmable || watch->phase == PHASE_RUNNING;

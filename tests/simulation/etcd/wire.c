@@ -3,6 +3,9 @@
 #include "server/base/memory.h"
 
 #include <check.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
 #include <ctype.h>
 #include <stdlib.h>
 

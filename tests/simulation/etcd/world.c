@@ -1,7 +1,9 @@
 /* Connects the gateways, the model and the clients to the simulation, and draws the arguments that the clients share. */
 #include "world.h"
 
-enum { FINISH_MS = 30000, FINISH_ELECTIONS = 10, UPGRADE_STEPS = 10, TTL_STEPS = 100 };
+#include "server/machine/etcd/etcd.h"
+
+enum { FINISH_MS = 30000, FINISH_ELECTIONS = 10, UPGRADE_STEPS = 10, TTL_STEPS = 100, QUOTA_BYTES_MIN = 1000 };
 
 /* -- Arguments -- */
 
@@ -9,9 +11,20 @@ bool world_must_leave(const struct world *world, size_t at) {
     return world->members != NULL && members_find(world->members, at + 1) == NULL;
 }
 
+static bool knows_leader(const struct member *member) {
+    return member_is_up(member) && node_leader(member->node) != 0;
+}
+
 size_t world_pick_node(struct world *world) {
     const struct simulation *simulation = world->simulation;
     size_t at = world_pick(world, world->cluster->count);
+    for (int tries = 0; tries < 2 && !knows_leader(&world->cluster->members[at]); tries++) {
+        at = world_pick(world, world->cluster->count); /* Other nodes reject most calls at once. */
+    }
+    for (size_t i = 0; i < world->cluster->count; i++) {
+        const struct server *server = &world->servers[i];
+        at = server->promised > server->served && world_chance(world, 2) ? i : at; /* It has just restarted. */
+    }
     if (world->cluster->now_ms < simulation->deposed_until_ms && world_chance(world, 3)) {
         at = simulation->deposed;
     }
@@ -21,7 +34,10 @@ size_t world_pick_node(struct world *world) {
 int64_t world_pick_revision(struct world *world) {
     const struct model_state *state = model_latest(&world->model);
     int64_t oldest = state->compacted > 1 ? state->compacted : 1;
-    uint64_t kind = world_pick(world, 4);
+    uint64_t kind = world_pick(world, 5);
+    if (kind == 4) {
+        return oldest;
+    }
     int64_t revision = kind == 0   ? oldest - 1 + (int64_t)world_pick(world, 3)
                        : kind == 1 ? state->revision + 2 - (int64_t)world_pick(world, 5)
                                    : oldest + (int64_t)world_pick(world, (uint64_t)(state->revision - oldest + 1));
@@ -78,13 +94,31 @@ static void request_upgrade(struct world *world) {
         world->ledger.records[world->model.state_count - 1].level == CLUSTER_LEVEL_NEWEST) {
         return;
     }
+    struct member *member = &world->cluster->members[draw(simulation, FAULT_LEVELS, world->cluster->count)];
     for (size_t i = 0; i < world->cluster->count; i++) {
         cluster_set_levels_unknown(world->cluster, i, 0);
     }
-    struct member *member = &world->cluster->members[draw(simulation, FAULT_LEVELS, world->cluster->count)];
     if (draw(simulation, FAULT_LEVELS, UPGRADE_STEPS) == 0 && member_is_up(member)) {
         TELL(simulation, "operator requests an upgrade at node %zu", member->at + 1);
         node_upgrade(member->node, (struct node_wait){NODE_TIMEOUT_DEFAULT_MS, true}, ignore_outcome, NULL);
+    }
+}
+
+/* -- The quota -- */
+
+/* Gives some clusters a quota that their state or its history reaches. */
+static void draw_quota(struct world *world) {
+    struct simulation *simulation = world->simulation;
+    world->has_quota = simulation->plan.rate[FAULT_FULL_DISK] != 0 && draw(simulation, FAULT_FULL_DISK, 4) == 0;
+    uint64_t bytes = (uint64_t)QUOTA_BYTES_MIN << draw(simulation, FAULT_FULL_DISK, 6);
+    for (size_t i = 0; world->has_quota && i < world->cluster->count; i++) {
+        world->cluster->members[i].options.state_bytes_max = bytes + draw(simulation, FAULT_FULL_DISK, bytes);
+    }
+}
+
+static void remove_quota(struct world *world) {
+    for (size_t i = 0; i < world->cluster->count; i++) {
+        world->cluster->members[i].node->options.state_bytes_max = 0;
     }
 }
 
@@ -92,8 +126,12 @@ static void request_upgrade(struct world *world) {
 
 static void on_turned(void *context, const struct member *member) {
     struct world *world = context;
-    truth_turned(world->simulation->truth, member);
+    world->check_turn(world->simulation->truth, member);
     ledger_advance(world);
+    const struct applier *applier = &member->node->applier;
+    if (member->node->core != NULL) {
+        ck_assert_int_eq(etcd_revision(applier->state), world->model.states[applier->applied.index].revision);
+    }
     transport_turn(world, member->at);
 }
 
@@ -102,6 +140,7 @@ void world_create(struct simulation *simulation) {
     simulation->etcd = world;
     world->simulation = simulation;
     world->cluster = simulation->cluster;
+    world->check_turn = world->cluster->turned;
     world->cluster->turned = on_turned;
     world->cluster->turned_context = world;
     for (size_t i = 0; i < world->cluster->count; i++) {
@@ -109,6 +148,7 @@ void world_create(struct simulation *simulation) {
         world->cluster->members[i].options.founding_level = machine_founding_level(machine_etcd());
     }
     draw_levels(world);
+    draw_quota(world);
     model_init(&world->model);
     ledger_init(world);
     kv_clients_create(world);
@@ -211,6 +251,7 @@ static void call_members(struct world *world, struct members *members) {
 void world_finish(struct world *world, const struct members *members) {
     struct members current = *members;
     world->members = &current;
+    remove_quota(world);
     call_members(world, &current);
     const struct model_state target = *model_latest(&world->model);
     uint64_t deadline_ms = finish_deadline_ms(world);

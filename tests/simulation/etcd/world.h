@@ -33,8 +33,10 @@ struct invocation {
     int64_t served;       /* `served` of its node when it was sent. */
     int64_t floor;        /* The higher of `served` and `promised`. */
     enum outcome outcome;
-    bool matched;     /* A log entry is attributed to it. */
-    bool conflicting; /* A transaction that may write a key twice, and may be rejected for that. */
+    int64_t hashed_revision; /* HashKV only: the revision of its response. */
+    int64_t hash;            /* HashKV only: the hash in its response. */
+    bool matched;            /* A log entry is attributed to it. */
+    bool conflicting;        /* A transaction that may write a key twice, and may be rejected for that. */
 };
 
 /* A committed log entry. */
@@ -63,12 +65,14 @@ struct ledger {
 struct world {
     struct simulation *simulation;
     struct cluster *cluster;
+    void (*check_turn)(void *truth, const struct member *member); /* The hook that checks the invariants of Raft. */
     struct server servers[CLUSTER_MAX];
     struct model model;
     struct ledger ledger;
     struct invocation **invocations; /* Owned, and so is each item. */
     size_t invocation_count;
     size_t invocation_capacity;
+    bool has_quota;                /* The leader then compacts by itself. */
     int64_t last_lease_id;         /* The last ID that a client chose. */
     uint64_t upgrade_step;         /* From this step on all members support the newest feature level. */
     const struct members *members; /* The members at the end, when clients only finish their work; NULL before. */

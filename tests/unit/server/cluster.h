@@ -396,8 +396,10 @@ static inline void cluster_settle(struct cluster *cluster) {
             if (member_is_up(member) && (due[i] || node_has_work(member->node))) {
                 raft_index applied = member->node->applier.applied.index;
                 size_t reading = member->node->reads->count;
+                uint64_t moments = cluster->moments;
                 node_turn(member->node, member_now_ms(member));
                 turned = true;
+                moved = moved || cluster->moments != moments;
                 moved = moved || member->node->applier.applied.index != applied || member->node->reads->count < reading;
                 if (cluster->turned != NULL) {
                     cluster->turned(cluster->turned_context, member);
