@@ -257,8 +257,10 @@ static void on_key_committed(void *context, const struct message_outcome *outcom
     struct gateway_call *call = candidate->call;
     if (check_outcome(call, &outcomes[count - 1])) {
         if (!outcomes[count - 1].omitted) {
-            candidate->put_revision = gateway_result_revision(outcomes[count - 1].result);
             bool put = json_member(outcomes[count - 1].result, "succeeded", &(struct json_span){0});
+            if (put || is_lock(candidate) || candidate->put_revision == 0) { /* A Campaign ignores its later update. */
+                candidate->put_revision = gateway_result_revision(outcomes[count - 1].result);
+            }
             candidate->put_created = put ? (int64_t)candidate->put_revision : 0;
         }
         const struct node_query query = {.consistency = NODE_STALE,

@@ -216,9 +216,9 @@ START_TEST(an_election_goes_from_campaign_to_resignation) {
     check_post(harness, "/v3/election/campaign", "{\"name\":\"YQ==\",\"lease\":9,\"value\":\"MQ==\"}", 200,
                "{" HEADER("2") "," KEY "}");
     check_post(harness, "/v3/election/leader", "{\"name\":\"YQ==\"}", 200, "{" HEADER("2") "," LEADER("MQ==", "2", "1"));
-    /* A second campaign with another value updates the value. */
+    /* A second campaign with another value updates the value. As in etcd, its header is from before that. */
     check_post(harness, "/v3/election/campaign", "{\"name\":\"YQ==\",\"lease\":9,\"value\":\"Mg==\"}", 200,
-               "{" HEADER("3") "," KEY "}");
+               "{" HEADER("2") "," KEY "}");
     check_post(harness, "/v3/election/proclaim", "{" KEY ",\"value\":\"Mw==\"}", 200, "{" HEADER("4") "}");
     check_post(harness, "/v3/election/leader", "{\"name\":\"YQ==\"}", 200, "{" HEADER("4") "," LEADER("Mw==", "4", "3"));
     check_post(harness, "/v3/election/proclaim", "{\"leader\":{\"key\":\"YS85\",\"rev\":7}}", 500,
