@@ -32,7 +32,7 @@ void api_run(struct api *api, uint64_t now_ms, unsigned ready);
 /* node_io.reply, with the api as context: answers a peer's request. */
 void api_reply(void *context, uint64_t ticket, const struct message_answer *answer);
 
-/* Begins the shutdown: tells gRPC clients to use other nodes. The node must go on serving until api_is_drained. */
+/* Begins the shutdown: sends gRPC clients to other nodes. The node must go on serving until api_is_drained. */
 void api_drain(const struct api *api);
 /* Returns true if no gRPC call needs the node any more. */
 bool api_is_drained(const struct api *api);

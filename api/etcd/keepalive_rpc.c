@@ -130,7 +130,10 @@ void gateway_keepalive_message(struct grpc_call *rpc, const char *bytes, size_t 
     if (!protobuf_read(etcd_request_schema(ETCD_CALL_KEEPALIVE), (struct json_span){bytes, size}, &lease, &arena, &why)) {
         fail_stream(rpc, &(struct gateway_error){.code = GRPC_INTERNAL, .text = why.text});
     } else if (gateway_blocking_outage(rpc->api) != NULL) { /* The lease would expire while its renewal waits here. */
-        fail_stream(rpc, &(struct gateway_error){.code = GRPC_UNAVAILABLE, .text = GRPC_CANNOT_SERVE});
+        struct node_brief brief;
+        node_brief(rpc->api->node, &brief);
+        const char *text = brief.leader == 0 || brief.removed ? GRPC_NO_LEADER : GRPC_CANNOT_SERVE;
+        fail_stream(rpc, &(struct gateway_error){.code = GRPC_UNAVAILABLE, .text = text});
     } else if (renewals->count == WAITING_MAX) {
         api_record_limit(rpc->api, LIMIT_RENEWED_LEASES);
         fail_stream(rpc, &(struct gateway_error){.code = GRPC_RESOURCE_EXHAUSTED, .text = "etcdserver: too many requests"});

@@ -2,7 +2,7 @@
  *
  * A client library reconnects at once after GOAWAY, and uses the node again as soon as it receives SETTINGS. New
  * connections must work, because of Status and stale reads. So the server refuses each call that needs the cluster, and
- * delays its SETTINGS on the next connections. The library repeats the call on one of its other nodes meanwhile.
+ * delays its SETTINGS on the next connections. The library repeats the call on one of its other nodes in that time.
  *
  * A client without another node repeats the call here. The server recognizes the repetition, and from then on serves the
  * connection as usual: calls wait for a leader, or get an error that names the cause. */
@@ -46,12 +46,16 @@ void grpc_failover_check_request(struct grpc_stream *stream, const char *bytes, 
     struct grpc_connection *connection = stream->connection;
     const struct grpc *grpc = connection->grpc;
     stream->fingerprint = make_fingerprint(stream->call.method, bytes, size);
+    bool repeats = connection->has_no_other_node;
     if (connection->delayed && node_outage(grpc->api->node) != NULL) {
-        for (size_t i = 0; i < GRPC_REFUSALS_MAX && !connection->has_no_other_node; i++) {
-            connection->has_no_other_node = is_repetition(stream, &grpc->refusals[i]);
+        for (size_t i = 0; i < GRPC_REFUSALS_MAX && !repeats; i++) {
+            repeats = is_repetition(stream, &grpc->refusals[i]);
         }
     }
-    stream->call.has_no_other_node = connection->has_no_other_node;
+    stream->call.has_no_other_node = repeats;
+    if (!stream->call.method->streams) { /* Streams rarely have a deadline, so a new one can look like a repetition. */
+        connection->has_no_other_node = repeats;
+    }
 }
 
 static void delay_reconnections(struct grpc *grpc) {

@@ -48,7 +48,7 @@ struct grpc_stream {
     bool anonymous;       /* The stream counts in the budget of anonymous calls. */
     bool admitted;        /* The stream counts as an open call in the anonymous budget. */
     bool refused;         /* The call had no effect, and the client may repeat it. It gets no status. */
-    uint64_t fingerprint; /* A hash of the method and of the request of a unary call. */
+    uint64_t fingerprint; /* A hash of the method and of the first request. */
     enum grpc_code code;
     char *text; /* Owned; NULL: none. */
     struct grpc_incoming incoming;
@@ -208,7 +208,7 @@ bool grpc_is_leaderless(const struct grpc *grpc);
 void grpc_failover_turn(struct grpc *grpc);
 /* Returns how long a new connection is held back. */
 uint64_t grpc_failover_delay_ms(const struct grpc *grpc);
-/* Checks whether the request of a unary call repeats a refused one. Call it before the method receives the request. */
+/* Checks whether the first request of a call repeats a refused one. Call it before the method receives the request. */
 void grpc_failover_check_request(struct grpc_stream *stream, const char *bytes, size_t size);
 /* Refuses a call that is ending, if another node should serve it. Returns false if the call needs its status instead. */
 bool grpc_failover_refuse(struct grpc_stream *stream);

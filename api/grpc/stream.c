@@ -294,11 +294,11 @@ void grpc_stream_receive(struct grpc_stream *stream, const char *bytes, size_t s
             api_record_limit(stream->call.api, stream->anonymous ? LIMIT_ANONYMOUS_BYTES : LIMIT_COUNT);
             grpc_stream_fail(stream, GRPC_INTERNAL, "grpc: this method takes one message");
         } else {
-            stream->has_message = true;
-            stream->message_due_ms = UINT64_MAX;
-            if (!stream->call.method->streams) {
+            if (!stream->has_message) {
                 grpc_failover_check_request(stream, message, length);
             }
+            stream->has_message = true;
+            stream->message_due_ms = UINT64_MAX;
             stream->call.method->message(&stream->call, message, length);
         }
     }
@@ -324,7 +324,7 @@ void grpc_stream_half_close(struct grpc_stream *stream) {
 
 /* -- Deadlines -- */
 
-/* Resets a stream whose client does not read the response, or not in time. CANCEL would tell the client that it has given
+/* Resets a stream whose client does not read the response, or not in time. CANCEL would mean that the client has given
  * up the call itself, and it would not resume a watch. */
 static void reset_stream(struct grpc_stream *stream, uint64_t now_ms) {
     uint32_t error = stream->open && stream->deadline_ms <= now_ms ? NGHTTP2_CANCEL : NGHTTP2_INTERNAL_ERROR;

@@ -3,11 +3,12 @@
 import http.client
 import json
 import os
+import subprocess
 import threading
 import time
 import unittest
 
-from comparison import Watch
+from comparison import ETCDCTL, Watch
 from harness import ClusterTest, wait_for
 
 ALL = {"key": "AA==", "range_end": "AA=="}
@@ -93,6 +94,26 @@ class FaultsTest(ClusterTest):
             return True
         self.assertEqual((status, response["code"], response["error"]), (503, 14, "etcdserver: no leader"))
         return False
+
+    def test_the_go_client_fails_no_write_while_the_members_restart(self):
+        cluster = self.gateway(election="3s")  # A busy machine must not cause an election.
+        endpoints = ",".join(f"127.0.0.1:{node.port}" for node in cluster.nodes)
+
+        def wait_for_writes(node):
+            first = node.status()["applied_index"]
+            wait_for(lambda: node.status()["applied_index"] > first + 150, "the client writes")
+
+        with subprocess.Popen([ETCDCTL, "--endpoints", endpoints, "check", "perf"], stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
+                              text=True) as writer:
+            try:
+                for node in cluster.nodes:
+                    wait_for_writes(node)
+                    self.assertEqual(node.stop(), 0)
+                    node.start()
+                    cluster.wait_ready()
+            finally:
+                writer.kill()
+            self.assertNotIn("rpc error", writer.stdout.read())  # The client logs every attempt that fails.
 
     def test_node_started_from_a_snapshot_has_the_same_history(self):
         cluster = self.gateway(extra=["--snapshot-entries", "50"])

@@ -16,7 +16,6 @@ STALE = {**ALL, "serializable": True}
 LEADER = {"name": B, "key": "Yi83", "lease": 7}  # The key is "b/7".
 HTTP_STATUS = {2: 500, 3: 400, 4: 504, 5: 404, 7: 403, 9: 400, 12: 501, 14: 503, 16: 401}
 ENDLESS = ("Watch", "Observe", "Snapshot")  # Only the first message is read, unless a test sets `count`.
-CANNOT_SERVE = "etcdserver: this member cannot serve now"  # Ends raftd's streams: clients take "no leader" as final.
 
 # Calls that a member serves from its own state.
 LOCAL = [
@@ -236,8 +235,8 @@ class Situations:
                     self.assertEqual(ours, CLOSED)
                 elif (name, request) in LOCAL + SETTINGS + USERS_AND_ROLES and name != "Snapshot":
                     self.assertEqual(ours, rename(self.call(self.etcd, 2, name, request), "member 2", "member 4"))
-                elif name in ("Watch", "LeaseKeepAlive"):
-                    self.assertEqual(self.error_of(ours), (14, CANNOT_SERVE))
+                elif name == "Watch":  # Clients take "no leader" as final.
+                    self.assertEqual((ours["code"], ours["text"]), (14, "etcdserver: this member cannot serve now"))
                 else:
                     self.assertEqual(ours, self.error(14, "etcdserver: no leader"))
         self.assertEqual(self.raftd.nodes[4].ask("GET", "/health").status, 503)
@@ -287,9 +286,6 @@ class Situations:
                 code, text = self.error_of(theirs.result())
                 if (code, text) in [(4, "context deadline exceeded"), (2, "etcdserver: request timed out")]:  # Depends on etcd's timers.
                     code, text = self.error_of(timed_out)
-                if call[0] == "LeaseKeepAlive":
-                    self.assertEqual((code, text), (14, "etcdserver: no leader"))
-                    text = CANNOT_SERVE
                 self.assertEqual(ours.result(), self.error(code, text) if self.transport is call_grpc else CLOSED)
         for ours in only_raftd:
             self.assertEqual(ours.result(), timed_out if self.transport is call_grpc else CLOSED)

@@ -228,6 +228,18 @@ START_TEST(client_without_another_node_keeps_its_connection) {
 }
 END_TEST
 
+START_TEST(renewal_fails_at_once_during_an_outage) {
+    struct caller *caller = start();
+    begin_outage(causes[_i]);
+    caller = reconnect(caller);
+    harness->node->hold = true;
+    struct call_reply *reply = begin_with(caller, "/etcdserverpb.Lease/LeaseKeepAlive",
+                                          etcd_request_schema(ETCD_CALL_KEEPALIVE), "{\"ID\":1}", NULL, NULL);
+    check_status(caller, reply, "14", causes[_i] == NODE_OUTAGE_NO_LEADER ? GRPC_NO_LEADER : GRPC_CANNOT_SERVE);
+    stop(caller);
+}
+END_TEST
+
 START_TEST(node_with_little_disk_space_still_serves_calls) {
     struct caller *caller = start();
     begin_outage(NODE_OUTAGE_DISK_LOW);
@@ -433,6 +445,7 @@ static void add_tests(TCase *tcase) {
     tcase_add_loop_test(tcase, local_calls_work_on_one_connection_during_an_outage, 0, CAUSES);
     tcase_add_loop_test(tcase, calls_that_need_the_cluster_are_refused_on_every_connection, 0, BLOCKING_CAUSES);
     tcase_add_loop_test(tcase, client_without_another_node_keeps_its_connection, 0, BLOCKING_CAUSES);
+    tcase_add_loop_test(tcase, renewal_fails_at_once_during_an_outage, 0, BLOCKING_CAUSES);
     tcase_add_test(tcase, node_with_little_disk_space_still_serves_calls);
     tcase_add_loop_test(tcase, waiting_write_is_refused_only_if_it_has_not_left_the_node, 0, 2);
     tcase_add_test(tcase, goaway_never_covers_a_call_that_was_processed);

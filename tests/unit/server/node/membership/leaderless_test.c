@@ -88,7 +88,7 @@ START_TEST(a_watch_on_a_removed_node_ends_and_another_does_not_begin) {
     watcher.context = after;
     node_watch(cluster_node(cluster, away), 1, &watcher);
     cluster_settle(cluster);
-    ck_assert_str_eq(before, "opened ended not_ready");
+    ck_assert_str_eq(before, "opened ended no_leader"); /* The outage begins before it learns of its removal. */
     ck_assert_str_eq(after, "ended not_ready");
     cluster_destroy(cluster);
 }
