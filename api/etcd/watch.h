@@ -39,7 +39,7 @@ struct gateway_stream {
     bool has_token;
     uint32_t timeout_ms;   /* How long a new watch waits for a leader. */
     size_t fragment_bytes; /* gRPC only: larger responses are fragmented if the client allows it. */
-    size_t large_bytes;    /* gRPC only: a revision whose events take more memory goes to `send_large`. */
+    size_t large_bytes;    /* A revision whose events take more memory goes to `send_large`. */
 
     struct gateway_stream *next; /* In the gateway's list, once it has a watch. */
     struct gateway_stream *previous;

@@ -139,6 +139,7 @@ static void open_stream(struct request *request, const struct etcd_watch_create 
     json->stream.principal = &request->who;
     json->stream.has_token = request->head.authorization.count > 0;
     json->stream.timeout_ms = GATEWAY_TIMEOUT_MS;
+    json->stream.large_bytes = EVENTS_LARGE_BYTES;
     json->stream.progress_requests = progress;
     gateway_stream_create_watch(&json->stream, create);
 }

@@ -28,6 +28,22 @@ static bool is_wanted(const struct selector *selector, const struct etcd_change 
     return (selector->create->filters & filter) == 0 && key_range_has(&selector->range, change_key(change));
 }
 
+/* Returns the position of the first selected change from `at` on, or `end`. */
+static size_t find_wanted(const struct selector *selector, size_t at, size_t end) {
+    while ((at = history_skip_outside(selector->history, at, end, &selector->range)) < end &&
+           !is_wanted(selector, history_at(selector->history, at))) {
+        at++;
+    }
+    return at;
+}
+
+/* Returns the position after the revision that starts at position `at`. */
+static size_t find_revision_end(const struct history *history, size_t at) {
+    int64_t revision = history_at(history, at)->revision;
+    bool is_single = at + 1 == history->count || history_at(history, at + 1)->revision != revision;
+    return is_single ? at + 1 : history_find(history, revision + 1);
+}
+
 /* Returns the pair that the key had in the revision before the change at `at`. Returns NULL if the key did not exist, or if
  * that revision was compacted. */
 static const struct pair *find_previous(const struct selector *selector, size_t at) {
@@ -83,18 +99,18 @@ static struct etcd_revision_events collect_revision(const struct selector *selec
                                                     struct etcd_arena *arena, size_t *io_bytes) {
     const struct history *history = selector->history;
     struct etcd_revision_events batch = {.revision = history_at(history, *io_at)->revision};
-    size_t end = *io_at;
+    size_t end = find_revision_end(history, *io_at);
+    size_t first = find_wanted(selector, *io_at, end);
     size_t count = 0;
-    for (; end < history->count && history_at(history, end)->revision == batch.revision; end++) {
-        count += is_wanted(selector, history_at(history, end)) ? 1 : 0;
+    for (size_t at = first; at < end; at = find_wanted(selector, at + 1, end)) {
+        count++;
     }
     if (count > 0) {
         struct etcd_event *events = etcd_arena_alloc(arena, count * sizeof *events);
         batch.events.items = events;
-        for (size_t at = *io_at; at < end; at++) {
-            if (is_wanted(selector, history_at(history, at))) {
-                events[batch.events.count++] = make_event(selector, at, arena, io_bytes);
-            }
+        for (size_t at = first; batch.events.count < count; at++) {
+            at = find_wanted(selector, at, end);
+            events[batch.events.count++] = make_event(selector, at, arena, io_bytes);
         }
     }
     *io_at = end;
@@ -104,15 +120,13 @@ static struct etcd_revision_events collect_revision(const struct selector *selec
 /* Returns true if the selected events of the revision that starts at position `at` exceed `large_bytes`. */
 static bool is_large(const struct selector *selector, size_t at, size_t large_bytes) {
     const struct history *history = selector->history;
-    int64_t revision = history_at(history, at)->revision;
+    size_t end = find_revision_end(history, at);
     size_t bytes = 0;
-    for (; at < history->count && history_at(history, at)->revision == revision && bytes <= large_bytes; at++) {
+    for (at = find_wanted(selector, at, end); at < end && bytes <= large_bytes; at = find_wanted(selector, at + 1, end)) {
         const struct etcd_change *change = history_at(history, at);
-        if (is_wanted(selector, change)) {
-            bytes +=
-                sizeof(struct etcd_cursor_event) + (change->pair != NULL ? kv_size(change->pair) : change_key(change).size);
-            bytes += selector->create->prev_kv && change->previous != NULL ? kv_size(change->previous) : 0;
-        }
+        bytes +=
+            sizeof(struct etcd_cursor_event) + (change->pair != NULL ? kv_size(change->pair) : change_key(change).size);
+        bytes += selector->create->prev_kv && change->previous != NULL ? kv_size(change->previous) : 0;
     }
     return bytes > large_bytes;
 }
@@ -195,14 +209,13 @@ void etcd_event_cursor_close(struct etcd_event_cursor *cursor) {
 }
 
 bool etcd_event_cursor_next(const struct etcd_event_cursor *cursor, size_t *io_at, struct etcd_cursor_event *out_event) {
-    while (cursor->begin + *io_at < cursor->end) {
-        size_t at = cursor->begin + (*io_at)++;
-        if (is_wanted(&cursor->selector, history_at(&cursor->history, at))) {
-            (void)fill_event(&cursor->selector, at, out_event);
-            return true;
-        }
+    size_t at = find_wanted(&cursor->selector, cursor->begin + *io_at, cursor->end);
+    if (at >= cursor->end) {
+        return false;
     }
-    return false;
+    (void)fill_event(&cursor->selector, at, out_event);
+    *io_at = at + 1 - cursor->begin;
+    return true;
 }
 
 /* -- JSON -- */

@@ -1,5 +1,5 @@
 /* The limits of `etcd`: the size of the state, compactions for the quota, operations in a txn, and large deletions. */
-#include "server/machine/etcd/store.h"
+#include "server/machine/etcd/events.h"
 #include "server/machine/etcd/txn_check.h"
 #include "tests/unit/server/machine/etcd/etcd.h"
 
@@ -286,7 +286,34 @@ START_TEST(limit_of_deleted_keys_counts_all_operations_of_a_request) {
 }
 END_TEST
 
+START_TEST(watch_finds_its_keys_in_a_large_deletion_and_skips_the_others) {
+    struct driver etcd = etcd_driver_at(MACHINE_LEVEL_EVENTS);
+    struct store *store = etcd.state;
+    put_keys(store, KEYS);
+    driver_apply(&etcd, DELETE(ALL));
+    for (uint32_t first = 0; first < KEYS; first += 3) {
+        uint32_t keys[2];
+        uint32_t count = first % 2 == 0 ? 1 : first % 600;
+        struct etcd_watch_create create = {.key = make_key(first, &keys[0])};
+        create.range_end = count > 1 ? make_key(first + count, &keys[1]) : (struct json_span){0};
+        struct etcd_arena arena = {0};
+        struct etcd_changes changes =
+            etcd_events_read(store, &(struct etcd_watch){.create_request = &create, .from = 3}, &arena);
+        ck_assert_uint_eq(changes.count, 1);
+        ck_assert_uint_eq(changes.list[0].events.count, first + count < KEYS ? count : KEYS - first);
+        etcd_arena_free(&arena);
+    }
+    uint32_t key;
+    struct key_range last = key_range_of(make_key(KEYS - 1, &key), (struct json_span){0});
+    size_t aligned = (KEYS / HISTORY_BLOCK_SIZE + 1) * HISTORY_BLOCK_SIZE;
+    size_t skipped_to = history_skip_outside(&store->history, aligned, store->history.count, &last);
+    ck_assert_uint_lt(store->history.count - skipped_to, HISTORY_BLOCK_SIZE);
+    driver_destroy(&etcd);
+}
+END_TEST
+
 static void add_tests(TCase *tcase) {
+    tcase_add_test(tcase, watch_finds_its_keys_in_a_large_deletion_and_skips_the_others);
     tcase_add_test(tcase, only_puts_and_grants_grow_the_state_and_by_no_more_than_estimated);
     tcase_add_test(tcase, compaction_for_the_quota_drops_just_enough);
     tcase_add_loop_test(tcase, compaction_for_the_quota_avoids_a_revision_with_deletions_below_level_3, 0,
