@@ -228,6 +228,14 @@ void gateway_watch_begin(struct grpc_call *call) {
     call->state = rpc;
 }
 
+/* Returns true if another node should serve a new stream, because this one knows that its state is old. A watch from "now"
+ * would begin at an old revision, which the node on which it resumes may have compacted. */
+static bool belongs_elsewhere(const struct rpc_stream *rpc) {
+    const struct node_outage *outage = gateway_blocking_outage(rpc->rpc->api);
+    return outage != NULL && outage->cause != NODE_OUTAGE_NO_LEADER && rpc->stream.begun_ms == 0 &&
+           !rpc->rpc->has_no_other_node;
+}
+
 void gateway_watch_message(struct grpc_call *call, const char *bytes, size_t size) {
     struct rpc_stream *rpc = call->state;
     struct etcd_arena arena = {0};
@@ -235,6 +243,9 @@ void gateway_watch_message(struct grpc_call *call, const char *bytes, size_t siz
     struct etcd_watch_message message;
     if (!protobuf_read(&etcd_watch_message_schema, (struct json_span){bytes, size}, &message, &arena, &why)) {
         end_stream(&rpc->stream, &(struct gateway_error){.code = GRPC_INTERNAL, .text = why.text});
+    } else if (belongs_elsewhere(rpc)) {
+        call->unprocessed = true;
+        end_stream(&rpc->stream, &(struct gateway_error){.code = GRPC_UNAVAILABLE, .text = GRPC_CANNOT_SERVE});
     } else if (message.create_request != NULL && rpc->stream.count >= GATEWAY_STREAM_WATCHES_MAX + REJECTED_MAX) {
         end_stream(&rpc->stream, &(struct gateway_error){.code = GRPC_RESOURCE_EXHAUSTED,
                                                          .text = "etcdserver: a stream may have at most 100000 watches"});

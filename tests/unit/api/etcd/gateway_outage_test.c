@@ -178,6 +178,11 @@ START_TEST(local_calls_work_on_one_connection_during_an_outage) {
     check_status(caller, caller_begin(caller, "/etcdserverpb.Cluster/MemberList", "", 0, true, NULL, NULL), "0", "");
     check_status(caller, range(caller, STALE_KEY_A), "0", "");
     struct call_reply *events = watch(caller, "false");
+    if (causes[_i] == NODE_OUTAGE_DISK_FULL || causes[_i] == NODE_OUTAGE_NOT_READY) { /* Other nodes know more. */
+        check_refused(caller, events);
+        caller = reconnect(caller);
+        events = watch(caller, "false");
+    }
     advance(caller, NODE_OUTAGE_MS - 1);
     ck_assert(!events->closed);
     advance(caller, 1);
