@@ -38,8 +38,7 @@ struct http {
     int both;                            /* or one of ours for two of them; -1: there is one. */
     unsigned limit;                      /* The library's own. */
     bool ending;                         /* Requests are not taken any more, not even those that have arrived. */
-    size_t streams;
-    uint64_t ran_ms; /* When the library ran last. */
+    uint64_t ran_ms;                     /* When the library ran last. */
     struct connections connections;
 };
 
@@ -305,7 +304,11 @@ struct http *http_create(struct api *api) {
     /* Room is made at this, and at twice as many at any cost: with few descriptors before the library takes no more. */
     http->limit = connection_limit();
     unsigned most = (http->limit - 1) / 2;
-    api->options.connections_max = api->options.connections_max < most ? api->options.connections_max : most;
+    if (api->options.connections_max > most) {
+        unsigned excess = api->options.connections_max - most;
+        api->grpc_extra_connections = excess < most / 2 ? excess : most / 2;
+        api->options.connections_max = most;
+    }
     static const struct connections_events events = {request_hung_up, request_due, request_refuse_framing};
     if (!connections_open(&http->connections, api, &events)) {
         free(http);
@@ -457,17 +460,17 @@ struct connections *http_connections(struct http *http) {
 /* -- For requests -- */
 
 bool http_reserve_stream(struct http *http) {
-    if (http->streams >= http->api->options.connections_max) {
+    if (http->api->http_streams >= http->api->options.connections_max || !api_admits_lasting_connection(http->api)) {
         api_record_limit(http->api, LIMIT_WATCHES);
         return false;
     }
-    http->streams++;
+    http->api->http_streams++;
     return true;
 }
 
 void http_release_stream(struct http *http) {
-    assert(http->streams > 0);
-    http->streams--;
+    assert(http->api->http_streams > 0);
+    http->api->http_streams--;
 }
 
 struct request *http_find(struct http *http, uint64_t ticket) {

@@ -67,11 +67,22 @@ struct api {
     uint64_t started_wall_ms; /* Start time by the wall clock, which may have been set since. */
     unsigned downloads;       /* Snapshot downloads in progress: each holds a file open. */
 
+    size_t http_streams; /* Responses by HTTP that have no end, such as watches. */
+    /* If few file descriptors have lowered options.connections_max, gRPC may exceed it by this many connections: unlike
+     * HTTP/1, it needs no reserve of the same size. */
+    size_t grpc_extra_connections;
+
     uint64_t tokens_generation; /* Version of the token file against which open requests were last checked. */
     uint64_t next_recheck_ms;
     struct log_limit certificate_log;
     struct limit_hits limit_hits[LIMIT_COUNT];
 };
+
+/* Returns true if one more busy gRPC connection or endless response leaves file descriptors for peers. The server never
+ * closes these two kinds to admit others. */
+static inline bool api_admits_lasting_connection(const struct api *api) {
+    return api->grpc_connections + api->http_streams < 2 * (size_t)api->options.connections_max;
+}
 
 /* Records that a limit has turned a client away. Does nothing for LIMIT_COUNT. */
 static inline void api_record_limit(struct api *api, enum limit limit) {

@@ -77,7 +77,7 @@ uint64_t memory_limit_state_bytes(uint64_t limit_bytes, uint64_t machine_bytes) 
     return (memory > 2 * program_bytes ? memory - program_bytes : memory / 2) / 5 * 2;
 }
 
-/* A gRPC connection with a watch takes about a quarter of its share. */
+/* An idle gRPC connection takes only part of its share, also with TLS and a watch. */
 uint64_t memory_limit_etcd_connections(uint64_t limit_bytes, uint64_t machine_bytes) {
     enum { SHARE_BYTES = 128 * 1024, LEAST = 1024, MOST = 10000 };
     uint64_t connections = (limit_bytes < machine_bytes ? limit_bytes : machine_bytes) / SHARE_BYTES;

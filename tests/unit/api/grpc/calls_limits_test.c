@@ -1,5 +1,6 @@
 /* Tests the timeouts and resource limits for gRPC clients. */
 #include "api/grpc/incoming.h"
+#include "api/http/http.h"
 #include "tests/support/check_main.h"
 #include "tests/unit/api/grpc/calls.h"
 
@@ -7,6 +8,7 @@
 
 #include <stdlib.h>
 #include <string.h>
+#include <sys/resource.h>
 #include <unistd.h>
 
 static struct harness *start_server(void) {
@@ -299,6 +301,43 @@ START_TEST(connection_beyond_the_limit_evicts_an_idle_one) {
 }
 END_TEST
 
+START_TEST(with_few_descriptors_grpc_gets_three_quarters_and_leaves_space_for_others) {
+    struct harness *harness = calls_create();
+    harness->options.connections_max = 1000;
+    struct rlimit before;
+    ck_assert_int_eq(getrlimit(RLIMIT_NOFILE, &before), 0);
+    ck_assert_int_eq(setrlimit(RLIMIT_NOFILE, &(struct rlimit){280, before.rlim_max}), 0);
+    harness_start(harness);
+    ck_assert_int_eq(setrlimit(RLIMIT_NOFILE, &before), 0);
+    enum { HALF = 56, ADMITTED = HALF + HALF / 2 };
+    ck_assert_uint_eq(harness->api->options.connections_max, HALF);
+    struct caller *callers[ADMITTED];
+    for (size_t i = 0; i < ADMITTED; i++) {
+        callers[i] = caller_open(harness);
+        caller_await_bytes(callers[i], caller_begin(callers[i], "/test.Echo/Stream", "a", 1, false, NULL, NULL), 6);
+    }
+    int rejected = client_open(harness);
+    client_send(harness, rejected, preface, sizeof preface - 1);
+    ck_assert(client_sees_end(harness, rejected));
+    close(rejected);
+    check_limit_hits(harness, LIMIT_CONNECTIONS, 1);
+    size_t watches = 0;
+    while (http_reserve_stream(harness->api->http)) {
+        watches++;
+    }
+    ck_assert_uint_eq(watches, 2 * HALF - ADMITTED);
+    for (; watches > 0; watches--) {
+        http_release_stream(harness->api->http);
+    }
+    struct reply reply = get(harness, "/healthz");
+    check_reply(&reply, 200, "{\"status\":\"ok\"}");
+    for (size_t i = 0; i < ADMITTED; i++) {
+        caller_close(callers[i]);
+    }
+    harness_end(harness);
+}
+END_TEST
+
 START_TEST(limit_of_open_calls_grows_with_the_connections) {
     struct harness *harness = start_server();
     ck_assert_uint_eq(grpc_calls_max(harness->api->grpc), GRPC_STREAMS_MAX);
@@ -346,6 +385,7 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, reset_calls_are_all_cancelled);
     tcase_add_test(tcase, pings_between_calls_are_acknowledged_but_a_flood_gets_goaway);
     tcase_add_test(tcase, connection_beyond_the_limit_evicts_an_idle_one);
+    tcase_add_test(tcase, with_few_descriptors_grpc_gets_three_quarters_and_leaves_space_for_others);
     tcase_add_test(tcase, limit_of_open_calls_grows_with_the_connections);
 }
 
