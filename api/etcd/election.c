@@ -18,7 +18,8 @@ struct gateway_candidate {
     struct gateway_candidate *next; /* In the gateway's list, while it waits. */
     struct gateway_candidate *previous;
     struct gateway_call *call;
-    struct etcd_watcher watcher;
+    struct etcd_waiter waiter;
+    struct key_range range; /* All keys of the lock or election. */
     bool waiting;
     bool owns_lease; /* This call granted the lease. */
     int64_t lease;
@@ -101,7 +102,7 @@ static void stop_waiting(struct gateway_candidate *candidate) {
         return;
     }
     candidate->waiting = false;
-    etcd_watcher_index_remove(&gateway->elections, &candidate->watcher);
+    etcd_candidate_index_remove(&gateway->elections, &candidate->waiter);
     LIST_UNLINK(gateway->candidates, candidate);
 }
 
@@ -116,9 +117,7 @@ static void wait_for_change(struct gateway_candidate *candidate, const struct st
         candidate->waiting = true;
         LIST_PUSH(gateway->candidates, candidate);
     }
-    if (candidate->watcher.status == ETCD_WATCHER_IDLE) {
-        etcd_watcher_index_add(&gateway->elections, store, &candidate->watcher, store->revision + 1);
-    }
+    etcd_candidate_index_add(&gateway->elections, store, &candidate->waiter, &candidate->range, candidate->key);
 }
 
 static struct json_span append_text(char **inout_at, struct json_span first, const char *second) {
@@ -143,8 +142,8 @@ static struct gateway_candidate *create_candidate(struct gateway_call *call, con
     candidate->prefix = append_text(&at, request->name, "/");
     candidate->prefix_end = append_text(&at, request->name, "0"); /* '0' follows '/' in ASCII. */
     candidate->key = (struct json_span){at, 0};
-    candidate->watcher.range = key_range_of(candidate->prefix, candidate->prefix_end);
-    candidate->watcher.owner = candidate;
+    candidate->range = key_range_of(candidate->prefix, candidate->prefix_end);
+    candidate->waiter.watcher.owner = candidate;
     call->state = candidate;
     call->release = free_candidate;
     return candidate;
@@ -226,10 +225,10 @@ static void check_acquired(struct gateway_candidate *candidate) {
     }
     struct kv own = kv_of(pair);
     candidate->created = own.create_revision;
-    if (etcd_candidate_find_holder(store, &candidate->watcher.range) != pair) {
+    if (etcd_candidate_find_holder(store, &candidate->range) != pair) {
         wait_for_change(candidate, store);
     } else if (own.create_revision != candidate->put_created &&
-               etcd_candidate_is_removable(store, &candidate->watcher.range, &own)) {
+               etcd_candidate_is_removable(store, &candidate->range, &own)) {
         update_key(candidate, own.create_revision, own.value);
     } else {
         respond_acquired(candidate, (uint64_t)store->revision, &own);
@@ -409,7 +408,7 @@ static void send_leader(struct gateway_candidate *candidate, const struct pair *
 static void observe_leader(struct gateway_candidate *candidate) {
     struct gateway_call *call = candidate->call;
     const struct store *store = node_machine_state(call->api->node);
-    const struct pair *holder = etcd_candidate_find_holder(store, &candidate->watcher.range);
+    const struct pair *holder = etcd_candidate_find_holder(store, &candidate->range);
     if (holder != NULL && kv_of(holder).mod_revision != candidate->sent_revision && call->transport->has_space(call)) {
         send_leader(candidate, holder, false);
     }
@@ -419,7 +418,7 @@ static void observe_leader(struct gateway_candidate *candidate) {
 static void on_leader_readable(void *context, const struct node_query_answer *response) {
     struct gateway_candidate *candidate = context;
     struct gateway_call *call = candidate->call;
-    const struct pair *holder = etcd_candidate_find_holder(node_machine_state(call->api->node), &candidate->watcher.range);
+    const struct pair *holder = etcd_candidate_find_holder(node_machine_state(call->api->node), &candidate->range);
     call->pending.ticket = 0;
     if (response->problem.code != PROBLEM_NONE) {
         gateway_fail_problem(call, &response->problem);
@@ -471,10 +470,9 @@ void gateway_elections_turn(struct gateway *gateway, const struct gateway_ending
     if (gateway->candidates == NULL) {
         return;
     }
-    struct etcd_watcher *watcher;
-    etcd_watcher_index_update(&gateway->elections, node_machine_state(gateway->api->node));
-    while ((watcher = etcd_watcher_index_next(&gateway->elections)) != NULL) {
-        struct gateway_candidate *candidate = watcher->owner;
+    struct gateway_candidate *candidate;
+    etcd_candidate_index_update(&gateway->elections, node_machine_state(gateway->api->node));
+    while ((candidate = etcd_candidate_index_next(&gateway->elections)) != NULL) {
         if (candidate->call->method->streams) {
             observe_leader(candidate);
         } else {

@@ -10,6 +10,7 @@
 #include "api/etcd/gateway.h"
 #include "api/grpc/outcome.h"
 #include "api/http/answer.h"
+#include "server/machine/etcd/candidate_index.h"
 #include "server/machine/etcd/watcher_index.h"
 #include "server/machine/etcd/range.h"
 #include "server/machine/etcd/response.h"
@@ -108,13 +109,13 @@ struct gateway_call {
 /* The state of this module; lives as long as the api. */
 struct gateway {
     struct api *api;
-    struct gateway_stream *streams;       /* Watch streams; each is owned by its request or call. */
-    struct etcd_watcher_index watchers;   /* The key ranges that watches wait on. */
-    struct gateway_candidate *candidates; /* Waiting candidates and observers; each is owned by its call. */
-    struct etcd_watcher_index elections;  /* The key ranges that candidates and observers wait on. */
-    uint64_t next_progress_ms;            /* When idle watches are next checked for progress notifications. */
-    uint64_t served_revision;             /* The highest revision in a response. */
-    bool progress_deferred;               /* Some stream's progress request waits for the state to catch up. */
+    struct gateway_stream *streams;        /* Watch streams; each is owned by its request or call. */
+    struct etcd_watcher_index watchers;    /* The key ranges that watches wait on. */
+    struct gateway_candidate *candidates;  /* Waiting candidates and observers; each is owned by its call. */
+    struct etcd_candidate_index elections; /* Finds the candidates and observers that a write affects. */
+    uint64_t next_progress_ms;             /* When idle watches are next checked for progress notifications. */
+    uint64_t served_revision;              /* The highest revision in a response. */
+    bool progress_deferred;                /* Some stream's progress request waits for the state to catch up. */
     /* Storage for gateway_brief. */
     char former_cluster_id[STORAGE_CLUSTER_ID_SIZE + 1];
 };

@@ -156,6 +156,7 @@ static void send_created(struct gateway_watch *watch, uint64_t revision) {
     watch->begun = true;
     struct etcd_watch_response response = {.created = true};
     if (watch->rejection != NULL) {
+        api_record_limit_of_etcd_error(api_of(watch), watch->rejection);
         watch->id = NO_WATCH;
         response.canceled = true;
         response.cancel_reason = json_span_of(watch->rejection);
@@ -188,6 +189,7 @@ static bool process_changes(struct gateway_watch *watch, const struct etcd_chang
         return false;
     }
     if (changes->compact_revision != 0) {
+        api_record_limit(api_of(watch), LIMIT_HISTORY);
         struct etcd_watch_response response = {.canceled = true, .compact_revision = changes->compact_revision};
         send_response(watch, 0, &response);
         free_watch(watch);
@@ -196,6 +198,7 @@ static bool process_changes(struct gateway_watch *watch, const struct etcd_chang
     send_changes(watch, changes, arena);
     watch->from = (uint64_t)changes->next;
     if (changes->next_is_large && !send_large_revision(watch, revision)) {
+        api_record_limit(api_of(watch), LIMIT_RESULT_BYTES);
         struct etcd_watch_response response = {
             .canceled = true, .cancel_reason = json_span_of("etcdserver: a revision exceeds 2 GiB; watch with fragments")};
         send_response(watch, revision, &response);
@@ -208,6 +211,7 @@ static bool process_changes(struct gateway_watch *watch, const struct etcd_chang
 
 static void fail_stream(struct gateway_watch *watch, const struct problem *problem) {
     struct gateway_stream *stream = watch->stream;
+    api_record_limit_of_problem(api_of(watch), problem);
     struct gateway_error error = gateway_error_of(problem, stream->principal, stream->has_token);
     stream->transport->end(stream, &error);
 }

@@ -13,20 +13,8 @@ void etcd_candidate_format_suffix(int64_t lease, char out_suffix[ETCD_CANDIDATE_
     (void)snprintf(out_suffix, ETCD_CANDIDATE_SUFFIX_SIZE, "/%s%" PRIx64, lease < 0 ? "-" : "", magnitude);
 }
 
-static const struct pair *find_oldest(const struct cow_tree *keys, const struct key_range *range) {
-    struct cow_cursor cursor = cow_cursor_seek(keys, range->begin.data, range->begin.size, false);
-    const struct pair *first = NULL;
-    const struct pair *pair;
-    while ((pair = etcd_range_next(&cursor, range)) != NULL) {
-        if (first == NULL || kv_of(pair).create_revision < kv_of(first).create_revision) {
-            first = pair;
-        }
-    }
-    return first;
-}
-
 const struct pair *etcd_candidate_find_holder(const struct store *store, const struct key_range *range) {
-    return find_oldest(&store->keys, range);
+    return etcd_range_find_oldest(&store->keys, range);
 }
 
 bool etcd_candidate_is_removable(const struct store *store, const struct key_range *range, const struct kv *holder) {
@@ -38,7 +26,7 @@ bool etcd_candidate_is_removable(const struct store *store, const struct key_ran
     }
     /* A creator that never had to wait sends no such removal. */
     struct cow_tree keys = store_view(store, holder->create_revision, range);
-    const struct pair *oldest = find_oldest(&keys, range);
+    const struct pair *oldest = etcd_range_find_oldest(&keys, range);
     bool waited = oldest == NULL || key_compare(kv_key(oldest), holder->key) != 0;
     cow_tree_clear(&keys);
     return waited;

@@ -1,4 +1,5 @@
 /* Edge cases of locks and elections. The name is "a" (YQ==), so the keys of leases 1 and 2 are YS8x and YS8y. */
+#include "api/etcd/internal.h"
 #include "server/machine/etcd/service_request.h"
 #include "server/machine/etcd/store.h"
 #include "tests/unit/api/etcd/rpc.h"
@@ -190,7 +191,53 @@ START_TEST(leader_without_a_key_is_rejected) {
 }
 END_TEST
 
+static void run_caller(struct caller *caller) {
+    for (int i = 0; i < 20; i++) {
+        caller_turn(caller);
+    }
+}
+
+/* A waiter that wakes in vain is inserted into the index again. */
+static uint64_t count_insertions(const struct harness *harness) {
+    return ((const struct gateway *)harness->api->extension_state)->elections.waiters.insertions;
+}
+
+START_TEST(changes_of_a_lock_wake_no_call_that_keeps_waiting) {
+    enum { CALLS = 12 };
+    struct harness *harness = gateway_begin();
+    struct caller *caller = caller_open(harness);
+    struct call_reply *replies[CALLS + 1];
+    for (int lease = 1; lease <= CALLS; lease++) {
+        char text[64];
+        (void)snprintf(text, sizeof text, "{\"ID\":%d,\"TTL\":60}", lease);
+        post_ok(harness, "/v3/lease/grant", text);
+        (void)snprintf(text, sizeof text, NAME(",\"lease\":%d"), lease);
+        replies[lease] = begin_call(caller, "/v3lockpb.Lock/Lock", &etcd_lock_request_schema, text, true);
+        run_caller(caller);
+    }
+    ck_assert_uint_eq(count_insertions(harness), CALLS - 1);
+    post_ok(harness, "/v3/lock/unlock", "{\"key\":\"YS8x\"}");
+    caller_await(caller, replies[2]);
+    ck_assert_str_eq(replies[2]->status, "0");
+    post_ok(harness, "/v3/lease/revoke", "{\"ID\":5}");
+    caller_await(caller, replies[5]);
+    ck_assert_str_eq(replies[5]->status, "2");
+    nghttp2_submit_rst_stream(caller->session, NGHTTP2_FLAG_NONE, replies[3]->id, NGHTTP2_CANCEL);
+    run_caller(caller);
+    ck_assert_ptr_null(find_key(harness, "a/3"));
+    ck_assert(!replies[4]->closed);
+    post_ok(harness, "/v3/lease/revoke", "{\"ID\":2}");
+    caller_await(caller, replies[4]);
+    ck_assert_str_eq(replies[4]->status, "0");
+    ck_assert(!replies[6]->closed);
+    ck_assert_uint_eq(count_insertions(harness), CALLS - 1);
+    caller_close(caller);
+    gateway_end(harness);
+}
+END_TEST
+
 static void add_tests(TCase *tcase) {
+    tcase_add_test(tcase, changes_of_a_lock_wake_no_call_that_keeps_waiting);
     tcase_add_test(tcase, disconnect_before_the_wait_deletes_the_key);
     tcase_add_test(tcase, disconnect_of_a_repeated_call_does_not_release_the_lock);
     tcase_add_test(tcase, disconnect_revokes_the_lease_that_the_call_granted);
