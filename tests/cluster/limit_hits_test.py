@@ -14,7 +14,7 @@ import manual
 from harness import ROOT, ClusterTest, wait_for
 
 NDJSON = {"Content-Type": "application/x-ndjson"}
-TURNS_AWAY = re.compile(r"\b[45]\d\d\b|^ code \d|with code|closed|reset|rejected|compacted|omitted")
+TURNS_AWAY = re.compile(r"\b[45]\d\d\b|^ code \d|with code|closed|cancelled|reset|rejected|compacted|omitted")
 # Rows that end no request of a client: it has had its response or has left, or the node stops.
 WITHOUT_A_NAME = ("an idle connection", "rejected body", "data that a client sends after", "time for which it sends", "a pause in that data",
                   "clients that send such data", "time to respond to a client that has closed", "commands and queries in flight",
