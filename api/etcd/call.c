@@ -152,8 +152,8 @@ void gateway_fail_problem(struct gateway_call *call, const struct problem *probl
     }
     struct gateway_error error = gateway_error_of(problem, &call->principal, true);
     /* In etcd, these two calls look for the leader. All others wait for their result, and time out. */
-    bool seeks_leader =
-        call->method->machine_call == ETCD_CALL_TIMETOLIVE || call->method->handle == gateway_promote_member;
+    bool seeks_leader = call->method->machine_call == ETCD_CALL_TIMETOLIVE ||
+                        strcmp(call->method->route.path, "/cluster/member/promote") == 0;
     if (problem->code == PROBLEM_NO_LEADER && !seeks_leader) {
         error.text = call->transport->no_leader_text;
     }
