@@ -50,7 +50,7 @@ enum limit {
 };
 
 enum limit_kind {
-    LIMIT_OF_CLIENT, /* A hit says nothing about the node's health: one client can cause it. */
+    LIMIT_OF_CLIENT, /* One client can cause a hit, so the node may be healthy. */
     LIMIT_OF_NODE,   /* The node is at its capacity, and turns away clients that did nothing wrong. */
     LIMIT_OF_SPACE   /* The doctor measures the space itself, and has a finding of its own for it. */
 };

@@ -122,6 +122,7 @@ START_TEST(write_size_limit_and_its_error_match_etcd) {
         begin_call(caller, "/etcdserverpb.KV/Range", etcd_request_schema(ETCD_CALL_RANGE), "{\"key\":\"YQ==\"}", true);
     caller_await(caller, range);
     ck_assert_str_eq(range->status, "0");
+    check_limit_hits(harness, LIMIT_COMMAND_BYTES, 1);
     ck_assert_uint_gt(range->size, limit - 8);
     ck_assert_uint_lt(range->size, limit + 100);
     ck_assert_uint_eq(harness->node->state_holds_taken, 1); /* The response outlives the turn. */
