@@ -227,7 +227,7 @@ uint32_t gateway_rpc_timeout_ms(const struct grpc_call *rpc);
 void gateway_rpc_send(struct grpc_call *rpc, const struct etcd_message *schema, const void *message);
 void gateway_rpc_send_result(struct grpc_call *rpc, enum etcd_call machine_call, struct json_span result);
 
-/* -- json_error.c -- */
+/* -- error.c: JSON -- */
 
 void gateway_json_fail(struct request *request, const struct gateway_error *error);
 void gateway_json_problem(struct request *request, const struct problem *problem);

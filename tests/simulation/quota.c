@@ -2,7 +2,7 @@
  * other checks then show that the nodes' states stay equal, and that a rejected command never takes effect. */
 #include "simulation.h"
 
-enum { HASHMAP_QUOTA_MAX = 300, REGISTER_QUOTA_MAX = 4, ETCD_QUOTA_MAX = 4000 };
+enum { HASHMAP_QUOTA_MAX = 300, REGISTER_QUOTA_MAX = 4, ETCD_QUOTA_SCALE = 2000 };
 
 /* Also changes a running node, as if it had been restarted with another option. */
 static void set_quota(struct member *member, uint64_t bytes) {
@@ -19,8 +19,11 @@ void quota_step(struct simulation *simulation) {
         return;
     }
     uint64_t limit = cluster->members[0].options.machine == machine_register() ? REGISTER_QUOTA_MAX : HASHMAP_QUOTA_MAX;
+    if (simulation->etcd != NULL) { /* Watches need a history, so most quotas leave space for one. */
+        limit = (uint64_t)ETCD_QUOTA_SCALE << draw(simulation, FAULT_QUOTA, 8);
+    }
     for (size_t i = 0; i < cluster->count; i++) {
-        uint64_t bytes = 1 + draw(simulation, FAULT_QUOTA, simulation->etcd != NULL ? ETCD_QUOTA_MAX : limit);
+        uint64_t bytes = 1 + draw(simulation, FAULT_QUOTA, limit);
         TELL(simulation, "node %zu has a quota of %" PRIu64 " bytes", i + 1, bytes);
         set_quota(&cluster->members[i], bytes);
     }

@@ -169,9 +169,7 @@ void ledger_check(struct world *world) {
     ledger_advance(world);
     for (size_t index = 1; index < world->model.state_count; index++) {
         const struct record *record = &world->ledger.records[index];
-        bool automatic = record->method == METHOD_COMPACT && world->has_quota;
-        if (record->method != METHOD_COUNT && record->invocation == NULL && !automatic &&
-            !lock_clients_check_entry(world, index)) {
+        if (record->method != METHOD_COUNT && record->invocation == NULL && !lock_clients_check_entry(world, index)) {
             attribute_entry(world, index);
         }
     }

@@ -3,7 +3,7 @@
 
 #include "server/machine/etcd/etcd.h"
 
-enum { FINISH_MS = 30000, FINISH_ELECTIONS = 10, UPGRADE_STEPS = 10, TTL_STEPS = 100, QUOTA_BYTES_MIN = 1000 };
+enum { FINISH_MS = 30000, FINISH_ELECTIONS = 10, UPGRADE_STEPS = 10, TTL_STEPS = 100 };
 
 /* -- Arguments -- */
 
@@ -104,24 +104,6 @@ static void request_upgrade(struct world *world) {
     }
 }
 
-/* -- The quota -- */
-
-/* Gives some clusters a quota that their state or its history reaches. */
-static void draw_quota(struct world *world) {
-    struct simulation *simulation = world->simulation;
-    world->has_quota = simulation->plan.rate[FAULT_FULL_DISK] != 0 && draw(simulation, FAULT_FULL_DISK, 4) == 0;
-    uint64_t bytes = (uint64_t)QUOTA_BYTES_MIN << draw(simulation, FAULT_FULL_DISK, 6);
-    for (size_t i = 0; world->has_quota && i < world->cluster->count; i++) {
-        world->cluster->members[i].options.state_bytes_max = bytes + draw(simulation, FAULT_FULL_DISK, bytes);
-    }
-}
-
-static void remove_quota(struct world *world) {
-    for (size_t i = 0; i < world->cluster->count; i++) {
-        world->cluster->members[i].node->options.state_bytes_max = 0;
-    }
-}
-
 /* -- The run -- */
 
 static void on_turned(void *context, const struct member *member) {
@@ -148,7 +130,6 @@ void world_create(struct simulation *simulation) {
         world->cluster->members[i].options.founding_level = machine_founding_level(machine_etcd());
     }
     draw_levels(world);
-    draw_quota(world);
     model_init(&world->model);
     ledger_init(world);
     kv_clients_create(world);
@@ -251,7 +232,6 @@ static void call_members(struct world *world, struct members *members) {
 void world_finish(struct world *world, const struct members *members) {
     struct members current = *members;
     world->members = &current;
-    remove_quota(world);
     call_members(world, &current);
     const struct model_state target = *model_latest(&world->model);
     uint64_t deadline_ms = finish_deadline_ms(world);

@@ -72,7 +72,6 @@ struct world {
     struct invocation **invocations; /* Owned, and so is each item. */
     size_t invocation_count;
     size_t invocation_capacity;
-    bool has_quota;                /* The leader then compacts by itself. */
     int64_t last_lease_id;         /* The last ID that a client chose. */
     uint64_t upgrade_step;         /* From this step on all members support the newest feature level. */
     const struct members *members; /* The members at the end, when clients only finish their work; NULL before. */
