@@ -90,8 +90,20 @@ static bool wants_write(const struct grpc_connection *connection) {
     return connection->backlog == NULL && nghttp2_session_want_write(connection->session) != 0;
 }
 
+/* Ends the calls that would keep a draining connection open forever. */
+static void end_streams(const struct grpc_connection *connection) {
+    for (struct grpc_stream *stream = connection->streams; stream != NULL; stream = stream->next) {
+        if (stream->open && grpc_method_is_stream(stream->call.method)) {
+            grpc_stream_fail(stream, GRPC_UNAVAILABLE, connection->drain.reason);
+        }
+    }
+}
+
 static bool write_output(struct grpc_connection *connection) {
-    grpc_connection_submit_drain(connection);
+    if (grpc_connection_submit_goaway(connection)) {
+        end_streams(connection);
+    }
+    grpc_connection_reset_refused(connection);
     if (connection->backlog != NULL && !send_backlog(connection)) {
         return false;
     }

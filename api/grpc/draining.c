@@ -54,8 +54,11 @@ static int32_t find_last_processed(const struct grpc_connection *connection) {
     return last;
 }
 
-static void submit_goaway(struct grpc_connection *connection) {
+bool grpc_connection_submit_goaway(struct grpc_connection *connection) {
     struct grpc_drain *drain = &connection->drain;
+    if (drain->wanted <= drain->sent) {
+        return false;
+    }
     if (drain->wanted == GRPC_DRAIN_NOTICE && connection->established) {
         nghttp2_submit_shutdown_notice(connection->session);
         nghttp2_submit_ping(connection->session, NGHTTP2_FLAG_NONE, notice_ping);
@@ -68,34 +71,18 @@ static void submit_goaway(struct grpc_connection *connection) {
                               (const uint8_t *)drain->reason, strlen(drain->reason));
     }
     drain->sent = drain->wanted;
+    return true;
 }
 
-/* Ends the calls that would keep the connection open forever. */
-static void end_streams(const struct grpc_connection *connection) {
-    for (struct grpc_stream *stream = connection->streams; stream != NULL; stream = stream->next) {
-        if (stream->open && grpc_method_is_stream(stream->call.method)) {
-            grpc_stream_fail(stream, GRPC_UNAVAILABLE, connection->drain.reason);
-        }
+void grpc_connection_reset_refused(struct grpc_connection *connection) {
+    if (!connection->drain.resets_due) {
+        return;
     }
-}
-
-/* Resets the refused calls that the final GOAWAY does not cover. nghttp2 closes the others when it sends that frame. */
-static void reset_refused(struct grpc_connection *connection) {
     connection->drain.resets_due = false;
     for (struct grpc_stream *stream = connection->streams; stream != NULL; stream = stream->next) {
         if (stream->refused && !stream->headers_sent && stream->id <= connection->drain.last_id) {
             stream->headers_sent = true;
             nghttp2_submit_rst_stream(connection->session, NGHTTP2_FLAG_NONE, stream->id, NGHTTP2_REFUSED_STREAM);
         }
-    }
-}
-
-void grpc_connection_submit_drain(struct grpc_connection *connection) {
-    if (connection->drain.wanted > connection->drain.sent) {
-        submit_goaway(connection);
-        end_streams(connection);
-    }
-    if (connection->drain.resets_due) {
-        reset_refused(connection);
     }
 }

@@ -192,8 +192,10 @@ uint64_t grpc_connection_sweep(struct grpc_connection *connection, uint64_t now_
 /* Advances the graceful close to `step`, in the connection's next turn. Streaming calls then end with `reason`, a literal
  * of which the first one counts. Unary calls continue. */
 void grpc_connection_drain(struct grpc_connection *connection, enum grpc_drain_step step, const char *reason);
-/* Submits the frames that are due. Call it before writing, and not from a method's callback: it cancels calls. */
-void grpc_connection_submit_drain(struct grpc_connection *connection);
+/* Submits the GOAWAY that is due, and returns true if there was one. Call it before writing. */
+bool grpc_connection_submit_goaway(struct grpc_connection *connection);
+/* Resets the refused calls that the final GOAWAY does not cover. nghttp2 closes the others when it sends that frame. */
+void grpc_connection_reset_refused(struct grpc_connection *connection);
 void grpc_connection_on_ping_ack(struct grpc_connection *connection, const uint8_t payload[8]);
 /* Stops waiting for calls in flight if the time is over. Returns the next deadline. */
 uint64_t grpc_connection_sweep_drain(struct grpc_connection *connection, uint64_t now_ms);
