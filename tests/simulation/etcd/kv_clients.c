@@ -195,6 +195,8 @@ static void begin_call(struct world *world, struct kv_client *client) {
         write_put(world, key, true, &request);
     } else if (method == METHOD_DELETE) {
         write_delete(world, key, world_pick_end(world, key), &request);
+    } else if (method == METHOD_TXN && world_chance(world, 10)) {
+        write_compare(world, &request); /* A transaction without operations. */
     } else if (method == METHOD_TXN) {
         write_txn(world, &plan, 0, &request);
     } else if (method == METHOD_COMPACT) {
@@ -254,7 +256,7 @@ static void step_keeper(struct world *world, struct keeper *keeper) {
         }
         const struct rpc_status *status = rpc_status(keeper->rpc);
         for (size_t i = 0; status != NULL && i < keeper->pending_count; i++) {
-            keeper->pending[i]->outcome = responses_classify(status);
+            keeper->pending[i]->outcome = statuses_classify(status);
         }
         if (status != NULL || world_must_leave(world, rpc_node(keeper->rpc)) || world_chance(world, 50)) {
             rpc_close(keeper->rpc);

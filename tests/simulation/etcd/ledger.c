@@ -143,14 +143,19 @@ static void attribute_entry(struct world *world, size_t index) {
     ck_abort_msg("no request accounts for the write at index %zu: %s", index, wire_format(record->request));
 }
 
-static size_t count_grants(const struct world *world, int64_t id) {
-    size_t count = 0;
-    for (size_t i = 0; i < world->model.state_count; i++) {
-        const struct record *record = &world->ledger.records[i];
-        count +=
-            record->method == METHOD_GRANT && record->result.error == NULL && wire_int(record->request, GRANT_ID) == id;
+/* Returns true if the request that is attributed to the entry at `index` may have caused a later entry instead: one with an
+ * equal request and result, which was committed before the client read that result. */
+static bool is_ambiguous(const struct world *world, size_t index) {
+    const struct record *record = &world->ledger.records[index];
+    for (size_t i = index + 1; i <= record->invocation->completed; i++) {
+        const struct record *later = &world->ledger.records[i];
+        if (later->method == record->method && bytes_equal(later->request, record->request) &&
+            later->result.revision == record->result.revision &&
+            bytes_equal(wire_view(&later->result.body), wire_view(&record->result.body))) {
+            return true;
+        }
     }
-    return count;
+    return false;
 }
 
 /* The model expires leases by cluster time. This checks that against the clock of the client that renewed the lease. */
@@ -159,8 +164,7 @@ static void check_expiry(const struct world *world, const struct expiry *expiry)
     if (renewal == NULL || expiry->at_ms >= renewal->sent_ms + (uint64_t)expiry->lease.ttl_s * 10 * TTL_PERCENT) {
         return;
     }
-    /* Equal renewals of two leases with the same ID cannot be distinguished. */
-    ck_assert_msg(count_grants(world, expiry->lease.id) > 1,
+    ck_assert_msg(is_ambiguous(world, expiry->lease.renewed_index),
                   "lease %" PRId64 " with a TTL of %" PRId64 " s ended %" PRIu64 " ms after call %zu renewed it",
                   expiry->lease.id, expiry->lease.ttl_s, expiry->at_ms - renewal->sent_ms, renewal->number);
 }

@@ -16,19 +16,6 @@ int64_t responses_revision(struct bytes response) {
     return wire_int(wire_bytes(response, RESPONSE_HEADER), HEADER_REVISION);
 }
 
-static bool has_prefix(const char *text, const char *prefix) {
-    return strncmp(text, prefix, strlen(prefix)) == 0;
-}
-
-/* Follows "Did a failed call take effect?" in docs/etcd.md. */
-enum outcome responses_classify(const struct rpc_status *status) {
-    ck_assert_msg(status->code != CODE_INTERNAL, "a valid request fails with an internal error: %s", status->text);
-    bool open = status->code == CODE_UNKNOWN || status->code == CODE_DEADLINE_EXCEEDED ||
-                has_prefix(status->text, "etcdserver: request timed out") ||
-                has_prefix(status->text, "etcdserver: server stopped");
-    return open ? OUTCOME_OPEN : OUTCOME_REJECTED;
-}
-
 static bool is_observed(const struct model_result *result, const struct observation *seen) {
     return result->error == seen->error && result->revision == seen->revision &&
            bytes_equal(wire_view(&result->body), seen->body);
@@ -54,6 +41,7 @@ static void check_write(struct world *world, struct invocation *invocation, cons
         if (is_observed(&record->result, seen)) {
             record->invocation = invocation;
             invocation->matched = true;
+            invocation->completed = world->model.state_count - 1;
             return;
         }
         closest = record;
@@ -62,20 +50,22 @@ static void check_write(struct world *world, struct invocation *invocation, cons
     report_mismatch(invocation, seen, &closest->result);
 }
 
-/* Returns true for a serializable range, and for a transaction that has no other operations. */
+/* Returns true for a serializable range, and for a transaction that has such ranges and no other operations. */
 static bool is_serializable(const struct invocation *invocation) {
     if (invocation->method != METHOD_TXN) {
         return invocation->method == METHOD_RANGE && wire_int(invocation->request, RANGE_SERIALIZABLE) != 0;
     }
+    bool has_range = false;
     for (unsigned branch = TXN_SUCCESS; branch <= TXN_FAILURE; branch++) {
         struct bytes rest = invocation->request;
         for (struct bytes operation; wire_next(&rest, branch, &operation);) {
             if (wire_int(wire_bytes(operation, OP_RANGE), RANGE_SERIALIZABLE) == 0) {
                 return false;
             }
+            has_range = true;
         }
     }
-    return true;
+    return has_range;
 }
 
 static void check_read(struct world *world, const struct invocation *invocation, const struct observation *seen) {
@@ -163,7 +153,7 @@ static void check_status(struct world *world, struct unary *unary, const struct 
     } else {
         ck_assert_msg(invocation->conflicting || strstr(status->text, "duplicate key") == NULL,
                       "call %zu is a valid transaction, but is rejected", invocation->number);
-        invocation->outcome = responses_classify(status);
+        invocation->outcome = statuses_classify(status);
     }
     snprintf(unary->error, sizeof unary->error, "%s", status->text);
 }

@@ -30,10 +30,18 @@ static const char *const paths[METHOD_COUNT] = {
     [METHOD_OBSERVE] = "/v3electionpb.Election/Observe",
 };
 
+/* The fields of a header that identify the node, as they were when it sent the message. */
+struct sender {
+    uint64_t cluster;
+    uint64_t member;
+    uint64_t term;
+};
+
 struct queued_message {
     char *bytes; /* Owned; NULL while `source` has not been read. */
     size_t size;
     struct grpc_source source;
+    struct sender sender;
 };
 
 struct rpc {
@@ -68,11 +76,30 @@ struct rpc {
 
 /* -- The gateway's side -- */
 
-static void record_served(struct rpc *rpc, struct bytes message) {
+/* The cluster's number is the first 16 hexadecimal digits of its ID. */
+static struct sender find_sender(const struct rpc *rpc) {
+    const struct node *node = rpc->world->cluster->members[rpc->at].node;
+    char digits[17];
+    snprintf(digits, sizeof digits, "%.16s", node->core != NULL ? node->identity.cluster_id : "");
+    return (struct sender){strtoull(digits, NULL, 16), node->options.id,
+                           node->core != NULL ? raft_current_term(node->core) : 0};
+}
+
+static void check_sender(const struct rpc *rpc, struct bytes message, struct sender sender) {
+    struct bytes header = wire_bytes(message, RESPONSE_HEADER);
+    ck_assert_msg((uint64_t)wire_int(header, HEADER_CLUSTER) == sender.cluster &&
+                      (uint64_t)wire_int(header, HEADER_MEMBER) == sender.member &&
+                      (uint64_t)wire_int(header, HEADER_TERM) == sender.term,
+                  "call %zu gets the header %s from cluster %" PRIu64 ", member %" PRIu64 ", term %" PRIu64, rpc->number,
+                  wire_format(header), sender.cluster, sender.member, sender.term);
+}
+
+static void record_served(struct rpc *rpc, struct bytes message, struct sender sender) {
     struct server *server = &rpc->world->servers[rpc->at];
     int64_t revision = responses_revision(message);
     server->served = revision > server->served ? revision : server->served;
     TRACE_CALL(rpc, "response %s", wire_format(message));
+    check_sender(rpc, message, sender);
 }
 
 static void enqueue_message(struct rpc *rpc, struct queued_message message) {
@@ -88,6 +115,8 @@ static void set_status(struct rpc *rpc, struct grpc_status status) {
     rpc->open = false;
     rpc->status = (struct rpc_status){(int)status.code, memory_text(text, strlen(text))};
     TRACE_CALL(rpc, "status %d %s", rpc->status.code, text);
+    ck_assert_msg(statuses_is_allowed(rpc->method, &rpc->status), "call %zu of %s ends with the unexpected status %d %s",
+                  rpc->number, paths[rpc->method], rpc->status.code, text);
 }
 
 static void end_call(struct rpc *rpc, enum grpc_code code, const char *text) {
@@ -103,12 +132,13 @@ size_t __wrap_grpc_unsent(const struct grpc_call *call);
 void __wrap_grpc_end(struct grpc_call *call, enum grpc_code code, const char *text);
 
 void __wrap_grpc_send(struct grpc_call *call, char *bytes, size_t size) {
-    record_served((struct rpc *)call, (struct bytes){bytes, size});
+    record_served((struct rpc *)call, (struct bytes){bytes, size}, find_sender((struct rpc *)call));
     enqueue_message((struct rpc *)call, (struct queued_message){.bytes = bytes, .size = size});
 }
 
 void __wrap_grpc_send_source(struct grpc_call *call, size_t size, const struct grpc_source *source) {
-    enqueue_message((struct rpc *)call, (struct queued_message){.size = size, .source = *source});
+    struct rpc *rpc = (struct rpc *)call;
+    enqueue_message(rpc, (struct queued_message){.size = size, .source = *source, .sender = find_sender(rpc)});
 }
 
 size_t __wrap_grpc_unsent(const struct grpc_call *call) {
@@ -141,7 +171,7 @@ static void read_source(struct rpc *rpc, struct queued_message *message) {
         message->source.close(message->source.context);
     }
     message->source.read = NULL;
-    record_served(rpc, (struct bytes){message->bytes, message->size});
+    record_served(rpc, (struct bytes){message->bytes, message->size}, message->sender);
 }
 
 static void cancel_call(struct rpc *rpc, enum grpc_code code, const char *text) {

@@ -30,6 +30,7 @@ struct invocation {
     size_t at;            /* The node that received it. */
     uint64_t sent_ms;
     raft_index committed; /* The cluster's commit index when it was sent. */
+    raft_index completed; /* Writes only: the cluster's commit index when its result was read. */
     int64_t served;       /* `served` of its node when it was sent. */
     int64_t floor;        /* The higher of `served` and `promised`. */
     enum outcome outcome;
@@ -129,6 +130,13 @@ const struct rpc_status *rpc_status(const struct rpc *rpc);
 /* Frees the call, and cancels it if it is open. The node may notice that later. Does nothing if `rpc` is NULL. */
 void rpc_close(struct rpc *rpc);
 
+/* -- statuses.c -- */
+
+/* Returns true if a valid call of this method may end with the status. */
+bool statuses_is_allowed(enum method method, const struct rpc_status *status);
+/* Returns the outcome of the pending requests of a call that ended with an allowed error that the model does not know. */
+enum outcome statuses_classify(const struct rpc_status *status);
+
 /* -- ledger.c -- */
 
 void ledger_init(struct world *world);
@@ -154,8 +162,6 @@ void unary_begin(struct world *world, struct unary *unary, size_t at, enum metho
 bool unary_poll(struct world *world, struct unary *unary);
 /* Checks a successful response against the model. */
 void responses_check(struct world *world, struct invocation *invocation, struct bytes response);
-/* Returns the outcome of the pending requests of a call that ended with this error. */
-enum outcome responses_classify(const struct rpc_status *status);
 int64_t responses_revision(struct bytes response);
 
 /* -- Clients. A `step` returns true if the clients have no work left, which matters only at the end. -- */

@@ -1,0 +1,64 @@
+/* The statuses that may end a call of the simulator. Its requests are valid, so any other status is a bug. */
+#include "world.h"
+
+#define ONLY(method) (1U << (method))
+
+enum {
+    ANY = ONLY(METHOD_COUNT) - 1,
+    ACQUIRING = ONLY(METHOD_LOCK) | ONLY(METHOD_CAMPAIGN),
+    READING = ONLY(METHOD_RANGE) | ONLY(METHOD_LEASES) | ONLY(METHOD_STATUS) | ONLY(METHOD_HASH) | ONLY(METHOD_WATCH) |
+              ONLY(METHOD_LEADER) | ONLY(METHOD_OBSERVE),
+    MODELLED = ANY & ~(ACQUIRING | ONLY(METHOD_UNLOCK) | ONLY(METHOD_PROCLAIM) | ONLY(METHOD_RESIGN) | ONLY(METHOD_STATUS) |
+                       ONLY(METHOD_KEEPALIVE) | ONLY(METHOD_WATCH) | ONLY(METHOD_OBSERVE))
+};
+
+/* The errors that the model does not predict. See "Did a failed call take effect?" in docs/etcd.md. */
+static const struct known_error {
+    int code;
+    const char *prefix;
+    unsigned methods;
+    enum outcome outcome;
+} known_errors[] = {
+    {CODE_UNKNOWN, "the connection broke", ANY, OUTCOME_OPEN},
+    {CODE_DEADLINE_EXCEEDED, "context deadline exceeded", ANY, OUTCOME_OPEN},
+    {CODE_UNAVAILABLE, "etcdserver: request timed out", ANY, OUTCOME_OPEN},
+    {CODE_UNAVAILABLE, "etcdserver: server stopped", ANY, OUTCOME_OPEN},
+    {CODE_UNKNOWN, "etcdserver: it is done, but there is no room for the answer", ANY & ~READING, OUTCOME_OPEN},
+    {CODE_UNAVAILABLE, "the call was refused", ANY, OUTCOME_REJECTED},
+    {CODE_UNAVAILABLE, "etcdserver: no leader", ANY, OUTCOME_REJECTED},
+    {CODE_UNAVAILABLE, "etcdserver: this member cannot serve now", ANY, OUTCOME_REJECTED},
+    {CODE_UNAVAILABLE, "etcdserver: too many requests", ANY, OUTCOME_REJECTED},
+    {CODE_RESOURCE_EXHAUSTED, "etcdserver: mvcc: database space exceeded", ANY, OUTCOME_REJECTED},
+    {CODE_INVALID_ARGUMENT, "etcdserver: duplicate key given in txn request", ONLY(METHOD_TXN), OUTCOME_REJECTED},
+    /* lock_clients.c checks the reasons for these. */
+    {CODE_UNKNOWN, "mutex: session is expired", ACQUIRING, OUTCOME_OPEN},
+    {CODE_UNKNOWN, "etcdserver: requested lease not found", ACQUIRING | ONLY(METHOD_PROCLAIM), OUTCOME_OPEN},
+    {CODE_UNKNOWN, "election: not leader", ONLY(METHOD_PROCLAIM), OUTCOME_OPEN},
+};
+
+static const struct known_error *find_error(const struct rpc_status *status) {
+    for (size_t i = 0; i < sizeof known_errors / sizeof *known_errors; i++) {
+        const struct known_error *known = &known_errors[i];
+        if (known->code == status->code && strncmp(status->text, known->prefix, strlen(known->prefix)) == 0) {
+            return known;
+        }
+    }
+    return NULL;
+}
+
+bool statuses_is_allowed(enum method method, const struct rpc_status *status) {
+    if (status->code == CODE_OK) { /* No client closes its side of a stream. */
+        return method != METHOD_KEEPALIVE && method != METHOD_WATCH && method != METHOD_OBSERVE;
+    }
+    if (model_find_error(status->code, status->text) != NULL) {
+        return (MODELLED & ONLY(method)) != 0;
+    }
+    const struct known_error *known = find_error(status);
+    return known != NULL && (known->methods & ONLY(method)) != 0;
+}
+
+enum outcome statuses_classify(const struct rpc_status *status) {
+    const struct known_error *known = find_error(status);
+    ck_assert_ptr_nonnull(known);
+    return known->outcome;
+}
