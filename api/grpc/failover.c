@@ -10,83 +10,7 @@
 
 #include "api/grpc/outcome.h"
 
-enum {
-    CHECK_MS = 500,         /* Interval at which connections are checked during an outage. */
-    FINGERPRINT_BYTES = 48, /* Bytes at each end of a request that its fingerprint covers. */
-    REPEAT_MS = 2000        /* Time within which a client reconnects to repeat a refused call. */
-};
-
-/* -- Repeated calls -- */
-
-/* FNV-1a. */
-static uint64_t hash_bytes(uint64_t hash, const char *bytes, size_t size) {
-    for (size_t i = 0; i < size; i++) {
-        hash = (hash ^ (unsigned char)bytes[i]) * 0x100000001B3U;
-    }
-    return hash;
-}
-
-static uint64_t make_fingerprint(const struct grpc_method *method, const char *bytes, size_t size) {
-    size_t part = size < FINGERPRINT_BYTES ? size : FINGERPRINT_BYTES;
-    uint64_t hash = hash_bytes((uintptr_t)method ^ size << 32, bytes, part);
-    return size > part ? hash_bytes(hash, bytes + size - part, part) : hash;
-}
-
-/* Returns true if the call repeats the refused one. A new call with the same request has a later deadline, because its
- * connection was delayed. Some libraries round the timeout to three digits. */
-static bool is_repetition(const struct grpc_stream *stream, const struct grpc_refusal *refusal) {
-    uint64_t begun_ms = stream->connection->begun_ms;
-    uint64_t shift_ms = stream->deadline_ms > refusal->deadline_ms ? stream->deadline_ms - refusal->deadline_ms
-                                                                   : refusal->deadline_ms - stream->deadline_ms;
-    return refusal->fingerprint == stream->fingerprint && begun_ms >= refusal->at_ms &&
-           begun_ms < refusal->at_ms + REPEAT_MS && shift_ms <= GRPC_RECONNECT_DELAY_MS / 2 + stream->call.timeout_ms / 100;
-}
-
-void grpc_failover_check_request(struct grpc_stream *stream, const char *bytes, size_t size) {
-    struct grpc_connection *connection = stream->connection;
-    const struct grpc *grpc = connection->grpc;
-    stream->fingerprint = make_fingerprint(stream->call.method, bytes, size);
-    bool repeats = connection->has_no_other_node;
-    if (connection->delayed && node_outage(grpc->api->node) != NULL) {
-        for (size_t i = 0; i < GRPC_REFUSALS_MAX && !repeats; i++) {
-            repeats = is_repetition(stream, &grpc->refusals[i]);
-        }
-    }
-    stream->call.has_no_other_node = repeats;
-    if (!stream->call.method->streams) { /* Streams rarely have a deadline, so a new one can look like a repetition. */
-        connection->has_no_other_node = repeats;
-    }
-}
-
-static void delay_reconnections(struct grpc *grpc) {
-    grpc->delay_until_ms = grpc->api->now_ms + REPEAT_MS;
-}
-
-bool grpc_failover_refuse(struct grpc_stream *stream) {
-    struct grpc *grpc = stream->connection->grpc;
-    if (!stream->call.unprocessed || stream->call.may_take_effect || stream->headers_sent) {
-        return false;
-    }
-    if (grpc->draining) {
-        grpc_stream_refuse(stream, GRPC_SERVER_STOPPED);
-        return true;
-    }
-    if (stream->connection->has_no_other_node || node_outage(grpc->api->node) == NULL) {
-        return false;
-    }
-    grpc->refusals[grpc->refusal_count++ % GRPC_REFUSALS_MAX] = (struct grpc_refusal){
-        .fingerprint = stream->fingerprint, .at_ms = grpc->api->now_ms, .deadline_ms = stream->deadline_ms};
-    delay_reconnections(grpc);
-    grpc_stream_refuse(stream, GRPC_CANNOT_SERVE);
-    return true;
-}
-
-/* -- Connections -- */
-
-bool grpc_is_leaderless(const struct grpc *grpc) {
-    const struct node_outage *outage = node_outage(grpc->api->node);
-    return outage != NULL && outage->cause == NODE_OUTAGE_NO_LEADER;
-}
+enum { CHECK_MS = 500 /* Interval at which connections are checked during an outage. */ };
 
 /* Ends the calls that require a leader. If `refuses` is set, also refuses those that wait for one. */
 static void end_waiting_calls(const struct grpc_connection *connection, bool refuses) {
@@ -110,7 +34,7 @@ static void check_connection(struct grpc_connection *connection, const struct no
     }
     if (connection->drain.wanted == GRPC_DRAIN_NONE &&
         (is_older || grpc->api->now_ms >= connection->begun_ms + GRPC_OUTAGE_CONNECTION_MS)) {
-        delay_reconnections(grpc);
+        grpc_delay_reconnections(grpc);
         grpc_connection_drain(connection, GRPC_DRAIN_NOTICE, GRPC_CANNOT_SERVE);
     }
 }

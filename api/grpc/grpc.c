@@ -54,11 +54,6 @@ void grpc_destroy(struct grpc *grpc) {
     free(grpc);
 }
 
-size_t grpc_calls_max(const struct grpc *grpc) {
-    size_t calls = (size_t)GRPC_CALLS_PER_CONNECTION * grpc->api->options.connections_max;
-    return calls > GRPC_STREAMS_MAX ? calls : GRPC_STREAMS_MAX;
-}
-
 /* Returns the longest silent connection that has no calls except anonymous ones, or NULL. Considers only connections whose
  * `established` equals the argument. */
 static struct grpc_connection *find_longest_idle(const struct grpc *grpc, bool established) {

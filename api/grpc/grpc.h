@@ -44,7 +44,10 @@ struct grpc;
 
 /* Returns the limit on the open calls of all clients, except anonymous ones. It leaves space for other calls when each
  * connection holds a watch. */
-size_t grpc_calls_max(const struct grpc *grpc);
+static inline size_t grpc_calls_max(const struct api *api) {
+    size_t calls = (size_t)GRPC_CALLS_PER_CONNECTION * api->options.connections_max;
+    return calls > GRPC_STREAMS_MAX ? calls : GRPC_STREAMS_MAX;
+}
 
 /* Creates the server. Returns NULL if its epoll descriptor or library state cannot be allocated. */
 struct grpc *grpc_create(struct api *api, grpc_find_method find);

@@ -149,7 +149,7 @@ static void reject_large_fields(struct grpc_stream *stream) {
 static void count_authenticated(struct grpc_stream *stream, struct request *request) {
     struct grpc *grpc = stream->connection->grpc;
     size_t held = 0;
-    bool is_full = grpc->stream_count - grpc->anonymous.streams >= grpc_calls_max(grpc);
+    bool is_full = grpc->stream_count - grpc->anonymous.streams >= grpc_calls_max(grpc->api);
     if (is_full || !allowance_grow(&grpc->api->bodies, &held, stream->http->held)) {
         api_record_limit(grpc->api, is_full ? LIMIT_OPEN_CALLS : LIMIT_REQUEST_MEMORY);
         struct problem problem;

@@ -204,16 +204,21 @@ void grpc_stream_refuse(struct grpc_stream *stream, const char *reason);
 
 /* -- failover.c: outages of this node -- */
 
-/* Returns true if this node has an outage because it knows no leader. */
-bool grpc_is_leaderless(const struct grpc *grpc);
 /* Sends clients away during an outage. Call it in every run. */
 void grpc_failover_turn(struct grpc *grpc);
 /* Returns how long a new connection is held back. */
 uint64_t grpc_failover_delay_ms(const struct grpc *grpc);
+
+/* -- refusal.c -- */
+
+/* Returns true if this node has an outage because it knows no leader. */
+bool grpc_is_leaderless(const struct grpc *grpc);
+/* Makes grpc_failover_delay_ms hold back the connections that clients open in the next moments. */
+void grpc_delay_reconnections(struct grpc *grpc);
 /* Checks whether the first request of a call repeats a refused one. Call it before the method receives the request. */
-void grpc_failover_check_request(struct grpc_stream *stream, const char *bytes, size_t size);
+void grpc_stream_check_repetition(struct grpc_stream *stream, const char *bytes, size_t size);
 /* Refuses a call that is ending, if another node should serve it. Returns false if the call needs its status instead. */
-bool grpc_failover_refuse(struct grpc_stream *stream);
+bool grpc_stream_try_refuse(struct grpc_stream *stream);
 
 /* -- session.c: nghttp2 callbacks -- */
 

@@ -89,7 +89,7 @@ static void end_call(struct grpc_stream *stream, enum grpc_code code, const char
     grpc_stream_record(stream, code, stream->call.problem);
     stream->open = false;
     grpc_anonymous_close(stream);
-    if (grpc_failover_refuse(stream)) {
+    if (grpc_stream_try_refuse(stream)) {
         return;
     }
     stream->ended = true;
@@ -168,7 +168,7 @@ static bool check_preconditions(struct grpc_stream *stream, const struct grpc_me
         grpc_stream_refuse(stream, NULL);
     } else if (stream->connection->too_many_pings) { /* GOAWAY reports this stream as not processed. */
         grpc_stream_fail(stream, GRPC_UNAVAILABLE, "grpc: the connection is closing");
-    } else if (!stream->anonymous && grpc->stream_count - grpc->anonymous.streams > grpc_calls_max(grpc)) {
+    } else if (!stream->anonymous && grpc->stream_count - grpc->anonymous.streams > grpc_calls_max(grpc->api)) {
         api_record_limit(grpc->api, LIMIT_OPEN_CALLS);
         grpc_stream_fail(stream, code_for_retry(method, GRPC_RESOURCE_EXHAUSTED), "etcdserver: too many requests");
     } else if (headers->bad_timeout) {
@@ -295,7 +295,7 @@ void grpc_stream_receive(struct grpc_stream *stream, const char *bytes, size_t s
             grpc_stream_fail(stream, GRPC_INTERNAL, "grpc: this method takes one message");
         } else {
             if (!stream->has_message) {
-                grpc_failover_check_request(stream, message, length);
+                grpc_stream_check_repetition(stream, message, length);
             }
             stream->has_message = true;
             stream->message_due_ms = UINT64_MAX;

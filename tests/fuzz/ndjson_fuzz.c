@@ -206,6 +206,12 @@ void answer_problem_with(struct request *request, const struct problem *problem,
     world.spread = true;
 }
 
+/* A body of one line with several JSON values. */
+void answer_bad_json(struct request *request, const char *body, size_t size, size_t offset) {
+    require(json_has_second_value(body, size, offset), "a body with one value is rejected as joined lines");
+    answer_problem_with(request, &(struct problem){.code = PROBLEM_BAD_JSON}, "offset", offset);
+}
+
 void answer_problem_body(const struct request *request, const struct problem *problem, unsigned status, const char *member,
                          uint64_t number, struct json_writer *writer) {
     (void)request;

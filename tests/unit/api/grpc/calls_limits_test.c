@@ -340,9 +340,9 @@ END_TEST
 
 START_TEST(limit_of_open_calls_grows_with_the_connections) {
     struct harness *harness = start_server();
-    ck_assert_uint_eq(grpc_calls_max(harness->api->grpc), GRPC_STREAMS_MAX);
+    ck_assert_uint_eq(grpc_calls_max(harness->api), GRPC_STREAMS_MAX);
     harness->api->options.connections_max = 10000;
-    ck_assert_uint_eq(grpc_calls_max(harness->api->grpc), 40000);
+    ck_assert_uint_eq(grpc_calls_max(harness->api), 40000);
     harness_end(harness);
 }
 END_TEST
