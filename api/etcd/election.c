@@ -25,6 +25,7 @@ struct gateway_candidate {
     int64_t lease;
     int64_t created;       /* The create revision of `key`, once it is known. */
     int64_t put_created;   /* The revision at which this call created `key`; 0 if it has not. */
+    int64_t updated;       /* The create revision of the key whose value this call has replaced; 0 if there is none. */
     uint64_t put_revision; /* The revision in the result of the command that put or found `key`; 0 until then. */
     int64_t sent_revision; /* Observers: the mod revision of the leader key last sent. */
     struct json_span name;
@@ -244,9 +245,12 @@ static void on_key_applied(void *context, const struct node_query_answer *respon
     }
     const struct pair *pair = store_get(node_machine_state(call->api->node), candidate->key);
     struct kv own = pair != NULL ? kv_of(pair) : (struct kv){.value = candidate->value};
-    if (is_lock(candidate) || key_compare(own.value, candidate->value) == 0) {
+    /* A call writes its value once. Concurrent campaigns of one lease would otherwise overwrite each other forever. */
+    bool has_written = own.create_revision == candidate->put_created || own.create_revision == candidate->updated;
+    if (is_lock(candidate) || has_written || key_compare(own.value, candidate->value) == 0) {
         check_acquired(candidate);
     } else { /* The key exists from an earlier campaign with another value. */
+        candidate->updated = own.create_revision;
         update_key(candidate, own.create_revision, candidate->value);
     }
 }

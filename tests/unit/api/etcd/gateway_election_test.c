@@ -152,6 +152,25 @@ START_TEST(campaign_that_waited_has_the_revision_of_its_put) {
 }
 END_TEST
 
+START_TEST(concurrent_campaigns_of_one_lease_write_once_each) {
+    static const char *const requests[] = {NAME(",\"lease\":1,\"value\":\"MQ==\""), NAME(",\"lease\":1,\"value\":\"Mg==\""),
+                                           NAME(",\"lease\":1,\"value\":\"Mw==\"")};
+    struct harness *harness = begin_with_leases();
+    struct caller *caller = caller_open(harness);
+    struct call_reply *replies[3];
+    for (size_t i = 0; i < 3; i++) {
+        replies[i] = begin_call(caller, "/v3electionpb.Election/Campaign", &etcd_lock_request_schema, requests[i], true);
+    }
+    for (int i = 0; i < 1000 && !(replies[0]->closed && replies[1]->closed && replies[2]->closed); i++) {
+        caller_turn(caller);
+    }
+    ck_assert(replies[0]->closed && replies[1]->closed && replies[2]->closed);
+    ck_assert_int_eq(kv_of(find_key(harness, "a/1")).version, 3);
+    caller_close(caller);
+    gateway_end(harness);
+}
+END_TEST
+
 START_TEST(lock_keeps_the_value_of_an_existing_key) {
     struct harness *harness = begin_with_leases();
     post_ok(harness, "/v3/kv/put", "{\"key\":\"YS8x\",\"value\":\"MQ==\",\"lease\":1}");
@@ -244,6 +263,7 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, late_cleanup_spares_a_newer_key_of_the_same_lease);
     tcase_add_loop_test(tcase, late_cleanup_deletes_the_holder_only_without_a_retry, 0, 2);
     tcase_add_test(tcase, campaign_that_waited_has_the_revision_of_its_put);
+    tcase_add_test(tcase, concurrent_campaigns_of_one_lease_write_once_each);
     tcase_add_test(tcase, lock_keeps_the_value_of_an_existing_key);
     tcase_add_test(tcase, key_of_a_negative_lease_has_a_sign);
     tcase_add_test(tcase, proclaim_without_a_lease_grants_one);
