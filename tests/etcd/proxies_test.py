@@ -8,6 +8,8 @@ import subprocess
 import sys
 import unittest
 
+from comparison import ETCDCTL
+
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "cluster"))
 from harness import DEADLINE, ROOT, ClusterTest, free_ports, wait_for  # noqa: E402
 from tls_test import SecureClient, context_with, make_certs  # noqa: E402
@@ -81,7 +83,7 @@ class ProxiesTest(ClusterTest):
         return f"{output[-3:]} {output[:-3]}"
 
     def etcdctl_command(self, *arguments):
-        return ["timeout", str(DEADLINE), "etcdctl", f"--command-timeout={DEADLINE}s", f"--dial-timeout={DEADLINE}s",
+        return ["timeout", str(DEADLINE), ETCDCTL, f"--command-timeout={DEADLINE}s", f"--dial-timeout={DEADLINE}s",
                 "--endpoints", self.url, "--cacert", self.authority, *arguments]
 
     def etcdctl(self, *arguments):

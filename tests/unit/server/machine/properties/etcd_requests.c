@@ -8,6 +8,8 @@
 #include "tests/unit/server/machine/properties/etcd_messages.h"
 
 #include <check.h>
+#include <inttypes.h>
+#include <stdio.h>
 #include <stdlib.h>
 
 static struct json_span span_of(const struct json_writer *writer) {
@@ -132,10 +134,20 @@ static bool is_encodable(struct json_span request, struct json_span result) {
 }
 
 /* Below MACHINE_LEVEL_EVENTS a snapshot does not record whether the compacted revision is complete, so a copy cancels a
- * watch that starts there. */
-static bool is_excused(uint32_t level, struct json_span result) {
-    struct json_span revision;
-    return level < MACHINE_LEVEL_EVENTS && result.data[0] == '{' && json_member(result, "compact_revision", &revision);
+ * watch that starts there. It names the next revision, also to a watch that starts earlier. */
+static bool is_excused(const void *state, struct json_span query, struct json_span result) {
+    const struct store *store = state;
+    struct etcd_arena arena = {0};
+    struct etcd_request request;
+    struct etcd_why why;
+    bool is_watch = etcd_request_read(query.data, query.size, &request, &arena, &why) && request.call == ETCD_CALL_WATCH;
+    bool is_affected = is_watch && request.watch.from > 0 && request.watch.from <= store->compacted;
+    etcd_arena_free(&arena);
+    char expected[128];
+    snprintf(expected, sizeof expected, "{\"header\":{\"revision\":\"%" PRId64 "\"},\"compact_revision\":\"%" PRId64 "\"}",
+             store->revision, store->compacted + 1);
+    return store->level < MACHINE_LEVEL_EVENTS && !store->compacted_lossy && is_affected &&
+           json_equal(result, json_span_of(expected));
 }
 
 /* The size of the history determines the entry at which all nodes trim it. */

@@ -215,9 +215,11 @@ static bool run_query(struct run *run, const struct sample *sample) {
     require(run, has_same_bytes(run, ORIGINAL), ORIGINAL, "a query has changed the state");
     bool accepted = !check_result(run, verdict);
     run->query_results += accepted;
-    bool same = query_replica(run, FRESH, sample) == verdict && has_same_result(run, FRESH);
-    require(run, same || (subject->is_excused != NULL && subject->is_excused(run->generator.level, result_of(run, FRESH))),
-            FRESH, "the result of a query differs");
+    require(run, query_replica(run, FRESH, sample) == verdict, FRESH, "the verdict of a query differs");
+    bool same = has_same_result(run, FRESH) ||
+                (accepted && subject->is_excused != NULL &&
+                 subject->is_excused(run->replicas[ORIGINAL].state, text_for(sample, FRESH), result_of(run, FRESH)));
+    require(run, same, FRESH, "the result of a query differs");
     same = query_replica(run, TWIN, sample) == verdict && has_same_result(run, TWIN);
     require(run, same, TWIN, "the result of a query differs");
     return accepted;

@@ -25,8 +25,9 @@ struct subject {
     bool (*is_encodable)(struct json_span request, struct json_span result);
     /* Returns a figure that the state machine derives from its state, and that must be equal in every copy. */
     uint64_t (*measure)(const void *state);
-    /* Returns true if a copy may give this result to a query, although the original gives another. */
-    bool (*is_excused)(uint32_t level, struct json_span result);
+    /* Returns true if a copy may give `result` to the query, although the original, whose state is `state`, gives another.
+     */
+    bool (*is_excused)(const void *state, struct json_span query, struct json_span result);
 };
 
 /* The seed also selects the first feature level, and whether the cluster is raised during the run. */

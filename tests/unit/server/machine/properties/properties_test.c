@@ -42,7 +42,7 @@ END_TEST
 START_TEST(sqlite_has_the_properties) {
     struct machine_library_message message = {.text = ""};
     const struct machine *machine = machine_library_open(sqlite_path(), &message);
-    ck_assert_msg(machine != NULL, "%s", message.text);
+    ck_assert_msg(machine != NULL, "the SQLite state machine is not built (it needs libsqlite3-dev): %s", message.text);
     check_properties(&(struct subject){machine, 100, .generate = generate_sqlite_request}, (unsigned)_i);
 }
 END_TEST
@@ -60,9 +60,7 @@ static void add_tests(TCase *tcase) {
     add_seeds(tcase, "hashmap", hashmap_has_the_properties, 18);
     add_seeds(tcase, "etcd", etcd_has_the_properties, 26);
     add_seeds(tcase, "etcd", other_etcd_requests_are_the_same_in_both_encodings, 10);
-    if (sqlite_there()) {
-        add_seeds(tcase, "sqlite", sqlite_has_the_properties, 5);
-    }
+    add_seeds(tcase, "sqlite", sqlite_has_the_properties, 5);
 }
 
 CHECK_MAIN(add_tests)
