@@ -115,7 +115,7 @@ struct gateway {
     struct etcd_candidate_index elections; /* Finds the candidates and observers that a write affects. */
     uint64_t next_progress_ms;             /* When idle watches are next checked for progress notifications. */
     uint64_t served_revision;              /* The highest revision in a response. */
-    bool progress_deferred;                /* Some stream's progress request waits for the state to catch up. */
+    uint64_t progress_due;                 /* The lowest revision that a progress request waits for, or 0. */
     /* Storage for gateway_brief. */
     char former_cluster_id[STORAGE_CLUSTER_ID_SIZE + 1];
 };

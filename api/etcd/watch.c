@@ -108,39 +108,44 @@ static bool starts_in_future(const struct gateway_watch *watch, uint64_t revisio
     return watch->create.start_revision > (int64_t)revision + 1;
 }
 
-static bool has_future_watch(const struct gateway_stream *stream, uint64_t revision) {
+/* Returns a revision above `revision` that the stream's progress requests must wait for, or 0 if there is none. */
+static uint64_t find_awaited_revision(const struct gateway_stream *stream, uint64_t revision) {
+    if (revision < stream->progress_revision) {
+        return stream->progress_revision;
+    }
     const struct gateway_watch *watch = stream->watches;
     while (watch != NULL && !starts_in_future(watch, revision)) {
         watch = watch->next;
     }
-    return watch != NULL;
+    return watch != NULL ? (uint64_t)watch->create.start_revision - 1 : 0;
 }
 
-/* Returns true if the stream has watches, all of them have sent every event and wait for more, and none starts beyond the
- * revision after `revision`. */
+/* Returns true if all watches of the stream have sent every event and wait for more, and none starts beyond the revision
+ * after `revision`. */
 static bool is_up_to_date(const struct gateway_stream *stream, uint64_t revision) {
     for (const struct gateway_watch *watch = stream->watches; watch != NULL; watch = watch->next) {
         if (watch->watcher.status != ETCD_WATCHER_WAITING || watch->from > revision + 1) {
             return false;
         }
     }
-    return stream->watches != NULL;
+    return true;
 }
 
 /* Responds to the pending progress requests if the stream is up to date. The ID NO_WATCH addresses all of its watches. */
 static void send_progress(struct gateway_stream *stream) {
-    uint64_t revision = (uint64_t)stream->gateway->watchers.revision;
-    if (stream->progress_requests > 0 && revision < stream->progress_revision) {
-        stream->gateway->progress_deferred = true;
+    struct gateway *gateway = stream->gateway;
+    uint64_t revision = (uint64_t)gateway->watchers.revision;
+    if (stream->progress_requests == 0) {
         return;
     }
-    if (stream->progress_requests > 0 && has_future_watch(stream, gateway_revision(stream->gateway->api))) {
-        stream->progress_requests = 0; /* etcd drops them too. */
+    uint64_t awaited = find_awaited_revision(stream, revision);
+    if (awaited != 0 && (gateway->progress_due == 0 || awaited < gateway->progress_due)) {
+        gateway->progress_due = awaited;
     }
-    if (stream->progress_requests == 0 || !is_up_to_date(stream, revision)) {
+    if (awaited != 0 || !is_up_to_date(stream, revision)) {
         return;
     }
-    struct etcd_header header = gateway_header(stream->gateway->api, revision);
+    struct etcd_header header = gateway_header(gateway->api, revision);
     struct etcd_watch_response response = {.header = &header, .watch_id = NO_WATCH};
     for (; stream->progress_requests > 0 && stream->transport->has_space(stream); stream->progress_requests--) {
         stream->transport->send(stream, &response, false);
@@ -235,6 +240,7 @@ static void on_readable(void *context, const struct node_query_answer *result) {
     struct etcd_changes changes = stream->transport->send_large != NULL
                                       ? etcd_events_read_small(store, &request, stream->large_bytes, &arena)
                                       : etcd_events_read(store, &request, &arena);
+    bool cancelled = watch->cancelled;
     bool active = process_changes(watch, &changes, &arena);
     etcd_arena_free(&arena);
     if (!active && stream->transport->single_watch) {
@@ -243,6 +249,8 @@ static void on_readable(void *context, const struct node_query_answer *result) {
     }
     if (active) {
         advance_watch(watch);
+    } else if (stream->watches == NULL && !cancelled) {
+        stream->progress_requests = 0; /* As in etcd, a stream whose watches have failed gets no progress. */
     }
     send_progress(stream);
 }
@@ -420,8 +428,8 @@ static void notify_idle_watches(struct gateway *gateway) {
 }
 
 static void send_deferred_progress(struct gateway *gateway) {
-    if (gateway->progress_deferred) {
-        gateway->progress_deferred = false;
+    if (gateway->progress_due != 0 && (uint64_t)gateway->watchers.revision >= gateway->progress_due) {
+        gateway->progress_due = 0;
         for (struct gateway_stream *stream = gateway->streams; stream != NULL; stream = stream->next) {
             send_progress(stream);
         }

@@ -85,15 +85,32 @@ START_TEST(watch_of_a_future_revision_gets_no_notification_before_it) {
 }
 END_TEST
 
-START_TEST(progress_request_is_dropped_while_a_watch_starts_in_the_future) {
-    struct watching stream = open_stream(CREATE(",\"start_revision\":4"), false);
+START_TEST(progress_request_waits_until_a_future_watch_starts) {
+    struct watching stream = open_stream(CREATE(",\"start_revision\":5"), false);
     expect(&stream, AT("2", CREATED));
     send_message(&stream, PROGRESS);
     put_other_key(stream.harness);
-    put_other_key(stream.harness);
     expect_nothing(&stream);
-    send_message(&stream, PROGRESS);
+    put_other_key(stream.harness);
     expect(&stream, AT("4", ID("-1")));
+    expect_nothing(&stream);
+    close_stream(&stream);
+}
+END_TEST
+
+/* With `_i`, the stream has a second watch. */
+START_TEST(progress_request_waits_until_a_future_watch_is_cancelled) {
+    struct watching stream = open_stream(CREATE(ID("7") ",\"start_revision\":100"), false);
+    expect(&stream, AT("2", ID("7") CREATED));
+    if (_i == 1) {
+        send_message(&stream, CREATE(ID("8")));
+        expect(&stream, AT("2", ID("8") CREATED));
+    }
+    send_message(&stream, PROGRESS);
+    expect_nothing(&stream);
+    send_message(&stream, CANCEL("7"));
+    expect(&stream, AT("2", ID("7") CANCELED));
+    expect(&stream, AT("2", ID("-1")));
     close_stream(&stream);
 }
 END_TEST
@@ -172,7 +189,8 @@ END_TEST
 static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, negative_start_revision_is_rejected_and_uses_no_id);
     tcase_add_test(tcase, watch_of_a_future_revision_gets_no_notification_before_it);
-    tcase_add_test(tcase, progress_request_is_dropped_while_a_watch_starts_in_the_future);
+    tcase_add_test(tcase, progress_request_waits_until_a_future_watch_starts);
+    tcase_add_loop_test(tcase, progress_request_waits_until_a_future_watch_is_cancelled, 0, 2);
     tcase_add_test(tcase, early_cancel_is_confirmed_after_the_creation);
     tcase_add_test(tcase, rejected_watch_cannot_be_cancelled);
     tcase_add_test(tcase, watches_are_created_in_the_order_of_their_requests);
