@@ -188,17 +188,17 @@ static bool any_has_unknown_sort_target(const struct etcd_list *list) {
     return found;
 }
 
-/* Applies the rules that also hold for entries of the log below MACHINE_LEVEL_EVENTS. */
-static const char *validate_leniently(const struct etcd_request *request, uint32_t operations_max) {
+/* Applies the rules that also hold for entries of the log below MACHINE_LEVEL_EVENTS, where the limits are lower. */
+static const char *validate_leniently(const struct etcd_request *request, uint32_t operations_max, bool long_keys) {
     switch (request->call) {
     case ETCD_CALL_PUT:
         return etcd_put_validate(&request->put);
     case ETCD_CALL_DELETE:
-        return etcd_key_validate(request->delete_range.key);
+        return etcd_key_validate(request->delete_range.key, long_keys);
     case ETCD_CALL_TXN:
-        return etcd_txn_validate(&request->txn, operations_max);
+        return etcd_txn_validate(&request->txn, operations_max, long_keys);
     case ETCD_CALL_RANGE:
-        return etcd_key_validate(request->range.key);
+        return etcd_key_validate(request->range.key, long_keys);
     case ETCD_CALL_WATCH:
         return request->watch.create_request == NULL ? "\"create_request\" says what is watched" : NULL;
     case ETCD_CALL_BROWSE: {
@@ -225,7 +225,7 @@ static const char *validate_leniently(const struct etcd_request *request, uint32
 }
 
 const char *etcd_request_validate(const struct etcd_request *request) {
-    const char *error = validate_leniently(request, MACHINE_TXN_OPERATIONS_MAX);
+    const char *error = validate_leniently(request, MACHINE_TXN_OPERATIONS_MAX, true);
     bool unsortable = request->call == ETCD_CALL_RANGE
                           ? has_unknown_sort_target(&request->range)
                           : request->call == ETCD_CALL_TXN && (any_has_unknown_sort_target(&request->txn.success) ||
@@ -271,8 +271,8 @@ static bool read_request(const char *text, size_t size, bool lenient, struct etc
     if (!read) {
         return false;
     }
-    const char *error =
-        lenient ? validate_leniently(out_request, MACHINE_TXN_OPERATIONS_DEFAULT) : etcd_request_validate(out_request);
+    const char *error = lenient ? validate_leniently(out_request, MACHINE_TXN_OPERATIONS_DEFAULT, false)
+                                : etcd_request_validate(out_request);
     if (error != NULL) {
         snprintf(out_why->text, sizeof out_why->text, "%s", error);
     }

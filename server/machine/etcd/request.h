@@ -168,8 +168,9 @@ extern const struct etcd_message etcd_watch_message_schema;
  * `out_why`. */
 bool etcd_request_read(const char *text, size_t size, struct etcd_request *out_request, struct etcd_arena *arena,
                        struct etcd_why *out_why);
-/* Like etcd_request_read, but accepts several calls or several members of a oneof, as versions before 0.3.0 did. Only for
- * entries of the log below MACHINE_LEVEL_EVENTS, which must replay to the same state. */
+/* Like etcd_request_read, but accepts several calls or several members of a oneof, and limits the size of every key, as
+ * versions before 0.3.0 did. Only for entries of the log below MACHINE_LEVEL_EVENTS, which must replay to the same state.
+ */
 bool etcd_request_read_lenient(const char *text, size_t size, struct etcd_request *out_request, struct etcd_arena *arena,
                                struct etcd_why *out_why);
 

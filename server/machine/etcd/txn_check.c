@@ -10,18 +10,18 @@
 
 static const char duplicate_key[] = "etcdserver: duplicate key given in txn request";
 
-const char *etcd_key_validate(struct json_span key) {
+const char *etcd_key_validate(struct json_span key, bool long_keys) {
     _Static_assert(ETCD_KEY_SIZE_MAX + sizeof(uint64_t) <= PAIR_KEY_SIZE_MAX,
                    "a lease ID and a key must fit in the key of a pair");
     _Static_assert(ETCD_KEY_SIZE_MAX == 4080, "the sentence below names the limit");
     if (key.size == 0) {
         return "etcdserver: key is not provided";
     }
-    return key.size > ETCD_KEY_SIZE_MAX ? "etcdserver: a key may have at most 4080 bytes" : NULL;
+    return !long_keys && key.size > ETCD_KEY_SIZE_MAX ? "etcdserver: a key may have at most 4080 bytes" : NULL;
 }
 
 const char *etcd_put_validate(const struct etcd_put *put) {
-    const char *error = etcd_key_validate(put->key);
+    const char *error = etcd_key_validate(put->key, false);
     if (error == NULL && put->ignore_value && put->value.size > 0) {
         error = "etcdserver: value is provided";
     }
@@ -33,21 +33,21 @@ const char *etcd_put_validate(const struct etcd_put *put) {
 
 /* -- Operations -- */
 
-static const char *check_txn(const struct etcd_txn *txn, size_t budget);
+static const char *check_txn(const struct etcd_txn *txn, size_t budget, bool long_keys);
 
-static const char *check_operations(const struct etcd_list *list, size_t budget) {
+static const char *check_operations(const struct etcd_list *list, size_t budget, bool long_keys) {
     const struct etcd_operation *operations = list->items;
     const char *error = NULL;
     for (size_t i = 0; i < list->count && error == NULL; i++) {
         const struct etcd_operation *operation = &operations[i];
         if (operation->range != NULL) {
-            error = etcd_key_validate(operation->range->key);
+            error = etcd_key_validate(operation->range->key, long_keys);
         } else if (operation->put != NULL) {
             error = etcd_put_validate(operation->put);
         } else if (operation->delete_range != NULL) {
-            error = etcd_key_validate(operation->delete_range->key);
+            error = etcd_key_validate(operation->delete_range->key, long_keys);
         } else if (operation->txn != NULL) {
-            error = check_txn(operation->txn, budget);
+            error = check_txn(operation->txn, budget, long_keys);
         } else {
             error = "etcdserver: key not found";
         }
@@ -56,7 +56,7 @@ static const char *check_operations(const struct etcd_list *list, size_t budget)
 }
 
 /* Validates a transaction. Its longest list may have `budget` items, and each nested transaction gets the remainder. */
-static const char *check_txn(const struct etcd_txn *txn, size_t budget) {
+static const char *check_txn(const struct etcd_txn *txn, size_t budget, bool long_keys) {
     size_t count = txn->compare.count;
     count = count > txn->success.count ? count : txn->success.count;
     count = count > txn->failure.count ? count : txn->failure.count;
@@ -65,13 +65,13 @@ static const char *check_txn(const struct etcd_txn *txn, size_t budget) {
     }
     const struct etcd_compare *compares = txn->compare.items;
     for (size_t i = 0; i < txn->compare.count; i++) {
-        const char *error = etcd_key_validate(compares[i].key);
+        const char *error = etcd_key_validate(compares[i].key, long_keys);
         if (error != NULL) {
             return error;
         }
     }
-    const char *error = check_operations(&txn->success, budget - count);
-    return error != NULL ? error : check_operations(&txn->failure, budget - count);
+    const char *error = check_operations(&txn->success, budget - count, long_keys);
+    return error != NULL ? error : check_operations(&txn->failure, budget - count, long_keys);
 }
 
 /* -- Duplicate keys, by etcd's rules. The deletes of a list conflict with all its puts. The deletes of a nested transaction
@@ -221,11 +221,11 @@ static bool has_no_duplicates(const struct etcd_list *list) {
 }
 
 const char *etcd_txn_check_count(const struct etcd_txn *txn, uint32_t limit) {
-    return check_txn(txn, limit > 0 ? limit : MACHINE_TXN_OPERATIONS_DEFAULT);
+    return check_txn(txn, limit > 0 ? limit : MACHINE_TXN_OPERATIONS_DEFAULT, true);
 }
 
-const char *etcd_txn_validate(const struct etcd_txn *txn, uint32_t limit) {
-    const char *error = etcd_txn_check_count(txn, limit);
+const char *etcd_txn_validate(const struct etcd_txn *txn, uint32_t limit, bool long_keys) {
+    const char *error = check_txn(txn, limit, long_keys);
     if (error == NULL && !(has_no_duplicates(&txn->success) && has_no_duplicates(&txn->failure))) {
         error = duplicate_key;
     }

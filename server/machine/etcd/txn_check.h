@@ -7,12 +7,13 @@
 
 enum { ETCD_KEY_SIZE_MAX = 4080 /* Leaves space for a lease ID in the key of a pair (lease.h). */ };
 
-/* Each function returns the error message in etcd's style, as a static string, or NULL if the argument is valid. */
-const char *etcd_key_validate(struct json_span key);
+/* Each function returns the error message in etcd's style, as a static string, or NULL if the argument is valid.
+ * With `long_keys`, only the key of a put is limited to ETCD_KEY_SIZE_MAX. */
+const char *etcd_key_validate(struct json_span key, bool long_keys);
 const char *etcd_put_validate(const struct etcd_put *put);
 /* Validates the operations, and allows `limit` of them, counted as etcd counts them. A `limit` of 0 means the default. */
 const char *etcd_txn_check_count(const struct etcd_txn *txn, uint32_t limit);
-/* Like etcd_txn_check_count, and also rejects a transaction that writes a key twice. */
-const char *etcd_txn_validate(const struct etcd_txn *txn, uint32_t limit);
+/* Like etcd_txn_check_count, but `limit` has no default. Also rejects a transaction that writes a key twice. */
+const char *etcd_txn_validate(const struct etcd_txn *txn, uint32_t limit, bool long_keys);
 
 #endif

@@ -165,7 +165,7 @@ START_TEST(put_conflicts_with_exactly_the_deletions_that_contain_its_key) {
             conflicts = conflicts || key_range_has(&range, put.key);
         }
         const struct etcd_txn txn = {.success = {.items = operations, .count = DELETES + 1}};
-        ck_assert_int_eq(etcd_txn_validate(&txn, 0) != NULL, conflicts);
+        ck_assert_int_eq(etcd_txn_validate(&txn, MACHINE_TXN_OPERATIONS_DEFAULT, true) != NULL, conflicts);
     }
 }
 END_TEST
@@ -312,6 +312,49 @@ START_TEST(watch_finds_its_keys_in_a_large_deletion_and_skips_the_others) {
 }
 END_TEST
 
+/* Runs a request whose key, of 75,000 bytes, stands between `head` and `tail` and sorts before "a". */
+static const char *run_with_long_key(struct driver *etcd, bool query, const char *head, const char *tail) {
+    enum { BASE64_SIZE = 100000 };
+    static char text[BASE64_SIZE + 200];
+    int size = snprintf(text, sizeof text, "%s\"key\":\"%0*d\"%s", head, BASE64_SIZE, 0, tail);
+    ck_assert_uint_lt((size_t)size, sizeof text);
+    memset(text + strlen(head) + strlen("\"key\":\""), 'B', BASE64_SIZE);
+    etcd->result.size = 0;
+    struct machine_output result = bytes_output(&etcd->result);
+    (void)(query ? etcd->machine->query(etcd->state, text, (size_t)size, result)
+                 : etcd->machine->apply(etcd->state, ++etcd->index, text, (size_t)size, result));
+    return etcd->result.data;
+}
+
+START_TEST(long_key_is_rejected_only_in_a_put_or_in_a_command_below_level_3) {
+    static const struct {
+        bool query;
+        const char *head;
+        const char *tail;
+        const char *expected; /* A part of the result; NULL if the request is rejected at every level. */
+    } cases[] = {
+        {true, "{\"range\":{", "}}", "{\"header\":{\"revision\":\"2\"}}"},
+        {true, "{\"range\":{", ",\"range_end\":\"AA==\"}}", "\"count\":\"1\""},
+        {true, "{\"txn\":{\"compare\":[{", "}]}}", "\"succeeded\":true"},
+        {false, "{\"put\":{", "}}", NULL},
+        {false, "{\"txn\":{\"failure\":[{\"request_put\":{", "}}]}}", NULL},
+        {false, "{\"txn\":{\"compare\":[{", "}]}}", "\"succeeded\":true"},
+        {false, "{\"txn\":{\"success\":[{\"request_range\":{", "}}]}}", "response_range"},
+        {false, "{\"txn\":{\"success\":[{\"request_delete_range\":{", "}}]}}", "response_delete_range"},
+        {false, "{\"deleterange\":{", ",\"range_end\":\"AA==\"}}", "\"deleted\":\"1\""},
+    };
+    struct driver etcd = etcd_driver_at((uint32_t)_i);
+    driver_apply(&etcd, "{\"put\":{" KEY("YQ==") "}}");
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+        const char *result = run_with_long_key(&etcd, cases[i].query, cases[i].head, cases[i].tail);
+        bool served = cases[i].expected != NULL && (cases[i].query || _i >= MACHINE_LEVEL_EVENTS);
+        ck_assert_msg(strstr(result, served ? cases[i].expected : "a key may have at most 4080 bytes") != NULL,
+                      "case %zu: %s", i, result);
+    }
+    driver_destroy(&etcd);
+}
+END_TEST
+
 static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, watch_finds_its_keys_in_a_large_deletion_and_skips_the_others);
     tcase_add_test(tcase, only_puts_and_grants_grow_the_state_and_by_no_more_than_estimated);
@@ -319,6 +362,7 @@ static void add_tests(TCase *tcase) {
     tcase_add_loop_test(tcase, compaction_for_the_quota_avoids_a_revision_with_deletions_below_level_3, 0,
                         MACHINE_LEVEL_EVENTS + 1);
     tcase_add_loop_test(tcase, apply_allows_128_operations_below_level_3_and_the_option_counts_only_before_the_log, 2, 4);
+    tcase_add_loop_test(tcase, long_key_is_rejected_only_in_a_put_or_in_a_command_below_level_3, 2, 4);
     tcase_add_test(tcase, put_conflicts_with_exactly_the_deletions_that_contain_its_key);
     tcase_add_loop_test(tcase, deleting_a_range_equals_deleting_each_key, 0, 2);
     tcase_add_test(tcase, large_revision_displaces_only_the_revisions_beyond_the_limit);
