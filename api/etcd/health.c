@@ -60,13 +60,6 @@ void gateway_health_watch(struct grpc_call *call, const char *bytes, size_t size
 
 /* -- HTTP -- */
 
-void gateway_livez(struct request *request) {
-    const char *text = target_has(&request->target, "verbose") ? "[+]serializable_read ok\nok\n" : "ok\n";
-    answer_send(request,
-                &(struct answer){
-                    .status = 200, .content_type = "text/plain; charset=utf-8", .fixed_body = text, .size = strlen(text)});
-}
-
 /* Returns true if the query has the parameter with this value. A parameter may occur several times. */
 static bool has_parameter(const struct target *target, const char *name, const char *value) {
     struct target_pair pair;
@@ -76,6 +69,15 @@ static bool has_parameter(const struct target *target, const char *name, const c
         }
     }
     return false;
+}
+
+void gateway_livez(struct request *request) {
+    const struct target *target = &request->target;
+    bool lists_check = target_has(target, "verbose") && !has_parameter(target, "exclude", "serializable_read");
+    const char *text = lists_check ? "[+]serializable_read ok\nok\n" : "ok\n";
+    answer_send(request,
+                &(struct answer){
+                    .status = 200, .content_type = "text/plain; charset=utf-8", .fixed_body = text, .size = strlen(text)});
 }
 
 /* Returns the reason why the node fails the probe: etcd's text where it has one, and otherwise the node's, in `why`.

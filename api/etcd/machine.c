@@ -27,11 +27,31 @@ static void free_encoded_request(void *state) {
     free(encoded);
 }
 
+#define TOO_LARGE "etcdserver: the answer would be too large; "
+
+/* Returns the text of etcd_error_too_large with advice that applies to the call. The state machine's text fits only a
+ * range, and is part of the results that old logs must replay to. */
+static const char *explain_too_large(enum etcd_call call) {
+    switch (call) {
+    case ETCD_CALL_PUT:
+        return TOO_LARGE "put without prev_kv";
+    case ETCD_CALL_DELETE:
+        return TOO_LARGE "delete without prev_kv, or in parts";
+    case ETCD_CALL_TXN:
+        return TOO_LARGE "give its ranges a limit, omit prev_kv, or split the txn";
+    default:
+        return etcd_error_too_large.text;
+    }
+}
+
 static void respond_result(struct gateway_call *call, struct json_span result) {
     char text[PROBLEM_DETAIL_SIZE];
     struct gateway_error error;
     if (gateway_read_error(result, text, &error)) {
         api_record_limit_of_etcd_error(call->api, error.text);
+        if (strcmp(error.text, etcd_error_too_large.text) == 0) {
+            error.text = explain_too_large(call->method->machine_call);
+        }
         call->transport->fail(call, &error);
     } else {
         call->transport->respond_result(call, result);

@@ -25,6 +25,12 @@ size_t gateway_list_alarms(const struct api *api, struct etcd_alarm out_alarms[R
 
 void gateway_alarm(struct gateway_call *call, const void *message) {
     const struct etcd_alarm_request *request = message;
+    struct problem problem;
+    if (request->action == ETCD_ALARM_DEACTIVATE &&
+        !access_check_role(call->api->options.tokens, &call->principal, TOKENS_ADMIN, &problem)) {
+        gateway_fail_problem(call, &problem);
+        return;
+    }
     if (request->action == ETCD_ALARM_ACTIVATE && request->alarm != ETCD_ALARM_NONE) {
         gateway_fail(call, GRPC_UNIMPLEMENTED, "etcdserver: raftd sets its alarms itself, and ends them");
         return;
@@ -160,7 +166,9 @@ static const struct etcd_error *open_listing(struct gateway_call *call, struct h
     const struct store *store = node_machine_state(call->api->node);
     hashing->hold = node_hold_state(call->api->node);
     hashing->hash = 0xCBF29CE484222325U;
-    hashing->compacted = call->method->handle == gateway_hash_kv ? store->compacted : 0;
+    if (call->method->handle == gateway_hash_kv) { /* A compaction at revision 0 drops nothing, and counts as none. */
+        hashing->compacted = store->compacted > 0 ? store->compacted : -1;
+    }
     return etcd_listing_open(store, &range, &hashing->listing, &hashing->head);
 }
 

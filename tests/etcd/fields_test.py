@@ -62,7 +62,7 @@ WRITES = [
 ]
 ALL_READS = LOCAL + READS + OTHER_READS + SETTINGS + USERS_AND_ROLES + [(name, {}) for name in UNSUPPORTED]
 PROBES = ["GET /version", "GET /health", "GET /health?serializable=true", "GET /health?exclude=NOSPACE&serializable=true", "GET /livez",
-          "GET /livez?verbose", "POST /health", "POST /livez"]
+          "GET /livez?verbose", "GET /livez?verbose&exclude=serializable_read", "GET /livez?verbose&exclude=other", "POST /health", "POST /livez"]
 
 # The lowest role for each call in raftd; "reader" for all others.
 ROLES = {
@@ -315,6 +315,7 @@ class Situations:
         for user in ["unknown.1", *users]:
             for name, request in LOCAL + READS + OTHER_READS + SETTINGS + WRITES:
                 needed = next((role for role, names in ROLES.items() if name in names), "writer" if "request_put" in str(request) else "reader")
+                needed = "root" if request.get("action") == "DEACTIVATE" else needed  # etcd 3.5.16 is more lenient than its successors.
                 with self.subTest(user=user, name=name, request=request):
                     if users.index(user if user in users else None) < users.index(needed):
                         self.check_denied(user, name, request)

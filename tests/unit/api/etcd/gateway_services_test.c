@@ -1,6 +1,7 @@
 /* etcd's smaller services: members, maintenance, users, locks and elections. */
 #include "tests/unit/api/etcd/gateway.h"
 
+#include "server/machine/etcd/store.h"
 #include "server/members/change.h"
 
 #include <stdio.h>
@@ -257,6 +258,37 @@ START_TEST(an_unlock_adopts_the_state_first) {
 }
 END_TEST
 
+START_TEST(hash_reports_no_compaction_after_one_at_revision_0) {
+    struct harness *harness = gateway_begin();
+    check_post(harness, "/v3/kv/compaction", "{}", 200, "{" HEADER("1") "}");
+    struct reply reply = post(harness, "/v3/maintenance/hashkv", "{}");
+    ck_assert_ptr_nonnull(strstr(reply.body, "\"compact_revision\":\"-1\""));
+    reply_free(&reply);
+    gateway_end(harness);
+}
+END_TEST
+
+#define TOO_LARGE(advice) ERROR("etcdserver: the answer would be too large; " advice, "8")
+
+START_TEST(too_large_result_has_advice_for_its_call) {
+    enum { KEYS = 12, VALUE_SIZE = 1000000 };
+    struct harness *harness = gateway_begin();
+    check_post(harness, "/v3/kv/put", "{\"key\":\"YQ==\"}", 200, "{" HEADER("2") "}");
+    struct store *store = (struct store *)(uintptr_t)node_machine_state(harness->node);
+    static char value[VALUE_SIZE];
+    store_begin(store);
+    for (char key = 0; key < KEYS; key++) {
+        store_put(store, (struct json_span){&key, 1}, (struct json_span){value, sizeof value}, 0);
+    }
+    store_end(store);
+    check_post(harness, "/v3/kv/deleterange", "{\"key\":\"AA==\",\"range_end\":\"AA==\",\"prev_kv\":true}", 429,
+               TOO_LARGE("delete without prev_kv, or in parts"));
+    check_post(harness, "/v3/kv/txn", "{\"success\":[{\"request_range\":{\"key\":\"AA==\",\"range_end\":\"AA==\"}}]}", 429,
+               TOO_LARGE("give its ranges a limit, omit prev_kv, or split the txn"));
+    gateway_end(harness);
+}
+END_TEST
+
 static void add_tests(TCase *tcase) {
     tcase_add_loop_test(tcase, each_call_returns_the_expected_response, 0, (int)(sizeof cases / sizeof cases[0]));
     tcase_add_test(tcase, a_learner_is_promoted_and_a_member_removed);
@@ -267,6 +299,8 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, status_shows_a_learner_and_the_revision_of_a_removed_member);
     tcase_add_test(tcase, serializable_range_of_a_new_state_needs_no_other_node);
     tcase_add_test(tcase, hash_covers_the_keys_at_a_revision);
+    tcase_add_test(tcase, hash_reports_no_compaction_after_one_at_revision_0);
+    tcase_add_test(tcase, too_large_result_has_advice_for_its_call);
     tcase_add_test(tcase, an_election_goes_from_campaign_to_resignation);
     tcase_add_test(tcase, lock_without_a_lease_is_granted_one);
     tcase_add_test(tcase, an_unlock_adopts_the_state_first);
