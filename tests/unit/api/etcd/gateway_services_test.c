@@ -277,7 +277,8 @@ START_TEST(too_large_result_has_advice_for_its_call) {
     struct store *store = (struct store *)(uintptr_t)node_machine_state(harness->node);
     static char value[VALUE_SIZE];
     store_begin(store);
-    for (char key = 0; key < KEYS; key++) {
+    for (int i = 0; i < KEYS; i++) {
+        char key = (char)i;
         store_put(store, (struct json_span){&key, 1}, (struct json_span){value, sizeof value}, 0);
     }
     store_end(store);
