@@ -118,7 +118,8 @@ static void handle_probe(struct node *node, const struct peer *peer) {
     memcpy(met.incarnation, peer->incarnation, sizeof met.incarnation);
     remember_recipient(node, &met);
     const struct members_member *leader = members_find(&probe->members, probe->leader);
-    if (leader != NULL && peer->term >= node->own_membership.leader_term &&
+    /* The peer may not know yet that this node has stepped down. Commands must not be forwarded to this node itself. */
+    if (leader != NULL && leader->id != node->options.id && peer->term >= node->own_membership.leader_term &&
         members_history_find(&node->members_history, leader->id) != NULL) {
         node->own_membership.leader = *leader;
         node->own_membership.leader_term = peer->term;

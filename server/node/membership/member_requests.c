@@ -107,6 +107,8 @@ static void on_change_released(struct node *node, bool maybe_applied, bool forwa
             waiter->state = MEMBER_REQUESTS_NEW;
             waiter->maybe_applied = waiter->maybe_applied || maybe_applied;
             waiter->forward = waiter->forward || forward;
+            /* Forward it at once. Two nodes that are both to be removed would otherwise pass leadership back and forth. */
+            waiter->retry_ms = 0;
         }
     }
     node->work = true;
