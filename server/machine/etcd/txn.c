@@ -223,6 +223,7 @@ static const struct etcd_error *run_operation(struct access store, const struct 
             error = writer->size > REPLY_BYTES_MAX ? &etcd_error_too_large : NULL;
         }
     } else if (operation->delete_range != NULL) {
+        assert(store.writable != NULL);
         json_write_name(writer, "response_delete_range");
         error = delete_keys(store.writable, operation->delete_range, writer);
     } else {

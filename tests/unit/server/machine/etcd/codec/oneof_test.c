@@ -116,7 +116,8 @@ static struct driver restore_copy(struct driver *etcd) {
  * or after it. */
 START_TEST(key_that_was_put_before_its_lease_ends_with_it_on_every_node) {
     struct json_span put = BYTES(TXN("\"success\":[{\"request_put\":{" KEY("YQ==") ",\"lease\":7},\"request_txn\":{}}]"));
-    struct driver nodes[3] = {etcd_driver_at(MACHINE_LEVEL_LIMITS)};
+    struct driver nodes[3];
+    nodes[0] = etcd_driver_at(MACHINE_LEVEL_LIMITS);
     nodes[0].machine->apply(nodes[0].state, ++nodes[0].index, put.data, put.size, bytes_output(&nodes[0].result));
     nodes[1] = restore_copy(&nodes[0]);
     for (int step = 0; step < 2; step++) {
