@@ -25,12 +25,6 @@ size_t gateway_list_alarms(const struct api *api, struct etcd_alarm out_alarms[R
 
 void gateway_alarm(struct gateway_call *call, const void *message) {
     const struct etcd_alarm_request *request = message;
-    struct problem problem;
-    if (request->action == ETCD_ALARM_DEACTIVATE &&
-        !access_check_role(call->api->options.tokens, &call->principal, TOKENS_ADMIN, &problem)) {
-        gateway_fail_problem(call, &problem);
-        return;
-    }
     if (request->action == ETCD_ALARM_ACTIVATE && request->alarm != ETCD_ALARM_NONE) {
         gateway_fail(call, GRPC_UNIMPLEMENTED, "etcdserver: raftd sets its alarms itself, and ends them");
         return;

@@ -315,7 +315,6 @@ class Situations:
         for user in ["unknown.1", *users]:
             for name, request in LOCAL + READS + OTHER_READS + SETTINGS + WRITES:
                 needed = next((role for role, names in ROLES.items() if name in names), "writer" if "request_put" in str(request) else "reader")
-                needed = "root" if request.get("action") == "DEACTIVATE" else needed  # etcd 3.5.16 is more lenient than its successors.
                 with self.subTest(user=user, name=name, request=request):
                     if users.index(user if user in users else None) < users.index(needed):
                         self.check_denied(user, name, request)

@@ -106,7 +106,6 @@ METHODS = {
     "Cluster/MemberRemove": [Use("admin", "members", lambda f, node: {"ID": 3})],
     "Cluster/MemberPromote": [Use("admin", "members", lambda f, node: {"ID": 3})],
     "Maintenance/MoveLeader": [Use("admin", "leader", lambda f, node: {"targetID": f.follower.number}, at="leader")],
-    "Maintenance/Alarm": [Use("read"), Use("admin", None, lambda f, node: {"action": 2, "alarm": 1})],  # DEACTIVATE, NOSPACE
     "Maintenance/Defragment": [Use("admin", "snapshot")],
     "Maintenance/Snapshot": [Use("admin", "snapshot", reveals=True)],
     **{name: [Use("admin")] for name in ("Cluster/MemberUpdate", "Maintenance/Downgrade", "Auth/AuthDisable", "Auth/UserList", "Auth/RoleList")},
