@@ -255,6 +255,21 @@ void faults_restart(struct simulation *simulation, size_t at) {
     faults_start(simulation, at);
 }
 
+/* Forgets the founding log if it has reached no disk. The next one belongs to another cluster ID, and has a higher level if
+ * the founders are upgraded meanwhile. */
+static void forget_lost_founding(struct simulation *simulation) {
+    const struct cluster *cluster = simulation->cluster;
+    for (size_t i = 0; i < cluster->count; i++) {
+        if (cluster->members[i].storage->state.last.index > 0 || cluster->members[i].write_count > 0) {
+            return;
+        }
+    }
+    struct truth_index *level = truth_at(simulation->truth, CLUSTER_LEVEL_FOUNDING_INDEX);
+    if (level->count > 0) {
+        free((void *)(uintptr_t)level->entries[--level->count].entry.data);
+    }
+}
+
 void faults_kill(struct simulation *simulation, size_t at) {
     struct cluster *cluster = simulation->cluster;
     struct member *member = &cluster->members[at];
@@ -264,6 +279,7 @@ void faults_kill(struct simulation *simulation, size_t at) {
         disk_perform_write(member);
     }
     cluster_kill(cluster, at);
+    forget_lost_founding(simulation);
     simulation->stops_ms[at] = 0;
     simulation->died_ms[at] = cluster->now_ms;
     uint64_t most_ms = simulation->plan.trouble_ms << draw(simulation, FAULT_CRASH, 5);
