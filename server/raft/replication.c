@@ -274,6 +274,17 @@ static void trace_lost_entries(struct raft *raft, struct progress *peer) {
     }
 }
 
+/* Returns true if an unanswered request has entries at or below `prev`. Later requests cannot fill a gap, and under steady
+ * writes there always are some. */
+static bool has_earlier_in_flight(const struct progress *peer, raft_index prev) {
+    for (size_t i = 0; i < peer->in_flight_count; i++) {
+        if (!peer->in_flight[i].heartbeat && peer->in_flight[i].prev < prev) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* Where to try next after a refusal at `prev`: past our last entry of the follower's conflicting term, if we have that
  * term; else where that term begins at the follower (§3.5). Always lower than before, never at or below what matches. */
 static raft_index next_after_refusal(const struct raft *raft, const struct progress *peer, raft_index prev,
@@ -299,7 +310,7 @@ static void refused(struct raft *raft, struct progress *peer, const struct progr
         }
         return;
     }
-    if (progress_entries_in_flight(peer) > 0) {
+    if (has_earlier_in_flight(peer, request->prev)) {
         return; /* An earlier one is under way and this may only have overtaken it. */
     }
     back_to_probe(raft, peer, next_after_refusal(raft, peer, request->prev, refusal));

@@ -229,6 +229,25 @@ START_TEST(a_refusal_while_an_earlier_request_is_out_is_not_acted_upon) {
 }
 END_TEST
 
+/* Under steady writes there is always a later request in flight. */
+START_TEST(a_gap_is_filled_although_later_requests_are_in_flight) {
+    struct harness *h = LEADER(.voters = 3);
+    struct raft_message requests[4];
+    for (size_t i = 0; i < 4; i++) {
+        harness_propose(h, 1, 10);
+        requests[i] = append_to(h, 2);
+    }
+    harness_refuse(h, requests[1], ID(3, 0)); /* It arrived before the first. */
+    harness_succeed(h, requests[0]);
+    harness_refuse(h, requests[2], ID(4, 0));
+    harness_propose(h, 1, 10);
+    assert_silent(h, 2);
+    harness_refuse(h, requests[3], ID(4, 0));
+    assert_range(append_to(h, 2), 3, 4);
+    harness_stop(h);
+}
+END_TEST
+
 START_TEST(no_refusal_goes_back_behind_what_matches) {
     struct harness *h = LEADER(.voters = 3);
     harness_propose(h, 1, 10);
@@ -319,6 +338,7 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, a_follower_that_refuses_what_it_has_acknowledged_is_asked_once_a_heartbeat);
     tcase_add_test(tcase, a_follower_that_has_forgotten_what_it_acknowledged_is_told_of_in_the_trace);
     tcase_add_test(tcase, a_refusal_while_an_earlier_request_is_out_is_not_acted_upon);
+    tcase_add_test(tcase, a_gap_is_filled_although_later_requests_are_in_flight);
     tcase_add_test(tcase, no_refusal_goes_back_behind_what_matches);
     tcase_add_test(tcase, successes_out_of_order_never_lower_what_matches);
     tcase_add_test(tcase, a_success_for_more_than_was_sent_is_not_believed);
