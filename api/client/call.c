@@ -176,6 +176,9 @@ const struct raftclient_answer *call_run(struct raftclient *client, const struct
         if (verdict.next == VERDICT_FINAL || !any_left(client, call)) {
             return give_up(client, attempts.doubtful, client->exchange.end == EXCHANGE_ANSWERED);
         }
+        if (!call->once && verdict.next == VERDICT_LATER && client->on_retry != NULL) {
+            client->on_retry(client);
+        }
         if (call->once || (verdict.next == VERDICT_LATER && !rest(client, &attempts))) {
             break;
         }

@@ -25,6 +25,8 @@ struct raftclient {
     struct raftclient_answer answer;
     struct verdict_problem problem; /* What `code` and `detail` of the answer point into. */
     char node_url[RAFTCLIENT_URL_MAX + 1];
+    /* Called when a node has rejected an attempt that the call will repeat later. May be NULL. */
+    void (*on_retry)(struct raftclient *client);
 };
 
 /* Like raftclient_call, but returns after the first attempt. */

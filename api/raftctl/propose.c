@@ -3,6 +3,7 @@
 #include "api/raftctl/lines.h"
 #include "api/raftctl/progress.h"
 
+#include "api/client/client.h"
 #include "api/client/clock.h"
 
 #include "server/base/shell_word.h"
@@ -126,11 +127,20 @@ static int propose_lines(struct ctl *ctl, const char *path) {
     return !lines_close(&lines) && code == CTL_DONE ? CTL_FAILED : code;
 }
 
+/* A full disk or quota, unlike an election, rarely passes before the timeout. Prints that cause once. */
+static void report_full_storage(struct raftclient *client) {
+    if (strcmp(client->answer.code, "storage_full") == 0) {
+        fprintf(stderr, "raftctl: retrying until the timeout: %s\n", client->answer.detail);
+        client->on_retry = NULL;
+    }
+}
+
 int propose_run(struct ctl *ctl) {
     const struct options *options = ctl->options;
     bool many = options->file != NULL || (options->argument_count == 1 && strcmp(options->arguments[0], "-") == 0);
     if (options->argument_count + (options->file != NULL) != 1) {
         return ctl_wrong("propose takes one command (JSON in quotes), or -, or --file FILE");
     }
+    ctl->client->on_retry = report_full_storage;
     return many ? propose_lines(ctl, options->file != NULL ? options->file : "-") : propose_one(ctl, options->arguments[0]);
 }

@@ -3,8 +3,10 @@
 import base64
 import json
 import os
+import subprocess
 import unittest
 
+from ctl_test import RAFTCTL, put, url
 from harness import ROOT, ClusterTest, wait_for
 
 
@@ -34,6 +36,10 @@ class QuotaTest(ClusterTest):
             self.assertIn(line + "\n", metrics)
         self.assertIn("state_full", findings(follower))
         wait_for(lambda: "--max-state-bytes is 100000" in leader.log(), "the leader logs a warning")
+        with subprocess.Popen([RAFTCTL, "propose", put("more", 1), "--endpoints", url(follower)], stderr=subprocess.PIPE, text=True) as retrying:
+            first_line = retrying.stderr.readline()
+            retrying.kill()
+        self.assertRegex(first_line, "^raftctl: retrying until the timeout: .*--max-state-bytes")
 
         for i in range(20):
             self.assertEqual(follower.propose({"op": "delete", "key": f"{i:03}"}).status, 200)
