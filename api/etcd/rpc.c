@@ -59,7 +59,9 @@ static void respond_result(struct gateway_call *call, struct json_span result) {
 
 static void fail_call(struct gateway_call *call, const struct gateway_error *error) {
     call->rpc->problem = error->name;
-    end_call(call, (enum grpc_code)error->code, error->text);
+    /* As with Watch, only a stream with "hasleader" ends with this text, which clients take as final. */
+    bool seems_final = call->method->streams && !call->rpc->requires_leader && strcmp(error->text, GRPC_NO_LEADER) == 0;
+    end_call(call, (enum grpc_code)error->code, seems_final ? GRPC_CANNOT_SERVE : error->text);
 }
 
 /* -- Ranges, which may be large and are encoded while they are sent -- */

@@ -102,6 +102,11 @@ static void on_snapshot_opened(void *context, const struct node_snapshot_answer 
     struct gateway_call *call = context;
     struct api *api = call->api;
     call->pending.ticket = 0;
+    if (result->problem.code == PROBLEM_NOT_READY && call->rpc != NULL) {
+        /* After UNAVAILABLE, etcdctl would repeat the call at this node without end, and print nothing. */
+        gateway_fail(call, GRPC_FAILED_PRECONDITION, result->problem.detail);
+        return;
+    }
     if (result->problem.code != PROBLEM_NONE) {
         gateway_fail_problem(call, &result->problem);
         return;

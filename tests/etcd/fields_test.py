@@ -235,7 +235,10 @@ class Situations:
                     self.assertEqual(ours, CLOSED)
                 elif (name, request) in LOCAL + SETTINGS + USERS_AND_ROLES and name != "Snapshot":
                     self.assertEqual(ours, rename(self.call(self.etcd, 2, name, request), "member 2", "member 4"))
-                elif name == "Watch":  # Clients take "no leader" as final.
+                elif name == "Snapshot":  # etcdctl would repeat it silently after code 14.
+                    self.assertEqual(ours["code"], 9)
+                    self.assertIn("removed", ours["text"])
+                elif name in ("Watch", "Observe"):  # Clients take "no leader" as final.
                     self.assertEqual((ours["code"], ours["text"]), (14, "etcdserver: this member cannot serve now"))
                 else:
                     self.assertEqual(ours, self.error(14, "etcdserver: no leader"))

@@ -160,7 +160,7 @@ START_TEST(outage_ends_every_stream_and_closes_the_connection) {
     check_status(caller, strict, "14", text);
     check_status(caller, renewals, "14", GRPC_CANNOT_SERVE);
     check_status(caller, health, "14", GRPC_CANNOT_SERVE);
-    check_status(caller, observer, "14", text);
+    check_status(caller, observer, "14", GRPC_CANNOT_SERVE);
     stop(reconnect(caller));
 }
 END_TEST
