@@ -216,7 +216,16 @@ void api_reply(void *context, uint64_t ticket, const struct message_answer *answ
     peer_reply(context, ticket, answer);
 }
 
-void api_drain(const struct api *api) {
+bool api_has_writers(const struct api *api, uint64_t now_ms) {
+    return connections_has_writers(http_connections(api->http), now_ms);
+}
+
+void api_close_idle_clients(const struct api *api) {
+    connections_close_idle_clients(http_connections(api->http));
+}
+
+void api_drain(struct api *api) {
+    api->draining = true;
     if (api->grpc != NULL) {
         grpc_drain(api->grpc);
     }

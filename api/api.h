@@ -32,8 +32,13 @@ void api_run(struct api *api, uint64_t now_ms, unsigned ready);
 /* node_io.reply, with the api as context: answers a peer's request. */
 void api_reply(void *context, uint64_t ticket, const struct message_answer *answer);
 
-/* Begins the shutdown: sends gRPC clients to other nodes. The node must go on serving until api_is_drained. */
-void api_drain(const struct api *api);
+/* Begins the shutdown: sends gRPC clients to other nodes, and closes the HTTP/1 connections of clients after their next
+ * response. The node must go on serving until api_is_drained. */
+void api_drain(struct api *api);
+/* Returns true if a client is writing on an HTTP/1 connection, so that more of its requests are likely to arrive. */
+bool api_has_writers(const struct api *api, uint64_t now_ms);
+/* Closes the idle HTTP/1 connections of clients. Those of peers stay open. */
+void api_close_idle_clients(const struct api *api);
 /* Returns true if no gRPC call needs the node any more. */
 bool api_is_drained(const struct api *api);
 /* Returns true if a client has begun to connect, and its first request has not arrived yet. */

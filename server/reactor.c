@@ -18,7 +18,7 @@ enum {
     REACTOR_WAIT_MAX_MS = 60000, /* Nothing is due later than this without being looked at again. */
     REACTOR_SHUTDOWN_MAX_MS = 5000,
     REACTOR_CLOSING_MS = 100,     /* A round trip: until a connection is made that a client has begun. */
-    REACTOR_DRAIN_MS = 1000,      /* Longest wait for gRPC calls in flight, before the node rejects commands. */
+    REACTOR_DRAIN_MS = 1000,      /* Longest wait for clients to leave, before the node rejects commands. */
     REACTOR_HANDSHAKES_MS = 2000, /* Longest wait for slow handshakes. It covers one lost SYN-ACK. */
     REACTOR_HANDSHAKE_POLL_MS = 20,
     REACTOR_REFRESH_MS = 1000, /* Between two looks at what is watched. */
@@ -187,14 +187,55 @@ static int wait_ms(const struct reactor *reactor, uint64_t now_ms) {
         wait = open < wait ? open : wait;
         uint64_t drain = reactor->drain_until_ms > now_ms ? reactor->drain_until_ms - now_ms : wait;
         wait = drain < wait ? drain : wait;
+        if (reactor->drain_until_ms != 0 && wait > REACTOR_HANDSHAKE_POLL_MS) {
+            wait = REACTOR_HANDSHAKE_POLL_MS; /* No event reports that a writer has paused. */
+        }
     }
     return wait < REACTOR_WAIT_MAX_MS ? (int)wait : REACTOR_WAIT_MAX_MS;
 }
 
-/* Shuts the node down once gRPC clients have stopped sending calls. They do not repeat a write that the node rejects. */
+static void on_transferred(void *context, const struct node_transfer_answer *response) {
+    struct reactor *reactor = context;
+    (void)response; /* After a failure the node still leads, which node_departure reports. */
+    reactor->http_drain = REACTOR_HTTP_TRANSFERRED;
+}
+
+/* Sends the clients that write by HTTP/1 to other nodes. Returns true when they have left, or cannot be made to leave.
+ * After "Connection: close" a client connects to the same node again, so new connections must be refused. That cannot be
+ * undone, and a leader must stay reachable, so it transfers its leadership first. */
+static bool drain_http_writers(struct reactor *reactor, uint64_t now_ms) {
+    if (reactor->http_drain == REACTOR_HTTP_NO_WRITERS && !api_has_writers(reactor->api, now_ms)) {
+        return true;
+    }
+    if (reactor->http_drain == REACTOR_HTTP_TRANSFERRING) {
+        return false;
+    }
+    if (reactor->http_drain != REACTOR_HTTP_REFUSING) {
+        enum node_departure departure = node_departure(reactor->node);
+        if (departure == NODE_DEPARTURE_TRANSFER && reactor->http_drain == REACTOR_HTTP_NO_WRITERS) {
+            reactor->http_drain = REACTOR_HTTP_TRANSFERRING;
+            (void)node_transfer(reactor->node, 0, (struct node_wait){.timeout_ms = REACTOR_DRAIN_MS}, on_transferred,
+                                reactor);
+            return false;
+        }
+        if (departure != NODE_DEPARTURE_FREE) {
+            return true;
+        }
+        reactor->http_drain = REACTOR_HTTP_REFUSING;
+        reactor->refused_ms = now_ms;
+        api_refuse_callers(reactor->api);
+    }
+    return now_ms >= reactor->refused_ms + REACTOR_CLOSING_MS && !api_has_writers(reactor->api, now_ms);
+}
+
+/* Shuts the node down once clients have stopped sending requests. Many do not repeat a write that the node rejects. */
 static void shut_down_when_drained(struct reactor *reactor, uint64_t now_ms) {
-    if (reactor->drain_until_ms != 0 && (now_ms >= reactor->drain_until_ms || api_is_drained(reactor->api))) {
+    if (reactor->drain_until_ms == 0) {
+        return;
+    }
+    if (now_ms >= reactor->drain_until_ms || (drain_http_writers(reactor, now_ms) && api_is_drained(reactor->api))) {
         reactor->drain_until_ms = 0;
+        api_close_idle_clients(reactor->api);
         node_shut_down(reactor->node);
     }
 }
@@ -282,7 +323,7 @@ static bool end_when_handed_over(struct reactor *reactor, uint64_t now_ms) {
         return false;
     }
     if (reactor->closing_ms == 0) {
-        reactor->closing_ms = now_ms + REACTOR_CLOSING_MS;
+        reactor->closing_ms = now_ms + (reactor->http_drain == REACTOR_HTTP_REFUSING ? 0 : REACTOR_CLOSING_MS);
         reactor->handshakes_until_ms = now_ms + REACTOR_HANDSHAKES_MS;
         api_refuse_callers(reactor->api);
     }

@@ -17,6 +17,14 @@
 
 enum { REACTOR_FILES = 2 };
 
+/* The steps in which a stopping node sends the clients that write by HTTP/1 to other nodes. */
+enum reactor_http_drain {
+    REACTOR_HTTP_NO_WRITERS,
+    REACTOR_HTTP_TRANSFERRING, /* The node transfers its leadership. */
+    REACTOR_HTTP_TRANSFERRED,  /* The transfer has ended, perhaps without success. */
+    REACTOR_HTTP_REFUSING      /* New connections are refused, and the open ones are served. */
+};
+
 struct reactor {
     const struct options *options;         /* Borrowed. */
     const struct diagnostics *diagnostics; /* Borrowed. */
@@ -43,7 +51,9 @@ struct reactor {
     enum node_founding founding;             /* What the data directory keeps in mind (server/bootstrap/marks.h). */
     unsigned asked;                          /* Something has come in for the api: on which of its descriptors (api_run). */
     bool shutting_down;
-    uint64_t drain_until_ms;      /* Until then the node still serves gRPC calls in flight; 0: it does not. */
+    uint64_t drain_until_ms; /* Until then the node still serves the requests of clients; 0: it does not. */
+    enum reactor_http_drain http_drain;
+    uint64_t refused_ms;          /* When REACTOR_HTTP_REFUSING began. */
     uint64_t handshakes_until_ms; /* Until then slow handshakes may delay `closing_ms`. */
     bool ending;                  /* Leadership is handed over, nobody new is let in. */
     uint64_t shutdown_deadline_ms;

@@ -100,7 +100,8 @@ static void collect(struct fields *fields, const struct request *request, const 
         add(fields, "Access-Control-Max-Age", answer->preflight ? "600" : NULL);
         add(fields, "Vary", "Origin");
     }
-    add(fields, "Connection", request->api->stopping || needs_new_handshake(request) ? "close" : NULL);
+    bool drains = request->api->draining && (request->route == NULL || request->route->class != ROUTE_CLASS_PEER);
+    add(fields, "Connection", request->api->stopping || drains || needs_new_handshake(request) ? "close" : NULL);
 }
 
 /* Past the library, which takes no answer in the middle of a body. Nothing of this connection is on its way to the client,

@@ -382,6 +382,30 @@ void connections_collect_hang_ups(struct connections *connections) {
     } while (count == EVENTS_AT_ONCE);
 }
 
+bool connections_has_writers(const struct connections *connections, uint64_t now_ms) {
+    for (size_t i = 0; i < connections->slot_count; i++) {
+        const struct connection *connection = connections->slots[i];
+        if (connection == NULL || connection->write_ms == 0 || connection->closing || connection->hung_up) {
+            continue;
+        }
+        if (connection->request.stage == REQUEST_BODY || now_ms < connection->write_ms + CONNECTIONS_WRITER_MS ||
+            now_ms < connection->quiet_since_ms + CONNECTIONS_WRITER_MS) {
+            return true;
+        }
+    }
+    return false;
+}
+
+void connections_close_idle_clients(struct connections *connections) {
+    for (size_t i = 0; i < connections->slot_count; i++) {
+        struct connection *connection = connections->slots[i];
+        if (connection != NULL && connection->transport == NULL && connection->used && !connection->busy &&
+            !connection->peer && !has_bytes(connection)) {
+            connections_shut(connection);
+        }
+    }
+}
+
 void connections_close_idle(struct connections *connections) {
     for (size_t i = 0; i < connections->slot_count; i++) {
         struct connection *connection = connections->slots[i];

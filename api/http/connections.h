@@ -23,6 +23,7 @@ enum {
     CONNECTIONS_BYTES_PER_S = 65536, /* a second more for each so many bytes. */
     CONNECTIONS_FAREWELL_MS = 1000,  /* For the answer to a client that has closed its side. */
     CONNECTIONS_DRAIN_MS = 250,      /* When no more are taken: for a request that is on its way. */
+    CONNECTIONS_WRITER_MS = 100,     /* A client that pauses for this long no longer counts as writing. */
     CONNECTIONS_SLOT_BITS = 20
 };
 
@@ -50,6 +51,7 @@ struct connection {
     size_t slot;
     uint64_t deadline_ms;
     uint64_t quiet_since_ms; /* Since its last answer, or since it was accepted. */
+    uint64_t write_ms;       /* When a client's last changing request by HTTP/1 began; 0: there was none. */
     bool busy;               /* A request has begun and is not yet answered to the last byte. */
     bool used;               /* It has had a request. */
     bool draining;           /* No more are taken, and on this one a request may be on its way. */
@@ -152,5 +154,9 @@ void connections_begin(struct connection *connection);
 /* No more connections are taken: closes those on which nobody asks anything. One that is new, or on which bytes have
  * arrived, has CONNECTIONS_DRAIN_MS for its request to begin. */
 void connections_close_idle(struct connections *connections);
+/* Closes the connections of clients that are between two requests. */
+void connections_close_idle_clients(struct connections *connections);
+/* Returns true if a client has sent a changing request on an open connection, and has not paused since. */
+bool connections_has_writers(const struct connections *connections, uint64_t now_ms);
 
 #endif

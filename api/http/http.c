@@ -199,6 +199,9 @@ static enum MHD_Result on_request(void *context, struct MHD_Connection *mhd, con
         head_read(mhd, method, &request->head);
         /* One byte behind the target the version begins, unless a NUL has cut the target for the library. */
         request_check_head(request, method, version == request->target_end + 1, strcmp(version, "HTTP/1.0") != 0);
+        if (request->route != NULL && request->route->changing && request->route->class != ROUTE_CLASS_PEER) {
+            connection->write_ms = http->api->now_ms;
+        }
         if (request->stage == REQUEST_BODY) {
             connections_await(connection, connections_time_for(request->head.body_bytes));
         }

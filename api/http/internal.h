@@ -63,6 +63,7 @@ struct api {
     size_t traces;         /* GET /v1/trace and /v1/failover requests in progress. */
     size_t redirects;      /* Redirects that wait for the leader's client URL. */
     uint64_t now_ms;
+    bool draining;            /* Responses to clients close their connections. */
     bool stopping;            /* No more connections are accepted. */
     uint64_t started_wall_ms; /* Start time by the wall clock, which may have been set since. */
     unsigned downloads;       /* Snapshot downloads in progress: each holds a file open. */

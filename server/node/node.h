@@ -426,6 +426,13 @@ const char *node_member_url(const struct node *node, raft_node_id id);
 
 /* -- The end -- */
 
+enum node_departure {
+    NODE_DEPARTURE_FREE,     /* The node leads no other member. */
+    NODE_DEPARTURE_TRANSFER, /* It leads, and the others have a majority without it. */
+    NODE_DEPARTURE_NEEDED    /* It leads, and the others have no majority without it. */
+};
+/* Returns what it takes for this node to stop. */
+enum node_departure node_departure(const struct node *node);
 /* Refuses with shutting_down what is queued here and what comes from now on. What is in a log, or with the leader, has
  * NODE_SHUT_DOWN_GRACE_MS to get its answer in later turns; after that it is shutting_down with an unknown outcome. A
  * leader hands over (§3.10). */

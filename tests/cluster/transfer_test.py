@@ -2,9 +2,15 @@
 
 import json
 import signal
+import socket
 import unittest
 
-from harness import Answer, Client, ClusterTest, Writer, wait_for
+from harness import SLOW_CLOCK, Answer, Client, ClusterTest, Writer, wait_for
+
+
+def refuses_connections(node):
+    with socket.socket() as probe:
+        return probe.connect_ex((node.host, node.port)) != 0
 
 
 class TransferTest(ClusterTest):
@@ -94,6 +100,25 @@ class TransferTest(ClusterTest):
             if writer.node is not leader:
                 self.assertEqual(writer.unknown, set())
         self.check_history(cluster, writers)
+
+    def test_a_stopping_node_serves_a_writer_until_it_refuses_connections(self):
+        cluster = self.cluster(heartbeat="10ms", election="100ms", environment=SLOW_CLOCK).start()
+        for node in (cluster.followers()[0], cluster.leader()):
+            body = json.dumps({"op": "put", "key": "k", "value": 1}).encode()
+            with socket.create_connection((node.host, node.port), timeout=20) as writer:
+                writer.sendall(b"POST /v1/propose HTTP/1.1\r\nHost: 127.0.0.1\r\nExpect: 100-continue\r\n"
+                               b"Content-Length: %d\r\n\r\n" % len(body))
+                responses = writer.makefile("rb")
+                self.assertEqual(responses.readline() + responses.readline(), b"HTTP/1.1 100 Continue\r\n\r\n")
+                node.process.terminate()
+                wait_for(lambda: refuses_connections(node), "the node refuses connections")
+                writer.sendall(body)
+                response = responses.read()
+                responses.close()
+            self.assertRegex(response, rb"(?s)^HTTP/1.1 200 .*Connection: close\r\n")
+            self.assertEqual(node.wait_exit(), 0)
+            node.start()
+            cluster.wait_ready()
 
     def test_of_two_the_leader_that_is_told_to_end_waits_for_what_the_other_was_asked(self):
         cluster = self.cluster(count=2, heartbeat="250ms", election="1s").start()

@@ -25,6 +25,18 @@ bool leader_shutdown_is_needed(const struct node *node) {
     return quorum_value(raft_current_configuration(node->core, NULL), is_heard, &hearing) == 0;
 }
 
+enum node_departure node_departure(const struct node *node) {
+    if (node->core == NULL || !node_is_leader(node)) {
+        return NODE_DEPARTURE_FREE;
+    }
+    struct raft_status status;
+    raft_status(node->core, &status);
+    if (status.peer_count == 0) {
+        return NODE_DEPARTURE_FREE;
+    }
+    return leader_shutdown_is_needed(node) ? NODE_DEPARTURE_NEEDED : NODE_DEPARTURE_TRANSFER;
+}
+
 void leader_shutdown_begin(struct node *node) {
     node->leader_shutdown->needed = leader_shutdown_is_needed(node);
 }

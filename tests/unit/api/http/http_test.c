@@ -171,6 +171,35 @@ START_TEST(nothing_to_do_means_nothing_to_wake_for) {
 }
 END_TEST
 
+START_TEST(draining_serves_a_writer_and_closes_its_connection) {
+    struct harness *harness = harness_begin();
+    int reader = client_open(harness), writer = client_open(harness);
+    client_send_text(harness, reader, HEALTH);
+    struct reply reply = client_read(harness, reader);
+    reply_free(&reply);
+    ck_assert(!api_has_writers(harness->api, harness->now_ms));
+    client_send_text(harness, writer, PROPOSE);
+    reply = client_read(harness, writer);
+    reply_free(&reply);
+    api_drain(harness->api);
+    ck_assert(api_has_writers(harness->api, harness->now_ms + CONNECTIONS_WRITER_MS - 1));
+    ck_assert(!api_has_writers(harness->api, harness->now_ms + CONNECTIONS_WRITER_MS));
+    client_send_text(harness, writer, PROPOSE);
+    reply = client_read(harness, writer);
+    ck_assert_uint_eq(reply.status, 200);
+    ck_assert(reply_has(&reply, "Connection", "close"));
+    reply_free(&reply);
+    ck_assert(client_sees_end(harness, writer));
+    ck_assert(client_is_open(harness, reader));
+    ck_assert(!api_has_writers(harness->api, harness->now_ms));
+    api_close_idle_clients(harness->api);
+    ck_assert(client_sees_end(harness, reader));
+    close(reader);
+    close(writer);
+    harness_end(harness);
+}
+END_TEST
+
 START_TEST(stopping_closes_idle_connections_and_lets_the_others_end) {
     struct harness *harness = harness_begin();
     harness->node->hold = true;
@@ -243,6 +272,7 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, an_expectation_without_a_body_is_refused_and_nothing_is_taken_for_one);
     tcase_add_test(tcase, many_wait_at_once_and_each_gets_its_own_answer);
     tcase_add_test(tcase, nothing_to_do_means_nothing_to_wake_for);
+    tcase_add_test(tcase, draining_serves_a_writer_and_closes_its_connection);
     tcase_add_test(tcase, stopping_closes_idle_connections_and_lets_the_others_end);
     tcase_add_test(tcase, stopping_serves_whom_the_system_has_let_in_and_waits_a_moment_for_what_is_on_its_way);
 }
