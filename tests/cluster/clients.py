@@ -414,7 +414,7 @@ class Watcher(Worker):
                 self.seen.add(self.last)
             elif line.startswith(b"data: ") and event == b"end":
                 problem = json.loads(line[6:])
-                if problem["code"] not in ("compacted", "shutting_down", "timeout", "not_ready"):
+                if problem["code"] not in ("compacted", "shutting_down", "timeout", "not_ready", "no_leader"):
                     raise Failure(f"a watch ended with {problem}")
 
 
