@@ -305,6 +305,7 @@ static bool finish_stream(struct world *world, struct client_stream *stream, int
         const struct client_watch *watch = &stream->watches[i];
         if (watch->phase != PHASE_UNUSED &&
             (watch->phase != PHASE_RUNNING || watch->canceling || find_missing_revision(world, watch, revision) != 0)) {
+            stream->confirming = false; /* As in etcd, a progress request is dropped if all watches are compacted. */
             return false;
         }
         confirmable = confirmable || watch->phase == PHASE_RUNNING;
