@@ -168,8 +168,8 @@ class FullDiskTest(ClusterTest):
         wait_for(lambda: cluster.leader().ask("POST", "/v1/propose", "\n".join([big] * 60), headers).body.count(b"storage_full"),
                  "more than there is room for at once is refused", seconds=90)
         self.check_alive(cluster)
+        cluster.wait_equal()  # Until then, a node that has no space for committed entries rejects linearizable reads.
         self.check_reads(cluster.nodes, "k7", value)
-        cluster.wait_equal()
 
     def test_a_full_leader_hands_over_to_one_that_has_room(self):
         cluster = self.small_disks()

@@ -151,7 +151,12 @@ class RecoverTest(ClusterTest):
         one.arguments += ["--restore", path]
         one.start()
         two.start()
-        wait_for(lambda: len((one.status()["configuration"] or {}).get("voters", [])) == 2, "node 2 is in")
+
+        def has_committed_two_voters():
+            status = one.status()
+            configuration = status["configuration"] or {}
+            return len(configuration.get("voters", [])) == 2 and configuration["index"] <= status["commit_index"]
+        wait_for(has_committed_two_voters, "node 2 is in, on node 1's disk too")
         for node in nodes[:2]:
             node.kill()
         answer = recover("--data-dir", one.directory, "--yes")
