@@ -151,7 +151,7 @@ void gateway_fail_problem(struct gateway_call *call, const struct problem *probl
             call->rpc->needs_cluster && (problem->code == PROBLEM_SHUTTING_DOWN || problem->code == PROBLEM_NOT_READY);
     }
     struct gateway_error error = gateway_error_of(problem, &call->principal, true);
-    /* In etcd, these two calls look for the leader. All others wait for their result, and time out. */
+    /* In etcd, these two calls go to the leader. All others wait for their result, and time out. */
     bool seeks_leader = call->method->machine_call == ETCD_CALL_TIMETOLIVE ||
                         strcmp(call->method->route.path, "/cluster/member/promote") == 0;
     if (problem->code == PROBLEM_NO_LEADER && !seeks_leader) {

@@ -43,7 +43,7 @@ void grpc_stream_check_repetition(struct grpc_stream *stream, const char *bytes,
         }
     }
     stream->call.has_no_other_node = repeats;
-    if (!stream->call.method->streams) { /* Streams rarely have a deadline, so a new one can look like a repetition. */
+    if (!stream->call.method->streams) { /* Streams rarely have a deadline, so a new one can resemble a repetition. */
         connection->has_no_other_node = repeats;
     }
 }

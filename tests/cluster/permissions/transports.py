@@ -123,27 +123,27 @@ class HeaderField(ctypes.Structure):
 class HeaderDecoder:
     """Decodes HPACK with libnghttp2, which raftd needs anyway."""
 
-    library = ctypes.CDLL("libnghttp2.so.14")
-    library.nghttp2_hd_inflate_hd2.restype = ctypes.c_ssize_t
+    nghttp2 = ctypes.CDLL("libnghttp2.so.14")
+    nghttp2.nghttp2_hd_inflate_hd2.restype = ctypes.c_ssize_t
     FINAL, EMIT = 1, 2
 
     def __init__(self):
         self.inflater = ctypes.c_void_p()
-        assert self.library.nghttp2_hd_inflate_new(ctypes.byref(self.inflater)) == 0
+        assert self.nghttp2.nghttp2_hd_inflate_new(ctypes.byref(self.inflater)) == 0
 
     def __del__(self):
-        self.library.nghttp2_hd_inflate_del(self.inflater)
+        self.nghttp2.nghttp2_hd_inflate_del(self.inflater)
 
     def decode(self, block):
         fields, field, flags = {}, HeaderField(), ctypes.c_int()
         while not flags.value & self.FINAL:
-            used = self.library.nghttp2_hd_inflate_hd2(self.inflater, ctypes.byref(field), ctypes.byref(flags), block,
+            used = self.nghttp2.nghttp2_hd_inflate_hd2(self.inflater, ctypes.byref(field), ctypes.byref(flags), block,
                                                        ctypes.c_size_t(len(block)), 1)
             assert used >= 0, f"invalid header block: {used}"
             block = block[used:]
             if flags.value & self.EMIT:
                 fields[ctypes.string_at(field.name, field.name_size).decode()] = ctypes.string_at(field.value, field.value_size).decode("latin-1")
-        self.library.nghttp2_hd_inflate_end_headers(self.inflater)
+        self.nghttp2.nghttp2_hd_inflate_end_headers(self.inflater)
         return fields
 
 
