@@ -1,7 +1,7 @@
 /* gRPC calls in memory. The linker redirects the gateway's calls of api/grpc/call.h to this file (tests/tests.mk). */
 #include "world.h"
 
-#include "api/etcd/watch.h"
+#include "api/etcd/streams/watch.h"
 #include "api/grpc/outcome.h"
 #include "server/base/list.h"
 

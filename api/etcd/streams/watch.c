@@ -1,4 +1,4 @@
-#include "api/etcd/watch.h"
+#include "api/etcd/streams/watch.h"
 
 #include "server/base/list.h"
 #include "server/base/memory.h"

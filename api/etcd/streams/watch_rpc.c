@@ -1,5 +1,5 @@
 /* Watch/Watch over gRPC: many watches on one stream. */
-#include "api/etcd/watch.h"
+#include "api/etcd/streams/watch.h"
 
 #include "server/base/memory.h"
 #include "server/machine/etcd/codec/protobuf.h"

@@ -1,6 +1,6 @@
 /* POST /v3/watch: one watch with an endless response. The response ends if the watch is cancelled. */
 #include "api/etcd/json_stream.h"
-#include "api/etcd/watch.h"
+#include "api/etcd/streams/watch.h"
 
 #include "server/base/memory.h"
 
