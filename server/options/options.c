@@ -6,6 +6,7 @@
 #include "server/machine/registry.h"
 #include "server/options/memory_limit.h"
 #include "server/options/option_value.h"
+#include "server/options/options_ports.h"
 #include "server/options/options_table.h"
 
 #include <assert.h>
@@ -311,7 +312,7 @@ static bool settle(const struct given *given, struct options *options, struct op
     if (!(options->discover != NULL ? settle_discover : settle_advertise)(given, options, out_message)) {
         return false;
     }
-    if (!settle_tls(options, out_message)) {
+    if (options->ports.count > 0 ? !options_ports_check(options, out_message) : !settle_tls(options, out_message)) {
         return false;
     }
     if (options->backup_dir == NULL &&
@@ -331,7 +332,8 @@ static bool settle(const struct given *given, struct options *options, struct op
     if (options->tokens_optional && options->token_file == NULL) {
         return fail(out_message, "--tokens-optional needs --token-file");
     }
-    if (!options->insecure && options->token_file == NULL && !option_value_loopback(options->listen.host)) {
+    if (!options->insecure && !options->ports.open && options->token_file == NULL &&
+        !option_value_loopback(options->listen.host)) {
         return fail(out_message,
                     "--listen %s can be reached from other machines: add --token-file, or --insecure if "
                     "everybody who reaches the port may use this node",
@@ -445,6 +447,7 @@ enum options_end options_read_few(const char *usage, const char *const *argument
 }
 
 void options_clear(struct options *options) {
+    options_ports_clear(&options->ports);
     free(options->data_dir);
     free(options->discover);
     free(options->machine_path);

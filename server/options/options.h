@@ -8,6 +8,7 @@
 #define RAFTD_OPTIONS_H
 
 #include "server/common/diagnostics.h"
+#include "server/common/listener.h"
 #include "server/machine/machine.h"
 #include "server/members/members.h"
 
@@ -22,9 +23,36 @@ struct options_address {
     uint16_t port;                /* 1..65535. */
 };
 
+/* The TLS settings of the client and metrics listeners, or of the peer listeners. All texts are owned; NULL: not given. */
+struct options_tls {
+    char *cert;
+    char *key;
+    char *ca;
+    bool client_cert_auth;
+    char *crl;
+    char **allowed_names; /* NULL-terminated. A caller's certificate must have one of these common names, */
+    char **allowed_hosts; /* or be valid for one of these hosts. */
+    char *client_cert;    /* Peers only: presented to other nodes instead of `cert`. */
+    char *client_key;
+};
+
+/* Separate ports for clients, peers and metrics, as etcd has them. Without listeners, `listen` and the tls_ options apply.
+ * With listeners they are unused, and a peer's certificate must be valid for the host in that member's URL. */
+struct options_ports {
+    struct listener listeners[LISTENERS_MAX];
+    size_t count;
+    struct options_tls client_tls;
+    struct options_tls peer_tls;
+    char **cipher_suites;     /* Owned, NULL-terminated; IANA's names. NULL: the default. */
+    unsigned tls_version_min; /* 12 or 13; 0: the default. */
+    unsigned tls_version_max;
+    bool open; /* As in etcd: no --insecure is needed, and programs may send any Host. */
+};
+
 struct options {
     uint64_t id; /* 0: not given, with --discover; the data directory or chance decides. */
     struct options_address listen;
+    struct options_ports ports;
     char advertise_url[MEMBERS_URL_SIZE]; /* Empty: not given, with --discover (server/bootstrap/discover_self.h). So is
                                              client_url then. */
     char client_url[MEMBERS_URL_SIZE];
