@@ -448,6 +448,11 @@ enum options_end options_read_few(const char *usage, const char *const *argument
 
 void options_clear(struct options *options) {
     options_ports_clear(&options->ports);
+    free(options->member.name);
+    free(options->member.peer_urls);
+    free(options->member.client_urls);
+    free(options->member.initial_cluster);
+    free(options->member.cluster_token);
     free(options->data_dir);
     free(options->discover);
     free(options->machine_path);

@@ -49,10 +49,23 @@ struct options_ports {
     bool open; /* As in etcd: no --insecure is needed, and programs may send any Host. */
 };
 
+/* A member that has a name instead of an ID, as in etcd. At the start, server/bootstrap/named_member.h validates these
+ * texts, and replaces `id`, `advertise_url`, `cluster` and `join_url` with what follows from them. All texts are owned. */
+struct options_member {
+    char *name;            /* NULL: the member has no name, and the other fields are unused. */
+    char *peer_urls;       /* The advertised URLs, separated by commas. */
+    char *client_urls;     /* The advertised URLs, separated by commas. */
+    char *initial_cluster; /* NAME=URL, separated by commas. NULL: not given, so this member founds a cluster alone. */
+    char *cluster_token;   /* NULL: "etcd-cluster". */
+    bool existing;         /* The cluster runs already, and this member was added to it. */
+    uint64_t learners_max; /* Learners that MemberAdd allows at a time; 0: one. */
+};
+
 struct options {
     uint64_t id; /* 0: not given, with --discover; the data directory or chance decides. */
     struct options_address listen;
     struct options_ports ports;
+    struct options_member member;
     char advertise_url[MEMBERS_URL_SIZE]; /* Empty: not given, with --discover (server/bootstrap/discover_self.h). So is
                                              client_url then. */
     char client_url[MEMBERS_URL_SIZE];
