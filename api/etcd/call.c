@@ -58,7 +58,7 @@ const struct node_outage *gateway_blocking_outage(const struct api *api) {
 }
 
 bool gateway_is_serializable(const struct gateway_method *method, const void *message) {
-    if (strcmp(method->route.path, "/kv/range") == 0) {
+    if (method->machine_call == ETCD_CALL_RANGE) {
         return ((const struct etcd_range *)message)->serializable;
     }
     return method->machine_call == ETCD_CALL_TXN && etcd_txn_is_serializable(message);

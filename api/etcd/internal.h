@@ -116,6 +116,7 @@ struct gateway {
     uint64_t next_progress_ms;             /* When idle watches are next checked for progress notifications. */
     uint64_t served_revision;              /* The highest revision in a response. */
     uint64_t progress_due;                 /* The lowest revision that a progress request waits for, or 0. */
+    size_t range_message_bytes;            /* The size of a message of RangeStream; 0: the default. */
     /* Storage for gateway_brief. */
     char former_cluster_id[STORAGE_CLUSTER_ID_SIZE + 1];
 };
@@ -212,9 +213,26 @@ void gateway_call_machine(struct gateway_call *call, const void *message);
 /* Counts the outcomes of commands in the metrics. If the first one succeeded, records the latency since `begun_us`. */
 void gateway_count_commands(struct api *api, uint64_t begun_us, const struct message_outcome *outcomes, size_t count);
 
-/* -- range.c -- */
+/* -- range.c, range_stream.c -- */
 
+/* Handles Range and RangeStream. */
 void gateway_range(struct gateway_call *call, const void *message);
+/* Responds to RangeStream. Takes ownership of the listing. */
+void gateway_stream_listing(struct gateway_call *call, struct etcd_listing *listing, const struct etcd_listing_head *head,
+                            bool keys_only);
+
+/* Returns a stored pair as a message, which borrows its bytes. */
+static inline struct etcd_key_value gateway_describe_pair(const struct pair *pair, bool keys_only) {
+    struct kv kv = kv_of(pair);
+    return (struct etcd_key_value){
+        .key = kv.key,
+        .create_revision = kv.create_revision,
+        .mod_revision = kv.mod_revision,
+        .version = kv.version,
+        .value = keys_only ? (struct json_span){0} : kv.value,
+        .lease = kv.lease,
+    };
+}
 
 /* -- rpc.c -- */
 

@@ -97,6 +97,8 @@ static const struct gateway_method methods[] = {
              .drained = gateway_watch_drained,
              .cancel = gateway_watch_cancel},
      .streams = true},
+    {ENDPOINTS("/kv/rangestream", "etcdserverpb.KV/RangeStream", TOKENS_READ, ROUTE_CLASS_QUERY), .handle = gateway_range,
+     .machine_call = ETCD_CALL_RANGE, .response = &etcd_range_stream_response_schema, .streams = true},
     {MACHINE_WRITE("/kv/deleterange", "etcdserverpb.KV/DeleteRange", ETCD_CALL_DELETE)},
     {MACHINE_WRITE("/kv/compaction", "etcdserverpb.KV/Compact", ETCD_CALL_COMPACT)},
     {MACHINE_WRITE("/lease/grant", "etcdserverpb.Lease/LeaseGrant", ETCD_CALL_GRANT)},

@@ -35,6 +35,8 @@ static void on_readable(void *context, const struct node_query_answer *response)
     const struct etcd_error *error = etcd_listing_open(node_machine_state(call->api->node), &saved->range, &listing, &head);
     if (error != NULL) {
         gateway_fail(call, error->code, error->text);
+    } else if (call->method->streams) {
+        gateway_stream_listing(call, listing, &head, saved->range.keys_only);
     } else {
         call->transport->respond_listing(call, listing, &head, saved->range.keys_only);
     }
@@ -53,12 +55,25 @@ static void on_adopted(void *context, const struct problem *problem, raft_index 
     call->pending.ticket = node_query(call->api->node, &query, on_readable, call);
 }
 
+/* Returns the reason why RangeStream does not serve this request, or NULL. Clients then fall back to Range. */
+static const char *check_streamable(const struct etcd_range *range) {
+    if (range->sort_order != ETCD_UNSORTED && (range->sort_order != ETCD_ASCEND || range->sort_target != ETCD_BY_KEY)) {
+        return "RangeStream does not support custom sort orders";
+    }
+    return etcd_range_is_filtered(range) ? "RangeStream does not support revision filters" : NULL;
+}
+
 void gateway_range(struct gateway_call *call, const void *message) {
     const struct etcd_range *range = message;
     const struct etcd_request request = {.call = ETCD_CALL_RANGE, .range = *range};
     const char *error = etcd_request_validate(&request);
     if (error != NULL) {
         gateway_fail_invalid(call, error);
+        return;
+    }
+    error = call->method->streams ? check_streamable(range) : NULL;
+    if (error != NULL) {
+        gateway_fail(call, GRPC_UNIMPLEMENTED, error);
         return;
     }
     struct range_query *saved = memory_alloc(sizeof *saved + range->key.size + range->range_end.size);

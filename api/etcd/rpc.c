@@ -76,20 +76,8 @@ struct range_source {
     size_t sent;                   /* Bytes of the current chunk that have been sent. */
 };
 
-static struct etcd_key_value key_value_of(const struct pair *pair, bool keys_only) {
-    struct kv kv = kv_of(pair);
-    return (struct etcd_key_value){
-        .key = kv.key,
-        .create_revision = kv.create_revision,
-        .mod_revision = kv.mod_revision,
-        .version = kv.version,
-        .value = keys_only ? (struct json_span){0} : kv.value,
-        .lease = kv.lease,
-    };
-}
-
 static void write_pair(const struct pair *pair, bool keys_only, struct protobuf_writer *writer) {
-    struct etcd_key_value key_value = key_value_of(pair, keys_only);
+    struct etcd_key_value key_value = gateway_describe_pair(pair, keys_only);
     const struct etcd_range_response one = {.kvs = {.items = &key_value, .count = 1}};
     protobuf_write(&etcd_range_response_schema, &one, writer);
 }
@@ -170,7 +158,7 @@ static void respond_listing(struct gateway_call *call, struct etcd_listing *list
     size_t size = 0;
     const struct pair *pair;
     while (head->count <= SMALL_RANGE_PAIRS && (pair = etcd_listing_next(listing)) != NULL) {
-        key_values[response.kvs.count++] = key_value_of(pair, keys_only);
+        key_values[response.kvs.count++] = gateway_describe_pair(pair, keys_only);
         size += kv_size(pair);
     }
     if (head->count <= SMALL_RANGE_PAIRS && size <= SMALL_RANGE_BYTES) {

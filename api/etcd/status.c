@@ -20,6 +20,8 @@ void gateway_reject(struct gateway_call *call, const void *message) {
 
 /* -- Status -- */
 
+enum { EMPTY_DATABASE_BYTES = 4096 };
+
 struct status_errors {
     struct json_span list[1 + RAFT_MEMBERS_MAX];
     size_t count;
@@ -45,7 +47,8 @@ static void send_status(struct gateway_call *call) {
     const struct api *api = call->api;
     struct node_status *status = memory_alloc(sizeof *status);
     node_status(api->node, status);
-    int64_t bytes = (int64_t)api->host.storage_bytes(api->host.context);
+    /* Tools compare the size with the quota, so it is what the quota counts. They also divide by it. */
+    int64_t bytes = status->quota.bytes > EMPTY_DATABASE_BYTES ? (int64_t)status->quota.bytes : EMPTY_DATABASE_BYTES;
     struct status_errors errors;
     list_errors(api, status->raft.leader != 0, &errors);
     const struct members_member *self = members_find(&status->members, status->id);
@@ -59,6 +62,9 @@ static void send_status(struct gateway_call *call) {
         .errors = {.items = errors.list, .count = errors.count},
         .db_size_in_use = bytes,
         .is_learner = self != NULL && members_is_learner(self),
+        .storage_version = json_span_of(GATEWAY_CLUSTER_VERSION),
+        .db_size_quota = (int64_t)status->quota.max_bytes,
+        .downgrade_info = &(struct etcd_downgrade_info){.enabled = false},
     };
     free(status);
     gateway_respond(call, gateway_revision(api), &response);

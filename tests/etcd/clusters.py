@@ -176,6 +176,8 @@ class Cluster:
                 if message.get(name) == wanted:
                     message[name] = f"that of member {number}"
         if "dbSize" in message:
+            for name in ("storageVersion", "dbSizeQuota", "downgradeInfo"):  # The fields that etcd 3.6 added.
+                message.pop(name, None)
             if message["version"] == self.version:
                 message["version"] = "3.5"
             if 0 < int(message["dbSizeInUse"]) <= int(message["dbSize"]):

@@ -46,7 +46,7 @@ static bool is_between(int64_t revision, int64_t lowest, int64_t highest) {
     return (lowest == 0 || revision >= lowest) && (highest == 0 || revision <= highest);
 }
 
-static bool is_filtered(const struct etcd_range *request) {
+bool etcd_range_is_filtered(const struct etcd_range *request) {
     return request->min_mod_revision != 0 || request->max_mod_revision != 0 || request->min_create_revision != 0 ||
            request->max_create_revision != 0;
 }
@@ -122,7 +122,7 @@ static void merge_sort(const struct pair **list, const struct pair **scratch, si
 static void select_pairs(struct etcd_listing *listing, const struct key_range *range, const struct etcd_range *request,
                          bool sorts) {
     /* As in etcd, a limit without a sort order applies before sorting. One extra pair shows whether there are more. */
-    bool cut_first = request->limit > 0 && request->sort_order == ETCD_UNSORTED && !is_filtered(request);
+    bool cut_first = request->limit > 0 && request->sort_order == ETCD_UNSORTED && !etcd_range_is_filtered(request);
     size_t count_max = cut_first ? (size_t)request->limit + 1 : SIZE_MAX;
     size_t capacity = 0;
     struct cow_cursor cursor = listing->first;
@@ -163,7 +163,7 @@ const struct etcd_error *etcd_listing_open(const void *state, const struct etcd_
         (struct etcd_listing_head){.revision = revision, .count = count_keys(&listing->keys, listing->first, &range)};
     if (!request->count_only) {
         bool sorts = needs_sorting(store, request);
-        if (is_filtered(request) || sorts) {
+        if (etcd_range_is_filtered(request) || sorts) {
             select_pairs(listing, &range, request, sorts);
         } else {
             listing->count = (size_t)out_head->count;
@@ -183,6 +183,10 @@ void etcd_listing_close(struct etcd_listing *listing) {
         cow_tree_clear(&listing->keys);
         free(listing);
     }
+}
+
+bool etcd_listing_has_next(const struct etcd_listing *listing) {
+    return listing->position < listing->count;
 }
 
 const struct pair *etcd_listing_next(struct etcd_listing *listing) {

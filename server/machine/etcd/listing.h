@@ -29,6 +29,11 @@ void etcd_listing_close(struct etcd_listing *listing); /* NULL is a no-op. */
 /* Returns the next pair (kv.h), borrowed until the listing is closed. At the end, returns NULL and rewinds. A listing with
  * `count_only` has no pairs. */
 const struct pair *etcd_listing_next(struct etcd_listing *listing);
+/* Returns true if the current pass has another pair. */
+bool etcd_listing_has_next(const struct etcd_listing *listing);
+
+/* Returns true if the request filters its keys by their revisions. */
+bool etcd_range_is_filtered(const struct etcd_range *request);
 
 /* -- For transactions -- */
 

@@ -34,6 +34,11 @@ static const struct etcd_field range_fields[] = {
 };
 const struct etcd_message etcd_range_response_schema = SCHEMA(etcd_range_response, range_fields);
 
+static const struct etcd_field range_stream_fields[] = {
+    ETCD_PART(1, etcd_range_stream_response, range_response, ETCD_MESSAGE, "range_response", etcd_range_response_schema),
+};
+const struct etcd_message etcd_range_stream_response_schema = SCHEMA(etcd_range_stream_response, range_stream_fields);
+
 struct put_response {
     struct etcd_header *header;
     struct etcd_key_value *prev_kv;
@@ -165,6 +170,8 @@ const struct etcd_message etcd_members_response_schema = SCHEMA(etcd_members_res
 
 /* -- Maintenance -- */
 
+static const struct etcd_field downgrade_info_fields[] = {ETCD_FIELD(1, etcd_downgrade_info, enabled, ETCD_BOOL)};
+static const struct etcd_message downgrade_info_schema = SCHEMA(etcd_downgrade_info, downgrade_info_fields);
 static const struct etcd_field status_fields[] = {
     HEADER(etcd_status_response),
     ETCD_FIELD(2, etcd_status_response, version, ETCD_TEXT),
@@ -176,6 +183,9 @@ static const struct etcd_field status_fields[] = {
     ETCD_FIELD(8, etcd_status_response, errors, ETCD_TEXT_LIST),
     ETCD_NAMED(9, etcd_status_response, db_size_in_use, ETCD_INT64, "dbSizeInUse"),
     ETCD_NAMED(10, etcd_status_response, is_learner, ETCD_BOOL, "isLearner"),
+    ETCD_NAMED(11, etcd_status_response, storage_version, ETCD_TEXT, "storageVersion"),
+    ETCD_NAMED(12, etcd_status_response, db_size_quota, ETCD_INT64, "dbSizeQuota"),
+    ETCD_PART(13, etcd_status_response, downgrade_info, ETCD_MESSAGE, "downgradeInfo", downgrade_info_schema),
 };
 const struct etcd_message etcd_status_response_schema = SCHEMA(etcd_status_response, status_fields);
 

@@ -43,6 +43,11 @@ struct etcd_range_response {
 };
 extern const struct etcd_message etcd_range_response_schema;
 
+struct etcd_range_stream_response {
+    struct etcd_range_response *range_response; /* Only the last one has `header`, `more` and `count`. */
+};
+extern const struct etcd_message etcd_range_stream_response_schema;
+
 extern const struct etcd_message etcd_put_response;
 extern const struct etcd_message etcd_delete_response;
 extern const struct etcd_message etcd_txn_response;
@@ -101,6 +106,9 @@ extern const struct etcd_message etcd_members_response_schema;
 
 /* -- Maintenance -- */
 
+struct etcd_downgrade_info {
+    bool enabled;
+};
 struct etcd_status_response {
     struct etcd_header *header;
     struct json_span version;
@@ -112,6 +120,9 @@ struct etcd_status_response {
     struct etcd_list errors; /* Items: struct json_span. */
     int64_t db_size_in_use;
     bool is_learner;
+    struct json_span storage_version;
+    int64_t db_size_quota;
+    struct etcd_downgrade_info *downgrade_info;
 };
 extern const struct etcd_message etcd_status_response_schema;
 

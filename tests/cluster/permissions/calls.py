@@ -81,6 +81,7 @@ def election(f, node):
 
 METHODS = {
     "KV/Range": [Use("read", None, lambda f, node: {"key": f.machine.key}, reveals=True)],
+    "KV/RangeStream": [Use("read", None, lambda f, node: {"key": f.machine.key}, reveals=True)],
     "KV/Txn": [Use("read", None, lambda f, node: {"success": [{"request_range": {"key": f.machine.key}}]}, reveals=True),
                Use("write", "state", lambda f, node: {"success": [{"request_put": put(f, node)}]}),
                Use("write", "state", lambda f, node: {"compare": [{"key": f.machine.key}], "failure": [

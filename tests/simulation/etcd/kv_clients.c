@@ -182,6 +182,15 @@ static enum method pick_method(struct world *world) {
     return METHOD_COMPACT;
 }
 
+/* Returns true if RangeStream serves the request: it has no sort order and no filter. */
+static bool is_streamable(struct bytes range) {
+    bool filtered = false;
+    for (unsigned filter = RANGE_MIN_MOD; filter <= RANGE_MAX_CREATE; filter++) {
+        filtered = filtered || wire_int(range, filter) != 0;
+    }
+    return !filtered && wire_int(range, RANGE_ORDER) == 0;
+}
+
 static void begin_call(struct world *world, struct kv_client *client) {
     struct wire request = {0};
     struct txn_plan plan = {.read_only = world_chance(world, 5)};
@@ -191,6 +200,7 @@ static void begin_call(struct world *world, struct kv_client *client) {
     struct bytes key = world_pick_key(world);
     if (method == METHOD_RANGE) {
         write_range(world, false, plan.serializable, &request);
+        method = world->invocation_count % 3 == 0 && is_streamable(wire_view(&request)) ? METHOD_RANGE_STREAM : method;
     } else if (method == METHOD_PUT) {
         write_put(world, key, true, &request);
     } else if (method == METHOD_DELETE) {

@@ -138,7 +138,7 @@ void responses_check(struct world *world, struct invocation *invocation, struct 
 /* -- Calls with one response -- */
 
 void unary_begin(struct world *world, struct unary *unary, size_t at, enum method method, struct wire *request) {
-    *unary = (struct unary){.rpc = rpc_open(world, at, method)};
+    *unary = (struct unary){.rpc = rpc_open(world, at, method), .streamed = method == METHOD_RANGE_STREAM};
     unary->invocation = rpc_send(unary->rpc, request);
 }
 
@@ -158,13 +158,32 @@ static void check_status(struct world *world, struct unary *unary, const struct 
     snprintf(unary->error, sizeof unary->error, "%s", status->text);
 }
 
+/* Merges the messages of RangeStream into the response that Range would send. The last one has the header. */
+static void merge_message(struct world *world, struct unary *unary, struct bytes message) {
+    struct bytes rest = wire_bytes(message, STREAMED_RANGE);
+    struct bytes header = wire_bytes(rest, RESPONSE_HEADER);
+    struct wire merged = {0};
+    if (header.data != NULL) {
+        (void)wire_next(&rest, RESPONSE_HEADER, &header);
+        wire_put_bytes(&merged, RESPONSE_HEADER, header);
+    }
+    wire_append(&merged, unary->pairs);
+    wire_append(&merged, rest);
+    *(header.data != NULL ? &unary->response : &unary->pairs) = model_keep(&world->model, wire_view(&merged));
+    free(merged.data);
+}
+
 bool unary_poll(struct world *world, struct unary *unary) {
     if (unary->rpc == NULL) {
         return false;
     }
     for (struct bytes message; rpc_receive(unary->rpc, &message);) {
         ck_assert_msg(unary->response.data == NULL, "call %zu gets two responses", unary->invocation->number);
-        unary->response = model_keep(&world->model, message);
+        if (unary->streamed) {
+            merge_message(world, unary, message);
+        } else {
+            unary->response = model_keep(&world->model, message);
+        }
     }
     const struct rpc_status *status = rpc_status(unary->rpc);
     if (status != NULL) {

@@ -5,7 +5,7 @@
 #include "api/grpc/outcome.h"
 #include "server/base/list.h"
 
-enum { SOURCE_CHUNK_BYTES = 97, FRAGMENT_BYTES_MIN = 130, LEADERLESS_HEARTBEATS = 2 };
+enum { SOURCE_CHUNK_BYTES = 97, FRAGMENT_BYTES_MIN = 130, RANGE_MESSAGE_BYTES = 60, LEADERLESS_HEARTBEATS = 2 };
 
 static const char *const paths[METHOD_COUNT] = {
     [METHOD_RANGE] = "/etcdserverpb.KV/Range",
@@ -28,6 +28,7 @@ static const char *const paths[METHOD_COUNT] = {
     [METHOD_RESIGN] = "/v3electionpb.Election/Resign",
     [METHOD_LEADER] = "/v3electionpb.Election/Leader",
     [METHOD_OBSERVE] = "/v3electionpb.Election/Observe",
+    [METHOD_RANGE_STREAM] = "/etcdserverpb.KV/RangeStream",
 };
 
 /* The fields of a header that identify the node, as they were when it sent the message. */
@@ -132,8 +133,13 @@ size_t __wrap_grpc_unsent(const struct grpc_call *call);
 void __wrap_grpc_end(struct grpc_call *call, enum grpc_code code, const char *text);
 
 void __wrap_grpc_send(struct grpc_call *call, char *bytes, size_t size) {
-    record_served((struct rpc *)call, (struct bytes){bytes, size}, find_sender((struct rpc *)call));
-    enqueue_message((struct rpc *)call, (struct queued_message){.bytes = bytes, .size = size});
+    struct rpc *rpc = (struct rpc *)call;
+    struct bytes message = {bytes, size};
+    struct bytes response = rpc->method == METHOD_RANGE_STREAM ? wire_bytes(message, STREAMED_RANGE) : message;
+    if (rpc->method != METHOD_RANGE_STREAM || wire_bytes(response, RESPONSE_HEADER).data != NULL) {
+        record_served(rpc, response, find_sender(rpc));
+    }
+    enqueue_message(rpc, (struct queued_message){.bytes = bytes, .size = size});
 }
 
 void __wrap_grpc_send_source(struct grpc_call *call, size_t size, const struct grpc_source *source) {
@@ -218,6 +224,7 @@ static void start_server(struct world *world, size_t at) {
     api->responses.max = API_RESPONSES_MAX;
     api->now_ms = member_now_ms(member);
     api->extension_state = gateway_api.create(api);
+    ((struct gateway *)api->extension_state)->range_message_bytes = RANGE_MESSAGE_BYTES;
     server->api = api;
     /* A start may simulate a loss of power or of the disk, which voids the promise of a clean stop. */
     ledger_advance(world);
@@ -298,7 +305,8 @@ static void draw_behaviour(struct rpc *rpc) {
     if (world->members != NULL) {
         return;
     }
-    if (world_chance(world, rpc->method == METHOD_WATCH || rpc->method == METHOD_OBSERVE ? 2 : 8)) {
+    bool streams = rpc->method == METHOD_WATCH || rpc->method == METHOD_OBSERVE || rpc->method == METHOD_RANGE_STREAM;
+    if (world_chance(world, streams ? 2 : 8)) {
         rpc->weight = (size_t)1 << (8 + world_pick(world, 12));
         rpc->stall_ms = 1 + world_pick(world, 30 * plan->step_ms);
         rpc->reading_ms = world->cluster->now_ms + world_pick(world, rpc->stall_ms);
@@ -359,7 +367,7 @@ struct invocation *rpc_send(struct rpc *rpc, struct wire *request) {
     struct invocation *invocation = memory_alloc(sizeof *invocation);
     *invocation = (struct invocation){
         .number = rpc->number,
-        .method = rpc->method,
+        .method = rpc->method == METHOD_RANGE_STREAM ? METHOD_RANGE : rpc->method,
         .request = model_keep(&world->model, wire_view(request)),
         .at = rpc->at,
         .sent_ms = world->cluster->now_ms,

@@ -154,6 +154,8 @@ struct unary {
     struct invocation *invocation;
     struct bytes response; /* Kept by the model; `data` is NULL if there is none. */
     char error[128];       /* The text of the status. */
+    bool streamed;         /* The call is RangeStream, whose messages are merged into `response`. */
+    struct bytes pairs;    /* The messages of RangeStream before the last one; kept by the model. */
 };
 
 /* Begins a call, and empties `request`. */

@@ -187,8 +187,9 @@ START_TEST(version_members_and_status_need_no_state_machine) {
     check_post(
         harness, "/v3/maintenance/status", "{}", 200,
         "{" HEADER(
-            "1") ",\"version\":\"3.5.24\",\"dbSize\":\"102400\",\"leader\":\"2\",\"raftIndex\":\"40\","
-                 "\"raftTerm\":\"7\",\"raftAppliedIndex\":\"40\",\"errors\":[\"memberID:1 alarm:NOSPACE \"],\"dbSizeInUse\":\"102400\"}");
+            "1") ",\"version\":\"3.5.24\",\"dbSize\":\"4096\",\"leader\":\"2\",\"raftIndex\":\"40\","
+                 "\"raftTerm\":\"7\",\"raftAppliedIndex\":\"40\",\"errors\":[\"memberID:1 alarm:NOSPACE \"],\"dbSizeInUse\":\"4096\","
+                 "\"storageVersion\":\"3.5.0\",\"downgradeInfo\":{}}");
     check_post(harness, "/v3/maintenance/alarm", "{\"action\":\"GET\"}", 200,
                "{" HEADER("1") ",\"alarms\":[{\"memberID\":\"1\",\"alarm\":\"NOSPACE\"}]}");
     gateway_end(harness);
