@@ -2,7 +2,7 @@
 # bookworm or trixie
 ARG DEBIAN=bookworm
 FROM debian:$DEBIAN-slim AS build
-RUN apt-get update && apt-get install -y --no-install-recommends gcc libc6-dev make libmicrohttpd-dev libnghttp2-dev libcurl4-gnutls-dev libgnutls28-dev libleveldb-dev libcjson-dev && rm -rf /var/lib/apt/lists/* /var/cache/apt/*
+RUN apt-get update && apt-get install -y --no-install-recommends gcc libc6-dev make libmicrohttpd-dev libnghttp2-dev libcurl4-gnutls-dev libgnutls28-dev libleveldb-dev libcjson-dev libyaml-dev && rm -rf /var/lib/apt/lists/* /var/cache/apt/*
 WORKDIR /src
 # No more than the programs are made of, so that a changed page of the manual compiles nothing.
 COPY Makefile VERSION ./
@@ -14,7 +14,7 @@ COPY api api
 RUN make -j"$(nproc)" BUILD=/build /build/raftd /build/raftctl && strip /build/raftd /build/raftctl
 
 FROM debian:$DEBIAN-slim
-RUN apt-get update && apt-get install -y --no-install-recommends libmicrohttpd12 libnghttp2-14 libcurl3-gnutls libgnutls30 libleveldb1d libcjson1 && rm -rf /var/lib/apt/lists/* /var/cache/apt/* \
+RUN apt-get update && apt-get install -y --no-install-recommends libmicrohttpd12 libnghttp2-14 libcurl3-gnutls libgnutls30 libleveldb1d libcjson1 libyaml-0-2 && rm -rf /var/lib/apt/lists/* /var/cache/apt/* \
     && useradd --system --uid 8001 --home-dir /var/lib/raftd --shell /usr/sbin/nologin raftd \
     && install -d -o raftd -g raftd -m 700 /var/lib/raftd /backups
 COPY --from=build /build/raftd /build/raftctl /usr/bin/

@@ -6,6 +6,7 @@ include server/make/compile.mk
 # -- Archives. .ci/includes assigns each source folder to one; uses_NAME lists, in link order, the archives that NAME needs.
 ARCHIVES := $(sort $(shell awk '/^[a-z]/ { print $$1 }' .ci/includes))
 uses_api := api server machine storage replies json raft base
+uses_asetcd := asetcd $(uses_api)
 uses_server := server machine storage replies json raft base
 uses_machine := machine json base
 uses_storage := storage json raft base
@@ -46,8 +47,8 @@ $(BUILD)/api/assets.c: api/assets.sh admin-ui $(wildcard admin-ui/*/) $(ASSETS)
 $(BUILD)/api/assets.o: $(BUILD)/api/assets.c
 	$(call say,compile)$(CC) $(ALL_CFLAGS) -ffile-prefix-map=$(BUILD)=build -c -o $@ $<
 
-$(BUILD)/raftd: $(TOP_SOURCES:%.c=$(BUILD)/%.o) $(uses_api:%=$(LIB)/lib%.a)
-	$(call say,link)$(CC) $(ALL_LDFLAGS) -o $@ $^ $(LIBS)
+$(BUILD)/raftd: $(TOP_SOURCES:%.c=$(BUILD)/%.o) $(uses_asetcd:%=$(LIB)/lib%.a)
+	$(call say,link)$(CC) $(ALL_LDFLAGS) -o $@ $^ $(LIBS) $(ASETCD_LIBS)
 
 $(BUILD)/raftctl: $(CTL_SOURCES:%.c=$(BUILD)/%.o) $(uses_raftctl:%=$(LIB)/lib%.a)
 	$(call say,link)$(CC) $(ALL_LDFLAGS) -o $@ $^ -lcurl -lcjson

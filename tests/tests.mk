@@ -16,6 +16,8 @@ endef
 CHECK_LIBS := -lcheck -lsubunit -lcjson -lrt -lm
 $(foreach r,$(ARCHIVES),$(eval $(call archive_tests,$(r))))
 
+$(asetcd_tests): LIBS += $(ASETCD_LIBS)
+
 # The API tests' harness scales the timeout of requests to other members with the tests' own timeouts.
 $(api_tests): ALL_LDFLAGS += -Wl,--wrap=peers_get
 

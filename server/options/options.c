@@ -199,7 +199,8 @@ static bool settle_advertise(const struct given *given, struct options *options,
     if (options->learner && !joins) {
         return fail(out_message, "--learner needs --join");
     }
-    if (options->replace && !joins && options->cluster.count < 2) { /* It would found a cluster of one. */
+    const bool named = options->member.name != NULL;                          /* Its cluster is not known yet. */
+    if (options->replace && !joins && options->cluster.count < 2 && !named) { /* It would found a cluster of one. */
         return fail(out_message, "--replace needs --cluster or --join: where the cluster is");
     }
     if (listed) {
@@ -418,11 +419,17 @@ static bool read_all(const struct given *given, struct options *options, struct 
 
 enum options_end options_read(const char *const *arguments, const char *const *environment, struct options *out_options,
                               struct options_message *out_message) {
+    return options_read_onto(&(struct options){0}, arguments, environment, out_options, out_message);
+}
+
+enum options_end options_read_onto(struct options *preset, const char *const *arguments, const char *const *environment,
+                                   struct options *out_options, struct options_message *out_message) {
     struct given given[OPTIONS_MAX] = {0};
     enum options_end end = gather_arguments(arguments, given, out_message);
     if (end == OPTIONS_RUN) {
         gather_environment(environment, given);
-        struct options options = {0};
+        struct options options = *preset;
+        *preset = (struct options){0};
         if (read_all(given, &options, out_message)) {
             *out_options = options;
         } else {

@@ -130,6 +130,10 @@ struct options_message {
  * the call. */
 enum options_end options_read(const char *const *arguments, const char *const *environment, struct options *out_options,
                               struct options_message *out_message);
+/* Like options_read, but starts from `preset`, which has the fields that no option of raftd sets. It may move them out of
+ * `preset`, which the caller clears in any case. */
+enum options_end options_read_onto(struct options *preset, const char *const *arguments, const char *const *environment,
+                                   struct options *out_options, struct options_message *out_message);
 void options_clear(struct options *options);
 
 void options_print_help(FILE *file);

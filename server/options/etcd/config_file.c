@@ -1,0 +1,232 @@
+#include "server/options/etcd/config_file.h"
+
+#include "server/base/fail.h"
+#include "server/base/memory.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+#include <strings.h>
+#include <yaml.h>
+
+enum {
+    FILE_BYTES_MAX = 1024 * 1024,
+    VALUE_BYTES_MAX = 64 * 1024, /* Aliases can make a list far longer than the file. */
+    /* libyaml's time is quadratic in the depth and in the number of anchors. */
+    DEPTH_MAX = 16,
+    EVENTS_MAX = 10000,
+    KEY_SIZE = 128
+};
+
+struct reader {
+    const char *path;
+    yaml_document_t document;
+    struct etcd_settings *settings;
+};
+
+static bool reject_at(const struct reader *reader, yaml_mark_t mark, const char *subject, const char *problem) {
+    return fail(&reader->settings->error, "%.400s, line %zu: %s%s", reader->path, mark.line + 1, subject, problem);
+}
+
+/* -- Values -- */
+
+/* Returns the text of a scalar, "" for null, or NULL if the node is no scalar or has a NUL. */
+static const char *get_scalar(const yaml_node_t *node) {
+    if (node->type != YAML_SCALAR_NODE) {
+        return NULL;
+    }
+    const char *text = (const char *)node->data.scalar.value;
+    if (node->data.scalar.style == YAML_PLAIN_SCALAR_STYLE && (strcmp(text, "~") == 0 || strcasecmp(text, "null") == 0)) {
+        return "";
+    }
+    return strlen(text) == node->data.scalar.length ? text : NULL;
+}
+
+/* Formats a scalar, or a list of scalars with commas between them. Returns false for any other node. */
+static bool format_value(struct reader *reader, const yaml_node_t *node, char out[VALUE_BYTES_MAX]) {
+    const bool list = node->type == YAML_SEQUENCE_NODE;
+    const ptrdiff_t count = list ? node->data.sequence.items.top - node->data.sequence.items.start : 1;
+    size_t size = 0;
+    out[0] = '\0';
+    for (ptrdiff_t i = 0; i < count; i++) {
+        const char *item =
+            get_scalar(list ? yaml_document_get_node(&reader->document, node->data.sequence.items.start[i]) : node);
+        if (item == NULL || size + 1 + strlen(item) >= VALUE_BYTES_MAX) {
+            return false;
+        }
+        size += (size_t)snprintf(out + size, VALUE_BYTES_MAX - size, "%s%s", i > 0 ? "," : "", item);
+    }
+    return true;
+}
+
+/* -- Keys -- */
+
+/* Returns the flag with that key, or else the flag with that name, or NULL. Like etcd, it ignores case. */
+static const struct etcd_flag *find_flag(const char *key) {
+    for (size_t i = 0; i < etcd_flag_count; i++) {
+        const struct etcd_flag *flag = &etcd_flags[i];
+        if (strcasecmp(flag->name, key) == 0 || (flag->file_key != NULL && strcasecmp(flag->file_key, key) == 0)) {
+            bool of_command_line = strcmp(flag->name, "config-file") == 0 || strcmp(flag->name, "restore") == 0;
+            return of_command_line ? NULL : flag;
+        }
+    }
+    return NULL;
+}
+
+/* Handles a TLS setting at the top level, where etcd ignores it. Its author believes that it applies, and the clients rely
+ * on its absence, so it must agree with the TLS map. */
+static bool check_misplaced(struct reader *reader, const struct etcd_flag *flag, const char *value, yaml_mark_t mark) {
+    const char *unset = flag->type == ETCD_FLAG_SWITCH ? "false" : "";
+    const char *nested = etcd_settings_given(reader->settings, flag->name);
+    if (strcmp(value, nested != NULL ? nested : unset) == 0) {
+        return true;
+    }
+    char problem[256];
+    snprintf(problem, sizeof problem, " has no effect in etcd at this place: remove it, or write it as %s", flag->file_key);
+    return reject_at(reader, mark, flag->name, problem);
+}
+
+static bool read_value(struct reader *reader, const char *key, const yaml_node_t *node) {
+    const struct etcd_flag *flag = find_flag(key);
+    if (flag == NULL) {
+        etcd_settings_note(reader->settings, DIAGNOSTICS_WARNING,
+                           "%s in the configuration file is ignored: it is not an option of etcd", key);
+        return true;
+    }
+    char value[VALUE_BYTES_MAX];
+    if (!format_value(reader, node, value)) {
+        return reject_at(reader, node->start_mark, key, " must be a value or a list of values, of less than 64 KiB");
+    }
+    if (value[0] == '\0') {
+        return true;
+    }
+    if (flag->file_key != NULL && strcasecmp(flag->file_key, key) != 0) {
+        return check_misplaced(reader, flag, value, node->start_mark);
+    }
+    /* YAML 1.1 makes a boolean of `proxy: off`, which tools then write as false. */
+    bool proxy_off = strcmp(flag->name, "proxy") == 0 && strcasecmp(value, "false") == 0;
+    return etcd_settings_set(reader->settings, flag, proxy_off ? "off" : value, ETCD_FROM_FILE);
+}
+
+/* Returns the prefix for the keys of a nested map, or NULL if `key` does not name one. */
+static const char *get_nested_prefix(const char *key) {
+    if (strcasecmp(key, "client-transport-security") == 0) {
+        return "client-transport-security.";
+    }
+    if (strcasecmp(key, "peer-transport-security") == 0) {
+        return "peer-transport-security.";
+    }
+    return strcasecmp(key, "discovery-config") == 0 ? "" : NULL;
+}
+
+/* Reads the values of a map, except its nested maps. An empty value counts as an empty map. */
+static bool read_map(struct reader *reader, const yaml_node_t *map, const char *prefix) {
+    if (map->type != YAML_MAPPING_NODE) {
+        const char *text = get_scalar(map);
+        return (text != NULL && text[0] == '\0') || reject_at(reader, map->start_mark, "", "expected lines `key: value`");
+    }
+    for (const yaml_node_pair_t *pair = map->data.mapping.pairs.start; pair < map->data.mapping.pairs.top; pair++) {
+        const yaml_node_t *key_node = yaml_document_get_node(&reader->document, pair->key);
+        const char *name = get_scalar(key_node);
+        if (name == NULL || strcmp(name, "<<") == 0) {
+            return reject_at(reader, key_node->start_mark, "", "a key must be a name; write out the keys of a `<<`");
+        }
+        char key[KEY_SIZE];
+        snprintf(key, sizeof key, "%s%s", prefix, name);
+        if (get_nested_prefix(key) == NULL &&
+            !read_value(reader, key, yaml_document_get_node(&reader->document, pair->value))) {
+            return false;
+        }
+    }
+    return true;
+}
+
+/* Reads the nested maps first, because check_misplaced needs their values. */
+static bool read_document(struct reader *reader) {
+    const yaml_node_t *root = yaml_document_get_root_node(&reader->document);
+    if (root == NULL) {
+        return true;
+    }
+    const ptrdiff_t count =
+        root->type == YAML_MAPPING_NODE ? root->data.mapping.pairs.top - root->data.mapping.pairs.start : 0;
+    for (ptrdiff_t i = 0; i < count; i++) {
+        const yaml_node_pair_t *pair = &root->data.mapping.pairs.start[i];
+        const char *key = get_scalar(yaml_document_get_node(&reader->document, pair->key));
+        const char *prefix = key != NULL ? get_nested_prefix(key) : NULL;
+        if (prefix != NULL && !read_map(reader, yaml_document_get_node(&reader->document, pair->value), prefix)) {
+            return false;
+        }
+    }
+    return read_map(reader, root, "");
+}
+
+/* -- The file -- */
+
+static bool reject_syntax(const struct reader *reader, const yaml_parser_t *parser) {
+    const char *problem = parser->problem != NULL ? parser->problem : "out of memory";
+    if (parser->error == YAML_READER_ERROR) {
+        return fail(&reader->settings->error, "%.400s, byte %zu: invalid YAML: %s; save the file as UTF-8", reader->path,
+                    parser->problem_offset + 1, problem);
+    }
+    return reject_at(reader, parser->problem_mark, "invalid YAML: ", problem);
+}
+
+/* Checks the size of the first document, which is the only one that etcd reads, before libyaml builds it. */
+static bool check_size(struct reader *reader, yaml_parser_t *parser) {
+    int depth = 0;
+    for (int count = 0; count < EVENTS_MAX && depth <= DEPTH_MAX; count++) {
+        yaml_event_t event;
+        if (!yaml_parser_parse(parser, &event)) {
+            return reject_syntax(reader, parser);
+        }
+        const yaml_event_type_t type = event.type;
+        yaml_event_delete(&event);
+        if (type == YAML_DOCUMENT_END_EVENT || type == YAML_STREAM_END_EVENT) {
+            return true;
+        }
+        depth += type == YAML_SEQUENCE_START_EVENT || type == YAML_MAPPING_START_EVENT;
+        depth -= type == YAML_SEQUENCE_END_EVENT || type == YAML_MAPPING_END_EVENT;
+    }
+    return reject_at(reader, parser->mark, "", "too many values, or too deeply nested, for a configuration of etcd");
+}
+
+static bool load_document(struct reader *reader, yaml_parser_t *parser) {
+    if (!yaml_parser_load(parser, &reader->document)) {
+        return reject_syntax(reader, parser);
+    }
+    bool valid = read_document(reader);
+    yaml_document_delete(&reader->document);
+    return valid;
+}
+
+static bool run_parser(struct reader *reader, const unsigned char *bytes, size_t size,
+                       bool (*step)(struct reader *, yaml_parser_t *)) {
+    yaml_parser_t parser;
+    if (!yaml_parser_initialize(&parser)) {
+        return fail(&reader->settings->error, "%.400s: out of memory", reader->path);
+    }
+    yaml_parser_set_input_string(&parser, bytes, size);
+    bool valid = step(reader, &parser);
+    yaml_parser_delete(&parser);
+    return valid;
+}
+
+bool etcd_config_file_read(const char *path, struct etcd_settings *settings) {
+    FILE *file = fopen(path, "re");
+    if (file == NULL) {
+        return etcd_settings_reject(settings, "config-file", "cannot open %.400s: %s", path, strerror(errno));
+    }
+    struct reader reader = {.path = path, .settings = settings};
+    unsigned char *bytes = memory_alloc(FILE_BYTES_MAX + 1);
+    size_t size = fread(bytes, 1, FILE_BYTES_MAX + 1, file);
+    bool valid;
+    if (ferror(file) || size > FILE_BYTES_MAX) {
+        valid = etcd_settings_reject(settings, "config-file", "cannot read %.400s: %s", path,
+                                     ferror(file) ? strerror(errno) : "it is larger than 1 MiB");
+    } else {
+        valid = run_parser(&reader, bytes, size, check_size) && run_parser(&reader, bytes, size, load_document);
+    }
+    free(bytes);
+    fclose(file);
+    return valid;
+}
