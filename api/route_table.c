@@ -6,6 +6,7 @@
 #include "api/routes/cluster/trace.h"
 #include "api/routes/doctor/doctor.h"
 #include "api/http/parameters.h"
+#include "api/kv/kv.h"
 #include "api/routes/events.h"
 #include "api/routes/health.h"
 #include "api/routes/log_page.h"
@@ -26,6 +27,7 @@
 
 #define WAITING  (PARAMETER_TIMEOUT | PARAMETER_FORWARD)
 #define QUERYING (WAITING | PARAMETER_CONSISTENCY | PARAMETER_MIN_INDEX)
+#define WRITING  (WAITING | PARAMETER_SESSION | PARAMETER_TRACE)
 #define PATIENT  (WAITING | PARAMETER_PATIENT)
 
 #define ROW(verb, route_path, handler, metrics_class, needed_role, parameter_bits, body_kind, changes)                     \
@@ -46,9 +48,12 @@
 /* Columns: method, path, handler, metrics class, required role, query parameters, kind of body. The most frequent routes
  * come first. */
 const struct route route_table[] = {
-    CHANGE("POST", "/v1/propose", propose_handle, PROPOSE, WRITE, WAITING | PARAMETER_SESSION | PARAMETER_TRACE, COMMAND),
+    CHANGE("POST", "/v1/propose", propose_handle, PROPOSE, WRITE, WRITING, COMMAND),
     ROW("POST", "/v1/query", query_handle_post, QUERY, READ, QUERYING, QUERY, false),
     GET("/v1/query", query_handle_get, QUERY, READ, QUERYING | PARAMETER_QUERY | PARAMETER_WAIT),
+    GET(ROUTE_KEY, kv_handle_get, QUERY, READ, QUERYING | PARAMETER_WAIT | PARAMETER_LIMIT | PARAMETER_KEYS),
+    CHANGE("PUT", ROUTE_KEY, kv_handle_put, PROPOSE, WRITE, WRITING | PARAMETER_KEYS, MESSAGE),
+    CHANGE("DELETE", ROUTE_KEY, kv_handle_delete, PROPOSE, WRITE, WRITING | PARAMETER_KEYS, NO_BODY),
     GET("/v1/query/watch", query_watch_handle, WATCH, READ, PARAMETER_QUERY | PARAMETER_CONSISTENCY | PARAMETER_MIN_INDEX),
     PEER("append_entries", peer_handle, PEER, MESSAGE_APPEND_ENTRIES),
     PEER("request_vote", peer_handle, PEER, MESSAGE_REQUEST_VOTE),

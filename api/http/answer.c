@@ -21,7 +21,8 @@
 #define EXPOSED                                                                                                            \
     "Raft-Cluster, Raft-Node, Raft-Leader, Raft-Term, Raft-Index, Raft-Consistency, Retry-After, Location, Allow, ETag, "  \
     "Content-Disposition, WWW-Authenticate"
-#define SENT_BY_PAGES "Authorization, Content-Type, Idempotency-Key, If-None-Match, Last-Event-ID, Raft-Cluster, Raft-Token"
+#define SENT_BY_PAGES                                                                                                      \
+    "Authorization, Content-Type, Idempotency-Key, If-Match, If-None-Match, Last-Event-ID, Raft-Cluster, Raft-Token"
 
 enum { SOURCE_BLOCK_BYTES = 256 * 1024 }; /* Read at once: other connections wait for it. */
 enum { CERTIFICATE_MARGIN_MS = 60000 };   /* The default idle timeout, so that no connection outlives its certificate. */
@@ -263,6 +264,10 @@ void answer_send(struct request *request, const struct answer *answer) {
 
 void answer_written(struct request *request, const struct answer *answer, struct json_writer *writer) {
     struct answer whole = *answer;
+    if (request->v1 &&
+        (strcmp(answer->content_type, ANSWER_JSON) == 0 || strcmp(answer->content_type, ANSWER_PROBLEM) == 0)) {
+        json_write_bytes(writer, "\n", 1);
+    }
     whole.body = json_writer_take(writer, &whole.size);
     answer_send(request, &whole);
 }
@@ -281,6 +286,25 @@ bool answer_retry(enum problem_code code) {
     return code == PROBLEM_OVERLOADED || code == PROBLEM_NO_LEADER;
 }
 
+static struct answer describe_problem(const struct request *request, const struct problem *problem) {
+    return (struct answer){
+        .status = problem_status(problem->code),
+        .content_type = ANSWER_PROBLEM,
+        .code = problem_name(problem->code),
+        .retry = answer_retry(problem->code),
+        .allow = request->allow[0] != '\0' && problem->code == PROBLEM_METHOD_NOT_ALLOWED ? request->allow : NULL,
+    };
+}
+
+void answer_problem_at(struct request *request, const struct problem *problem, raft_index index, const char *consistency) {
+    struct answer answer = describe_problem(request, problem);
+    struct json_writer writer = {0};
+    answer.index = index;
+    answer.consistency = consistency;
+    answer_problem_body(request, problem, answer.status, NULL, 0, &writer);
+    answer_written(request, &answer, &writer);
+}
+
 void answer_problem_with(struct request *request, const struct problem *problem, const char *member, uint64_t number) {
     api_record_limit_of_problem(request->api, problem);
     if (misdirected_is_grpc(request) && misdirected_reads_status(request)) {
@@ -294,13 +318,7 @@ void answer_problem_with(struct request *request, const struct problem *problem,
     }
     struct json_writer writer = {0};
     answer_problem_body(request, problem, problem_status(problem->code), member, number, &writer);
-    struct answer answer = {
-        .status = problem_status(problem->code),
-        .content_type = ANSWER_PROBLEM,
-        .code = problem_name(problem->code),
-        .retry = answer_retry(problem->code),
-        .allow = request->allow[0] != '\0' && problem->code == PROBLEM_METHOD_NOT_ALLOWED ? request->allow : NULL,
-    };
+    const struct answer answer = describe_problem(request, problem);
     answer_written(request, &answer, &writer);
 }
 

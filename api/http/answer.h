@@ -54,7 +54,8 @@ bool answer_has_room(struct request *request, size_t size);
 /* Answers a request, whether it waits or not. */
 void answer_send(struct request *request, const struct answer *answer);
 
-/* The answer `answer` with what was written as its body. Empties the writer. */
+/* The answer `answer` with what was written as its body. Empties the writer. Below /v1, adds a newline to JSON, for
+ * terminals and tools that read lines. */
 void answer_written(struct request *request, const struct answer *answer, struct json_writer *writer);
 
 /* Whether an error says when to try again. */
@@ -69,6 +70,9 @@ void answer_count(const struct request *request, unsigned status);
 
 /* The same with one more member, a number. */
 void answer_problem_with(struct request *request, const struct problem *problem, const char *member, uint64_t number);
+
+/* Like answer_problem, for an error that the state at `index` has caused. `consistency` is NULL except after a query. */
+void answer_problem_at(struct request *request, const struct problem *problem, raft_index index, const char *consistency);
 
 /* The error of a body, these bytes, that stops being JSON there. */
 void answer_bad_json(struct request *request, const char *body, size_t size, size_t offset);

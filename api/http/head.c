@@ -14,6 +14,8 @@ static struct head_value *field(struct head *head, const char *name, size_t size
         {"content-type", &head->content_type},
         {"content-length", &head->content_length},
         {"transfer-encoding", &head->transfer_encoding},
+        {"accept", &head->accept},
+        {"if-match", &head->if_match},
         {"if-none-match", &head->if_none_match},
         {"idempotency-key", &head->idempotency_key},
         {"expect", &head->expect},
@@ -181,19 +183,53 @@ bool head_is_embedded(const struct head *head) {
     return head->fetch_dest.count != 1 || !equals(&head->fetch_dest, "document");
 }
 
+/* Removes the text up to the first `separator` from `list`, and returns it without the white space around it. */
+static struct head_value take_item(struct head_value *list, char separator) {
+    const char *end = list->size > 0 ? memchr(list->text, separator, list->size) : NULL;
+    struct head_value item = {.text = list->text, .size = end != NULL ? (size_t)(end - list->text) : list->size};
+    list->text = end != NULL ? end + 1 : "";
+    list->size -= end != NULL ? item.size + 1 : item.size;
+    for (; item.size > 0 && (item.text[0] == ' ' || item.text[0] == '\t'); item.text++) {
+        item.size--;
+    }
+    while (item.size > 0 && (item.text[item.size - 1] == ' ' || item.text[item.size - 1] == '\t')) {
+        item.size--;
+    }
+    return item;
+}
+
+static bool has_media_type(struct head_value value, const char *media_type) {
+    const struct head_value type = take_item(&value, ';');
+    return equals(&type, media_type);
+}
+
 bool head_is_ndjson(const struct head *head) {
-    struct head_value type = head->content_type;
-    if (type.count == 0) {
-        return false;
+    return has_media_type(head->content_type, "application/x-ndjson");
+}
+
+bool head_is_json(const struct head *head) {
+    return has_media_type(head->content_type, "application/json");
+}
+
+static bool has_zero_quality(struct head_value media_range) {
+    while (media_range.size > 0) {
+        const struct head_value parameter = take_item(&media_range, ';');
+        if (parameter.size >= strlen("q=0") && parameter.size <= strlen("q=0.000") &&
+            strncasecmp(parameter.text, "q=0.000", parameter.size) == 0) {
+            return true;
+        }
     }
-    const char *semicolon = memchr(type.text, ';', type.size);
-    if (semicolon != NULL) {
-        type.size = (size_t)(semicolon - type.text);
+    return false;
+}
+
+bool head_accepts_json(const struct head *head) {
+    for (struct head_value list = head->accept; list.size > 0;) {
+        const struct head_value media_range = take_item(&list, ',');
+        if (has_media_type(media_range, "application/json")) {
+            return !has_zero_quality(media_range);
+        }
     }
-    while (type.size > 0 && (type.text[type.size - 1] == ' ' || type.text[type.size - 1] == '\t')) {
-        type.size--;
-    }
-    return equals(&type, "application/x-ndjson");
+    return false;
 }
 
 bool head_is_grpc(const struct head *head) {

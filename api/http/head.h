@@ -21,6 +21,8 @@ struct head {
     struct head_value content_type;
     struct head_value content_length;
     struct head_value transfer_encoding;
+    struct head_value accept;
+    struct head_value if_match;
     struct head_value if_none_match;
     struct head_value idempotency_key;
     struct head_value expect;
@@ -60,6 +62,12 @@ const char *head_ambiguity(const struct head *head);
 
 /* True when the media type, parameters such as charset aside, is application/x-ndjson. */
 bool head_is_ndjson(const struct head *head);
+
+/* Returns true if the media type is application/json. */
+bool head_is_json(const struct head *head);
+
+/* Returns true if Accept names application/json, and does not exclude it with q=0. Wildcards do not count. */
+bool head_accepts_json(const struct head *head);
 
 /* Returns true if the media type is application/grpc, with or without a suffix such as "+proto". */
 bool head_is_grpc(const struct head *head);

@@ -100,6 +100,10 @@ static const struct parameter *find(const struct target_pair *pair, unsigned kno
     return NULL;
 }
 
+bool parameters_include(unsigned known, const struct target_pair *pair) {
+    return find(pair, known) != NULL;
+}
+
 static bool read_pair(const struct parameter *row, const struct target_pair *pair, struct parameters *parameters) {
     if (row->read == NULL) {
         parameters->has_query = true;
@@ -157,7 +161,7 @@ bool once_check(const struct request *request, struct problem *out_problem) {
     if (in_session != (parameters->sequence != 0)) {
         return refuse(out_problem, "the parameters session and seq go together: one of them is missing");
     }
-    if ((keys > 0 || in_session) && head_is_ndjson(&request->head)) {
+    if ((keys > 0 || in_session) && request->route->body == ROUTE_COMMAND && head_is_ndjson(&request->head)) {
         return refuse(out_problem, "sessions and idempotency keys are for one command, and an NDJSON body has many");
     }
     if (keys == 0) {

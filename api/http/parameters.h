@@ -22,6 +22,7 @@ enum {
     PARAMETER_SESSION = 1 << 7,     /* session=N and seq=N. */
     PARAMETER_WAIT = 1 << 8,        /* wait=60s. */
     PARAMETER_TRACE = 1 << 9,       /* trace=true|false. */
+    PARAMETER_KEYS = 1 << 10,       /* Those of /v1/kv, which its handlers parse. They reject unknown parameters. */
     PARAMETER_PATIENT = 1 << 15     /* The timeout is a minute by default. */
 };
 
@@ -45,6 +46,9 @@ struct parameters {
  * bad_request that names the parameter; `out_parameters` is untouched then. */
 bool parameters_parse(const struct target *target, unsigned known, struct parameters *out_parameters,
                       struct problem *out_problem);
+
+/* Returns true if the parameter is one of the PARAMETER_ bits in `known`. */
+bool parameters_include(unsigned known, const struct target_pair *pair);
 
 /* What makes a retry of a propose known (docs/retries.md): the parameters session and seq, or the header field
  * Idempotency-Key. */

@@ -51,7 +51,8 @@ static void judge_target(struct request *request, bool complete) {
     request->other_api = other_api != NULL && other_api->owns(target->path, target->path_size) ? other_api : NULL;
     const struct route *(*find)(const char *method, const char *path, size_t size, char out_allow[ROUTE_ALLOW_SIZE]) =
         request->other_api != NULL ? other_api->find : request->api->find_route;
-    request->route = target->encoded_slash ? NULL : find(request->method, target->path, target->path_size, request->allow);
+    bool is_unknown = target->encoded_slash && !route_has_key(target->raw_path, target->raw_path_size);
+    request->route = is_unknown ? NULL : find(request->method, target->path, target->path_size, request->allow);
     if (!whole) {
         refuse(request, PROBLEM_BAD_REQUEST,
                "the URL has a percent sign without two hexadecimal digits, or a byte that is not "
@@ -149,7 +150,7 @@ static void judge_route(struct request *request) {
     if (!route_read_id(request->route, request->target.path, request->target.path_size, &request->path_id)) {
         refuse(request, PROBLEM_BAD_REQUEST, "the number in the path must be from 1 to 9007199254740991");
     } else if (!parameters_parse(&request->target, request->route->parameters, &request->parameters, &request->problem) ||
-               (request->route->body == ROUTE_COMMAND && !once_check(request, &request->problem))) {
+               ((request->route->parameters & PARAMETER_SESSION) != 0 && !once_check(request, &request->problem))) {
         request->refused = true;
     }
 }
@@ -322,8 +323,7 @@ void request_refuse_framing(struct request *request) {
     (void)cut(request, PROBLEM_TOO_LARGE, "the extension of a chunk, or the trailer, is longer than this server can read");
 }
 
-/* Editors put a byte order mark in front, PowerShell writes UTF-16, and some clients compress. False: it is answered. */
-static bool is_utf_8(struct request *request) {
+bool request_check_json_encoding(struct request *request) {
     struct request_body *body = &request->body;
     if (!request->v1 || body->size == 0 || body->drop) { /* A dropped body has a size, but no data. */
         return true;
@@ -371,7 +371,7 @@ void request_handle(struct request *request) {
         answer_send(request, &(struct answer){.status = 204, .preflight = true});
         return;
     }
-    if (!is_utf_8(request)) {
+    if (request->route->body != ROUTE_MESSAGE && !request_check_json_encoding(request)) {
         return;
     }
     size_t offset;

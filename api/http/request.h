@@ -71,7 +71,8 @@ struct request {
     /* Ends the request when its credentials are no longer valid (revocation.h). NULL: the request is short, and completes.
      */
     void (*revoke)(struct request *request, const struct problem *problem);
-    void *state; /* The handler's own; freed by its callback or its cancel. */
+    void *state;        /* The handler's own; freed by its callback or its cancel. */
+    const void *format; /* The propose_format or query_format of a request that waits for the state machine. */
     uint64_t ticket;
 };
 
@@ -113,6 +114,9 @@ bool request_is_inside(const struct request *request);
 /* The URL of a member for the client of this request: `url` for one that is inside, `client_url` for others, unless it is
  * NULL. */
 const char *request_member_url(const struct request *request, const char *url, const char *client_url);
+/* Replaces a byte order mark with spaces. If the body is UTF-16, as PowerShell writes it, or is compressed, responds with
+ * an error and returns false. Only the handlers of ROUTE_MESSAGE need to call it. */
+bool request_check_json_encoding(struct request *request);
 /* Hands the body over as a counted buffer with one reference, the caller's. */
 struct buffer *request_take_body(struct request *request);
 #endif

@@ -26,6 +26,9 @@ static bool find_id(const struct route *route, const char *path, size_t size, si
 static bool matches_path(const struct route *route, const char *path, size_t size) {
     size_t begin;
     size_t end;
+    if (route_has_key(path, size)) {
+        return strcmp(route->path, ROUTE_KEY) == 0;
+    }
     if (strncmp(route->path, path, size) == 0 && route->path[size] == '\0') {
         return strstr(route->path, ID) == NULL;
     }
@@ -90,6 +93,10 @@ static bool equals(const char *path, size_t size, const char *whole) {
 
 bool route_is_v1(const char *path, size_t size) {
     return equals(path, size, "/v1") || has_prefix(path, size, "/v1/");
+}
+
+bool route_has_key(const char *path, size_t size) {
+    return has_prefix(path, size, ROUTE_KEY_PREFIX);
 }
 
 bool route_is_health(const char *path, size_t size) {

@@ -37,6 +37,10 @@ struct route {
     enum message_kind kind; /* Below /raft/v1/. */
 };
 
+/* The path of the routes for keys. It matches every path that starts with ROUTE_KEY_PREFIX. */
+#define ROUTE_KEY_PREFIX "/v1/kv/"
+#define ROUTE_KEY        ROUTE_KEY_PREFIX "{key}"
+
 enum { ROUTE_ALLOW_SIZE = 32 };
 
 /* The row of `table` for a decoded path. NULL: an unknown path, `out_allow` is then empty, or a method it does not take,
@@ -50,6 +54,9 @@ bool route_read_id(const struct route *route, const char *path, size_t size, uin
 
 /* Answers there, errors included, carry the Raft- fields. */
 bool route_is_v1(const char *path, size_t size);
+
+/* Returns true if the rest of the path is a key. */
+bool route_has_key(const char *path, size_t size);
 
 /* Whether the node runs and is ready. Everybody may know that. */
 bool route_is_health(const char *path, size_t size);

@@ -17,6 +17,18 @@ static void on_cancel(struct request *request) {
     node_cancel(request->api->node, request->ticket);
 }
 
+static void respond_with_result(struct request *request, const struct message_outcome *applied) {
+    struct message_outcome outcome = *applied;
+    if (!answer_has_room(request, outcome.result.size + API_LINE_BYTES)) {
+        outcome.omitted = true;
+        outcome.result = (struct json_span){0};
+    }
+    struct json_writer writer = {0};
+    message_outcome_write(&outcome, &writer, false);
+    answer_written(request, &(struct answer){.status = 200, .content_type = ANSWER_JSON, .index = outcome.id.index},
+                   &writer);
+}
+
 static void on_proposed(void *context, const struct message_outcome *outcomes, size_t outcome_count) {
     struct request *request = context;
     assert(outcome_count == 1);
@@ -30,19 +42,20 @@ static void on_proposed(void *context, const struct message_outcome *outcomes, s
     propose_latency_add(&request->api->propose_latency, request->api->now_ms, latency_us);
     histogram_add(&request->api->http_metrics.propose, latency_us);
     api_record_limit_of_result(request->api, &outcomes[0]);
-    struct message_outcome outcome = outcomes[0];
-    if (!answer_has_room(request, outcome.result.size + API_LINE_BYTES)) {
-        outcome.omitted = true;
-        outcome.result = (struct json_span){0};
-    }
-    struct json_writer writer = {0};
-    message_outcome_write(&outcome, &writer, false);
-    answer_written(request, &(struct answer){.status = 200, .content_type = ANSWER_JSON, .index = outcomes[0].id.index},
-                   &writer);
+    const struct propose_format *format = request->format;
+    format->respond(request, &outcomes[0]);
 }
 
-static void propose_command(struct request *request, struct buffer *body, struct json_span command) {
+void propose_command(struct request *request, struct buffer *body, struct json_span command,
+                     const struct propose_format *format) {
     struct node *node = request->api->node;
+    struct problem problem;
+    if (!node_check(node, command, &problem)) {
+        count_outcome(request, HTTP_METRICS_INVALID);
+        answer_problem(request, &problem);
+        return;
+    }
+    request->format = format;
     struct origin origin;
     struct buffer *kept = once_origin(request, body, &command, &origin);
     const struct node_proposal proposal = {
@@ -73,11 +86,9 @@ void propose_handle(struct request *request) {
     if (!json_scan(body->data, body->size, &command, &offset)) {
         count_outcome(request, HTTP_METRICS_INVALID);
         answer_bad_json(request, body->data, body->size, offset);
-    } else if (!node_check(request->api->node, command, &problem)) {
-        count_outcome(request, HTTP_METRICS_INVALID);
-        answer_problem(request, &problem);
     } else {
-        propose_command(request, body, command);
+        static const struct propose_format format = {.respond = respond_with_result};
+        propose_command(request, body, command, &format);
     }
     buffer_release(body);
 }

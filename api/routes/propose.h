@@ -2,8 +2,19 @@
 #ifndef RAFTD_API_PROPOSE_H
 #define RAFTD_API_PROPOSE_H
 
-struct request;
+#include "api/http/request.h"
 
 void propose_handle(struct request *request);
+
+/* The form in which a route returns the result of its command. */
+struct propose_format {
+    /* Responds once the command is applied. The result may be omitted. */
+    void (*respond)(struct request *request, const struct message_outcome *outcome);
+};
+
+/* Checks and proposes one command, with the request's parameters and Idempotency-Key, and responds to every failure.
+ * `command` lies in `body`, of which the caller keeps its reference. `format` must outlive the request. */
+void propose_command(struct request *request, struct buffer *body, struct json_span command,
+                     const struct propose_format *format);
 
 #endif

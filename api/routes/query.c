@@ -15,9 +15,6 @@
 
 /* -- The response: 200 with the result and its ETag, or 304 -- */
 
-/* The ETag is weak, because the index and term in the body may change while the result stays the same. */
-enum { ETAG_SIZE = sizeof "W/\"0123456789abcdef0123456789abcdef\"" };
-
 const char *query_consistency_name(enum node_consistency consistency) {
     switch (consistency) {
     case NODE_LINEARIZABLE:
@@ -31,23 +28,26 @@ const char *query_consistency_name(enum node_consistency consistency) {
     return "";
 }
 
-static void write_etag(struct sessions_hash hash, char out_etag[ETAG_SIZE]) {
-    snprintf(out_etag, ETAG_SIZE, "W/\"%016" PRIx64 "%016" PRIx64 "\"", hash.high, hash.low);
+/* The ETag is weak, because the index and term in the body may change while the result stays the same. */
+static void write_etag(struct sessions_hash hash, char out_etag[QUERY_ETAG_SIZE]) {
+    snprintf(out_etag, QUERY_ETAG_SIZE, "W/\"%016" PRIx64 "%016" PRIx64 "\"", hash.high, hash.low);
 }
 
-/* Returns true if If-None-Match lists the result with this hash. */
-static bool client_has_result(const struct request *request, struct sessions_hash hash) {
-    char etag[ETAG_SIZE];
-    write_etag(hash, etag);
-    return head_has_etag(&request->head, etag + strlen("W/"));
+void query_write_etag(struct json_span bytes, char out_etag[QUERY_ETAG_SIZE]) {
+    write_etag(sessions_hash_of_result(bytes), out_etag);
 }
 
-static void write_result(struct json_writer *writer, const struct node_query_result *result, struct json_span value) {
+/* Returns true if If-None-Match lists this version. */
+static bool client_has_version(const struct request *request, const struct query_version *version) {
+    return head_has_etag(&request->head, strchr(version->etag, '"'));
+}
+
+static void write_result(struct json_writer *writer, const struct node_query_result *result) {
     json_write_object_begin(writer);
     json_write_member_uint64(writer, "index", result->index);
     json_write_member_uint64(writer, "term", result->term);
     json_write_name(writer, "result");
-    json_write_value(writer, value);
+    json_write_value(writer, result->result);
     json_write_object_end(writer);
 }
 
@@ -63,29 +63,38 @@ static void close_nothing(void *context) {
     (void)context;
 }
 
-/* Responds with 304. Uses the size of the result, but not its bytes. */
-static void respond_not_modified(struct request *request, const struct node_query_result *result) {
+static size_t count_digits(uint64_t number) {
+    size_t digits = 1;
+    for (; number >= 10; number /= 10) {
+        digits++;
+    }
+    return digits;
+}
+
+static void respond_not_modified(struct request *request, const struct query_version *version, raft_index index) {
     static const struct answer_source none = {.read = read_nothing, .close = close_nothing};
-    static const struct json_span null = {"null", 4};
-    char etag[ETAG_SIZE];
-    struct json_writer writer = {0};
-    write_etag(result->hash, etag);
-    write_result(&writer, result, null);
     answer_send(request, &(struct answer){.status = MHD_HTTP_NOT_MODIFIED,
                                           .source = &none, /* A 304 has the length of the body that it omits. */
-                                          .size = writer.size - null.size + result->result.size,
-                                          .index = result->index,
+                                          .size = version->size + (version->has_index ? count_digits(index) : 0),
+                                          .index = index,
                                           .consistency = query_consistency_name(request->parameters.consistency),
-                                          .etag = etag});
-    json_writer_discard(&writer);
+                                          .etag = version->etag});
+}
+
+static struct query_version describe_result(const struct request *request, const struct node_query_result *result) {
+    (void)request;
+    struct query_version version = {.has_index = true};
+    write_etag(result->hash, version.etag);
+    version.size = strlen("{\"index\":,\"term\":,\"result\":}\n") + count_digits(result->term) + result->result.size;
+    return version;
 }
 
 /* Responds with 200 and the result. */
 static void respond_with_result(struct request *request, const struct node_query_result *result) {
-    char etag[ETAG_SIZE];
+    char etag[QUERY_ETAG_SIZE];
     struct json_writer writer = {0};
     write_etag(result->hash, etag);
-    write_result(&writer, result, result->result);
+    write_result(&writer, result);
     answer_written(request,
                    &(struct answer){.status = MHD_HTTP_OK,
                                     .content_type = ANSWER_JSON,
@@ -94,6 +103,9 @@ static void respond_with_result(struct request *request, const struct node_query
                                     .etag = etag},
                    &writer);
 }
+
+static const struct query_format result_format = {
+    .describe = describe_result, .respond = respond_with_result, .uses_hash = true};
 
 /* -- A single query -- */
 
@@ -115,14 +127,18 @@ static void on_query_done(void *context, const struct node_query_answer *respons
     }
     histogram_add(&request->api->http_metrics.query[request->parameters.consistency],
                   propose_latency_now_us() - request->begun_us);
+    const struct query_format *format = request->format;
     const struct node_query_result result = {response->index, response->term, response->result,
-                                             sessions_hash_of_result(response->result)};
-    bool conditional = request->route->body == ROUTE_NO_BODY && request->head.if_none_match.count > 0;
-    if (conditional && client_has_result(request, result.hash)) {
-        respond_not_modified(request, &result);
-    } else {
-        respond_with_result(request, &result);
+                                             format->uses_hash ? sessions_hash_of_result(response->result)
+                                                               : (struct sessions_hash){0}};
+    if (request->route->body == ROUTE_NO_BODY && request->head.if_none_match.count > 0) {
+        const struct query_version version = format->describe(request, &result);
+        if (!version.missing && client_has_version(request, &version)) {
+            respond_not_modified(request, &version, result.index);
+            return;
+        }
     }
+    format->respond(request, &result);
 }
 
 /* Parses `body`. If it is not JSON, releases the caller's reference, responds with an error and returns false. */
@@ -171,6 +187,7 @@ void query_handle_post(struct request *request) {
     }
     struct buffer *body = request_take_body(request);
     if (parse_query(request, body, "the body", &query)) {
+        request->format = &result_format;
         start_query(request, body, query);
     }
 }
@@ -201,10 +218,11 @@ bool query_read(struct request *request, struct buffer **out_body, struct json_s
  * the wait expires. -- */
 
 struct query_wait {
-    struct request *request;       /* Borrowed. Its state is this struct. */
-    bool known;                    /* A result was read, and the client already has it. */
-    struct node_query_result last; /* The last result, without its bytes. Valid if `known` is set. */
-    bool expired;                  /* The wait has expired; the next result ends the request. */
+    struct request *request;      /* Borrowed. Its state is this struct. */
+    bool known;                   /* A result was read, and the client already has it. */
+    struct query_version version; /* The version of the last result. Valid if `known` is set. */
+    raft_index index;             /* The index up to which that result is the newest. */
+    bool expired;                 /* The wait has expired; the next result ends the request. */
 };
 
 /* Frees the wait and its stream slot. A wait needs a slot because it can last as long as a watch. */
@@ -232,31 +250,38 @@ static void end_waiting(struct query_wait *wait) {
 
 static void end_unchanged(struct query_wait *wait) {
     struct request *request = wait->request;
-    const struct node_query_result last = wait->last;
+    const struct query_format *format = request->format;
+    const struct query_wait last = *wait;
     end_waiting(wait);
-    respond_not_modified(request, &last);
+    if (last.version.missing) {
+        format->respond(request, &(struct node_query_result){.index = last.index});
+    } else {
+        respond_not_modified(request, &last.version, last.index);
+    }
 }
 
 /* Returns true if the client has this result. `If-None-Match: *` matches the first result that is read. */
-static bool is_known(const struct query_wait *wait, struct sessions_hash hash) {
+static bool is_known(const struct query_wait *wait, const struct query_version *version) {
     const struct head_value *listed = &wait->request->head.if_none_match;
     if (listed->size == 1 && listed->text[0] == '*') {
-        return !wait->known || sessions_hash_equal(hash, wait->last.hash);
+        return !wait->known || strcmp(version->etag, wait->version.etag) == 0;
     }
-    return client_has_result(wait->request, hash);
+    return client_has_version(wait->request, version);
 }
 
 static bool on_result(void *context, const struct node_query_result *result) {
     struct query_wait *wait = context;
     struct request *request = wait->request;
-    if (!is_known(wait, result->hash)) {
+    const struct query_format *format = request->format;
+    const struct query_version version = format->describe(request, result);
+    if (!is_known(wait, &version)) {
         end_waiting(wait);
-        respond_with_result(request, result);
+        format->respond(request, result);
         return false;
     }
     wait->known = true;
-    wait->last = *result;
-    wait->last.result.data = NULL;
+    wait->version = version;
+    wait->index = result->index;
     if (wait->expired) {
         end_unchanged(wait);
         return false;
@@ -278,7 +303,7 @@ static void on_wait_expired(struct request *request) {
     raft_index index = node_watch_query_index(request->api->node, request->ticket);
     http_set_no_due(request);
     if (index != 0) {
-        wait->last.index = index;
+        wait->index = index;
         end_unchanged(wait);
     } else {
         /* The first read, which has its own timeout, or the repair of a diverged state is in progress. */
@@ -306,15 +331,19 @@ static void begin_wait(struct request *request, struct buffer *body, struct json
     buffer_release(body);
 }
 
-void query_handle_get(struct request *request) {
-    struct buffer *body;
-    struct json_span query;
-    if (!query_read(request, &body, &query)) {
-        return;
-    }
+void query_run(struct request *request, struct buffer *body, struct json_span query, const struct query_format *format) {
+    request->format = format;
     if (request->parameters.poll_ms > 0 && request->head.if_none_match.count > 0) {
         begin_wait(request, body, query);
     } else {
         start_query(request, body, query);
+    }
+}
+
+void query_handle_get(struct request *request) {
+    struct buffer *body;
+    struct json_span query;
+    if (query_read(request, &body, &query)) {
+        query_run(request, body, query, &result_format);
     }
 }

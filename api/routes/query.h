@@ -14,6 +14,31 @@ void query_handle_get(struct request *request);
  * with an error and returns false. */
 bool query_read(struct request *request, struct buffer **out_body, struct json_span *out_query);
 
+enum { QUERY_ETAG_SIZE = sizeof "W/\"0123456789abcdef0123456789abcdef\"" };
+
+/* The facts about a result that a conditional request needs. */
+struct query_version {
+    char etag[QUERY_ETAG_SIZE];
+    size_t size;    /* Bytes of the body that a 304 omits, without the digits of the index. */
+    bool has_index; /* The body contains the index, which may advance during a wait. */
+    bool missing;   /* The response is an error, such as 404. A 304 never replaces it. */
+};
+
+/* The form in which a route returns the result of its query. */
+struct query_format {
+    struct query_version (*describe)(const struct request *request, const struct node_query_result *result);
+    /* If the version is `missing`, `result` may have no bytes. */
+    void (*respond)(struct request *request, const struct node_query_result *result);
+    bool uses_hash; /* The functions read the hash of the result. Otherwise it may be zero. */
+};
+
+/* Runs the query of a GET request, with its parameters and If-None-Match, and responds to every failure. `query` lies in
+ * `body`, of which the caller's reference is released. `format` must outlive the request. */
+void query_run(struct request *request, struct buffer *body, struct json_span query, const struct query_format *format);
+
+/* Writes a weak ETag that is a hash of the bytes. */
+void query_write_etag(struct json_span bytes, char out_etag[QUERY_ETAG_SIZE]);
+
 const char *query_consistency_name(enum node_consistency consistency);
 
 #endif

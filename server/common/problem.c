@@ -39,6 +39,8 @@ static const struct problem_row rows[PROBLEM_CODE_COUNT] = {
     [PROBLEM_CATCH_UP_FAILED] = {"catch_up_failed", "A new member did not catch up", 504},
     [PROBLEM_STORAGE_FULL] = {"storage_full", "Storage full", 507},
     [PROBLEM_NOT_READY] = {"not_ready", "Not ready", 503},
+    [PROBLEM_KEY_NOT_FOUND] = {"key_not_found", "No such key", 404},
+    [PROBLEM_CONDITION_FAILED] = {"condition_failed", "Condition failed", 412},
 };
 
 static const struct problem_row *row_of(enum problem_code code) {

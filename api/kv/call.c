@@ -1,0 +1,239 @@
+#include "api/kv/call.h"
+
+#include "api/http/parameters.h"
+#include "api/http/route.h"
+#include "server/base/memory.h"
+#include "server/machine/etcd/codec/base64.h"
+#include "server/machine/hashmap/hashmap.h"
+
+#include <stdlib.h>
+
+enum { QUOTED_NAME_MAX = 40 /* Bytes of an unknown parameter's name that an error repeats. */ };
+
+static bool reject(struct problem *out_problem, const char *detail) {
+    problem_set(out_problem, PROBLEM_BAD_REQUEST, false, "%s", detail);
+    return false;
+}
+
+static bool equals(struct json_span text, const char *word) {
+    return text.size == strlen(word) && memcmp(text.data, word, text.size) == 0;
+}
+
+/* -- Parameters -- */
+
+static bool read_flag(struct json_span text, bool *out_flag) {
+    *out_flag = text.size == 0 || equals(text, "true");
+    return *out_flag || equals(text, "false");
+}
+
+static bool read_prefix(struct json_span text, struct kv_call *call) {
+    return read_flag(text, &call->prefix);
+}
+
+static bool read_all(struct json_span text, struct kv_call *call) {
+    return read_flag(text, &call->all);
+}
+
+static bool read_watch(struct json_span text, struct kv_call *call) {
+    return read_flag(text, &call->watch);
+}
+
+static bool read_ttl(struct json_span text, struct kv_call *call) {
+    static const struct {
+        const char *name;
+        uint64_t ms;
+    } units[] = {{"ms", 1}, {"s", 1000}, {"m", 60000}, {"h", 3600000}, {"d", 86400000}};
+    struct json_span digits = {text.data, 0};
+    while (digits.size < text.size && text.data[digits.size] >= '0' && text.data[digits.size] <= '9') {
+        digits.size++;
+    }
+    for (size_t i = 0; i < sizeof units / sizeof units[0]; i++) {
+        uint64_t number;
+        if (equals((struct json_span){text.data + digits.size, text.size - digits.size}, units[i].name) &&
+            json_number_uint64(digits, HASHMAP_TTL_MS_MAX / units[i].ms, &number)) {
+            call->ttl_ms = number * units[i].ms;
+        }
+    }
+    return call->ttl_ms > 0;
+}
+
+static bool read_after(struct json_span text, struct kv_call *call) {
+    if (call->has_after || text.size > sizeof call->after) {
+        return false;
+    }
+    memcpy(call->after, text.data, text.size);
+    call->after_size = text.size;
+    call->has_after = true;
+    return true;
+}
+
+/* A URL cannot contain a NUL, but a key can. */
+static bool read_after_base64(struct json_span text, struct kv_call *call) {
+    char *bytes = memory_alloc(text.size + 1);
+    size_t size;
+    size_t offset;
+    bool valid = base64_decode(text, bytes, &size, &offset) && read_after((struct json_span){bytes, size}, call);
+    free(bytes);
+    return valid;
+}
+
+#define FOR(method) (1U << KV_##method)
+#define FLAG        "stand alone, or be true or false"
+
+static const struct parameter {
+    const char *name;
+    unsigned methods;
+    bool (*read)(struct json_span text, struct kv_call *call);
+    const char *rule; /* Completes "the parameter NAME must". */
+} parameters[] = {
+    {"prefix", FOR(GET) | FOR(DELETE), read_prefix, "stand alone; the prefix belongs in the path: /v1/kv/PREFIX?prefix"},
+    {"all", FOR(DELETE), read_all, FLAG},
+    {"watch", FOR(GET), read_watch, FLAG},
+    {"ttl", FOR(PUT), read_ttl, "be a duration such as 500ms, 30s, 5m, 12h or 7d, above zero and at most 100 years"},
+    {"after", FOR(GET), read_after, "be a key of at most 4096 bytes, and excludes after_base64"},
+    {"after_base64", FOR(GET), read_after_base64,
+     "be a key of at most 4096 bytes in base64, with %2B for +, and excludes after"},
+};
+enum { PARAMETER_COUNT = sizeof parameters / sizeof parameters[0] };
+
+/* Parameters of Consul and of etcd's v2 API. Ignoring one would turn a conditional write into an unconditional one. */
+static const struct {
+    const char *name;
+    const char *advice;
+} foreign_parameters[] = {
+    {"cas", "send the key's ETag in the header If-Match: \"N\", or If-None-Match: * to create the key"},
+    {"recurse", "use /v1/kv/PREFIX?prefix"},
+    {"recursive", "use /v1/kv/PREFIX?prefix"},
+    {"keys", "GET /v1/kv/PREFIX?prefix lists keys with their values"},
+    {"raw", "GET /v1/kv/KEY already returns the value alone"},
+    {"acquire", "to take a lock, PUT /v1/kv/KEY?ttl=30s with the header If-None-Match: *"},
+    {"release", "to release a lock, DELETE /v1/kv/KEY with its ETag in the header If-Match: \"N\""},
+    {"index", "to wait for a change, GET /v1/kv/KEY?wait=60s with the header If-None-Match: \"N\", or use ?watch"},
+    {"stale", "use consistency=stale"},
+    {"consistent", "reads are linearizable by default"},
+};
+
+static bool reject_unknown(enum kv_method method, const struct target_pair *pair, struct problem *out_problem) {
+    static const char *const known[] = {
+        [KV_GET] = "GET takes prefix, limit, after, watch, wait, consistency, min_index, timeout and forward",
+        [KV_PUT] = "PUT takes ttl, session, seq, trace, timeout and forward; the value is the body",
+        [KV_DELETE] = "DELETE takes prefix, all, session, seq, trace, timeout and forward"};
+    const char *advice = known[method];
+    for (size_t i = 0; i < sizeof foreign_parameters / sizeof foreign_parameters[0]; i++) {
+        if (target_is(pair->name, pair->name_size, foreign_parameters[i].name)) {
+            advice = foreign_parameters[i].advice;
+        }
+    }
+    problem_set(out_problem, PROBLEM_BAD_REQUEST, false, "unknown parameter %.*s: %s",
+                (int)(pair->name_size < QUOTED_NAME_MAX ? pair->name_size : QUOTED_NAME_MAX), pair->name, advice);
+    return false;
+}
+
+static const struct parameter *find_parameter(enum kv_method method, const struct target_pair *pair) {
+    for (size_t i = 0; i < PARAMETER_COUNT; i++) {
+        if ((parameters[i].methods & 1U << method) != 0 && target_is(pair->name, pair->name_size, parameters[i].name)) {
+            return &parameters[i];
+        }
+    }
+    return NULL;
+}
+
+static bool read_parameter(const struct parameter *parameter, const struct target_pair *pair, struct kv_call *call) {
+    char *text = memory_alloc(pair->value_size + 1);
+    bool valid = parameter->read((struct json_span){text, target_decode(pair->value, pair->value_size, text)}, call);
+    free(text);
+    return valid;
+}
+
+static bool read_parameters(enum kv_method method, const struct target *target, unsigned known, struct kv_call *call,
+                            struct problem *out_problem) {
+    bool seen[PARAMETER_COUNT] = {false};
+    const char *at = target->query;
+    for (struct target_pair pair; target_next_pair(&at, target->query + target->query_size, &pair);) {
+        if (parameters_include(known, &pair)) {
+            continue;
+        }
+        const struct parameter *parameter = find_parameter(method, &pair);
+        if (parameter == NULL) {
+            return reject_unknown(method, &pair, out_problem);
+        }
+        if (seen[parameter - parameters]) {
+            problem_set(out_problem, PROBLEM_BAD_REQUEST, false, "the parameter %s is given twice", parameter->name);
+            return false;
+        }
+        seen[parameter - parameters] = true;
+        if (!read_parameter(parameter, &pair, call)) {
+            problem_set(out_problem, PROBLEM_BAD_REQUEST, false, "the parameter %s must %s", parameter->name,
+                        parameter->rule);
+            return false;
+        }
+    }
+    return true;
+}
+
+/* -- Conditions -- */
+
+static bool read_if_match(const struct head_value *field, struct kv_call *call) {
+    const struct json_span tag = {field->text, field->size};
+    call->condition = equals(tag, "*") ? KV_IF_PRESENT : KV_IF_MODIFIED;
+    return field->count == 1 &&
+           (call->condition == KV_IF_PRESENT ||
+            (tag.size > 2 && tag.data[0] == '"' && tag.data[tag.size - 1] == '"' &&
+             json_number_uint64((struct json_span){tag.data + 1, tag.size - 2}, INT64_MAX, &call->modified)));
+}
+
+/* Rejects every condition that it does not understand: the client relies on it. */
+static bool read_condition(const struct head *head, struct kv_call *call, struct problem *out_problem) {
+    const struct head_value *none_match = &head->if_none_match;
+    if (head->if_match.count > 0 && none_match->count > 0) {
+        return reject(out_problem, "send either If-Match or If-None-Match, not both");
+    }
+    if (head->if_match.count > 0) {
+        return read_if_match(&head->if_match, call) ||
+               reject(out_problem, "If-Match must be * or one ETag of the key, with its quotes and without W/. In a "
+                                   "shell: -H 'If-Match: \"7\"'");
+    }
+    if (none_match->count > 0) {
+        call->condition = KV_IF_ABSENT;
+        return (none_match->count == 1 && equals((struct json_span){none_match->text, none_match->size}, "*")) ||
+               reject(out_problem, "If-None-Match of a PUT or DELETE must be *; to compare an ETag, use If-Match");
+    }
+    return true;
+}
+
+/* -- The whole request -- */
+
+/* Returns the reason why the parts of the request do not fit together, or NULL. */
+static const char *find_conflict(enum kv_method method, const struct target *target, const struct kv_call *call) {
+    bool pages = call->has_after || target_has(target, "limit");
+    if (call->key.size == 0 && !call->prefix) {
+        return method == KV_GET ? "the key is empty; to list all keys, use /v1/kv/?prefix"
+                                : "the key is empty; it is the rest of the path: /v1/kv/KEY";
+    }
+    if (method == KV_DELETE && call->key.size == 0 && !call->all) {
+        return "an empty prefix deletes all keys; to confirm that, use /v1/kv/?prefix&all";
+    }
+    if (call->all && !call->prefix) {
+        return "the parameter all needs the parameter prefix";
+    }
+    if (call->prefix && call->condition != KV_ALWAYS) {
+        return "If-Match and If-None-Match apply to one key, not to a deletion by prefix";
+    }
+    if (call->watch && (pages || target_has(target, "wait"))) {
+        return "a watch streams all keys and does not end, so it takes no limit, after or wait";
+    }
+    return pages && !call->prefix ? "the parameters limit and after need the parameter prefix" : NULL;
+}
+
+bool kv_call_parse(enum kv_method method, const struct target *target, unsigned known, const struct head *head,
+                   struct kv_call *out_call, struct problem *out_problem) {
+    const size_t skipped = strlen(ROUTE_KEY_PREFIX);
+    memset(out_call, 0, offsetof(struct kv_call, after));
+    out_call->key = (struct json_span){target->path + skipped, target->path_size - skipped};
+    if (!read_parameters(method, target, known, out_call, out_problem) ||
+        (method != KV_GET && !read_condition(head, out_call, out_problem))) {
+        return false;
+    }
+    const char *conflict = find_conflict(method, target, out_call);
+    return conflict == NULL || reject(out_problem, conflict);
+}

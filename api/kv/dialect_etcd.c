@@ -1,0 +1,142 @@
+/* /v1/kv for the state machine `etcd`. */
+#include "api/kv/dialect.h"
+
+#include "server/base/memory.h"
+#include "server/machine/etcd/codec/base64.h"
+#include "server/machine/etcd/request.h"
+
+#include <assert.h>
+
+/* -- Commands -- */
+
+/* Returns the comparison for the condition of a call. A missing key has the mod_revision 0. */
+static struct etcd_compare make_compare(const struct kv_call *call) {
+    struct etcd_compare compare = {.key = call->key, .target = ETCD_MOD, .result = ETCD_EQUAL};
+    if (call->condition == KV_IF_PRESENT) {
+        compare.result = ETCD_GREATER;
+    } else if (call->condition == KV_IF_MODIFIED) {
+        compare.mod_revision = call->modified > 0 ? (int64_t)call->modified : -1; /* No key has the ETag "0". */
+    }
+    return compare;
+}
+
+static void write_conditional(const struct kv_call *call, struct etcd_operation operation, struct json_writer *writer) {
+    struct etcd_compare compare = make_compare(call);
+    etcd_request_write(
+        &(struct etcd_request){.call = ETCD_CALL_TXN, .txn = {.compare = {&compare, 1}, .success = {&operation, 1}}},
+        writer);
+}
+
+static void write_put(const struct kv_call *call, struct json_span value, bool value_is_json, struct json_writer *writer) {
+    (void)value_is_json;
+    struct etcd_request request = {.call = ETCD_CALL_PUT, .put = {.key = call->key, .value = value}};
+    if (call->condition != KV_ALWAYS) {
+        write_conditional(call, (struct etcd_operation){.put = &request.put}, writer);
+    } else {
+        etcd_request_write(&request, writer);
+    }
+}
+
+static void write_delete(const struct kv_call *call, struct json_writer *writer) {
+    struct etcd_request request = {.call = ETCD_CALL_DELETE, .delete_range.key = call->key};
+    if (call->condition != KV_ALWAYS) {
+        write_conditional(call, (struct etcd_operation){.delete_range = &request.delete_range}, writer);
+    } else {
+        etcd_request_write(&request, writer);
+    }
+}
+
+/* Returns the number in a string, as etcd writes integers. */
+static uint64_t read_number(struct json_span string) {
+    uint64_t number = 0;
+    (void)json_number_uint64((struct json_span){string.data + 1, string.size - 2}, UINT64_MAX, &number);
+    return number;
+}
+
+/* Returns a member that is an integer. etcd omits it if it is 0. */
+static uint64_t read_number_member(struct json_span object, const char *name) {
+    struct json_span member;
+    return json_member(object, name, &member) ? read_number(member) : 0;
+}
+
+/* Finds the first element of the array `name`. */
+static bool find_first(struct json_span object, const char *name, struct json_span *out_element) {
+    struct json_span array;
+    if (!json_member(object, name, &array)) {
+        return false;
+    }
+    struct json_cursor cursor = json_open(array);
+    return json_next_element(&cursor, out_element);
+}
+
+static struct kv_change read_change(struct json_span result, uint64_t index, bool conditional) {
+    (void)index;
+    struct kv_change change = {0};
+    struct json_span member;
+    /* None of these commands can return etcd's errors: they name no lease or revision, and request no previous value. */
+    change.succeeded = json_member(result, "header", &member) && (!conditional || json_member_true(result, "succeeded"));
+    if (change.succeeded) {
+        change.modified = read_number_member(member, "revision");
+        bool in_txn = find_first(result, "responses", &member) && json_member(member, "response_delete_range", &member);
+        change.deleted = read_number_member(in_txn ? member : result, "deleted");
+    }
+    return change;
+}
+
+/* -- Queries -- */
+
+static void write_list(const struct kv_call *call, uint32_t limit, struct json_writer *writer) {
+    const struct etcd_browse browse = {.prefix = call->key, .after = {call->after, call->after_size}, .limit = limit};
+    etcd_request_write(&(struct etcd_request){.call = ETCD_CALL_BROWSE, .browse = browse}, writer);
+}
+
+static void write_get(struct json_span key, struct json_writer *writer) {
+    etcd_request_write(&(struct etcd_request){.call = ETCD_CALL_RANGE, .range.key = key}, writer);
+}
+
+/* Decodes a string in base64 to `*io_free`, and advances that pointer. */
+static struct json_span decode_bytes(struct json_span string, char **io_free) {
+    struct json_span bytes = {*io_free, 0};
+    size_t offset;
+    bool valid = base64_decode((struct json_span){string.data + 1, string.size - 2}, *io_free, &bytes.size, &offset);
+    assert(valid);
+    *io_free += bytes.size;
+    return bytes;
+}
+
+static struct kv_entry read_entry(struct json_span element, struct kv_scratch *scratch) {
+    scratch->data = memory_grow(scratch->data, &scratch->capacity, element.size, 1);
+    char *free_space = scratch->data;
+    struct kv_entry entry = {.value = {"", 0}};
+    struct json_cursor cursor = json_open(element);
+    for (struct json_span name, value; json_next_member(&cursor, &name, &value);) {
+        if (json_string_is(name, "key")) {
+            entry.key = decode_bytes(value, &free_space);
+        } else if (json_string_is(name, "value")) {
+            entry.value = decode_bytes(value, &free_space);
+        } else if (json_string_is(name, "mod_revision")) {
+            entry.modified = read_number(value);
+        }
+    }
+    return entry;
+}
+
+static bool read_get(struct json_span result, struct kv_scratch *scratch, struct kv_entry *out_entry) {
+    struct json_span element;
+    if (!find_first(result, "kvs", &element)) {
+        return false;
+    }
+    *out_entry = read_entry(element, scratch);
+    return true;
+}
+
+const struct kv_dialect kv_dialect_etcd = {
+    .machine_name = "etcd",
+    .write_put = write_put,
+    .write_delete = write_delete,
+    .read_change = read_change,
+    .write_get = write_get,
+    .read_get = read_get,
+    .write_list = write_list,
+    .read_entry = read_entry,
+};

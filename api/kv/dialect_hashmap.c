@@ -1,0 +1,132 @@
+/* /v1/kv for the state machine `hashmap`. */
+#include "api/kv/dialect.h"
+
+#include "server/base/memory.h"
+
+/* Opens a command or query, and writes its key or prefix. */
+static void begin_operation(const char *op, const char *name, struct json_span key, struct json_writer *writer) {
+    json_write_object_begin(writer);
+    json_write_member_text(writer, "op", op);
+    json_write_name(writer, name);
+    json_write_string(writer, key.data, key.size);
+}
+
+/* -- Commands -- */
+
+/* Opens a txn if the call has a condition. The "if" of `set` would return the whole value on failure, and a result that
+ * large is not kept for retries. */
+static void begin_condition(const struct kv_call *call, struct json_writer *writer) {
+    if (call->condition == KV_ALWAYS) {
+        return;
+    }
+    json_write_object_begin(writer);
+    json_write_member_text(writer, "op", "txn");
+    json_write_name(writer, "if");
+    json_write_array_begin(writer);
+    json_write_object_begin(writer);
+    kv_write_key(writer, call->key, true);
+    if (call->condition == KV_IF_MODIFIED) {
+        json_write_member_uint64(writer, "modified", call->modified);
+    } else {
+        json_write_member_bool(writer, "absent", call->condition == KV_IF_ABSENT);
+    }
+    json_write_object_end(writer);
+    json_write_array_end(writer);
+    json_write_name(writer, "then");
+    json_write_array_begin(writer);
+}
+
+static void end_command(const struct kv_call *call, struct json_writer *writer) {
+    json_write_object_end(writer);
+    if (call->condition != KV_ALWAYS) {
+        json_write_array_end(writer);
+        json_write_object_end(writer);
+    }
+}
+
+static void write_put(const struct kv_call *call, struct json_span value, bool value_is_json, struct json_writer *writer) {
+    begin_condition(call, writer);
+    begin_operation("set", "key", call->key, writer);
+    json_write_name(writer, "value");
+    if (value_is_json) {
+        json_write_value(writer, value);
+    } else {
+        json_write_string(writer, value.data, value.size);
+    }
+    if (call->ttl_ms > 0) {
+        json_write_member_uint64(writer, "ttl_ms", call->ttl_ms);
+    }
+    end_command(call, writer);
+}
+
+static void write_delete(const struct kv_call *call, struct json_writer *writer) {
+    begin_condition(call, writer);
+    begin_operation("delete", call->prefix ? "prefix" : "key", call->key, writer);
+    end_command(call, writer);
+}
+
+static struct kv_change read_change(struct json_span result, uint64_t index, bool conditional) {
+    struct kv_change change = {.succeeded = true, .modified = index};
+    struct json_span member;
+    if (conditional && json_member(result, "results", &member)) {
+        struct json_cursor results = json_open(member);
+        change.succeeded = json_next_element(&results, &result); /* The txn has no "else". */
+    }
+    if (change.succeeded && json_member(result, "deleted", &member) &&
+        !json_number_uint64(member, UINT64_MAX, &change.deleted)) {
+        change.deleted = json_type(member) == JSON_TRUE;
+    }
+    return change;
+}
+
+/* -- Queries -- */
+
+static void write_get(struct json_span key, struct json_writer *writer) {
+    begin_operation("get", "key", key, writer);
+    json_write_member_bool(writer, "meta", true);
+    json_write_object_end(writer);
+}
+
+static void write_list(const struct kv_call *call, uint32_t limit, struct json_writer *writer) {
+    begin_operation("list", "prefix", call->key, writer);
+    if (call->has_after) {
+        json_write_name(writer, "after");
+        json_write_string(writer, call->after, call->after_size);
+    }
+    json_write_member_uint64(writer, "limit", limit);
+    json_write_member_bool(writer, "meta", true);
+    json_write_object_end(writer);
+}
+
+static struct kv_entry read_entry(struct json_span element, struct kv_scratch *scratch) {
+    struct kv_entry entry = {.is_json = true};
+    struct json_cursor cursor = json_open(element);
+    for (struct json_span name, value; json_next_member(&cursor, &name, &value);) {
+        if (json_string_is(name, "value")) {
+            entry.value = value;
+        } else if (json_string_is(name, "modified")) {
+            (void)json_number_uint64(value, UINT64_MAX, &entry.modified);
+        } else if (json_string_is(name, "key")) {
+            scratch->data = memory_grow(scratch->data, &scratch->capacity, value.size, 1);
+            entry.key = (struct json_span){scratch->data, json_string_decode(value, scratch->data)};
+        }
+    }
+    return entry;
+}
+
+static bool read_get(struct json_span result, struct kv_scratch *scratch, struct kv_entry *out_entry) {
+    *out_entry = read_entry(result, scratch);
+    return out_entry->value.data != NULL;
+}
+
+const struct kv_dialect kv_dialect_hashmap = {
+    .machine_name = "hashmap",
+    .is_json = true,
+    .write_put = write_put,
+    .write_delete = write_delete,
+    .read_change = read_change,
+    .write_get = write_get,
+    .read_get = read_get,
+    .write_list = write_list,
+    .read_entry = read_entry,
+};
