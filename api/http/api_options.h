@@ -36,6 +36,9 @@ struct api_options {
     uint32_t idle_timeout_ms; /* 75 s: longer than load balancers keep a connection, mostly 60 s. */
     bool prefer_http2;        /* Selects HTTP/2 for a client that offers both protocols, if gRPC is served. */
     const char *machine_name;
+    /* The function `keys` of the state machine; NULL: it has none. */
+    bool (*machine_keys)(const char *request, size_t size, bool is_query, struct machine_keys_output output);
+    bool audit_writes;                         /* --audit-writes. */
     const struct extension_api *extension_api; /* The state machine's own routes (api/http/extension_api.h); NULL: none. */
     uint64_t started_ms;
 };

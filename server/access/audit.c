@@ -34,6 +34,7 @@ struct audit {
     uint32_t refusals;
     uint64_t left_out; /* Not told yet. */
     uint64_t failures_told;
+    struct json_writer chunk; /* Lines of audit_write that wait for audit_flush. */
 };
 
 /* -- The file, on the thread that writes -- */
@@ -43,9 +44,9 @@ static int open_file(const char *path) {
     return open(path, O_WRONLY | O_APPEND | O_CREAT | O_CLOEXEC | O_NOCTTY | O_NONBLOCK, 0600);
 }
 
-static void note_failure(struct file *file, int error) {
+static void note_failure(struct file *file, int error, uint64_t lines) {
     atomic_store(&file->failure, error);
-    atomic_fetch_add(&file->failures, 1);
+    atomic_fetch_add(&file->failures, lines);
 }
 
 static bool was_moved(const struct file *file) {
@@ -58,11 +59,19 @@ static bool was_moved(const struct file *file) {
 static void reopen(struct file *file) {
     int descriptor = open_file(file->path);
     if (descriptor < 0) {
-        note_failure(file, errno);
+        note_failure(file, errno, 1);
         return; /* What is open still takes lines. */
     }
     close(file->descriptor);
     file->descriptor = descriptor;
+}
+
+static uint64_t count_lines(const char *text, size_t size) {
+    uint64_t count = 0;
+    for (size_t i = 0; i < size; i++) {
+        count += text[i] == '\n' ? 1 : 0;
+    }
+    return count;
 }
 
 /* Nothing to write: a look at whether the file was moved. */
@@ -73,7 +82,7 @@ static bool write_line(void *context, const char *line, size_t size) {
             reopen(file);
         }
     } else if (!line_writer_write_blocking(file->descriptor, line, size)) {
-        note_failure(file, errno);
+        note_failure(file, errno, count_lines(line, size));
     }
     return true; /* What is lost is counted here, and told by audit_refresh. */
 }
@@ -144,16 +153,21 @@ static void begin(const struct audit *audit, struct json_writer *line, const cha
     json_write_member_text(line, "event", event);
 }
 
-static void end(struct audit *audit, struct json_writer *line) {
-    json_write_object_end(line);
-    json_write_bytes(line, "\n", 1);
+/* Queues complete lines, and empties `lines`. */
+static void queue_lines(struct audit *audit, struct json_writer *lines) {
     bool keeps_up = line_writer_drain(audit->writer, 0);
-    if (!line_writer_put(audit->writer, line->data, line->size)) {
-        note_failure(audit->file, 0);
+    if (!line_writer_put(audit->writer, lines->data, lines->size)) {
+        note_failure(audit->file, 0, count_lines(lines->data, lines->size));
     } else if (keeps_up) {
         line_writer_drain(audit->writer, AUDIT_PATIENCE_MS);
     }
-    json_writer_discard(line);
+    json_writer_discard(lines);
+}
+
+static void end(struct audit *audit, struct json_writer *line) {
+    json_write_object_end(line);
+    json_write_bytes(line, "\n", 1);
+    queue_lines(audit, line);
 }
 
 /* What came from outside, as plain ASCII. */
@@ -218,6 +232,41 @@ void audit_event(struct audit *audit, const char *event, uint64_t term, uint64_t
     json_write_member_uint64(&line, "term", term);
     json_write_member_uint64(&line, "subject", subject);
     end(audit, &line);
+}
+
+void audit_write(struct audit *audit, const struct audit_write *write) {
+    enum { CHUNK_BYTES = LINE_WRITER_BYTES_MAX / 4 };
+    char text[2 * AUDIT_TEXT_MAX];
+    struct json_writer *line = &audit->chunk;
+    (void)snprintf(text, sizeof text, "%s %s", write->method, write->path);
+    begin(audit, line, "write");
+    json_write_member_text(line, "request", text);
+    json_write_member_text(line, "who", write->who);
+    json_write_member_text(line, "role", write->role);
+    json_write_member_text(line, "address", write->address);
+    if (write->index != 0) {
+        json_write_member_uint64(line, "index", write->index);
+    } else {
+        json_write_member_text(line, "outcome", "unknown");
+    }
+    if (write->keys.size > 0) {
+        json_write_name(line, "keys");
+        json_write_array_begin(line);
+        json_write_value(line, write->keys);
+        json_write_array_end(line);
+    }
+    json_write_object_end(line);
+    json_write_bytes(line, "\n", 1);
+    line->need_comma = false;
+    if (line->size >= CHUNK_BYTES) {
+        audit_flush(audit);
+    }
+}
+
+void audit_flush(struct audit *audit) {
+    if (audit->chunk.size > 0) {
+        queue_lines(audit, &audit->chunk);
+    }
 }
 
 void audit_refreshed(struct audit *audit, const char *event, enum refreshed refreshed) {

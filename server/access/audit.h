@@ -12,6 +12,9 @@
  * bodies, nor what follows the
  * `?` of a target.
  *
+ * With --audit-writes, each command of a client gets a line with "event":"write" (api/permission/write_audit.h). Those of
+ * one request are written in chunks of whole lines.
+ *
  * A line is one write(2), appended, not synced, by a thread of its own. It is there before the answer leaves, unless that
  * takes longer than AUDIT_PATIENCE_MS: once, then nobody waits until all is written. The file is 0600 when it is
  * made, and opened anew within a second after it was moved away (logrotate needs no signal). Of refusals more than
@@ -23,6 +26,7 @@
 
 #include "server/common/diagnostics.h"
 #include "server/common/refreshed.h"
+#include "server/json/json.h"
 
 #include <stdbool.h>
 #include <stdint.h>
@@ -50,6 +54,16 @@ struct audit_request {
     const char *address; /* The client's. */
 };
 
+struct audit_write {
+    const char *method;
+    const char *path; /* The path of the route, or the name of the call. */
+    const char *who;
+    const char *role;
+    const char *address;
+    uint64_t index;        /* 0: the outcome is unknown. */
+    struct json_span keys; /* The elements of a JSON array; empty if the state machine does not report them. */
+};
+
 /* "-" is standard output. NULL: it cannot be opened, `out_message` says why. */
 struct audit *audit_open(const char *path, uint64_t node_id, struct audit_message *out_message);
 void audit_close(struct audit *audit); /* NULL is a no-op. */
@@ -60,6 +74,10 @@ bool audit_drain(struct audit *audit, uint32_t wait_ms);
 /* `now_ms` is monotonic, and only for the limit. NULL as the audit is a no-op, here and below. */
 void audit_request(struct audit *audit, const struct audit_request *request, uint64_t now_ms);
 void audit_event(struct audit *audit, const char *event, uint64_t term, uint64_t subject);
+
+/* Adds the line of a command. It may stay in a buffer until audit_flush. */
+void audit_write(struct audit *audit, const struct audit_write *write);
+void audit_flush(struct audit *audit);
 
 /* A line unless nothing has changed. */
 void audit_refreshed(struct audit *audit, const char *event, enum refreshed refreshed);

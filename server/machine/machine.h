@@ -94,6 +94,29 @@ struct machine_input {
     void *context;
 };
 
+enum machine_extent {
+    MACHINE_KEY = 0,    /* The key `key`. */
+    MACHINE_PREFIX = 1, /* All keys that begin with `key`. */
+    MACHINE_RANGE = 2,  /* The keys from `key` up to but excluding `end`, in byte order. An empty `end` sets no limit. */
+    MACHINE_GROUP = 3   /* Keys that only the state knows. `key` names the group for people, such as "lease 7". */
+};
+
+/* Keys that a command or query touches. The bytes are borrowed for the call of `add`. */
+struct machine_keys {
+    enum machine_extent extent;
+    bool written; /* The request may change the keys; otherwise it only reads them. */
+    const char *key;
+    size_t key_size;
+    const char *end;
+    size_t end_size;
+};
+
+/* Receives the keys of a command or query. `context` belongs to the caller of `keys`. */
+struct machine_keys_output {
+    void (*add)(void *context, const struct machine_keys *keys);
+    void *context;
+};
+
 /* What the levels of a cluster add for machines (`level`, `raise`). Published numbers never change. */
 enum {
     MACHINE_LEVEL_TIME = 1,   /* Time; `hashmap`: set, touch, txn, and the index of a key's last change. */
@@ -164,6 +187,12 @@ struct machine {
      * also for commands that `check` has not seen. NULL: at the quota, the leader tries one command at a time, and rejects
      * all commands for a second after one that has grown the state. */
     uint64_t (*growth)(const void *state, const char *command, size_t size);
+
+    /* Reports every key that the command or query could read or change in any state, for tokens that are limited to
+     * prefixes and for the audit log. It must parse the request exactly as `apply` or `query` does. Returns false if the
+     * request is unknown or concerns the whole state. A limited token then gets 403, as it does for a MACHINE_GROUP.
+     * NULL: false for every request. */
+    bool (*keys)(const char *request, size_t size, bool is_query, struct machine_keys_output output);
 };
 
 /* What a shared library exports: its table, which stays where it is. */

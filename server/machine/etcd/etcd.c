@@ -9,6 +9,7 @@
 #include "server/machine/etcd/events.h"
 #include "server/machine/etcd/limits.h"
 #include "server/machine/etcd/range.h"
+#include "server/machine/etcd/scope.h"
 #include "server/machine/etcd/snapshot.h"
 #include "server/machine/etcd/txn.h"
 #include "server/machine/operation.h"
@@ -229,7 +230,7 @@ static enum machine_verdict apply(void *state, uint64_t index, const char *comma
     enum machine_verdict verdict = MACHINE_DONE;
     bool read = store->level >= MACHINE_LEVEL_EVENTS ? etcd_request_read(command, size, &request, &arena, &why)
                                                      : etcd_request_read_lenient(command, size, &request, &arena, &why);
-    if (!read) {
+    if (!read || !etcd_check_scope(store, &request, &why)) {
         verdict = operation_refuse(result, why.text);
     } else if (request.call >= ETCD_CALL_RANGE) {
         verdict = operation_refuse(result, "this only reads: it is a query");
@@ -281,7 +282,7 @@ static enum machine_verdict query(const void *state, const char *text, size_t si
     struct etcd_request request;
     struct etcd_why why;
     enum machine_verdict verdict = MACHINE_DONE;
-    if (!etcd_request_read(text, size, &request, &arena, &why)) {
+    if (!etcd_request_read(text, size, &request, &arena, &why) || !etcd_check_scope(state, &request, &why)) {
         verdict = operation_refuse(result, why.text);
     } else if (!is_read_only(&request)) {
         verdict = operation_refuse(result, "this is a command, not a query");
@@ -422,9 +423,11 @@ const struct machine *machine_etcd(void) {
         .advance = advance,
         .due = due,
         .expire = expire,
+        .level = etcd_level,
         .raise = raise_level,
         .size = etcd_size,
         .growth = etcd_growth,
+        .keys = etcd_keys,
     };
     return &etcd;
 }

@@ -189,6 +189,20 @@ bool leases_first(const struct leases *leases, uint64_t *out_ends_ms, int64_t *o
     return first != NULL;
 }
 
+bool leases_seek_key(const struct leases *leases, int64_t id, struct json_span from, struct json_span *out_key) {
+    char attachment[PAIR_KEY_SIZE_MAX];
+    bool is_cut = from.size > sizeof attachment - NUMBER_SIZE; /* The key that remains is below `from`. */
+    from.size = is_cut ? sizeof attachment - NUMBER_SIZE : from.size;
+    size_t size = encode_attachment(attachment, id, from);
+    struct cow_cursor cursor = cow_cursor_seek(&leases->attachments, attachment, size, is_cut);
+    const struct pair *pair = cow_cursor_next(&cursor);
+    if (pair == NULL || (int64_t)get_number(pair->bytes) != id) {
+        return false;
+    }
+    *out_key = (struct json_span){pair->bytes + NUMBER_SIZE, pair->key_size - NUMBER_SIZE};
+    return true;
+}
+
 void leases_each_key(const struct leases *leases, int64_t id, void (*visit)(void *context, struct json_span key),
                      void *context) {
     char prefix[NUMBER_SIZE];

@@ -51,6 +51,8 @@ void leases_detach_range(struct leases *leases, const struct key_range *range);
 
 /* Finds the lease that expires first. Returns false if there are no leases. */
 bool leases_first(const struct leases *leases, uint64_t *out_ends_ms, int64_t *out_id);
+/* Finds the first key of a lease that is not below `from`. Returns false if there is none. */
+bool leases_seek_key(const struct leases *leases, int64_t id, struct json_span from, struct json_span *out_key);
 /* Calls `visit` for each key of a lease. `visit` must not change the leases. */
 void leases_each_key(const struct leases *leases, int64_t id, void (*visit)(void *context, struct json_span key),
                      void *context);

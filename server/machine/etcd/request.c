@@ -142,6 +142,12 @@ static const struct etcd_message browse_message = ETCD_MESSAGE_OF(etcd_browse, b
 static const struct etcd_field adoption_fields[] = {ETCD_FIELD(0, etcd_adoption, cluster, ETCD_BYTES)};
 static const struct etcd_message adoption_message = ETCD_MESSAGE_OF(etcd_adoption, adoption_fields);
 
+static const struct etcd_field scope_fields[] = {
+    ETCD_FIELD(0, etcd_scope, write, ETCD_BYTES_LIST),
+    ETCD_FIELD(0, etcd_scope, read, ETCD_BYTES_LIST),
+};
+static const struct etcd_message scope_message = ETCD_MESSAGE_OF(etcd_scope, scope_fields);
+
 /* -- Calls -- */
 
 static const struct {
@@ -249,6 +255,20 @@ static bool check_single_call(struct json_cursor *cursor, enum etcd_call first, 
     return true;
 }
 
+/* Reads the member "within" if it is the next one. Returns false if it is malformed. */
+static bool read_scope(struct json_cursor *cursor, struct etcd_request *out_request, struct etcd_arena *arena,
+                       struct etcd_why *out_why) {
+    struct json_cursor rest = *cursor;
+    struct json_span name;
+    struct json_span body;
+    if (!json_next_member(&rest, &name, &body) || !json_string_is(name, "within")) {
+        return true;
+    }
+    *cursor = rest;
+    out_request->scope = etcd_arena_alloc(arena, sizeof *out_request->scope);
+    return etcd_message_read(&scope_message, body, out_request->scope, arena, out_why);
+}
+
 static bool read_request(const char *text, size_t size, bool lenient, struct etcd_request *out_request,
                          struct etcd_arena *arena, struct etcd_why *out_why) {
     struct json_span object = {.data = text, .size = size};
@@ -257,6 +277,10 @@ static bool read_request(const char *text, size_t size, bool lenient, struct etc
     struct json_cursor cursor = {0};
     if (json_type(object) == JSON_OBJECT) {
         cursor = json_open(object);
+    }
+    out_request->scope = NULL;
+    if (cursor.at != NULL && !lenient && !read_scope(&cursor, out_request, arena, out_why)) {
+        return false;
     }
     if (cursor.at == NULL || !json_next_member(&cursor, &name, &body) || !find_call(name, &out_request->call)) {
         snprintf(out_why->text, sizeof out_why->text,

@@ -130,6 +130,12 @@ struct etcd_adoption {
     struct json_span cluster;
 };
 
+/* The prefixes of a limited token (scope.h). Items: struct json_span. */
+struct etcd_scope {
+    struct etcd_list write;
+    struct etcd_list read;
+};
+
 enum etcd_call {
     ETCD_CALL_PUT,
     ETCD_CALL_DELETE,
@@ -149,6 +155,7 @@ enum etcd_call {
 
 struct etcd_request {
     enum etcd_call call;
+    struct etcd_scope *scope; /* NULL: none. etcd_request_write ignores it. */
     union {
         struct etcd_range range;
         struct etcd_put put;

@@ -134,6 +134,7 @@ const struct machine *machine_hashmap(void) {
         .raise = raise_level,
         .size = hashmap_size,
         .growth = hashmap_growth,
+        .keys = hashmap_keys,
     };
     return &hashmap;
 }

@@ -157,6 +157,11 @@ static inline uint64_t hashmap_key_bytes(size_t key_size, size_t value_size) {
 uint64_t hashmap_size(const void *state);
 uint64_t hashmap_growth(const void *state, const char *command, size_t size);
 
+/* -- hashmap_reach.c -- */
+
+/* The function `keys` of machine.h. */
+bool hashmap_keys(const char *request, size_t size, bool is_query, struct machine_keys_output output);
+
 /* -- hashmap_query.c -- */
 
 enum machine_verdict hashmap_query(const struct hashmap_view *view, const char *query, size_t size,

@@ -1,0 +1,260 @@
+#include "server/machine/etcd/scope.h"
+
+#include "server/machine/btree/cow_cursor.h"
+#include "server/machine/etcd/codec/base64.h"
+#include "server/machine/etcd/store.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+
+static const char scope_begin[] = "{\"within\":";
+
+/* -- The keys and leases of a request -- */
+
+struct visitor {
+    void (*on_keys)(void *context, const struct machine_keys *keys); /* May be NULL. */
+    void (*on_lease)(void *context, int64_t id, bool written);
+    void *context;
+};
+
+struct machine_keys etcd_keys_of_range(struct json_span key, struct json_span range_end, bool written) {
+    static const struct json_span smallest = {"", 1}; /* A watch reads an empty key as this one. */
+    struct key_range range = key_range_of(key.size > 0 ? key : smallest, range_end);
+    struct json_span end = range.kind == KEY_RANGE_UP_TO ? range.end : (struct json_span){0};
+    return (struct machine_keys){.extent = range.kind == KEY_RANGE_ONE ? MACHINE_KEY : MACHINE_RANGE,
+                                 .written = written,
+                                 .key = range.begin.data,
+                                 .key_size = range.begin.size,
+                                 .end = end.data,
+                                 .end_size = end.size};
+}
+
+static void visit_keys(const struct visitor *visitor, struct machine_keys keys) {
+    if (visitor->on_keys != NULL) {
+        visitor->on_keys(visitor->context, &keys);
+    }
+}
+
+static void visit_range(const struct visitor *visitor, struct json_span key, struct json_span range_end, bool written) {
+    visit_keys(visitor, etcd_keys_of_range(key, range_end, written));
+}
+
+/* A key on another client's lease would keep that client from renewing or revoking it, so a put writes its lease. */
+static void visit_put(const struct visitor *visitor, const struct etcd_put *put) {
+    visit_range(visitor, put->key, (struct json_span){0}, true);
+    if (put->lease != 0) {
+        visitor->on_lease(visitor->context, put->lease, true);
+    }
+}
+
+static void visit_txn(const struct visitor *visitor, const struct etcd_txn *txn);
+
+static void visit_branch(const struct visitor *visitor, const struct etcd_list *branch) {
+    const struct etcd_operation *operations = branch->items;
+    for (size_t i = 0; i < branch->count; i++) {
+        const struct etcd_operation *operation = &operations[i];
+        if (operation->range != NULL) {
+            visit_range(visitor, operation->range->key, operation->range->range_end, false);
+        }
+        if (operation->put != NULL) {
+            visit_put(visitor, operation->put);
+        }
+        if (operation->delete_range != NULL) {
+            visit_range(visitor, operation->delete_range->key, operation->delete_range->range_end, true);
+        }
+        if (operation->txn != NULL) {
+            visit_txn(visitor, operation->txn);
+        }
+    }
+}
+
+static void visit_txn(const struct visitor *visitor, const struct etcd_txn *txn) {
+    const struct etcd_compare *compares = txn->compare.items;
+    for (size_t i = 0; i < txn->compare.count; i++) {
+        visit_range(visitor, compares[i].key, compares[i].range_end, false);
+    }
+    visit_branch(visitor, &txn->success);
+    visit_branch(visitor, &txn->failure);
+}
+
+/* Returns false if the request concerns the whole state. */
+static bool visit_request(const struct visitor *visitor, const struct etcd_request *request) {
+    switch (request->call) {
+    case ETCD_CALL_PUT:
+        visit_put(visitor, &request->put);
+        return true;
+    case ETCD_CALL_DELETE:
+        visit_range(visitor, request->delete_range.key, request->delete_range.range_end, true);
+        return true;
+    case ETCD_CALL_TXN:
+        visit_txn(visitor, &request->txn);
+        return true;
+    case ETCD_CALL_GRANT: /* A lease with a chosen ID takes over the orphans that name it (store_attach_orphans). */
+    case ETCD_CALL_REVOKE:
+    case ETCD_CALL_KEEPALIVE:
+        if (request->lease.id != 0) {
+            visitor->on_lease(visitor->context, request->lease.id, true);
+        }
+        return true;
+    case ETCD_CALL_TIMETOLIVE:
+        if (request->lease.keys) {
+            visitor->on_lease(visitor->context, request->lease.id, false);
+        }
+        return true;
+    case ETCD_CALL_RANGE:
+        visit_range(visitor, request->range.key, request->range.range_end, false);
+        return true;
+    case ETCD_CALL_WATCH:
+        visit_range(visitor, request->watch.create_request->key, request->watch.create_request->range_end, false);
+        return true;
+    case ETCD_CALL_BROWSE:
+        visit_keys(visitor, (struct machine_keys){.extent = MACHINE_PREFIX,
+                                                  .key = request->browse.prefix.data,
+                                                  .key_size = request->browse.prefix.size});
+        return true;
+    case ETCD_CALL_LEASES: /* With its ID, any client could take over a lease that has no key yet. */
+    case ETCD_CALL_COMPACT:
+    case ETCD_CALL_ADOPT:
+    case ETCD_CALLS:
+        break;
+    }
+    return false;
+}
+
+static bool visit_text(const struct visitor *visitor, struct json_span text) {
+    struct etcd_arena arena = {0};
+    struct etcd_request request;
+    struct etcd_why why;
+    bool known = etcd_request_read(text.data, text.size, &request, &arena, &why) && visit_request(visitor, &request);
+    etcd_arena_free(&arena);
+    return known;
+}
+
+static void report_keys(void *context, const struct machine_keys *keys) {
+    const struct machine_keys_output *output = context;
+    output->add(output->context, keys);
+}
+
+static void report_lease(void *context, int64_t id, bool written) {
+    char name[sizeof "lease -9223372036854775808"];
+    int size = snprintf(name, sizeof name, "lease %" PRId64, id);
+    report_keys(context,
+                &(struct machine_keys){.extent = MACHINE_GROUP, .written = written, .key = name, .key_size = (size_t)size});
+}
+
+bool etcd_keys(const char *text, size_t size, bool is_query, struct machine_keys_output output) {
+    (void)is_query; /* Commands and queries share one syntax. */
+    return visit_text(&(struct visitor){report_keys, report_lease, &output}, (struct json_span){text, size});
+}
+
+/* -- Adding a scope -- */
+
+static void note_lease(void *context, int64_t id, bool written) {
+    (void)id;
+    (void)written;
+    *(bool *)context = true;
+}
+
+bool etcd_needs_scope(struct json_span text) {
+    bool has_lease = false;
+    return visit_text(&(struct visitor){.on_lease = note_lease, .context = &has_lease}, text) && has_lease;
+}
+
+static void write_prefixes(const struct prefixes *prefixes, bool writable, struct json_writer *writer) {
+    json_write_name(writer, writable ? "write" : "read");
+    json_write_array_begin(writer);
+    for (size_t i = 0; i < prefixes->count; i++) {
+        if (prefixes->list[i].writable == writable) {
+            base64_write(writer, prefixes->list[i].bytes);
+        }
+    }
+    json_write_array_end(writer);
+}
+
+void etcd_write_with_scope(struct json_span text, const struct prefixes *prefixes, struct json_writer *writer) {
+    json_write_bytes(writer, scope_begin, strlen(scope_begin));
+    writer->need_comma = false;
+    json_write_object_begin(writer);
+    write_prefixes(prefixes, true, writer);
+    write_prefixes(prefixes, false, writer);
+    json_write_object_end(writer);
+    json_write_bytes(writer, ",", 1);
+    json_write_bytes(writer, text.data + 1, text.size - 1);
+}
+
+uint32_t etcd_level(const char *command, size_t size) {
+    bool has_scope = size > strlen(scope_begin) && memcmp(command, scope_begin, strlen(scope_begin)) == 0;
+    return has_scope ? MACHINE_LEVEL_EVENTS : MACHINE_LEVEL_TIME;
+}
+
+/* -- Checking a scope -- */
+
+struct scope_check {
+    const struct store *store;
+    struct prefixes *prefixes;
+    bool grants;
+    bool denied;
+    struct etcd_why *why;
+};
+
+/* Skips the keys of one prefix at a time, so that the cost does not grow with the number of keys. */
+static bool covers_lease(const struct scope_check *check, int64_t id, bool written) {
+    struct json_span key = {"", 0};
+    while (leases_seek_key(&check->store->leases, id, key, &key)) {
+        const struct prefix *prefix = prefixes_find(check->prefixes, key, written);
+        if (prefix == NULL || prefix->end.size == 0) {
+            return prefix != NULL;
+        }
+        key = prefix->end;
+    }
+    return true;
+}
+
+/* `has_orphans` may differ between nodes, so it only saves a search that would find nothing. */
+static bool covers_orphans(const struct scope_check *check, int64_t id) {
+    const struct store *store = check->store;
+    struct lease existing;
+    if (!store->leases.has_orphans || leases_find(&store->leases, id, &existing)) {
+        return true;
+    }
+    struct cow_cursor cursor = cow_cursor_seek(&store->keys, "", 0, false);
+    const struct pair *pair;
+    while ((pair = cow_cursor_next(&cursor)) != NULL) {
+        if (kv_of(pair).lease == id && prefixes_find(check->prefixes, kv_key(pair), true) == NULL) {
+            return false;
+        }
+    }
+    return true;
+}
+
+static void check_lease(void *context, int64_t id, bool written) {
+    struct scope_check *check = context;
+    if (!check->denied && !(check->grants ? covers_orphans(check, id) : covers_lease(check, id, written))) {
+        check->denied = true;
+        (void)snprintf(check->why->text, sizeof check->why->text,
+                       PREFIXES_DENIED "%s all keys of lease %" PRId64 " (%016" PRIx64 ")", written ? "write" : "read", id,
+                       (uint64_t)id);
+    }
+}
+
+static void add_prefixes(struct prefixes *prefixes, const struct etcd_list *list, bool writable) {
+    const struct json_span *items = list->items;
+    for (size_t i = 0; i < list->count; i++) {
+        if (items[i].size > 0) {
+            prefixes_add(prefixes, items[i], writable);
+        }
+    }
+}
+
+bool etcd_check_scope(const struct store *store, const struct etcd_request *request, struct etcd_why *out_why) {
+    if (request->scope == NULL) {
+        return true;
+    }
+    struct scope_check check = {
+        .store = store, .prefixes = prefixes_create(), .grants = request->call == ETCD_CALL_GRANT, .why = out_why};
+    add_prefixes(check.prefixes, &request->scope->write, true);
+    add_prefixes(check.prefixes, &request->scope->read, false);
+    (void)visit_request(&(struct visitor){.on_lease = check_lease, .context = &check}, request);
+    prefixes_destroy(check.prefixes);
+    return !check.denied;
+}

@@ -1,0 +1,33 @@
+/* The keys that a request touches, and the scope of a request from a limited token.
+ *
+ * The API checks a request's keys before the log. It cannot do so for the keys of a lease, which may change until the
+ * request is applied. Such a request therefore carries the token's prefixes, in base64, as its first member:
+ *
+ *     {"within":{"write":["YS8="],"read":["Yi8="]},"revoke":{"ID":"7"}}
+ *
+ * It is rejected if one of its leases has a key outside them. Below MACHINE_LEVEL_EVENTS, "within" is an unknown call. */
+#ifndef RAFTD_MACHINE_ETCD_SCOPE_H
+#define RAFTD_MACHINE_ETCD_SCOPE_H
+
+#include "server/machine/etcd/key_range.h"
+#include "server/machine/etcd/request.h"
+#include "server/machine/prefixes.h"
+
+struct store;
+
+/* The functions `keys` and `level` of machine.h. A lease is a MACHINE_GROUP. */
+bool etcd_keys(const char *text, size_t size, bool is_query, struct machine_keys_output output);
+uint32_t etcd_level(const char *command, size_t size);
+
+/* Returns the keys that etcd's `key` and `range_end` select. They borrow both. */
+struct machine_keys etcd_keys_of_range(struct json_span key, struct json_span range_end, bool written);
+
+/* Returns true if a valid request uses the keys of a lease. */
+bool etcd_needs_scope(struct json_span text);
+/* Appends a valid request, with the prefixes as its scope. */
+void etcd_write_with_scope(struct json_span text, const struct prefixes *prefixes, struct json_writer *writer);
+/* Returns true if the request has no scope, or its leases have no key outside it. Otherwise the reason is in `out_why`; it
+ * begins with PREFIXES_DENIED, and names the lease, not the key. */
+bool etcd_check_scope(const struct store *store, const struct etcd_request *request, struct etcd_why *out_why);
+
+#endif
