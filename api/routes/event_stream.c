@@ -105,6 +105,9 @@ static void on_timer(struct request *request) {
     uint64_t now_ms = request->api->now_ms;
     if (pending_bytes(stream) == 0 && !stream->ended) {
         if (now_ms - stream->written_ms >= EVENT_STREAM_COMMENT_MS) {
+            if (stream->on_idle != NULL) {
+                stream->on_idle(stream);
+            }
             write_line(stream, ":", "");
         }
         http_set_due(request, stream->written_ms + EVENT_STREAM_COMMENT_MS - now_ms);
@@ -135,6 +138,7 @@ static void destroy_stream(struct event_stream *stream) {
     stream->request->state = NULL;
     stream->request->revoke = NULL;
     json_writer_discard(&stream->out);
+    free(stream->source);
     free(stream);
 }
 
@@ -152,6 +156,18 @@ static void on_revoked(struct request *request, const struct problem *problem) {
         node_cancel(request->api->node, request->ticket);
         event_stream_end(stream, problem, NULL, 0);
     }
+}
+
+bool event_stream_reserve(struct event_stream *stream, size_t size) {
+    struct request *request = stream->request;
+    if (answer_has_room(request, size)) {
+        return true;
+    }
+    struct problem problem;
+    problem_set(&problem, PROBLEM_OVERLOADED, false, "too many large responses are waiting to be read; try again soon");
+    node_cancel(request->api->node, request->ticket);
+    event_stream_end(stream, &problem, NULL, 0);
+    return false;
 }
 
 const char *event_stream_last_id(const struct request *request, size_t *out_size) {

@@ -22,6 +22,9 @@ enum {
 struct event_stream {
     struct request *request; /* Borrowed. Its state is this stream, and its ticket is the source's. */
     void (*resume)(struct node *node, uint64_t ticket);
+    /* Optional. Called before a keep-alive comment, and may send an event. */
+    void (*on_idle)(struct event_stream *stream);
+    void *source;           /* Optional state of the source. Owned, and freed with free(). */
     struct json_writer out; /* The encoded events. */
     size_t sent;            /* Bytes of `out` that were passed to the HTTP library. */
     size_t unsent;          /* Bytes in the kernel's send queue at the last check; SIZE_MAX if unknown. */
@@ -46,6 +49,9 @@ bool event_stream_open(struct event_stream *stream, const char *consistency, con
 /* Returns true once the response headers are sent. */
 bool event_stream_is_open(const struct event_stream *stream);
 
+/* Counts a large event of `size` bytes towards the memory of all responses. If that is exhausted, cancels the source, ends
+ * the stream and returns false. */
+bool event_stream_reserve(struct event_stream *stream, size_t size);
 /* Returns the writer for the next event. The caller writes one field a line, and omits the last newline. */
 struct json_writer *event_stream_write(struct event_stream *stream);
 /* Sends the event that was written. Returns false if the buffer is full; the source must then wait for `resume`. */

@@ -89,6 +89,10 @@ static void write_queues(struct exposition *text, const struct api *api, const s
                      status->query_watches);
     exposition_counter(text, "raftd_query_watch_reads_total",
                        "How often watched queries were evaluated by the state machine.", status->query_watch_reads);
+    exposition_gauge(text, "raftd_key_streams", "Open watches of /v1/kv.", status->key_streams);
+    exposition_counter(text, "raftd_key_stream_resets_total",
+                       "How often a watch of /v1/kv sent all its keys again, because changes were no longer known.",
+                       status->key_stream_resets);
     exposition_gauge(text, "raftd_proposals_waiting",
                      "Commands accepted and not yet answered; new ones are rejected (429) beyond --max-queued-commands.",
                      status->commands_waiting);

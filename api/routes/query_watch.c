@@ -107,21 +107,9 @@ static void on_result_known(void *context, raft_index index) {
     open_stream(context);
 }
 
-static void end_overloaded(struct event_stream *stream) {
-    struct problem problem;
-    struct request *request = stream->request;
-    problem_set(&problem, PROBLEM_OVERLOADED, false, "too many large responses are waiting to be read; try again soon");
-    node_cancel(request->api->node, request->ticket);
-    event_stream_end(stream, &problem, NULL, 0);
-}
-
 static bool on_result(void *context, const struct node_query_result *result) {
     struct event_stream *stream = context;
-    if (!open_stream(stream)) {
-        return false;
-    }
-    if (!answer_has_room(stream->request, result->result.size)) {
-        end_overloaded(stream);
+    if (!open_stream(stream) || !event_stream_reserve(stream, result->result.size)) {
         return false;
     }
     struct json_writer *out = event_stream_write(stream);

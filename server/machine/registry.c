@@ -46,6 +46,13 @@ static bool is_etcd(const struct machine *machine) {
     return machine->create == machine_etcd()->create;
 }
 
+const struct key_source *machine_key_source(const struct machine *machine) {
+    if (machine->create == machine_hashmap()->create) {
+        return &hashmap_key_source;
+    }
+    return is_etcd(machine) ? &etcd_key_source : NULL;
+}
+
 enum machine_verdict machine_check_operations(const struct machine *machine, struct json_span request, uint32_t limit,
                                               struct machine_output why) {
     return is_etcd(machine) ? etcd_check_operations(request, limit, why) : MACHINE_DONE;

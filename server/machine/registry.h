@@ -14,6 +14,12 @@ uint64_t hashmap_revision(const void *state);
 uint64_t register_revision(const void *state);
 uint64_t etcd_revision(const void *state);
 
+struct key_source;
+extern const struct key_source hashmap_key_source;
+extern const struct key_source etcd_key_source;
+/* Returns the access to the state machine's keys (key_source.h), or NULL if it has none. */
+const struct key_source *machine_key_source(const struct machine *machine);
+
 /* The implementations of the functions below for `etcd` (server/machine/etcd/limits.c). */
 enum machine_verdict etcd_check_operations(struct json_span request, uint32_t limit, struct machine_output why);
 uint64_t etcd_history_bytes(const void *state);

@@ -25,6 +25,12 @@ void applier_clear(struct applier *applier, const struct machine *machine) {
     *applier = (struct applier){0};
 }
 
+void applier_observe(struct applier *applier, const struct key_source *source, const struct key_observer *observer) {
+    applier->key_source = source;
+    applier->key_observer = observer;
+    source->observe(applier->state, observer);
+}
+
 /* Retries that were not applied, in log order, the same on every node. */
 static void refuse(const struct raft_entry *entry, enum sessions_verdict verdict, struct problem *out_problem) {
     if (verdict == SESSIONS_STALE) {
@@ -161,6 +167,10 @@ void applier_replace(struct applier *applier, const struct machine *machine, voi
     applier->replaced++;
     applier->load_stale = applier->load_token != 0;
     tell_time(applier, machine); /* Queries may ask for it before the next entry comes. */
+    if (applier->key_observer != NULL) {
+        applier->key_source->observe(state, applier->key_observer);
+        applier->key_observer->invalidated(applier->key_observer->context, head->id.index);
+    }
 }
 
 static void apply(struct node *node, const struct raft_entry *entry) {

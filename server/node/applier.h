@@ -3,6 +3,7 @@
 #define RAFTD_APPLIER_H
 
 #include "server/json/json.h"
+#include "server/machine/key_source.h"
 #include "server/machine/machine.h"
 #include "server/raft/raft.h"
 #include "server/sessions/sessions.h"
@@ -34,10 +35,14 @@ struct applier {
     struct state_hash hash;       /* Of all answers up to `applied`. */
     struct json_writer result;    /* Of the command being applied; kept to save allocations. */
     applier_applied tell;
+    const struct key_source *key_source;     /* Set by applier_observe. */
+    const struct key_observer *key_observer; /* Borrowed; NULL if there is none. */
 };
 
 void applier_init(struct applier *applier, const struct machine *machine, applier_applied applied);
 void applier_clear(struct applier *applier, const struct machine *machine);
+/* Reports the changes of keys to `observer`, also in the states that replace the current one. */
+void applier_observe(struct applier *applier, const struct key_source *source, const struct key_observer *observer);
 
 /* The state and the table are these from now on, as of the snapshot with that head: perhaps less than was applied before.
  * What was there is not freed; the hash is the caller's to begin anew. */

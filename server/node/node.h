@@ -82,6 +82,8 @@ struct node_options {
     uint64_t snapshot_log_bytes; /* or after so much of the log, or as much as the state; 0: as said there. */
     uint32_t batch_entries;      /* In one AppendEntries; 0: NODE_BATCH_ENTRIES_MAX, which is the most. */
     uint32_t piece_bytes;        /* Of a snapshot in one request; 0: MESSAGE_CHUNK_BYTES_MAX, which is the most. */
+    uint32_t journal_changes;    /* For tests: replaces KEY_JOURNAL_CHANGES unless it is 0. */
+    uint64_t view_bytes_max;     /* For tests: replaces KEY_VIEWS_BYTES_MAX unless it is 0. */
 };
 
 struct node_io {

@@ -66,6 +66,7 @@ struct node {
     struct log_reads *log_reads;
     struct watches *watches;
     struct query_watches *query_watches;
+    struct key_streams *key_streams;
     struct leader_transfer *leader_transfer;
     struct leader_shutdown *leader_shutdown;
     struct member_requests *member_requests;

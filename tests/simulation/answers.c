@@ -1,6 +1,7 @@
 /* The one committed history, applied once more in order, and whether what clients were told fits it: each acknowledged
  * command is there once and was answered as it was applied, what was rejected is not there, and reads show what was there
  * at their index, which is not too old. And, without the log, whether the answers are linearizable. */
+#include "copies.h"
 #include "simulation.h"
 
 enum { LINEAR_STEPS_MAX = 20000000 /* Then it is undecided: the other checks must do. */ };
@@ -132,11 +133,13 @@ static void apply(struct replay *replay, const struct raft_entry *entry) {
 static void replay_all(struct replay *replay) {
     struct truth *truth = replay->simulation->truth;
     look(replay, &replay->moments[replay->count++]);
+    copies_check_hashmap(replay->simulation, 0, replay->state);
     for (raft_index index = 1; index <= truth->committed; index++) {
         const struct truth_entry *entry = truth_find(truth, index, truth->at[index].committed);
         ck_assert_ptr_nonnull(entry);
         ck_assert_uint_eq(entry->before, truth->at[index - 1].committed);
         apply(replay, &entry->entry);
+        copies_check_hashmap(replay->simulation, index, replay->state);
     }
 }
 

@@ -1,6 +1,7 @@
 /* What the seed makes of a cluster. */
 #include "simulation.h"
 
+#include "copies.h"
 #include "etcd/etcd.h"
 
 enum { LONG_LOG_ENTRIES = 1000 };
@@ -21,6 +22,7 @@ static const char *const names[FAULT_COUNT] = {
     [FAULT_RESTORE] = "restore",   [FAULT_COLD] = "cold",
     [FAULT_EXTREMES] = "extremes", [FAULT_WATCH] = "watch",
     [FAULT_LEVELS] = "levels",     [FAULT_QUOTA] = "quota",
+    [FAULT_STREAM] = "stream",
 };
 
 static const char *const streams[STREAM_COUNT - FAULT_COUNT] = {
@@ -50,7 +52,7 @@ static void draw_rates(struct simulation *simulation) {
         [FAULT_HINT] = 1000,    [FAULT_NEW_LEADER] = 5000,  [FAULT_MEMBERS] = 1500,   [FAULT_TRANSFER] = 500,
         [FAULT_SNAPSHOT] = 500, [FAULT_CANCEL] = 3000,      [FAULT_DEPOSE] = 800,     [FAULT_HANDOVER] = 10000,
         [FAULT_RESTORE] = 4000, [FAULT_COLD] = 8000,        [FAULT_EXTREMES] = 10000, [FAULT_WATCH] = 8000,
-        [FAULT_LEVELS] = 10000, [FAULT_QUOTA] = 1000,
+        [FAULT_LEVELS] = 10000, [FAULT_QUOTA] = 1000,       [FAULT_STREAM] = 10000,
     };
     for (enum fault fault = 0; fault < FAULT_COUNT; fault++) {
         simulation->plan.rate[fault] = draw_rate(simulation, fault, most[fault]);
@@ -210,6 +212,7 @@ struct simulation *simulation_create(const struct simulation_options *options) {
         world_create(simulation);
     }
     holders_draw(simulation);
+    copies_create(simulation);
     if (simulation->etcd == NULL) {
         watchers_begin(simulation);
     }
@@ -234,5 +237,6 @@ void simulation_destroy(struct simulation *simulation) {
     }
     free(simulation->operations);
     watchers_free(simulation);
+    copies_destroy(simulation);
     free(simulation);
 }

@@ -2,6 +2,7 @@
  * take a write through every member, and all members must come to the same state. */
 #include "simulation.h"
 
+#include "copies.h"
 #include "etcd/etcd.h"
 
 enum { CALM_MS = 120000, CALM_ELECTIONS = 20, WRITE_MS = 30000 };
@@ -189,6 +190,7 @@ void ending_run(struct simulation *simulation) {
     why = await_rest(simulation);
     if (why == NULL) {
         watchers_finish(simulation);
+        copies_finish(simulation);
         why = await_rest(simulation);
     }
     struct members members = why == NULL ? *faults_settled(simulation) : (struct members){0};

@@ -75,6 +75,7 @@ enum fault {
     FAULT_WATCH,    /* Clients watch queries, and go from node to node. */
     FAULT_LEVELS,   /* The machine has time, and some begin with an older program (holders.c). */
     FAULT_QUOTA,    /* Nodes have small, different quotas on the size of the state (quota.c). */
+    FAULT_STREAM,   /* Clients hold copies of keys, and move between nodes (copies.h). */
     FAULT_COUNT
 };
 
@@ -206,7 +207,8 @@ struct simulation {
     uint64_t streams[STREAM_COUNT];
     struct cluster *cluster;
     struct truth *truth;
-    struct world *etcd; /* Owned; NULL unless the nodes run `etcd`. It then replaces all other clients (etcd/etcd.h). */
+    struct world *etcd;    /* Owned; NULL unless the nodes run `etcd`. It then replaces all other clients (etcd/etcd.h). */
+    struct copies *copies; /* Owned; NULL if the seed has no streams of keys. */
     uint64_t step;
     bool had_quota; /* A node has had a quota, so leaders may have proposed compactions. */
 

@@ -1,5 +1,6 @@
 #include "verdict.h"
 
+#include "copies.h"
 #include "etcd/etcd.h"
 
 #include <assert.h>
@@ -113,6 +114,7 @@ static void run(const struct simulation_options *options) {
             watchers_step(simulation);
         }
         holders_step(simulation);
+        copies_step(simulation);
         cluster_run(simulation->cluster, draw(simulation, STREAM_TIME, simulation->plan.step_ms + 1));
         note(simulation);
         if (simulation->step == PLANTED_STEP) {

@@ -237,10 +237,26 @@ static void trim_history(struct store *store) {
     }
 }
 
+static void report_changes(const struct store *store) {
+    enum { PREFETCHED = 8 }; /* The pairs of a large deletion are scattered over the heap. */
+    for (size_t at = store->txn_start; at < store->history.count && store->observer != NULL; at++) {
+        const struct etcd_change *change = history_at(&store->history, at);
+        if (at + PREFETCHED < store->history.count) {
+            __builtin_prefetch(history_at(&store->history, at + PREFETCHED)->previous);
+        }
+        const struct key_change reported = {.kind = change->pair != NULL ? KEY_CHANGE_PUT : KEY_CHANGE_DELETE,
+                                            .key = change_key(change),
+                                            .modified = (uint64_t)change->revision,
+                                            .replaced_bytes = change->previous != NULL ? kv_size(change->previous) : 0};
+        store->observer->changed(store->observer->context, &reported);
+    }
+}
+
 void store_end(struct store *store) {
     release_savepoint(store);
     cow_garbage_collect(&store->garbage, COLLECTED_NODES);
     if (has_changed(store)) {
+        report_changes(store);
         store->revision++;
         if (store->level >= STORE_LEVEL) {
             history_record_time(&store->history, store->now_ms, store->revision);

@@ -13,6 +13,7 @@
 #include "server/machine/etcd/key_range.h"
 #include "server/machine/etcd/lease.h"
 #include "server/machine/etcd/checkpoints.h"
+#include "server/machine/key_source.h"
 #include "server/machine/machine.h"
 
 enum {
@@ -61,6 +62,7 @@ struct store {
     struct leases leases;
     uint64_t now_ms;     /* Latest cluster time. Not in snapshots. */
     uint64_t changed_at; /* Log index of the last command that may have changed a query result. Not in snapshots. */
+    const struct key_observer *observer; /* Borrowed; may be NULL. */
     size_t cluster_size;
     char cluster[STORE_CLUSTER_SIZE_MAX]; /* The cluster that adopted the state; empty if none has. */
 };

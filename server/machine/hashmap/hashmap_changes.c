@@ -12,13 +12,17 @@ static size_t bucket_of(const char *key, size_t key_size) {
 
 void hashmap_changes_begin(struct hashmap_changes *changes, uint64_t index) {
     if (!changes->begun) {
-        hashmap_changes_invalidate(changes, index);
+        changes->begun = true;
+        changes->since = index;
     }
 }
 
 void hashmap_changes_invalidate(struct hashmap_changes *changes, uint64_t index) {
     changes->begun = true;
     changes->since = index;
+    if (changes->observer != NULL) {
+        changes->observer->invalidated(changes->observer->context, index);
+    }
 }
 
 void hashmap_changes_record(struct hashmap_changes *changes, uint64_t index, const char *key, size_t key_size) {

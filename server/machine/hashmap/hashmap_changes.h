@@ -6,6 +6,8 @@
 #ifndef RAFTD_MACHINE_HASHMAP_CHANGES_H
 #define RAFTD_MACHINE_HASHMAP_CHANGES_H
 
+#include "server/machine/key_source.h"
+
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
@@ -29,7 +31,8 @@ struct hashmap_changes {
     uint64_t count_changed; /* Log index of the last entry that added or removed a key. */
     uint64_t buckets[HASHMAP_CHANGES_BUCKETS];
     struct hashmap_change ring[HASHMAP_CHANGES_RING];
-    uint64_t total; /* Number of changes ever written to the ring. */
+    uint64_t total;                      /* Number of changes ever written to the ring. */
+    const struct key_observer *observer; /* Borrowed; may be NULL. It gets the exact changes. */
 };
 
 /* Starts tracking, unless it has started. Call it before the entry at `index` changes anything. Changes before the first
@@ -39,6 +42,11 @@ void hashmap_changes_begin(struct hashmap_changes *changes, uint64_t index);
 void hashmap_changes_invalidate(struct hashmap_changes *changes, uint64_t index);
 
 void hashmap_changes_record(struct hashmap_changes *changes, uint64_t index, const char *key, size_t key_size);
+
+struct hashmap;
+struct hashmap_undo;
+/* Reports the changes of a transaction to the observer, once it has succeeded. In hashmap_keys.c. */
+void hashmap_undo_report(const struct hashmap *map, const struct hashmap_undo *undo);
 
 /* Each function returns true if its subject may have changed after the entry at `since`: the key, any key with the prefix,
  * or the number of keys. */

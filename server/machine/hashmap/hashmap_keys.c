@@ -2,9 +2,11 @@
 #include "server/machine/hashmap/hashmap.h"
 
 #include "server/base/memory.h"
+#include "server/machine/registry.h"
 
 #include <assert.h>
 #include <stdlib.h>
+#include <string.h>
 
 /* The head of a pair is empty (the key predates HASHMAP_LEVEL), the log index of the key's last change, or a struct
  * hashmap_ttl_head, which starts with that index. */
@@ -44,6 +46,22 @@ struct hashmap_step {
     struct pair *after;
 };
 
+static void report_change(const struct hashmap *map, const struct pair *before, const struct pair *after) {
+    if (map->news.observer == NULL) {
+        return;
+    }
+    const struct pair *pair = after != NULL ? after : before;
+    struct key_change change = {.kind = after != NULL ? KEY_CHANGE_PUT : KEY_CHANGE_DELETE,
+                                .key = {pair->bytes, pair->key_size},
+                                .modified = hashmap_modified(&map->now, pair),
+                                .replaced_bytes = before != NULL ? before->key_size + before->value_size : 0};
+    if (before != NULL && after != NULL && hashmap_modified(&map->now, before) == change.modified &&
+        before->value_size == after->value_size && memcmp(before->bytes, after->bytes, change.replaced_bytes) == 0) {
+        change.kind = KEY_CHANGE_RENEW;
+    }
+    map->news.observer->changed(map->news.observer->context, &change);
+}
+
 static void record_change(struct hashmap *map, struct pair *before, struct pair *after) {
     const struct pair *pair = after != NULL ? after : before;
     hashmap_changes_record(&map->news, map->index, pair->bytes, pair->key_size);
@@ -58,6 +76,8 @@ static void record_change(struct hashmap *map, struct pair *before, struct pair 
         undo->steps = memory_grow(undo->steps, &undo->capacity, undo->count + 1, sizeof *undo->steps);
         undo->steps[undo->count++] =
             (struct hashmap_step){before == NULL ? NULL : pair_retain(before), after == NULL ? NULL : pair_retain(after)};
+    } else {
+        report_change(map, before, after);
     }
 }
 
@@ -87,6 +107,8 @@ struct pair *hashmap_take(struct hashmap *map, const char *key, size_t key_size)
 
 void hashmap_undo_run(struct hashmap *map, struct hashmap_undo *undo) {
     assert(map->undo == NULL);
+    const struct key_observer *observer = map->news.observer;
+    map->news.observer = NULL; /* It has not seen the changes that are undone. */
     while (undo->count > 0) {
         struct hashmap_step step = undo->steps[--undo->count];
         struct pair *undone = step.before != NULL ? hashmap_put(map, step.before)
@@ -94,6 +116,13 @@ void hashmap_undo_run(struct hashmap *map, struct hashmap_undo *undo) {
         assert(undone == step.after);
         pair_release(undone);
         pair_release(step.after);
+    }
+    map->news.observer = observer;
+}
+
+void hashmap_undo_report(const struct hashmap *map, const struct hashmap_undo *undo) {
+    for (size_t i = 0; i < undo->count; i++) {
+        report_change(map, undo->steps[i].before, undo->steps[i].after);
     }
 }
 
@@ -105,3 +134,25 @@ void hashmap_undo_discard(struct hashmap_undo *undo) {
     free(undo->steps);
     *undo = (struct hashmap_undo){0};
 }
+
+/* -- server/machine/key_source.h -- */
+
+static void set_observer(void *state, const struct key_observer *observer) {
+    struct hashmap *map = state;
+    map->news.observer = observer;
+}
+
+static const struct cow_tree *get_tree(const void *state) {
+    const struct hashmap *map = state;
+    return &map->now.tree;
+}
+
+static struct key_entry decode_pair(const void *state, const struct pair *pair) {
+    const struct hashmap *map = state;
+    return (struct key_entry){.key = {pair->bytes, pair->key_size},
+                              .value = pair_value(pair),
+                              .modified = hashmap_modified(&map->now, pair),
+                              .ttl_ms = has_ttl(pair) ? key_time_left_ms(hashmap_expires_ms(pair), map->now.time_ms) : 0};
+}
+
+const struct key_source hashmap_key_source = {.observe = set_observer, .tree = get_tree, .decode = decode_pair};

@@ -65,6 +65,7 @@ enum machine_verdict hashmap_run_txn(struct hashmap *map, const struct hashmap_c
     map->undo = NULL;
     bool done = !exceeds_limit(&txn);
     if (done) {
+        hashmap_undo_report(map, &undo);
         operation_say_value(result, (struct json_span){.data = txn.results.data, .size = txn.results.size});
     } else {
         hashmap_undo_run(map, &undo);

@@ -330,23 +330,20 @@ static bool check_state(struct node *node) {
 }
 
 /* Returns when the node's outage ends the watch, or UINT64_MAX. A watch that allows stale reads needs no leader. */
-static uint64_t outage_end_ms(const struct node *node, const struct query_watches_watch *watch) {
+static uint64_t outage_end_ms(const struct node *node, bool stale, uint64_t added_ms) {
     const struct node_outage *outage = node_outage(node);
-    if (outage == NULL || (watch->stale && outage->cause == NODE_OUTAGE_NO_LEADER)) {
+    if (outage == NULL || (stale && outage->cause == NODE_OUTAGE_NO_LEADER)) {
         return UINT64_MAX;
     }
-    return node_outage_stream_end_ms(outage, watch->added_ms);
+    return node_outage_stream_end_ms(outage, added_ms);
 }
 
-static bool must_end(const struct node *node, const struct query_watches_watch *watch, struct problem *out_problem) {
-    if (watch->state == QUERY_WATCHES_READING || watch->state == QUERY_WATCHES_GONE) {
-        return false;
-    }
+bool query_watches_must_end(const struct node *node, bool stale, uint64_t added_ms, struct problem *out_problem) {
     if (node->shutting_down) {
         waiting_shutting_down_problem(node, false, out_problem);
     } else if (own_membership_is_removed(node)) {
         own_membership_removed_problem(node, out_problem);
-    } else if (node_is_due(node, outage_end_ms(node, watch))) {
+    } else if (node_is_due(node, outage_end_ms(node, stale, added_ms))) {
         *out_problem = node_outage(node)->problem;
     } else {
         return false;
@@ -360,7 +357,8 @@ static void end_unservable_watches(struct node *node) {
     for (size_t i = 0; i < node->query_watches->count && !healthy; i++) {
         struct query_watches_watch *watch = node->query_watches->list[i]->first;
         for (; watch != NULL; watch = watch->next) {
-            if (must_end(node, watch, &problem)) {
+            bool is_open = watch->state == QUERY_WATCHES_OPEN || watch->state == QUERY_WATCHES_PAUSED;
+            if (is_open && query_watches_must_end(node, watch->stale, watch->added_ms, &problem)) {
                 end_watch(watch, &problem);
             }
         }

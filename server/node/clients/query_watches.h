@@ -71,6 +71,8 @@ struct query_watches {
 void query_watches_clear(struct query_watches *watches);
 /* Cancels a watch. Returns false if the ticket is unknown. The other client calls are in server/node/node.h. */
 bool query_watches_cancel(struct node *node, uint64_t ticket);
+/* Returns true, with the reason, if the node can no longer serve an open watch that began at `added_ms`. */
+bool query_watches_must_end(const struct node *node, bool stale, uint64_t added_ms, struct problem *out_problem);
 /* Sends changed results to all open watches. Costs nothing while there are no watches. */
 void query_watches_turn(struct node *node);
 

@@ -37,6 +37,7 @@ struct node *node_create(const struct node_options *options, const struct node_i
     members_history_init(&node->members_history);
     entry_cache_init(&node->cache, options->cache_bytes, state.last.index + 1);
     applier_init(&node->applier, options->machine, applied);
+    key_streams_init(node);
     snapshots_init(node, storage, &state.snapshot);
     struct raft *core = restoring_start(node, storage, &state, out_message);
     if (core == NULL) {
@@ -286,6 +287,7 @@ void node_turn(struct node *node, uint64_t now_ms) {
     proposals_deliver(node);
     reads_deliver(node);
     query_watches_turn(node); /* The first result comes in the turn that confirms its read. */
+    key_streams_turn(node);
     leader_transfer_deliver(node);
     member_requests_deliver(node);
     snapshot_requests_deliver(node);
@@ -368,7 +370,7 @@ void node_cancel(struct node *node, uint64_t ticket) {
     if (!proposals_cancel(node, ticket) && !forwards_cancel(node, ticket, false) && !reads_cancel(node->reads, ticket) &&
         !leader_transfer_cancel(node->leader_transfer, ticket) && !member_requests_cancel(node->member_requests, ticket) &&
         !watches_cancel(node->watches, ticket) && !query_watches_cancel(node, ticket) &&
-        !snapshot_requests_cancel(node->snapshot_requests, ticket)) {
+        !key_streams_cancel(node, ticket) && !snapshot_requests_cancel(node->snapshot_requests, ticket)) {
         log_reads_cancel(node->log_reads, ticket);
     }
 }

@@ -24,6 +24,7 @@ struct node *node_parts_create(void) {
     node->log_reads = &parts->log_reads;
     node->watches = &parts->watches;
     node->query_watches = &parts->query_watches;
+    node->key_streams = &parts->key_streams;
     node->leader_transfer = &parts->leader_transfer;
     node->leader_shutdown = &parts->leader_shutdown;
     node->member_requests = &parts->member_requests;
@@ -56,6 +57,7 @@ void node_parts_destroy(struct node *node) {
     peer_table_clear(node->peer_table);
     proposals_clear(node->proposals);
     forwards_clear(node->forwards);
+    key_streams_clear(node->key_streams);
     reads_clear(node->reads);
     log_reads_clear(node->log_reads);
     watches_clear(node->watches);

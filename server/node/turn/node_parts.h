@@ -6,6 +6,7 @@
 #include "server/node/clients/cluster_time.h"
 #include "server/node/clients/first_level.h"
 #include "server/node/clients/forwards.h"
+#include "server/node/clients/key_streams.h"
 #include "server/node/clients/log_reads.h"
 #include "server/node/clients/proposals.h"
 #include "server/node/clients/query_watches.h"
@@ -57,6 +58,7 @@ struct node_parts {
     struct log_reads log_reads;
     struct watches watches;
     struct query_watches query_watches;
+    struct key_streams key_streams;
     struct leader_transfer leader_transfer;
     struct leader_shutdown leader_shutdown;
     struct member_requests member_requests;

@@ -1,3 +1,4 @@
+#include "server/node/clients/key_streams.h"
 #include "server/node/clients/proposals.h"
 #include "server/node/clients/query_watches.h"
 #include "server/node/clients/reads.h"
@@ -113,6 +114,8 @@ void node_status(const struct node *node, struct node_status *out_status) {
     out_status->queries_waiting = node->reads->count;
     out_status->watches = node->watches->count;
     out_status->query_watches = node->query_watches->watch_count - node->query_watches->gone;
+    out_status->key_streams = node->key_streams->count;
+    out_status->key_stream_resets = node->key_streams->resets;
     out_status->query_watch_reads = node->query_watches->reads;
     out_status->calls = node->requests_in_flight->count;
     out_status->leader_changes = node->events->leader_changes;

@@ -2,6 +2,7 @@
 #include "world.h"
 
 #include "server/machine/etcd/etcd.h"
+#include "tests/simulation/copies.h"
 
 enum { FINISH_MS = 30000, FINISH_ELECTIONS = 10, UPGRADE_STEPS = 10, TTL_STEPS = 100 };
 
@@ -254,8 +255,24 @@ void world_finish(struct world *world, const struct members *members) {
     world->members = NULL;
 }
 
+static void check_copies(struct world *world) {
+    for (size_t index = 0; index < world->model.state_count; index++) {
+        const struct model_keys model_keys = world->model.states[index].keys;
+        struct key_entry *entries = memory_alloc(model_keys.count * sizeof *entries);
+        for (size_t i = 0; i < model_keys.count; i++) {
+            const struct model_kv *kv = &model_keys.list[i];
+            entries[i] = (struct key_entry){.key = {kv->key.data, kv->key.size},
+                                            .value = {kv->value.data, kv->value.size},
+                                            .modified = (uint64_t)kv->mod};
+        }
+        copies_check(world->simulation, index, entries, model_keys.count);
+        free(entries);
+    }
+}
+
 void world_check(struct world *world) {
     ledger_check(world);
+    check_copies(world);
 }
 
 size_t world_count_requests(const struct world *world) {

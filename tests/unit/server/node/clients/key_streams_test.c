@@ -1,0 +1,357 @@
+#include "server/node/clients/key_streams.h"
+
+#include "tests/unit/server/cluster.h"
+#include "tests/unit/server/cluster_diverging.h"
+#include "tests/support/check_main.h"
+
+#define DELETE(key) "{\"op\":\"delete\",\"key\":\"" key "\"}"
+
+/* A client that records its events as text, and has space for `space` more. */
+struct reader {
+    struct node *node;
+    uint64_t ticket;
+    size_t space;
+    struct json_writer log;
+    struct key_position position;
+    char last_key[16];
+    enum problem_code ended;
+};
+
+static void store_position(struct reader *reader, const struct key_position *position) {
+    reader->position = *position;
+    if (position->copy == KEY_COPY_PARTIAL) {
+        reader->position.last_key.data = memcpy(reader->last_key, position->last_key.data, position->last_key.size);
+    }
+}
+
+static bool on_event(void *context, const struct key_event *event) {
+    struct reader *reader = context;
+    const struct key_entry *entry = &event->entry;
+    char text[64];
+    if (event->kind == KEY_EVENT_PUT) {
+        snprintf(text, sizeof text, "%.*s=%.*s ", (int)entry->key.size, entry->key.data, (int)entry->value.size,
+                 entry->value.data);
+    } else if (event->kind == KEY_EVENT_DELETE) {
+        snprintf(text, sizeof text, "-%.*s ", (int)entry->key.size, entry->key.data);
+    } else {
+        snprintf(text, sizeof text, "%s ", event->kind == KEY_EVENT_RESET ? "reset" : "synced");
+    }
+    json_write_bytes(&reader->log, text, strlen(text));
+    store_position(reader, &event->position);
+    ck_assert_uint_gt(reader->space, 0);
+    return --reader->space > 0;
+}
+
+static void on_ended(void *context, const struct problem *problem, const struct key_position *position) {
+    struct reader *reader = context;
+    reader->ended = problem->code;
+    store_position(reader, position);
+}
+
+/* Connects with the reader's last position. A key that ends with a slash is a prefix. */
+static void connect_reader(struct reader *reader, struct cluster *cluster, size_t at, const char *key, size_t space) {
+    const struct key_watch watch = {.key = json_span_of(key),
+                                    .is_prefix = key[strlen(key) - 1] == '/',
+                                    .position = reader->position,
+                                    .consistency = NODE_STALE,
+                                    .wait = {60 * ELECTION_MS, true}};
+    if (reader->node != NULL) {
+        node_cancel(reader->node, reader->ticket);
+    }
+    reader->node = cluster_node(cluster, at);
+    reader->space = space;
+    reader->ticket = node_watch_keys(reader->node, &watch, &(struct key_watcher){reader, on_event, on_ended});
+    cluster_run(cluster, HEARTBEAT_MS);
+}
+
+static void resume_reader(struct reader *reader, struct cluster *cluster) {
+    reader->space = SIZE_MAX;
+    node_watch_keys_resume(reader->node, reader->ticket);
+    cluster_run(cluster, HEARTBEAT_MS);
+}
+
+/* Checks the events since the last call. */
+static void expect_events(struct reader *reader, const char *expected) {
+    json_write_bytes(&reader->log, "", 1);
+    ck_assert_str_eq(reader->log.data, expected);
+    json_writer_discard(&reader->log);
+}
+
+static void commit(struct cluster *cluster, const char *commands) {
+    client_await(cluster_propose(cluster, cluster_leader(cluster), commands));
+    cluster_run(cluster, 2 * HEARTBEAT_MS);
+}
+
+static void commit_times(struct cluster *cluster, const char *command, int times) {
+    for (int i = 0; i < times; i++) {
+        client_await(cluster_propose(cluster, cluster_leader(cluster), command));
+    }
+    cluster_run(cluster, 2 * HEARTBEAT_MS);
+}
+
+/* Returns a cluster of three with the keys a/1 to a/3, and journals of 16 changes. */
+static struct cluster *create_cluster(void) {
+    struct cluster *cluster = cluster_create(3, 5);
+    for (size_t i = 0; i < 3; i++) {
+        cluster->members[i].options.journal_changes = 16;
+        cluster->members[i].options.view_bytes_max = 1;
+        cluster->members[i].options.snapshot_entries = 10;
+    }
+    cluster_form(cluster);
+    commit(cluster, PUT("a", "0") "\n" PUT("a/1", "1") "\n" PUT("a/2", "2") "\n" PUT("a/3", "3") "\n" PUT("a0", "0"));
+    return cluster;
+}
+
+START_TEST(stream_lists_the_keys_and_then_their_changes) {
+    struct cluster *cluster = create_cluster();
+    struct reader prefix = {0};
+    struct reader key = {0};
+    connect_reader(&prefix, cluster, 0, "a/", SIZE_MAX);
+    connect_reader(&key, cluster, 0, "a", SIZE_MAX);
+    expect_events(&prefix, "reset a/1=1 a/2=2 a/3=3 synced ");
+    commit(cluster, "{\"op\":\"txn\",\"then\":[" DELETE("a/1") "," PUT("b", "1") "," PUT("a/4", "4") "]}");
+    expect_events(&prefix, "-a/1 a/4=4 synced ");
+    commit(cluster, "{\"op\":\"set\",\"key\":\"a/2\",\"value\":5,\"ttl_ms\":60000}");
+    commit(cluster, "{\"op\":\"touch\",\"key\":\"a/2\",\"ttl_ms\":1000}");
+    expect_events(&prefix, "a/2=5 synced ");
+    cluster_run(cluster, 2000);
+    expect_events(&prefix, "-a/2 synced ");
+    commit(cluster, DELETE("a"));
+    expect_events(&prefix, "");
+    expect_events(&key, "reset a=0 synced -a synced ");
+    cluster_destroy(cluster);
+}
+END_TEST
+
+START_TEST(paused_stream_gets_only_the_last_values) {
+    struct cluster *cluster = create_cluster();
+    struct reader reader = {0};
+    connect_reader(&reader, cluster, 0, "a/", 2);
+    commit(cluster, PUT("a/3", "4") "\n" DELETE("a/1") "\n" DELETE("a/2") "\n" PUT("a/3", "5") "\n" PUT("a/1", "6"));
+    resume_reader(&reader, cluster);
+    expect_events(&reader, "reset a/1=1 a/2=2 a/3=3 synced -a/2 a/3=5 a/1=6 synced ");
+    cluster_destroy(cluster);
+}
+END_TEST
+
+START_TEST(listing_reaches_synced_although_the_journal_overflows) {
+    struct cluster *cluster = create_cluster();
+    struct reader reader = {0};
+    connect_reader(&reader, cluster, 0, "a/", 2);
+    commit_times(cluster, PUT("a/3", "4"), 17);
+    resume_reader(&reader, cluster);
+    expect_events(&reader, "reset a/1=1 a/2=2 a/3=3 synced reset a/1=1 a/2=2 a/3=4 synced ");
+    ck_assert_uint_eq(cluster_status(cluster, 0).key_stream_resets, 1);
+    cluster_destroy(cluster);
+}
+END_TEST
+
+START_TEST(listing_continues_on_another_node) {
+    struct cluster *cluster = create_cluster();
+    struct reader reader = {0};
+    connect_reader(&reader, cluster, 0, "a/", 3);
+    commit(cluster, DELETE("a/1") "\n" PUT("a/3", "4") "\n" PUT("a/0", "5"));
+    connect_reader(&reader, cluster, 1, "a/", SIZE_MAX);
+    expect_events(&reader, "reset a/1=1 a/2=2 -a/1 a/0=5 a/3=4 synced ");
+    connect_reader(&reader, cluster, 2, "a/", SIZE_MAX);
+    expect_events(&reader, "synced ");
+    cluster_destroy(cluster);
+}
+END_TEST
+
+/* The journal keeps 16 changes. */
+START_TEST(stream_continues_while_the_journal_has_all_changes) {
+    struct cluster *cluster = create_cluster();
+    struct reader reader = {0};
+    connect_reader(&reader, cluster, 0, "a", SIZE_MAX);
+    commit_times(cluster, PUT("b", "1"), 16 + _i);
+    connect_reader(&reader, cluster, 1, "a", SIZE_MAX);
+    expect_events(&reader, _i == 0 ? "reset a=0 synced synced " : "reset a=0 synced reset a=0 synced ");
+    cluster_destroy(cluster);
+}
+END_TEST
+
+START_TEST(writes_to_other_keys_do_not_touch_a_stream) {
+    struct cluster *cluster = create_cluster();
+    struct reader reader = {0};
+    connect_reader(&reader, cluster, 0, "a/", SIZE_MAX);
+    expect_events(&reader, "reset a/1=1 a/2=2 a/3=3 synced ");
+    commit_times(cluster, PUT("a0", "1"), 40);
+    ck_assert_ptr_null(reader.node->key_streams->views.oldest);
+    commit(cluster, PUT("a/1", "7"));
+    expect_events(&reader, "a/1=7 synced ");
+    commit_times(cluster, PUT("a0", "1"), 40);
+    reader.position = node_watch_keys_position(reader.node, reader.ticket);
+    connect_reader(&reader, cluster, 1, "a/", SIZE_MAX);
+    expect_events(&reader, "synced ");
+    cluster_destroy(cluster);
+}
+END_TEST
+
+START_TEST(views_beyond_the_budget_are_revoked_but_not_the_oldest) {
+    struct cluster *cluster = create_cluster();
+    struct reader first = {0};
+    struct reader second = {0};
+    connect_reader(&first, cluster, 0, "a/", 2);
+    commit(cluster, PUT("a/3", "4"));
+    connect_reader(&second, cluster, 0, "a/", 2);
+    commit(cluster, PUT("a/3", "5") "\n" PUT("a/1", "6"));
+    const struct key_views *views = &first.node->key_streams->views;
+    ck_assert(views->oldest != NULL && views->oldest == views->newest && views->remains == NULL);
+    resume_reader(&first, cluster);
+    resume_reader(&second, cluster);
+    expect_events(&first, "reset a/1=1 a/2=2 a/3=3 synced a/3=5 a/1=6 synced ");
+    expect_events(&second, "reset a/1=1 a/1=6 a/2=2 a/3=5 synced ");
+    ck_assert(views->oldest == NULL && first.node->state_hold == NULL);
+    cluster_destroy(cluster);
+}
+END_TEST
+
+START_TEST(lagging_node_waits_for_the_position_and_resets_after_a_snapshot) {
+    struct cluster *cluster = create_cluster();
+    size_t leader = cluster_leader(cluster);
+    size_t behind = cluster_other(cluster, leader);
+    struct reader open = {0};
+    struct reader moved = {0};
+    connect_reader(&open, cluster, behind, "a/", 2);
+    cluster_set_around(cluster, cluster->refused, behind, true);
+    cluster_run(cluster, 2 * ELECTION_MS); /* After that, the leader no longer keeps the log for it. */
+    commit(cluster, DELETE("a/1"));
+    commit_times(cluster, PUT("a", "1"), 100);
+    connect_reader(&moved, cluster, leader, "a", SIZE_MAX);
+    connect_reader(&moved, cluster, behind, "a", SIZE_MAX);
+    expect_events(&moved, "reset a=1 synced ");
+    cluster_set_around(cluster, cluster->refused, behind, false);
+    cluster_run(cluster, 10 * ELECTION_MS);
+    ck_assert_uint_gt(cluster_status(cluster, behind).snapshots_installed, 0);
+    expect_events(&moved, "synced ");
+    resume_reader(&open, cluster);
+    commit(cluster, DELETE("a/2"));
+    expect_events(&open, "reset a/1=1 reset a/2=2 a/3=3 synced -a/2 synced ");
+    cluster_destroy(cluster);
+}
+END_TEST
+
+START_TEST(copy_from_a_diverged_state_is_reset) {
+    struct cluster *cluster;
+    size_t leader = diverging_begin(&cluster, 3, 11);
+    size_t wrong = cluster_other(cluster, leader);
+    struct reader reader = {0};
+    connect_reader(&reader, cluster, wrong, "a", SIZE_MAX);
+    diverging_show(cluster, wrong, leader);
+    ck_assert(cluster_run_until(cluster, diverging_one, 20 * HEARTBEAT_MS));
+    ck_assert_int_eq(node_watch_keys_position(reader.node, reader.ticket).copy, KEY_COPY_UNKNOWN);
+    json_writer_discard(&reader.log);
+    ck_assert(cluster_run_until(cluster, diverging_all_well, 20 * ELECTION_MS));
+    cluster_run(cluster, 5 * HEARTBEAT_MS);
+    expect_events(&reader, "reset a=1 synced ");
+    cluster_destroy(cluster);
+}
+END_TEST
+
+START_TEST(shutdown_ends_a_paused_stream_with_its_position) {
+    struct cluster *cluster = create_cluster();
+    struct reader reader = {0};
+    connect_reader(&reader, cluster, 0, "a/", 2);
+    node_shut_down(reader.node);
+    cluster_run(cluster, HEARTBEAT_MS);
+    ck_assert_int_eq(reader.ended, PROBLEM_SHUTTING_DOWN);
+    ck_assert_uint_eq(cluster_status(cluster, 0).key_streams, 0);
+    connect_reader(&reader, cluster, 1, "a/", SIZE_MAX);
+    expect_events(&reader, "reset a/1=1 a/2=2 a/3=3 synced ");
+    cluster_destroy(cluster);
+}
+END_TEST
+
+START_TEST(transaction_that_is_undone_has_no_events) {
+    enum { VALUE_SIZE = 900000, READS = 20 };
+    struct cluster *cluster = cluster_create(1, 5);
+    struct reader reader = {0};
+    cluster_form(cluster);
+    char *command = memory_zalloc(VALUE_SIZE + 100);
+    sprintf(command, PUT("large", "\"%0*d\""), VALUE_SIZE, 0);
+    commit(cluster, command);
+    connect_reader(&reader, cluster, 0, "a/", SIZE_MAX);
+    char *end = stpcpy(command, "{\"op\":\"txn\",\"then\":[" PUT("a/1", "1"));
+    for (int i = 0; i < READS; i++) {
+        end = stpcpy(end, ",{\"op\":\"touch\",\"key\":\"large\",\"ttl_ms\":1}");
+    }
+    memcpy(end, "]}", sizeof "]}");
+    assert_problem(client_await(cluster_propose(cluster, 0, command)), PROBLEM_INVALID_COMMAND, false);
+    commit(cluster, PUT("a/2", "2"));
+    expect_events(&reader, "reset synced a/2=2 synced ");
+    free(command);
+    cluster_destroy(cluster);
+}
+END_TEST
+
+START_TEST(journal_keeps_long_keys_intact_within_its_bytes) {
+    static char bytes[PAIR_KEY_SIZE_MAX];
+    struct key_journal journal;
+    key_journal_init(&journal, KEY_JOURNAL_CHANGES);
+    journal.key_end = UINT32_MAX - KEY_JOURNAL_KEY_BYTES; /* The offsets overflow during the test. */
+    for (raft_index index = 1; index <= 5000; index++) {
+        memset(bytes, (char)index, sizeof bytes);
+        key_journal_append(&journal, index, &(struct key_change){.key = {bytes, sizeof bytes - index % 7}});
+        const struct key_journal_change *oldest = key_journal_at(&journal, journal.first);
+        struct json_span key = key_journal_key(&journal, oldest);
+        ck_assert(key.data[0] == (char)oldest->index && key.data[key.size - 1] == (char)oldest->index);
+        ck_assert_uint_eq(journal.horizon, oldest->index - 1);
+    }
+    ck_assert_uint_ge(journal.end - journal.first, KEY_JOURNAL_KEY_BYTES / PAIR_KEY_SIZE_MAX - 1);
+    ck_assert_uint_eq(key_journal_at(&journal, key_journal_find(&journal, 4500))->index, 4501);
+    key_journal_clear(&journal);
+}
+END_TEST
+
+static void count_visit(void *context, struct key_topic *topic) {
+    (void)context;
+    topic->journal_end++;
+}
+
+static struct json_span draw_key(uint64_t *random, char out_bytes[4]) {
+    for (size_t i = 0; i < 4; i++) {
+        out_bytes[i] = "\0a\377"[random_next(random) % 3];
+    }
+    return (struct json_span){out_bytes, random_next(random) % 5};
+}
+
+START_TEST(topics_match_exactly_those_that_cover_a_key) {
+    struct key_topics topics = {0};
+    uint64_t random = 1;
+    char bytes[4];
+    for (int round = 0; round < 3000; round++) {
+        struct key_topic *topic = key_topics_add(&topics, draw_key(&random, bytes), round % 3 != 0);
+        if (random_next(&random) % 2 == 0) {
+            key_topics_remove(&topics, topic);
+        }
+        struct json_span key = draw_key(&random, bytes);
+        key_topics_match(&topics, key, count_visit, NULL);
+        size_t wrong = 0;
+        for (size_t i = 0; i < topics.count; i++) {
+            wrong += topics.list[i]->journal_end != key_topic_covers(topics.list[i], key);
+            topics.list[i]->journal_end = 0;
+        }
+        ck_assert_uint_eq(wrong, 0);
+    }
+    key_topics_clear(&topics);
+}
+END_TEST
+
+static void add_tests(TCase *tcase) {
+    tcase_add_test(tcase, stream_lists_the_keys_and_then_their_changes);
+    tcase_add_test(tcase, paused_stream_gets_only_the_last_values);
+    tcase_add_test(tcase, listing_reaches_synced_although_the_journal_overflows);
+    tcase_add_test(tcase, listing_continues_on_another_node);
+    tcase_add_loop_test(tcase, stream_continues_while_the_journal_has_all_changes, 0, 2);
+    tcase_add_test(tcase, writes_to_other_keys_do_not_touch_a_stream);
+    tcase_add_test(tcase, views_beyond_the_budget_are_revoked_but_not_the_oldest);
+    tcase_add_test(tcase, lagging_node_waits_for_the_position_and_resets_after_a_snapshot);
+    tcase_add_test(tcase, copy_from_a_diverged_state_is_reset);
+    tcase_add_test(tcase, shutdown_ends_a_paused_stream_with_its_position);
+    tcase_add_test(tcase, transaction_that_is_undone_has_no_events);
+    tcase_add_test(tcase, journal_keeps_long_keys_intact_within_its_bytes);
+    tcase_add_test(tcase, topics_match_exactly_those_that_cover_a_key);
+}
+
+CHECK_MAIN(add_tests)
