@@ -16,6 +16,7 @@
 #include <assert.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <unistd.h>
 
 /* Descriptors, by their bits. The first are those of HTTP/1. */
 enum { READY_HTTP = 3, READY_DOOR = 4, READY_GRPC = 8 };
@@ -35,7 +36,8 @@ static void take(void *context, const struct accepted_connection *guest, enum pr
         greeting = api->options.prefer_http2 ? PROTOCOL_TLS_HTTP2 : PROTOCOL_TLS;
     }
     bool says_tls = greeting == PROTOCOL_TLS || greeting == PROTOCOL_TLS_HTTP2;
-    struct tls *tls = api->options.tls;
+    const struct listener *listener = &api->listeners[guest->listener];
+    struct tls *tls = listener->tls ? api_tls(api, listener->kind) : NULL;
     bool secured = tls != NULL && (says_tls || !tls_is_optional(tls));
     if (tls != NULL && !secured) {
         tls_count_plain(tls, &guest->address, guest->address_size);
@@ -51,19 +53,46 @@ static void on_limit(void *context, enum limit limit) {
     api_record_limit(context, limit);
 }
 
+/* Opens all sockets, or none. */
+static bool open_listeners(struct api *api, struct acceptor_options *acceptor, struct storage_message *out_message) {
+    const struct api_options *options = &api->options;
+    if (options->listener_count == 0) {
+        api->listener_count = acceptor->listening_count = 1;
+        api->listeners[0] = (struct listener){.kind = LISTENER_ALL, .tls = options->tls != NULL};
+        snprintf(api->listeners[0].host, sizeof api->listeners[0].host, "%s", options->listen_host);
+        acceptor->listening[0] =
+            listen_open(options->listen_host, options->listen_port, &api->listeners[0].port, out_message);
+        return acceptor->listening[0] >= 0;
+    }
+    api->listener_count = acceptor->listening_count = options->listener_count;
+    for (size_t i = 0; i < options->listener_count; i++) {
+        api->listeners[i] = options->listeners[i];
+        acceptor->listening[i] = listen_open_listener(&api->listeners[i], out_message);
+        if (acceptor->listening[i] < 0) {
+            while (i > 0) {
+                close(acceptor->listening[--i]);
+            }
+            return false;
+        }
+    }
+    return true;
+}
+
 /* False: one of them did not start. */
-static bool start(struct api *api, int listening) {
+static bool start(struct api *api, struct storage_message *out_message) {
     const struct extension_api *other_api = api->options.extension_api;
     bool grpc = other_api != NULL && other_api->find_method != NULL;
+    struct acceptor_options options = {.detect_protocol = grpc || tls_is_optional(api->options.tls),
+                                       .context = api,
+                                       .has_capacity = has_room,
+                                       .on_connection = take,
+                                       .on_limit = on_limit};
+    if (!open_listeners(api, &options, out_message)) {
+        return false;
+    }
     api->http = http_create(api);
     api->grpc = grpc ? grpc_create(api, other_api->find_method) : NULL;
-    const struct acceptor_options options = {.listening = listening,
-                                             .detect_protocol = grpc || tls_is_optional(api->options.tls),
-                                             .pending_max = api->options.connections_max,
-                                             .context = api,
-                                             .has_capacity = has_room,
-                                             .on_connection = take,
-                                             .on_limit = on_limit};
+    options.pending_max = api->options.connections_max; /* http_create may have lowered it. */
     api->acceptor = acceptor_open(&options);
     if (api->http != NULL && api->acceptor != NULL && (api->grpc != NULL || !grpc)) {
         return true;
@@ -74,6 +103,8 @@ static bool start(struct api *api, int listening) {
     }
     acceptor_destroy(api->acceptor);
     http_destroy(api->http);
+    snprintf(out_message->text, sizeof out_message->text, "cannot serve HTTP on %s port %u: the server did not start",
+             api->listeners[0].host, api->listeners[0].port);
     return false;
 }
 
@@ -84,11 +115,6 @@ static size_t limit_of(size_t given, size_t most) {
 
 struct api *api_create(const struct api_options *options, const struct api_host *host, struct node *node,
                        struct peers *peers, struct storage_message *out_message) {
-    uint16_t port = 0;
-    int listening = listen_open(options->listen_host, options->listen_port, &port, out_message);
-    if (listening < 0) {
-        return NULL;
-    }
     struct api *api = memory_zalloc(sizeof *api);
     api->options = *options;
     api->host = *host;
@@ -99,6 +125,7 @@ struct api *api_create(const struct api_options *options, const struct api_host 
         .advertise_url = options->advertise_url,
         .client_url = options->client_url,
         .tls = options->tls != NULL,
+        .has_separate_ports = options->listener_count > 0,
         .allow_hosts = options->allow_hosts,
         .allow_origins = options->allow_origins,
     };
@@ -108,12 +135,15 @@ struct api *api_create(const struct api_options *options, const struct api_host 
     api->now_ms = options->started_ms;
     api->started_wall_ms = now_us(CLOCK_REALTIME) / 1000;
     api->find_route = route_find;
-    api->port = port;
-    if (!start(api, listening)) {
-        snprintf(out_message->text, sizeof out_message->text, "cannot serve HTTP on %s port %u: the server did not start",
-                 options->listen_host, port);
+    if (!start(api, out_message)) {
         free(api);
         return NULL;
+    }
+    for (size_t i = 0; i < options->listener_count; i++) {
+        ports_log(&api->listeners[i], api_is_open(api, &api->listeners[i]), options->diagnostics);
+    }
+    if (options->peer_tls != NULL) {
+        api->peer_hosts = peer_hosts_create(peers, options->advertise_url, options->initial_cluster);
     }
     api->extension_state = options->extension_api != NULL ? options->extension_api->create(api) : NULL;
     return api;
@@ -126,6 +156,7 @@ void api_destroy(struct api *api) {
         grpc_destroy(api->grpc);
         http_destroy(api->http);
         members_status_end_all(api);
+        peer_hosts_destroy(api->peer_hosts);
         if (api->extension_state != NULL) {
             api->options.extension_api->destroy(api->extension_state);
         }
@@ -134,7 +165,18 @@ void api_destroy(struct api *api) {
 }
 
 uint16_t api_port(const struct api *api) {
-    return api->port;
+    return api->listeners[0].port;
+}
+
+const struct listener *api_find_listener(const struct api *api, enum listener_kind kind) {
+    const struct listener *found = NULL;
+    for (size_t i = 0; i < api->listener_count; i++) {
+        const struct listener *listener = &api->listeners[i];
+        if (listener->kind == kind && (found == NULL || (found->tls && !listener->tls))) {
+            found = listener;
+        }
+    }
+    return found;
 }
 
 unsigned api_descriptors(const struct api *api, int *out_descriptors, unsigned capacity) {
@@ -247,9 +289,13 @@ static bool has_unused_connection(const struct connections *connections) {
 
 bool api_has_handshakes(const struct api *api) {
     /* In the order in which a connection passes these stages, so that none slips through. */
-    return listen_has_half_open(api->port) || acceptor_has_backlog(api->acceptor) ||
-           acceptor_pending_count(api->acceptor) > 0 || has_unused_connection(http_connections(api->http)) ||
-           (api->grpc != NULL && grpc_has_handshakes(api->grpc));
+    for (size_t i = 0; i < api->listener_count; i++) {
+        if (listen_has_half_open(api->listeners[i].port)) {
+            return true;
+        }
+    }
+    return acceptor_has_backlog(api->acceptor) || acceptor_pending_count(api->acceptor) > 0 ||
+           has_unused_connection(http_connections(api->http)) || (api->grpc != NULL && grpc_has_handshakes(api->grpc));
 }
 
 void api_refuse_callers(const struct api *api) {

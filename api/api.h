@@ -18,6 +18,8 @@ void api_destroy(struct api *api);
 
 /* The port it listens on: listen_port, or the one the kernel chose when that was 0. */
 uint16_t api_port(const struct api *api);
+/* Returns a bound listener of this kind, preferably one without TLS, or NULL. */
+const struct listener *api_find_listener(const struct api *api, enum listener_kind kind);
 
 /* The descriptors to poll for reading (MHD's epoll and our own): fills up to `capacity`, answers how many. */
 unsigned api_descriptors(const struct api *api, int *out_descriptors, unsigned capacity);

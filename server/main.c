@@ -105,7 +105,9 @@ static const struct {
 static void close_up(const struct options *options) {
     umask(0077);
     prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0);
-    if (options->token_file != NULL || options->tls_key != NULL) {
+    const struct options_ports *ports = &options->ports;
+    if (options->token_file != NULL || options->tls_key != NULL || ports->client_tls.key != NULL ||
+        ports->peer_tls.key != NULL || ports->peer_tls.client_key != NULL) {
         const struct rlimit least = {1, 1};
         if (setrlimit(RLIMIT_CORE, &least) != 0) { /* The limit is 0 already, for good. */
             prctl(PR_SET_DUMPABLE, 0);

@@ -115,29 +115,24 @@ static enum raftd_end open_tokens(struct raftd *node) {
         tokens_make_optional(node->watched.tokens);
     }
     tokens_log_warnings(node->watched.tokens, &node->diagnostics);
-    if (tokens_has_certificates(node->watched.tokens) && options->tls_ca == NULL) {
+    if (tokens_has_certificates(node->watched.tokens) && options->tls_ca == NULL && options->ports.client_tls.ca == NULL) {
         diagnostics_write(&node->diagnostics, DIAGNOSTICS_WARNING, "tokens",
-                          "%s names certificates, but they are ignored without --tls-ca", options->token_file);
+                          "%s names certificates, but they are ignored without %s", options->token_file,
+                          options->ports.count > 0 ? "--trusted-ca-file" : "--tls-ca");
     }
     return RAFTD_ENDED;
 }
 
 static enum raftd_end open_tls(struct raftd *node) {
-    const struct tls_files files = {node->options.tls_cert, node->options.tls_key, node->options.tls_ca};
-    const struct tls_owner owner = {.id = node->options.id, .alone = !knows_others(&node->options)};
+    const struct options *options = &node->options;
     struct tls_message message;
-    if (files.certificate == NULL) {
-        return RAFTD_ENDED;
-    }
-    if (tls_in_use) {
+    if (tls_in_use && options->tls_cert != NULL) {
         return fail(node, RAFTD_WRONG_OPTION, "TLS: another node in this process already uses it, and only one can");
     }
-    node->watched.tls = tls_open(&files, &owner, &message);
-    tls_in_use = node->watched.tls != NULL;
-    if (tls_in_use && node->options.tls_optional) {
-        tls_make_optional(node->watched.tls);
-    }
-    return node->watched.tls != NULL ? RAFTD_ENDED : fail(node, RAFTD_WRONG_OPTION, "TLS: %s", message.text);
+    bool opened =
+        certificates_open(&node->watched.certificates, options, !knows_others(options), &node->diagnostics, &message);
+    tls_in_use = tls_in_use || node->watched.certificates.list[TLS_MAIN] != NULL;
+    return opened ? RAFTD_ENDED : fail(node, RAFTD_WRONG_OPTION, "TLS: %s", message.text);
 }
 
 static enum raftd_end open_audit(struct raftd *node) {
@@ -218,7 +213,7 @@ static enum raftd_end restore(struct raftd *node) {
         .cluster = &options->cluster,
         .id = options->id,
         .joins = options->join_url[0] != '\0' || options->replace,
-        .tls = node->watched.tls == NULL ? NULL : tls_files(node->watched.tls),
+        .tls = certificates_for_requests(&node->watched.certificates, options),
         .token = node->watched.tokens == NULL ? NULL : tokens_peer(node->watched.tokens),
     };
     struct storage_message message = {.text = ""};
@@ -270,11 +265,17 @@ static enum raftd_end build(struct raftd *node, const sigset_t *signals) {
         how = ", which joins ";
         whom = options->join_url;
     }
+    const struct listener *client = reactor_find_listener(node->reactor, LISTENER_CLIENT);
     diagnostics_write(&node->diagnostics, DIAGNOSTICS_INFO, "raftd",
                       "version %s, node %llu%s%s, listening on %s port %u as %s, data in %s, machine %s", RAFTD_VERSION,
-                      (unsigned long long)options->id, how, whom, options->listen.host, options->listen.port,
-                      options->advertise_url, options->data_dir, options->machine->name);
-    local_node_record_url(options);
+                      (unsigned long long)options->id, how, whom, client != NULL ? client->host : options->listen.host,
+                      client != NULL ? client->port : options->listen.port, options->advertise_url, options->data_dir,
+                      options->machine->name);
+    if (client != NULL) {
+        local_node_record_listeners(options->data_dir, client, reactor_find_listener(node->reactor, LISTENER_METRICS));
+    } else {
+        local_node_record_url(options);
+    }
     if (passed_over != NULL) {
         warn_of_own_cluster(node, passed_over);
     }
@@ -346,12 +347,12 @@ static void finish(struct raftd *node) {
     reactor_destroy(node->reactor);
     storage_close(node->storage);
     audit_close(node->watched.audit);
-    if (node->watched.tls != NULL) {
+    if (node->watched.certificates.list[TLS_MAIN] != NULL) {
         pthread_mutex_lock(&beginning);
-        tls_close(node->watched.tls);
         tls_in_use = false;
         pthread_mutex_unlock(&beginning);
     }
+    certificates_close(&node->watched.certificates);
     tokens_close(node->watched.tokens);
     if (node->reactor != NULL) {
         diagnostics_write(&node->diagnostics, DIAGNOSTICS_INFO, "raftd", "ended");

@@ -61,7 +61,11 @@ static void hand_out(struct reactor *reactor, uint64_t now_ms) {
 
 /* Files of tokens or certificates, which may change, an audit log, which may be moved, or a program, which may end. */
 static bool has_watched(const struct reactor *reactor) {
-    return reactor->tokens != NULL || reactor->tls != NULL || reactor->audit != NULL || reactor->program;
+    bool any = reactor->audit != NULL || reactor->program;
+    for (size_t i = 0; i < REACTOR_FILES; i++) {
+        any = any || reactor->files[i] != NULL;
+    }
+    return any;
 }
 
 static void refresh(struct reactor *reactor, uint64_t now_ms) {
@@ -70,10 +74,13 @@ static void refresh(struct reactor *reactor, uint64_t now_ms) {
         return;
     }
     reactor->refresh_ms = now_ms + REACTOR_REFRESH_MS;
-    if (reactor->tls != NULL) {
-        audit_refreshed(reactor->audit, "certificates",
-                        tls_refresh(reactor->tls, now_ms, (int64_t)time(NULL), reactor->diagnostics));
-        tls_remind(reactor->tls, now_ms, reactor->diagnostics);
+    for (size_t i = 0; i < TLS_USES; i++) {
+        struct tls *tls = reactor->certificates->list[i];
+        if (tls != NULL) {
+            audit_refreshed(reactor->audit, "certificates",
+                            tls_refresh(tls, now_ms, (int64_t)time(NULL), reactor->diagnostics));
+            tls_remind(tls, now_ms, reactor->diagnostics);
+        }
     }
     if (reactor->tokens != NULL) {
         enum refreshed refreshed = tokens_refresh(reactor->tokens, reactor->diagnostics);

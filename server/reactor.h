@@ -7,6 +7,7 @@
 #define RAFTD_REACTOR_H
 
 #include "server/access/audit.h"
+#include "server/bootstrap/certificates.h"
 #include "server/common/diagnostics.h"
 #include "server/options/options.h"
 #include "server/supervisor.h"
@@ -22,7 +23,7 @@ struct reactor;
 /* What is looked at about once a second while the node runs; NULL: it has none. Borrowed. */
 struct reactor_watched {
     struct tokens *tokens; /* Without, nobody is asked who they are. */
-    struct tls *tls;       /* Without, it is http. */
+    struct certificates certificates;
     struct audit *audit;
     bool program; /* The state machine is one (server/machine/plugin/machine_exec.h). */
 };
@@ -39,6 +40,8 @@ struct reactor *reactor_create(const struct options *options, const struct react
 sigset_t reactor_ending_signals(void);
 
 /* To look at while the reactor does not run. */
+/* Returns a bound listener of this kind, preferably one without TLS, or NULL. */
+const struct listener *reactor_find_listener(const struct reactor *reactor, enum listener_kind kind);
 const struct node *reactor_node(const struct reactor *reactor);
 
 /* From any thread: ends it like SIGTERM. */

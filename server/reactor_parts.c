@@ -146,7 +146,7 @@ static bool start_io(struct reactor *reactor, struct storage_message *out_messag
     const struct options *options = reactor->options;
     const struct peers_options peers_options = {
         .connect_timeout_ms = REACTOR_CONNECT_TIMEOUT_MS,
-        .tls = reactor->tls != NULL ? tls_files(reactor->tls) : NULL,
+        .tls = certificates_for_requests(reactor->certificates, options),
         .tls_optional = options->tls_optional,
         .answer_bytes_max = options->ndjson_bytes_max + REACTOR_FRAMING_BYTES,
     };
@@ -230,12 +230,18 @@ static bool start_api(struct reactor *reactor, uint64_t now_ms, struct storage_m
     const struct api_options api_options = {
         .listen_host = options->listen.host,
         .listen_port = options->listen.port,
+        .listeners = options->ports.listeners,
+        .listener_count = options->ports.count,
+        .initial_cluster = options->member.initial_cluster,
+        .allows_any_host = options->ports.open,
         .advertise_url = options->advertise_url,
         .client_url = options->client_url,
         .allow_hosts = (const char *const *)options->allow_hosts,
         .allow_origins = (const char *const *)options->allow_origins,
         .tokens = reactor->tokens,
-        .tls = reactor->tls,
+        .tls = reactor->certificates->list[TLS_MAIN],
+        .peer_tls = reactor->certificates->list[TLS_PEER],
+        .peer_client_tls = reactor->certificates->list[TLS_PEER_CLIENT],
         .audit = reactor->audit,
         .diagnostics = reactor->diagnostics,
         .backups = reactor->backups,
@@ -265,8 +271,11 @@ static bool start_api(struct reactor *reactor, uint64_t now_ms, struct storage_m
 
 /* Last: from here on the reactor may be woken for them. */
 static void watch_files(struct reactor *reactor) {
-    reactor->files[0] = reactor->tls != NULL ? tls_watch(reactor->tls) : NULL;
-    reactor->files[1] = reactor->tokens != NULL ? tokens_watch(reactor->tokens) : NULL;
+    for (size_t i = 0; i < TLS_USES; i++) {
+        struct tls *tls = reactor->certificates->list[i];
+        reactor->files[i] = tls != NULL ? tls_watch(tls) : NULL;
+    }
+    reactor->files[TLS_USES] = reactor->tokens != NULL ? tokens_watch(reactor->tokens) : NULL;
     for (size_t i = 0; i < REACTOR_FILES; i++) {
         if (reactor->files[i] != NULL) {
             file_watch_start(reactor->files[i], files_read, reactor);
@@ -281,7 +290,7 @@ struct reactor *reactor_create(const struct options *options, const struct react
     *reactor = (struct reactor){.options = options,
                                 .diagnostics = diagnostics,
                                 .tokens = watched->tokens,
-                                .tls = watched->tls,
+                                .certificates = &watched->certificates,
                                 .audit = watched->audit,
                                 .program = watched->program,
                                 .storage = storage,
@@ -297,6 +306,10 @@ struct reactor *reactor_create(const struct options *options, const struct react
     reactor->lookup = options->discover == NULL ? NULL : lookup_create(options->discover, wake, reactor);
     watch_files(reactor);
     return reactor;
+}
+
+const struct listener *reactor_find_listener(const struct reactor *reactor, enum listener_kind kind) {
+    return api_find_listener(reactor->api, kind);
 }
 
 const struct node *reactor_node(const struct reactor *reactor) {

@@ -15,7 +15,7 @@
 #include <signal.h>
 #include <stdatomic.h>
 
-enum { REACTOR_FILES = 2 };
+enum { REACTOR_FILES = TLS_USES + 1 };
 
 /* The steps in which a stopping node sends the clients that write by HTTP/1 to other nodes. */
 enum reactor_http_drain {
@@ -26,14 +26,14 @@ enum reactor_http_drain {
 };
 
 struct reactor {
-    const struct options *options;         /* Borrowed. */
-    const struct diagnostics *diagnostics; /* Borrowed. */
-    struct tokens *tokens;                 /* Borrowed; may be NULL. */
-    struct tls *tls;                       /* Borrowed; may be NULL. */
-    struct audit *audit;                   /* Borrowed; may be NULL. */
-    bool program;                          /* Is the state machine. */
-    uint64_t audited;                      /* Of the node's events, so many stand in it. */
-    struct storage *storage;               /* Borrowed. */
+    const struct options *options;           /* Borrowed. */
+    const struct diagnostics *diagnostics;   /* Borrowed. */
+    struct tokens *tokens;                   /* Borrowed; may be NULL. */
+    const struct certificates *certificates; /* Borrowed. */
+    struct audit *audit;                     /* Borrowed; may be NULL. */
+    bool program;                            /* Is the state machine. */
+    uint64_t audited;                        /* Of the node's events, so many stand in it. */
+    struct storage *storage;                 /* Borrowed. */
     struct snapshot_directory *snapshots;
     struct peers *peers;
     struct disk_threads *disk;

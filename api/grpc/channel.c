@@ -1,6 +1,6 @@
 #include "api/grpc/channel.h"
 
-#include "server/access/tls.h"
+#include "server/access/tls_policy.h"
 
 #include <errno.h>
 #include <stdint.h>
@@ -27,7 +27,7 @@ void grpc_identity_close(struct grpc_identity *identity) {
     }
 }
 
-static bool begin_tls(struct grpc_channel *channel, const struct grpc_identity *identity) {
+static bool begin_tls(struct grpc_channel *channel, const struct grpc_identity *identity, struct tls *tls) {
     static unsigned char name[] = "h2";
     const gnutls_datum_t protocol = {name, sizeof name - 1};
     if (gnutls_init(&channel->session, GNUTLS_SERVER | GNUTLS_NONBLOCK | GNUTLS_NO_SIGNAL) < 0) {
@@ -36,15 +36,17 @@ static bool begin_tls(struct grpc_channel *channel, const struct grpc_identity *
     gnutls_transport_set_int(channel->session, channel->descriptor);
     return gnutls_priority_set(channel->session, identity->priorities) >= 0 &&
            gnutls_credentials_set(channel->session, GNUTLS_CRD_CERTIFICATE, identity->credentials) >= 0 &&
-           gnutls_alpn_set_protocols(channel->session, &protocol, 1, 0) >= 0;
+           gnutls_alpn_set_protocols(channel->session, &protocol, 1, 0) >= 0 &&
+           tls_policy_prepare_session(tls, channel->session);
 }
 
-bool grpc_channel_open(struct grpc_channel *channel, int descriptor, const struct grpc_identity *identity) {
+bool grpc_channel_open(struct grpc_channel *channel, int descriptor, const struct grpc_identity *identity,
+                       struct tls *tls) {
     int on = 1;
     (void)setsockopt(descriptor, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
-    *channel = (struct grpc_channel){
-        .descriptor = descriptor, .handshaking = identity != NULL, .readable = true, .writable = true};
-    return identity == NULL || begin_tls(channel, identity);
+    *channel =
+        (struct grpc_channel){.descriptor = descriptor, .handshaking = tls != NULL, .readable = true, .writable = true};
+    return tls == NULL || begin_tls(channel, identity, tls);
 }
 
 void grpc_channel_close(struct grpc_channel *channel) {

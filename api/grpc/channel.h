@@ -4,6 +4,8 @@
 #ifndef RAFTD_API_GRPC_CHANNEL_H
 #define RAFTD_API_GRPC_CHANNEL_H
 
+#include "server/access/tls.h"
+
 #include <gnutls/gnutls.h>
 
 #include <stdbool.h>
@@ -28,8 +30,8 @@ struct grpc_channel {
 bool grpc_identity_open(struct grpc_identity *identity);
 void grpc_identity_close(struct grpc_identity *identity);
 
-/* Takes ownership of `descriptor`. Uses TLS unless `identity` is NULL. Returns false if out of memory. */
-bool grpc_channel_open(struct grpc_channel *channel, int descriptor, const struct grpc_identity *identity);
+/* Takes ownership of `descriptor`. Uses TLS unless `tls` is NULL. Returns false if out of memory. */
+bool grpc_channel_open(struct grpc_channel *channel, int descriptor, const struct grpc_identity *identity, struct tls *tls);
 void grpc_channel_close(struct grpc_channel *channel);
 
 /* Continues the TLS handshake, and clears `handshaking` when it is complete. Returns false if it has failed. */

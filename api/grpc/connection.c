@@ -272,7 +272,8 @@ uint64_t grpc_connection_sweep(struct grpc_connection *connection, uint64_t now_
     return due < next ? due : next;
 }
 
-struct grpc_connection *grpc_connection_create(struct grpc *grpc, int descriptor, bool secured) {
+struct grpc_connection *grpc_connection_create(struct grpc *grpc, int descriptor, enum listener_kind listener,
+                                               bool secured) {
     struct grpc_connection *connection = memory_zalloc(sizeof *connection);
     static const nghttp2_settings_entry settings[] = {
         {NGHTTP2_SETTINGS_MAX_CONCURRENT_STREAMS, GRPC_STREAMS_MAX},
@@ -281,11 +282,13 @@ struct grpc_connection *grpc_connection_create(struct grpc *grpc, int descriptor
     if (nghttp2_session_server_new2(&connection->session, grpc->callbacks, connection, grpc->options) != 0 ||
         nghttp2_submit_settings(connection->session, NGHTTP2_FLAG_NONE, settings, 2) != 0 ||
         nghttp2_session_set_local_window_size(connection->session, NGHTTP2_FLAG_NONE, 0, GRPC_WINDOW_BYTES) != 0 ||
-        !grpc_channel_open(&connection->channel, descriptor, secured ? &grpc->identity : NULL)) {
+        !grpc_channel_open(&connection->channel, descriptor, &grpc->identity,
+                           secured ? api_tls(grpc->api, listener) : NULL)) {
         fatal_message_print("raftd: out of memory for a connection\n");
         abort();
     }
     connection->grpc = grpc;
+    connection->listener = listener;
     connection->begun_ms = connection->received_ms = grpc->api->now_ms;
     LIST_PUSH(grpc->connections, connection);
     grpc->api->grpc_connections++;

@@ -16,7 +16,8 @@ static bool is_invalid(const struct certificate_identity *certificate) {
 
 static void verify_certificate(struct grpc_connection *connection) {
     const struct api *api = connection->grpc->api;
-    certificate_identity_verify(&connection->certified, api->options.tls, connection->channel.session, api->now_ms);
+    gnutls_session_t session = connection->channel.session;
+    certificate_identity_verify(&connection->certified, tls_of_session(session), session, api->now_ms);
 }
 
 uint64_t grpc_connection_check_certificate(struct grpc_connection *connection) {

@@ -27,7 +27,7 @@ struct grpc *grpc_create(struct api *api, grpc_find_method find) {
     grpc->events = epoll_create1(EPOLL_CLOEXEC);
     grpc->callbacks = grpc_session_callbacks();
     if (grpc->events < 0 || grpc->callbacks == NULL || nghttp2_option_new(&grpc->options) != 0 ||
-        (api->options.tls != NULL && !grpc_identity_open(&grpc->identity))) {
+        ((api->options.tls != NULL || api->options.peer_tls != NULL) && !grpc_identity_open(&grpc->identity))) {
         grpc_destroy(grpc);
         return NULL;
     }
@@ -88,7 +88,8 @@ void grpc_add_connection(struct grpc *grpc, const struct accepted_connection *ac
         close(accepted->descriptor);
         return;
     }
-    struct grpc_connection *connection = grpc_connection_create(grpc, accepted->descriptor, secured);
+    struct grpc_connection *connection =
+        grpc_connection_create(grpc, accepted->descriptor, grpc->api->listeners[accepted->listener].kind, secured);
     struct epoll_event event = {.events = EPOLLIN | EPOLLOUT | EPOLLRDHUP | EPOLLET, .data.ptr = connection};
     if (epoll_ctl(grpc->events, EPOLL_CTL_ADD, accepted->descriptor, &event) != 0) {
         grpc_connection_destroy(connection);

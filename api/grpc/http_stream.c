@@ -174,6 +174,7 @@ void grpc_http_stream_begin(struct grpc_stream *stream, bool has_body) {
     http->held = held;
     http->transport = (struct connection_transport){.context = stream,
                                                     .fields = connection->fields,
+                                                    .listener = connection->listener,
                                                     .session = connection->channel.session,
                                                     .certified = &connection->certified,
                                                     .respond = on_respond,

@@ -106,6 +106,7 @@ struct grpc_connection {
     size_t stream_count;
     struct grpc_headers headers; /* The header block being received. */
     struct header_list fields;   /* The same block, complete, in case it is not that of a gRPC call. */
+    enum listener_kind listener;
     struct certificate_identity certified;
     struct grpc_anonymous_use anonymous;
     bool authenticated;        /* The connection has had a call that was not anonymous. */
@@ -180,7 +181,8 @@ void grpc_schedule_sweep(struct grpc *grpc, uint64_t at_ms);
 /* Writes and reads a bounded amount. Responses to the input go out in the connection's next turn, together with those that
  * the node has produced by then. May free the connection. */
 void grpc_connection_turn(struct grpc_connection *connection);
-struct grpc_connection *grpc_connection_create(struct grpc *grpc, int descriptor, bool secured);
+struct grpc_connection *grpc_connection_create(struct grpc *grpc, int descriptor, enum listener_kind listener,
+                                               bool secured);
 void grpc_connection_destroy(struct grpc_connection *connection);
 /* Tries to send GOAWAY, and frees the connection at once. */
 void grpc_connection_evict(struct grpc_connection *connection);

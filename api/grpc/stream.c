@@ -203,13 +203,15 @@ static void begin_non_grpc(struct grpc_stream *stream, const struct grpc_method 
 void grpc_stream_begin(struct grpc_stream *stream, bool has_body) {
     const struct grpc_headers *headers = &stream->connection->headers;
     struct grpc_call *call = &stream->call;
-    const struct grpc_method *method =
-        headers->path_size <= GRPC_PATH_MAX ? stream->connection->grpc->find(headers->path, headers->path_size) : NULL;
+    bool serves_calls = stream->connection->listener == LISTENER_ALL || stream->connection->listener == LISTENER_CLIENT;
+    const struct grpc_method *method = serves_calls && headers->path_size <= GRPC_PATH_MAX
+                                           ? stream->connection->grpc->find(headers->path, headers->path_size)
+                                           : NULL;
     if (headers->authorization.count == 0 && grpc_connection_close_if_lapsed(stream->connection)) {
         grpc_stream_refuse(stream, NULL);
         return;
     }
-    if (!headers->is_post || !headers->is_grpc) {
+    if (!serves_calls || !headers->is_post || !headers->is_grpc) {
         begin_non_grpc(stream, method, has_body);
         return;
     }

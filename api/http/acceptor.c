@@ -29,7 +29,8 @@ struct pending {
 struct acceptor {
     struct acceptor_options options;
     int events;               /* The acceptor's epoll descriptor; -1: closed. */
-    uint64_t paused_until_ms; /* End of the pause; 0: the listening socket is in the epoll set. */
+    uint64_t paused_until_ms; /* End of the pause; 0: the listening sockets are in the epoll set. */
+    size_t rounds;            /* Calls of accept_some. */
     size_t count;
     struct pending *first; /* Connections whose protocol is not known yet, oldest first. */
     struct pending *last;
@@ -37,7 +38,19 @@ struct acceptor {
 
 static bool resume_listening(struct acceptor *acceptor) {
     struct epoll_event event = {.events = EPOLLIN, .data.ptr = NULL};
-    return epoll_ctl(acceptor->events, EPOLL_CTL_ADD, acceptor->options.listening, &event) == 0;
+    for (size_t i = 0; i < acceptor->options.listening_count; i++) {
+        if (epoll_ctl(acceptor->events, EPOLL_CTL_ADD, acceptor->options.listening[i], &event) != 0 && errno != EEXIST) {
+            return false;
+        }
+    }
+    return true;
+}
+
+static void close_listening(const struct acceptor_options *options) {
+    for (size_t i = 0; i < options->listening_count; i++) {
+        shutdown(options->listening[i], SHUT_RDWR); /* A child of the embedding program may share the socket. */
+        close(options->listening[i]);
+    }
 }
 
 struct acceptor *acceptor_open(const struct acceptor_options *options) {
@@ -48,7 +61,7 @@ struct acceptor *acceptor_open(const struct acceptor_options *options) {
         if (acceptor->events >= 0) {
             close(acceptor->events);
         }
-        close(options->listening);
+        close_listening(options);
         free(acceptor);
         return NULL;
     }
@@ -81,8 +94,8 @@ static void close_oldest_pending(struct acceptor *acceptor) {
 
 static void pause_listening(struct acceptor *acceptor, uint64_t now_ms) {
     report_limit(acceptor, LIMIT_FILE_DESCRIPTORS);
-    if (acceptor->paused_until_ms == 0) {
-        (void)epoll_ctl(acceptor->events, EPOLL_CTL_DEL, acceptor->options.listening, NULL);
+    for (size_t i = 0; i < acceptor->options.listening_count; i++) {
+        (void)epoll_ctl(acceptor->events, EPOLL_CTL_DEL, acceptor->options.listening[i], NULL);
     }
     acceptor->paused_until_ms = now_ms + PAUSE_MS;
 }
@@ -125,8 +138,8 @@ static void dispatch_connection(struct acceptor *acceptor, const struct accepted
     }
 }
 
-/* Accepts one connection. Without capacity, closes the oldest pending connection for it, or pauses if there is none.
- * Returns false if no connection was accepted. */
+/* Accepts one connection from the socket `out_accepted->listener`. Without capacity, closes the oldest pending connection
+ * for it, or pauses if there is none. Returns false if no connection was accepted. */
 static bool accept_one(struct acceptor *acceptor, struct accepted_connection *out_accepted, uint64_t now_ms) {
     bool has_capacity = acceptor->options.has_capacity(acceptor->options.context);
     if (!has_capacity && acceptor->first == NULL) {
@@ -134,8 +147,9 @@ static bool accept_one(struct acceptor *acceptor, struct accepted_connection *ou
         return false;
     }
     out_accepted->address_size = sizeof out_accepted->address;
-    out_accepted->descriptor = accept4(acceptor->options.listening, (struct sockaddr *)&out_accepted->address,
-                                       &out_accepted->address_size, SOCK_NONBLOCK | SOCK_CLOEXEC);
+    out_accepted->descriptor =
+        accept4(acceptor->options.listening[out_accepted->listener], (struct sockaddr *)&out_accepted->address,
+                &out_accepted->address_size, SOCK_NONBLOCK | SOCK_CLOEXEC);
     if (out_accepted->descriptor < 0 && (errno == EMFILE || errno == ENFILE || errno == ENOBUFS || errno == ENOMEM)) {
         pause_listening(acceptor, now_ms);
     }
@@ -145,10 +159,16 @@ static bool accept_one(struct acceptor *acceptor, struct accepted_connection *ou
     return out_accepted->descriptor >= 0;
 }
 
-static void accept_some(struct acceptor *acceptor, uint64_t now_ms) {
-    struct accepted_connection accepted = {0};
-    for (int i = 0; i < ACCEPTED_AT_ONCE && accept_one(acceptor, &accepted, now_ms); i++) {
-        dispatch_connection(acceptor, &accepted, now_ms);
+/* Accepts up to `limit` connections from each socket. The sockets take turns at being first, so that a flood on one cannot
+ * take all capacity from the others. */
+static void accept_some(struct acceptor *acceptor, size_t limit, uint64_t now_ms) {
+    size_t count = acceptor->options.listening_count;
+    size_t first = acceptor->rounds++;
+    for (size_t i = 0; i < count; i++) {
+        struct accepted_connection accepted = {.listener = (first + i) % count};
+        for (size_t taken = 0; taken < limit && accept_one(acceptor, &accepted, now_ms); taken++) {
+            dispatch_connection(acceptor, &accepted, now_ms);
+        }
     }
 }
 
@@ -193,7 +213,7 @@ void acceptor_run(struct acceptor *acceptor, uint64_t now_ms) {
         can_accept = can_accept || pending == NULL;
     }
     if (can_accept) { /* Last, because it may free a connection that `events` points to. */
-        accept_some(acceptor, now_ms);
+        accept_some(acceptor, ACCEPTED_AT_ONCE, now_ms);
     }
 }
 
@@ -213,7 +233,9 @@ void acceptor_reject_new(const struct acceptor *acceptor) {
     /* Binds the listening socket to a network device that does not exist, so the kernel finds no listener for new
      * connections. Before Linux 5.7 this needs a capability; without it, clients can connect until acceptor_close. */
     const int no_device = INT_MAX;
-    (void)setsockopt(acceptor->options.listening, SOL_SOCKET, SO_BINDTOIFINDEX, &no_device, sizeof no_device);
+    for (size_t i = 0; i < acceptor->options.listening_count; i++) {
+        (void)setsockopt(acceptor->options.listening[i], SOL_SOCKET, SO_BINDTOIFINDEX, &no_device, sizeof no_device);
+    }
 }
 
 void acceptor_close(struct acceptor *acceptor, uint64_t now_ms) {
@@ -221,18 +243,14 @@ void acceptor_close(struct acceptor *acceptor, uint64_t now_ms) {
         return;
     }
     /* Serves the connections in the kernel's backlog too: closing the socket would reset them in mid-request. */
-    struct accepted_connection accepted = {0};
-    while (accept_one(acceptor, &accepted, now_ms)) {
-        dispatch_connection(acceptor, &accepted, now_ms);
-    }
+    accept_some(acceptor, SIZE_MAX, now_ms);
     while (acceptor->first != NULL) {
         struct pending *pending = acceptor->first;
-        accepted = pending->accepted;
+        struct accepted_connection accepted = pending->accepted;
         remove_pending(acceptor, pending);
         acceptor->options.on_connection(acceptor->options.context, &accepted, PROTOCOL_UNDECIDED);
     }
-    shutdown(acceptor->options.listening, SHUT_RDWR); /* A child of the embedding program may share the socket. */
-    close(acceptor->options.listening);
+    close_listening(&acceptor->options);
     close(acceptor->events);
     acceptor->events = -1;
     acceptor->paused_until_ms = 0;
@@ -246,8 +264,13 @@ void acceptor_destroy(struct acceptor *acceptor) {
 }
 
 bool acceptor_has_backlog(const struct acceptor *acceptor) {
-    struct pollfd listening = {.fd = acceptor->options.listening, .events = POLLIN};
-    return poll(&listening, 1, 0) == 1 && (listening.revents & POLLIN) != 0;
+    for (size_t i = 0; i < acceptor->options.listening_count; i++) {
+        struct pollfd listening = {.fd = acceptor->options.listening[i], .events = POLLIN};
+        if (poll(&listening, 1, 0) == 1 && (listening.revents & POLLIN) != 0) {
+            return true;
+        }
+    }
+    return false;
 }
 
 size_t acceptor_pending_count(const struct acceptor *acceptor) {

@@ -8,6 +8,7 @@
 
 #include "api/http/protocol_detection.h"
 #include "api/metrics/limit_table.h"
+#include "server/common/listener.h"
 
 #include <stdbool.h>
 #include <stdint.h>
@@ -17,10 +18,12 @@ struct accepted_connection {
     int descriptor; /* Non-blocking. The receiver of the connection owns it. */
     struct sockaddr_storage address;
     socklen_t address_size;
+    size_t listener; /* Index of the socket that has accepted it. */
 };
 
 struct acceptor_options {
-    int listening;        /* The listening socket. The acceptor takes ownership. */
+    int listening[LISTENERS_MAX]; /* The listening sockets. The acceptor takes ownership. */
+    size_t listening_count;
     bool detect_protocol; /* The port serves several protocols. */
     size_t pending_max;
     void *context;
@@ -34,7 +37,7 @@ struct acceptor_options {
 
 struct acceptor;
 
-/* Creates the acceptor. Returns NULL, and closes the listening socket, if epoll cannot be set up. */
+/* Creates the acceptor. Returns NULL, and closes the listening sockets, if epoll cannot be set up. */
 struct acceptor *acceptor_open(const struct acceptor_options *options);
 /* Frees the acceptor, which must be closed. Does nothing if it is NULL. */
 void acceptor_destroy(struct acceptor *acceptor);

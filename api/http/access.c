@@ -5,10 +5,13 @@
 #include "api/http/http.h"
 #include "api/http/internal.h"
 
+#include "server/base/memory.h"
+
 #include <inttypes.h>
 #include <net/if.h>
 #include <netdb.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <strings.h>
 #include <sys/socket.h>
@@ -140,7 +143,60 @@ bool access_recheck(const struct tokens *tokens, const struct certificate_identi
                : check_certificate(tokens, certificate, needed, principal, out_problem);
 }
 
-bool access_check_node(struct request *request, uint64_t id, struct problem *out_problem) {
+/* Returns true if the certificate is valid for the host of the sender. A sender outside the cluster may only probe and
+ * apply to join, with a certificate for the URL that it gives. `message` is NULL for a GET, and until the body has arrived.
+ */
+static bool has_host_of_sender(const struct request *request, struct certificate_identity *certificate,
+                               const struct message_request *message) {
+    const struct api *api = request->api;
+    uint64_t id = message != NULL ? message->address.from : request->connection->peer_id;
+    const char *url = node_member_url(api->node, id);
+    if (peer_hosts_match_url(certificate, url)) {
+        return true;
+    }
+    const struct route *route = request->route;
+    bool may_apply = route->body == ROUTE_PEER && (route->kind == MESSAGE_PROBE || route->kind == MESSAGE_CHANGE);
+    if (message == NULL ? may_apply && certificate_identity_has_any_host(certificate)
+                        : url == NULL && peer_hosts_match_url(certificate, peer_hosts_find_applicant(message))) {
+        return true;
+    }
+    struct node_status *status = memory_alloc(sizeof *status);
+    node_status(api->node, status);
+    uint64_t wanted = message != NULL && url != NULL ? id : 0;
+    bool matches = peer_hosts_match(api->peer_hosts, certificate, wanted, &status->members, api->now_ms);
+    free(status);
+    return matches;
+}
+
+/* Checks a request on a peer port, where certificates name hosts. */
+static bool check_peer_host(struct request *request, const struct message_request *message, struct problem *out_problem) {
+    struct api *api = request->api;
+    if (!http_is_secured(request) || tls_files(api->options.peer_tls)->authority == NULL) {
+        return true;
+    }
+    struct certificate_identity *certificate = http_certified(request);
+    if (certificate->verified && has_host_of_sender(request, certificate, message)) {
+        return true;
+    }
+    const char *url = message != NULL ? node_member_url(api->node, message->address.from) : NULL;
+    if (!certificate->verified) {
+        problem_set(out_problem, PROBLEM_FORBIDDEN, false, "%s", certificate->why);
+    } else if (url != NULL) {
+        problem_set(out_problem, PROBLEM_FORBIDDEN, false, "the certificate is not valid for the sender's peer URL %s",
+                    url);
+    } else {
+        problem_set(out_problem, PROBLEM_FORBIDDEN, false, "the certificate is not valid for the peer URL of any member");
+    }
+    access_log_certificate(api, request->connection->descriptor, certificate, out_problem->detail);
+    append_names(certificate, out_problem);
+    return false;
+}
+
+bool access_check_node(struct request *request, const struct message_request *message, struct problem *out_problem) {
+    if (request->connection->listener == LISTENER_PEER) {
+        return check_peer_host(request, message, out_problem);
+    }
+    uint64_t id = message != NULL ? message->address.from : 0;
     const struct tls *tls = request->api->options.tls;
     bool migrating_to_tls = tls_is_optional(request->api->options.tls) && !http_is_secured(request);
     if (tls == NULL || tls_files(tls)->authority == NULL || migrating_to_tls) {

@@ -48,10 +48,10 @@ const char *access_certificate_reason(const struct certificate_identity *certifi
 bool access_check_role(const struct tokens *tokens, const struct access_principal *principal, enum tokens_role needed,
                        struct problem *out_problem);
 
-/* Checks that the connection's certificate belongs to node `id`, or to any node if `id` is 0. Allows everything if nodes
- * have no certificates, and any connection without TLS under --tls-optional. Returns false and sets `out_problem` to
- * `forbidden` on a mismatch. */
-bool access_check_node(struct request *request, uint64_t id, struct problem *out_problem);
+/* Checks that the connection's certificate belongs to the sender of `message`, or to any node if that is NULL. Allows
+ * everything if nodes have no certificates, and any connection without TLS under --tls-optional. Returns false and sets
+ * `out_problem` to `forbidden` on a mismatch. */
+bool access_check_node(struct request *request, const struct message_request *message, struct problem *out_problem);
 
 /* The audit log (server/access/audit.h) records the responses of routes that require the admin role, and all denials of
  * access. */

@@ -4,6 +4,7 @@
 
 #include "server/access/audit.h"
 #include "server/backup/backups.h"
+#include "server/common/listener.h"
 #include "server/node/node.h"
 #include "server/peers/peers.h"
 #include "server/access/tls.h"
@@ -16,6 +17,10 @@ struct extension_api;
 struct api_options {
     const char *listen_host; /* As in --listen: an address or a name; "" and "*" are not accepted. */
     uint16_t listen_port;
+    const struct listener *listeners; /* Separate ports, which replace the one above. */
+    size_t listener_count;
+    const char *initial_cluster; /* NAME=URL, separated by commas; may be NULL. */
+    bool allows_any_host;        /* Only browsers must send a known Host. */
     const char *advertise_url;
     const char *client_url;
     const char *const *allow_hosts;        /* --allow-host, NULL-terminated; may be NULL. */
@@ -24,6 +29,8 @@ struct api_options {
     struct audit *audit;                   /* --audit-log; NULL: none. */
     const struct backups *backups;         /* For /metrics; NULL: this node makes no backups. */
     struct tls *tls;                       /* --tls-cert; NULL: http. */
+    struct tls *peer_tls;                  /* For the ports of peers; may be NULL. */
+    struct tls *peer_client_tls;           /* For requests to peers, if it is not `peer_tls`; may be NULL. */
     const struct diagnostics *diagnostics; /* NULL: nothing is logged. */
     size_t command_bytes_max;              /* 1 MiB. */
     size_t rpc_write_bytes_max;            /* A write request over gRPC; 0: GRPC_WRITE_DEFAULT. */

@@ -1,5 +1,6 @@
 #include "api/http/connections.h"
 
+#include "server/access/tls_policy.h"
 #include "server/base/memory.h"
 
 #include <assert.h>
@@ -40,6 +41,7 @@ gnutls_session_t connections_session(const struct connection *connection) {
 }
 
 void connections_close(struct connections *connections) {
+    free(connections->expected);
     assert(connections->open == 0);
     free(connections->slots);
     lingering_close(&connections->lingering);
@@ -166,9 +168,20 @@ static struct connection *add_slot(struct connections *connections, int descript
     return connection;
 }
 
+void connections_expect(struct connections *connections, int descriptor, enum listener_kind listener) {
+    connections->expected = memory_grow(connections->expected, &connections->expected_capacity, (size_t)descriptor + 1,
+                                        sizeof *connections->expected);
+    connections->expected[descriptor] = listener;
+}
+
 struct connection *connections_add(struct connections *connections, struct MHD_Connection *mhd, int descriptor) {
     struct connection *connection = add_slot(connections, descriptor);
     connection->mhd = mhd;
+    connection->listener = connections->expected[descriptor];
+    gnutls_session_t session = connections_session(connection);
+    if (session != NULL && !tls_policy_prepare_session(api_tls(connections->api, connection->listener), session)) {
+        connections_shut(connection);
+    }
     /* Edge-triggered and for hang-ups alone: a busy connection costs this set nothing. Without a place in it a hang-up goes
      * unnoticed until the answer is written, which is no reason to refuse the connection. */
     struct epoll_event event = {.events = EPOLLRDHUP | EPOLLET, .data.ptr = connection};
@@ -180,6 +193,7 @@ struct connection *connections_add_multiplexed(struct connections *connections,
                                                const struct connection_transport *transport, int descriptor) {
     struct connection *connection = add_slot(connections, descriptor);
     connection->transport = transport;
+    connection->listener = transport->listener;
     connections->multiplexed++;
     return connection;
 }

@@ -34,6 +34,7 @@ struct answer;
 struct connection_transport {
     void *context;
     struct header_list fields;
+    enum listener_kind listener;
     gnutls_session_t session;               /* Borrowed from the HTTP/2 connection; NULL: it has no TLS. */
     struct certificate_identity *certified; /* Borrowed from the HTTP/2 connection, so that it is verified once. */
     /* Sends the response, and takes ownership of its body or source. */
@@ -48,6 +49,7 @@ struct connection {
     struct MHD_Connection *mhd;                   /* NULL: HTTP/2. */
     const struct connection_transport *transport; /* NULL: HTTP/1. */
     int descriptor;
+    enum listener_kind listener;
     size_t slot;
     uint64_t deadline_ms;
     uint64_t quiet_since_ms; /* Since its last answer, or since it was accepted. */
@@ -86,6 +88,8 @@ struct connections {
     int hang_ups;              /* Our epoll descriptor. */
     struct connection **slots; /* Owned array of owned connections; NULL: free. */
     size_t slot_count;
+    enum listener_kind *expected; /* Owned; the arguments of connections_expect, by descriptor. */
+    size_t expected_capacity;
     size_t open;
     size_t multiplexed; /* The share of `open` that are requests by HTTP/2. */
     size_t closing;
@@ -110,6 +114,8 @@ gnutls_session_t connections_session(const struct connection *connection);
 bool connections_open(struct connections *connections, struct api *api, const struct connections_events *events);
 void connections_close(struct connections *connections);
 
+/* Records the kind of listener for connections_add, which libmicrohttpd calls later and with only the descriptor. */
+void connections_expect(struct connections *connections, int descriptor, enum listener_kind listener);
 /* A connection was accepted. One too many closes the one that has been idle for the longest, or, when far too many are
  * busy, the one whose request is oldest; never a peer's, and never a stream. */
 struct connection *connections_add(struct connections *connections, struct MHD_Connection *mhd, int descriptor);

@@ -102,9 +102,13 @@ bool guard_host_allowed(const struct guard *guard, const char *host, size_t size
     return name.size > 0 && (is_ip_literal(name) || is_named(guard, name));
 }
 
+bool guard_is_from_browser(const struct head *head, bool get_returns_data) {
+    return head->origin.count > 0 || (get_returns_data && head->accept_language.count > 0);
+}
+
 bool guard_host_is_for_members(const struct guard *guard, const char *host, size_t size) {
     struct name name = without_port(host, size);
-    return name.size > 0 && !names(guard->client_url, name) &&
+    return name.size > 0 && !guard->has_separate_ports && !names(guard->client_url, name) &&
            (names(guard->advertise_url, name) || member_names(guard->node, name));
 }
 

@@ -15,6 +15,7 @@ struct guard {
     const char *advertise_url;
     const char *client_url;
     bool tls;                         /* We are https. */
+    bool has_separate_ports;          /* The members' own URLs serve no clients. */
     const char *const *allow_hosts;   /* NULL-terminated; may be NULL. */
     const char *const *allow_origins; /* NULL-terminated; may be NULL. */
 };
@@ -22,7 +23,10 @@ struct guard {
 /* May a request be meant for `host` (the Host field, or the authority of an absolute target)? Any port: an IP literal,
  * localhost, the host of our URLs, of a member's, or one of --allow-host. */
 bool guard_host_allowed(const struct guard *guard, const char *host, size_t size);
-/* Whether `host` is that of a member's own URL, and not that of our URL for clients. */
+/* Returns true if a browser may have sent the request. It sends Origin with all but GET and HEAD, and Accept-Language with
+ * everything. Some programs send the latter too, so it counts only where a GET can return data. */
+bool guard_is_from_browser(const struct head *head, bool get_returns_data);
+/* Whether `host` is that of a member's own URL, and not that of our URL for clients. Never with separate ports. */
 bool guard_host_is_for_members(const struct guard *guard, const char *host, size_t size);
 
 /* " HOST:*" for each host that our page's scripts may ask whether its node answers: those of --allow-host, and of our URL

@@ -318,8 +318,12 @@ struct http *http_create(struct api *api) {
         return NULL;
     }
     http->both = -1;
-    bool secured = api->options.tls != NULL;
-    bool plain = !secured || tls_is_optional(api->options.tls);
+    bool secured = false;
+    bool plain = tls_is_optional(api->options.tls);
+    for (size_t i = 0; i < api->listener_count; i++) {
+        secured = secured || api->listeners[i].tls;
+        plain = plain || !api->listeners[i].tls;
+    }
     http->daemons[PLAIN] = plain ? start(http, false) : NULL;
     http->daemons[SECURED] = secured ? start(http, true) : NULL;
     if ((plain && http->daemons[PLAIN] == NULL) || (secured && http->daemons[SECURED] == NULL) ||
@@ -426,6 +430,7 @@ void http_run(struct http *http, unsigned ready) {
 
 void http_take(struct http *http, const struct accepted_connection *guest, bool secured) {
     http->connections.woken = true;
+    connections_expect(&http->connections, guest->descriptor, http->api->listeners[guest->listener].kind);
     /* It closes what it does not take. */
     (void)MHD_add_connection(http->daemons[secured ? SECURED : PLAIN], guest->descriptor,
                              (const struct sockaddr *)&guest->address, guest->address_size);

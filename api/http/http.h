@@ -85,7 +85,7 @@ void http_mark_peer(struct request *request, uint64_t id);
 /* Its client speaks TLS. */
 bool http_is_secured(const struct request *request);
 /* What the connection's certificate says. Borrowed until the next call. */
-const struct certificate_identity *http_certified(struct request *request);
+struct certificate_identity *http_certified(struct request *request);
 /* A name for a request that waits, for answers that come back by ticket; never 0. */
 uint64_t http_ticket(struct request *request);
 /* The request of that name, NULL when it is gone. */

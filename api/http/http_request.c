@@ -97,13 +97,13 @@ bool http_is_secured(const struct request *request) {
     return connections_session(request->connection) != NULL;
 }
 
-const struct certificate_identity *http_certified(struct request *request) {
+struct certificate_identity *http_certified(struct request *request) {
     struct connection *connection = request->connection;
     const struct api *api = connection->all->api;
     gnutls_session_t session = connections_session(connection);
     struct certificate_identity *certified =
         connection->transport != NULL ? connection->transport->certified : &connection->certified;
-    certificate_identity_verify(certified, session != NULL ? api->options.tls : NULL, session, api->now_ms);
+    certificate_identity_verify(certified, session != NULL ? tls_of_session(session) : NULL, session, api->now_ms);
     return certified;
 }
 
@@ -118,6 +118,18 @@ uint64_t http_ticket(struct request *request) {
     struct connections *connections = request->connection->all;
     request->ticket = connections->next_ticket++ << CONNECTIONS_SLOT_BITS | request->connection->slot;
     return request->ticket;
+}
+
+bool request_is_inside(const struct request *request) {
+    const struct head_value *host = &request->head.host;
+    return host->count == 1 && guard_host_is_for_members(&request->api->guard, host->text, host->size);
+}
+
+const char *request_member_url(const struct request *request, const char *url, const char *client_url) {
+    if (client_url == NULL && request->api->guard.has_separate_ports) {
+        return "";
+    }
+    return client_url == NULL || request_is_inside(request) ? url : client_url;
 }
 
 /* -- Responses -- */

@@ -11,6 +11,8 @@
 #include "api/http/route.h"
 #include "api/metrics/samples.h"
 #include "server/access/log_limit.h"
+#include "server/access/ports.h"
+#include "server/peers/peer_hosts.h"
 
 struct acceptor;
 struct grpc;
@@ -54,7 +56,9 @@ struct api {
     struct http *http;                                      /* Owned. */
     struct grpc *grpc;                                      /* Owned; NULL: gRPC is not served. */
     size_t grpc_connections;                                /* Open now; they also count toward HTTP/1's limit. */
-    uint16_t port;                                          /* The listening port. */
+    struct listener listeners[LISTENERS_MAX];               /* With the ports that they are bound to. */
+    size_t listener_count;
+    struct peer_hosts *peer_hosts; /* Owned; NULL unless peers have a certificate of their own. */
     /* Looks up a route in the table of all routes, like route_search. */
     const struct route *(*find_route)(const char *method, const char *path, size_t size, char out_allow[ROUTE_ALLOW_SIZE]);
     void *extension_state; /* State of options.extension_api; NULL: there is none. */
@@ -83,6 +87,27 @@ struct api {
  * closes these two kinds to admit others. */
 static inline bool api_admits_lasting_connection(const struct api *api) {
     return api->grpc_connections + api->http_streams < 2 * (size_t)api->options.connections_max;
+}
+
+/* Returns the certificate for a listener of this kind, or NULL. */
+static inline struct tls *api_tls(const struct api *api, enum listener_kind kind) {
+    return kind == LISTENER_PEER ? api->options.peer_tls : api->options.tls;
+}
+
+static inline bool api_is_open(const struct api *api, const struct listener *listener) {
+    return ports_is_open(listener, api_tls(api, listener->kind), api->options.tokens != NULL);
+}
+
+/* Returns when the first of the node's certificates expires, in seconds since 1970, or 0 if it has none. */
+static inline int64_t api_certificate_expiry_s(const struct api *api) {
+    const struct tls *const all[] = {api->options.tls, api->options.peer_tls, api->options.peer_client_tls};
+    int64_t first_s = 0;
+    for (size_t i = 0; i < sizeof all / sizeof all[0]; i++) {
+        if (all[i] != NULL && (first_s == 0 || tls_expires_s(all[i]) < first_s)) {
+            first_s = tls_expires_s(all[i]);
+        }
+    }
+    return first_s;
 }
 
 /* Records that a limit has turned a client away. Does nothing for LIMIT_COUNT. */

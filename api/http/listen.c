@@ -96,6 +96,26 @@ int listen_open(const char *host, uint16_t port, uint16_t *out_port, struct stor
     return descriptor;
 }
 
+static bool is_bound_to_loopback(int descriptor) {
+    struct sockaddr_storage address = {0};
+    socklen_t size = sizeof address;
+    (void)getsockname(descriptor, (struct sockaddr *)&address, &size);
+    if (address.ss_family == AF_INET6) {
+        return IN6_IS_ADDR_LOOPBACK(&((struct sockaddr_in6 *)&address)->sin6_addr);
+    }
+    return ntohl(((struct sockaddr_in *)&address)->sin_addr.s_addr) >> IN_CLASSA_NSHIFT == IN_LOOPBACKNET;
+}
+
+int listen_open_listener(struct listener *listener, struct storage_message *out_message) {
+    bool is_wildcard = strcmp(listener->host, "0.0.0.0") == 0;
+    int descriptor = is_wildcard ? listen_open("::", listener->port, &listener->port, out_message) : -1;
+    if (descriptor < 0) {
+        descriptor = listen_open(listener->host, listener->port, &listener->port, out_message);
+    }
+    listener->is_local = descriptor >= 0 && is_bound_to_loopback(descriptor);
+    return descriptor;
+}
+
 static bool has_half_open_in(uint8_t family, uint16_t port) {
     int descriptor = socket(AF_NETLINK, SOCK_DGRAM | SOCK_CLOEXEC | SOCK_NONBLOCK, NETLINK_SOCK_DIAG);
     if (descriptor < 0) {

@@ -1,7 +1,8 @@
-/* The one socket that everything comes in by. */
+/* The listening sockets. */
 #ifndef RAFTD_API_LISTEN_H
 #define RAFTD_API_LISTEN_H
 
+#include "server/common/listener.h"
 #include "storage/storage.h"
 
 #include <stdint.h>
@@ -11,6 +12,9 @@
  * IPv4 as well, or alone where the kernel has no IPv6. Answers a descriptor, and the port in `out_port`; -1 with a sentence
  * in `out_message`. */
 int listen_open(const char *host, uint16_t port, uint16_t *out_port, struct storage_message *out_message);
+
+/* Opens a separate port like listen_open, and sets its `port` and `is_local`. As in etcd, 0.0.0.0 includes IPv6. */
+int listen_open_listener(struct listener *listener, struct storage_message *out_message);
 
 /* Returns true if the kernel has responded to a SYN for the local `port`, and waits for the client's ACK. Closing the
  * socket would reset that client. Returns false if the kernel does not report it (sock_diag(7)). */

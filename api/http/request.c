@@ -51,7 +51,13 @@ static void judge_target(struct request *request, bool complete) {
     request->other_api = other_api != NULL && other_api->owns(target->path, target->path_size) ? other_api : NULL;
     const struct route *(*find)(const char *method, const char *path, size_t size, char out_allow[ROUTE_ALLOW_SIZE]) =
         request->other_api != NULL ? other_api->find : request->api->find_route;
-    bool is_unknown = target->encoded_slash && !route_has_key(target->raw_path, target->raw_path_size);
+    const char *wrong_port = ports_check_path(request->connection->listener, target->path, target->path_size);
+    if (wrong_port != NULL) {
+        request->other_api = NULL;
+        refuse(request, PROBLEM_NOT_FOUND, wrong_port);
+    }
+    bool is_unknown =
+        wrong_port != NULL || (target->encoded_slash && !route_has_key(target->raw_path, target->raw_path_size));
     request->route = is_unknown ? NULL : find(request->method, target->path, target->path_size, request->allow);
     if (!whole) {
         refuse(request, PROBLEM_BAD_REQUEST,
@@ -62,7 +68,7 @@ static void judge_target(struct request *request, bool complete) {
 
 static void judge_sender(struct request *request) {
     struct guard own = request->api->guard;
-    own.tls = own.tls && (!tls_is_optional(request->api->options.tls) || http_is_secured(request));
+    own.tls = http_is_secured(request);
     const struct guard *guard = &own;
     const struct head *head = &request->head;
     const struct target *target = &request->target;
@@ -71,9 +77,11 @@ static void judge_sender(struct request *request) {
     if (target->authority != NULL) {
         host = host && guard_host_allowed(guard, target->authority, target->authority_size);
     }
-    if (!host && !route_takes_any_host(target->path, target->path_size)) {
+    bool any_host = request->api->options.allows_any_host && !guard_is_from_browser(head, request->other_api == NULL);
+    if (!host && !any_host && !route_takes_any_host(target->path, target->path_size)) {
         refuse(request, PROBLEM_WRONG_HOST,
-               "the Host of this request is not allowed on this node; add it with --allow-host");
+               own.has_separate_ports ? "the Host of this request is not allowed on this node; add it to RAFTD_ALLOW_HOST"
+                                      : "the Host of this request is not allowed on this node; add it with --allow-host");
     }
     /* Peers name us as they like. But a page that has pointed its own name here (DNS rebinding) sends no Origin with a GET,
      * nor over http a Sec-Fetch-Site. */
@@ -108,14 +116,14 @@ static void judge_cluster(struct request *request) {
 
 static void judge_access(struct request *request) {
     const struct route *route = request->route;
-    if (request->refused || route == NULL) {
+    if (request->refused || route == NULL || request->connection->listener == LISTENER_METRICS) {
         return;
     }
     const struct tokens *tokens = request->api->options.tokens;
     bool by_certificate = tokens != NULL && route->role != TOKENS_NO_ROLE && request->head.authorization.count == 0;
     const struct certificate_identity *certified = by_certificate ? http_certified(request) : NULL;
     if (!access_check(tokens, certified, route, &request->head, &request->who, &request->problem) ||
-        (route->role == TOKENS_PEER && !access_check_node(request, 0, &request->problem))) {
+        (route->role == TOKENS_PEER && !access_check_node(request, NULL, &request->problem))) {
         request->refused = true;
     }
     /* After any 401, a browser forgets the password of the proxy in front, and prompts for it again. */
@@ -474,15 +482,6 @@ void request_close(struct request *request) {
     request_wait(request, NULL, NULL);
     request->gone = true;
     http_resume(request);
-}
-
-bool request_is_inside(const struct request *request) {
-    const struct head_value *host = &request->head.host;
-    return host->count == 1 && guard_host_is_for_members(&request->api->guard, host->text, host->size);
-}
-
-const char *request_member_url(const struct request *request, const char *url, const char *client_url) {
-    return client_url == NULL || request_is_inside(request) ? url : client_url;
 }
 
 struct buffer *request_take_body(struct request *request) {

@@ -112,7 +112,7 @@ void request_close(struct request *request);
 /* Its client has called this node by the host of a member's own URL, as inside a network of containers. */
 bool request_is_inside(const struct request *request);
 /* The URL of a member for the client of this request: `url` for one that is inside, `client_url` for others, unless it is
- * NULL. */
+ * NULL. With separate ports, `url` serves no clients, so an unknown client URL is returned as "". */
 const char *request_member_url(const struct request *request, const char *url, const char *client_url);
 /* Replaces a byte order mark with spaces. If the body is UTF-16, as PowerShell writes it, or is compressed, responds with
  * an error and returns false. Only the handlers of ROUTE_MESSAGE need to call it. */

@@ -198,10 +198,11 @@ static void write_options(struct exposition *text, const struct api *api) {
         exposition_counter(text, "raftd_audit_failures_total", "Lines of the audit log that could not be written.",
                            audit_failures(api->options.audit));
     }
-    if (api->options.tls != NULL) {
+    int64_t expiry_s = api_certificate_expiry_s(api);
+    if (expiry_s != 0) {
         exposition_gauge(text, "raftd_tls_certificate_expires_seconds",
                          "When this node's certificate or its authority's expires, in seconds since 1970.",
-                         (uint64_t)tls_expires_s(api->options.tls));
+                         (uint64_t)expiry_s);
     }
 }
 

@@ -11,7 +11,7 @@ static void undo(struct request *request) {
 
 static void hand_over(struct request *request, const struct message_request *message, struct buffer *body) {
     struct problem problem;
-    if (!access_check_node(request, message->address.from, &problem)) {
+    if (!access_check_node(request, message, &problem)) {
         answer_problem(request, &problem);
         return;
     }

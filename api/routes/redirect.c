@@ -25,6 +25,13 @@ static void write_target(const struct target *target, struct json_writer *writer
 
 static void answer_redirect(struct request *request, raft_node_id leader, const char *member_url, const char *client_url) {
     const char *url = request_member_url(request, member_url, client_url);
+    if (url[0] == '\0') {
+        struct problem problem;
+        problem_set(&problem, PROBLEM_NOT_LEADER, false, "node %llu is the leader, but its client URL is not known yet",
+                    (unsigned long long)leader);
+        answer_problem(request, &problem);
+        return;
+    }
     struct json_writer location = {0};
     json_write_bytes(&location, url, strlen(url));
     write_target(&request->target, &location);

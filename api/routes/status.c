@@ -204,8 +204,9 @@ static void write_times(const struct api *api, struct json_writer *writer) {
     json_write_member_uint64(writer, "elapsed_us", now_us(CLOCK_BOOTTIME));
     json_write_member_uint64(writer, "wall_ms", now_us(CLOCK_REALTIME) / 1000);
     json_write_object_end(writer);
-    if (api->options.tls != NULL) {
-        json_write_member_uint64(writer, "certificate_expires", (uint64_t)tls_expires_s(api->options.tls));
+    int64_t expiry_s = api_certificate_expiry_s(api);
+    if (expiry_s != 0) {
+        json_write_member_uint64(writer, "certificate_expires", (uint64_t)expiry_s);
     } else {
         write_null(writer, "certificate_expires");
     }
@@ -219,6 +220,23 @@ static void write_times(const struct api *api, struct json_writer *writer) {
     } else {
         write_null(writer, "without_tls");
     }
+}
+
+/* Writes nothing for a node with one port: that is open only with --insecure. */
+static void write_open_urls(const struct api *api, struct json_writer *writer) {
+    if (api->options.listener_count == 0) {
+        return;
+    }
+    json_write_name(writer, "open_urls");
+    json_write_array_begin(writer);
+    for (size_t i = 0; i < api->listener_count; i++) {
+        if (api_is_open(api, &api->listeners[i])) {
+            char url[PORTS_URL_SIZE];
+            ports_format_url(&api->listeners[i], url);
+            json_write_text(writer, url);
+        }
+    }
+    json_write_array_end(writer);
 }
 
 static void write_token_warnings(const struct tokens *tokens, struct json_writer *writer) {
@@ -274,6 +292,7 @@ void status_write(const struct api *api, const struct node_status *status, struc
     }
     json_write_object_end(writer);
     write_times(api, writer);
+    write_open_urls(api, writer);
     write_token_warnings(api->options.tokens, writer);
     limit_hits_write_status(api->limit_hits, api->now_ms, writer);
     write_waiting(status, writer);

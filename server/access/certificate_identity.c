@@ -77,6 +77,10 @@ static void read_sans(struct certificate_identity *identity, gnutls_x509_crt_t c
 void certificate_identity_clear(struct certificate_identity *identity) {
     free(identity->names);
     free(identity->escaped_name);
+    free(identity->valid_host);
+    if (identity->certificate != NULL) {
+        gnutls_x509_crt_deinit(identity->certificate);
+    }
     *identity = (struct certificate_identity){0};
 }
 
@@ -98,8 +102,48 @@ void certificate_identity_verify(struct certificate_identity *identity, const st
     int64_t left_s = (int64_t)gnutls_x509_crt_get_expiration_time(certificate) - (int64_t)time(NULL);
     identity->expires_ms = now_ms + 1000 * (uint64_t)(left_s > 0 ? left_s + 1 : 1); /* Its last second is valid. */
     read_common_name(identity, certificate);
+    identity->has_common_name = identity->names_size > 0;
     read_sans(identity, certificate);
-    gnutls_x509_crt_deinit(certificate);
+    if (identity->verified && tls_files(tls)->by_host) {
+        identity->certificate = certificate;
+    } else {
+        gnutls_x509_crt_deinit(certificate);
+    }
+}
+
+bool certificate_identity_has_common_name(const struct certificate_identity *identity, const char *name) {
+    return identity->has_common_name && strcmp(identity->names, name) == 0;
+}
+
+static bool has_san(gnutls_x509_crt_t certificate, int wanted) {
+    int type = 0;
+    for (unsigned i = 0; i < SANS_MAX && type != wanted && type != GNUTLS_E_REQUESTED_DATA_NOT_AVAILABLE; i++) {
+        char name[256];
+        size_t size = sizeof name;
+        type = gnutls_x509_crt_get_subject_alt_name(certificate, i, name, &size, NULL);
+    }
+    return type == wanted;
+}
+
+bool certificate_identity_has_any_host(const struct certificate_identity *identity) {
+    return identity->certificate != NULL &&
+           (has_san(identity->certificate, GNUTLS_SAN_DNSNAME) || has_san(identity->certificate, GNUTLS_SAN_IPADDRESS));
+}
+
+bool certificate_identity_has_host(struct certificate_identity *identity, const char *host) {
+    if (identity->valid_host != NULL && strcmp(identity->valid_host, host) == 0) {
+        return true;
+    }
+    /* Without a DNS name, GnuTLS would compare the common name, which is the name of a user in a client's certificate. */
+    struct in6_addr address;
+    bool is_address = inet_pton(AF_INET, host, &address) == 1 || inet_pton(AF_INET6, host, &address) == 1;
+    if (identity->certificate == NULL || (!is_address && !has_san(identity->certificate, GNUTLS_SAN_DNSNAME)) ||
+        gnutls_x509_crt_check_hostname2(identity->certificate, host, 0) == 0) {
+        return false;
+    }
+    free(identity->valid_host);
+    identity->valid_host = memory_text(host, strlen(host));
+    return true;
 }
 
 uint64_t certificate_identity_node(const struct certificate_identity *identity, const char **out_why) {

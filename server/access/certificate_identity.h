@@ -15,7 +15,10 @@ struct certificate_identity {
     uint64_t node;   /* The node that a verified certificate names; 0: none. */
     char *names;     /* Owned; the common name and the SANs, each followed by a NUL. */
     size_t names_size;
-    char *escaped_name; /* Owned; the common name as RFC 4514 escapes it. NULL: it needs no escapes. */
+    char *escaped_name;            /* Owned; the common name as RFC 4514 escapes it. NULL: it needs no escapes. */
+    bool has_common_name;          /* The first of `names` is the common name. */
+    gnutls_x509_crt_t certificate; /* Owned; kept only if it is verified and certificates name hosts. */
+    char *valid_host;              /* Owned; the last host for which the certificate was found valid. May be NULL. */
     uint64_t checked_ms;
     uint64_t expires_ms; /* When a verified certificate expires, on the clock of `checked_ms`. */
 };
@@ -29,6 +32,12 @@ void certificate_identity_clear(struct certificate_identity *identity);
 
 /* Returns the ID of the node that the certificate names, or 0 with the reason, a string literal, in `out_why`. */
 uint64_t certificate_identity_node(const struct certificate_identity *identity, const char **out_why);
+bool certificate_identity_has_common_name(const struct certificate_identity *identity, const char *name);
+/* Returns true if the certificate is verified, and one of its SANs matches `host`: a name, or an address without brackets.
+ */
+bool certificate_identity_has_host(struct certificate_identity *identity, const char *host);
+/* Returns true if the certificate is verified, and has a host name or an address among its SANs. */
+bool certificate_identity_has_any_host(const struct certificate_identity *identity);
 /* Finds the first name that the token file lists, trying the common name and then the SANs. Copies it to `out_name` and
  * returns its role, which is never TOKENS_PEER. Returns TOKENS_NO_ROLE if there is none. */
 enum tokens_role certificate_identity_role(const struct certificate_identity *identity, const struct tokens *tokens,

@@ -1,12 +1,11 @@
 #include "server/access/tls.h"
 
-#include "server/access/tls_copies.h"
+#include "server/access/tls_state.h"
 #include "server/base/fail.h"
 #include "server/base/memory.h"
 #include "server/json/json.h"
 #include "server/raft/raft.h"
 
-#include <assert.h>
 #include <inttypes.h>
 #include <netdb.h>
 #include <stdio.h>
@@ -14,36 +13,6 @@
 #include <string.h>
 
 enum { DAY_S = 24 * 60 * 60 };
-
-/* What the files said at one time. */
-struct identity {
-    struct identity *next; /* Replaced before this one. Owned. */
-    uint64_t replaced_ms;
-    gnutls_pcert_st chain[TLS_CHAIN_MAX];
-    unsigned chain_count;
-    gnutls_privkey_t key;
-    gnutls_x509_trust_list_t trusted; /* NULL: no authority. */
-    int64_t expires_s;
-    uint64_t node_id; /* As tls_node tells it; 0: none. */
-};
-
-struct tls {
-    struct tls_files files;
-    struct tls_owner owner;
-    struct file_watch *watch;  /* Owned; of the certificate, the key and the authority. */
-    struct tls_copies copies;  /* Of those that `identity` is from, */
-    struct tls_files copied;   /* under these names. */
-    struct identity *identity; /* Owned. */
-    int64_t warned_s;          /* When it was last said that the certificate expires. */
-    bool optional;
-    uint64_t plain;      /* Connections without TLS, */
-    uint64_t told_plain; /* as many were reported, */
-    uint64_t told_ms;    /* then. */
-    char last_plain[NI_MAXHOST];
-};
-
-/* The library's callback has no room for a context. */
-static const struct tls *opened;
 
 /* -- Reading -- */
 
@@ -172,11 +141,21 @@ static bool take_authority(struct identity *identity, const gnutls_datum_t *pem,
     return error > 0 || fail(out_message, "%s holds no CA certificate", path);
 }
 
+static bool read_crls(struct identity *identity, const gnutls_datum_t *bytes, const char *path,
+                      struct tls_message *out_message) {
+    bool is_pem = memmem(bytes->data, bytes->size, "-----BEGIN", strlen("-----BEGIN")) != NULL;
+    int error = gnutls_x509_crl_list_import2(&identity->crls, &identity->crl_count, bytes,
+                                             is_pem ? GNUTLS_X509_FMT_PEM : GNUTLS_X509_FMT_DER, 0);
+    identity->crl_count = error < 0 ? 0 : identity->crl_count;
+    return error >= 0 || fail(out_message, "%s holds no list of revoked certificates: %s", path, gnutls_strerror(error));
+}
+
 /* With another node's certificate it would look healthy and call nobody: the others refuse what it says. */
 static bool names_owner(const struct identity *identity, const struct tls *tls, struct tls_message *out_message) {
     uint64_t id = tls->owner.id;
     const char *path = tls->files.certificate;
-    if (tls->files.authority == NULL || identity->node_id == id || (identity->node_id == 0 && tls->owner.alone)) {
+    if (tls->files.authority == NULL || tls->files.by_host || identity->node_id == id ||
+        (identity->node_id == 0 && tls->owner.alone)) {
         return true;
     }
     if (identity->node_id == 0) {
@@ -203,6 +182,10 @@ static void identity_free(struct identity *identity) {
     if (identity->trusted != NULL) {
         gnutls_x509_trust_list_deinit(identity->trusted, 1);
     }
+    for (unsigned i = 0; i < identity->crl_count; i++) {
+        gnutls_x509_crl_deinit(identity->crls[i]);
+    }
+    gnutls_free(identity->crls);
     free(identity);
 }
 
@@ -221,9 +204,11 @@ static struct identity *read_identity(struct tls *tls, const struct file_watch_f
     const gnutls_datum_t certificate = datum_of(&read->files[0]);
     const gnutls_datum_t key = datum_of(&read->files[1]);
     const gnutls_datum_t authority = datum_of(&read->files[2]);
+    const gnutls_datum_t crl = datum_of(&read->files[3]);
     if (take_chain(identity, &certificate, files->certificate, out_message) &&
         take_key(identity, &key, files, out_message) &&
         (files->authority == NULL || take_authority(identity, &authority, files->authority, out_message)) &&
+        (files->crl == NULL || read_crls(identity, &crl, files->crl, out_message)) &&
         names_owner(identity, tls, out_message)) {
         return identity;
     }
@@ -234,11 +219,10 @@ static struct identity *read_identity(struct tls *tls, const struct file_watch_f
 /* -- Life -- */
 
 struct tls *tls_open(const struct tls_files *files, const struct tls_owner *owner, struct tls_message *out_message) {
-    assert(opened == NULL);
     struct tls *tls = memory_zalloc(sizeof *tls);
     tls->files = *files;
     tls->owner = *owner;
-    const char *const paths[] = {files->certificate, files->key, files->authority};
+    const char *const paths[] = {files->certificate, files->key, files->authority, files->crl};
     tls->watch = file_watch_open(paths, sizeof paths / sizeof paths[0]);
     struct file_watch_files read;
     file_watch_take(tls->watch, &read);
@@ -248,7 +232,8 @@ struct tls *tls_open(const struct tls_files *files, const struct tls_owner *owne
         tls_copies_put(&tls->copies, &read);
         tls->copied = (struct tls_files){.certificate = tls_copies_path(&tls->copies, 0, files->certificate),
                                          .key = tls_copies_path(&tls->copies, 1, files->key),
-                                         .authority = tls_copies_path(&tls->copies, 2, files->authority)};
+                                         .authority = tls_copies_path(&tls->copies, 2, files->authority),
+                                         .by_host = files->by_host};
     }
     file_watch_clear(&read);
     if (tls->identity == NULL) {
@@ -256,13 +241,11 @@ struct tls *tls_open(const struct tls_files *files, const struct tls_owner *owne
         free(tls);
         return NULL;
     }
-    opened = tls;
     return tls;
 }
 
 void tls_close(struct tls *tls) {
     if (tls != NULL) {
-        opened = NULL;
         file_watch_close(tls->watch);
         tls_copies_close(&tls->copies);
         identity_free(tls->identity);
@@ -376,78 +359,4 @@ void tls_remind(struct tls *tls, uint64_t now_ms, const struct diagnostics *diag
     }
     tls->told_plain = tls->plain;
     tls->told_ms = now_ms;
-}
-
-/* -- Handshakes -- */
-
-int tls_retrieve(gnutls_session_t session, const struct gnutls_cert_retr_st *info, gnutls_pcert_st **out_certificates,
-                 unsigned *out_count, gnutls_ocsp_data_st **out_ocsp, unsigned *out_ocsp_count, gnutls_privkey_t *out_key,
-                 unsigned *out_flags) {
-    (void)info;
-    if (opened == NULL) {
-        return -1;
-    }
-    if (opened->identity->trusted != NULL) {
-        gnutls_certificate_server_set_request(session, GNUTLS_CERT_REQUEST);
-    }
-    *out_certificates = opened->identity->chain;
-    *out_count = opened->identity->chain_count;
-    *out_ocsp = NULL;
-    *out_ocsp_count = 0;
-    *out_key = opened->identity->key;
-    *out_flags = 0; /* All of it stays ours. */
-    return 0;
-}
-
-/* Returns NULL if the chain is valid for a client, and otherwise the reason. */
-static const char *verify_client_chain(const struct tls *tls, gnutls_x509_crt_t *list, unsigned count) {
-    static const struct {
-        unsigned status;
-        const char *why;
-    } reasons[] = {
-        {GNUTLS_CERT_SIGNER_NOT_FOUND, "the certificate is not signed by an authority in --tls-ca"},
-        {GNUTLS_CERT_EXPIRED, "the certificate, or its authority's, has expired"},
-        {GNUTLS_CERT_NOT_ACTIVATED, "the certificate, or its authority's, is not valid yet"},
-        {GNUTLS_CERT_PURPOSE_MISMATCH, "the certificate is not for clients: extendedKeyUsage lacks clientAuth"},
-        {GNUTLS_CERT_INSECURE_ALGORITHM, "the certificate is signed with an insecure algorithm, such as SHA-1"},
-        {GNUTLS_CERT_SIGNER_NOT_CA | GNUTLS_CERT_SIGNER_CONSTRAINTS_FAILURE, "the certificate's issuer may not issue it"},
-        {GNUTLS_CERT_UNKNOWN_CRIT_EXTENSIONS, "the certificate has an unknown critical extension"},
-    };
-    unsigned status = 0;
-    gnutls_typed_vdata_st purpose = {.type = GNUTLS_DT_KEY_PURPOSE_OID, .data = (unsigned char *)GNUTLS_KP_TLS_WWW_CLIENT};
-    int error = gnutls_x509_trust_list_verify_crt2(tls->identity->trusted, list, count, &purpose, 1, 0, &status, NULL);
-    for (size_t i = 0; i < sizeof reasons / sizeof reasons[0]; i++) {
-        if ((status & reasons[i].status) != 0) {
-            return reasons[i].why;
-        }
-    }
-    return error >= 0 && status == 0 ? NULL : reasons[0].why;
-}
-
-gnutls_x509_crt_t tls_client(const struct tls *tls, gnutls_session_t session, const char **out_why) {
-    unsigned count = 0;
-    const gnutls_datum_t *bytes = gnutls_certificate_get_peers(session, &count);
-    if (tls->identity->trusted == NULL) {
-        *out_why = "this node requests no certificate, because it has no --tls-ca";
-        return NULL;
-    }
-    if (bytes == NULL || count == 0) {
-        *out_why = "no certificate was presented";
-        return NULL;
-    }
-    gnutls_x509_crt_t list[TLS_CHAIN_MAX] = {NULL};
-    unsigned read = 0;
-    for (; read < count && read < TLS_CHAIN_MAX && gnutls_x509_crt_init(&list[read]) >= 0; read++) {
-        if (gnutls_x509_crt_import(list[read], &bytes[read], GNUTLS_X509_FMT_DER) < 0) {
-            gnutls_x509_crt_deinit(list[read]);
-            break;
-        }
-    }
-    *out_why = read == count           ? verify_client_chain(tls, list, count)
-               : read == TLS_CHAIN_MAX ? "the certificate's chain is too long"
-                                       : "the certificate cannot be read";
-    for (unsigned i = 1; i < read; i++) {
-        gnutls_x509_crt_deinit(list[i]);
-    }
-    return read > 0 ? list[0] : NULL;
 }

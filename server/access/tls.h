@@ -9,7 +9,7 @@
  * on. A connection that was good when it began stays good for TLS_CHECKED_MS, so that an authority can be replaced without
  * a failed request: both in the file, new certificates, the new one alone.
  *
- * Threads: one. There is one TLS identity in a process: the HTTP library asks for it without saying on whose behalf. */
+ * Threads: one. */
 #ifndef RAFTD_TLS_H
 #define RAFTD_TLS_H
 
@@ -39,6 +39,15 @@ enum {
 #define TLS_PRIORITIES "NORMAL:-VERS-ALL:+VERS-TLS1.3:+VERS-TLS1.2"
 
 struct tls;
+struct tls_policy;
+
+/* The certificates of a node. With one port it has only the first. */
+enum tls_use {
+    TLS_MAIN,        /* For the shared port, or for the ports of clients and metrics. */
+    TLS_PEER,        /* For the ports of peers, and for requests to them. */
+    TLS_PEER_CLIENT, /* For requests to peers, if they have a certificate of their own. */
+    TLS_USES
+};
 
 struct tls_message {
     char text[TLS_MESSAGE_SIZE];
@@ -49,6 +58,8 @@ struct tls_files {
     const char *certificate; /* The node's own first, then those up to the authority. PEM. */
     const char *key;         /* PEM, not encrypted. */
     const char *authority;   /* PEM, one or more; NULL: none. */
+    const char *crl;         /* Revoked certificates of clients, PEM or DER; NULL: none. */
+    bool by_host;            /* Certificates name hosts and no nodes, as those of etcd do. */
 };
 
 /* Whom the certificate must name where there is an authority. */
@@ -57,7 +68,7 @@ struct tls_owner {
     bool alone; /* No other node is known: it may name nobody. */
 };
 
-/* NULL with a sentence that names the file in `out_message`. A second one cannot be open at the same time. */
+/* NULL with a sentence that names the file in `out_message`. */
 struct tls *tls_open(const struct tls_files *files, const struct tls_owner *owner, struct tls_message *out_message);
 /* NULL is a no-op. */
 void tls_close(struct tls *tls);
@@ -83,6 +94,12 @@ uint64_t tls_plain(const struct tls *tls);
 /* Reports them, once in TLS_REMIND_MS. `now_ms` is monotonic. */
 void tls_remind(struct tls *tls, uint64_t now_ms, const struct diagnostics *diagnostics);
 
+/* Sets the rules for handshakes (tls_policy.h). `policy` is borrowed. */
+void tls_set_policy(struct tls *tls, struct tls_policy *policy);
+/* Returns NULL if no policy was set. */
+struct tls_policy *tls_policy(const struct tls *tls);
+bool tls_has_rsa_key(const struct tls *tls);
+
 /* When the certificate expires, or the first of those that vouch for it, in seconds since 1970. */
 int64_t tls_expires_s(const struct tls *tls);
 
@@ -94,8 +111,12 @@ gnutls_x509_crt_t tls_client(const struct tls *tls, gnutls_session_t session, co
 uint64_t tls_node(gnutls_x509_crt_t certificate);
 uint64_t tls_named(const char *pem);
 
-/* For MHD_OPTION_HTTPS_CERT_CALLBACK2: the identity of what is open. Where there is an authority, whoever calls is asked
- * for a certificate, of whatever issuer, and may go on without one: clients have none. */
+/* Makes tls_retrieve present this certificate in a server's session. */
+void tls_attach(struct tls *tls, gnutls_session_t session);
+struct tls *tls_of_session(gnutls_session_t session);
+
+/* For MHD_OPTION_HTTPS_CERT_CALLBACK2: returns the certificate that is attached to the session. If there is an authority,
+ * it requests a certificate of any issuer from the client, which may continue without one unless a policy forbids it. */
 int tls_retrieve(gnutls_session_t session, const struct gnutls_cert_retr_st *info, gnutls_pcert_st **out_certificates,
                  unsigned *out_count, gnutls_ocsp_data_st **out_ocsp, unsigned *out_ocsp_count, gnutls_privkey_t *out_key,
                  unsigned *out_flags);

@@ -8,7 +8,7 @@
 #include <stdbool.h>
 #include <stddef.h>
 
-enum { FILE_WATCH_FILES = 3, FILE_WATCH_BYTES_MAX = 1024 * 1024 /* Per file. */, FILE_WATCH_WHY_SIZE = 400 };
+enum { FILE_WATCH_FILES = 4, FILE_WATCH_BYTES_MAX = 1024 * 1024 /* Per file. */, FILE_WATCH_WHY_SIZE = 400 };
 
 struct file_watch;
 

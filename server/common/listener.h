@@ -19,6 +19,7 @@ struct listener {
     char host[LISTENER_HOST_SIZE]; /* A name or an address; an IPv6 address without brackets. */
     uint16_t port;                 /* 0: the kernel picks one. */
     bool tls;
+    bool is_local; /* Set once it is bound: only this machine can reach it. */
 };
 
 #endif

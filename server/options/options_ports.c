@@ -16,6 +16,10 @@ static bool check_tls(const struct options_tls *tls, const char *prefix, struct 
     return true;
 }
 
+static bool has_items(char *const *list) {
+    return list != NULL && list[0] != NULL;
+}
+
 static bool check_listener(const struct listener *listener, const struct options_ports *ports,
                            struct options_message *out_message) {
     const struct options_tls *tls = listener->kind == LISTENER_PEER ? &ports->peer_tls : &ports->client_tls;
@@ -26,6 +30,10 @@ static bool check_listener(const struct listener *listener, const struct options
     }
     if (listener->tls && tls->client_cert_auth && tls->ca == NULL) {
         return fail(out_message, "--%sclient-cert-auth needs --%strusted-ca-file", prefix, prefix);
+    }
+    if (listener->tls && tls->ca == NULL &&
+        (tls->crl != NULL || has_items(tls->allowed_names) || has_items(tls->allowed_hosts))) {
+        return fail(out_message, "lists of allowed or revoked certificates need --%strusted-ca-file", prefix);
     }
     return true;
 }

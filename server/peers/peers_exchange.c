@@ -91,7 +91,8 @@ static void set_callbacks(struct peers_exchange *exchange) {
 }
 
 static void set_manners(CURL *handle, const struct peers_options *options) {
-    const char *scheme = options->tls_optional ? "http,https" : options->tls != NULL ? "https" : "http";
+    bool allows_both = options->tls_optional || (options->tls != NULL && options->tls->by_host);
+    const char *scheme = allows_both ? "http,https" : options->tls != NULL ? "https" : "http";
     check(curl_easy_setopt(handle, CURLOPT_PROTOCOLS_STR, scheme));
     check(curl_easy_setopt(handle, CURLOPT_HTTP_VERSION, (long)CURL_HTTP_VERSION_1_1));
     check(curl_easy_setopt(handle, CURLOPT_USERAGENT, "raftd/" RAFTD_VERSION));
@@ -113,10 +114,12 @@ static void set_tls(CURL *handle, const struct tls_files *files) {
     check(curl_easy_setopt(handle, CURLOPT_SSLVERSION, (long)CURL_SSLVERSION_TLSv1_2));
     check(curl_easy_setopt(handle, CURLOPT_MAXLIFETIME_CONN, (long)TLS_CONNECTION_MS / 1000));
     check(curl_easy_setopt(handle, CURLOPT_SSL_SESSIONID_CACHE, 0L));
-    if (files->authority != NULL) {
-        check(curl_easy_setopt(handle, CURLOPT_CAINFO, files->authority));
+    if (files->authority != NULL || files->by_host) {
         check(curl_easy_setopt(handle, CURLOPT_SSLCERT, files->certificate));
         check(curl_easy_setopt(handle, CURLOPT_SSLKEY, files->key));
+    }
+    if (files->authority != NULL) {
+        check(curl_easy_setopt(handle, CURLOPT_CAINFO, files->authority));
         /* Not what the system trusts as well. A library without such a folder says that it knows no such option. */
         (void)curl_easy_setopt(handle, CURLOPT_CAPATH, NULL);
     }
@@ -134,7 +137,8 @@ struct peers_exchange *peers_exchange_create(const struct peers_options *options
     set_manners(exchange->handle, options);
     if (options->tls != NULL) {
         set_tls(exchange->handle, options->tls);
-        if (options->tls->authority != NULL) {
+        if (options->tls->authority != NULL &&
+            !options->tls->by_host) { /* Otherwise the host in the URL identifies the node. */
             exchange->is_certified = true;
             check(curl_easy_setopt(exchange->handle, CURLOPT_CERTINFO, 1L));
             check(curl_easy_setopt(exchange->handle, CURLOPT_PREREQFUNCTION, look_at_node));

@@ -16,9 +16,14 @@ enum options_end doctor_read(const char *const *arguments, const char *const *en
     struct doctor_request request = {.token = command_line_environment(environment, "RAFTD_TOKEN"),
                                      .token_file = command_line_environment(environment, "RAFTD_TOKEN_FILE")};
     const char *token_file = NULL;
-    const struct command_line_option options[] = {{"json", NULL, &request.json}, {"token-file", &token_file, NULL}};
+    struct local_node_credentials credentials = {0};
+    const struct command_line_option options[] = {{"json", NULL, &request.json},
+                                                  {"token-file", &token_file, NULL},
+                                                  {"tls-cert", &credentials.cert, NULL},
+                                                  {"tls-key", &credentials.key, NULL},
+                                                  {"tls-ca", &credentials.ca, NULL}};
     enum options_end end =
-        options_read_few("doctor [--json] [--token-file FILE] [URL]", arguments, options, 2, &url, out_message);
+        options_read_few("doctor [--json] [--token-file FILE] [URL]", arguments, options, 5, &url, out_message);
     if (end != OPTIONS_RUN) {
         return end;
     }
@@ -26,7 +31,8 @@ enum options_end doctor_read(const char *const *arguments, const char *const *en
         request.token_file = token_file;
         request.token = NULL;
     }
-    if (!local_node_read("doctor", url, environment, &request.local, out_message)) {
+    if (!local_node_read("doctor", url, environment, &request.local, out_message) ||
+        !local_node_set_credentials("doctor", &credentials, &request.local, out_message)) {
         return OPTIONS_WRONG;
     }
     *out_request = request;

@@ -2,7 +2,7 @@
 #ifndef RAFTD_HEALTH_H
 #define RAFTD_HEALTH_H
 
-#include "server/options/options.h"
+#include "server/subcommands/local_node.h"
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -13,6 +13,7 @@ struct health_request {
     char url[HEALTH_URL_SIZE]; /* Whole: of /healthz or /readyz. */
     bool own;                  /* No URL was given: whatever certificate the node has is good. */
     const char *tls_ca;        /* What vouches for another's; NULL: what the system trusts. Borrowed. */
+    struct local_node_credentials credentials;
 };
 
 /* `arguments` are those after `health`: [--ready] [URL]. Without a URL the node of this machine is asked, where

@@ -2,6 +2,7 @@
 
 #include "server/base/command_line.h"
 #include "server/base/expired.h"
+#include "server/base/fail.h"
 #include "server/options/option_value.h"
 #include "storage/directory.h"
 
@@ -38,32 +39,54 @@ static bool format_lock_path(const char *data_dir, char out[PATH_MAX]) {
     return size > 0 && size < PATH_MAX;
 }
 
-void local_node_record_url(const struct options *options) {
-    char path[PATH_MAX], address[OPTIONS_HOST_SIZE + 8], url[LOCAL_NODE_URL_SIZE];
-    snprintf(address, sizeof address, strchr(options->listen.host, ':') != NULL ? "[%s]:%u" : "%s:%u", options->listen.host,
-             options->listen.port);
-    if (!listen_to_url(address, options->tls_cert != NULL, url) || !format_lock_path(options->data_dir, path)) {
-        return;
-    }
-    int file = open(path, O_WRONLY | O_CLOEXEC | O_NOFOLLOW);
-    size_t size = strlen(url);
+static bool format_url(const char *host, uint16_t port, bool tls, char out[LOCAL_NODE_URL_SIZE]) {
+    char address[OPTIONS_HOST_SIZE + 8];
+    snprintf(address, sizeof address, strchr(host, ':') != NULL ? "[%s]:%u" : "%s:%u", host, port);
+    return listen_to_url(address, tls, out);
+}
+
+static void record_text(const char *data_dir, const char *text) {
+    char path[PATH_MAX];
+    int file = format_lock_path(data_dir, path) ? open(path, O_WRONLY | O_CLOEXEC | O_NOFOLLOW) : -1;
+    size_t size = strlen(text);
     /* If this fails, as on a full disk, subcommands fall back to RAFTD_LISTEN. */
     if (file >= 0) {
-        bool written = ftruncate(file, 0) == 0 && write(file, url, size) == (ssize_t)size;
+        bool written = ftruncate(file, 0) == 0 && write(file, text, size) == (ssize_t)size;
         (void)(written || ftruncate(file, 0) == 0);
         close(file);
     }
 }
 
-static bool read_recorded_url(const char *data_dir, char out[LOCAL_NODE_URL_SIZE]) {
-    char path[PATH_MAX];
+void local_node_record_url(const struct options *options) {
+    char url[LOCAL_NODE_URL_SIZE];
+    if (format_url(options->listen.host, options->listen.port, options->tls_cert != NULL, url)) {
+        record_text(options->data_dir, url);
+    }
+}
+
+void local_node_record_listeners(const char *data_dir, const struct listener *client, const struct listener *metrics) {
+    char url[LOCAL_NODE_URL_SIZE], probe_url[LOCAL_NODE_URL_SIZE], text[2 * LOCAL_NODE_URL_SIZE];
+    const struct listener *probes = client->tls && metrics != NULL && !metrics->tls ? metrics : client;
+    if (format_url(client->host, client->port, client->tls, url) &&
+        format_url(probes->host, probes->port, probes->tls, probe_url)) {
+        snprintf(text, sizeof text, "%s\n%s", url, probe_url);
+        record_text(data_dir, text);
+    }
+}
+
+/* The file has the node's URL, and may have that of the probes on a second line. */
+static bool read_recorded_urls(const char *data_dir, struct local_node *local) {
+    char path[PATH_MAX], text[2 * LOCAL_NODE_URL_SIZE];
     int file = format_lock_path(data_dir, path) ? open(path, O_RDONLY | O_CLOEXEC) : -1;
-    ssize_t size = file >= 0 ? read(file, out, LOCAL_NODE_URL_SIZE - 1) : 0;
+    ssize_t size = file >= 0 ? read(file, text, sizeof text - 1) : 0;
     if (file >= 0) {
         close(file);
     }
-    out[size > 0 ? size : 0] = '\0';
-    return size > 0 && members_url_valid(out, (size_t)size);
+    text[size > 0 ? size : 0] = '\0';
+    size_t url_size = strcspn(text, "\n");
+    const char *probe_url = text[url_size] != '\0' ? text + url_size + 1 : text;
+    return members_url_read(text, url_size, local->base) &&
+           members_url_read(probe_url, strlen(probe_url), local->probe_base);
 }
 
 bool local_node_read(const char *name, const char *url, const char *const *environment, struct local_node *out_local,
@@ -85,14 +108,23 @@ bool local_node_read(const char *name, const char *url, const char *const *envir
                      name, url);
             return false;
         }
-    } else if (data_dir != NULL && read_recorded_url(data_dir, out_local->base)) {
+    } else if (data_dir != NULL && read_recorded_urls(data_dir, out_local)) {
         return true;
     } else if (!listen_to_url(listen == NULL ? "127.0.0.1:8001" : listen,
                               command_line_environment(environment, "RAFTD_TLS_CERT") != NULL, out_local->base)) {
         snprintf(out_message->text, sizeof out_message->text, "RAFTD_LISTEN: '%.200s' is not HOST:PORT", listen);
         return false;
     }
+    memcpy(out_local->probe_base, out_local->base, sizeof out_local->probe_base);
     return true;
+}
+
+bool local_node_set_credentials(const char *name, const struct local_node_credentials *credentials,
+                                struct local_node *local, struct options_message *out_message) {
+    local->credentials = *credentials;
+    local->tls_ca = credentials->ca != NULL ? credentials->ca : local->tls_ca;
+    return (credentials->cert == NULL) == (credentials->key == NULL) ||
+           fail(out_message, "%s: --tls-cert and --tls-key must be given together", name);
 }
 
 static size_t on_body(char *bytes, size_t one, size_t size, void *context) {
@@ -142,6 +174,8 @@ static void format_failure(const struct local_node *local, CURLcode code, long v
             "its certificate, or its authority's, has expired: replace the files of --tls-cert and --tls-key, or of --tls-ca";
     } else if (code == CURLE_PEER_FAILED_VERIFICATION && local->tls_ca == NULL && strstr(why, "does not match") == NULL) {
         remedy = "; name its certificate authority with RAFTD_TLS_CA";
+    } else if (code == CURLE_RECV_ERROR && local->credentials.cert == NULL && strstr(why, "alert") != NULL) {
+        remedy = "; if the node requires a client certificate, add --tls-cert and --tls-key";
     }
     snprintf(response->error, sizeof response->error, "%s%s", why, remedy);
 }
@@ -175,6 +209,8 @@ void local_node_get(const struct local_node *local, const char *url, const char 
         curl_easy_setopt(easy, CURLOPT_CAINFO, local->tls_ca);
         curl_easy_setopt(easy, CURLOPT_CAPATH, NULL); /* Do not also trust the system's authorities. */
     }
+    curl_easy_setopt(easy, CURLOPT_SSLCERT, local->credentials.cert);
+    curl_easy_setopt(easy, CURLOPT_SSLKEY, local->credentials.key);
     curl_easy_setopt(easy, CURLOPT_PROXY, "");
     curl_easy_setopt(easy, CURLOPT_NOSIGNAL, 1L);
     curl_easy_setopt(easy, CURLOPT_QUICK_EXIT, 1L);

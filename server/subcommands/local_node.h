@@ -9,20 +9,36 @@
 
 enum { LOCAL_NODE_URL_SIZE = 512, LOCAL_NODE_PIN_SIZE = 64, LOCAL_NODE_ERROR_SIZE = 512 };
 
+/* The files of --tls-cert, --tls-key and --tls-ca of a subcommand. Each is borrowed; NULL: not given. */
+struct local_node_credentials {
+    const char *cert;
+    const char *key;
+    const char *ca;
+};
+
 struct local_node {
-    char base[LOCAL_NODE_URL_SIZE]; /* http://host:port */
-    bool own;                       /* No URL was given, so the certificate need not match the host name. */
-    const char *tls_cert;           /* RAFTD_TLS_CERT; NULL: none. Borrowed. */
-    const char *tls_ca;             /* The CA file that verifies the node; NULL: the system's. Borrowed. */
+    char base[LOCAL_NODE_URL_SIZE];       /* http://host:port */
+    char probe_base[LOCAL_NODE_URL_SIZE]; /* The same for the probes: they may have a port that needs no certificate. */
+    bool own;                             /* No URL was given, so the certificate need not match the host name. */
+    const char *tls_cert;                 /* RAFTD_TLS_CERT; NULL: none. Borrowed. */
+    const char *tls_ca;                   /* The CA file that verifies the node; NULL: the system's. Borrowed. */
+    struct local_node_credentials credentials;
 };
 
 /* Records the node's URL in its data directory, which the node must have locked. */
 void local_node_record_url(const struct options *options);
+/* Records the URLs of a node with separate ports. `metrics` may be NULL. */
+void local_node_record_listeners(const char *data_dir, const struct listener *client, const struct listener *metrics);
 
 /* Locates the node at `url`. If `url` is NULL, uses the URL recorded in RAFTD_DATA_DIR, or else RAFTD_LISTEN, with https if
  * RAFTD_TLS_CERT is set. Returns false with a message; for an invalid `url`, it begins with the subcommand's `name`. */
 bool local_node_read(const char *name, const char *url, const char *const *environment, struct local_node *out_local,
                      struct options_message *out_message);
+
+/* Makes requests present the certificate and trust the authority. Returns false with a message if only one of certificate
+ * and key is given. */
+bool local_node_set_credentials(const char *name, const struct local_node_credentials *credentials,
+                                struct local_node *local, struct options_message *out_message);
 
 /* A response, with its body truncated to `capacity`. */
 struct local_node_response {

@@ -92,11 +92,12 @@ struct checkup_node {
     bool state_nearly_full;
     uint64_t diverged_since;
     bool divergence_alarm;
-    uint64_t certificate_expires_s; /* 0: there is none, or it does not say. */
-    bool tokens_optional;           /* Requests that have none are let in; */
-    uint64_t without_token;         /* so many were. */
-    bool tls_optional;              /* The same of connections */
-    uint64_t without_tls;           /* without TLS. */
+    uint64_t certificate_expires_s;        /* 0: there is none, or it does not say. */
+    bool tokens_optional;                  /* Requests that have none are let in; */
+    uint64_t without_token;                /* so many were. */
+    bool tls_optional;                     /* The same of connections */
+    uint64_t without_tls;                  /* without TLS. */
+    char open_urls[CHECKUP_TEXT_SIZE / 2]; /* Its listeners that need no credentials, separated by commas. */
     struct checkup_clock clocks[2];
     struct checkup_limit limits[LIMIT_COUNT];
     /* The lines of its token file with each kind of warning; empty: none. */

@@ -217,6 +217,16 @@ static void look_at_tls(const struct checkup_node *node, struct checkup_findings
     }
 }
 
+static void check_open_ports(const struct checkup_node *node, struct checkup_findings *findings) {
+    if (node->open_urls[0] != '\0') {
+        struct checkup_finding *found = checkup_add(findings, CHECKUP_WARNING, "open_port", node->id);
+        checkup_say(found->problem, "anyone who reaches node %" PRIu64 " can read and change all data", node->id);
+        checkup_say(found->evidence, "open without a token or certificate: %s", node->open_urls);
+        checkup_say(found->command, "listen on https with --trusted-ca-file and --peer-trusted-ca-file, or set "
+                                    "RAFTD_TOKEN_FILE; or admit only trusted machines with a firewall");
+    }
+}
+
 /* -- Progress -- */
 
 /* Within a term the log of a follower loses nothing that the leader counts on, and the leader does not ask again for what
@@ -294,6 +304,7 @@ void checkup_nodes(const struct checkup *checkup, struct checkup_findings *findi
         look_at_tokens(node, findings);
         check_token_file(node, findings);
         look_at_tls(node, findings);
+        check_open_ports(node, findings);
         if (has_forgotten(checkup, node)) {
             tell_forgotten(checkup, node, findings);
         } else {

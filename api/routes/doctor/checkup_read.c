@@ -81,6 +81,17 @@ static void read_token_warnings(const cJSON *status, struct checkup_node *node) 
     }
 }
 
+static void read_open_urls(const cJSON *status, struct checkup_node *node) {
+    const cJSON *url;
+    node->open_urls[0] = '\0';
+    cJSON_ArrayForEach(url, response_json_array(status, "open_urls")) {
+        size_t size = strlen(node->open_urls);
+        if (cJSON_IsString(url)) {
+            snprintf(node->open_urls + size, sizeof node->open_urls - size, "%s%s", size > 0 ? ", " : "", url->valuestring);
+        }
+    }
+}
+
 static void read_limits(const cJSON *status, struct checkup_node *node) {
     const cJSON *element;
     memset(node->limits, 0, sizeof node->limits);
@@ -147,6 +158,7 @@ bool checkup_take_status(struct checkup *checkup, size_t place, size_t time, con
     read_disk(status, node);
     read_waiting(status, node);
     read_token_warnings(status, node);
+    read_open_urls(status, node);
     read_limits(status, node);
     node->diverged_since = 0;
     response_json_number(response_json_object(status, "diverged"), "since_index", &node->diverged_since);

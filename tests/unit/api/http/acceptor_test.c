@@ -42,7 +42,8 @@ static void set_up(bool detect_protocol, size_t pending_max) {
     ck_assert_int_eq(bind(listening, (struct sockaddr *)&fixture.at, size), 0);
     ck_assert_int_eq(listen(listening, 16), 0);
     ck_assert_int_eq(getsockname(listening, (struct sockaddr *)&fixture.at, &size), 0);
-    const struct acceptor_options options = {.listening = listening,
+    const struct acceptor_options options = {.listening = {listening},
+                                             .listening_count = 1,
                                              .detect_protocol = detect_protocol,
                                              .pending_max = pending_max,
                                              .has_capacity = has_capacity,

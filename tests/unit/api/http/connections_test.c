@@ -312,7 +312,8 @@ START_TEST(who_is_slow_to_shake_hands_for_tls_keeps_nobody_busy) {
     snprintf(certificate, sizeof certificate, "%s/node1.pem", files.folder);
     snprintf(key, sizeof key, "%s/node1.key", files.folder);
     struct tls_message message;
-    struct tls *tls = tls_open(&(struct tls_files){certificate, key, NULL}, &(struct tls_owner){1, true}, &message);
+    struct tls *tls =
+        tls_open(&(struct tls_files){.certificate = certificate, .key = key}, &(struct tls_owner){1, true}, &message);
     ck_assert_msg(tls != NULL, "%s", message.text);
     struct harness *harness = harness_create();
     harness->options.tls = tls;

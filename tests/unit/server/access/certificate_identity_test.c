@@ -50,7 +50,7 @@ static void set_up(struct side *side, struct side *other, unsigned flags, gnutls
 }
 
 /* Returns the identity that `tls` finds when a client presents the certificate and key `name` (NULL: none). */
-static struct certificate_identity identify_client(const struct tls *tls, const char *name) {
+static struct certificate_identity identify_client(struct tls *tls, const char *name) {
     static struct side server;
     static struct side client;
     gnutls_certificate_credentials_t credentials[2];
@@ -65,6 +65,7 @@ static struct certificate_identity identify_client(const struct tls *tls, const 
         ck_assert_int_eq(gnutls_certificate_set_x509_key_file(credentials[1], certificate, key, GNUTLS_X509_FMT_PEM), 0);
     }
     set_up(&server, &client, GNUTLS_SERVER, credentials[0]);
+    tls_attach(tls, server.session);
     set_up(&client, &server, GNUTLS_CLIENT, credentials[1]);
     int ends[2] = {GNUTLS_E_AGAIN, GNUTLS_E_AGAIN};
     for (int i = 0; i < 20 && (ends[0] != 0 || ends[1] != 0); i++) {
@@ -81,7 +82,7 @@ static struct certificate_identity identify_client(const struct tls *tls, const 
     return identity;
 }
 
-static uint64_t identify_node(const struct tls *tls, const char *name, const char **out_why) {
+static uint64_t identify_node(struct tls *tls, const char *name, const char **out_why) {
     struct certificate_identity identity = identify_client(tls, name);
     uint64_t id = certificate_identity_node(&identity, out_why);
     certificate_identity_clear(&identity);

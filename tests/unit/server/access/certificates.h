@@ -48,7 +48,7 @@ static inline void make_files(void) {
     for (int i = 0; i < 3; i++) {
         snprintf(paths[i], sizeof paths[i], "%s/%s", folder, names[i]);
     }
-    files = (struct tls_files){paths[0], paths[1], paths[2]};
+    files = (struct tls_files){.certificate = paths[0], .key = paths[1], .authority = paths[2]};
     owner = (struct tls_owner){.id = 1};
 }
 

@@ -13,7 +13,7 @@ static void begin(const char *certificate) {
     for (int i = 0; i < 3; i++) {
         snprintf(paths[i], sizeof paths[i], "%s/%s", server.folder, names[i]);
     }
-    files = (struct tls_files){paths[0], paths[1], paths[2]};
+    files = (struct tls_files){.certificate = paths[0], .key = paths[1], .authority = paths[2]};
 }
 
 /* Nothing of a message left, for this reason. */

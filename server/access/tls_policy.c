@@ -1,0 +1,191 @@
+#include "server/access/tls_policy.h"
+
+#include "server/access/certificate_identity.h"
+#include "server/base/fail.h"
+#include "server/base/now.h"
+
+#include <netdb.h>
+#include <stdio.h>
+#include <string.h>
+
+enum { SUITE_NAME_SIZE = 96, PRIORITIES_SIZE = 128 + 64 * TLS_POLICY_SUITES_MAX };
+
+/* -- Cipher suites -- */
+
+/* Converts IANA's name of a suite to that of GnuTLS. */
+static void convert_name(const char *name, char out_name[SUITE_NAME_SIZE]) {
+    const char *with = strstr(name, "_WITH_");
+    if (with == NULL) {
+        snprintf(out_name, SUITE_NAME_SIZE, "%s", name);
+        return;
+    }
+    const char *rest = with + strlen("_WITH_");
+    size_t size = strlen(rest);
+    bool is_sha1 = size > 4 && strcmp(rest + size - 4, "_SHA") == 0;
+    rest = strcmp(rest, "CHACHA20_POLY1305_SHA256") == 0 ? "CHACHA20_POLY1305"
+           : strcmp(rest, "RC4_128_SHA") == 0            ? "ARCFOUR_128_SHA"
+                                                         : rest;
+    snprintf(out_name, SUITE_NAME_SIZE, "%.*s_%s%s", (int)(with - name), name, rest, is_sha1 ? "1" : "");
+}
+
+static bool find_suite(const char *name, struct tls_suite *out_suite, gnutls_protocol_t *out_version) {
+    char wanted[SUITE_NAME_SIZE];
+    convert_name(name, wanted);
+    for (size_t i = 0;; i++) {
+        const char *known =
+            gnutls_cipher_suite_info(i, NULL, &out_suite->key_exchange, &out_suite->cipher, &out_suite->mac, out_version);
+        if (known == NULL || strcmp(known, wanted) == 0) {
+            return known != NULL && out_suite->cipher != GNUTLS_CIPHER_NULL;
+        }
+    }
+}
+
+bool tls_policy_set_suites(struct tls_policy *policy, const char *const *names, struct tls_message *out_message) {
+    if (names == NULL || names[0] == NULL) {
+        return true;
+    }
+    for (; *names != NULL; names++) {
+        struct tls_suite suite;
+        gnutls_protocol_t version;
+        if (!find_suite(*names, &suite, &version)) {
+            return fail(out_message, "'%.200s' is not a cipher suite like TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256", *names);
+        }
+        if (policy->suite_count == TLS_POLICY_SUITES_MAX) {
+            return fail(out_message, "the list has more than %d cipher suites", TLS_POLICY_SUITES_MAX);
+        }
+        if (version != GNUTLS_TLS1_3) {
+            policy->suites[policy->suite_count++] = suite;
+        }
+    }
+    if (policy->suite_count == 0) {
+        policy->version_min = 13;
+    }
+    return policy->suite_count > 0 || policy->version_max != 12 || fail(out_message, "the list has no suite of TLS 1.2");
+}
+
+static void append_priority(char text[PRIORITIES_SIZE], const char *name) {
+    size_t size = strlen(text);
+    snprintf(text + size, PRIORITIES_SIZE - size, ":+%s", name);
+}
+
+/* GnuTLS takes the parts of suites, and combines them freely. Suites for another kind of key are left out, so that their
+ * parts do not widen the choice. TLS 1.3 shares the ciphers, so it is offered only if one of them is an AEAD. */
+static void format_priorities(const struct tls_policy *policy, bool has_rsa_key, char out_text[PRIORITIES_SIZE]) {
+    bool is_limited = policy->suite_count > 0 && policy->version_min != 13;
+    bool has_aead = !is_limited;
+    snprintf(out_text, PRIORITIES_SIZE, "NORMAL:-VERS-ALL%s",
+             is_limited ? ":%SERVER_PRECEDENCE:-KX-ALL:-CIPHER-ALL:-MAC-ALL" : "");
+    for (size_t i = 0; is_limited && i < policy->suite_count; i++) {
+        const struct tls_suite *suite = &policy->suites[i];
+        if (has_rsa_key != (suite->key_exchange == GNUTLS_KX_ECDHE_ECDSA)) {
+            append_priority(out_text, gnutls_kx_get_name(suite->key_exchange));
+            append_priority(out_text, gnutls_cipher_get_name(suite->cipher));
+            append_priority(out_text, gnutls_mac_get_name(suite->mac));
+            has_aead = has_aead || suite->mac == GNUTLS_MAC_AEAD;
+        }
+    }
+    if (policy->version_max != 12 && has_aead) {
+        append_priority(out_text, "VERS-TLS1.3");
+    }
+    if (policy->version_min != 13) {
+        append_priority(out_text, "VERS-TLS1.2");
+    }
+}
+
+/* Rejects a combination of parts that the list does not have. */
+static bool has_listed_suite(const struct tls_policy *policy, gnutls_session_t session) {
+    bool listed = policy->suite_count == 0 || gnutls_protocol_get_version(session) == GNUTLS_TLS1_3;
+    for (size_t i = 0; i < policy->suite_count && !listed; i++) {
+        const struct tls_suite *suite = &policy->suites[i];
+        listed = suite->key_exchange == gnutls_kx_get(session) && suite->cipher == gnutls_cipher_get(session) &&
+                 suite->mac == gnutls_mac_get(session);
+    }
+    return listed;
+}
+
+static int on_finished(gnutls_session_t session, unsigned type, unsigned when, unsigned incoming,
+                       const gnutls_datum_t *message) {
+    (void)type, (void)when, (void)incoming, (void)message;
+    return has_listed_suite(tls_policy(tls_of_session(session)), session) ? 0 : GNUTLS_E_UNKNOWN_CIPHER_SUITE;
+}
+
+/* -- Clients -- */
+
+/* Returns NULL if the policy admits the certificate, and otherwise the reason. */
+static const char *check_certificate(const struct tls_policy *policy, struct certificate_identity *certificate) {
+    if (!certificate->verified) {
+        return certificate->why;
+    }
+    bool has_name = policy->allowed_names == NULL;
+    for (const char *const *name = policy->allowed_names; !has_name && *name != NULL; name++) {
+        has_name = certificate_identity_has_common_name(certificate, *name);
+    }
+    bool has_host = policy->allowed_hosts == NULL;
+    for (const char *const *host = policy->allowed_hosts; !has_host && *host != NULL; host++) {
+        has_host = certificate_identity_has_host(certificate, *host);
+    }
+    return !has_name   ? "the certificate's common name is not an allowed one"
+           : !has_host ? "the certificate is not valid for an allowed host name"
+                       : NULL;
+}
+
+static void log_rejection(struct tls_policy *policy, gnutls_session_t session,
+                          const struct certificate_identity *certificate, const char *why) {
+    struct sockaddr_storage address;
+    socklen_t size = sizeof address;
+    char host[NI_MAXHOST] = "an unknown address";
+    char names[512];
+    char line[900];
+    if (getpeername(gnutls_transport_get_int(session), (struct sockaddr *)&address, &size) == 0) {
+        (void)getnameinfo((const struct sockaddr *)&address, size, host, sizeof host, NULL, 0, NI_NUMERICHOST);
+    }
+    certificate_identity_format_names(certificate, names, sizeof names);
+    snprintf(line, sizeof line, "rejected a connection from %.64s: %s%s%s", host, why,
+             certificate->presented ? "; its names: " : "", certificate->presented ? names : "");
+    if (log_limit_allow(&policy->rejection_log, line, now_us(CLOCK_BOOTTIME) / 1000)) {
+        diagnostics_write(policy->diagnostics, DIAGNOSTICS_WARNING, "tls", "%s", line);
+    }
+}
+
+/* GnuTLS calls this even if the client has sent no certificate. */
+static int on_client_certificate(gnutls_session_t session) {
+    const struct tls *tls = tls_of_session(session);
+    struct certificate_identity certificate = {0};
+    certificate_identity_verify(&certificate, tls, session, 0);
+    const char *why = check_certificate(tls_policy(tls), &certificate);
+    if (why != NULL) {
+        bool can_name_absence = gnutls_protocol_get_version(session) == GNUTLS_TLS1_3 && !certificate.presented;
+        log_rejection(tls_policy(tls), session, &certificate, why);
+        /* The servers close the connection without an alert, which would leave the client without a reason. */
+        (void)gnutls_alert_send(session, GNUTLS_AL_FATAL,
+                                can_name_absence ? GNUTLS_A_CERTIFICATE_REQUIRED : GNUTLS_A_BAD_CERTIFICATE);
+    }
+    certificate_identity_clear(&certificate);
+    return why == NULL ? 0 : GNUTLS_E_CERTIFICATE_ERROR;
+}
+
+bool tls_policy_prepare_session(struct tls *tls, gnutls_session_t session) {
+    const struct tls_policy *policy = tls_policy(tls);
+    tls_attach(tls, session);
+    if (policy == NULL) {
+        return true;
+    }
+    if (policy->requires_certificate) {
+        gnutls_session_set_verify_function(session, on_client_certificate);
+    }
+    gnutls_handshake_set_hook_function(session, GNUTLS_HANDSHAKE_FINISHED, GNUTLS_HOOK_PRE, on_finished);
+    char priorities[PRIORITIES_SIZE];
+    format_priorities(policy, tls_has_rsa_key(tls), priorities);
+    return gnutls_priority_set_direct(session, priorities, NULL) >= 0;
+}
+
+bool tls_policy_is_usable(const struct tls *tls) {
+    char priorities[PRIORITIES_SIZE];
+    gnutls_priority_t parsed;
+    format_priorities(tls_policy(tls), tls_has_rsa_key(tls), priorities);
+    if (gnutls_priority_init(&parsed, priorities, NULL) < 0) {
+        return false;
+    }
+    gnutls_priority_deinit(parsed);
+    return true;
+}
