@@ -1,5 +1,6 @@
 /* raftd: what belongs to the process, and then raftd_run. Exit codes: 0 ended as asked, 1 the data directory
  * or the address cannot be used, 2 a wrong option, 3 the program that is the state machine failed. */
+#include "api/etcd/gateway.h"
 #include "server/base/end_by_signal.h"
 #include "server/base/fatal_message.h"
 #include "server/base/standard_streams.h"
@@ -7,6 +8,7 @@
 #include "server/subcommands/health.h"
 #include "server/common/heap.h"
 #include "server/subcommands/inspect.h"
+#include "server/options/etcd/startup.h"
 #include "server/options/memory_limit.h"
 #include "server/options/options.h"
 #include "server/raftd_run.h"
@@ -146,16 +148,29 @@ static void ignore_signals(void) {
 }
 
 /* With SIGHUP it reads certificates and tokens anew. */
-static enum raftd_end run_node(const char *const *arguments, const char *const *environment) {
-    const struct raftd_options node = {.size = sizeof node, .arguments = arguments, .environment = environment};
+static enum raftd_end run_node(struct options *options) {
+    ignore_signals();
+    close_up(options);
+    raise_descriptor_limit();
     char why[RAFTD_MESSAGE_SIZE];
     sigset_t signals = reactor_ending_signals();
     sigaddset(&signals, SIGHUP);
-    enum raftd_end end = raftd_run_with(&node, signals, why, sizeof why);
+    enum raftd_end end = raftd_run_with(options, signals, why, sizeof why);
     if (end == RAFTD_WRONG_OPTION) {
         fprintf(stderr, "raftd: %s\n", why);
     }
+    curl_global_cleanup();
     return end;
+}
+
+/* Like etcd, exits with 1 after every error that is not in the syntax of the flags. */
+static int run_as_etcd(const char *const *arguments, const char *const *environment) {
+    struct options options;
+    int code;
+    if (!etcd_startup_prepare(arguments, environment, GATEWAY_VERSION, &options, &code)) {
+        return report_end(code);
+    }
+    return run_node(&options) == RAFTD_ENDED ? EXIT_SUCCESS : EXIT_FAILURE;
 }
 
 int main(int argc, char **argv) {
@@ -171,6 +186,10 @@ int main(int argc, char **argv) {
     if (curl_global_init(CURL_GLOBAL_DEFAULT) != CURLE_OK) {
         fprintf(stderr, "raftd: libcurl cannot be used\n");
         return RAFTD_UNUSABLE;
+    }
+    const char *const *etcd_arguments = etcd_startup_find_arguments((const char *const *)argv);
+    if (etcd_arguments != NULL) {
+        return run_as_etcd(etcd_arguments, environment);
     }
     for (size_t i = 0; arguments[0] != NULL && i < sizeof subcommands / sizeof subcommands[0]; i++) {
         if (strcmp(arguments[0], subcommands[i].name) == 0) {
@@ -193,11 +212,5 @@ int main(int argc, char **argv) {
         fprintf(stderr, "raftd: %s\n", message.text);
         return RAFTD_WRONG_OPTION;
     }
-    ignore_signals();
-    close_up(&options);
-    raise_descriptor_limit();
-    options_clear(&options);
-    enum raftd_end end = run_node(arguments, environment);
-    curl_global_cleanup();
-    return (int)end;
+    return (int)run_node(&options);
 }

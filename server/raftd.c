@@ -36,6 +36,7 @@ enum {
 
 struct raftd {
     struct options options;
+    bool parsed; /* The program has supplied `options`. */
     struct diagnostics diagnostics;
     struct reactor_watched watched; /* Owned. */
     struct storage *storage;
@@ -285,8 +286,9 @@ static enum raftd_end build(struct raftd *node, const sigset_t *signals) {
 static enum raftd_end read_options(struct raftd *node, const struct raftd_options *given) {
     static const char *const none[] = {NULL};
     struct options_message message;
-    switch (options_read(given->arguments != NULL ? given->arguments : none,
-                         given->environment != NULL ? given->environment : none, &node->options, &message)) {
+    const char *const *arguments = given->arguments != NULL ? given->arguments : none;
+    const char *const *environment = given->environment != NULL ? given->environment : none;
+    switch (node->parsed ? OPTIONS_RUN : options_read(arguments, environment, &node->options, &message)) {
     case OPTIONS_RUN:
         break;
     case OPTIONS_WRONG:
@@ -400,31 +402,39 @@ static void leave(const struct caller *caller) {
     uselocale(caller->locale);
 }
 
-enum raftd_end raftd_run(const struct raftd_options *options, char *message, size_t message_size) {
-    return raftd_run_with(options, reactor_ending_signals(), message, message_size);
-}
-
-enum raftd_end raftd_run_with(const struct raftd_options *options, sigset_t signals, char *message, size_t message_size) {
-    struct raftd node = {.message = ""};
+static enum raftd_end run_to_end(struct raftd *node, const struct raftd_options *options, sigset_t signals, char *message,
+                                 size_t message_size) {
     const struct caller caller = enter(signals);
     pthread_mutex_lock(&beginning);
-    enum raftd_end end = begin(&node, options, &signals);
+    enum raftd_end end = begin(node, options, &signals);
     pthread_mutex_unlock(&beginning);
-    if (end == RAFTD_ENDED && !node.cut_short) {
+    if (end == RAFTD_ENDED && !node->cut_short) {
         struct supervisor *supervisor =
             supervisor_open(getenv("NOTIFY_SOCKET"), getenv("WATCHDOG_USEC"), getenv("WATCHDOG_PID"));
-        reactor_run(node.reactor, supervisor);
+        reactor_run(node->reactor, supervisor);
         supervisor_close(supervisor);
     }
     const struct timespec at_once = {0};
     signals = reactor_ending_signals();
-    while (node.cut_short && sigtimedwait(&signals, NULL, &at_once) > 0) {
+    while (node->cut_short && sigtimedwait(&signals, NULL, &at_once) > 0) {
         /* It has been obeyed, and would end the process once more. */
     }
-    finish(&node);
-    tell(&node, message, message_size);
+    finish(node);
+    tell(node, message, message_size);
     leave(&caller);
     return end;
+}
+
+enum raftd_end raftd_run(const struct raftd_options *options, char *message, size_t message_size) {
+    struct raftd node = {.message = ""};
+    return run_to_end(&node, options, reactor_ending_signals(), message, message_size);
+}
+
+enum raftd_end raftd_run_with(struct options *options, sigset_t signals, char *message, size_t message_size) {
+    const struct raftd_options defaults = {.size = sizeof defaults};
+    struct raftd node = {.options = *options, .parsed = true};
+    *options = (struct options){0};
+    return run_to_end(&node, &defaults, signals, message, message_size);
 }
 
 static void *run(void *context) {
