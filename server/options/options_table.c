@@ -102,6 +102,7 @@ void options_print_help(FILE *file) {
         "  raftd [OPTION...]                run a node; without options, a cluster of one on 127.0.0.1:8001\n"
         "  raftd health [--ready] [URL]     is the node serving, and with --ready, is it ready for clients? exit 0: yes, 1: no\n"
         "  raftd doctor [--json] [--token-file FILE] [URL]   what is wrong with the cluster, and what to do; exit 0: nothing, 1: something, 2: no answer\n"
+        "      both take --tls-ca FILE, and a client's certificate with --tls-cert FILE --tls-key FILE\n"
         "  raftd inspect [--data-dir FOLDER] [--json]   check the data of a stopped node and summarize it; changes nothing\n"
         "  raftd recover [--data-dir FOLDER] [--yes]    after a majority was lost: make a stopped node a new cluster; says first what may be lost\n\n",
         file);

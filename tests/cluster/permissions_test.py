@@ -13,6 +13,7 @@ from permissions.bodies import TABLES
 from permissions.calls import METHODS, ROUTES, list_calls
 from permissions.client import INCLUDES, Client, Principal, contains, presentations_of, with_role
 from permissions.fixture import ROLES, Fixture
+from permissions.listeners import ListenersTest  # noqa: F401 (unittest runs it)
 from permissions.machines import Etcd, Hashmap, Register, Sqlite
 
 SEED = int(os.environ.get("PERMISSIONS_SEED", "1"))

@@ -1,0 +1,188 @@
+"""Separate ports for clients, peers and metrics, with etcd's options and certificates."""
+
+import base64
+import os
+import re
+import socket
+import ssl
+import subprocess
+import unittest
+
+from harness import RAFTD, wait_for
+from kubeadm import RSA, Authority, KubeadmTest, request
+from permissions.transports import Http1, Http2
+
+ADMIN_TOKEN = "admin-0123456789abcdef"
+
+
+def run(*command, **environment):
+    return subprocess.run(command, capture_output=True, text=True, timeout=60, env={**os.environ, **environment}, check=False)
+
+
+def encode(text):
+    return base64.b64encode(text.encode()).decode()
+
+
+def has_ipv6():
+    try:
+        socket.create_server(("::1", 0), family=socket.AF_INET6).close()
+        return True
+    except OSError:
+        return False
+
+
+class HandshakeTest(KubeadmTest):
+    def statuses(self, port, certificate, path="/version", trusted=None):
+        """Returns the statuses by HTTP/1 and HTTP/2, with TLS 1.2 and 1.3. A connection without a response has the status 0."""
+        found = set()
+        for client, alpn in ((Http1, "http/1.1"), (Http2, "h2")):
+            for version in (ssl.TLSVersion.TLSv1_2, ssl.TLSVersion.TLSv1_3):
+                context = (trusted or self.authority).context(certificate, alpn)
+                context.minimum_version = context.maximum_version = version
+                try:
+                    connection = client(port, context)
+                except (ssl.SSLError, ConnectionError):
+                    found.add(0)
+                    continue
+                with connection.socket:
+                    exchange = connection.start("GET", path, [], b"")
+                    exchange.wait()
+                    found.add(exchange.status())
+        return found
+
+    def negotiate(self, member, ciphers="DEFAULT", version=ssl.TLSVersion.TLSv1_2):
+        """Returns the cipher suite of a handshake, or None if it fails."""
+        context = self.authority.context(self.client_certificate)
+        context.minimum_version = context.maximum_version = version
+        context.set_ciphers(ciphers)
+        try:
+            with Http1(member.port, context).socket as connection:
+                return connection.cipher()[0]
+        except (ssl.SSLError, ConnectionError):
+            return None
+
+    def test_static_pod_starts_with_rsa_keys_and_admits_only_certificates_of_its_authority(self):
+        member, = self.start_cluster([self.create_member(1, key=RSA)])
+        for path in ("/livez", "/readyz", "/health?serializable=true", "/metrics"):
+            self.assertEqual(member.probe(path).status, 200, path)
+        self.assertEqual(member.ask("POST", "/v3/kv/put", {"key": encode("a")}).status, 200)
+        self.assertEqual(member.ask("POST", "/v1/snapshot").status, 200)
+        self.assertIn(b"<html", member.ask("GET", "/").body)
+        self.assertEqual(self.statuses(member.port, self.client_certificate), {200})
+        stranger = Authority(self.directory, "other").issue("stranger", "stranger", member.sans)
+        for port in (member.port, member.peer_port):
+            self.assertEqual(self.statuses(port, None), {0})
+            self.assertEqual(self.statuses(port, stranger), {0})
+        self.assertIn("no certificate was presented", member.log())
+        self.assertIn('is not signed by an authority in this port\'s trusted-ca-file; its names: "stranger"', member.log())
+        with self.assertRaisesRegex(ssl.SSLError, "alert"):
+            context = self.authority.context()
+            context.maximum_version = ssl.TLSVersion.TLSv1_2
+            request("127.0.0.1", member.port, context, "GET", "/version")
+
+        self.assertEqual(self.statuses(member.peer_port, member.peer_certificate, "/raft/v1/status"), {200})
+        for certificate in (self.client_certificate, self.authority.issue("elsewhere", "127.0.0.1", ["DNS:elsewhere", "IP:127.0.0.9"])):
+            self.assertEqual(self.statuses(member.peer_port, certificate, "/raft/v1/status"), {403})
+        self.assertEqual(member.status()["open_urls"], [])
+
+    def test_ports_have_their_own_authorities_and_rules(self):
+        self.peer_authority = Authority(self.directory, "peers")
+        member = self.create_member(1)
+        revoked = self.authority.issue("revoked", "revoked")
+        # As in etcd, an authority without client-cert-auth makes certificates mandatory too.
+        self.start_cluster([member], client_cert_auth=None, client_crl_file=self.authority.revoke(revoked), peer_cert_allowed_cn=member.name)
+        self.assertEqual(self.statuses(member.port, self.client_certificate), {200})
+        for certificate in (None, revoked, member.peer_certificate):
+            self.assertEqual(self.statuses(member.port, certificate), {0}, certificate)
+        other_name = self.peer_authority.issue("other", "other", member.sans)
+        for certificate, status in ((member.peer_certificate, 200), (member.server_certificate, 0), (other_name, 0)):
+            self.assertEqual(self.statuses(member.peer_port, certificate, "/raft/v1/status", self.peer_authority), {status}, certificate)
+
+        later = self.authority.issue("later", "later")
+        self.assertEqual(self.statuses(member.port, later), {200})
+        self.authority.revoke(later)
+        self.peer_authority.issue(f"{member.name}-peer", member.name, member.sans, days=100)
+        expires = member.status()["certificate_expires"]
+        self.authority.issue(f"{member.name}-server", member.name, member.sans, days=1)
+        wait_for(lambda: self.statuses(member.port, later) == {0}, "the list of revoked certificates is reloaded")
+        wait_for(lambda: member.status()["certificate_expires"] < expires, "the server's certificate is reloaded")
+        wait_for(lambda: f"certificates read again from {member.peer_certificate[0]}" in member.log(), "the peer's certificate is reloaded")
+
+    def test_versions_cipher_suites_and_allowed_host(self):
+        member = self.create_member(1)
+        self.client_certificate = self.authority.issue("allowed", "a", ["DNS:*.clients.test"])
+        suites = "TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256,TLS_ECDHE_ECDSA_WITH_AES_256_GCM_SHA384,TLS_ECDHE_ECDSA_WITH_CHACHA20_POLY1305_SHA256"
+        self.start_cluster([member], cipher_suites=suites, tls_max_version="TLS1.2", client_cert_allowed_hostname="a.clients.test")
+        for suite in ("ECDHE-ECDSA-AES256-GCM-SHA384", "ECDHE-ECDSA-CHACHA20-POLY1305"):
+            self.assertEqual(self.negotiate(member, suite), suite)
+        self.assertIsNone(self.negotiate(member, "ECDHE-ECDSA-AES128-GCM-SHA256"))
+        self.assertIsNone(self.negotiate(member, version=ssl.TLSVersion.TLSv1_3))
+        self.assertEqual(self.statuses(member.port, self.authority.issue("by-name", "a.clients.test", ["IP:127.0.0.9"])), {0})
+        member.kill()
+        self.start_cluster([member], cipher_suites=None, tls_max_version=None, tls_min_version="TLS1.3")
+        self.assertIsNone(self.negotiate(member))
+        self.assertIsNotNone(self.negotiate(member, version=ssl.TLSVersion.TLSv1_3))
+
+    def test_settings_that_cannot_be_followed_stop_the_start(self):
+        member = self.create_member(1)
+        flags = member.flags
+        for change, message in (({"cipher-suites": "TLS_NONSENSE"}, "'TLS_NONSENSE' is not a cipher suite"),
+                                ({"cipher-suites": "TLS_ECDHE_RSA_WITH_AES_128_CBC_SHA"}, "none of them fits the key"),
+                                ({"trusted-ca-file": None}, "--client-cert-auth needs --trusted-ca-file"),
+                                ({"peer-trusted-ca-file": None, "peer-client-cert-auth": None, "peer-cert-allowed-cn": "a"},
+                                 "need --peer-trusted-ca-file"),
+                                ({"peer-cert-file": None, "peer-key-file": None}, "needs --peer-cert-file"),
+                                ({"peer-crl-file": self.authority.file}, "holds no list of revoked certificates")):
+            member.flags = {**flags, **change}
+            self.assertEqual(member.start().wait_exit(), 1, change)
+            self.assertIn(message, member.log())
+
+
+class OpenPortsTest(KubeadmTest):
+    def start_plain(self, client_urls):
+        member = self.create_member(1)
+        member.peer_url = f"http://localhost:{member.peer_port}"
+        self.start_cluster([member], listen_client_urls=client_urls.format(member.port), listen_peer_urls="http://localhost:0",
+                           initial_advertise_peer_urls=member.peer_url)
+        return member, int(re.findall(r"serving clients on http://\S+:(\d+)", member.log())[-1])
+
+    def test_programs_may_send_any_host_but_pages_may_not(self):
+        member, port = self.start_plain("https://127.0.0.1:{},http://0.0.0.0:0")
+
+        def status(method, path, **headers):
+            fields = {"Host": "etcd:2379", **{name.replace("_", "-"): value for name, value in headers.items()}}
+            return request("127.0.0.1", port, None, method, path, {"key": encode("a")} if method == "POST" else None, fields).status
+        self.assertEqual([status("POST", "/v3/kv/range"), status("GET", "/v1/log"), status("GET", "/metrics")], [200] * 3)
+        self.assertEqual(status("POST", "/v3/kv/range", Accept_Language="*"), 200)  # As Node's fetch sends it.
+        self.assertEqual(status("POST", "/v3/kv/range", Origin="http://etcd:2379"), 400)
+        self.assertEqual(status("GET", "/v1/log", Accept_Language="en"), 421)
+        self.assertEqual(status("POST", "/v3/kv/range", Host=f"127.0.0.1:{port}", Origin="http://elsewhere.test"), 403)
+        self.assertEqual(status("POST", "/v3/kv/range", Host=f"127.0.0.1:{port}", Origin=f"http://127.0.0.1:{port}"), 200)
+        self.assertEqual(member.ask("POST", "/v3/kv/range", {"key": encode("a")}, {"Origin": member.client_url}).status, 200)
+        if has_ipv6():
+            self.assertEqual(request("::1", port, None, "GET", "/version").status, 200)
+
+        self.assertEqual(re.findall(r"(\S+) is open: ", member.log()), [f"http://0.0.0.0:{port}"])
+        doctor = run(RAFTD, "doctor", "--json", RAFTD_DATA_DIR=member.directory)
+        self.assertIn(f"open without a token or certificate: http://0.0.0.0:{port}", doctor.stdout, doctor.stderr)
+
+    def test_tokens_protect_all_but_the_metrics_port(self):
+        self.peer_authority = Authority(self.directory, "peers")
+        member = self.create_member(1)
+        member.environment["RAFTD_TOKEN_FILE"] = os.path.join(self.directory, "tokens")
+        with open(member.environment["RAFTD_TOKEN_FILE"], "w", encoding="ascii") as file:
+            file.write(f"admin {ADMIN_TOKEN}\npeer peer-0123456789abcdef\n")
+        self.start_cluster([member])
+        self.assertEqual(member.probe("/metrics").status, 200)
+        self.assertEqual(member.ask("GET", "/metrics").status, 401)
+        self.assertEqual(member.ask("GET", "/metrics", headers={"Authorization": f"Bearer {ADMIN_TOKEN}"}).status, 200)
+        connection = Http2(member.peer_port, self.peer_authority.context(member.peer_certificate, "h2"))
+        with connection.socket:
+            for headers, status in (([], 401), ([("authorization", "Bearer peer-0123456789abcdef")], 200)):
+                exchange = connection.start("GET", "/raft/v1/status", headers, b"")
+                exchange.wait()
+                self.assertEqual(exchange.status(), status)
+
+
+if __name__ == "__main__":
+    unittest.main()
