@@ -8,6 +8,7 @@
 #include "server/subcommands/health.h"
 #include "server/common/heap.h"
 #include "server/subcommands/inspect.h"
+#include "server/options/etcd/counterparts.h"
 #include "server/options/etcd/startup.h"
 #include "server/options/memory_limit.h"
 #include "server/options/options.h"
@@ -149,6 +150,7 @@ static void ignore_signals(void) {
 
 /* With SIGHUP it reads certificates and tokens anew. */
 static enum raftd_end run_node(struct options *options) {
+    const bool as_etcd = options->member.name != NULL;
     ignore_signals();
     close_up(options);
     raise_descriptor_limit();
@@ -157,6 +159,9 @@ static enum raftd_end run_node(struct options *options) {
     sigaddset(&signals, SIGHUP);
     enum raftd_end end = raftd_run_with(options, signals, why, sizeof why);
     if (end == RAFTD_WRONG_OPTION) {
+        if (as_etcd) {
+            etcd_counterparts_substitute(why, sizeof why);
+        }
         fprintf(stderr, "raftd: %s\n", why);
     }
     curl_global_cleanup();

@@ -100,6 +100,7 @@ void options_print_help(FILE *file) {
     fputs(
         "raftd: a node of a Raft cluster, with replicated state machines that you can curl.\n\n"
         "  raftd [OPTION...]                run a node; without options, a cluster of one on 127.0.0.1:8001\n"
+        "  raftd etcd [FLAG...]             run a node with the options of etcd: raftd etcd --help; so does a link named etcd\n"
         "  raftd health [--ready] [URL]     is the node serving, and with --ready, is it ready for clients? exit 0: yes, 1: no\n"
         "  raftd doctor [--json] [--token-file FILE] [URL]   what is wrong with the cluster, and what to do; exit 0: nothing, 1: something, 2: no answer\n"
         "      both take --tls-ca FILE, and a client's certificate with --tls-cert FILE --tls-key FILE\n"

@@ -3,6 +3,7 @@
 #include "server/base/command_line.h"
 #include "server/base/memory.h"
 #include "server/machine/registry.h"
+#include "server/options/etcd/counterparts.h"
 #include "server/options/etcd/urls.h"
 #include "server/options/memory_limit.h"
 #include "server/options/option_value.h"
@@ -126,7 +127,7 @@ static bool translate_member(struct translation *translation) {
     const char *state = etcd_settings_text(settings, "initial-cluster-state");
     member->existing = strcmp(state, "existing") == 0;
     if (!member->existing && strcmp(state, "new") != 0) {
-        return etcd_settings_reject(settings, "initial-cluster-state", "'%.200s' is not new or existing", state);
+        return etcd_settings_reject_value(settings, "initial-cluster-state", state, "new or existing");
     }
     member->name = copy_or_null(etcd_settings_text(settings, "name"));
     member->initial_cluster = copy_or_null(etcd_settings_given(settings, "initial-cluster"));
@@ -297,24 +298,11 @@ static char *choose_log_output(struct etcd_settings *settings) {
 
 /* -- raftd's own variables -- */
 
-/* Returns true for a variable that places a node in its cluster. That is up to etcd's options and their defaults. */
-static bool is_replaced_variable(const char *line) {
-    static const char *const replaced[] = {
-        "RAFTD_ID=",   "RAFTD_LISTEN=",   "RAFTD_ADVERTISE=", "RAFTD_CLIENT_URL=", "RAFTD_DATA_DIR=", "RAFTD_CLUSTER=",
-        "RAFTD_JOIN=", "RAFTD_DISCOVER=", "RAFTD_EXPECT=",    "RAFTD_LEARNER=",    "RAFTD_MACHINE="};
-    for (size_t i = 0; i < sizeof replaced / sizeof *replaced; i++) {
-        if (strncmp(line, replaced[i], strlen(replaced[i])) == 0) {
-            return line[strlen(replaced[i])] != '\0';
-        }
-    }
-    return false;
-}
-
 /* Returns the variables of raftd that apply, as a list that the caller frees. */
 static char **filter_environment(const struct translation *translation) {
     char **kept = option_value_list("");
     for (const char *const *at = translation->environment; *at != NULL; at++) {
-        if (is_replaced_variable(*at)) {
+        if (etcd_counterpart_overrides(*at)) {
             etcd_settings_note(translation->settings, DIAGNOSTICS_INFO, "%.*s is ignored: etcd's options decide that",
                                (int)strcspn(*at, "="), *at);
         } else if (strncmp(*at, "RAFTD_", 6) == 0) {
@@ -336,7 +324,9 @@ static bool translate(struct translation *translation, struct options *out_optio
         options_read_onto(&translation->preset, (const char *const *)translation->arguments,
                           (const char *const *)environment, out_options, &translation->settings->error) == OPTIONS_RUN;
     option_value_free_list(environment);
-    if (valid && translation->write_bytes != 0) {
+    if (!valid) {
+        etcd_counterparts_substitute(translation->settings->error.text, sizeof translation->settings->error.text);
+    } else if (translation->write_bytes != 0) {
         out_options->rpc_write_bytes_max = translation->write_bytes;
     }
     return valid;
@@ -354,7 +344,10 @@ enum etcd_result etcd_options_read(const char *const *arguments, const char *con
     options_clear(&translation.preset);
     option_value_free_list(translation.arguments);
     out_options->log_output = choose_log_output(&out_options->settings);
-    return valid ? ETCD_RUN : ETCD_WRONG_SETTING;
+    if (valid) {
+        return ETCD_RUN;
+    }
+    return out_options->settings.wrong_flag ? ETCD_WRONG_FLAG : ETCD_WRONG_SETTING;
 }
 
 void etcd_options_clear(struct etcd_options *options) {

@@ -127,7 +127,7 @@ bool etcd_settings_set(struct etcd_settings *settings, const struct etcd_flag *f
     etcd_settings_unset(settings, flag);
     setting->source = source;
     if (expected != NULL) {
-        return etcd_settings_reject(settings, flag->name, "'%.200s' is not %s", text, expected);
+        return etcd_settings_reject_value(settings, flag->name, text, expected);
     }
     setting->text = memory_text(value, strlen(value));
     return true;
@@ -179,6 +179,11 @@ bool etcd_settings_reject(struct etcd_settings *settings, const char *name, cons
     vsnprintf(reason, sizeof reason, format, arguments);
     va_end(arguments);
     return fail(&settings->error, "%s: %s", etcd_settings_label(settings, name).text, reason);
+}
+
+bool etcd_settings_reject_value(struct etcd_settings *settings, const char *name, const char *value, const char *expected) {
+    settings->wrong_flag = settings->values[find_row(name)].source == ETCD_FROM_FLAG;
+    return etcd_settings_reject(settings, name, "'%.200s' is not %s", value, expected);
 }
 
 void etcd_settings_note(struct etcd_settings *settings, enum diagnostics_level level, const char *format, ...) {

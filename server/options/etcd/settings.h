@@ -27,6 +27,7 @@ struct etcd_settings {
     size_t note_count;
     size_t note_capacity;
     struct options_message error; /* The reason why a function returned false. */
+    bool wrong_flag;              /* The error is a malformed value on the command line. */
 };
 
 /* The name of an option as the user wrote it, for messages. */
@@ -50,6 +51,8 @@ struct etcd_label etcd_settings_label(const struct etcd_settings *settings, cons
 /* Sets the error to "LABEL: ...". Returns false. */
 bool etcd_settings_reject(struct etcd_settings *settings, const char *name, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
+/* The same for a malformed value, which is not `expected`. */
+bool etcd_settings_reject_value(struct etcd_settings *settings, const char *name, const char *value, const char *expected);
 
 void etcd_settings_note(struct etcd_settings *settings, enum diagnostics_level level, const char *format, ...)
     __attribute__((format(printf, 3, 4)));

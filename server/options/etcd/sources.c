@@ -3,21 +3,17 @@
 #include "server/base/command_line.h"
 #include "server/base/fail.h"
 #include "server/options/etcd/config_file.h"
-#include "server/options/options_table.h"
+#include "server/options/etcd/counterparts.h"
 
 #include <string.h>
 
 /* -- Flags -- */
 
 static void reject_unknown_flag(const char *name, size_t size, struct etcd_settings *settings) {
-    char variable[COMMAND_LINE_VARIABLE_SIZE] = "";
-    for (size_t i = 0; i < options_count; i++) {
-        if (strlen(options_table[i].name) == size && memcmp(options_table[i].name, name, size) == 0) {
-            command_line_variable("RAFTD", options_table[i].name, variable);
-        }
-    }
+    char counterpart[COMMAND_LINE_VARIABLE_SIZE] = "";
+    const bool is_raftd_flag = etcd_counterpart_find(name, size, counterpart);
     fail(&settings->error, "flag provided but not defined: -%.*s; %s%s", (int)(size < 200 ? size : 200), name,
-         variable[0] != '\0' ? "beside etcd's flags, raftd's own options are variables: " : "see etcd --help", variable);
+         is_raftd_flag ? "with etcd's options, use " : "see etcd --help", counterpart);
 }
 
 static void reject_word(const char *word, struct etcd_settings *settings) {

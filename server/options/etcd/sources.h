@@ -9,7 +9,7 @@ enum etcd_result {
     ETCD_RUN,
     ETCD_HELP,
     ETCD_VERSION,
-    ETCD_WRONG_FLAG,   /* An unknown flag, or a flag's value of the wrong type. etcd exits with 2. */
+    ETCD_WRONG_FLAG,   /* An unknown flag, or a flag's value that is malformed. etcd exits with 2. */
     ETCD_WRONG_SETTING /* Any other error. etcd exits with 1. */
 };
 

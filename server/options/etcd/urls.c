@@ -38,8 +38,7 @@ static bool reject_url(struct etcd_settings *settings, const char *name, const c
         return etcd_settings_reject(settings, name,
                                     "raftd has no Unix sockets: replace %.200s with a URL like http://127.0.0.1:2379", url);
     }
-    return etcd_settings_reject(settings, name, "'%.200s' is not a URL like http://10.0.0.1:2379, with a port and no path",
-                                url);
+    return etcd_settings_reject_value(settings, name, url, "a URL like http://10.0.0.1:2379, with a port and no path");
 }
 
 static bool add_listener(struct etcd_settings *settings, const char *name, const char *url, enum listener_kind kind,
