@@ -5,6 +5,7 @@ _raftd() {
     commands=$(sed -n 's/^  raftd \([a-z][a-z]*\) .*/\1/p' <<<"$help")
     if ((COMP_CWORD > 1)) && grep -qxF -- "${COMP_WORDS[1]}" <<<"$commands"; then
         help=$(grep "^  raftd ${COMP_WORDS[1]} " <<<"$help") # It has options of its own.
+        [[ ${COMP_WORDS[1]} != etcd ]] || help=$("$program" etcd --help)
     fi
     case $before in
     --data-dir | --token-file | --tls-cert | --tls-key | --tls-ca | --restore | --audit-log | --backup-dir)
@@ -16,7 +17,7 @@ _raftd() {
     --machine) mapfile -t COMPREPLY < <(compgen -W 'hashmap register etcd' -f -- "$word") && return ;;
     esac
     if [[ $word == -* ]]; then
-        mapfile -t COMPREPLY < <(compgen -W "$(grep -oE -- '--[a-z][a-z-]*' <<<"$help" | sort -u)" -- "$word")
+        mapfile -t COMPREPLY < <(compgen -W "$(grep -oE -- '--[a-z][a-z0-9-]*' <<<"$help" | sort -u)" -- "$word")
     elif ((COMP_CWORD == 1)); then
         mapfile -t COMPREPLY < <(compgen -W "$commands" -- "$word")
     fi
