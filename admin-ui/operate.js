@@ -93,6 +93,7 @@ export class OperateBox {
     // The next free id is offered until somebody writes another; identical nodes choose theirs themselves.
     see(cluster) {
         this.cluster = cluster;
+        if (cluster.nodes.some((node) => node.status?.open_urls)) setText(element("join").firstElementChild, "Add the member with this command, and start it with the settings that it prints:");
         setText(element("join-line"), this.joinLine());
         const next = Math.max(...cluster.nodes.map((node) => node.id)) + 1;
         const offered = next < 10000 ? String(next) : "";
@@ -123,6 +124,8 @@ export class OperateBox {
         const isLocal = /^https?:\/\/127\.0\.0\.1[:/]/.test(address);
         const { nodes = [], leader } = this.cluster ?? {};
         const member = nodes.find((node) => node.id === leader) ?? nodes.find((node) => node.reachable);
+        // Only a node with etcd's options reports open_urls. Its members are added before they start.
+        if (member?.status?.open_urls) return `etcdctl member add NAME --peer-urls ${shellQuote(url || "http://NEW-NODE:2380")}${role === "learner" ? " --learner" : ""}`;
         const machine = member?.status?.machine.split("-")[0];
         const options = ["--id", id || "ID", "--listen", `${isLocal ? "127.0.0.1" : "0.0.0.0"}:${port}`, "--advertise", address, "--data-dir", "/var/lib/raftd", "--join", member?.url ?? "URL-OF-A-MEMBER"];
         if (["etcd", "register"].includes(machine)) options.push("--machine", machine);

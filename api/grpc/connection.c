@@ -2,12 +2,14 @@
 #include "api/grpc/internal.h"
 
 #include "api/http/connections.h"
+#include "api/http/http.h"
 
 #include "server/base/fatal_message.h"
 #include "server/base/list.h"
 #include "server/base/memory.h"
 
 #include <stdlib.h>
+#include <sys/epoll.h>
 
 enum { WRITES_AT_ONCE = 8 }; /* Limits one turn, because other connections wait for theirs. */
 
@@ -21,6 +23,8 @@ void grpc_connection_destroy(struct grpc_connection *connection) {
     LIST_UNLINK(grpc->connections, connection);
     grpc->api->grpc_connections--;
     certificate_identity_clear(&connection->certified);
+    /* Closing leaves the socket in the epoll set while it has another descriptor: a lingering one, or that of a child. */
+    (void)epoll_ctl(grpc->events, EPOLL_CTL_DEL, connection->channel.descriptor, NULL);
     grpc_channel_close(&connection->channel);
     free(connection->fields.text);
     free(connection->backlog);
@@ -200,6 +204,9 @@ static bool is_held(struct grpc_connection *connection) {
 void grpc_connection_turn(struct grpc_connection *connection) {
     struct grpc_channel *channel = &connection->channel;
     bool alive = !channel->handshaking || grpc_channel_handshake(channel);
+    if (!alive && connection->listener != LISTENER_ALL) { /* Its policy may have sent an alert. */
+        connections_linger(http_connections(connection->grpc->api->http), channel->descriptor);
+    }
     if (alive && (channel->handshaking || is_held(connection))) {
         return;
     }

@@ -179,6 +179,7 @@ struct connection *connections_add(struct connections *connections, struct MHD_C
     connection->mhd = mhd;
     connection->listener = connections->expected[descriptor];
     gnutls_session_t session = connections_session(connection);
+    connection->may_be_rejected = session != NULL && connection->listener != LISTENER_ALL;
     if (session != NULL && !tls_policy_prepare_session(api_tls(connections->api, connection->listener), session)) {
         connections_shut(connection);
     }
@@ -198,6 +199,11 @@ struct connection *connections_add_multiplexed(struct connections *connections,
     return connection;
 }
 
+void connections_linger(struct connections *connections, int descriptor) {
+    lingering_add(&connections->lingering, descriptor, connections->api->now_ms);
+    sweep_by(connections, connections->api->now_ms + LINGERING_QUIET_MS);
+}
+
 void connections_remove(struct connection *connection) {
     struct connections *connections = connection->all;
     if (connection->transport != NULL) {
@@ -205,9 +211,8 @@ void connections_remove(struct connection *connection) {
     } else {
         (void)epoll_ctl(connections->hang_ups, EPOLL_CTL_DEL, connection->descriptor, NULL);
     }
-    if (connection->unread && !connection->closing) {
-        lingering_add(&connections->lingering, connection->descriptor, connections->api->now_ms);
-        sweep_by(connections, connections->api->now_ms + LINGERING_QUIET_MS);
+    if ((connection->unread || (connection->may_be_rejected && !connection->used)) && !connection->closing) {
+        connections_linger(connections, connection->descriptor);
     }
     connections->slots[connection->slot] = NULL;
     connections->open--;

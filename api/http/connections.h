@@ -57,6 +57,7 @@ struct connection {
     bool busy;               /* A request has begun and is not yet answered to the last byte. */
     bool used;               /* It has had a request. */
     bool draining;           /* No more are taken, and on this one a request may be on its way. */
+    bool may_be_rejected;    /* A policy may end its TLS handshake with an alert. */
     bool suspended;
     unsigned asked;                /* While it is held: so many times the library has asked for its answer; 0: it is not. */
     unsigned status;               /* Of the answer that a held one gets when the library asks again, */
@@ -123,6 +124,8 @@ struct connection *connections_add(struct connections *connections, struct MHD_C
 struct connection *connections_add_multiplexed(struct connections *connections,
                                                const struct connection_transport *transport, int descriptor);
 void connections_remove(struct connection *connection);
+/* Keeps a socket that the caller is about to close, so that its client can read the last response or TLS alert. */
+void connections_linger(struct connections *connections, int descriptor);
 /* One is open that the peer has kept for more than one request. */
 bool connections_keeps(const struct connections *connections, uint64_t id);
 

@@ -137,6 +137,10 @@ struct peers_exchange *peers_exchange_create(const struct peers_options *options
     set_manners(exchange->handle, options);
     if (options->tls != NULL) {
         set_tls(exchange->handle, options->tls);
+        if (options->tls->by_host) {
+            exchange->error = memory_zalloc(CURL_ERROR_SIZE);
+            check(curl_easy_setopt(exchange->handle, CURLOPT_ERRORBUFFER, exchange->error));
+        }
         if (options->tls->authority != NULL &&
             !options->tls->by_host) { /* Otherwise the host in the URL identifies the node. */
             exchange->is_certified = true;
@@ -155,6 +159,7 @@ void peers_exchange_destroy(struct peers_exchange *exchange) {
     curl_easy_cleanup(exchange->handle);
     buffer_release(exchange->buffer);
     free(exchange->answer);
+    free(exchange->error);
     free(exchange);
 }
 
@@ -215,6 +220,7 @@ void peers_exchange_clear(struct peers_exchange *exchange) {
     free(exchange->answer);
     *exchange = (struct peers_exchange){.handle = exchange->handle,
                                         .is_certified = exchange->is_certified,
+                                        .error = exchange->error,
                                         .answer_max = exchange->answer_max,
                                         .token_number = exchange->token_number};
 }
@@ -294,7 +300,25 @@ static const char *why_broken(const struct peers_exchange *exchange, CURLcode re
     return begun > 0 && silent ? "closed without an answer: does that node have --tls-cert?" : "connection broken";
 }
 
+/* Returns the reason for a failure of TLS in the words of etcd's options, or NULL if the common words fit. */
+static const char *find_host_tls_failure(const struct peers_exchange *exchange, CURLcode result) {
+    long verified = 0;
+    check(curl_easy_getinfo(exchange->handle, CURLINFO_SSL_VERIFYRESULT, &verified));
+    if (result == CURLE_PEER_FAILED_VERIFICATION && verified != 0 && !expired_is_why(verified)) {
+        return "its certificate is not signed by an authority in --peer-trusted-ca-file";
+    }
+    if (strstr(exchange->error, "alert") != NULL) { /* No code of libcurl stands for an alert. */
+        return "it rejects the TLS handshake; its log has the reason";
+    }
+    return result == CURLE_SSL_CONNECT_ERROR ? "no TLS connection: does it listen on https, with a common TLS version?"
+                                             : NULL;
+}
+
 const char *peers_exchange_why(const struct peers_exchange *exchange, CURLcode result) {
+    const char *tls_failure = exchange->error != NULL ? find_host_tls_failure(exchange, result) : NULL;
+    if (tls_failure != NULL) {
+        return tls_failure;
+    }
     /* When a reused connection dies libcurl makes another one, before it finds that the body cannot be had again. What then
      * goes wrong with that one is not what happened to the message. */
     bool second_connection = exchange->body_taken > 0;

@@ -19,6 +19,7 @@ struct peers_exchange {
     uint64_t to;        /* The node that is meant; 0: any. */
     bool is_connecting; /* It only makes a connection, for others to use. */
     bool is_certified;  /* Nodes show certificates of an authority. */
+    char *error;        /* Owned; libcurl's text of the last failure. NULL unless certificates name hosts. */
 
     struct buffer *buffer; /* One reference. What is posted lies in it; NULL when nothing is. */
     const char *body;

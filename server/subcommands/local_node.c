@@ -175,7 +175,8 @@ static void format_failure(const struct local_node *local, CURLcode code, long v
     } else if (code == CURLE_PEER_FAILED_VERIFICATION && local->tls_ca == NULL && strstr(why, "does not match") == NULL) {
         remedy = "; name its certificate authority with RAFTD_TLS_CA";
     } else if (code == CURLE_RECV_ERROR && local->credentials.cert == NULL && strstr(why, "alert") != NULL) {
-        remedy = "; if the node requires a client certificate, add --tls-cert and --tls-key";
+        why = "the node has rejected the TLS handshake";
+        remedy = "; if it requires a client certificate, add --tls-cert and --tls-key";
     }
     snprintf(response->error, sizeof response->error, "%s%s", why, remedy);
 }

@@ -1,5 +1,6 @@
 """Certificates like kubeadm's, and members that start with the command line of its static pod."""
 
+import base64
 import http.client
 import itertools
 import json
@@ -13,6 +14,14 @@ from harness import Answer, ClusterTest, Node, free_ports, wait_for
 
 ECDSA = ["-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256"]
 RSA = ["-newkey", "rsa:2048"]
+
+
+def run(*command, **environment):
+    return subprocess.run(command, capture_output=True, text=True, timeout=60, env={**os.environ, **environment}, check=False)
+
+
+def encode(text):
+    return base64.b64encode(text.encode()).decode()
 
 
 def openssl(*arguments):

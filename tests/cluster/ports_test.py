@@ -1,26 +1,16 @@
 """Separate ports for clients, peers and metrics, with etcd's options and certificates."""
 
-import base64
 import os
 import re
 import socket
 import ssl
-import subprocess
 import unittest
 
 from harness import RAFTD, wait_for
-from kubeadm import RSA, Authority, KubeadmTest, request
+from kubeadm import RSA, Authority, KubeadmTest, encode, request, run
 from permissions.transports import Http1, Http2
 
 ADMIN_TOKEN = "admin-0123456789abcdef"
-
-
-def run(*command, **environment):
-    return subprocess.run(command, capture_output=True, text=True, timeout=60, env={**os.environ, **environment}, check=False)
-
-
-def encode(text):
-    return base64.b64encode(text.encode()).decode()
 
 
 def has_ipv6():
@@ -75,10 +65,10 @@ class HandshakeTest(KubeadmTest):
             self.assertEqual(self.statuses(port, stranger), {0})
         self.assertIn("no certificate was presented", member.log())
         self.assertIn('is not signed by an authority in this port\'s trusted-ca-file; its names: "stranger"', member.log())
-        with self.assertRaisesRegex(ssl.SSLError, "alert"):
-            context = self.authority.context()
-            context.maximum_version = ssl.TLSVersion.TLSv1_2
-            request("127.0.0.1", member.port, context, "GET", "/version")
+        for alpn in ("http/1.1", "h2"):  # The alert reaches a client that goes on sending.
+            with Http1(member.port, self.authority.context(alpn=alpn)).socket as connection:
+                connection.sendall(bytes(1 << 20))
+                self.assertRaisesRegex(ssl.SSLError, "certificate required", connection.recv, 1)
 
         self.assertEqual(self.statuses(member.peer_port, member.peer_certificate, "/raft/v1/status"), {200})
         for certificate in (self.client_certificate, self.authority.issue("elsewhere", "127.0.0.1", ["DNS:elsewhere", "IP:127.0.0.9"])):
