@@ -1,4 +1,4 @@
-/* Separate ports for clients, peers and metrics: which paths each serves, and whether it is open to everybody. */
+/* Separate ports for clients, peers and metrics: which paths each serves, and whether it needs credentials. */
 #ifndef RAFTD_PORTS_H
 #define RAFTD_PORTS_H
 
