@@ -1,6 +1,7 @@
 #include "tests/unit/api/fake_node.h"
 
 #include "server/base/memory.h"
+#include "server/node/node_disk_job.h"
 
 #include <assert.h>
 #include <stdio.h>
@@ -203,6 +204,11 @@ void fake_node_turn(struct node *node) {
         struct node_snapshot_piece piece = node->pieces[--node->piece_count];
         piece.done(piece.context, snapshot_file_raw(piece.file, piece.offset, piece.bytes, piece.size));
     }
+    while (node->job_count > 0) {
+        struct disk_job job = node->jobs[--node->job_count];
+        job.work(job.context);
+        job.done(job.context, true);
+    }
 }
 
 /* -- What the API calls -- */
@@ -210,6 +216,13 @@ void fake_node_turn(struct node *node) {
 bool node_snapshot_read(struct node *node, const struct node_snapshot_piece *piece) {
     assert(node->piece_count < sizeof node->pieces / sizeof *node->pieces);
     node->pieces[node->piece_count++] = *piece;
+    return true;
+}
+
+bool node_run_disk_job(struct node *node, enum disk_lane lane, const struct disk_job *job) {
+    (void)lane;
+    assert(node->job_count < sizeof node->jobs / sizeof *node->jobs);
+    node->jobs[node->job_count++] = *job;
     return true;
 }
 

@@ -90,6 +90,8 @@ struct node {
     raft_index highest_index;             /* Indexes go on from here. */
     struct fake_call calls[128];
     size_t call_count;
+    struct disk_job jobs[8]; /* The jobs that run in the next turn. */
+    size_t job_count;
     struct node_snapshot_piece pieces[64]; /* To be read in the next turn, */
     size_t piece_count;                    /* so many. */
     struct event events[8];                /* What node_events tells, */
