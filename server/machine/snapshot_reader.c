@@ -8,10 +8,11 @@
 
 struct snapshot_reader {
     struct machine_input input;
-    bool ended;  /* The input has answered 0; it is not asked again. */
-    size_t at;   /* The next byte of the block. */
-    size_t size; /* Bytes in the block. */
-    char *span;  /* Owned; what snapshot_read_span gathers. */
+    bool ended;            /* The input has answered 0; it is not asked again. */
+    size_t at;             /* The next byte of the block. */
+    size_t size;           /* Bytes in the block. */
+    uint64_t block_offset; /* The offset of the block in the input. */
+    char *span;            /* Owned; what snapshot_read_span gathers. */
     size_t span_capacity;
     char block[SNAPSHOT_STREAM_BLOCK_SIZE];
 };
@@ -22,6 +23,7 @@ struct snapshot_reader *snapshot_reader_create(struct machine_input input) {
     reader->ended = false;
     reader->at = 0;
     reader->size = 0;
+    reader->block_offset = 0;
     reader->span = NULL;
     reader->span_capacity = 0;
     return reader;
@@ -36,12 +38,17 @@ void snapshot_reader_destroy(struct snapshot_reader *reader) {
 
 bool snapshot_reader_is_at_end(struct snapshot_reader *reader) {
     if (reader->at == reader->size && !reader->ended) {
+        reader->block_offset += reader->size;
         reader->at = 0;
         reader->size = reader->input.read(reader->input.context, reader->block, sizeof reader->block);
         assert(reader->size <= sizeof reader->block);
         reader->ended = reader->size == 0;
     }
     return reader->at == reader->size;
+}
+
+uint64_t snapshot_reader_offset(const struct snapshot_reader *reader) {
+    return reader->block_offset + reader->at;
 }
 
 bool snapshot_read_bytes(struct snapshot_reader *reader, char *out_bytes, size_t size) {

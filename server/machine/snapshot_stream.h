@@ -45,6 +45,8 @@ bool snapshot_read_number(struct snapshot_reader *reader, unsigned width, uint64
 bool snapshot_read_bytes(struct snapshot_reader *reader, char *out_bytes, size_t size);
 /* Bytes of any size, borrowed until the next call. */
 bool snapshot_read_span(struct snapshot_reader *reader, uint64_t size, struct json_span *out_span);
+/* Returns the number of bytes that the caller has read. */
+uint64_t snapshot_reader_offset(const struct snapshot_reader *reader);
 /* True when all was read. */
 bool snapshot_reader_is_at_end(struct snapshot_reader *reader);
 

@@ -65,7 +65,7 @@ static bool take(struct scan *scan, char *out_bytes, uint64_t size) {
 }
 
 /* Passes over one section with the empty frame that ends it. */
-static bool take_section(struct scan *scan) {
+static bool take_section(struct scan *scan, struct snapshot_layout *layout, int section) {
     for (;;) {
         char head[SNAPSHOT_FORMAT_FRAME_HEAD];
         if (!take(scan, head, sizeof head)) {
@@ -78,6 +78,8 @@ static bool take_section(struct scan *scan) {
         if (size > SNAPSHOT_FORMAT_FRAME_MAX || !take(scan, NULL, size)) {
             return false;
         }
+        layout->has_short_frames = layout->has_short_frames || layout->sizes[section] % SNAPSHOT_FORMAT_FRAME_MAX != 0;
+        layout->sizes[section] += size;
     }
 }
 
@@ -90,7 +92,7 @@ static const char *walk(struct scan *scan, struct snapshot_layout *layout, bool 
     enum snapshot_format_error error = snapshot_format_parse_head(head, &layout->head);
     for (int section = 0; error == SNAPSHOT_FORMAT_OK && section < SNAPSHOT_SECTION_COUNT; section++) {
         layout->sections[section] = scan->position;
-        if (!take_section(scan)) {
+        if (!take_section(scan, layout, section)) {
             return "is cut off or damaged";
         }
     }

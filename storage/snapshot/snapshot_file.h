@@ -96,6 +96,11 @@ const struct snapshot_head *snapshot_file_head(const struct snapshot_file *file)
 /* Reads on in the section, from its beginning the first time; up to `capacity` bytes, 0 at its end. The bytes were checked
  * when the file was opened; if the disk fails after that, the process ends with a message. */
 size_t snapshot_file_read(struct snapshot_file *file, enum snapshot_section section, void *bytes, size_t capacity);
+uint64_t snapshot_file_section_size(const struct snapshot_file *file, enum snapshot_section section);
+/* Reads `size` bytes at `offset` in the section, which must have them. Returns false if the disk fails, or if the file's
+ * frames are not as raftd writes them. */
+bool snapshot_file_read_at(struct snapshot_file *file, enum snapshot_section section, uint64_t offset, void *bytes,
+                           size_t size);
 /* Raw bytes of the file, for sending. False: the disk failed. */
 bool snapshot_file_raw(struct snapshot_file *file, uint64_t offset, void *bytes, size_t size);
 

@@ -33,6 +33,8 @@ const char *snapshot_format_unpacker(const char bytes[SNAPSHOT_FORMAT_HEAD]);
 struct snapshot_layout {
     struct snapshot_head head;
     uint64_t sections[SNAPSHOT_SECTION_COUNT]; /* Where the first frame begins. */
+    uint64_t sizes[SNAPSHOT_SECTION_COUNT];    /* The size of each section's contents. */
+    bool has_short_frames;                     /* A frame other than a section's last is not full. raftd writes none. */
     struct storage_snapshot snapshot;          /* What this file is. */
 };
 

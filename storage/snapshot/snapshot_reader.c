@@ -135,6 +135,26 @@ size_t snapshot_file_read(struct snapshot_file *file, enum snapshot_section sect
     return filled;
 }
 
+uint64_t snapshot_file_section_size(const struct snapshot_file *file, enum snapshot_section section) {
+    return file->layout.sizes[section];
+}
+
+bool snapshot_file_read_at(struct snapshot_file *file, enum snapshot_section section, uint64_t offset, void *bytes,
+                           size_t size) {
+    assert(offset <= file->layout.sizes[section] && size <= file->layout.sizes[section] - offset);
+    bool ok = !file->layout.has_short_frames;
+    for (char *to = bytes; ok && size > 0;) {
+        uint64_t headers = (offset / SNAPSHOT_FORMAT_FRAME_MAX + 1) * SNAPSHOT_FORMAT_FRAME_HEAD;
+        size_t step = SNAPSHOT_FORMAT_FRAME_MAX - (size_t)(offset % SNAPSHOT_FORMAT_FRAME_MAX);
+        step = size < step ? size : step;
+        ok = file->blob->operations->read(file->blob, file->layout.sections[section] + headers + offset, to, step);
+        to += step;
+        offset += step;
+        size -= step;
+    }
+    return ok;
+}
+
 bool snapshot_file_raw(struct snapshot_file *file, uint64_t offset, void *bytes, size_t size) {
     assert(offset <= file->blob->size && size <= file->blob->size - offset);
     return file->blob->operations->read(file->blob, offset, bytes, size);

@@ -15,6 +15,7 @@ enum {
     VERSION_NEWEST = MACHINE_LEVEL_EVENTS,
     KEY_SIZE_WIDTH = 2,
     WIDTH = 8,
+    KEY_HEADER_SIZE = KEY_SIZE_WIDTH + (5 * WIDTH), /* The numbers of a `key` record. */
     KIND_CREATED = 0,
     KIND_REPLACED = 1
 };
@@ -386,4 +387,106 @@ bool etcd_snapshot_read(struct store *store, struct machine_input snapshot, stru
     store->txn_start = store->history.count;
     snapshot_reader_destroy(loader.reader);
     return error == NULL;
+}
+
+/* -- Scanning -- */
+
+static void report_key(struct loader *loader, const struct pair *pair, bool is_deleted,
+                       const struct etcd_snapshot_visitor *visitor) {
+    struct etcd_snapshot_key key = {.kv = kv_of(pair), .is_deleted = is_deleted};
+    key.revision = is_deleted ? loader->store->revision : key.kv.mod_revision;
+    key.size = KEY_HEADER_SIZE + key.kv.key.size + key.kv.value.size;
+    key.offset = snapshot_reader_offset(loader->reader) - key.size;
+    visitor->on_key(visitor->context, &key);
+}
+
+/* Reports the keys. Adds those of the newest revision to the loader's store, without their values. */
+static bool scan_keys(struct loader *loader, const struct etcd_snapshot_visitor *visitor) {
+    int64_t count;
+    bool ok = read_number(loader, &count);
+    for (; ok && count > 0; count--) {
+        struct pair *pair = NULL;
+        ok = read_pair(loader, &pair) == NULL;
+        if (ok) {
+            report_key(loader, pair, false, visitor);
+        }
+        if (ok && kv_of(pair).mod_revision == loader->store->revision) {
+            pair_release(cow_tree_put(&loader->store->keys, pair_create(pair->bytes, pair->key_size, json_span_of(""))));
+        }
+        pair_release(pair);
+    }
+    return ok;
+}
+
+/* Reads the history, and reports the deletions of `revision`. */
+static bool scan_changes(struct loader *loader, int64_t revision, const struct etcd_snapshot_visitor *visitor) {
+    int64_t count;
+    bool ok = read_number(loader, &count);
+    for (; ok && count > 0; count--) {
+        struct etcd_change change = {0};
+        struct json_span key;
+        ok = read_number(loader, &change.revision) && read_undo(loader, &key, &change.previous) == NULL;
+        if (ok && change.revision == revision && change.previous != NULL && store_get(loader->store, key) == NULL) {
+            report_key(loader, change.previous, true, visitor);
+        }
+        pair_release(change.previous);
+    }
+    return ok;
+}
+
+static bool scan_leases(struct loader *loader, const struct etcd_snapshot_visitor *visitor) {
+    int64_t count;
+    bool ok = read_number(loader, &count);
+    for (; ok && count > 0; count--) {
+        int64_t id;
+        int64_t ttl_s;
+        uint64_t ends_ms;
+        ok = read_number(loader, &id) && read_number(loader, &ttl_s) &&
+             snapshot_read_number(loader->reader, WIDTH, &ends_ms);
+        if (ok) {
+            visitor->on_lease(visitor->context, id, ttl_s, ends_ms);
+        }
+    }
+    return ok;
+}
+
+bool etcd_snapshot_scan(struct machine_input snapshot, const char *cluster, const struct etcd_snapshot_visitor *visitor,
+                        int64_t *out_revision) {
+    struct loader loader = {.store = store_create(), .reader = snapshot_reader_create(snapshot)};
+    bool ok = read_head(&loader) == NULL && read_lossy_flag(&loader) == NULL;
+    struct json_span owner = {loader.store->cluster, loader.store->cluster_size};
+    bool jumps = owner.size > 0 && key_compare(owner, json_span_of(cluster)) != 0; /* See store_adopt. */
+    *out_revision = loader.store->revision + (ok && jumps ? STORE_REVISION_JUMP : 0);
+    ok =
+        ok && scan_keys(&loader, visitor) && scan_changes(&loader, *out_revision, visitor) && scan_leases(&loader, visitor);
+    snapshot_reader_destroy(loader.reader);
+    store_destroy(loader.store);
+    return ok;
+}
+
+static uint64_t take_number(const char **io_at, unsigned width) {
+    uint64_t number = 0;
+    for (unsigned i = 0; i < width; i++) {
+        number = number << 8 | (unsigned char)*(*io_at)++;
+    }
+    return number;
+}
+
+bool etcd_snapshot_decode_key(struct json_span record, struct kv *out_kv) {
+    const char *at = record.data;
+    if (record.size < KEY_HEADER_SIZE) {
+        return false;
+    }
+    size_t key_size = take_number(&at, KEY_SIZE_WIDTH);
+    uint64_t value_size = take_number(&at, WIDTH);
+    if (key_size > record.size - KEY_HEADER_SIZE || value_size != record.size - KEY_HEADER_SIZE - key_size) {
+        return false;
+    }
+    out_kv->create_revision = (int64_t)take_number(&at, WIDTH);
+    out_kv->mod_revision = (int64_t)take_number(&at, WIDTH);
+    out_kv->version = (int64_t)take_number(&at, WIDTH);
+    out_kv->lease = (int64_t)take_number(&at, WIDTH);
+    out_kv->key = (struct json_span){at, key_size};
+    out_kv->value = (struct json_span){at + key_size, value_size};
+    return true;
 }

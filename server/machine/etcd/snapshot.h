@@ -37,4 +37,27 @@ bool etcd_snapshot_write(const struct etcd_frozen *frozen, struct machine_output
 /* Restores a snapshot into an empty store. Returns false if the snapshot is invalid, with the reason in `why`. */
 bool etcd_snapshot_read(struct store *store, struct machine_input snapshot, struct machine_output why);
 
+/* -- Reading a snapshot without loading it -- */
+
+struct etcd_snapshot_key {
+    struct kv kv;     /* Valid during the callback. */
+    bool is_deleted;  /* `kv` is the last pair of a key that the newest revision has deleted. */
+    int64_t revision; /* The revision of the put or the deletion. */
+    uint64_t offset;  /* The offset of the `key` record in the snapshot. */
+    size_t size;      /* The size of that record. */
+};
+
+struct etcd_snapshot_visitor {
+    void *context;
+    void (*on_key)(void *context, const struct etcd_snapshot_key *key);
+    void (*on_lease)(void *context, int64_t id, int64_t ttl_s, uint64_t ends_ms);
+};
+
+/* Reports all keys, the deletions of the newest revision, and all leases. Stores the revision that clients of `cluster` see
+ * in `out_revision`. Returns false if the snapshot is invalid. */
+bool etcd_snapshot_scan(struct machine_input snapshot, const char *cluster, const struct etcd_snapshot_visitor *visitor,
+                        int64_t *out_revision);
+/* Decodes a `key` record. `out_kv` borrows from it. Returns false if its sizes do not match. */
+bool etcd_snapshot_decode_key(struct json_span record, struct kv *out_kv);
+
 #endif
