@@ -4,6 +4,7 @@
 #include "server/node/key_stream.h"
 
 enum { COPIES_MAX = 4, COPY_KEYS_MAX = 128, KEY_SIZE = 64, QUIET_MS = 60000, HASHMAP_KEYS = 6 };
+enum { ACT_RATE = 1000 /* The least chance in 10,000 that a client acts in a step. */ };
 
 struct copy_key {
     char key[KEY_SIZE];
@@ -91,7 +92,7 @@ static bool on_event(void *context, const struct key_event *event) {
     struct copy *copy = context;
     struct simulation *simulation = copy->simulation;
     struct copies *copies = simulation->copies;
-    copy->broken |= copy->member->dying || (!copies->calm && pick(simulation, 16) == 0);
+    copy->broken |= copy->member->dying || (!copies->calm && pick(simulation, 8) == 0);
     if (copy->broken) {
         return true;
     }
@@ -208,7 +209,8 @@ static void write_hashmap(struct simulation *simulation) {
 void copies_step(struct simulation *simulation) {
     struct copies *copies = simulation->copies;
     for (size_t i = 0; copies != NULL && i < copies->count; i++) {
-        if (fault_happens(simulation, FAULT_STREAM)) {
+        if (copies->list[i].broken ||
+            draw_fault(simulation, FAULT_STREAM, ACT_RATE + simulation->plan.rate[FAULT_STREAM])) {
             act(&copies->list[i]);
         }
     }
@@ -232,7 +234,7 @@ void copies_create(struct simulation *simulation) {
         copy->is_prefix = pick(simulation, 4) > 0;
     }
     for (size_t i = 0; i < cluster->count; i++) { /* Small limits make journals overflow, and revoke views. */
-        cluster->members[i].options.journal_changes = 1U << pick(simulation, 10);
+        cluster->members[i].options.journal_changes = 2U << pick(simulation, 10);
         cluster->members[i].options.view_bytes_max = 1 + pick(simulation, 1000);
     }
 }
