@@ -38,6 +38,10 @@ static bool read_watch(struct json_span text, struct kv_call *call) {
     return read_flag(text, &call->watch);
 }
 
+static bool read_meta(struct json_span text, struct kv_call *call) {
+    return read_flag(text, &call->meta);
+}
+
 static bool read_ttl(struct json_span text, struct kv_call *call) {
     static const struct {
         const char *name;
@@ -89,6 +93,7 @@ static const struct parameter {
     {"prefix", FOR(GET) | FOR(DELETE), read_prefix, "stand alone; the prefix belongs in the path: /v1/kv/PREFIX?prefix"},
     {"all", FOR(DELETE), read_all, FLAG},
     {"watch", FOR(GET), read_watch, FLAG},
+    {"meta", FOR(GET), read_meta, FLAG},
     {"ttl", FOR(PUT), read_ttl, "be a duration such as 500ms, 30s, 5m, 12h or 7d, above zero and at most 100 years"},
     {"after", FOR(GET), read_after, "be a key of at most 4096 bytes, and excludes after_base64"},
     {"after_base64", FOR(GET), read_after_base64,
@@ -115,7 +120,7 @@ static const struct {
 
 static bool reject_unknown(enum kv_method method, const struct target_pair *pair, struct problem *out_problem) {
     static const char *const known[] = {
-        [KV_GET] = "GET takes prefix, limit, after, watch, wait, consistency, min_index, timeout and forward",
+        [KV_GET] = "GET takes prefix, limit, after, watch, meta, wait, consistency, min_index, timeout and forward",
         [KV_PUT] = "PUT takes ttl, session, seq, trace, timeout and forward; the value is the body",
         [KV_DELETE] = "DELETE takes prefix, all, session, seq, trace, timeout and forward"};
     const char *advice = known[method];
@@ -221,6 +226,9 @@ static const char *find_conflict(enum kv_method method, const struct target *tar
     }
     if (call->watch && (pages || target_has(target, "wait"))) {
         return "a watch streams all keys and does not end, so it takes no limit, after or wait";
+    }
+    if (call->meta && !call->watch) {
+        return "the parameter meta needs the parameter watch";
     }
     return pages && !call->prefix ? "the parameters limit and after need the parameter prefix" : NULL;
 }

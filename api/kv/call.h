@@ -22,6 +22,7 @@ struct kv_call {
     bool prefix;
     bool all;
     bool watch;
+    bool meta;       /* The events of a watch show when keys expire. */
     uint64_t ttl_ms; /* 0 if the key does not expire. */
     enum kv_condition condition;
     uint64_t modified; /* The number of KV_IF_MODIFIED. */

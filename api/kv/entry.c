@@ -42,8 +42,7 @@ void kv_write_key(struct json_writer *writer, struct json_span key, bool is_json
     }
 }
 
-void kv_write_entry(struct json_writer *writer, const struct kv_entry *entry, bool one_line) {
-    json_write_object_begin(writer);
+void kv_write_entry_members(struct json_writer *writer, const struct kv_entry *entry, bool one_line) {
     kv_write_key(writer, entry->key, entry->is_json);
     if (entry->is_json) {
         json_write_name(writer, "value");
@@ -56,5 +55,10 @@ void kv_write_entry(struct json_writer *writer, const struct kv_entry *entry, bo
         base64_write(writer, entry->value);
     }
     json_write_member_uint64(writer, "modified", entry->modified);
+}
+
+void kv_write_entry(struct json_writer *writer, const struct kv_entry *entry, bool one_line) {
+    json_write_object_begin(writer);
+    kv_write_entry_members(writer, entry, one_line);
     json_write_object_end(writer);
 }

@@ -24,5 +24,7 @@ void kv_write_key(struct json_writer *writer, struct json_span key, bool is_json
 /* Writes {"key":K,"value":V,"modified":M}. Bytes that are not UTF-8 go into "key_base64" or "value_base64". With
  * `one_line`, line breaks between the tokens of a JSON value become spaces. */
 void kv_write_entry(struct json_writer *writer, const struct kv_entry *entry, bool one_line);
+/* Like kv_write_entry, without the braces. */
+void kv_write_entry_members(struct json_writer *writer, const struct kv_entry *entry, bool one_line);
 
 #endif

@@ -51,7 +51,7 @@ void kv_handle_get(struct request *request) {
         return;
     }
     if (call.watch) {
-        kv_stream_begin(request, call.key, call.prefix);
+        kv_stream_begin(request, dialect, &call);
     } else {
         kv_read(request, dialect, &call);
     }

@@ -3,9 +3,9 @@
 #define RAFTD_API_KV_STREAM_H
 
 #include "api/http/request.h"
+#include "api/kv/dialect.h"
 
-/* Starts the stream, or responds with an error. The state machine is `hashmap` or `etcd`. `key` is decoded, has at most
- * PAIR_KEY_SIZE_MAX bytes, and is borrowed from the request. */
-void kv_stream_begin(struct request *request, struct json_span key, bool prefix);
+/* Starts the stream, or responds with an error. */
+void kv_stream_begin(struct request *request, const struct kv_dialect *dialect, const struct kv_call *call);
 
 #endif

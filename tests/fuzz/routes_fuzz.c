@@ -115,6 +115,7 @@ static void on_call(void *context, enum fake_call_kind kind) {
         [FAKE_LOG] = HELD_ANY_BUT_PEER,
         [FAKE_WATCH] = HELD_ANY_BUT_PEER,
         [FAKE_WATCH_QUERY] = HELD_ANY_BUT_PEER,
+        [FAKE_WATCH_KEYS] = HELD_ANY_BUT_PEER,
         [FAKE_TRANSFER] = HELD_ADMIN,
         [FAKE_CHANGE] = HELD_ADMIN,
         [FAKE_SNAPSHOT] = HELD_ADMIN,

@@ -168,6 +168,11 @@ static void end(struct node *node, struct fake_call *call) {
         } else {
             call->watcher.opened(call->context, call->from == 0 ? 41 : call->from);
         }
+    } else if (call->kind == FAKE_WATCH_KEYS) {
+        call->answered = call->cancelled = node->problem.code != PROBLEM_NONE;
+        if (call->answered) {
+            call->key_watcher.ended(call->context, &node->problem, &call->position);
+        }
     } else if (call->kind == FAKE_WATCH_QUERY) {
         call->answered = node->problem.code != PROBLEM_NONE;
         if (call->answered) {
@@ -385,6 +390,32 @@ void node_watch_query_resume(struct node *node, uint64_t ticket) {
 raft_index node_watch_query_index(const struct node *node, uint64_t ticket) {
     (void)ticket;
     return node->checked;
+}
+
+uint64_t node_watch_keys(struct node *node, const struct key_watch *watch, const struct key_watcher *watcher) {
+    const struct node_query query = {
+        .query = watch->key, .consistency = watch->consistency, .min_index = watch->min_index, .wait = watch->wait};
+    struct fake_call *call = add_query(node, FAKE_WATCH_KEYS, &query, watcher->context);
+    call->key_watcher = *watcher;
+    call->position = watch->position;
+    if (watch->position.copy == KEY_COPY_PARTIAL) {
+        call->texts[1] = memory_text(watch->position.last_key.data, watch->position.last_key.size);
+        call->position.last_key.data = call->texts[1];
+    }
+    return call->ticket;
+}
+
+void node_watch_keys_resume(struct node *node, uint64_t ticket) {
+    resume(node, ticket, FAKE_WATCH_KEYS);
+}
+
+struct key_position node_watch_keys_position(const struct node *node, uint64_t ticket) {
+    const struct fake_call *call = node->calls;
+    while (call->ticket != ticket || call->kind != FAKE_WATCH_KEYS) {
+        call++;
+    }
+    assert(!call->cancelled);
+    return call->position;
 }
 
 void node_receive(struct node *node, const struct message_request *request, struct buffer *body, uint64_t ticket) {

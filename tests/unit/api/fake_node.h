@@ -4,6 +4,7 @@
 #ifndef RAFTD_TESTS_FAKE_NODE_H
 #define RAFTD_TESTS_FAKE_NODE_H
 
+#include "server/node/key_stream.h"
 #include "server/node/node.h"
 
 enum fake_call_kind {
@@ -18,6 +19,7 @@ enum fake_call_kind {
     FAKE_SNAPSHOT,
     FAKE_WATCH,
     FAKE_WATCH_QUERY,
+    FAKE_WATCH_KEYS,
     FAKE_RECEIVE,
     FAKE_EVENTS /* Is told of, and no call to be answered. */
 };
@@ -57,7 +59,9 @@ struct fake_call {
         query_watcher; /* Ended by fake_node_turn, where the node has a problem, or told by the test. */
     bool knows;        /* The watcher said that it has this one: */
     struct sessions_hash known;
-    unsigned resumed; /* How often the watch was. */
+    struct key_watcher key_watcher; /* Ended by fake_node_turn; the test sends the events. */
+    struct key_position position;   /* Its last key is in texts[1]. The result of node_watch_keys_position. */
+    unsigned resumed;               /* How often the watch was. */
 };
 
 struct node {

@@ -1,0 +1,109 @@
+#include "api/kv/stream_id.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+static const char hex_digits[16] = "0123456789abcdef";
+static const char copy_letters[] = {
+    [KEY_COPY_UNKNOWN] = 'u', [KEY_COPY_EMPTY] = 'e', [KEY_COPY_PARTIAL] = 'p', [KEY_COPY_WHOLE] = 'w'};
+
+struct kv_stream_scope kv_stream_scope_of(const char *cluster_id, struct json_span key, bool is_prefix) {
+    struct kv_stream_scope scope = {.key = key};
+    uint64_t hash = sessions_hash_of(json_span_of(cluster_id)).high ^ sessions_hash_of(key).low ^ is_prefix;
+    snprintf(scope.hash, sizeof scope.hash, "%016" PRIx64, hash);
+    return scope;
+}
+
+static void write_number(struct json_writer *writer, uint64_t number) {
+    char text[sizeof "-18446744073709551615"];
+    char *first = text + sizeof text;
+    do {
+        *--first = (char)('0' + number % 10);
+        number /= 10;
+    } while (number > 0);
+    *--first = '-';
+    json_write_bytes(writer, first, (size_t)(text + sizeof text - first));
+}
+
+void kv_stream_id_write(struct json_writer *writer, const struct kv_stream_scope *scope,
+                        const struct key_position *position) {
+    char tail[2 + 2 * PAIR_KEY_SIZE_MAX];
+    size_t size = 0;
+    tail[size++] = '-';
+    tail[size++] = copy_letters[position->copy];
+    for (size_t i = scope->key.size; position->copy == KEY_COPY_PARTIAL && i < position->last_key.size; i++) {
+        unsigned char byte = (unsigned char)position->last_key.data[i];
+        tail[size++] = hex_digits[byte >> 4];
+        tail[size++] = hex_digits[byte & 15];
+    }
+    json_write_bytes(writer, scope->hash, KV_STREAM_SCOPE_DIGITS);
+    write_number(writer, position->since);
+    write_number(writer, position->seen);
+    json_write_bytes(writer, tail, size);
+}
+
+/* Removes the text up to the next hyphen from `*io_rest`, and the hyphen. Returns false if there is none. */
+static bool take_field(struct json_span *io_rest, struct json_span *out_field) {
+    const char *hyphen = memchr(io_rest->data, '-', io_rest->size);
+    if (hyphen == NULL) {
+        return false;
+    }
+    *out_field = (struct json_span){io_rest->data, (size_t)(hyphen - io_rest->data)};
+    *io_rest = (struct json_span){hyphen + 1, io_rest->size - out_field->size - 1};
+    return true;
+}
+
+static bool take_index(struct json_span *io_rest, raft_index *out_index) {
+    struct json_span field;
+    return take_field(io_rest, &field) && field.size > 0 && json_number_uint64(field, RAFT_NUMBER_MAX, out_index);
+}
+
+/* Returns the value of a hexadecimal digit, or -1. */
+static int hex_value(char digit) {
+    const char *found = memchr(hex_digits, digit, sizeof hex_digits);
+    return found != NULL ? (int)(found - hex_digits) : -1;
+}
+
+static bool is_hex(struct json_span text) {
+    for (size_t i = 0; i < text.size; i++) {
+        if (hex_value(text.data[i]) < 0) {
+            return false;
+        }
+    }
+    return text.size % 2 == 0;
+}
+
+bool kv_stream_id_parse(struct json_span id, const struct kv_stream_scope *scope, struct key_position *out_position,
+                        char out_key[PAIR_KEY_SIZE_MAX]) {
+    *out_position = (struct key_position){.copy = KEY_COPY_UNKNOWN};
+    if (id.size == strlen(KV_STREAM_ID_NONE) && memcmp(id.data, KV_STREAM_ID_NONE, id.size) == 0) {
+        return true;
+    }
+    struct key_position position = *out_position;
+    struct json_span hash;
+    if (!take_field(&id, &hash) || hash.size != KV_STREAM_SCOPE_DIGITS || !is_hex(hash) ||
+        !take_index(&id, &position.since) || !take_index(&id, &position.seen) || position.since > position.seen ||
+        id.size == 0) {
+        return false;
+    }
+    const char *letter = memchr(copy_letters, id.data[0], sizeof copy_letters);
+    const struct json_span suffix = {id.data + 1, id.size - 1};
+    if (letter == NULL || !is_hex(suffix) || (suffix.size > 0 && *letter != copy_letters[KEY_COPY_PARTIAL])) {
+        return false;
+    }
+    if (memcmp(hash.data, scope->hash, hash.size) != 0) {
+        return true;
+    }
+    position.copy = (enum key_copy)(letter - copy_letters);
+    position.last_key = (struct json_span){out_key, scope->key.size + suffix.size / 2};
+    if (position.last_key.size > PAIR_KEY_SIZE_MAX) {
+        return false;
+    }
+    memcpy(out_key, scope->key.data, scope->key.size);
+    for (size_t i = 0; i < suffix.size; i += 2) {
+        out_key[scope->key.size + i / 2] = (char)(hex_value(suffix.data[i]) * 16 + hex_value(suffix.data[i + 1]));
+    }
+    *out_position = position;
+    return true;
+}
