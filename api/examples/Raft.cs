@@ -47,7 +47,7 @@ public class Raft {
                     request.Headers.Add("Idempotency-Key", key);
                     request.Content = new StringContent(body);
                     using (var response = await http.SendAsync(request, late.Token)) {
-                        var text = await response.Content.ReadAsStringAsync();
+                        var text = (await response.Content.ReadAsStringAsync()).TrimEnd();
                         if (response.IsSuccessStatusCode) {
                             return text;
                         }

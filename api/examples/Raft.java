@@ -71,9 +71,9 @@ public class Raft {
                         .POST(HttpRequest.BodyPublishers.ofString(body)).build();
                 HttpResponse<String> response = http.send(request, BodyHandlers.ofString());
                 if (response.statusCode() == 200) {
-                    return response.body();
+                    return response.body().strip();
                 }
-                problem = response.body();
+                problem = response.body().strip();
                 if (isRefused(response)) {
                     throw new Refused(problem);
                 }

@@ -40,7 +40,7 @@ impl Raft {
             let request = self.request(&agent, "POST", &format!("/v1/{what}")).set("Idempotency-Key", key);
             match request.send_string(body) {
                 Ok(response) => match response.into_string() {
-                    Ok(text) => return Ok(text),
+                    Ok(text) => return Ok(text.trim_end().to_string()),
                     Err(error) => problem = error.to_string(), // The response is incomplete.
                 },
                 Err(ureq::Error::Status(status, response)) => {

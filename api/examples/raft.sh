@@ -21,7 +21,7 @@ call() { # WHAT BODY KEY
         # curl fails when a response is incomplete. It appends a last line: the status, and how long to wait.
         if answer=$(curl -sS --connect-timeout 1 --max-time 6 -H @<(headers "Idempotency-Key: $3") --data-binary @- \
             -w '\n%{http_code} %header{retry-after}' "${nodes[node]}/v1/$1" 2>&1 <<<"$2"); then
-            told=${answer##*$'\n'} answer=${answer%$'\n'*}
+            told=${answer##*$'\n'} answer=${answer%$'\n'*} answer=${answer%$'\n'}
             read -r status again <<<"$told"
             case $status in
             200) printf '%s\n' "$answer" && return ;;

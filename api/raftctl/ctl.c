@@ -154,6 +154,7 @@ const char *ctl_hint(const char *typed, size_t offset) {
 }
 
 bool ctl_line(const char *bytes, size_t size) {
+    size -= size > 0 && bytes[size - 1] == '\n' ? 1 : 0; /* A response ends with a newline of its own. */
     for (size_t at = 0; at < size; at++) {
         bool ends = bytes[at] == '\n' || bytes[at] == '\r'; /* Between tokens only: in a string JSON has neither. */
         putc_unlocked(ends ? ' ' : bytes[at], stdout);

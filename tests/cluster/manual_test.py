@@ -80,7 +80,10 @@ class ExamplesTest(ClusterTest):
         manual.check(self, text, self.cluster().start().nodes, min_count)
 
     def test_readme(self):
-        self.check(manual.page("README.md"), 2)
+        self.check(manual.page("README.md"), 3)
+
+    def test_keys(self):
+        self.check(manual.page("docs/keys.md").split("\n## ")[0], 4)
 
     def test_http(self):
         self.check(manual.page("docs/http-api.md"), 4)
@@ -109,18 +112,18 @@ class ExamplesTest(ClusterTest):
     def test_loops_print_each_new_result_on_a_line(self):
         cluster = self.cluster().start()
         nodes = cluster.nodes
-        for name, key in (("docs/recipes.md", "config/web"), ("docs/watch.md", "services/web")):
+        for name, key, shown in (("docs/recipes.md", "config/web", "{}\n"), ("docs/watch.md", "services/web", '"value":{}}}')):
             loop = re.search(r"^(query=.*\n)?while :; do.*?^done$", manual.page(name), re.MULTILINE | re.DOTALL)[0]
             nodes[1].propose({"op": "put", "key": key, "value": 1})
             follower = self.run_in_background(loop, nodes)
-            self.assertIn('"value":1}', follower.stdout.readline())
+            self.assertIn(shown.format(1), follower.stdout.readline())
             nodes[2].propose({"op": "put", "key": key, "value": 2})
-            self.assertIn('"value":2}', follower.stdout.readline())
+            self.assertIn(shown.format(2), follower.stdout.readline())
             nodes[0].kill()
             nodes[0].start()
             cluster.wait_ready()
             nodes[2].propose({"op": "put", "key": key, "value": 3})
-            while '"value":3}' not in (line := follower.stdout.readline()):
+            while shown.format(3) not in (line := follower.stdout.readline()):
                 self.assertNotEqual(line, "", "it goes on")
 
     def test_stream_output_matches_the_manual(self):

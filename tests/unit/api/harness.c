@@ -407,6 +407,12 @@ void check_library_refusal(struct reply *reply, unsigned status) {
 
 void check_reply(struct reply *reply, unsigned status, const char *body) {
     ck_assert_msg(reply->status == status, "status %u, not %u: %s", reply->status, status, reply->body);
+    char node[512];
+    if (reply_field(reply, "Raft-Node", node) != NULL && (reply_has(reply, "Content-Type", "application/json") ||
+                                                          reply_has(reply, "Content-Type", "application/problem+json"))) {
+        ck_assert_msg(reply->size > 0 && reply->body[reply->size - 1] == '\n', "no newline ends %s", reply->body);
+        reply->body[reply->size - 1] = '\0';
+    }
     ck_assert_str_eq(reply->body, body);
     reply_free(reply);
 }

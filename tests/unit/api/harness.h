@@ -75,7 +75,7 @@ void check_problem(struct reply *reply, unsigned status, const char *code, const
 /* From version 1.0 on libmicrohttpd refuses some requests by itself: with a page of its own, or (0) without a word. */
 bool library_refuses(void);
 void check_library_refusal(struct reply *reply, unsigned status);
-/* The answer has this status and body; frees it. */
+/* The answer has this status and body; frees it. JSON below /v1 must end with a newline, which `body` omits. */
 void check_reply(struct reply *reply, unsigned status, const char *body);
 
 #endif

@@ -81,7 +81,7 @@ START_TEST(expired_wait_is_304_with_checked_index) {
     etag_of("\"old\"", etag);
     ck_assert(reply_has(&reply, "ETag", etag));
     char length[16];
-    snprintf(length, sizeof length, "%zu", strlen("{\"index\":30,\"term\":7,\"result\":\"old\"}"));
+    snprintf(length, sizeof length, "%zu", strlen("{\"index\":30,\"term\":7,\"result\":\"old\"}\n"));
     ck_assert(reply_has(&reply, "Content-Length", length));
     reply_free(&reply);
     /* The connection stays usable. */
