@@ -30,7 +30,14 @@ static void write_conditional(const struct kv_call *call, struct etcd_operation 
 static void write_put(const struct kv_call *call, struct json_span value, bool value_is_json, struct json_writer *writer) {
     (void)value_is_json;
     struct etcd_request request = {.call = ETCD_CALL_PUT, .put = {.key = call->key, .value = value}};
-    if (call->condition != KV_ALWAYS) {
+    if (call->ttl_ms > 0) {
+        struct etcd_compare compare = make_compare(call);
+        const struct etcd_expiring_put put = {.key = call->key,
+                                              .value = value,
+                                              .ttl_ms = (int64_t)call->ttl_ms,
+                                              .compare = {&compare, call->condition != KV_ALWAYS ? 1 : 0}};
+        etcd_request_write(&(struct etcd_request){.call = ETCD_CALL_PUT_EXPIRING, .expiring_put = put}, writer);
+    } else if (call->condition != KV_ALWAYS) {
         write_conditional(call, (struct etcd_operation){.put = &request.put}, writer);
     } else {
         etcd_request_write(&request, writer);
@@ -39,7 +46,10 @@ static void write_put(const struct kv_call *call, struct json_span value, bool v
 
 static void write_delete(const struct kv_call *call, struct json_writer *writer) {
     struct etcd_request request = {.call = ETCD_CALL_DELETE, .delete_range.key = call->key};
-    if (call->condition != KV_ALWAYS) {
+    if (call->prefix) {
+        etcd_request_write(&(struct etcd_request){.call = ETCD_CALL_DELETE_PREFIX, .prefix_deletion.prefix = call->key},
+                           writer);
+    } else if (call->condition != KV_ALWAYS) {
         write_conditional(call, (struct etcd_operation){.delete_range = &request.delete_range}, writer);
     } else {
         etcd_request_write(&request, writer);

@@ -23,6 +23,7 @@ static const char *const member_names[OPERATION_MEMBERS] = {
     [OPERATION_FOLDERS] = "folders",
     [OPERATION_CONTAINS] = "contains",
     [OPERATION_LONGEST] = "longest",
+    [OPERATION_BY] = "by",
 };
 
 enum operation_member operation_find_member(struct json_span name) {
@@ -54,6 +55,10 @@ bool operation_read(const char *text, size_t size, struct operation *out_operati
 
 bool operation_has(const struct operation *operation, enum operation_member member) {
     return operation->members[member].data != NULL;
+}
+
+bool operation_is_set(const struct operation *operation, enum operation_member member) {
+    return operation_has(operation, member) && json_type(operation->members[member]) != JSON_NULL;
 }
 
 bool operation_is(const struct operation *operation, const char *name) {

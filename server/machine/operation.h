@@ -30,6 +30,7 @@ enum operation_member {
     OPERATION_FOLDERS,
     OPERATION_CONTAINS,
     OPERATION_LONGEST,
+    OPERATION_BY,
     OPERATION_MEMBERS /* How many there are. */
 };
 
@@ -57,6 +58,8 @@ bool operation_read(const char *text, size_t size, struct operation *out_operati
 enum operation_member operation_find_member(struct json_span name);
 
 bool operation_has(const struct operation *operation, enum operation_member member);
+/* Like operation_has, but false for null, which serializers write for an unset field. */
+bool operation_is_set(const struct operation *operation, enum operation_member member);
 /* True when "op" is the string `name`. */
 bool operation_is(const struct operation *operation, const char *name);
 
@@ -73,6 +76,10 @@ void operation_say(struct machine_output output, const char *text);
 void operation_say_value(struct machine_output output, struct json_span value);
 /* Says why and answers MACHINE_REFUSED. */
 enum machine_verdict operation_refuse(struct machine_output why, const char *sentence);
+
+/* The errors for a request that was sent to the wrong path. Not for `apply`, whose results must stay as they are. */
+#define OPERATION_IS_QUERY   "this is a query, not a command: send it to /v1/query (raftctl query)"
+#define OPERATION_IS_COMMAND "this is a command, not a query: send it to /v1/propose (raftctl propose)"
 
 #define FORM_MEMBER(name) (UINT32_C(1) << OPERATION_##name)
 

@@ -71,8 +71,9 @@ static enum machine_verdict read_command(const char *text, size_t size, struct c
 
 static enum machine_verdict check(const char *command, size_t size, struct machine_output why) {
     struct command parsed;
-    if (read_command(command, size, &parsed, why) == MACHINE_REFUSED) {
-        return MACHINE_REFUSED;
+    if (read_command(command, size, &parsed, operation_nowhere()) == MACHINE_REFUSED) {
+        bool is_query = operation_read(command, size, &parsed.operation) && operation_is(&parsed.operation, "read");
+        return is_query ? operation_refuse(why, OPERATION_IS_QUERY) : read_command(command, size, &parsed, why);
     }
     return form_check(parsed.kind == COMMAND_CAS ? &cas_form : &write_form, &parsed.operation, why);
 }
@@ -140,7 +141,8 @@ static enum machine_verdict query(const void *opaque, const char *text, size_t s
         return operation_refuse(result, "a query must be an object like {\"op\":\"read\"}");
     }
     if (!operation_is(&operation, "read")) {
-        return operation_refuse(result, "\"op\" of a query must be \"read\"");
+        bool is_command = operation_is(&operation, "write") || operation_is(&operation, "cas");
+        return operation_refuse(result, is_command ? OPERATION_IS_COMMAND : "\"op\" of a query must be \"read\"");
     }
     if (form_check(&read_form, &operation, result) == MACHINE_REFUSED) {
         return MACHINE_REFUSED;

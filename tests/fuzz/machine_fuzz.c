@@ -1,6 +1,7 @@
 /* The machines that ship. Lines of text that are JSON go to them one after the other as commands and as queries, in a
  * cluster of the old level and in one of the new, where time goes on and things end; a text that begins like a snapshot is
  * restored instead. */
+#include "server/machine/operation.h"
 #include "tests/fuzz/check_here.h"
 
 #include "tests/unit/server/machine/driver.h"
@@ -69,7 +70,8 @@ static void look_at_answer(enum machine_verdict verdict, const struct bytes *ans
 static bool is_reported_by_check_only(const struct bytes *why) {
     return why->size > 0 &&
            (strstr(why->data, " has no \"") != NULL || strstr(why->data, "\" are members of a oneof") != NULL ||
-            strstr(why->data, "\" are two requests") != NULL);
+            strstr(why->data, "\" are two requests") != NULL || strstr(why->data, OPERATION_IS_QUERY) != NULL ||
+            strstr(why->data, "\"add\" or") != NULL);
 }
 
 /* What check accepts apply does, but for commands that the cluster is too old for, which never get there, and for what a
@@ -89,9 +91,12 @@ static void run_command(struct subject *subject, struct json_span text) {
     }
     enum machine_verdict applied =
         subject->machine->apply(subject->state, ++subject->index, text.data, text.size, bytes_output(&result));
-    ck_assert_msg(checked == MACHINE_REFUSED || applied == MACHINE_DONE, "apply does not accept what check accepts");
+    bool by_counter = applied == MACHINE_REFUSED && checked == MACHINE_DONE &&
+                      (strstr(result.data, "add needs") != NULL || strstr(result.data, "the sum would") != NULL);
+    ck_assert_msg(checked == MACHINE_REFUSED || applied == MACHINE_DONE || by_counter,
+                  "apply does not accept what check accepts");
     look_at_answer(applied, &result);
-    if (applied == MACHINE_REFUSED) {
+    if (applied == MACHINE_REFUSED && !by_counter) {
         ck_assert_msg(bytes_equal(&why, &result) || is_reported_by_check_only(&why),
                       "check and apply refuse for different reasons");
         require_equal(before, snapshot(subject), "a refused command has changed the state");

@@ -39,6 +39,25 @@ static uint64_t some_value(struct simulation *simulation) {
     return back >= simulation->next_value - VALUE_FIRST ? LINEAR_ABSENT : simulation->next_value - 1 - back;
 }
 
+/* Writes some commands of `hashmap` in the forms of feature level 3, with the same effect on the key. A put then also adds
+ * to a counter below the key, and a removal takes the counter with it. Returns 0 for the other commands. */
+static size_t write_with_counter(const struct simulation *simulation, const struct operation *operation, char *text,
+                                 size_t size) {
+    const struct linear_operation *linear = &operation->linear;
+    if (simulation->cluster->members[0].options.machine != machine_hashmap() || linear->kind != LINEAR_WRITE ||
+        operation->number % 3 != 0) {
+        return 0;
+    }
+    if (linear->value == LINEAR_ABSENT) {
+        return (size_t)snprintf(text, size, "{\"op\":\"delete\",\"prefix\":\"k%" PRIu32 "\",\"number\":%" PRIu64 "}\n",
+                                linear->key, operation->number);
+    }
+    return (size_t)snprintf(text, size,
+                            "{\"op\":\"txn\",\"number\":%" PRIu64 ",\"then\":[{\"op\":\"put\",\"key\":\"k%" PRIu32
+                            "\",\"value\":%" PRIu64 "},{\"op\":\"add\",\"key\":\"k%" PRIu32 "/count\",\"by\":7}]}\n",
+                            operation->number, linear->key, linear->value, linear->key);
+}
+
 /* Draws a command and writes its text. Removals carry their number too, so that it is found in the log. */
 static size_t add_command(struct simulation *simulation, const struct actor *actor, char *text, size_t size) {
     struct operation *operation = operation_add(simulation, actor, LINEAR_WRITE);
@@ -59,6 +78,10 @@ static size_t add_command(struct simulation *simulation, const struct actor *act
     operation->linear.kind = kind == 3 || kind == 4 ? LINEAR_SWAP : LINEAR_WRITE;
     operation->linear.expected = operation->linear.kind == LINEAR_SWAP ? expected : 0;
     operation->number = value;
+    size_t written = write_with_counter(simulation, operation, text, size);
+    if (written > 0) {
+        return written;
+    }
     const char *op = kind == 5                               ? "delete"
                      : operation->linear.kind == LINEAR_SWAP ? "cas"
                      : is_register(simulation)               ? "write"
@@ -108,7 +131,7 @@ static bool goes_on(struct simulation *simulation) {
 }
 
 static void write_plain(struct simulation *simulation, struct actor *actor, size_t at) {
-    char text[BATCH_MAX * 100];
+    char text[BATCH_MAX * 150];
     size_t size = 0;
     size_t most = simulation->plan.long_batches ? BATCH_MAX : BATCH_SHORT_MAX;
     for (actor->operations = 0; actor->operations == 0 || goes_on(simulation);) {
@@ -179,7 +202,14 @@ static void note_result(struct operation *operation) {
     struct json_span swapped;
     ck_assert(json_scan(operation->result, strlen(operation->result), &result, &offset));
     struct linear_operation *linear = &operation->linear;
-    if (linear->kind == LINEAR_READ) {
+    struct json_span member;
+    if (json_member(result, "results", &member)) { /* The put of write_with_counter. */
+        struct json_cursor results = json_open(member);
+        ck_assert(json_next_element(&results, &result));
+    }
+    if (json_member(result, "deleted", &member) && json_type(member) == JSON_NUMBER) {
+        linear->seen_known = false; /* A deletion by prefix returns no value. */
+    } else if (linear->kind == LINEAR_READ) {
         linear->seen = value_in(result, "value");
         linear->seen_known = true;
     } else if (linear->kind == LINEAR_WRITE) {

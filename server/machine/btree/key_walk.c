@@ -2,8 +2,7 @@
 
 #include <string.h>
 
-/* Computes the lowest key above all keys that start with `prefix`. Returns false if there is none. */
-static bool find_prefix_end(struct json_span prefix, char out[PAIR_KEY_SIZE_MAX], size_t *out_size) {
+bool key_walk_find_prefix_end(struct json_span prefix, char out[PAIR_KEY_SIZE_MAX], size_t *out_size) {
     size_t size = prefix.size;
     while (size > 0 && (unsigned char)prefix.data[size - 1] == 0xFF) {
         size--;
@@ -22,14 +21,16 @@ uint64_t key_walk_count(const struct cow_tree *tree, struct json_span prefix) {
     }
     char end[PAIR_KEY_SIZE_MAX];
     size_t size;
-    uint64_t below = find_prefix_end(prefix, end, &size) ? cow_tree_count_below(tree, end, size) : cow_tree_count(tree);
+    uint64_t below =
+        key_walk_find_prefix_end(prefix, end, &size) ? cow_tree_count_below(tree, end, size) : cow_tree_count(tree);
     return below - cow_tree_count_below(tree, prefix.data, prefix.size);
 }
 
 static struct cow_cursor seek_past_prefix(const struct cow_tree *tree, struct json_span prefix) {
     char end[PAIR_KEY_SIZE_MAX];
     size_t size;
-    return find_prefix_end(prefix, end, &size) ? cow_cursor_seek(tree, end, size, false) : (struct cow_cursor){.depth = 0};
+    return key_walk_find_prefix_end(prefix, end, &size) ? cow_cursor_seek(tree, end, size, false)
+                                                        : (struct cow_cursor){.depth = 0};
 }
 
 static bool begins_with(struct json_span key, struct json_span prefix) {

@@ -39,6 +39,8 @@ static inline struct json_span key_walk_name(const struct key_walk *walk) {
                               .size = walk->folder_size > 0 ? walk->folder_size : walk->pair->key_size};
 }
 
+/* Computes the lowest key above all keys that start with `prefix`. Returns false if there is none. */
+bool key_walk_find_prefix_end(struct json_span prefix, char out[PAIR_KEY_SIZE_MAX], size_t *out_size);
 /* Returns the number of keys that start with `prefix`. */
 uint64_t key_walk_count(const struct cow_tree *tree, struct json_span prefix);
 

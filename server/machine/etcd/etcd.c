@@ -36,7 +36,7 @@ static enum machine_verdict check(const char *command, size_t size, struct machi
     if (!etcd_request_read(command, size, &request, &arena, &text)) {
         verdict = operation_refuse(why, text.text);
     } else if (request.call >= ETCD_CALL_RANGE) {
-        verdict = operation_refuse(why, "this only reads: it is a query");
+        verdict = operation_refuse(why, OPERATION_IS_QUERY);
     }
     etcd_arena_free(&arena);
     return verdict;
@@ -201,6 +201,12 @@ static const struct etcd_error *run_command(struct store *store, uint64_t index,
         store_adopt(store, request->adoption.cluster);
         write_revision(store, writer);
         return NULL;
+    case ETCD_CALL_PUT_EXPIRING:
+        etcd_expiring_put_run(store, index, &request->expiring_put, writer);
+        return NULL;
+    case ETCD_CALL_DELETE_PREFIX:
+        etcd_prefix_deletion_run(store, request->prefix_deletion.prefix, writer);
+        return NULL;
     case ETCD_CALL_RANGE:
     case ETCD_CALL_LEASES:
     case ETCD_CALL_WATCH:
@@ -285,7 +291,7 @@ static enum machine_verdict query(const void *state, const char *text, size_t si
     if (!etcd_request_read(text, size, &request, &arena, &why) || !etcd_check_scope(state, &request, &why)) {
         verdict = operation_refuse(result, why.text);
     } else if (!is_read_only(&request)) {
-        verdict = operation_refuse(result, "this is a command, not a query");
+        verdict = operation_refuse(result, OPERATION_IS_COMMAND);
     } else {
         struct json_writer writer = {0};
         emit_result(run_query(state, &request, &writer), &writer, result);

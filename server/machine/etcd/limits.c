@@ -44,6 +44,9 @@ static uint64_t estimate_request(const struct store *store, const struct etcd_re
         return estimate_put(store, &request->put);
     case ETCD_CALL_TXN:
         return estimate_txn(store, &request->txn);
+    case ETCD_CALL_PUT_EXPIRING:
+        return LEASE_BYTES + estimate_put(store, &(struct etcd_put){.key = request->expiring_put.key,
+                                                                    .value = request->expiring_put.value});
     case ETCD_CALL_GRANT:
         return LEASE_BYTES;
     default:

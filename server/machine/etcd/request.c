@@ -142,6 +142,17 @@ static const struct etcd_message browse_message = ETCD_MESSAGE_OF(etcd_browse, b
 static const struct etcd_field adoption_fields[] = {ETCD_FIELD(0, etcd_adoption, cluster, ETCD_BYTES)};
 static const struct etcd_message adoption_message = ETCD_MESSAGE_OF(etcd_adoption, adoption_fields);
 
+static const struct etcd_field expiring_put_fields[] = {
+    ETCD_FIELD(0, etcd_expiring_put, key, ETCD_BYTES),
+    ETCD_FIELD(0, etcd_expiring_put, value, ETCD_BYTES),
+    ETCD_FIELD(0, etcd_expiring_put, ttl_ms, ETCD_INT64),
+    ETCD_PART(0, etcd_expiring_put, compare, ETCD_LIST, "compare", compare_message),
+};
+static const struct etcd_message expiring_put_message = ETCD_MESSAGE_OF(etcd_expiring_put, expiring_put_fields);
+
+static const struct etcd_field prefix_deletion_fields[] = {ETCD_FIELD(0, etcd_prefix_deletion, prefix, ETCD_BYTES)};
+static const struct etcd_message prefix_deletion_message = ETCD_MESSAGE_OF(etcd_prefix_deletion, prefix_deletion_fields);
+
 static const struct etcd_field scope_fields[] = {
     ETCD_FIELD(0, etcd_scope, write, ETCD_BYTES_LIST),
     ETCD_FIELD(0, etcd_scope, read, ETCD_BYTES_LIST),
@@ -153,6 +164,7 @@ static const struct etcd_message scope_message = ETCD_MESSAGE_OF(etcd_scope, sco
 static const struct {
     const char *name;
     const struct etcd_message *message;
+    bool is_late; /* The call is unknown below MACHINE_LEVEL_EVENTS. */
 } calls[ETCD_CALLS] = {
     [ETCD_CALL_PUT] = {"put", &put_message},
     [ETCD_CALL_DELETE] = {"deleterange", &delete_message},
@@ -163,6 +175,8 @@ static const struct {
     [ETCD_CALL_KEEPALIVE] = {"keepalive", &lease_message},
     [ETCD_CALL_TIMETOLIVE] = {"timetolive", &lease_message},
     [ETCD_CALL_ADOPT] = {"adopt", &adoption_message},
+    [ETCD_CALL_PUT_EXPIRING] = {"putexpiring", &expiring_put_message, true},
+    [ETCD_CALL_DELETE_PREFIX] = {"deleteprefix", &prefix_deletion_message, true},
     [ETCD_CALL_RANGE] = {"range", &range_message},
     [ETCD_CALL_LEASES] = {"leases", &lease_message},
     [ETCD_CALL_WATCH] = {"watch", &watch_message},
@@ -177,6 +191,27 @@ static bool find_call(struct json_span name, enum etcd_call *out_call) {
         }
     }
     return false;
+}
+
+bool etcd_request_has_late_call(struct json_span text) {
+    struct json_span name;
+    struct json_span body;
+    enum etcd_call call;
+    if (json_type(text) != JSON_OBJECT) {
+        return false;
+    }
+    struct json_cursor cursor = json_open(text);
+    return json_next_member(&cursor, &name, &body) && find_call(name, &call) && calls[call].is_late;
+}
+
+static const char *validate_expiring_put(const struct etcd_expiring_put *put) {
+    const char *error = etcd_key_validate(put->key, false);
+    if (error == NULL && (put->ttl_ms <= 0 || put->ttl_ms > LEASE_TTL_MAX_S * 1000)) {
+        error = "\"ttl_ms\" must be 1 to 9000000000000";
+    }
+    return error != NULL
+               ? error
+               : etcd_txn_validate(&(struct etcd_txn){.compare = put->compare}, MACHINE_TXN_OPERATIONS_DEFAULT, true);
 }
 
 static bool has_unknown_sort_target(const struct etcd_range *range) {
@@ -218,6 +253,10 @@ static const char *validate_leniently(const struct etcd_request *request, uint32
         size_t size = request->adoption.cluster.size;
         return size == 0 || size > STORE_CLUSTER_SIZE_MAX ? "\"cluster\" must be 1 to 64 bytes" : NULL;
     }
+    case ETCD_CALL_PUT_EXPIRING:
+        return validate_expiring_put(&request->expiring_put);
+    case ETCD_CALL_DELETE_PREFIX:
+        return request->prefix_deletion.prefix.size > PAIR_KEY_SIZE_MAX ? "\"prefix\" may have 4096 bytes" : NULL;
     case ETCD_CALL_COMPACT:
     case ETCD_CALL_GRANT:
     case ETCD_CALL_REVOKE:
@@ -282,7 +321,8 @@ static bool read_request(const char *text, size_t size, bool lenient, struct etc
     if (cursor.at != NULL && !lenient && !read_scope(&cursor, out_request, arena, out_why)) {
         return false;
     }
-    if (cursor.at == NULL || !json_next_member(&cursor, &name, &body) || !find_call(name, &out_request->call)) {
+    if (cursor.at == NULL || !json_next_member(&cursor, &name, &body) || !find_call(name, &out_request->call) ||
+        (lenient && calls[out_request->call].is_late)) {
         snprintf(out_why->text, sizeof out_why->text,
                  "this must be an object like {\"put\":{\"key\":\"YQ==\",\"value\":\"MQ==\"}}, named as in /v3/kv/put");
         return false;

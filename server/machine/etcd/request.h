@@ -82,6 +82,19 @@ struct etcd_txn {
     bool succeeded;           /* The outcome of the comparisons. Not part of the request. */
 };
 
+/* A put whose key gets a lease of its own. etcd has no such request: it needs two, which are not atomic. */
+struct etcd_expiring_put {
+    struct json_span key;
+    struct json_span value;
+    int64_t ttl_ms;
+    struct etcd_list compare; /* Conditions, as in a txn. Items: struct etcd_compare. */
+};
+
+/* Deletes any number of keys. etcd has no such request. */
+struct etcd_prefix_deletion {
+    struct json_span prefix; /* Empty for all keys. */
+};
+
 struct etcd_compaction {
     int64_t revision;
 };
@@ -146,6 +159,8 @@ enum etcd_call {
     ETCD_CALL_KEEPALIVE,
     ETCD_CALL_TIMETOLIVE,
     ETCD_CALL_ADOPT,
+    ETCD_CALL_PUT_EXPIRING,
+    ETCD_CALL_DELETE_PREFIX,
     ETCD_CALL_RANGE, /* This call and all later ones are read-only. */
     ETCD_CALL_LEASES,
     ETCD_CALL_WATCH,
@@ -166,6 +181,8 @@ struct etcd_request {
         struct etcd_watch watch;
         struct etcd_browse browse;
         struct etcd_adoption adoption;
+        struct etcd_expiring_put expiring_put;
+        struct etcd_prefix_deletion prefix_deletion;
     };
 };
 
@@ -180,6 +197,9 @@ bool etcd_request_read(const char *text, size_t size, struct etcd_request *out_r
  */
 bool etcd_request_read_lenient(const char *text, size_t size, struct etcd_request *out_request, struct etcd_arena *arena,
                                struct etcd_why *out_why);
+
+/* Returns true if the request's first member names a call that exists only from MACHINE_LEVEL_EVENTS on. */
+bool etcd_request_has_late_call(struct json_span text);
 
 /* The functions below turn a request that arrives in another encoding into a command or query. */
 

@@ -89,6 +89,16 @@ static bool visit_request(const struct visitor *visitor, const struct etcd_reque
     case ETCD_CALL_TXN:
         visit_txn(visitor, &request->txn);
         return true;
+    case ETCD_CALL_PUT_EXPIRING: /* Its lease has no other key. */
+        visit_txn(visitor, &(struct etcd_txn){.compare = request->expiring_put.compare});
+        visit_range(visitor, request->expiring_put.key, (struct json_span){0}, true);
+        return true;
+    case ETCD_CALL_DELETE_PREFIX:
+        visit_keys(visitor, (struct machine_keys){.extent = MACHINE_PREFIX,
+                                                  .written = true,
+                                                  .key = request->prefix_deletion.prefix.data,
+                                                  .key_size = request->prefix_deletion.prefix.size});
+        return true;
     case ETCD_CALL_GRANT: /* A lease with a chosen ID takes over the orphans that name it (store_attach_orphans). */
     case ETCD_CALL_REVOKE:
     case ETCD_CALL_KEEPALIVE:
@@ -184,7 +194,8 @@ void etcd_write_with_scope(struct json_span text, const struct prefixes *prefixe
 
 uint32_t etcd_level(const char *command, size_t size) {
     bool has_scope = size > strlen(scope_begin) && memcmp(command, scope_begin, strlen(scope_begin)) == 0;
-    return has_scope ? MACHINE_LEVEL_EVENTS : MACHINE_LEVEL_TIME;
+    return has_scope || etcd_request_has_late_call((struct json_span){command, size}) ? MACHINE_LEVEL_EVENTS
+                                                                                      : MACHINE_LEVEL_TIME;
 }
 
 /* -- Checking a scope -- */

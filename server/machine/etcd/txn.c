@@ -4,6 +4,7 @@
 #include "server/machine/etcd/txn.h"
 
 #include "server/machine/btree/cow_cursor.h"
+#include "server/machine/btree/key_walk.h"
 #include "server/machine/etcd/listing.h"
 #include "server/machine/etcd/range.h"
 
@@ -311,6 +312,68 @@ static const struct etcd_error *execute_txn(struct access store, struct etcd_txn
 const struct etcd_error *etcd_txn_run(struct store *store, struct etcd_txn *txn, struct json_writer *writer) {
     store_begin(store);
     return commit_or_undo(store, execute_txn((struct access){.readable = store, .writable = store}, txn, writer));
+}
+
+/* -- raftd's own commands -- */
+
+/* Returns a positive lease ID. Logs replay with this function, so it must never change. */
+static int64_t derive_lease_id(struct json_span key, uint64_t salt) {
+    uint64_t bits = 0xCBF29CE484222325U ^ salt;
+    for (size_t i = 0; i < key.size; i++) {
+        bits = (bits ^ (unsigned char)key.data[i]) * 0x100000001B3U;
+    }
+    return (int64_t)(bits >> 1 | 1);
+}
+
+/* Returns the ID of a lease that no other key has. The ID depends only on the key if possible, so that a key which is
+ * written again and again, or deleted in between, does not leave a lease behind each time. */
+static int64_t choose_own_lease(const struct store *store, uint64_t index, struct json_span key) {
+    const struct pair *current = store_get(store, key);
+    int64_t id = derive_lease_id(key, 0);
+    struct lease lease;
+    if (!leases_find(&store->leases, id, &lease) || lease.keys == (current != NULL && kv_of(current).lease == id ? 1 : 0)) {
+        return id;
+    }
+    for (uint64_t salt = index << 16; leases_find(&store->leases, id, &lease); salt++) {
+        id = derive_lease_id(key, salt);
+    }
+    return id;
+}
+
+void etcd_expiring_put_run(struct store *store, uint64_t index, const struct etcd_expiring_put *put,
+                           struct json_writer *writer) {
+    struct etcd_txn conditions = {.compare = put->compare};
+    int64_t id = 0;
+    choose_branches(store, &conditions);
+    if (conditions.succeeded) {
+        int64_t ttl_s = (put->ttl_ms + 999) / 1000; /* For keep-alives. The first expiry is exact. */
+        id = choose_own_lease(store, index, put->key);
+        leases_set(&store->leases, id, ttl_s < LEASE_TTL_MIN_S ? LEASE_TTL_MIN_S : ttl_s,
+                   store->now_ms + (uint64_t)put->ttl_ms);
+        store_attach_orphans(store);
+        store_begin(store);
+        (void)store_put(store, put->key, put->value, id);
+        store_end(store);
+    }
+    json_write_object_begin(writer);
+    reply_header(writer, store->revision);
+    reply_true(writer, "succeeded", conditions.succeeded);
+    reply_int64(writer, "ID", id);
+    json_write_object_end(writer);
+}
+
+void etcd_prefix_deletion_run(struct store *store, struct json_span prefix, struct json_writer *writer) {
+    char end[PAIR_KEY_SIZE_MAX];
+    struct key_range range = {.begin = prefix.size > 0 ? prefix : json_span_of(""), .end = {end, 0}};
+    range.kind = key_walk_find_prefix_end(prefix, end, &range.end.size) ? KEY_RANGE_UP_TO : KEY_RANGE_FROM;
+    uint64_t count = store_count_range(store, &range);
+    store_begin(store);
+    store_delete_range(store, &range);
+    store_end(store);
+    json_write_object_begin(writer);
+    reply_header(writer, store->revision);
+    reply_int64(writer, "deleted", (int64_t)count);
+    json_write_object_end(writer);
 }
 
 /* -- Queries -- */

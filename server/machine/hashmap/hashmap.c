@@ -39,11 +39,18 @@ static enum machine_verdict apply(void *state, uint64_t index, const char *comma
     }
     bool is_txn = hashmap_is_txn(parsed.kind);
     uint32_t needed = is_txn ? command_level(command, size) : parsed.kind->level;
-    if (needed > (map->now.raised ? HASHMAP_LEVEL : 0)) {
+    if (needed > HASHMAP_LEVEL && !map->now.extended) {
+        return operation_refuse(result, "add, and delete with a prefix, need a cluster of level 3");
+    }
+    if (needed > 0 && !map->now.raised) {
         return operation_refuse(result, "set, touch and txn need a cluster of level 1");
     }
     if (is_txn) {
         return hashmap_run_txn(map, &parsed, result);
+    }
+    const char *obstacle = hashmap_find_obstacle(map, &parsed);
+    if (obstacle != NULL) {
+        return operation_refuse(result, obstacle);
     }
     hashmap_run(map, &parsed, result);
     return MACHINE_DONE;
@@ -99,6 +106,7 @@ static void expire(void *state, uint64_t index, struct machine_output result) {
 /* Every key is as if it had last changed here: snapshots of before do not tell when that was. */
 static void raise_level(void *state, uint32_t level, uint64_t index) {
     struct hashmap *map = state;
+    map->now.extended = map->now.extended || level >= MACHINE_LEVEL_EVENTS;
     if (level >= HASHMAP_LEVEL && !map->now.raised) {
         map->now.raised = true;
         map->now.raised_at = index;

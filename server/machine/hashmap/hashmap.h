@@ -39,6 +39,7 @@ enum {
 struct hashmap_view {
     struct cow_tree tree;
     bool raised;        /* To HASHMAP_LEVEL. */
+    bool extended;      /* The cluster has MACHINE_LEVEL_EVENTS, which adds commands. */
     uint64_t raised_at; /* The index of that: the last change of every key that is older. */
     uint64_t time_ms;   /* Cluster time, as last told. */
 };
@@ -72,6 +73,9 @@ struct pair *hashmap_pair_of(const char *key, size_t key_size, struct json_span 
 struct pair *hashmap_put(struct hashmap *map, struct pair *pair_take);
 struct pair *hashmap_take(struct hashmap *map, const char *key, size_t key_size);
 
+/* Removes all keys that start with `prefix`. Returns their number. */
+uint64_t hashmap_take_prefix(struct hashmap *map, struct json_span prefix);
+
 /* What has changed since a transaction began. Zero-initialise; it records while hashmap.undo points at it. */
 struct hashmap_undo {
     struct hashmap_step *steps; /* Owned. */
@@ -90,7 +94,10 @@ struct hashmap_command;
 struct hashmap_kind {
     struct form form;
     uint32_t level;    /* The feature level that introduced the command. Nodes of a lower level cannot apply it. */
-    uint32_t required; /* The members among "value" and "ttl_ms" that must be present. */
+    uint32_t required; /* The members among "value", "ttl_ms" and "by" that must be present. */
+    bool by_prefix;    /* The row applies only to a command with "prefix" and without "key". */
+    /* Returns the reason why the current state rejects the command, or NULL. May itself be NULL. */
+    const char *(*find_obstacle)(const struct hashmap *map, const struct hashmap_command *command);
     /* Executes the command. NULL for txn, which executes other commands: hashmap_run_txn. */
     void (*run)(struct hashmap *map, const struct hashmap_command *command, struct machine_output result);
 };
@@ -114,12 +121,13 @@ struct hashmap_command {
     const struct hashmap_kind *kind;
     struct json_span value;             /* Of put, cas and set. */
     struct json_span expected;          /* Of cas; `data` NULL when the key is to be absent. */
-    uint64_t ttl_ms;                    /* Of set and touch; 0: none. */
+    uint64_t ttl_ms;                    /* Of set, touch and add; 0: none. */
+    int64_t by;                         /* The amount that add adds. */
     struct hashmap_condition condition; /* Of set. */
     struct json_span conditions;        /* Of txn: arrays; `data` NULL where left out. */
     struct json_span then;
     struct json_span otherwise;
-    struct operation_text key; /* Of all but txn. */
+    struct operation_text key; /* Of all but txn. Holds the prefix if the kind is `by_prefix`. */
 };
 
 /* All of the command is looked at, with what a transaction holds. */
@@ -136,6 +144,10 @@ uint32_t hashmap_level(const struct hashmap_kind *kinds, struct json_span comman
 
 /* -- hashmap_apply.c: commands of one key; hashmap_txn.c: several at once -- */
 
+/* Returns the reason why the current state rejects a command that is not a txn, or NULL if it may run. */
+static inline const char *hashmap_find_obstacle(const struct hashmap *map, const struct hashmap_command *command) {
+    return command->kind->find_obstacle != NULL ? command->kind->find_obstacle(map, command) : NULL;
+}
 /* Of all kinds but txn. */
 void hashmap_run(struct hashmap *map, const struct hashmap_command *command, struct machine_output result);
 /* `current` is the key's pair, or NULL. */
@@ -146,6 +158,18 @@ enum machine_verdict hashmap_run_txn(struct hashmap *map, const struct hashmap_c
 
 /* Ends keys whose time is over, the one that is due first before the others. */
 void hashmap_expire(struct hashmap *map, struct machine_output result);
+
+/* -- hashmap_counter.c: the command add -- */
+
+enum { HASHMAP_COUNTER_SIZE_MAX = sizeof "-9223372036854775808" - 1 };
+
+/* Parses a whole number of 64 bits, written in digits with an optional minus sign. Returns false for any other value. */
+bool hashmap_read_counter(struct json_span value, int64_t *out_number);
+/* Returns the size of the value that the command would store now, or 0 if the state rejects it. */
+size_t hashmap_measure_sum(const struct hashmap *map, const struct hashmap_command *command);
+/* The functions `find_obstacle` and `run` of struct hashmap_kind. */
+const char *hashmap_check_sum(const struct hashmap *map, const struct hashmap_command *command);
+void hashmap_add(struct hashmap *map, const struct hashmap_command *command, struct machine_output result);
 
 /* -- hashmap_size.c -- */
 
@@ -164,6 +188,8 @@ bool hashmap_keys(const char *request, size_t size, bool is_query, struct machin
 
 /* -- hashmap_query.c -- */
 
+/* Returns true if "op" names a query. */
+bool hashmap_is_query(const struct operation *operation);
 enum machine_verdict hashmap_query(const struct hashmap_view *view, const char *query, size_t size,
                                    struct machine_output result);
 bool hashmap_may_have_changed(const struct hashmap *map, const char *query, size_t size, uint64_t since);

@@ -1,4 +1,4 @@
-/* Executes the single-key commands of `hashmap`, and expires keys. */
+/* Executes the commands of `hashmap` except txn and add, and expires keys. */
 #include "server/machine/hashmap/hashmap.h"
 
 #include <inttypes.h>
@@ -68,6 +68,13 @@ static void remove_key(struct hashmap *map, const struct hashmap_command *comman
     pair_release(previous);
 }
 
+static void remove_prefix(struct hashmap *map, const struct hashmap_command *command, struct machine_output result) {
+    char text[sizeof "{\"deleted\":18446744073709551615}"];
+    uint64_t count = hashmap_take_prefix(map, (struct json_span){command->key.bytes, command->key.size});
+    snprintf(text, sizeof text, "{\"deleted\":%" PRIu64 "}", count);
+    operation_say(result, text);
+}
+
 static void set_value(struct hashmap *map, const struct hashmap_command *command, struct machine_output result) {
     const struct pair *current = find_pair(map, &command->key);
     if (hashmap_holds(map, &command->condition, current)) {
@@ -105,7 +112,7 @@ static const char use_set_if[] = "Use set: {\"op\":\"set\",\"key\":\"k\",\"value
 static const char use_set_ttl[] = "Use set, with milliseconds: {\"op\":\"set\",\"key\":\"k\",\"value\":1,\"ttl_ms\":60000}";
 
 /* A released row never changes its level or its members: nodes of that release would apply the command differently. A new
- * command gets the next feature level. */
+ * command gets the next feature level. The first row that matches a command applies. */
 const struct hashmap_kind hashmap_kinds[] = {
     {.form = {.name = "put",
               .members = KEYED | FORM_MEMBER(VALUE),
@@ -127,14 +134,21 @@ const struct hashmap_kind hashmap_kinds[] = {
      .required = FORM_MEMBER(VALUE),
      .run = compare_and_swap},
     {.form = {.name = "delete",
+              .members = FORM_MEMBER(OP) | FORM_MEMBER(PREFIX),
+              .place = SPELLING_IN_LIST,
+              .usage = "It deletes all keys with the prefix: {\"op\":\"delete\",\"prefix\":\"p\"}. For a condition, use "
+                       "{\"op\":\"txn\",\"if\":[{\"key\":\"k\",\"equals\":1}],\"then\":[...]}"},
+     .level = MACHINE_LEVEL_EVENTS,
+     .by_prefix = true,
+     .run = remove_prefix},
+    {.form = {.name = "delete",
               .members = KEYED,
               .place = SPELLING_IN_LOOKUP,
               .usage =
                   "Use {\"op\":\"delete\",\"key\":\"k\"}, or with a condition "
                   "{\"op\":\"txn\",\"if\":[{\"key\":\"k\",\"equals\":1}],\"then\":[{\"op\":\"delete\",\"key\":\"k\"}]}",
               .ttl = "To delete a key later, use {\"op\":\"touch\",\"key\":\"k\",\"ttl_ms\":60000}",
-              .range = "It deletes one key. Find the keys with the query {\"op\":\"list\",\"prefix\":\"p\"}, then use "
-                       "{\"op\":\"txn\",\"then\":[{\"op\":\"delete\",\"key\":\"p1\"},...]}"},
+              .range = "With \"key\" it deletes one key. For several, use {\"op\":\"delete\",\"prefix\":\"p\"}"},
      .level = 0,
      .run = remove_key},
     {.form = {.name = "set",
@@ -160,6 +174,16 @@ const struct hashmap_kind hashmap_kinds[] = {
               .usage = "Use {\"op\":\"txn\",\"if\":[{\"key\":\"k\",\"equals\":1}],"
                        "\"then\":[{\"op\":\"set\",\"key\":\"k\",\"value\":2,\"ttl_ms\":60000}],\"else\":[]}"},
      .level = 1},
+    {.form = {.name = "add",
+              .members = KEYED | FORM_MEMBER(BY) | FORM_MEMBER(TTL),
+              .place = SPELLING_IN_WRITE,
+              .usage = "It adds to one counter: {\"op\":\"add\",\"key\":\"k\",\"by\":1,\"ttl_ms\":60000}",
+              .condition = "Use txn: {\"op\":\"txn\",\"if\":[{\"key\":\"k\",\"equals\":1}],"
+                           "\"then\":[{\"op\":\"add\",\"key\":\"k\",\"by\":1}]}"},
+     .level = MACHINE_LEVEL_EVENTS,
+     .required = FORM_MEMBER(BY),
+     .find_obstacle = hashmap_check_sum,
+     .run = hashmap_add},
     {.form = {.name = NULL}},
 };
 

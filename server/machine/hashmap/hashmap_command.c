@@ -3,10 +3,11 @@
 
 #include <stdio.h>
 
-/* Returns the row for the value of "op", or NULL. `op.data` is NULL if the member is missing. */
-static const struct hashmap_kind *find_kind(const struct hashmap_kind *kinds, struct json_span op) {
-    for (const struct hashmap_kind *kind = kinds; op.data != NULL && kind->form.name != NULL; kind++) {
-        if (json_string_is(op, kind->form.name)) {
+/* Returns the row of a command, or NULL. A "key" wins over a "prefix", which earlier versions ignored in their logs. */
+static const struct hashmap_kind *find_kind(const struct hashmap_kind *kinds, const struct operation *operation) {
+    bool by_prefix = operation_is_set(operation, OPERATION_PREFIX) && !operation_is_set(operation, OPERATION_KEY);
+    for (const struct hashmap_kind *kind = kinds; kind->form.name != NULL; kind++) {
+        if ((by_prefix || !kind->by_prefix) && operation_is(operation, kind->form.name)) {
             return kind;
         }
     }
@@ -150,8 +151,14 @@ static enum machine_verdict read_txn(const struct operation *operation, struct h
 static enum machine_verdict read_members(const struct operation *operation, struct hashmap_command *out_command,
                                          struct machine_output why) {
     const struct hashmap_kind *kind = out_command->kind;
-    if (!operation_text(operation, OPERATION_KEY, &out_command->key, why)) {
+    if (!operation_text(operation, kind->by_prefix ? OPERATION_PREFIX : OPERATION_KEY, &out_command->key, why)) {
         return MACHINE_REFUSED;
+    }
+    if ((kind->required & FORM_MEMBER(BY)) != 0 &&
+        !(operation_has(operation, OPERATION_BY) &&
+          hashmap_read_counter(operation->members[OPERATION_BY], &out_command->by))) {
+        return operation_refuse(why, "\"by\" must be a whole number of 64 bits, written in digits alone: "
+                                     "{\"op\":\"add\",\"key\":\"k\",\"by\":-1}");
     }
     if ((kind->required & FORM_MEMBER(VALUE)) != 0 && !operation_has(operation, OPERATION_VALUE)) {
         return operation_refuse(why, operation_is(operation, "set")
@@ -173,8 +180,8 @@ static enum machine_verdict read_kind(const char *text, size_t size, struct oper
     if (!operation_read(text, size, out_operation)) {
         return operation_refuse(why, "a command must be an object like {\"op\":\"put\",\"key\":\"k\",\"value\":1}");
     }
-    out_command->kind = find_kind(hashmap_kinds, out_operation->members[OPERATION_OP]);
-    if (out_command->kind == NULL) {
+    out_command->kind = find_kind(hashmap_kinds, out_operation);
+    if (out_command->kind == NULL) { /* The text is a result of `apply`, so it lists no later command. */
         return operation_refuse(why,
                                 "\"op\" of a command must be \"put\", \"cas\", \"delete\", \"set\", \"touch\" or \"txn\"");
     }
@@ -248,13 +255,19 @@ static enum machine_verdict check_single(const struct hashmap_kind *kind, const 
     return (kind->form.members & FORM_MEMBER(IF)) != 0 ? check_set_condition(operation, why) : MACHINE_DONE;
 }
 
+static const char unknown_op[] =
+    "\"op\" of a command must be \"put\", \"cas\", \"delete\", \"set\", \"touch\", \"add\" or \"txn\"";
+
 static enum machine_verdict check_txn_command(struct json_span element, struct machine_output why) {
     struct operation operation;
     if (!operation_read(element.data, element.size, &operation)) {
         return MACHINE_DONE;
     }
-    const struct hashmap_kind *kind = find_kind(hashmap_kinds, operation.members[OPERATION_OP]);
-    return kind == NULL || hashmap_is_txn(kind) ? MACHINE_DONE : check_single(kind, &operation, why);
+    const struct hashmap_kind *kind = find_kind(hashmap_kinds, &operation);
+    if (kind == NULL) {
+        return operation_refuse(why, unknown_op);
+    }
+    return hashmap_is_txn(kind) ? MACHINE_DONE : check_single(kind, &operation, why);
 }
 
 static enum machine_verdict check_txn(const struct hashmap_kind *kind, const struct operation *txn,
@@ -272,8 +285,10 @@ static enum machine_verdict check_txn(const struct hashmap_kind *kind, const str
 enum machine_verdict hashmap_check(const char *command, size_t size, struct machine_output why) {
     struct operation operation;
     struct hashmap_command parsed;
-    if (read_kind(command, size, &operation, &parsed, why) == MACHINE_REFUSED) {
-        return MACHINE_REFUSED;
+    if (read_kind(command, size, &operation, &parsed, operation_nowhere()) == MACHINE_REFUSED) {
+        return operation_read(command, size, &operation)
+                   ? operation_refuse(why, hashmap_is_query(&operation) ? OPERATION_IS_QUERY : unknown_op)
+                   : read_kind(command, size, &operation, &parsed, why);
     }
     enum machine_verdict verdict =
         hashmap_is_txn(parsed.kind) ? check_txn(parsed.kind, &operation, why) : check_single(parsed.kind, &operation, why);
@@ -283,8 +298,8 @@ enum machine_verdict hashmap_check(const char *command, size_t size, struct mach
 /* -- Feature levels -- */
 
 static const struct hashmap_kind *find_kind_of(const struct hashmap_kind *kinds, struct json_span command) {
-    struct json_span op;
-    return json_member(command, "op", &op) ? find_kind(kinds, op) : NULL;
+    struct operation operation;
+    return operation_read(command.data, command.size, &operation) ? find_kind(kinds, &operation) : NULL;
 }
 
 /* Returns the highest of `level` and the levels of the commands in one branch of a txn. */

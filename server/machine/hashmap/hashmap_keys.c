@@ -2,6 +2,7 @@
 #include "server/machine/hashmap/hashmap.h"
 
 #include "server/base/memory.h"
+#include "server/machine/btree/key_walk.h"
 #include "server/machine/registry.h"
 
 #include <assert.h>
@@ -103,6 +104,24 @@ struct pair *hashmap_take(struct hashmap *map, const char *key, size_t key_size)
     }
     record_change(map, before, NULL);
     return before;
+}
+
+uint64_t hashmap_take_prefix(struct hashmap *map, struct json_span prefix) {
+    struct cow_tree *tree = &map->now.tree;
+    uint64_t count = key_walk_count(tree, prefix);
+    if (count == 0) {
+        return 0;
+    }
+    struct cow_cursor cursor = cow_cursor_seek(tree, prefix.data, prefix.size, false);
+    for (uint64_t i = 0; i < count; i++) {
+        struct pair *pair = (struct pair *)(uintptr_t)cow_cursor_next(&cursor); /* An undo step takes a reference. */
+        if (has_ttl(pair)) {
+            hashmap_expiry_remove(&map->dues, pair);
+        }
+        record_change(map, pair, NULL);
+    }
+    cow_tree_remove_run(tree, cow_tree_count_below(tree, prefix.data, prefix.size), count);
+    return count;
 }
 
 void hashmap_undo_run(struct hashmap *map, struct hashmap_undo *undo) {

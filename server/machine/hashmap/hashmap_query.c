@@ -71,9 +71,14 @@ static enum machine_verdict get(const struct hashmap_view *view, const struct op
 
 static enum machine_verdict count(const struct hashmap_view *view, const struct operation *query,
                                   struct machine_output result) {
-    (void)query;
+    struct operation_text prefix;
+    prefix.size = 0;
+    if (operation_is_set(query, OPERATION_PREFIX) && !operation_text(query, OPERATION_PREFIX, &prefix, result)) {
+        return MACHINE_REFUSED;
+    }
     char text[sizeof "{\"count\":18446744073709551615}"];
-    snprintf(text, sizeof text, "{\"count\":%" PRIu64 "}", cow_tree_count(&view->tree));
+    snprintf(text, sizeof text, "{\"count\":%" PRIu64 "}",
+             key_walk_count(&view->tree, (struct json_span){prefix.bytes, prefix.size}));
     operation_say(result, text);
     return MACHINE_DONE;
 }
@@ -235,12 +240,20 @@ static const struct {
                "\"contains\", \"longest\" and \"meta\". For one key, use {\"op\":\"get\",\"key\":\"k\"}"},
      list},
     {{.name = "count",
-      .members = FORM_MEMBER(OP),
+      .members = FORM_MEMBER(OP) | FORM_MEMBER(PREFIX),
       .place = SPELLING_IN_LIST,
-      .usage = "{\"op\":\"count\"} counts all keys. For a prefix, read \"count\" in the result of "
-               "{\"op\":\"list\",\"prefix\":\"p\",\"folders\":\"\",\"limit\":1}"},
+      .usage = "It counts all keys, or those with a prefix: {\"op\":\"count\",\"prefix\":\"p\"}"},
      count},
 };
+
+bool hashmap_is_query(const struct operation *operation) {
+    for (size_t i = 0; i < sizeof queries / sizeof queries[0]; i++) {
+        if (operation_is(operation, queries[i].form.name)) {
+            return true;
+        }
+    }
+    return false;
+}
 
 enum machine_verdict hashmap_query(const struct hashmap_view *view, const char *text, size_t size,
                                    struct machine_output result) {
@@ -252,6 +265,11 @@ enum machine_verdict hashmap_query(const struct hashmap_view *view, const char *
         if (operation_is(&query, queries[i].form.name)) {
             return form_check(&queries[i].form, &query, result) == MACHINE_DONE ? queries[i].run(view, &query, result)
                                                                                 : MACHINE_REFUSED;
+        }
+    }
+    for (const struct hashmap_kind *kind = hashmap_kinds; kind->form.name != NULL; kind++) {
+        if (operation_is(&query, kind->form.name)) {
+            return operation_refuse(result, OPERATION_IS_COMMAND);
         }
     }
     return operation_refuse(result, "\"op\" of a query must be \"get\", \"list\" or \"count\"");

@@ -45,7 +45,7 @@ static bool report_command(struct json_span text, struct machine_keys_output out
         report_conditions(command.conditions, output);
         return report_branch(command.then, output) && report_branch(command.otherwise, output);
     }
-    report_text(output, MACHINE_KEY, &command.key, true);
+    report_text(output, command.kind->by_prefix ? MACHINE_PREFIX : MACHINE_KEY, &command.key, true);
     return true;
 }
 

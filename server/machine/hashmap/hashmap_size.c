@@ -18,16 +18,26 @@ static bool parse_command(struct json_span text, struct hashmap_command *out_com
            MACHINE_DONE;
 }
 
+/* Returns the size of the value that a command stores, or 0 if it stores none. In a txn, an earlier command may change a
+ * counter. */
+static size_t measure_value(const struct hashmap *map, const struct hashmap_command *command, bool in_txn) {
+    if ((command->kind->required & FORM_MEMBER(BY)) != 0) {
+        return in_txn ? HASHMAP_COUNTER_SIZE_MAX : hashmap_measure_sum(map, command);
+    }
+    return (command->kind->required & FORM_MEMBER(VALUE)) != 0 ? command->value.size : 0;
+}
+
 /* Returns the growth of a single-key command, on the assumption that its condition holds. */
-static uint64_t estimate_command(const struct hashmap *map, const struct hashmap_command *command) {
-    if ((command->kind->required & FORM_MEMBER(VALUE)) == 0) {
+static uint64_t estimate_command(const struct hashmap *map, const struct hashmap_command *command, bool in_txn) {
+    size_t size = measure_value(map, command, in_txn);
+    if (size == 0) {
         return 0;
     }
     const struct pair *current = cow_tree_get(&map->now.tree, command->key.bytes, command->key.size);
     if (current == NULL) {
-        return hashmap_key_bytes(command->key.size, command->value.size);
+        return hashmap_key_bytes(command->key.size, size);
     }
-    return command->value.size > current->value_size ? command->value.size - current->value_size : 0;
+    return size > current->value_size ? size - current->value_size : 0;
 }
 
 static uint64_t estimate_branch(const struct hashmap *map, struct json_span commands) {
@@ -39,7 +49,7 @@ static uint64_t estimate_branch(const struct hashmap *map, struct json_span comm
     struct json_span element;
     while (json_next_element(&cursor, &element)) {
         struct hashmap_command command;
-        growth += parse_command(element, &command) ? estimate_command(map, &command) : 0;
+        growth += parse_command(element, &command) ? estimate_command(map, &command, true) : 0;
     }
     return growth;
 }
@@ -50,7 +60,7 @@ uint64_t hashmap_growth(const void *state, const char *command, size_t size) {
         return 0; /* `apply` rejects it. */
     }
     if (!hashmap_is_txn(parsed.kind)) {
-        return estimate_command(state, &parsed);
+        return estimate_command(state, &parsed, false);
     }
     uint64_t then = estimate_branch(state, parsed.then);
     uint64_t otherwise = estimate_branch(state, parsed.otherwise);

@@ -12,13 +12,17 @@
 
 static const char format_name[] = "raftdmap";
 /* The first version is that of every raftd, written below level 1. The second tells the time, and of each key its last
- * change and its end. */
-enum { FORMAT_VERSION_PLAIN = 1, FORMAT_VERSION_RAISED = 2, KEY_SIZE_WIDTH = 2, VALUE_SIZE_WIDTH = 8, NUMBER_WIDTH = 8 };
+ * change and its end. The third has the same layout, and records that the cluster has MACHINE_LEVEL_EVENTS. */
+enum { FORMAT_VERSION_PLAIN = 1, FORMAT_VERSION_RAISED = 2, FORMAT_VERSION_EXTENDED = 3 };
+enum { KEY_SIZE_WIDTH = 2, VALUE_SIZE_WIDTH = 8, NUMBER_WIDTH = 8 };
 #define TIME_MS_MAX (UINT64_MAX / 2) /* With a time to live it is still a number. */
 
 bool hashmap_write(const struct hashmap_view *view, struct machine_output snapshot) {
     struct snapshot_writer *writer = snapshot_writer_create(snapshot);
-    snapshot_write_head(writer, format_name, view->raised ? FORMAT_VERSION_RAISED : FORMAT_VERSION_PLAIN);
+    snapshot_write_head(writer, format_name,
+                        view->extended ? FORMAT_VERSION_EXTENDED
+                        : view->raised ? FORMAT_VERSION_RAISED
+                                       : FORMAT_VERSION_PLAIN);
     if (view->raised) {
         snapshot_write_number(writer, view->time_ms, NUMBER_WIDTH);
     }
@@ -112,11 +116,12 @@ static const char *restore_pair(struct restore *restore) {
 static const char *restore_head(struct restore *restore, uint64_t *out_count) {
     struct hashmap_view *now = &restore->map->now;
     uint32_t version;
-    const char *fault = snapshot_read_version(restore->reader, format_name, FORMAT_VERSION_RAISED, &version);
+    const char *fault = snapshot_read_version(restore->reader, format_name, FORMAT_VERSION_EXTENDED, &version);
     if (fault != NULL) {
         return fault;
     }
-    now->raised = version == FORMAT_VERSION_RAISED;
+    now->raised = version >= FORMAT_VERSION_RAISED;
+    now->extended = version >= FORMAT_VERSION_EXTENDED;
     if ((now->raised && !snapshot_read_number(restore->reader, NUMBER_WIDTH, &now->time_ms)) ||
         !snapshot_read_number(restore->reader, NUMBER_WIDTH, out_count)) {
         return "the snapshot's header is truncated";

@@ -1,5 +1,6 @@
 /* Transactions of `hashmap`: conditions, followed by commands that take effect atomically. One log entry holds them all, so
- * no client sees an intermediate state. No result of a command, such as a failed cas, aborts the transaction. */
+ * no client sees an intermediate state. No result of a command, such as a failed cas, aborts the transaction. A
+ * command that the state rejects does. */
 #include "server/machine/hashmap/hashmap.h"
 
 struct txn {
@@ -7,6 +8,7 @@ struct txn {
     struct json_writer results;
     struct machine_output output; /* Appends to `results`. */
     uint64_t read_before;
+    const char *obstacle; /* The reason why a command was rejected; NULL if none was. */
 };
 
 static bool append_result(void *context, const void *bytes, size_t size) {
@@ -48,6 +50,10 @@ static void run_branch(struct txn *txn, const struct hashmap_command *command) {
     for (struct json_span element; any && !exceeds_limit(txn) && json_next_element(&cursor, &element); comma = ",") {
         struct hashmap_command inner;
         hashmap_read(element.data, element.size, &inner, txn->output); /* Already validated, so it writes no error. */
+        txn->obstacle = hashmap_find_obstacle(txn->map, &inner);
+        if (txn->obstacle != NULL) {
+            return;
+        }
         operation_say(txn->output, comma);
         hashmap_run(txn->map, &inner, txn->output);
     }
@@ -63,13 +69,15 @@ enum machine_verdict hashmap_run_txn(struct hashmap *map, const struct hashmap_c
     map->undo = &undo;
     run_branch(&txn, command);
     map->undo = NULL;
-    bool done = !exceeds_limit(&txn);
+    bool done = txn.obstacle == NULL && !exceeds_limit(&txn);
     if (done) {
         hashmap_undo_report(map, &undo);
         operation_say_value(result, (struct json_span){.data = txn.results.data, .size = txn.results.size});
     } else {
         hashmap_undo_run(map, &undo);
-        operation_say(result, "the txn would read or answer more than 16000000 bytes of values: nothing was changed");
+        operation_say(result, txn.obstacle != NULL ? txn.obstacle
+                                                   : "the txn would read or answer more than 16000000 bytes of values");
+        operation_say(result, ": nothing was changed");
     }
     hashmap_undo_discard(&undo);
     json_writer_discard(&txn.results);

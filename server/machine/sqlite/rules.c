@@ -165,7 +165,7 @@ static int authorize(void *context, int action, const char *first, const char *s
             return SQLITE_OK;
         }
         if (connection->reads) {
-            snprintf(connection->why, sizeof connection->why, "a query changes nothing: propose this");
+            snprintf(connection->why, sizeof connection->why, "a query changes nothing: propose this at /v1/propose");
             return SQLITE_DENY;
         }
         /* ALTER TABLE looks through the temporary schema, which is empty; nobody can name it in an UPDATE of his own. */

@@ -253,7 +253,7 @@ bool statement_run(struct connection *connection, struct value object, struct te
     } else if (!went_well(sqlite3_prepare_v2(connection->db, tail, -1, &next, NULL)) || next != NULL) {
         text_say(why, "there is more than one statement in sql: see batch");
     } else if (connection->reads && !sqlite3_stmt_readonly(statement)) {
-        text_say(why, "a query changes nothing: propose this");
+        text_say(why, "a query changes nothing: propose this at /v1/propose");
     } else if (sqlite3_stmt_isexplain(statement) != 0) {
         text_say(why, "EXPLAIN may not be used: what it tells is SQLite's own");
     } else {

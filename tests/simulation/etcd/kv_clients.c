@@ -309,6 +309,7 @@ void kv_clients_destroy(struct world *world) {
 bool kv_clients_step(struct world *world) {
     struct kv_clients *all = world->kv_clients;
     bool idle = true;
+    path_client_step(world);
     for (size_t i = 0; i < world->simulation->plan.actors; i++) {
         step_client(world, &all->clients[i]);
         idle = idle && all->clients[i].call.rpc == NULL;

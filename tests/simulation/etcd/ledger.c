@@ -70,7 +70,10 @@ static void apply_command(struct world *world, const struct raft_entry *entry, s
     bool generates = request.call == ETCD_CALL_ADOPT || (request.call == ETCD_CALL_GRANT && request.lease.id == 0);
     int64_t id = generates ? generate_lease_id(&world->ledger, entry) : 0;
     record->method = method_of(request.call);
-    if (record->method != METHOD_COUNT) {
+    if (request.call == ETCD_CALL_PUT_EXPIRING || request.call == ETCD_CALL_DELETE_PREFIX) {
+        ck_assert_uint_ge(record->level, MACHINE_LEVEL_EVENTS);
+        record->path_number = path_client_apply(world, &request);
+    } else if (record->method != METHOD_COUNT) {
         struct protobuf_writer writer = {0};
         size_t size;
         protobuf_write(etcd_request_schema(request.call), &request.range, &writer);

@@ -580,6 +580,47 @@ struct model_result model_apply(struct model *model, enum method method, struct 
     return result;
 }
 
+/* The IDs of putexpiring are part of the log's format: FNV-1a of the key, as a positive odd number. */
+static int64_t hash_key(struct bytes key, uint64_t salt) {
+    uint64_t hash = UINT64_C(14695981039346656037) ^ salt;
+    for (size_t i = 0; i < key.size; i++) {
+        hash = (hash ^ (unsigned char)key.data[i]) * UINT64_C(1099511628211);
+    }
+    return (int64_t)(hash / 2 | 1);
+}
+
+int64_t model_put_expiring(struct model *model, struct bytes conditions, struct bytes key, struct bytes value,
+                           uint64_t ttl_ms) {
+    size_t index = model->state_count - 1;
+    struct model_state *state = &model->states[index];
+    struct run run = {.model = model, .writable = model, .before = state, .state = *state};
+    if (!txn_succeeds(&run, conditions)) {
+        return 0;
+    }
+    int64_t id = hash_key(key, 0);
+    for (size_t i = 0; i < state->keys.count; i++) {
+        if (state->keys.list[i].lease == hash_key(key, 0) && !bytes_equal(state->keys.list[i].key, key)) {
+            id = hash_key(key, (uint64_t)index << 16);
+        }
+    }
+    const struct model_lease *reused = model_find_lease(state, id);
+    int64_t ttl_s = (int64_t)(ttl_ms + 999) / 1000;
+    const struct model_lease lease = {.id = id,
+                                      .ttl_s = ttl_s < TTL_MIN_S ? TTL_MIN_S : ttl_s,
+                                      .deadline_ms = state->time_ms + ttl_ms,
+                                      .granted_index = reused != NULL ? reused->granted_index : index,
+                                      .renewed_index = index};
+    replace_lease(&run, id, &lease);
+    *state = run.state;
+    struct wire put = {0};
+    wire_put_bytes(&put, PUT_KEY, key);
+    wire_put_bytes(&put, PUT_VALUE, value);
+    wire_put_int(&put, PUT_LEASE, id);
+    free(model_apply(model, METHOD_PUT, model_keep(model, wire_view(&put)), 0).body.data);
+    free(put.data);
+    return id;
+}
+
 bool model_expire(struct model *model, struct model_lease *out_lease) {
     const struct model_state *state = model_latest(model);
     if (state->lease_count == 0 || state->leases[0].deadline_ms > state->time_ms) {

@@ -6,6 +6,7 @@
 #include "model.h"
 
 struct api;
+struct etcd_request;
 struct rpc;
 
 /* The gateway of one node. */
@@ -45,6 +46,7 @@ struct record {
     enum method method;   /* METHOD_COUNT unless the entry is a write. */
     struct bytes request; /* Kept by the model. */
     struct model_result result;
+    int64_t path_number;                 /* The lease ID of a putexpiring, or the count of a deleteprefix. */
     uint32_t level;                      /* The cluster's feature level. */
     const struct invocation *invocation; /* The request that the entry is attributed to, or NULL. */
 };
@@ -76,6 +78,7 @@ struct world {
     int64_t last_lease_id;         /* The last ID that a client chose. */
     uint64_t upgrade_step;         /* From this step on all members support the newest feature level. */
     const struct members *members; /* The members at the end, when clients only finish their work; NULL before. */
+    struct client *path_attempt;   /* The pending command of path_client.c, or NULL. The cluster owns it. */
     struct kv_clients *kv_clients;
     struct watch_clients *watch_clients;
     struct lock_clients *lock_clients;
@@ -171,6 +174,10 @@ int64_t responses_revision(struct bytes response);
 void kv_clients_create(struct world *world);
 void kv_clients_destroy(struct world *world);
 bool kv_clients_step(struct world *world);
+
+void path_client_step(struct world *world);
+/* Applies a putexpiring or deleteprefix to the model. Returns `path_number` of its record. */
+int64_t path_client_apply(struct world *world, const struct etcd_request *request);
 
 void watch_clients_create(struct world *world);
 void watch_clients_destroy(struct world *world);

@@ -37,7 +37,9 @@ static const struct {
      "\"expected\":1"},
     {machine_hashmap, false, SET, "absent expected ttl ttlMs iff nx", "\"if\":{\"absent\":true}"},
     {machine_hashmap, false, DELETE, "expected value equals cas", "{\"op\":\"txn\",\"if\""},
-    {machine_hashmap, false, DELETE, "prefix recurse range_end end", "{\"op\":\"list\","},
+    {machine_hashmap, false, DELETE, "prefix recurse range_end end", "{\"op\":\"delete\",\"prefix\""},
+    {machine_hashmap, false, "{\"op\":\"delete\",\"prefix\":\"p\",\"%s\":1}", "if limit after contains match from",
+     "all keys with the prefix"},
     {machine_hashmap, false, "{\"op\":\"touch\",\"key\":\"k\",\"ttl_ms\":1,\"%s\":1}", "value ttl absent",
      "\"op\":\"touch\""},
     {machine_hashmap, false, TXN, "compare success failure ifs esle key ttl_ms", "{\"op\":\"txn\",\"if\""},
@@ -51,7 +53,7 @@ static const struct {
     {machine_hashmap, true, "{\"op\":\"get\",\"key\":\"k\",\"%s\":1}", "prefix recurse revision ttl", "{\"op\":\""},
     {machine_hashmap, true, "{\"op\":\"list\",\"%s\":1}",
      "key Prefix prefx limt folder start from cursor count match begin starts_with", "{\"op\":\"list\",\"prefix\""},
-    {machine_hashmap, true, "{\"op\":\"count\",\"%s\":1}", "prefix key contains", "\"folders\":\"\""},
+    {machine_hashmap, true, "{\"op\":\"count\",\"%s\":1}", "Prefix key contains", "{\"op\":\"count\",\"prefix\""},
     {machine_register, false, "{\"op\":\"write\",\"value\":1,\"%s\":1}", "expected if ttl key", "{\"op\":\"cas\","},
     {machine_register, false, "{\"op\":\"cas\",\"value\":1,\"%s\":1}", "Expected equals ttl_ms", "{\"op\":\"cas\","},
     {machine_register, true, "{\"op\":\"read\",\"%s\":1}", "key prefix", "{\"op\":\"read\"}"},
@@ -95,15 +97,47 @@ START_TEST(ignored_members_are_rejected_and_notes_accepted) {
 }
 END_TEST
 
-START_TEST(the_hint_for_count_counts_a_prefix) {
-    struct driver map = driver_create(machine_hashmap());
-    driver_apply(&map, "{\"op\":\"put\",\"key\":\"p1\",\"value\":1}");
-    driver_apply(&map, "{\"op\":\"put\",\"key\":\"p2\",\"value\":1}");
-    driver_apply(&map, "{\"op\":\"put\",\"key\":\"q\",\"value\":1}");
-    char hint[256];
-    snprintf(hint, sizeof hint, "%s", strrchr(driver_query_refusal(&map, "{\"op\":\"count\",\"prefix\":\"p\"}"), '{'));
-    ck_assert(strstr(driver_query(&map, hint), "\"count\":2") != NULL);
-    driver_destroy(&map);
+#define OLD_OPS "\"op\" of a command must be \"put\", \"cas\", \"delete\", \"set\", \"touch\" or \"txn\""
+#define ALL_OPS "\"op\" of a command must be \"put\", \"cas\", \"delete\", \"set\", \"touch\", \"add\" or \"txn\""
+
+/* `applied` is the error of released versions, which `apply` must keep. */
+static const struct {
+    const struct machine *(*machine)(void);
+    const char *text;
+    const char *checked;
+    const char *applied;
+} not_commands[] = {
+    {machine_hashmap, "{\"op\":\"get\",\"key\":\"k\"}", OPERATION_IS_QUERY, OLD_OPS},
+    {machine_hashmap, "{\"op\":\"count\"}", OPERATION_IS_QUERY, OLD_OPS},
+    {machine_hashmap, "{}", ALL_OPS, OLD_OPS},
+    {machine_hashmap, "{\"op\":null}", ALL_OPS, OLD_OPS},
+    {machine_hashmap, "{\"op\":\"PUT\",\"key\":\"k\",\"value\":1}", ALL_OPS, OLD_OPS},
+    {machine_hashmap, "{\"op\":[\"put\"],\"key\":\"k\",\"value\":1}", ALL_OPS, OLD_OPS},
+    {machine_hashmap, "{\"op\":\"txn\",\"then\":[{\"op\":\"get\"}]}", "number 1 of \"then\": " ALL_OPS,
+     "number 1 of \"then\": " OLD_OPS},
+    {machine_register, "{\"op\":\"read\"}", OPERATION_IS_QUERY, "\"op\" of a command must be \"write\" or \"cas\""},
+    {machine_etcd, "{\"range\":{\"key\":\"YQ==\"}}", OPERATION_IS_QUERY, "this only reads: it is a query"},
+    {machine_etcd, "{\"browse\":{}}", OPERATION_IS_QUERY, "this only reads: it is a query"},
+};
+
+START_TEST(check_explains_an_unknown_command_and_apply_keeps_its_error) {
+    struct driver driver = driver_create(not_commands[_i].machine());
+    const struct json_span text = driver_scan(not_commands[_i].text);
+    ck_assert_int_eq(driver.machine->check(text.data, text.size, bytes_output(&driver.why)), MACHINE_REFUSED);
+    ck_assert_str_eq(driver.why.data, not_commands[_i].checked);
+    ck_assert_int_eq(driver.machine->apply(driver.state, 1, text.data, text.size, bytes_output(&driver.result)),
+                     MACHINE_REFUSED);
+    ck_assert_str_eq(driver.result.data, not_commands[_i].applied);
+    driver_destroy(&driver);
+}
+END_TEST
+
+START_TEST(a_command_sent_as_a_query_is_told_its_path) {
+    const struct machine *machines[] = {machine_hashmap(), machine_register(), machine_etcd()};
+    const char *commands[] = {"{\"op\":\"add\"}", "{\"op\":\"write\",\"value\":1}", "{\"put\":{\"key\":\"YQ==\"}}"};
+    struct driver driver = driver_create(machines[_i]);
+    ck_assert_ptr_nonnull(strstr(driver_query_refusal(&driver, commands[_i]), "send it to /v1/propose"));
+    driver_destroy(&driver);
 }
 END_TEST
 
@@ -152,7 +186,9 @@ END_TEST
 
 static void add_tests(TCase *tcase) {
     tcase_add_loop_test(tcase, ignored_members_are_rejected_and_notes_accepted, 0, sizeof cases / sizeof cases[0]);
-    tcase_add_test(tcase, the_hint_for_count_counts_a_prefix);
+    tcase_add_loop_test(tcase, check_explains_an_unknown_command_and_apply_keeps_its_error, 0,
+                        sizeof not_commands / sizeof not_commands[0]);
+    tcase_add_loop_test(tcase, a_command_sent_as_a_query_is_told_its_path, 0, 3);
     tcase_add_loop_test(tcase, released_levels_keep_their_commands, 0, 3);
     tcase_add_test(tcase, a_txn_needs_the_highest_level_of_its_commands);
 }

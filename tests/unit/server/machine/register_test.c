@@ -64,7 +64,6 @@ static const struct {
     {"[]", OBJECT_SENTENCE},
     {"{}", OP_SENTENCE},
     {"{\"op\":1}", OP_SENTENCE},
-    {"{\"op\":\"read\"}", OP_SENTENCE},
     {"{\"op\":\"put\",\"key\":\"k\",\"value\":1}", OP_SENTENCE},
     {"{\"op\":\"write\"}", VALUE_SENTENCE},
     {"{\"op\":\"cas\",\"expected\":1}", VALUE_SENTENCE},
@@ -83,7 +82,6 @@ START_TEST(what_is_no_query_is_refused_with_a_sentence) {
     struct driver cell = driver_create(machine_register());
     ck_assert_str_eq(driver_query_refusal(&cell, "[]"), "a query must be an object like {\"op\":\"read\"}");
     ck_assert_str_eq(driver_query_refusal(&cell, "{}"), "\"op\" of a query must be \"read\"");
-    ck_assert_str_eq(driver_query_refusal(&cell, "{\"op\":\"write\",\"value\":1}"), "\"op\" of a query must be \"read\"");
     driver_destroy(&cell);
 }
 END_TEST

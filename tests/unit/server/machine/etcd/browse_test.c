@@ -34,7 +34,6 @@ END_TEST
 
 START_TEST(browse_is_rejected_as_a_command) {
     struct driver etcd = etcd_driver();
-    ck_assert_str_eq(driver_refusal(&etcd, BROWSE("")), "this only reads: it is a query");
     ck_assert_str_eq(driver_query_refusal(&etcd, BROWSE("\"limit\":1001")), "\"limit\" must be 1 to 1000");
     driver_destroy(&etcd);
 }

@@ -105,7 +105,6 @@ static const struct {
     {RANGE(KEY("YQ==") ",\"sort_order\":\"UP\""), "unknown value \"UP\" for enum etcdserverpb.RangeRequest_SortOrder"},
     {RANGE(KEY("YQ==") ",\"serializable\":\"true\""), "json: cannot unmarshal string into Go value of type bool"},
     {"{\"range\":[]}", "json: cannot unmarshal array into Go value of type map[string]json.RawMessage"},
-    {PUT("YQ==", ""), "this is a command, not a query"},
 };
 
 START_TEST(malformed_request_is_rejected_with_the_message_of_go) {

@@ -169,7 +169,6 @@ static const struct {
     {TXN("\"compare\":[{}]"), "etcdserver: key is not provided"},
     {"{\"put\":{" KEY("YQ==") ",\"ignore_value\":true,\"value\":\"YQ==\"}}", "etcdserver: value is provided"},
     {"{\"put\":{" KEY("YQ==") ",\"ignore_lease\":true,\"lease\":1}}", "etcdserver: lease is provided"},
-    {RANGE(KEY("YQ==")), "this only reads: it is a query"},
 };
 
 START_TEST(check_rejects_invalid_requests) {

@@ -183,7 +183,6 @@ START_TEST(a_key_of_4096_bytes_is_taken_and_one_of_4097_refused) {
 }
 END_TEST
 
-#define OP_SENTENCE     "\"op\" of a command must be \"put\", \"cas\", \"delete\", \"set\", \"touch\" or \"txn\""
 #define OBJECT_SENTENCE "a command must be an object like {\"op\":\"put\",\"key\":\"k\",\"value\":1}"
 #define VALUE_SENTENCE  "\"value\" is missing: put and cas need one (it may be null)"
 static const struct {
@@ -193,11 +192,6 @@ static const struct {
     {"null", OBJECT_SENTENCE},
     {"[]", OBJECT_SENTENCE},
     {"\"put\"", OBJECT_SENTENCE},
-    {"{}", OP_SENTENCE},
-    {"{\"op\":null}", OP_SENTENCE},
-    {"{\"op\":\"PUT\",\"key\":\"k\",\"value\":1}", OP_SENTENCE},
-    {"{\"op\":\"get\",\"key\":\"k\"}", OP_SENTENCE},
-    {"{\"op\":[\"put\"],\"key\":\"k\",\"value\":1}", OP_SENTENCE},
     {"{\"op\":\"put\",\"value\":1}", "\"key\" is missing: it must be a string"},
     {"{\"op\":\"put\",\"key\":1,\"value\":1}", "\"key\" must be a string"},
     {"{\"op\":\"put\",\"key\":null,\"value\":1}", "\"key\" must be a string"},

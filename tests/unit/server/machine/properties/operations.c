@@ -6,9 +6,9 @@
 
 enum { WIDE_TXN_COMMANDS = 120 };
 
-static const char *const member_names[] = {"op",     "key",      "value", "expected", "prefix",   "after",
-                                           "limit",  "ttl_ms",   "if",    "then",     "else",     "equals",
-                                           "absent", "modified", "meta",  "folders",  "contains", "longest"};
+static const char *const member_names[] = {"op",     "key",     "value",    "expected", "prefix", "after",  "limit",
+                                           "ttl_ms", "if",      "then",     "else",     "equals", "absent", "modified",
+                                           "meta",   "folders", "contains", "longest",  "by"};
 _Static_assert(COUNT_OF(member_names) == OPERATION_MEMBERS, "every member has a name, in the order of the enum");
 
 /* The schema of an object. The members are sets of FORM_MEMBER. */
@@ -30,8 +30,9 @@ static struct schema choose_hashmap_command(struct generator *generator, bool ma
     const struct hashmap_kind *kind;
     do {
         kind = &hashmap_kinds[random_below(generator, count)];
-    } while (!may_be_txn && hashmap_is_txn(kind));
-    return (struct schema){kind->form.name, kind->form.members, kind->required | FORM_MEMBER(KEY) | FORM_MEMBER(THEN)};
+    } while ((!may_be_txn && hashmap_is_txn(kind)) || (kind->by_prefix && random_chance(generator, 80))); /* Keys remain. */
+    return (struct schema){kind->form.name, kind->form.members,
+                           kind->required | FORM_MEMBER(KEY) | FORM_MEMBER(PREFIX) | FORM_MEMBER(THEN)};
 }
 
 static void write_key(struct generator *generator, struct json_writer *writer) {
@@ -96,6 +97,7 @@ static void write_conditions(struct generator *generator, bool is_txn, unsigned 
 static void write_member(struct generator *generator, struct schema schema, enum operation_member member, unsigned depth,
                          struct json_writer *writer) {
     static const char *const fragments[] = {"", "a", "b/", "/", "1"};
+    static const char *const amounts[] = {"1", "1", "-1", "0", "99", "9223372036854775807", "-9223372036854775808"};
     static const uint64_t ttls_ms[] = {1, 40, 40, 900, 5000, HASHMAP_TTL_MS_MAX, HASHMAP_TTL_MS_MAX + 1};
     json_write_name(writer, member_names[member]);
     if (depth > 3 || random_is_odd(generator)) {
@@ -121,6 +123,9 @@ static void write_member(struct generator *generator, struct schema schema, enum
         break;
     case OPERATION_TTL:
         json_write_uint64(writer, RANDOM_ITEM(generator, ttls_ms));
+        break;
+    case OPERATION_BY:
+        write_literal(writer, RANDOM_ITEM(generator, amounts));
         break;
     case OPERATION_MODIFIED:
         json_write_uint64(writer, generator->index - random_below(generator, generator->index < 5 ? 1 : 5));
@@ -181,7 +186,7 @@ void generate_hashmap_request(struct generator *generator, bool query, struct sa
          FORM_MEMBER(OP) | FORM_MEMBER(PREFIX) | FORM_MEMBER(AFTER) | FORM_MEMBER(LIMIT) | FORM_MEMBER(META) |
              FORM_MEMBER(FOLDERS) | FORM_MEMBER(CONTAINS) | FORM_MEMBER(LONGEST),
          0},
-        {"count", FORM_MEMBER(OP), 0},
+        {"count", FORM_MEMBER(OP) | FORM_MEMBER(PREFIX), 0},
     };
     write_object(generator, query ? RANDOM_ITEM(generator, queries) : choose_hashmap_command(generator, true), 0,
                  &sample->text);
