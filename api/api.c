@@ -234,6 +234,9 @@ static void recheck_access(struct api *api) {
     if (api->grpc != NULL) {
         grpc_recheck_access(api->grpc);
     }
+    if (api->extension_state != NULL && api->options.extension_api->recheck_access != NULL) {
+        api->options.extension_api->recheck_access(api->extension_state);
+    }
 }
 
 void api_run(struct api *api, uint64_t now_ms, unsigned ready) {

@@ -30,6 +30,10 @@
 #define WRITING  (WAITING | PARAMETER_SESSION | PARAMETER_TRACE)
 #define PATIENT  (WAITING | PARAMETER_PATIENT)
 
+/* These roles also admit a token that is limited to prefixes. The handler checks the keys, or shows none. */
+#define TOKENS_LIMITED_READ  TOKENS_READ, .allows_limited = true
+#define TOKENS_LIMITED_WRITE TOKENS_WRITE, .allows_limited = true
+
 #define ROW(verb, route_path, handler, metrics_class, needed_role, parameter_bits, body_kind, changes)                     \
     {                                                                                                                      \
         .method = verb, .path = route_path, .handle = handler, .class = ROUTE_CLASS_##metrics_class,                       \
@@ -48,13 +52,14 @@
 /* Columns: method, path, handler, metrics class, required role, query parameters, kind of body. The most frequent routes
  * come first. */
 const struct route route_table[] = {
-    CHANGE("POST", "/v1/propose", propose_handle, PROPOSE, WRITE, WRITING, COMMAND),
-    ROW("POST", "/v1/query", query_handle_post, QUERY, READ, QUERYING, QUERY, false),
-    GET("/v1/query", query_handle_get, QUERY, READ, QUERYING | PARAMETER_QUERY | PARAMETER_WAIT),
-    GET(ROUTE_KEY, kv_handle_get, QUERY, READ, QUERYING | PARAMETER_WAIT | PARAMETER_LIMIT | PARAMETER_KEYS),
-    CHANGE("PUT", ROUTE_KEY, kv_handle_put, PROPOSE, WRITE, WRITING | PARAMETER_KEYS, MESSAGE),
-    CHANGE("DELETE", ROUTE_KEY, kv_handle_delete, PROPOSE, WRITE, WRITING | PARAMETER_KEYS, NO_BODY),
-    GET("/v1/query/watch", query_watch_handle, WATCH, READ, PARAMETER_QUERY | PARAMETER_CONSISTENCY | PARAMETER_MIN_INDEX),
+    CHANGE("POST", "/v1/propose", propose_handle, PROPOSE, LIMITED_WRITE, WRITING, COMMAND),
+    ROW("POST", "/v1/query", query_handle_post, QUERY, LIMITED_READ, QUERYING, QUERY, false),
+    GET("/v1/query", query_handle_get, QUERY, LIMITED_READ, QUERYING | PARAMETER_QUERY | PARAMETER_WAIT),
+    GET(ROUTE_KEY, kv_handle_get, QUERY, LIMITED_READ, QUERYING | PARAMETER_WAIT | PARAMETER_LIMIT | PARAMETER_KEYS),
+    CHANGE("PUT", ROUTE_KEY, kv_handle_put, PROPOSE, LIMITED_WRITE, WRITING | PARAMETER_KEYS, MESSAGE),
+    CHANGE("DELETE", ROUTE_KEY, kv_handle_delete, PROPOSE, LIMITED_WRITE, WRITING | PARAMETER_KEYS, NO_BODY),
+    GET("/v1/query/watch", query_watch_handle, WATCH, LIMITED_READ,
+        PARAMETER_QUERY | PARAMETER_CONSISTENCY | PARAMETER_MIN_INDEX),
     PEER("append_entries", peer_handle, PEER, MESSAGE_APPEND_ENTRIES),
     PEER("request_vote", peer_handle, PEER, MESSAGE_REQUEST_VOTE),
     PEER("read_index", peer_handle, PEER, MESSAGE_READ_INDEX),
@@ -71,19 +76,19 @@ const struct route route_table[] = {
     GET("/raft/v1/failover", failover_handle_own, PEER, PEER, 0),
     CHANGE("POST", "/v1/leader/transfer", transfer_handle, ADMIN, ADMIN, PATIENT, WISH),
     CHANGE("POST", "/v1/upgrade", upgrade_handle, ADMIN, ADMIN, WAITING, UNUSED),
-    CHANGE("POST", "/v1/sessions", session_handle_open, SESSION, WRITE, WAITING, UNUSED),
-    GET("/v1/sessions/{id}", session_handle_read, SESSION, WRITE, WAITING),
-    CHANGE("DELETE", "/v1/sessions/{id}", session_handle_close, SESSION, WRITE, WAITING, NO_BODY),
+    CHANGE("POST", "/v1/sessions", session_handle_open, SESSION, LIMITED_WRITE, WAITING, UNUSED),
+    GET("/v1/sessions/{id}", session_handle_read, SESSION, LIMITED_WRITE, WAITING),
+    CHANGE("DELETE", "/v1/sessions/{id}", session_handle_close, SESSION, LIMITED_WRITE, WAITING, NO_BODY),
     CHANGE("POST", "/v1/snapshot", snapshot_handle_post, ADMIN, ADMIN, PARAMETER_TIMEOUT, UNUSED),
     GET("/v1/snapshot", snapshot_handle_get, ADMIN, ADMIN, PARAMETER_TIMEOUT),
-    GET("/v1/status", status_handle, STATUS, READ, 0),
-    GET("/v1/cluster", cluster_handle, STATUS, READ, 0),
-    GET("/v1/cluster/watch", cluster_watch_handle, WATCH, READ, 0),
+    GET("/v1/status", status_handle, STATUS, LIMITED_READ, 0),
+    GET("/v1/cluster", cluster_handle, STATUS, LIMITED_READ, 0),
+    GET("/v1/cluster/watch", cluster_watch_handle, WATCH, LIMITED_READ, 0),
     GET("/v1/doctor", doctor_handle, STATUS, READ, 0),
-    GET("/v1/events", events_handle, STATUS, READ, 0),
-    GET("/v1/trace/{id}", trace_handle, STATUS, READ, 0),
-    GET("/v1/failover", failover_handle, STATUS, READ, 0),
-    GET("/v1/members", member_list_handle, STATUS, READ, 0),
+    GET("/v1/events", events_handle, STATUS, LIMITED_READ, 0),
+    GET("/v1/trace/{id}", trace_handle, STATUS, LIMITED_READ, 0),
+    GET("/v1/failover", failover_handle, STATUS, LIMITED_READ, 0),
+    GET("/v1/members", member_list_handle, STATUS, LIMITED_READ, 0),
     CHANGE("POST", "/v1/members", member_change_handle_add, ADMIN, ADMIN, PATIENT, WISH),
     CHANGE("PUT", "/v1/members", member_change_handle_put, ADMIN, ADMIN, PATIENT, WISH),
     CHANGE("POST", "/v1/members/{id}/promote", member_change_handle_promote, ADMIN, ADMIN, PATIENT, UNUSED),
@@ -92,7 +97,7 @@ const struct route route_table[] = {
     GET("/v1/watch", watch_handle, WATCH, READ, PARAMETER_FROM),
     GET("/healthz", health_handle_healthz, MONITOR, NO_ROLE, 0),
     GET("/readyz", health_handle_readyz, MONITOR, NO_ROLE, 0),
-    GET("/metrics", metrics_handle, MONITOR, READ, 0),
+    GET("/metrics", metrics_handle, MONITOR, LIMITED_READ, 0),
     GET("/openapi.json", page_handle, PAGE, NO_ROLE, 0),
     GET("/", page_handle, PAGE, NO_ROLE, 0),
     GET("/{file}", page_handle, PAGE, NO_ROLE, 0),

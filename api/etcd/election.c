@@ -1,11 +1,12 @@
 #include "api/etcd/election.h"
 
+#include "api/etcd/call_access.h"
 #include "api/etcd/election_cleanup.h"
+#include "api/etcd/election_commands.h"
 #include "api/grpc/outcome.h"
 #include "server/base/list.h"
 #include "server/base/memory.h"
 #include "server/machine/etcd/candidate.h"
-#include "server/machine/etcd/etcd.h"
 #include "server/machine/etcd/service_request.h"
 
 #include <stdlib.h>
@@ -35,65 +36,6 @@ struct gateway_candidate {
     struct json_span prefix_end; /* The exclusive end of the range of keys with that prefix. */
     char bytes[];
 };
-
-/* -- Commands -- */
-
-/* Proposes the request. If this cluster has not adopted the state (gateway.h), the adoption precedes it in the same
- * proposal. The request's outcome is therefore the last one that `done` receives. If this node has no cluster yet, fails
- * the call and does not call `done`. */
-static void propose_request(struct gateway_call *call, const struct etcd_request *request, node_propose_done done,
-                            void *context) {
-    struct node *node = call->api->node;
-    struct node_brief brief;
-    node_brief(node, &brief);
-    if (brief.cluster_id[0] == '\0') {
-        gateway_fail(call, GRPC_UNAVAILABLE, "etcdserver: no leader");
-        return;
-    }
-    struct json_writer writer = {0};
-    bool adopts = !etcd_belongs_to(node_machine_state(node), brief.cluster_id);
-    if (adopts) {
-        etcd_write_adoption(brief.cluster_id, &writer);
-        writer.need_comma = false;
-    }
-    size_t first = writer.size;
-    etcd_request_write(request, &writer);
-    size_t size;
-    char *text = json_writer_take(&writer, &size);
-    struct buffer *body = buffer_take(text, size);
-    const struct json_span commands[] = {{text, first}, {text + first, size - first}};
-    const struct node_proposal proposal = {
-        .body = body, .commands = adopts ? commands : commands + 1, .count = adopts ? 2 : 1};
-    call->pending.ticket = node_propose(node, &proposal, call->pending.wait, done, context);
-    buffer_release(body);
-}
-
-/* Proposes an operation that runs only if `key` has the create revision `created` (0: if the key does not exist). */
-static void propose_if(struct gateway_call *call, struct json_span key, int64_t created, struct etcd_operation operation,
-                       node_propose_done done, void *context) {
-    struct etcd_compare compare = {.target = ETCD_CREATE, .key = key, .create_revision = created};
-    const struct etcd_request request = {
-        .call = ETCD_CALL_TXN,
-        .txn = {.compare = {.items = &compare, .count = 1}, .success = {.items = &operation, .count = 1}}};
-    propose_request(call, &request, done, context);
-}
-
-/* Returns true if the command was applied and its result is no error or was omitted; otherwise fails the call. State
- * machine errors get the code Unknown, as in etcd, which calls itself as a client here and loses the code. */
-static bool check_outcome(struct gateway_call *call, const struct message_outcome *outcome) {
-    char text[PROBLEM_DETAIL_SIZE];
-    struct gateway_error error;
-    if (outcome->problem.code != PROBLEM_NONE) {
-        gateway_fail_problem(call, &outcome->problem);
-        return false;
-    }
-    if (!outcome->omitted && gateway_read_error(outcome->result, text, &error)) {
-        gateway_fail(call, GRPC_UNKNOWN, error.text);
-        return false;
-    }
-    call->may_take_effect = true; /* A later step may fail, but the lease or the key stays. */
-    return true;
-}
 
 /* -- Candidates -- */
 
@@ -161,17 +103,23 @@ static bool is_lock(const struct gateway_candidate *candidate) {
     return candidate->call->method->response == &etcd_lock_response_schema;
 }
 
+/* Returns true if the client may use all keys of the lock or election. Otherwise fails the call. */
+static bool check_access(struct gateway_candidate *candidate) {
+    struct gateway_call *call = candidate->call;
+    return gateway_check_range(call, candidate->prefix, candidate->prefix_end, call->method->route.role == TOKENS_WRITE);
+}
+
 /* Grants a lease for a request that has none. `done` passes the outcome to read_granted_lease. */
 static void grant_lease(struct gateway_candidate *candidate, node_propose_done done) {
     const struct etcd_request request = {.call = ETCD_CALL_GRANT, .lease = {.ttl = LEASE_TTL_S}};
-    propose_request(candidate->call, &request, done, candidate);
+    gateway_propose_request(candidate->call, &request, done, candidate);
 }
 
 /* Stores the ID of the new lease in the candidate. Returns false if the call has failed instead. */
 static bool read_granted_lease(struct gateway_candidate *candidate, const struct message_outcome *outcome) {
     struct json_span id;
     uint64_t number = 0;
-    if (!check_outcome(candidate->call, outcome)) {
+    if (!gateway_check_outcome(candidate->call, outcome)) {
         return false;
     }
     if (outcome->omitted) { /* The lease's ID is unknown. The lease expires unused. */
@@ -192,7 +140,7 @@ static void put_candidate_key(struct gateway_candidate *candidate);
 
 static void on_value_updated(void *context, const struct message_outcome *outcomes, size_t count) {
     struct gateway_candidate *candidate = context;
-    if (check_outcome(candidate->call, &outcomes[count - 1])) {
+    if (gateway_check_outcome(candidate->call, &outcomes[count - 1])) {
         put_candidate_key(candidate);
     }
 }
@@ -200,7 +148,8 @@ static void on_value_updated(void *context, const struct message_outcome *outcom
 static void update_key(struct gateway_candidate *candidate, int64_t created, struct json_span value) {
     struct etcd_put put = {.key = candidate->key, .value = value, .lease = candidate->lease};
     stop_waiting(candidate);
-    propose_if(candidate->call, put.key, created, (struct etcd_operation){.put = &put}, on_value_updated, candidate);
+    gateway_propose_if(candidate->call, put.key, created, (struct etcd_operation){.put = &put}, on_value_updated,
+                       candidate);
 }
 
 /* As in etcd, the header has the revision of the put, except for a lock that had to wait. */
@@ -214,9 +163,22 @@ static void respond_acquired(struct gateway_candidate *candidate, uint64_t revis
                     is_lock(candidate) ? (void *)&lock : (void *)&campaign);
 }
 
+/* Like check_access, for a candidate that may have a key. Deletes that key if the client has lost its access. */
+static bool recheck_access(struct gateway_candidate *candidate) {
+    struct gateway_call *call = candidate->call;
+    struct problem ignored;
+    if (candidate->key.size > 0 && !gateway_allows_range(call, candidate->prefix, candidate->prefix_end, true, &ignored)) {
+        gateway_withdraw_candidate(call->api->node, candidate->key);
+    }
+    return check_access(candidate);
+}
+
 /* Responds if the candidate's key is the oldest, fails if it is gone, and otherwise waits. A stale state is safe to use:
  * the oldest key stays the oldest for as long as it exists. */
 static void check_acquired(struct gateway_candidate *candidate) {
+    if (!recheck_access(candidate)) {
+        return;
+    }
     struct gateway_call *call = candidate->call;
     const struct store *store = node_machine_state(call->api->node);
     const struct pair *pair = store_get(store, candidate->key);
@@ -258,7 +220,7 @@ static void on_key_applied(void *context, const struct node_query_answer *respon
 static void on_key_committed(void *context, const struct message_outcome *outcomes, size_t count) {
     struct gateway_candidate *candidate = context;
     struct gateway_call *call = candidate->call;
-    if (check_outcome(call, &outcomes[count - 1])) {
+    if (gateway_check_outcome(call, &outcomes[count - 1])) {
         if (!outcomes[count - 1].omitted) {
             bool put = json_member(outcomes[count - 1].result, "succeeded", &(struct json_span){0});
             if (put || is_lock(candidate) || candidate->put_revision == 0) { /* A Campaign ignores its later update. */
@@ -276,7 +238,8 @@ static void on_key_committed(void *context, const struct message_outcome *outcom
 
 static void put_candidate_key(struct gateway_candidate *candidate) {
     struct etcd_put own = {.key = candidate->key, .value = candidate->value, .lease = candidate->lease};
-    propose_if(candidate->call, candidate->key, 0, (struct etcd_operation){.put = &own}, on_key_committed, candidate);
+    gateway_propose_if(candidate->call, candidate->key, 0, (struct etcd_operation){.put = &own}, on_key_committed,
+                       candidate);
 }
 
 static void on_lease_granted(void *context, const struct message_outcome *outcomes, size_t count) {
@@ -306,6 +269,9 @@ static void cancel_campaign(struct gateway_call *call) {
 
 void gateway_campaign(struct gateway_call *call, const void *message) {
     struct gateway_candidate *candidate = create_candidate(call, message);
+    if (!check_access(candidate)) {
+        return;
+    }
     call->on_cancel = cancel_campaign;
     if (candidate->lease == 0) {
         grant_lease(candidate, on_lease_granted);
@@ -327,7 +293,7 @@ static void on_key_changed(void *context, const struct message_outcome *outcomes
     struct gateway_call *call = context;
     struct json_span succeeded;
     bool must_succeed = call->method->handle == gateway_proclaim;
-    if (!check_outcome(call, &outcomes[count - 1])) {
+    if (!gateway_check_outcome(call, &outcomes[count - 1])) {
         return;
     }
     if (outcomes[count - 1].omitted) {
@@ -345,8 +311,8 @@ void gateway_unlock(struct gateway_call *call, const void *message) {
         gateway_fail(call, GRPC_UNKNOWN, "etcdserver: key is not provided");
         return;
     }
-    propose_request(call, &(struct etcd_request){.call = ETCD_CALL_DELETE, .delete_range = {.key = request->key}},
-                    on_key_changed, call);
+    gateway_propose_request(call, &(struct etcd_request){.call = ETCD_CALL_DELETE, .delete_range = {.key = request->key}},
+                            on_key_changed, call);
 }
 
 /* Returns false if the request names no key; the call has then failed. */
@@ -361,8 +327,8 @@ static bool check_leader_key(struct gateway_call *call, const struct etcd_leader
 
 static void put_leader_value(struct gateway_candidate *leader) {
     struct etcd_put put = {.key = leader->key, .value = leader->value, .lease = leader->lease};
-    propose_if(leader->call, leader->key, leader->created, (struct etcd_operation){.put = &put}, on_key_changed,
-               leader->call);
+    gateway_propose_if(leader->call, leader->key, leader->created, (struct etcd_operation){.put = &put}, on_key_changed,
+                       leader->call);
 }
 
 static void on_leader_lease_granted(void *context, const struct message_outcome *outcomes, size_t count) {
@@ -373,7 +339,8 @@ static void on_leader_lease_granted(void *context, const struct message_outcome 
 
 void gateway_proclaim(struct gateway_call *call, const void *message) {
     const struct etcd_proclaim_request *request = message;
-    if (!check_leader_key(call, request->leader)) {
+    if (!check_leader_key(call, request->leader) ||
+        !gateway_check_range(call, request->leader->key, (struct json_span){0}, true)) {
         return;
     }
     const struct etcd_lock_request copied = {
@@ -392,7 +359,8 @@ void gateway_resign(struct gateway_call *call, const void *message) {
     const struct etcd_leader_key *leader = ((const struct etcd_proclaim_request *)message)->leader;
     if (check_leader_key(call, leader)) {
         struct etcd_delete end = {.key = leader->key};
-        propose_if(call, leader->key, leader->rev, (struct etcd_operation){.delete_range = &end}, on_key_changed, call);
+        gateway_propose_if(call, leader->key, leader->rev, (struct etcd_operation){.delete_range = &end}, on_key_changed,
+                           call);
     }
 }
 
@@ -410,6 +378,9 @@ static void send_leader(struct gateway_candidate *candidate, const struct pair *
 }
 
 static void observe_leader(struct gateway_candidate *candidate) {
+    if (!check_access(candidate)) {
+        return;
+    }
     struct gateway_call *call = candidate->call;
     const struct store *store = node_machine_state(call->api->node);
     const struct pair *holder = etcd_candidate_find_holder(store, &candidate->range);
@@ -446,8 +417,9 @@ static void on_adopted(void *context, const struct problem *problem, raft_index 
 }
 
 void gateway_leader(struct gateway_call *call, const void *message) {
-    (void)create_candidate(call, message);
-    gateway_call_adopt(call, GATEWAY_READ, on_adopted);
+    if (check_access(create_candidate(call, message))) {
+        gateway_call_adopt(call, GATEWAY_READ, on_adopted);
+    }
 }
 
 static void on_drained(struct gateway_call *call) {
@@ -482,5 +454,13 @@ void gateway_elections_turn(struct gateway *gateway, const struct gateway_ending
         } else {
             check_acquired(candidate);
         }
+    }
+}
+
+void gateway_elections_recheck(struct gateway *gateway) {
+    struct gateway_candidate *following;
+    for (struct gateway_candidate *at = gateway->candidates; at != NULL; at = following) {
+        following = at->next;
+        (void)recheck_access(at);
     }
 }

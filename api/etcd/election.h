@@ -17,5 +17,7 @@ void gateway_observe(struct gateway_call *call, const void *message);
 /* Checks the candidates and observers whose keys have changed. First fails those to which `ending` applies, unless
  * it is NULL. */
 void gateway_elections_turn(struct gateway *gateway, const struct gateway_ending *ending);
+/* Fails the waiting calls and observers whose keys lie outside their token's present prefixes. */
+void gateway_elections_recheck(struct gateway *gateway);
 
 #endif

@@ -2,7 +2,10 @@
  */
 #include "api/etcd/internal.h"
 
+#include <stdio.h>
 #include <string.h>
+
+#define PERMISSION_DENIED "etcdserver: permission denied"
 
 const struct gateway_error gateway_response_dropped = {.code = GRPC_UNKNOWN, .text = GRPC_RESPONSE_DROPPED};
 
@@ -27,6 +30,11 @@ struct gateway_error gateway_leave_outcome_open(struct gateway_error error) {
 
 struct gateway_error gateway_error_of(const struct problem *problem, const struct access_principal *principal,
                                       bool has_token) {
+    if (access_is_denied_by_prefix(principal, problem)) {
+        static _Thread_local char text[sizeof PERMISSION_DENIED ": " + PROBLEM_DETAIL_SIZE];
+        (void)snprintf(text, sizeof text, PERMISSION_DENIED ": %s", problem->detail);
+        return (struct gateway_error){GRPC_PERMISSION_DENIED, text, problem_name(PROBLEM_FORBIDDEN)};
+    }
     struct gateway_error error = {.code = GRPC_INVALID_ARGUMENT, .text = problem->detail};
     switch (problem->code) {
     case PROBLEM_UNAUTHORIZED:
@@ -35,7 +43,7 @@ struct gateway_error gateway_error_of(const struct problem *problem, const struc
         break;
     case PROBLEM_FORBIDDEN:
         error.code = GRPC_PERMISSION_DENIED;
-        error.text = principal->role != TOKENS_NO_ROLE ? "etcdserver: permission denied" : problem->detail;
+        error.text = principal->role != TOKENS_NO_ROLE ? PERMISSION_DENIED : problem->detail;
         break;
     case PROBLEM_NO_LEADER:
     case PROBLEM_NOT_LEADER:

@@ -1,3 +1,4 @@
+#include "api/etcd/call_access.h"
 #include "api/etcd/election.h"
 #include "api/etcd/methods.h"
 
@@ -36,6 +37,11 @@ static void run_turn(void *state) {
     gateway_elections_turn(gateway, ends ? &ending : NULL);
 }
 
+static void recheck_access(void *state) {
+    gateway_watches_recheck(state);
+    gateway_elections_recheck(state);
+}
+
 const struct extension_api gateway_api = {
     .owns = gateway_owns,
     .find = gateway_find_route,
@@ -44,4 +50,5 @@ const struct extension_api gateway_api = {
     .create = create_gateway,
     .destroy = destroy_gateway,
     .turn = run_turn,
+    .recheck_access = recheck_access,
 };

@@ -1,6 +1,8 @@
 /* Calls that the state machine serves. It receives the request as JSON, wrapped in an object under the name of the call. */
 #include "api/etcd/internal.h"
 
+#include "api/etcd/call_access.h"
+#include "api/permission/permission.h"
 #include "server/base/memory.h"
 #include "server/machine/etcd/etcd.h"
 #include "server/machine/etcd/txn.h"
@@ -127,7 +129,8 @@ static void on_adopted(void *context, const struct problem *problem, raft_index 
         call->pending.ticket = node_query(node, &query, on_query_done, call);
     } else { /* The adoption precedes this proposal in the log. */
         const struct node_proposal proposal = {.body = encoded->body, .commands = &text, .count = 1};
-        call->pending.ticket = node_propose(node, &proposal, call->pending.wait, on_applied, call);
+        call->pending.ticket =
+            write_audit_propose(call->api, gateway_write_source(call), &proposal, call->pending.wait, on_applied, call);
     }
 }
 
@@ -164,7 +167,8 @@ void gateway_call_machine(struct gateway_call *call, const void *message) {
         gateway_fail_invalid(call, error);
         return;
     }
-    if (!reads && !access_check_role(call->api->options.tokens, &call->principal, method->write_role, &problem)) {
+    if (!reads && call->principal.prefixes == NULL &&
+        !access_check_role(call->api->options.tokens, &call->principal, method->write_role, &problem)) {
         gateway_fail_problem(call, &problem);
         return;
     }
@@ -175,6 +179,12 @@ void gateway_call_machine(struct gateway_call *call, const void *message) {
                                         .consistency = serializable ? NODE_STALE : NODE_LINEARIZABLE};
     call->state = encoded;
     call->release = free_encoded_request;
+    struct json_span text = {encoded->body->data, encoded->body->size};
+    if (!permission_admit(call->api, &call->principal, &encoded->body, &text, reads || method->write_role == TOKENS_READ,
+                          &problem)) {
+        gateway_fail_problem(call, &problem);
+        return;
+    }
     if (!reads && encoded->body->size > call->api->options.ndjson_bytes_max + ENCODING_MARGIN_BYTES) {
         api_record_limit(call->api, LIMIT_NDJSON_BYTES);
         gateway_fail_invalid(call, "etcdserver: request is too large");

@@ -1,6 +1,7 @@
 /* Range requests. The handler reads the state directly, once the node has confirmed that it is recent enough. */
 #include "api/etcd/internal.h"
 
+#include "api/etcd/call_access.h"
 #include "server/base/memory.h"
 
 #include <stdlib.h>
@@ -74,6 +75,9 @@ void gateway_range(struct gateway_call *call, const void *message) {
     error = call->method->streams ? check_streamable(range) : NULL;
     if (error != NULL) {
         gateway_fail(call, GRPC_UNIMPLEMENTED, error);
+        return;
+    }
+    if (!gateway_check_range(call, range->key, range->range_end, false)) {
         return;
     }
     struct range_query *saved = memory_alloc(sizeof *saved + range->key.size + range->range_end.size);

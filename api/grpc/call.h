@@ -47,8 +47,9 @@ struct grpc_method {
     const char *path;      /* "/etcdserverpb.KV/Range" */
     enum tokens_role role; /* Required role, if authentication is on. TOKENS_NO_ROLE: none. */
     enum route_class class;
-    bool streams; /* The client may send many messages. Otherwise it must send exactly one. */
-    bool endless; /* The responses to its one message never end. */
+    bool allows_limited; /* As in struct route. */
+    bool streams;        /* The client may send many messages. Otherwise it must send exactly one. */
+    bool endless;        /* The responses to its one message never end. */
     void (*begin)(struct grpc_call *call);
     /* Receives a complete message. `bytes` is valid until the callback returns. */
     void (*message)(struct grpc_call *call, const char *bytes, size_t size);
@@ -91,6 +92,8 @@ void grpc_send(struct grpc_call *call, char *bytes, size_t size);
 void grpc_send_source(struct grpc_call *call, size_t size, const struct grpc_source *source);
 /* Returns the number of queued bytes that have not been passed to the connection. */
 size_t grpc_unsent(const struct grpc_call *call);
+/* Returns the socket of the call's connection. */
+int grpc_call_socket(const struct grpc_call *call);
 /* Ends the call. The status is sent after all queued messages. `text` is copied, and may be NULL. The server replaces the
  * status if it has dropped a message, or if `may_take_effect` is set and the status implies that nothing happened. */
 void grpc_end(struct grpc_call *call, enum grpc_code code, const char *text);

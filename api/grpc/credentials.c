@@ -81,6 +81,10 @@ static enum tokens_role role_to_check(const struct grpc_method *method) {
     return needs_role(method) ? method->role : TOKENS_READ;
 }
 
+static bool allows_limited(const struct grpc_method *method) {
+    return !needs_role(method) || method->allows_limited;
+}
+
 static void log_certificate(const struct grpc_stream *stream) {
     const struct grpc_connection *connection = stream->connection;
     if (stream->call.principal.certificate_rejected) {
@@ -110,7 +114,10 @@ bool grpc_stream_authenticate(struct grpc_stream *stream, const struct grpc_meth
         problem_set(out_problem, PROBLEM_FORBIDDEN, false, "pages of this Origin may not use this node");
         return false;
     }
-    const struct route route = {.role = role_to_check(method), .plain_token = true};
+    const struct route route = {.role = role_to_check(method),
+                                .class = method != NULL ? method->class : ROUTE_CLASS_NONE,
+                                .plain_token = true,
+                                .allows_limited = allows_limited(method)};
     const struct head head = {.authorization = connection->headers.authorization};
     call->has_token = head.authorization.count > 0;
     bool allowed =
@@ -134,12 +141,17 @@ bool grpc_stream_reauthenticate(struct grpc_stream *stream, struct problem *out_
     const struct grpc_method *method = call->method;
     bool completes = stream->has_message && !method->streams && !method->endless && !call->long_lived;
     if (stream->anonymous || completes ||
-        access_recheck(call->api->options.tokens, find_certificate(stream), role_to_check(method), &call->principal,
-                       out_problem)) {
+        (access_recheck(call->api->options.tokens, find_certificate(stream), role_to_check(method), &call->principal,
+                        out_problem) &&
+         access_check_route(&call->principal, allows_limited(method), out_problem))) {
         return true;
     }
     log_certificate(stream);
     return false;
+}
+
+int grpc_call_socket(const struct grpc_call *call) {
+    return ((const struct grpc_stream *)(const void *)call)->connection->channel.descriptor;
 }
 
 const char *grpc_format_no_token(const struct api *api, const struct access_principal *principal,

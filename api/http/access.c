@@ -80,6 +80,7 @@ static bool check_certificate(const struct tokens *tokens, const struct certific
     *out_principal = (struct access_principal){.role = TOKENS_NO_ROLE};
     out_principal->role = counts ? certificate_identity_role(certificate, tokens, out_principal->name) : TOKENS_NO_ROLE;
     if (out_principal->role != TOKENS_NO_ROLE) {
+        out_principal->prefixes = tokens_certificate_prefixes(tokens, out_principal->name);
         return has_role(out_principal->role, "certificate", needed, out_problem);
     }
     if (tokens_are_optional(tokens)) {
@@ -109,7 +110,17 @@ static bool check_token(const struct tokens *tokens, enum tokens_role needed, co
         return false;
     }
     memcpy(principal->name, name, strlen(name) + 1);
+    principal->prefixes = tokens_prefixes(tokens, principal->token_id);
     return has_role(principal->role, "token", needed, out_problem);
+}
+
+/* Completes the check of the role. A write by a limited token that may only read is left to the handler, whose error names
+ * the key. */
+static bool check_prefixes(bool has_access, const struct route *route, const struct access_principal *principal,
+                           struct problem *out_problem) {
+    bool is_deferred = principal->prefixes != NULL && route->allows_limited && route->class == ROUTE_CLASS_PROPOSE &&
+                       route->role == TOKENS_WRITE;
+    return (has_access || is_deferred) && access_check_route(principal, route->allows_limited, out_problem);
 }
 
 bool access_check(const struct tokens *tokens, const struct certificate_identity *certificate, const struct route *route,
@@ -121,7 +132,8 @@ bool access_check(const struct tokens *tokens, const struct certificate_identity
     const char *text;
     size_t size;
     if (head->authorization.count == 0) {
-        return check_certificate(tokens, certificate, route->role, out_principal, out_problem);
+        return check_prefixes(check_certificate(tokens, certificate, route->role, out_principal, out_problem), route,
+                              out_principal, out_problem);
     }
     bool plain = route->plain_token || head->token.count > 0;
     if (head->authorization.count > 1 || !find_token(&head->authorization, plain, &text, &size)) {
@@ -130,7 +142,8 @@ bool access_check(const struct tokens *tokens, const struct certificate_identity
         return false;
     }
     out_principal->token_id = tokens_find(tokens, text, size);
-    return check_token(tokens, route->role, "the token is unknown", out_principal, out_problem);
+    bool has_access = check_token(tokens, route->role, "the token is unknown", out_principal, out_problem);
+    return check_prefixes(has_access, route, out_principal, out_problem);
 }
 
 bool access_recheck(const struct tokens *tokens, const struct certificate_identity *certificate, enum tokens_role needed,
@@ -141,6 +154,25 @@ bool access_recheck(const struct tokens *tokens, const struct certificate_identi
     return principal->token_id != 0
                ? check_token(tokens, needed, "the token was removed from the token file", principal, out_problem)
                : check_certificate(tokens, certificate, needed, principal, out_problem);
+}
+
+bool access_check_route(const struct access_principal *principal, bool allows_limited, struct problem *out_problem) {
+    if (principal->prefixes == NULL || allows_limited) {
+        return true;
+    }
+    problem_set(out_problem, PROBLEM_FORBIDDEN, false, PREFIXES_DENIED "use this: it needs a role for all keys");
+    return false;
+}
+
+bool access_is_denied_by_prefix(const struct access_principal *principal, const struct problem *problem) {
+    return (problem->code == PROBLEM_FORBIDDEN || problem->code == PROBLEM_INVALID_COMMAND) &&
+           principal->prefixes != NULL && strncmp(problem->detail, PREFIXES_DENIED, strlen(PREFIXES_DENIED)) == 0;
+}
+
+struct problem access_restate_problem(const struct access_principal *principal, const struct problem *problem) {
+    struct problem restated = *problem;
+    restated.code = access_is_denied_by_prefix(principal, problem) ? PROBLEM_FORBIDDEN : problem->code;
+    return restated;
 }
 
 /* Returns true if the certificate is valid for the host of the sender. A sender outside the cluster may only probe and
@@ -233,7 +265,7 @@ static bool should_audit(const struct request *request, const struct answer *ans
     return denied || (request->route != NULL && request->route->role == TOKENS_ADMIN);
 }
 
-static void read_address(int descriptor, char *out_text, size_t size) {
+void access_read_address(int descriptor, char *out_text, size_t size) {
     struct sockaddr_storage address;
     socklen_t length = sizeof address;
     if (getpeername(descriptor, (struct sockaddr *)&address, &length) != 0 ||
@@ -247,7 +279,7 @@ void access_log_certificate(struct api *api, int descriptor, const struct certif
     char address[INET6_ADDRSTRLEN + IF_NAMESIZE];
     char names[512];
     char line[900];
-    read_address(descriptor, address, sizeof address);
+    access_read_address(descriptor, address, sizeof address);
     certificate_identity_format_names(certificate, names, sizeof names);
     snprintf(line, sizeof line, "a certificate from %s is not accepted: %s; its names: %s", address, why, names);
     if (log_limit_allow(&api->certificate_log, line, api->now_ms)) {
@@ -257,7 +289,7 @@ void access_log_certificate(struct api *api, int descriptor, const struct certif
 
 void auditing_write(const struct api *api, int descriptor, struct audit_request *line) {
     char address[NI_MAXHOST];
-    read_address(descriptor, address, sizeof address);
+    access_read_address(descriptor, address, sizeof address);
     line->address = address;
     audit_request(api->options.audit, line, api->now_ms);
     line->address = NULL;
@@ -277,7 +309,7 @@ static void audit_http_request(const struct request *request, unsigned status, c
 
 void auditing_count_missing_token_at(const struct api *api, int descriptor, const char *method, const char *path) {
     char address[NI_MAXHOST];
-    read_address(descriptor, address, sizeof address);
+    access_read_address(descriptor, address, sizeof address);
     tokens_count_missing(api->options.tokens, method, path, address);
 }
 

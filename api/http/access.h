@@ -20,6 +20,7 @@ struct access_principal {
     bool missing;                    /* Tokens are optional, and the role was granted without credentials. */
     bool certificate_rejected;       /* The client has a certificate and no token, and the certificate has no role. */
     uint64_t token_id;               /* See tokens_find; 0: the client has no valid token. */
+    const struct prefixes *prefixes; /* The role applies only to these keys (api/permission); NULL: to all. */
 };
 
 static inline const char *access_role_name(const struct access_principal *principal) {
@@ -47,6 +48,17 @@ const char *access_certificate_reason(const struct certificate_identity *certifi
  * the principal lacks that role. */
 bool access_check_role(const struct tokens *tokens, const struct access_principal *principal, enum tokens_role needed,
                        struct problem *out_problem);
+
+/* Returns false and sets `out_problem` to `forbidden` if the principal is limited to prefixes, and the route or call does
+ * not allow that. access_check calls it; access_recheck does not. */
+bool access_check_route(const struct access_principal *principal, bool allows_limited, struct problem *out_problem);
+/* Returns true if the problem is a denial because of the principal's prefixes, by the API or by the state machine. */
+bool access_is_denied_by_prefix(const struct access_principal *principal, const struct problem *problem);
+/* Returns the problem as the client gets it: `forbidden` if the state machine has rejected a request for its scope. */
+struct problem access_restate_problem(const struct access_principal *principal, const struct problem *problem);
+
+/* Formats the peer address of a socket, or "unknown". */
+void access_read_address(int descriptor, char *out_text, size_t size);
 
 /* Checks that the connection's certificate belongs to the sender of `message`, or to any node if that is NULL. Allows
  * everything if nodes have no certificates, and any connection without TLS under --tls-optional. Returns false and sets

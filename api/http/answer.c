@@ -317,8 +317,9 @@ void answer_problem_with(struct request *request, const struct problem *problem,
         return;
     }
     struct json_writer writer = {0};
-    answer_problem_body(request, problem, problem_status(problem->code), member, number, &writer);
-    const struct answer answer = describe_problem(request, problem);
+    const struct problem restated = access_restate_problem(&request->who, problem);
+    answer_problem_body(request, &restated, problem_status(restated.code), member, number, &writer);
+    const struct answer answer = describe_problem(request, &restated);
     answer_written(request, &answer, &writer);
 }
 

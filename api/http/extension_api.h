@@ -21,6 +21,9 @@ struct extension_api {
     void *(*create)(struct api *api);
     void (*destroy)(void *state);
     void (*turn)(void *state);
+    /* Ends the streams whose keys are no longer allowed. Called after the principals of open requests were updated.
+     * May be NULL. */
+    void (*recheck_access)(void *state);
     /* Returns the gRPC method with this path (api/grpc/call.h), or NULL. If the member is NULL, gRPC is not served. */
     const struct grpc_method *(*find_method)(const char *path, size_t size);
 };

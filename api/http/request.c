@@ -424,6 +424,9 @@ void request_end(struct request *request) {
     request->listed_origin = false;
     request->ticket = 0;
     request->revoke = NULL;
+    request->recheck = NULL;
+    free(request->held);
+    request->held = NULL;
 }
 
 void request_hung_up(struct request *request) {
@@ -447,6 +450,7 @@ bool request_due(struct request *request) {
 void request_clear(struct request *request) {
     free(request->text);
     free(request->body.data);
+    free(request->held);
 }
 
 void request_wait(struct request *request, void (*undo)(struct request *request), void *state) {

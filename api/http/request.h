@@ -71,6 +71,9 @@ struct request {
     /* Ends the request when its credentials are no longer valid (revocation.h). NULL: the request is short, and completes.
      */
     void (*revoke)(struct request *request, const struct problem *problem);
+    /* Returns false if the principal's present prefixes no longer allow the request (api/permission). May be NULL. */
+    bool (*recheck)(const struct request *request, struct problem *out_problem);
+    void *held;         /* Owned; the keys or the query that `recheck` checks. */
     void *state;        /* The handler's own; freed by its callback or its cancel. */
     const void *format; /* The propose_format or query_format of a request that waits for the state machine. */
     uint64_t ticket;

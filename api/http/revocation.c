@@ -11,7 +11,9 @@ void revocation_check(struct request *request) {
     }
     struct problem problem;
     const struct certificate_identity *certificate = request->who.token_id == 0 ? http_certified(request) : NULL;
-    if (access_recheck(request->api->options.tokens, certificate, request->route->role, &request->who, &problem)) {
+    if (access_recheck(request->api->options.tokens, certificate, request->route->role, &request->who, &problem) &&
+        access_check_route(&request->who, request->route->allows_limited, &problem) &&
+        (request->recheck == NULL || request->recheck(request, &problem))) {
         return;
     }
     if (request->who.certificate_rejected) {

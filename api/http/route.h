@@ -32,6 +32,7 @@ struct route {
     enum route_body body;
     enum route_class class;
     bool changing;          /* Its errors carry an outcome. */
+    bool allows_limited;    /* A token that is limited to prefixes may use it; the handler checks the keys. */
     bool plain_token;       /* The Authorization field may hold the token alone. */
     bool ends_with_client;  /* Who closes its side has gone, and does not read on. */
     enum message_kind kind; /* Below /raft/v1/. */

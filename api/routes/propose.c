@@ -3,6 +3,9 @@
 
 #include "api/http/answer.h"
 #include "api/http/parameters.h"
+#include "api/permission/ownership.h"
+#include "api/permission/permission.h"
+#include "api/permission/write_audit.h"
 #include "api/routes/propose_lines.h"
 #include "api/routes/redirect.h"
 
@@ -55,13 +58,21 @@ void propose_command(struct request *request, struct buffer *body, struct json_s
         answer_problem(request, &problem);
         return;
     }
+    struct buffer *admitted = buffer_retain(body);
+    if (!permission_admit(request->api, &request->who, &admitted, &command, false, &problem)) {
+        buffer_release(admitted);
+        answer_problem(request, &problem);
+        return;
+    }
     request->format = format;
     struct origin origin;
-    struct buffer *kept = once_origin(request, body, &command, &origin);
+    struct buffer *kept = ownership_build_origin(request, admitted, &command, &origin);
+    buffer_release(admitted);
     const struct node_proposal proposal = {
         .body = kept, .commands = &command, .count = 1, .origins = origin_is_plain(&origin) ? NULL : &origin};
     request_wait(request, on_cancel, NULL);
-    request->ticket = node_propose(node, &proposal, request->parameters.wait, on_proposed, request);
+    request->ticket = write_audit_propose(request->api, write_source_of(request), &proposal, request->parameters.wait,
+                                          on_proposed, request);
     buffer_release(kept);
     if (request->parameters.trace) {
         node_trace(node, request->ticket);

@@ -3,6 +3,8 @@
 #include "api/routes/propose_lines.h"
 
 #include "api/http/answer.h"
+#include "api/permission/permission.h"
+#include "api/permission/write_audit.h"
 #include "api/routes/redirect.h"
 
 #include "server/base/memory.h"
@@ -47,7 +49,7 @@ struct verdict {
     enum problem_code code; /* PROBLEM_NONE: it went to the node. */
     size_t offset;          /* Of bad_json, in its line. */
     const char *reason;     /* Of bad_json. */
-    char *detail;           /* Owned; of invalid_command. NULL: said by the code. */
+    char *detail;           /* Owned; of invalid_command and forbidden. NULL: said by the code. */
 };
 
 struct batch {
@@ -90,7 +92,8 @@ static struct verdict judge(const struct request *request, const char *line, siz
         verdict.code = PROBLEM_BAD_JSON;
         verdict.reason = json_reason(line + mark, size - mark, verdict.offset);
         verdict.offset += mark;
-    } else if (!node_check(request->api->node, *out_command, &problem)) {
+    } else if (!node_check(request->api->node, *out_command, &problem) ||
+               !permission_check_request(request->api, &request->who, *out_command, false, &problem)) {
         verdict.code = problem.code;
         verdict.detail = memory_text(problem.detail, strlen(problem.detail));
     }
@@ -162,6 +165,9 @@ static void answer_lines(struct request *request, const struct batch *batch, con
         } else {
             highest = outcomes->id.index > highest ? outcomes->id.index : highest;
             struct message_outcome outcome = *outcomes++;
+            if (outcome.problem.code != PROBLEM_NONE) {
+                outcome.problem = access_restate_problem(&request->who, &outcome.problem);
+            }
             api_record_limit_of_problem(request->api, &outcome.problem);
             api_record_limit_of_result(request->api, &outcome);
             if (!room && outcome.result.size > 0) {
@@ -247,7 +253,37 @@ static bool is_elsewhere(const struct request *request) {
     return !request->parameters.wait.forward && brief.leader != brief.id;
 }
 
+/* Takes ownership of `batch`. May replace the caller's reference in `io_body`. */
+static void propose_batch(struct request *request, struct buffer **io_body, struct batch *batch) {
+    struct problem problem;
+    if (!permission_confine(request->api, &request->who, io_body, batch->commands, batch->command_count, &problem)) {
+        api_record_limit(request->api, LIMIT_NDJSON_BYTES);
+        answer_problem(request, &problem);
+        batch_destroy(batch);
+        return;
+    }
+    request_wait(request, undo, batch);
+    const struct node_proposal proposal = {.body = *io_body, .commands = batch->commands, .count = batch->command_count};
+    request->ticket =
+        write_audit_propose(request->api, write_source_of(request), &proposal, request->parameters.wait, done, request);
+}
+
+/* Logs one denial for the batch, whose response has the status 200. */
+static void audit_denial(const struct request *request, const struct batch *batch) {
+    for (size_t i = 0; request->who.prefixes != NULL && i < batch->count; i++) {
+        if (batch->verdicts[i].code == PROBLEM_FORBIDDEN) {
+            auditing_record_revocation(request, &(struct problem){.code = PROBLEM_FORBIDDEN});
+            return;
+        }
+    }
+}
+
 void propose_lines_handle(struct request *request) {
+    struct problem denial;
+    if (!access_check_role(request->api->options.tokens, &request->who, TOKENS_WRITE, &denial)) {
+        answer_problem(request, &denial);
+        return;
+    }
     struct buffer *body = request_take_body(request);
     size_t offset;
     if (is_joined(body, &offset)) {
@@ -276,6 +312,7 @@ void propose_lines_handle(struct request *request) {
         return;
     }
     request->api->http_metrics.commands[HTTP_METRICS_INVALID] += batch->count - batch->command_count;
+    audit_denial(request, batch);
     if (!answer_has_room(request, batch->count * API_LINE_BYTES)) {
         struct problem problem;
         problem_set(&problem, PROBLEM_OVERLOADED, false, "too many large responses are waiting to be read; try again soon");
@@ -290,9 +327,7 @@ void propose_lines_handle(struct request *request) {
         answer_lines(request, batch, NULL, 0);
         batch_destroy(batch);
     } else {
-        request_wait(request, undo, batch);
-        const struct node_proposal proposal = {.body = body, .commands = batch->commands, .count = batch->command_count};
-        request->ticket = node_propose(request->api->node, &proposal, request->parameters.wait, done, request);
+        propose_batch(request, &body, batch);
     }
     buffer_release(body);
 }

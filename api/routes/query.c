@@ -3,6 +3,7 @@
 #include "api/http/answer.h"
 #include "api/http/http.h"
 #include "api/http/revocation.h"
+#include "api/permission/permission.h"
 #include "api/routes/redirect.h"
 
 #include "server/base/memory.h"
@@ -171,6 +172,12 @@ static struct node_query make_query(const struct request *request, struct buffer
 
 /* Passes the query to the node, and releases the caller's reference to `body`. */
 static void start_query(struct request *request, struct buffer *body, struct json_span query) {
+    struct problem problem;
+    if (!permission_admit(request->api, &request->who, &body, &query, true, &problem)) {
+        buffer_release(body);
+        answer_problem(request, &problem);
+        return;
+    }
     const struct node_query wanted = make_query(request, body, query);
     request_wait(request, on_cancel, NULL);
     request->ticket = node_query(request->api->node, &wanted, on_query_done, request);
@@ -312,8 +319,13 @@ static void on_wait_expired(struct request *request) {
 }
 
 static void begin_wait(struct request *request, struct buffer *body, struct json_span query) {
+    struct problem problem;
+    if (!permission_hold_query(request, &body, &query, &problem)) {
+        buffer_release(body);
+        answer_problem(request, &problem);
+        return;
+    }
     if (!http_reserve_stream(request->api->http)) {
-        struct problem problem;
         buffer_release(body);
         problem_set(&problem, PROBLEM_OVERLOADED, false, "too many watches are open at once");
         answer_problem(request, &problem);

@@ -1,6 +1,7 @@
 #include "api/routes/query_watch.h"
 
 #include "api/http/http.h"
+#include "api/permission/permission.h"
 #include "api/routes/event_stream.h"
 #include "api/routes/query.h"
 
@@ -126,7 +127,9 @@ static bool on_result(void *context, const struct node_query_result *result) {
 }
 
 static void on_watch_ended(void *context, const struct problem *problem) {
-    event_stream_end(context, problem, NULL, 0);
+    struct event_stream *stream = context;
+    const struct problem restated = access_restate_problem(&stream->request->who, problem);
+    event_stream_end(stream, &restated, NULL, 0);
 }
 
 /* Opens the stream if the first result takes long, so that the client sees that the node is alive. */
@@ -141,6 +144,12 @@ void query_watch_handle(struct request *request) {
                                .min_index = request->parameters.min_index,
                                .wait = {NODE_QUERY_WATCH_SILENT_MS, true}};
     if (!find_position(request, &position) || !query_read(request, &body, &query.query)) {
+        return;
+    }
+    struct problem problem;
+    if (!permission_hold_query(request, &body, &query.query, &problem)) {
+        buffer_release(body);
+        answer_problem(request, &problem);
         return;
     }
     struct event_stream *stream = event_stream_begin(request, node_watch_query_resume);

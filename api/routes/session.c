@@ -1,6 +1,7 @@
 #include "api/routes/session.h"
 
 #include "api/http/answer.h"
+#include "api/permission/ownership.h"
 #include "api/routes/redirect.h"
 
 #include <assert.h>
@@ -31,10 +32,13 @@ static void closed(void *context, const struct message_outcome *outcomes, size_t
 }
 
 static void change(struct request *request, uint64_t session, node_propose_done done) {
-    const struct origin origin = {.type = RAFT_SESSION, .session = session};
-    const struct node_proposal proposal = {.commands = &(struct json_span){0}, .count = 1, .origins = &origin};
+    struct origin origin;
+    struct json_span command;
+    struct buffer *body = ownership_build_session_change(request, session, &command, &origin);
+    const struct node_proposal proposal = {.body = body, .commands = &command, .count = 1, .origins = &origin};
     request_wait_node(request);
     request->ticket = node_propose(request->api->node, &proposal, request->parameters.wait, done, request);
+    buffer_release(body);
 }
 
 /* A key would promise that a retry finds the first session, and the table keeps keys of commands only. */
@@ -56,6 +60,13 @@ void session_handle_close(struct request *request) {
 
 static void was_read(void *context, const struct node_query_answer *answer) {
     struct request *request = context;
+    if (answer->problem.code == PROBLEM_SESSION_EXPIRED && request->who.prefixes != NULL) {
+        struct problem problem;
+        problem_set(&problem, PROBLEM_FORBIDDEN, false,
+                    PREFIXES_DENIED "read this session: it belongs to another client, or has expired");
+        answer_problem(request, &problem);
+        return;
+    }
     if (answer->problem.code != PROBLEM_NONE) {
         redirect_or_problem(request, &answer->problem);
         return;
@@ -69,7 +80,8 @@ static void was_read(void *context, const struct node_query_answer *answer) {
 }
 
 void session_handle_read(struct request *request) {
-    const struct node_query query = {.session = request->path_id, .wait = request->parameters.wait};
+    const struct node_query query = {
+        .session = request->path_id, .owner = ownership_find_owner(&request->who), .wait = request->parameters.wait};
     request_wait_node(request);
     request->ticket = node_query(request->api->node, &query, was_read, request);
 }

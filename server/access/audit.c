@@ -251,13 +251,10 @@ void audit_write(struct audit *audit, const struct audit_write *write) {
     }
     if (write->keys.size > 0) {
         json_write_name(line, "keys");
-        json_write_array_begin(line);
         json_write_value(line, write->keys);
-        json_write_array_end(line);
     }
     json_write_object_end(line);
     json_write_bytes(line, "\n", 1);
-    line->need_comma = false;
     if (line->size >= CHUNK_BYTES) {
         audit_flush(audit);
     }

@@ -61,7 +61,7 @@ struct audit_write {
     const char *role;
     const char *address;
     uint64_t index;        /* 0: the outcome is unknown. */
-    struct json_span keys; /* The elements of a JSON array; empty if the state machine does not report them. */
+    struct json_span keys; /* A JSON array; empty if the state machine does not report them. */
 };
 
 /* "-" is standard output. NULL: it cannot be opened, `out_message` says why. */

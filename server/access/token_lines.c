@@ -1,5 +1,6 @@
 #include "server/access/token_lines.h"
 
+#include "server/access/token_prefixes.h"
 #include "server/base/fail.h"
 #include "server/base/memory.h"
 
@@ -134,8 +135,29 @@ static bool check_no_lookalikes(struct word line, const char *path, unsigned num
 
 /* -- Lines -- */
 
+static bool is_prefix_list(struct word word) {
+    return memchr(word.text, ':', word.size) != NULL;
+}
+
+/* Parses the prefixes of a line, if its role is such a list, and lowers the role to what they need. */
+static bool read_prefixes(struct token *token, struct word role, const char *path, struct tokens_message *out_message) {
+    const char *why;
+    if (!is_prefix_list(role)) {
+        return true;
+    }
+    token->prefixes = token_prefixes_parse(role.text, role.size, &why);
+    if (token->prefixes == NULL) {
+        return fail(out_message, "%s, line %u: %s", path, token->line, why);
+    }
+    token->role = prefixes_allow_writes(token->prefixes) ? TOKENS_WRITE : TOKENS_READ;
+    return true;
+}
+
 static enum tokens_role read_role(struct word word) {
     enum tokens_role role = TOKENS_PEER;
+    if (is_prefix_list(word)) {
+        return TOKENS_WRITE;
+    }
     while (role != TOKENS_NO_ROLE && !equals_text(word, tokens_role_name(role))) {
         role--;
     }
@@ -170,10 +192,18 @@ static struct token *add_unique_token(struct token_list *list, const char *noun,
     return token;
 }
 
+/* Rejects `write:a/ read:b/ TOKEN`, whose token would be "read:b/". */
+static bool check_not_prefixes(struct word text, struct word role, const char *path, unsigned number,
+                               struct tokens_message *out_message) {
+    return !is_prefix_list(role) || !token_prefixes_may_continue(text.text, text.size) ||
+           fail(out_message, "%s, line %u: a list of prefixes has commas and no spaces: write:a/,read:b/", path, number);
+}
+
 /* Parses the rest of `certificate ROLE NAME`. The name extends to the end of the line. */
 static bool read_certificate(struct token_list *list, struct word line, const char *path, unsigned number,
                              struct tokens_message *out_message) {
-    enum tokens_role role = read_role(take_word(&line));
+    struct word role_word = take_word(&line);
+    enum tokens_role role = read_role(role_word);
     struct word text = trim_blanks(line);
     if (role == TOKENS_NO_ROLE || role == TOKENS_PEER) {
         return fail(out_message, "%s, line %u: \"certificate\" must be followed by a role: read, write or admin", path,
@@ -183,7 +213,11 @@ static bool read_certificate(struct token_list *list, struct word line, const ch
         return fail(out_message, "%s, line %u: the role must be followed by a name from the certificate, of 1 to %d bytes",
                     path, number, TOKENS_TOKEN_MAX);
     }
-    return add_unique_token(list, "certificate", text, role, path, number, out_message) != NULL;
+    if (!check_not_prefixes(text, role_word, path, number, out_message)) {
+        return false;
+    }
+    struct token *token = add_unique_token(list, "certificate", text, role, path, number, out_message);
+    return token != NULL && read_prefixes(token, role_word, path, out_message);
 }
 
 /* Rejects a token that is a word of the grammar: after a slip such as `write certificate shop`, it is easy to guess. */
@@ -208,7 +242,8 @@ static bool check_not_keyword(struct word token, const char *path, unsigned numb
 /* Parses `ROLE TOKEN [NAME]`. Messages never quote the line: any word may be a secret in the wrong place. */
 static bool read_secret(struct token_list *list, struct word line, const char *path, unsigned number,
                         struct tokens_message *out_message) {
-    enum tokens_role role = read_role(take_word(&line));
+    struct word role_word = take_word(&line);
+    enum tokens_role role = read_role(role_word);
     struct word text = take_word(&line);
     struct word name = trim_blanks(line);
     if (role == TOKENS_NO_ROLE) {
@@ -218,7 +253,8 @@ static bool read_secret(struct token_list *list, struct word line, const char *p
         return fail(out_message, "%s, line %u: the role must be followed by a token of 1 to %d visible ASCII characters",
                     path, number, TOKENS_TOKEN_MAX);
     }
-    if (!check_not_keyword(text, path, number, out_message)) {
+    if (!check_not_keyword(text, path, number, out_message) ||
+        !check_not_prefixes(text, role_word, path, number, out_message)) {
         return false;
     }
     if (name.size > TOKENS_NAME_MAX || !is_printable(name, ' ')) {
@@ -229,7 +265,7 @@ static bool read_secret(struct token_list *list, struct word line, const char *p
     if (token != NULL) {
         memcpy(token->name, name.text, name.size);
     }
-    return token != NULL;
+    return token != NULL && read_prefixes(token, role_word, path, out_message);
 }
 
 static bool read_line(struct token_lines *lines, struct word line, const char *path, unsigned number,
@@ -261,7 +297,15 @@ bool token_lines_read(struct token_lines *out_lines, const char *bytes, size_t s
            fail(out_message, "%s has no token: no client could authenticate", path);
 }
 
+static void destroy_prefixes(const struct token_list *list) {
+    for (size_t i = 0; i < list->count; i++) {
+        prefixes_destroy(list->tokens[i].prefixes);
+    }
+}
+
 void token_lines_clear(struct token_lines *lines) {
+    destroy_prefixes(&lines->secrets);
+    destroy_prefixes(&lines->certificates);
     clear_list(&lines->secrets);
     clear_list(&lines->certificates);
 }

@@ -16,7 +16,7 @@ static const struct {
     {"short_token", "a token shorter than 16 characters, which can be guessed",
      "replace it with the output of: openssl rand -hex 16"},
     {"token_name_restriction", "a name that looks like a restriction, but restricts nothing",
-     "change the name; only the role decides what a client may do, for all keys"},
+     "change the name; to limit a token to prefixes, write them in its role: write:app/,read:shared/"},
 };
 
 const char *token_warning_code(enum token_warning_kind kind) {

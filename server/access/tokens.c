@@ -14,6 +14,10 @@ struct tokens {
     struct file_watch *watch; /* Owned. */
     struct token_lines lines; /* Owned. */
     struct token_warning warnings[TOKEN_WARNING_KINDS];
+    /* Owned; each list of prefixes that the file ever had, so that open requests need not count references. */
+    struct prefixes **lists;
+    size_t list_count;
+    size_t list_capacity;
     uint64_t generation;
     uint64_t last_id;
     bool optional;
@@ -31,6 +35,24 @@ static bool read_tokens(struct token_lines *lines, const struct file_watch_files
     return token_lines_read(lines, files->files[0].bytes, files->files[0].size, path, out_message);
 }
 
+/* Returns the list that equals `prefixes` and lasts until tokens_close. */
+static const struct prefixes *intern_prefixes(struct tokens *tokens, const struct prefixes *prefixes) {
+    for (size_t i = 0; i < tokens->list_count; i++) {
+        if (prefixes_equal(tokens->lists[i], prefixes)) {
+            return tokens->lists[i];
+        }
+    }
+    tokens->lists = memory_grow(tokens->lists, &tokens->list_capacity, tokens->list_count + 1, sizeof(struct prefixes *));
+    return tokens->lists[tokens->list_count++] = prefixes_copy(prefixes);
+}
+
+static void intern_list(struct tokens *tokens, struct token_list *list) {
+    for (size_t i = 0; i < list->count; i++) {
+        struct token *token = &list->tokens[i];
+        token->interned = token->prefixes != NULL ? intern_prefixes(tokens, token->prefixes) : NULL;
+    }
+}
+
 /* Replaces the present lines, and takes ownership of the new ones. */
 static void install_lines(struct tokens *tokens, struct token_lines *lines) {
     for (size_t i = 0; i < lines->secrets.count; i++) {
@@ -38,6 +60,8 @@ static void install_lines(struct tokens *tokens, struct token_lines *lines) {
         uint64_t id = tokens_find(tokens, token->text, token->size);
         token->id = id != 0 ? id : ++tokens->last_id;
     }
+    intern_list(tokens, &lines->secrets);
+    intern_list(tokens, &lines->certificates);
     token_lines_clear(&tokens->lines);
     tokens->lines = *lines;
     for (enum token_warning_kind kind = 0; kind < TOKEN_WARNING_KINDS; kind++) {
@@ -68,6 +92,10 @@ void tokens_close(struct tokens *tokens) {
     if (tokens != NULL) {
         file_watch_close(tokens->watch);
         token_lines_clear(&tokens->lines);
+        for (size_t i = 0; i < tokens->list_count; i++) {
+            prefixes_destroy(tokens->lists[i]);
+        }
+        free(tokens->lists);
         free(tokens->path);
         free(tokens);
     }
@@ -195,6 +223,15 @@ enum tokens_role tokens_role_by_id(const struct tokens *tokens, uint64_t id, cha
     return found != NULL ? found->role : TOKENS_NO_ROLE;
 }
 
+const struct prefixes *tokens_prefixes(const struct tokens *tokens, uint64_t id) {
+    for (size_t i = 0; tokens->list_count > 0 && i < tokens->lines.secrets.count; i++) {
+        if (tokens->lines.secrets.tokens[i].id == id) {
+            return tokens->lines.secrets.tokens[i].interned;
+        }
+    }
+    return NULL;
+}
+
 enum tokens_role tokens_role(const struct tokens *tokens, const char *text, size_t size,
                              char out_name[TOKENS_NAME_MAX + 1]) {
     return tokens_role_by_id(tokens, tokens_find(tokens, text, size), out_name);
@@ -204,21 +241,32 @@ bool tokens_has_certificates(const struct tokens *tokens) {
     return tokens->lines.certificates.count > 0;
 }
 
-enum tokens_role tokens_certificate_role(const struct tokens *tokens, const char *name, size_t size) {
+static const struct token *find_certificate(const struct tokens *tokens, const char *name, size_t size) {
     for (size_t i = 0; i < tokens->lines.certificates.count; i++) {
         const struct token *token = &tokens->lines.certificates.tokens[i];
         if (token->size == size && memcmp(token->text, name, size) == 0) {
-            return token->role;
+            return token;
         }
     }
-    return TOKENS_NO_ROLE;
+    return NULL;
+}
+
+enum tokens_role tokens_certificate_role(const struct tokens *tokens, const char *name, size_t size) {
+    const struct token *token = find_certificate(tokens, name, size);
+    return token != NULL ? token->role : TOKENS_NO_ROLE;
+}
+
+const struct prefixes *tokens_certificate_prefixes(const struct tokens *tokens, const char *name) {
+    const struct token *token = find_certificate(tokens, name, strlen(name));
+    return token != NULL ? token->interned : NULL;
 }
 
 const char *tokens_for_reading(const struct tokens *tokens) {
     const struct token *found = NULL;
     for (size_t i = 0; i < tokens->lines.secrets.count; i++) {
         const struct token *token = &tokens->lines.secrets.tokens[i];
-        if (tokens_allow(token->role, TOKENS_READ) && (found == NULL || token->role < found->role)) {
+        if (token->prefixes == NULL && tokens_allow(token->role, TOKENS_READ) &&
+            (found == NULL || token->role < found->role)) {
             found = token;
         }
     }

@@ -4,6 +4,7 @@
  *     # role token [name]
  *     read   s3cret-of-dashboards  grafana
  *     write  s3cret-of-the-app     shop
+ *     write:billing/,read:shared/  s3cret-of-a-team  billing
  *     admin  s3cret-of-operators
  *     peer   s3cret-of-nodes
  *     certificate write kube-apiserver-etcd-client
@@ -11,6 +12,8 @@
  * A line has a role, a token (1 to TOKENS_TOKEN_MAX visible ASCII characters) and an optional name for logs, which extends
  * to the end of the line. Empty lines and lines that begin with # are skipped. Nodes send the first `peer` token and accept
  * any. To rotate it, add the new one below, move it up, and remove the old one; do each step on all nodes.
+ *
+ * A role that is a list of prefixes (token_prefixes.h) counts as `write` if it has such a prefix, and otherwise as `read`.
  *
  * A line that begins with `certificate` names a client certificate instead (certificate_identity.h). That word is not a
  * role, so versions without certificate support reject the line instead of taking the name for a token.
@@ -25,6 +28,7 @@
 #include "server/common/diagnostics.h"
 #include "server/common/file_watch.h"
 #include "server/common/refreshed.h"
+#include "server/machine/prefixes.h"
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -73,6 +77,10 @@ uint64_t tokens_find(const struct tokens *tokens, const char *text, size_t size)
 /* Returns the present role of the token with this ID, as tokens_role does. */
 enum tokens_role tokens_role_by_id(const struct tokens *tokens, uint64_t id, char out_name[TOKENS_NAME_MAX + 1]);
 
+/* Returns the prefixes to which the token with this ID is limited, or NULL if its role applies to all keys. They are valid
+ * until tokens_close, and equal lists have the same address. */
+const struct prefixes *tokens_prefixes(const struct tokens *tokens, uint64_t id);
+
 /* Returns the role of the token `text` in constant time, or TOKENS_NO_ROLE if the file does not have it. Copies the token's
  * name, or "", to `out_name`, which may be NULL. */
 enum tokens_role tokens_role(const struct tokens *tokens, const char *text, size_t size,
@@ -96,7 +104,10 @@ bool tokens_has_certificates(const struct tokens *tokens);
 /* Returns the role of the `certificate` line with this name, or TOKENS_NO_ROLE. */
 enum tokens_role tokens_certificate_role(const struct tokens *tokens, const char *name, size_t size);
 
-/* Returns the first token of the least privileged role that may read, or NULL. Borrowed until the next refresh. */
+/* Returns the prefixes of the `certificate` line with this name, as tokens_prefixes does. */
+const struct prefixes *tokens_certificate_prefixes(const struct tokens *tokens, const char *name);
+
+/* Returns the first token of the least privileged role that may read all keys, or NULL. Borrowed until the next refresh. */
 const char *tokens_for_reading(const struct tokens *tokens);
 
 /* Returns true if the role `held` permits a request that needs the role `needed`. */

@@ -63,12 +63,13 @@ static void run_machine(struct node *node, const struct raft_entry *entry, const
 }
 
 static void apply_command(struct node *node, const struct raft_entry *entry, struct message_outcome *outcome) {
+    const struct origin given = origin_of_entry(entry);
     struct origin_key key = {.size = 0};
-    if (entry->key_size > 0) {
+    if (entry->key_size > 0 && entry->session == 0) {
         key = origin_read_key((struct json_span){entry->key, entry->key_size});
     }
     const struct sessions_origin origin = {.time_ms = entry->time_ms,
-                                           .session = entry->session,
+                                           .session = origin_session_id(&given, entry->id.index),
                                            .sequence = entry->sequence,
                                            .key = key.size == 0 ? NULL : key.bytes,
                                            .key_size = key.size};
@@ -119,9 +120,11 @@ static void add_to_hash(struct applier *applier, const struct raft_entry *entry,
 static void apply_session(struct node *node, const struct raft_entry *entry, struct message_outcome *outcome) {
     struct sessions *sessions = node->applier.sessions;
     outcome->result = (struct json_span){"null", 4};
+    const struct origin given = origin_of_entry(entry);
     if (entry->session == 0) {
-        sessions_open(sessions, entry->id.index, entry->time_ms);
-    } else if (!sessions_close(sessions, entry->session, entry->time_ms)) {
+        sessions_open(sessions, sessions_owned_id(origin_owner(given.key), entry->id.index, entry->id.index),
+                      entry->time_ms);
+    } else if (!sessions_close(sessions, origin_session_id(&given, entry->id.index), entry->time_ms)) {
         refuse(entry, SESSIONS_EXPIRED, &outcome->problem);
     }
 }

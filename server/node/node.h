@@ -157,6 +157,13 @@ struct node_wait {
     bool forward;        /* False: a node that does not lead refuses. */
 };
 
+/* Receives the commands of a proposal and their outcomes, exactly once: before `done`, and also after node_cancel or
+ * node_withdraw. `count` is 0 if the node is destroyed first. */
+struct node_observer {
+    void (*notify)(void *context, const struct json_span *commands, const struct message_outcome *outcomes, size_t count);
+    void *context;
+};
+
 /* Commands that are to be appended in order. Borrowed for the call; of the body one reference is taken. */
 struct node_proposal {
     struct buffer *body;
@@ -169,6 +176,7 @@ struct node_proposal {
     const struct origin *origins;
     /* For the forwarded requests of several clients: true for each command that begins a request. NULL: one request. */
     const bool *starts;
+    struct node_observer observer; /* May be zero. */
 };
 
 /* Any role: a follower passes them to the leader; without a leader they are held. Answers a ticket for node_cancel. */
@@ -232,6 +240,7 @@ struct node_query {
      * {"session","seq","index","term","result"} ("result_omitted":true when it was not kept), before the first one
      * {"session","seq":0}. session_expired: there is no such session. */
     uint64_t session;
+    uint64_t owner; /* The owner of that session (origin_owner); 0: none. */
     enum node_consistency consistency;
     enum node_catch_up catch_up;
     raft_index min_index; /* Nothing older is told. */

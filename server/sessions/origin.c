@@ -2,6 +2,7 @@
 
 #include "server/base/buffer.h"
 #include "server/base/memory.h"
+#include "server/sessions/sessions_hash.h"
 
 #include <assert.h>
 #include <string.h>
@@ -12,6 +13,20 @@ struct origin origin_plain(void) {
 
 bool origin_is_plain(const struct origin *origin) {
     return origin->type == RAFT_COMMAND && origin->session == 0 && origin->sequence == 0 && origin->key.size == 0;
+}
+
+bool origin_has_owner(const struct origin *origin) {
+    static const char label[] = "\"" ORIGIN_OWNER_LABEL;
+    bool has_session = origin->type == RAFT_SESSION || (origin->type == RAFT_COMMAND && origin->session != 0);
+    return has_session && origin->key.size > strlen(label) && memcmp(origin->key.data, label, strlen(label)) == 0;
+}
+
+uint64_t origin_owner(struct json_span key) {
+    return key.size > 0 ? sessions_hash_of(key).high | 1 : 0;
+}
+
+uint64_t origin_session_id(const struct origin *origin, uint64_t index) {
+    return origin->session != 0 ? sessions_owned_id(origin_owner(origin->key), origin->session, index) : 0;
 }
 
 /* A JSON string that decodes to a key, and is not written longer than needed by much. */
@@ -40,7 +55,7 @@ const char *origin_check(const struct origin *origin, const char **out_name) {
     if (origin->key.size == 0) {
         return NULL;
     }
-    if (!is_command || origin->session != 0) {
+    if ((!is_command || origin->session != 0) && !origin_has_owner(origin)) {
         return "is allowed only for a command outside a session";
     }
     return is_written_key(origin->key) ? NULL : "must be a string of 1 to 128 printable ASCII characters";

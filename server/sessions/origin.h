@@ -4,7 +4,10 @@
  *
  * A key is 1 to SESSIONS_KEY_SIZE_MAX printable ASCII characters. On its way it is kept as a JSON string, quotes included,
  * like commands are: entries and messages then carry it as it is, and its bytes lie in the buffer of the message that
- * brought it. Only the applier decodes it. */
+ * brought it. Only the applier decodes it.
+ *
+ * From ORIGIN_OWNER_LEVEL on, a session may have an owner. All its entries then have a key that begins with
+ * ORIGIN_OWNER_LABEL and names that owner. For any other client, the session does not exist. */
 #ifndef RAFTD_ORIGIN_H
 #define RAFTD_ORIGIN_H
 
@@ -21,6 +24,9 @@ struct origin {
 
 enum { ORIGIN_KEY_WRITTEN_MAX = 2 * SESSIONS_KEY_SIZE_MAX + 2 }; /* Each character may need an escape. */
 
+#define ORIGIN_OWNER_LABEL "owner:"
+enum { ORIGIN_OWNER_LEVEL = 3 };
+
 struct origin_key {
     size_t size;
     char bytes[ORIGIN_KEY_WRITTEN_MAX];
@@ -29,6 +35,13 @@ struct origin_key {
 /* Of a command that may be applied twice if it is sent twice. */
 struct origin origin_plain(void);
 bool origin_is_plain(const struct origin *origin);
+
+/* Returns true if the origin opens, closes or uses a session that has an owner. */
+bool origin_has_owner(const struct origin *origin);
+/* Returns the owner that the key of such an origin names, for sessions_owned_id; 0 if the key is empty. */
+uint64_t origin_owner(struct json_span key);
+/* Returns the number under which the table keeps the origin's session at log index `index`; 0 if it has no session. */
+uint64_t origin_session_id(const struct origin *origin, uint64_t index);
 
 /* Does it make sense? NULL: it does. Else what is wrong with the field *out_name: "needs a session", ... */
 const char *origin_check(const struct origin *origin, const char **out_name);

@@ -45,6 +45,11 @@ static void set_clock(struct sessions *sessions, uint64_t time_ms) {
     }
 }
 
+uint64_t sessions_owned_id(uint64_t owner, uint64_t session, uint64_t index) {
+    const uint64_t owned = UINT64_C(1) << 63;
+    return owner == 0 ? session : session > index ? owned - 1 : owned | ((owner >> 1) + session);
+}
+
 void sessions_open(struct sessions *sessions, uint64_t session, uint64_t time_ms) {
     assert(session != 0);
     set_clock(sessions, time_ms);

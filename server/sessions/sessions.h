@@ -70,6 +70,11 @@ struct sessions;
 struct sessions *sessions_create(void);
 void sessions_destroy(struct sessions *sessions); /* NULL is a no-op. */
 
+/* Returns the number under which the table keeps `session` for `owner`, at log index `index`. That is `session` itself if
+ * `owner` is 0. Other owners' numbers lie above all log indexes, at an offset that is a hash of 63 bits. A session that
+ * cannot have been opened by `index` maps to no session, so that no client can reach another owner's offset. */
+uint64_t sessions_owned_id(uint64_t owner, uint64_t session, uint64_t index);
+
 /* Opens a session named by the index of its entry, which is not 0. */
 void sessions_open(struct sessions *sessions, uint64_t session, uint64_t time_ms);
 /* False: there is none. */

@@ -4,6 +4,8 @@
  * All renewals are proposed together, so that many leases cost one disk write. */
 #include "api/etcd/internal.h"
 
+#include "api/permission/permission.h"
+#include "api/permission/write_audit.h"
 #include "server/base/memory.h"
 
 #include <stdlib.h>
@@ -96,9 +98,15 @@ static void on_adopted(void *context, const struct problem *problem, raft_index 
         renewals->commands[i].data = text;
         text += renewals->commands[i].size;
     }
-    request_wait(request, withdraw_renewals, NULL);
-    const struct node_proposal proposal = {.body = body, .commands = renewals->commands, .count = renewals->count};
-    request->ticket = node_propose(request->api->node, &proposal, renewals->pending.wait, on_renewed, request);
+    struct problem too_large; /* A renewal has no keys but those of its lease, which the state machine checks. */
+    if (permission_confine(request->api, &request->who, &body, renewals->commands, renewals->count, &too_large)) {
+        request_wait(request, withdraw_renewals, NULL);
+        const struct node_proposal proposal = {.body = body, .commands = renewals->commands, .count = renewals->count};
+        request->ticket = write_audit_propose(request->api, write_source_of(request), &proposal, renewals->pending.wait,
+                                              on_renewed, request);
+    } else {
+        fail_request(request, &too_large);
+    }
     buffer_release(body);
     free_renewals(renewals);
 }
@@ -155,6 +163,11 @@ static bool read_messages(struct request *request, const struct buffer *input, s
 }
 
 void gateway_keepalive(struct request *request) {
+    struct problem denial;
+    if (!access_check_role(request->api->options.tokens, &request->who, TOKENS_WRITE, &denial)) {
+        gateway_json_problem(request, &denial);
+        return;
+    }
     if (gateway_blocking_outage(request->api) != NULL) {
         request_close(request);
         return;

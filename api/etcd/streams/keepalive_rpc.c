@@ -1,6 +1,8 @@
 /* Lease/LeaseKeepAlive over gRPC: each message on the stream renews a lease and gets its own response. */
 #include "api/etcd/internal.h"
 
+#include "api/permission/permission.h"
+#include "api/permission/write_audit.h"
 #include "server/base/list.h"
 #include "server/base/memory.h"
 #include "server/machine/etcd/codec/protobuf.h"
@@ -47,6 +49,7 @@ static void free_renewals(struct grpc_call *rpc) {
 
 static void fail_stream(struct grpc_call *rpc, const struct gateway_error *error) {
     free_renewals(rpc);
+    rpc->problem = error->name;
     grpc_end(rpc, (enum grpc_code)error->code, error->text);
 }
 
@@ -98,9 +101,17 @@ static void on_adopted(void *context, const struct problem *problem, raft_index 
     size_t size;
     char *text = json_writer_take(&writer, &size);
     struct buffer *body = buffer_take(text, size);
-    const struct json_span command = {text, size};
-    const struct node_proposal proposal = {.body = body, .commands = &command, .count = 1};
-    renewal->pending.ticket = node_propose(renewal->rpc->api->node, &proposal, renewal->pending.wait, on_renewed, renewal);
+    struct json_span command = {text, size};
+    struct grpc_call *rpc = renewal->rpc;
+    struct problem denial;
+    if (permission_admit(rpc->api, &rpc->principal, &body, &command, false, &denial)) {
+        const struct node_proposal proposal = {.body = body, .commands = &command, .count = 1};
+        const struct write_source source = {&rpc->principal, grpc_call_socket(rpc), "POST", rpc->method->path};
+        renewal->pending.ticket =
+            write_audit_propose(rpc->api, source, &proposal, renewal->pending.wait, on_renewed, renewal);
+    } else {
+        fail_problem(renewal, &denial);
+    }
     buffer_release(body);
 }
 

@@ -1,5 +1,7 @@
 #include "api/etcd/streams/watch.h"
 
+#include "api/etcd/call_access.h"
+#include "api/etcd/streams/watch_access.h"
 #include "server/base/list.h"
 #include "server/base/memory.h"
 #include "server/machine/etcd/etcd.h"
@@ -8,6 +10,8 @@
 #include <string.h>
 
 enum { NO_WATCH = -1, PROGRESS_CHECK_MS = 1000 };
+
+static const char permission_denied[] = "rpc error: code = PermissionDenied desc = etcdserver: permission denied";
 
 struct gateway_watch {
     struct gateway_watch *next; /* In its stream's list. */
@@ -352,7 +356,13 @@ static void copy_keys(struct gateway_watch *watch, const struct etcd_watch_creat
 }
 
 void gateway_stream_create_watch(struct gateway_stream *stream, const struct etcd_watch_create *create) {
-    const char *rejection = check_create_request(stream, create);
+    struct problem problem;
+    bool allowed = gateway_stream_check_access(stream, create, &problem);
+    if (!allowed && stream->watches == NULL) { /* With other watches, the stream goes on, as in etcd. */
+        gateway_stream_deny(stream, &problem);
+        return;
+    }
+    const char *rejection = allowed ? check_create_request(stream, create) : permission_denied;
     struct gateway_watch *watch = memory_zalloc(sizeof *watch + create->key.size + create->range_end.size + 1);
     watch->stream = stream;
     watch->rejection = rejection;
@@ -442,6 +452,22 @@ static void end_old_streams(struct gateway *gateway, const struct gateway_ending
         following = stream->next;
         if (gateway_ending_applies(gateway, ending, stream->begun_ms)) {
             stream->transport->end(stream, &ending->error);
+        }
+    }
+}
+
+void gateway_watches_recheck(struct gateway *gateway) {
+    struct gateway_stream *following;
+    for (struct gateway_stream *stream = gateway->streams; stream != NULL; stream = following) {
+        following = stream->next;
+        struct problem problem;
+        const struct gateway_watch *watch = stream->watches;
+        while (watch != NULL &&
+               (watch->rejection != NULL || gateway_stream_check_access(stream, &watch->create, &problem))) {
+            watch = watch->next;
+        }
+        if (watch != NULL) {
+            gateway_stream_deny(stream, &problem);
         }
     }
 }

@@ -203,6 +203,7 @@ static bool is_final_by_mistake(const struct grpc_call *call, const struct gatew
 static void end_stream(struct gateway_stream *stream, const struct gateway_error *error) {
     struct grpc_call *call = rpc_of(stream)->rpc;
     free_stream(rpc_of(stream));
+    call->problem = error->name;
     if (is_final_by_mistake(call, error)) {
         grpc_end(call, GRPC_UNAVAILABLE, error->code == GRPC_UNAVAILABLE ? GRPC_CANNOT_SERVE : error->text);
     } else {

@@ -1,6 +1,7 @@
 #include "api/routes/cluster/cluster.h"
 
 #include "api/http/answer.h"
+#include "api/permission/permission.h"
 #include "api/routes/status.h"
 #include "api/routes/cluster/members_status.h"
 
@@ -48,6 +49,7 @@ static void respond_with_cluster(struct request *request, const struct node_requ
     json_write_array_end(&writer);
     json_write_object_end(&writer);
     free(status);
+    permission_hide_hashes(&request->who, writer.data, writer.size);
     answer_written(request, &(struct answer){.status = 200, .content_type = ANSWER_JSON}, &writer);
 }
 

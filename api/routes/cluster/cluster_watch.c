@@ -1,6 +1,7 @@
 #include "api/routes/cluster/cluster_watch.h"
 
 #include "api/http/answer.h"
+#include "api/permission/permission.h"
 #include "api/routes/cluster/members_live.h"
 #include "api/http/http.h"
 
@@ -43,6 +44,7 @@ static void write_update(struct follower *follower) {
     write_text(follower, "event: cluster\ndata: ");
     struct json_span view = members_live_view(api, follower->inside);
     json_write_value(&follower->out, view);
+    permission_hide_hashes(&follower->request->who, follower->out.data + follower->out.size - view.size, view.size);
     write_text(follower, "\n\n");
     members_live_send_events(api, follower->told, tell_events, follower);
     follower->begun = true;

@@ -93,10 +93,13 @@ static uint32_t find_level(const struct node *node, const struct proposal *propo
     }
     bool has_time = machine->advance != NULL;
     uint32_t highest = 0;
-    if (node->applier.level >= CLUSTER_LEVEL_NEWEST || (machine->level == NULL && !has_time)) {
+    if (node->applier.level >= CLUSTER_LEVEL_NEWEST) {
         return 0;
     }
-    for (size_t i = 0; i < proposal->count; i++) {
+    for (size_t i = 0; proposal->origins != NULL && i < proposal->count; i++) {
+        highest = origin_has_owner(&proposal->origins[i]) ? ORIGIN_OWNER_LEVEL : highest;
+    }
+    for (size_t i = 0; (machine->level != NULL || has_time) && i < proposal->count; i++) {
         struct json_span command = proposal->commands[i];
         uint32_t needed = command.size == 0        ? 0
                           : machine->level == NULL ? CLUSTER_LEVEL_TIME
@@ -119,6 +122,7 @@ struct proposal *proposal_create(struct node *node, const struct node_proposal *
         proposal->starts = memory_copy(content->starts, count * sizeof *content->starts);
     }
     proposal->count = count;
+    proposal->observer = content->observer;
     proposal->outcomes = memory_alloc(count * sizeof *proposal->outcomes);
     proposal->bytes = count_bytes(proposal);
     proposal->body = keep_body(content->body, proposal);
@@ -126,7 +130,16 @@ struct proposal *proposal_create(struct node *node, const struct node_proposal *
     return proposal;
 }
 
+void proposal_notify(struct proposal *proposal, const struct message_outcome *outcomes, size_t count) {
+    struct node_observer observer = proposal->observer;
+    proposal->observer.notify = NULL;
+    if (observer.notify != NULL) {
+        observer.notify(observer.context, proposal->commands, outcomes, count);
+    }
+}
+
 void proposal_destroy(struct proposal *proposal) {
+    proposal_notify(proposal, NULL, 0);
     buffer_release(proposal->body);
     json_writer_discard(&proposal->results);
     free(proposal->commands);

@@ -125,6 +125,7 @@ void proposals_answer_early(struct node *node, struct proposal *proposal, const 
     proposal->done = NULL;
     proposals_count_in(node, copy); /* proposals_fail subtracts the copy again. The original still counts. */
     proposals_fail(node, copy, problem);
+    proposal_notify(proposal, copy->outcomes, copy->count);
 }
 
 /* Fails a proposal whose client is gone. The problem is never delivered. */
@@ -150,6 +151,7 @@ void proposals_requeue(struct node *node, struct proposal *proposal) {
 void proposals_deliver(struct node *node) {
     struct proposal *proposal;
     while ((proposal = proposal_list_pop(&node->proposals->finished)) != NULL) {
+        proposal_notify(proposal, proposal->outcomes, proposal->count);
         if (proposal->done != NULL) {
             served_record(&node->served, proposal->outcomes, proposal->count);
             proposal->done(proposal->context, proposal->outcomes, proposal->count);

@@ -54,6 +54,7 @@ struct proposal {
     struct json_writer results;       /* Of all outcomes, one after the other. */
     node_propose_done done;           /* NULL: the client is gone. */
     void *context;
+    struct node_observer observer;
 };
 
 struct proposal_list {
@@ -115,6 +116,8 @@ void proposals_shut_down(struct node *node);
 
 /* It has its ticket, and nobody waits for it yet. */
 struct proposal *proposal_create(struct node *node, const struct node_proposal *content);
+/* Calls the observer, unless it was called before. */
+void proposal_notify(struct proposal *proposal, const struct message_outcome *outcomes, size_t count);
 void proposal_destroy(struct proposal *proposal);
 /* How many of the commands without an outcome are the next piece: at least one. */
 size_t proposal_piece(const struct node *node, const struct proposal *proposal, uint64_t *out_bytes);

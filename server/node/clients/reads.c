@@ -45,6 +45,7 @@ static struct reads_query *add(struct node *node, const struct node_query *query
         .body = buffer_retain(query->body),
         .query = query->query,
         .session = query->session,
+        .owner = query->owner,
         .done = done,
         .context = context,
     };
@@ -270,7 +271,7 @@ static void query_session(struct node *node, const struct reads_query *query) {
     struct json_writer result = {0};
     struct sessions_answer last;
     struct node_query_answer answer = {.index = node->applier.applied.index, .term = node->applier.applied.term};
-    if (sessions_last(node->applier.sessions, query->session, &last)) {
+    if (sessions_last(node->applier.sessions, sessions_owned_id(query->owner, query->session, answer.index), &last)) {
         write_session(query, &last, &result);
         answer.result = (struct json_span){result.data, result.size};
     } else {

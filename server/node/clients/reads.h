@@ -33,6 +33,7 @@ struct reads_query {
     uint64_t give_up_ms; /* When it stops waiting for `served`, unless that is known to be committed. */
     uint64_t deadline_ms;
     uint64_t session;    /* Not 0: the question is about this session (§6.3), and there is no body. */
+    uint64_t owner;      /* As in struct node_query. */
     struct buffer *body; /* One reference. */
     struct json_span query;
     node_query_done done; /* NULL: the client is gone. */

@@ -95,10 +95,10 @@ void state_quota_applied(struct node *node) {
 /* Returns true if the table of sessions would keep the command from the state machine. */
 static bool is_known_retry(const struct node *node, const struct origin *origin) {
     struct origin_key key = {.size = 0};
-    if (origin->key.size > 0) {
+    if (origin->key.size > 0 && origin->session == 0) {
         key = origin_read_key(origin->key);
     }
-    const struct sessions_origin known = {.session = origin->session,
+    const struct sessions_origin known = {.session = origin_session_id(origin, node->applier.applied.index),
                                           .sequence = origin->sequence,
                                           .key = key.size == 0 ? NULL : key.bytes,
                                           .key_size = key.size};

@@ -1,4 +1,5 @@
 /* The token file: what is read from it, what is refused, and that it is read again when it changes. */
+#include "server/access/token_prefixes.h"
 #include "server/access/tokens.h"
 #include "tests/support/check_main.h"
 
@@ -291,6 +292,56 @@ START_TEST(name_like_restriction_gets_warning) {
 }
 END_TEST
 
+static void check_prefixes(const struct prefixes *prefixes, const char *expected) {
+    struct json_writer text = {0};
+    ck_assert_ptr_nonnull(prefixes);
+    token_prefixes_write(prefixes, &text);
+    json_write_bytes(&text, "", 1);
+    ck_assert_str_eq(text.data, expected);
+    json_writer_discard(&text);
+}
+
+START_TEST(role_may_be_list_of_prefixes) {
+    struct tokens *tokens = open_with("write:billing/,read:shared/  t-1  billing\r\nread:a%20%2c%25:%00\xC3\xA0 t-2\n"
+                                      "certificate  write:/service/pg1/  patroni 1\nwrite t-3\n");
+    const struct prefixes *first = tokens_prefixes(tokens, tokens_find(tokens, "t-1", 3));
+    check_prefixes(first, "write:billing/,read:shared/");
+    check_prefixes(tokens_prefixes(tokens, tokens_find(tokens, "t-2", 3)), "read:a%20%2C%25:%00%C3%A0");
+    check_prefixes(tokens_certificate_prefixes(tokens, "patroni 1"), "write:/service/pg1/");
+    ck_assert_ptr_null(tokens_prefixes(tokens, tokens_find(tokens, "t-3", 3)));
+    ck_assert_int_eq(role_of(tokens, "t-1"), TOKENS_WRITE);
+    ck_assert_int_eq(role_of(tokens, "t-2"), TOKENS_READ);
+    ck_assert_str_eq(tokens_for_reading(tokens), "t-3"); /* The doctor needs all keys. */
+    tokens_close(tokens);
+}
+END_TEST
+
+START_TEST(invalid_list_of_prefixes_is_rejected) {
+    static const char *const cases[][2] = {
+        {"write: s3cret", "a prefix must follow"},
+        {"write: a/ s3cret", "a prefix must follow"},
+        {"write:a/, s3cret", "each prefix of a role must begin"},
+        {"write:a/,b/ s3cret", "each prefix of a role must begin"},
+        {"admin:a/ s3cret", "each prefix of a role must begin"},
+        {"certificate peer:a/ s3cret", "each prefix of a role must begin"},
+        {"write:a/ read:b/ s3cret", "commas and no spaces"},
+        {"certificate write:a/ ,read:b/ s3cret", "commas and no spaces"},
+        {"write:100% s3cret", "two hexadecimal digits"},
+        {"write:%4g s3cret", "two hexadecimal digits"},
+        {"write:a\x01 s3cret", "control character"},
+        {"write:a/", "followed by a token"},
+    };
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+        struct tokens_message message = {""};
+        put_bytes(cases[i][0], strlen(cases[i][0]));
+        ck_assert_msg(tokens_open(path, &message) == NULL, "%s", cases[i][0]);
+        ck_assert_msg(strstr(message.text, cases[i][1]) != NULL && strstr(message.text, "line 1") != NULL &&
+                          strstr(message.text, "s3cret") == NULL,
+                      "%s: %s", cases[i][0], message.text);
+    }
+}
+END_TEST
+
 static void add_tests(TCase *tcase) {
     tcase_add_checked_fixture(tcase, make_path, remove_path);
     tcase_add_test(tcase, lines_give_tokens_roles_and_names);
@@ -298,6 +349,8 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, a_role_may_do_what_those_before_it_may_and_peer_stands_alone);
     tcase_add_test(tcase, what_is_wrong_is_told_with_its_line_and_without_secrets);
     tcase_add_test(tcase, lines_may_name_certificates);
+    tcase_add_test(tcase, role_may_be_list_of_prefixes);
+    tcase_add_test(tcase, invalid_list_of_prefixes_is_rejected);
     tcase_add_test(tcase, keyword_is_rejected_as_token);
     tcase_add_test(tcase, short_token_gets_warning);
     tcase_add_test(tcase, name_like_restriction_gets_warning);

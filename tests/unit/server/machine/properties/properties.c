@@ -250,10 +250,9 @@ static void run_command(struct run *run, const struct sample *sample) {
     bool changed = update_snapshot(run);
     bool rejected = check_result(run, verdict);
     require(run, !rejected || !changed, ORIGINAL, "a rejected command has changed the state");
-    require(run,
-            rejected || machine->level == NULL ||
-                machine->level(run->action.data, run->action.size) <= run->generator.level,
-            ORIGINAL, "a command of a higher feature level was applied");
+    uint32_t needed = machine->level != NULL ? machine->level(run->action.data, run->action.size) : 0;
+    require(run, rejected || needed <= run->generator.level || needed <= machine_founding_level(machine), ORIGINAL,
+            "a command of a higher feature level was applied");
     require(run, may_grow || checked == MACHINE_REFUSED || size_of(run, ORIGINAL) <= size, ORIGINAL,
             "a command without growth has grown the state");
     run->changes += changed;

@@ -7,6 +7,7 @@
 #include "tests/support/check_main.h"
 #include "tests/support/number_from.h"
 #include "tests/unit/server/machine/properties/etcd_requests.h"
+#include "tests/unit/server/machine/properties/keys.h"
 #include "tests/unit/server/machine/sqlite/sqlite_machine.h"
 
 START_TEST(register_has_the_properties) {
@@ -22,6 +23,16 @@ END_TEST
 START_TEST(etcd_has_the_properties) {
     struct subject subject = etcd_subject();
     check_properties(&subject, (unsigned)_i);
+}
+END_TEST
+
+START_TEST(hashmap_reports_all_keys) {
+    check_hashmap_keys((unsigned)_i);
+}
+END_TEST
+
+START_TEST(etcd_reports_all_keys) {
+    check_etcd_keys((unsigned)_i);
 }
 END_TEST
 
@@ -60,6 +71,8 @@ static void add_tests(TCase *tcase) {
     add_seeds(tcase, "hashmap", hashmap_has_the_properties, 18);
     add_seeds(tcase, "etcd", etcd_has_the_properties, 26);
     add_seeds(tcase, "etcd", other_etcd_requests_are_the_same_in_both_encodings, 10);
+    add_seeds(tcase, "hashmap", hashmap_reports_all_keys, 8);
+    add_seeds(tcase, "etcd", etcd_reports_all_keys, 24);
     add_seeds(tcase, "sqlite", sqlite_has_the_properties, 5);
 }
 

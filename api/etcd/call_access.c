@@ -1,0 +1,31 @@
+#include "api/etcd/call_access.h"
+
+#include "api/permission/permission.h"
+#include "server/machine/etcd/scope.h"
+
+/* The transport's principal follows the token file, whereas the call's is a copy from its start. */
+static const struct access_principal *find_principal(const struct gateway_call *call) {
+    return call->rpc != NULL ? &call->rpc->principal : &call->request->who;
+}
+
+bool gateway_allows_range(const struct gateway_call *call, struct json_span key, struct json_span range_end, bool written,
+                          struct problem *out_problem) {
+    const struct machine_keys keys = etcd_keys_of_range(key, range_end, written);
+    return permission_check_keys(find_principal(call), &keys, out_problem);
+}
+
+bool gateway_check_range(struct gateway_call *call, struct json_span key, struct json_span range_end, bool written) {
+    struct problem problem;
+    if (gateway_allows_range(call, key, range_end, written, &problem)) {
+        return true;
+    }
+    call->principal = *find_principal(call);
+    gateway_fail_problem(call, &problem);
+    return false;
+}
+
+struct write_source gateway_write_source(const struct gateway_call *call) {
+    return call->rpc != NULL
+               ? (struct write_source){&call->principal, grpc_call_socket(call->rpc), "POST", call->method->rpc.path}
+               : write_source_of(call->request);
+}

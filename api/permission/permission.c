@@ -1,0 +1,200 @@
+#include "api/permission/permission.h"
+
+#include "api/permission/key_text.h"
+#include "server/base/memory.h"
+#include "server/machine/etcd/scope.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+/* -- The decision -- */
+
+static void describe_denial(const struct machine_keys *keys, struct problem *out_problem) {
+    char key[KEY_TEXT_QUOTED_SIZE];
+    char end[KEY_TEXT_QUOTED_SIZE];
+    key_text_quote((struct json_span){keys->key, keys->key_size}, key);
+    key_text_quote((struct json_span){keys->end, keys->end_size}, end);
+    bool is_bounded = keys->extent == MACHINE_RANGE && keys->end_size > 0;
+    bool is_all = keys->extent == MACHINE_PREFIX && keys->key_size == 0;
+    const char *noun = is_all                           ? "all keys"
+                       : keys->extent == MACHINE_KEY    ? "the key "
+                       : keys->extent == MACHINE_PREFIX ? "all keys with the prefix "
+                       : keys->extent == MACHINE_RANGE  ? "all keys from "
+                                                        : "the keys of ";
+    problem_set(out_problem, PROBLEM_FORBIDDEN, false, PREFIXES_DENIED "%s %s%s%s%s", keys->written ? "write" : "read",
+                noun, is_all ? "" : key, is_bounded ? " to " : "", is_bounded ? end : "");
+}
+
+bool permission_check_keys(const struct access_principal *principal, const struct machine_keys *keys,
+                           struct problem *out_problem) {
+    if (principal->prefixes == NULL || prefixes_cover(principal->prefixes, keys)) {
+        return true;
+    }
+    describe_denial(keys, out_problem);
+    return false;
+}
+
+/* -- Commands and queries -- */
+
+/* Returns true if the state machine can check a MACHINE_GROUP itself. */
+static bool can_confine(const struct api *api) {
+    return api->options.machine_keys == etcd_keys;
+}
+
+struct check {
+    const struct api *api;
+    const struct access_principal *principal;
+    struct problem *problem;
+    bool denied;
+};
+
+static void check_reported_keys(void *context, const struct machine_keys *keys) {
+    struct check *check = context;
+    bool deferred = keys->extent == MACHINE_GROUP && can_confine(check->api);
+    check->denied = check->denied || (!deferred && !permission_check_keys(check->principal, keys, check->problem));
+}
+
+bool permission_check_request(const struct api *api, const struct access_principal *principal, struct json_span request,
+                              bool is_query, struct problem *out_problem) {
+    if (principal->prefixes == NULL) {
+        return true;
+    }
+    if (api->options.machine_keys == NULL) {
+        problem_set(out_problem, PROBLEM_FORBIDDEN, false,
+                    PREFIXES_DENIED "use the state machine %s, which does not report the keys of a request",
+                    api->options.machine_name);
+        return false;
+    }
+    struct check check = {.api = api, .principal = principal, .problem = out_problem};
+    const struct machine_keys_output output = {.add = check_reported_keys, .context = &check};
+    if (!api->options.machine_keys(request.data, request.size, is_query, output)) {
+        problem_set(out_problem, PROBLEM_FORBIDDEN, false,
+                    PREFIXES_DENIED "send this %s: it is malformed, or concerns the whole state",
+                    is_query ? "query" : "command");
+        return false;
+    }
+    return !check.denied && (is_query || access_check_role(api->options.tokens, principal, TOKENS_WRITE, out_problem));
+}
+
+bool permission_confine(const struct api *api, const struct access_principal *principal, struct buffer **io_body,
+                        struct json_span *io_requests, size_t count, struct problem *out_problem) {
+    if (principal->prefixes == NULL || !can_confine(api)) {
+        return true;
+    }
+    size_t first = 0;
+    while (first < count && !etcd_needs_scope(io_requests[first])) {
+        first++;
+    }
+    if (first == count) {
+        return true;
+    }
+    struct json_writer writer = {0};
+    size_t added = 0;
+    for (size_t i = 0; i < count && added <= api->options.ndjson_bytes_max; i++) {
+        size_t begin = writer.size;
+        if (i == first || (i > first && etcd_needs_scope(io_requests[i]))) {
+            etcd_write_with_scope(io_requests[i], principal->prefixes, &writer);
+        } else {
+            json_write_bytes(&writer, io_requests[i].data, io_requests[i].size);
+        }
+        added += writer.size - begin - io_requests[i].size;
+        io_requests[i].size = writer.size - begin;
+    }
+    if (added > api->options.ndjson_bytes_max) {
+        json_writer_discard(&writer);
+        problem_set(out_problem, PROBLEM_TOO_LARGE, false,
+                    "each command with a lease carries the token's prefixes, which makes this batch too large; split it");
+        return false;
+    }
+    size_t size;
+    char *text = json_writer_take(&writer, &size);
+    buffer_release(*io_body);
+    *io_body = buffer_take(text, size);
+    for (size_t i = 0; i < count; text += io_requests[i++].size) {
+        io_requests[i].data = text;
+    }
+    return true;
+}
+
+bool permission_admit(const struct api *api, const struct access_principal *principal, struct buffer **io_body,
+                      struct json_span *io_request, bool is_query, struct problem *out_problem) {
+    return permission_check_request(api, principal, *io_request, is_query, out_problem) &&
+           permission_confine(api, principal, io_body, io_request, 1, out_problem);
+}
+
+/* -- Requests that stay open -- */
+
+/* The subject of an open request: one block, which the request owns. */
+struct held {
+    struct machine_keys keys;        /* For recheck_keys; points into `bytes`. */
+    struct json_span query;          /* For recheck_query; points into `bytes`. */
+    const struct prefixes *prefixes; /* The principal's prefixes when the request began. */
+    char bytes[];
+};
+
+static struct held *hold_bytes(struct request *request, struct json_span first, struct json_span second) {
+    struct held *held = memory_zalloc(sizeof *held + first.size + second.size);
+    held->prefixes = request->who.prefixes;
+    if (first.size > 0) {
+        memcpy(held->bytes, first.data, first.size);
+    }
+    if (second.size > 0) {
+        memcpy(held->bytes + first.size, second.data, second.size);
+    }
+    free(request->held);
+    request->held = held;
+    return held;
+}
+
+static bool recheck_keys(const struct request *request, struct problem *out_problem) {
+    const struct held *held = request->held;
+    return permission_check_keys(&request->who, &held->keys, out_problem);
+}
+
+bool permission_hold_keys(struct request *request, const struct machine_keys *keys, struct problem *out_problem) {
+    if (request->api->options.tokens != NULL) {
+        struct held *held = hold_bytes(request, (struct json_span){keys->key, keys->key_size},
+                                       (struct json_span){keys->end, keys->end_size});
+        held->keys = *keys;
+        held->keys.key = held->bytes;
+        held->keys.end = held->bytes + keys->key_size;
+        request->recheck = recheck_keys;
+    }
+    return permission_check_keys(&request->who, keys, out_problem);
+}
+
+static bool recheck_query(const struct request *request, struct problem *out_problem) {
+    const struct held *held = request->held;
+    const struct prefixes *prefixes = request->who.prefixes;
+    if (prefixes != NULL && prefixes != held->prefixes && can_confine(request->api) && etcd_needs_scope(held->query)) {
+        problem_set(out_problem, PROBLEM_FORBIDDEN, false, "the token's prefixes have changed; send the query again");
+        return false;
+    }
+    return permission_check_request(request->api, &request->who, held->query, true, out_problem);
+}
+
+bool permission_hold_query(struct request *request, struct buffer **io_body, struct json_span *io_query,
+                           struct problem *out_problem) {
+    if (request->api->options.tokens != NULL) {
+        struct held *held = hold_bytes(request, *io_query, (struct json_span){0});
+        held->query = (struct json_span){held->bytes, io_query->size};
+        request->recheck = recheck_query;
+    }
+    return permission_admit(request->api, &request->who, io_body, io_query, true, out_problem);
+}
+
+/* -- Status -- */
+
+void permission_hide_hashes(const struct access_principal *principal, char *json, size_t size) {
+    static const char member[] = "\"state_hash\":{";
+    const char *end = json + size;
+    char *at = json;
+    while (principal->prefixes != NULL && (at = memmem(at, (size_t)(end - at), member, strlen(member))) != NULL) {
+        at += strlen(member) - 1;
+        const char *last = memchr(at, '}', (size_t)(end - at));
+        if (last != NULL && last - at >= 3) {
+            memset(at, ' ', (size_t)(last - at) + 1);
+            memcpy(at, (const char[]){'n', 'u', 'l', 'l'}, 4);
+        }
+    }
+}

@@ -1,0 +1,40 @@
+/* Permissions by prefix (docs/tokens.md). A principal with `prefixes` is limited: it may use only the routes and calls that
+ * have `allows_limited`, and their handlers check each command, query or range of keys here. permission_check_keys decides
+ * in every case. All functions allow everything if the principal is not limited. */
+#ifndef RAFTD_API_PERMISSION_H
+#define RAFTD_API_PERMISSION_H
+
+#include "api/http/request.h"
+
+/* Returns true if the principal may access these keys. Otherwise sets `out_problem` to `forbidden`, and names the keys. */
+bool permission_check_keys(const struct access_principal *principal, const struct machine_keys *keys,
+                           struct problem *out_problem);
+
+/* Checks the keys that the state machine reports for a command or query, and the role write for a command. Before the
+ * request goes to the node, the caller must also pass it to permission_confine. */
+bool permission_check_request(const struct api *api, const struct access_principal *principal, struct json_span request,
+                              bool is_query, struct problem *out_problem);
+
+/* Adds the principal's prefixes to those of the requests that use a lease of `etcd`. Only the state knows the keys of a
+ * lease, so the state machine checks them when it runs the request. If any request changes, replaces the caller's
+ * reference in `io_body`, and all spans. Returns false if the requests would become too large. */
+bool permission_confine(const struct api *api, const struct access_principal *principal, struct buffer **io_body,
+                        struct json_span *io_requests, size_t count, struct problem *out_problem);
+
+/* Calls permission_check_request and permission_confine for a single request. */
+bool permission_admit(const struct api *api, const struct access_principal *principal, struct buffer **io_body,
+                      struct json_span *io_request, bool is_query, struct problem *out_problem);
+
+/* Replaces each "state_hash" in a status with null if the principal is limited. The hash covers all commands, so a client
+ * that knows the others could use it to guess a short value. */
+void permission_hide_hashes(const struct access_principal *principal, char *json, size_t size);
+
+/* -- Requests that stay open. They are checked again whenever the token file changes, and end through their `revoke`. -- */
+
+/* Like permission_check_keys, for a stream of these keys. Copies them. */
+bool permission_hold_keys(struct request *request, const struct machine_keys *keys, struct problem *out_problem);
+/* Like permission_admit, for a query that is watched. */
+bool permission_hold_query(struct request *request, struct buffer **io_body, struct json_span *io_query,
+                           struct problem *out_problem);
+
+#endif

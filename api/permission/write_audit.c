@@ -1,0 +1,115 @@
+#include "api/permission/write_audit.h"
+
+#include "api/http/connections.h"
+#include "api/permission/key_text.h"
+#include "server/base/memory.h"
+
+#include <net/if.h>
+#include <netinet/in.h>
+#include <stdlib.h>
+
+enum {
+    KEY_BYTES_MAX = 4096,       /* No built-in state machine stores a longer key; the rest is cut. */
+    LINE_KEYS_BYTES = 16 * 1024 /* Further keys of a command go to another line with the same index. */
+};
+
+/* The client of one proposal, which may outlive its request. */
+struct record {
+    struct api *api;
+    struct access_principal principal;
+    const char *method;
+    const char *path;
+    char address[INET6_ADDRSTRLEN + IF_NAMESIZE];
+};
+
+/* The state while the keys of one command are listed. */
+struct listing {
+    struct audit *audit;
+    struct audit_write line;
+    struct json_writer keys; /* The open array "keys"; empty before its first element. */
+};
+
+static void write_key(struct json_writer *writer, const char *name, const char *key, size_t size) {
+    key_text_write(writer, name, (struct json_span){key, size < KEY_BYTES_MAX ? size : KEY_BYTES_MAX});
+}
+
+static void write_line(struct listing *listing) {
+    if (listing->keys.size > 0) {
+        json_write_array_end(&listing->keys);
+    }
+    listing->line.keys = (struct json_span){listing->keys.data, listing->keys.size};
+    audit_write(listing->audit, &listing->line);
+    json_writer_discard(&listing->keys);
+}
+
+static void add_keys(void *context, const struct machine_keys *keys) {
+    struct listing *listing = context;
+    if (!keys->written) {
+        return;
+    }
+    if (listing->keys.size >= LINE_KEYS_BYTES) {
+        write_line(listing);
+    }
+    if (listing->keys.size == 0) {
+        json_write_array_begin(&listing->keys);
+    }
+    const char *name = keys->extent == MACHINE_KEY      ? "key"
+                       : keys->extent == MACHINE_PREFIX ? "prefix"
+                       : keys->extent == MACHINE_RANGE  ? "from"
+                                                        : "group";
+    json_write_object_begin(&listing->keys);
+    write_key(&listing->keys, name, keys->key, keys->key_size);
+    if (keys->extent == MACHINE_RANGE && keys->end_size > 0) {
+        write_key(&listing->keys, "to", keys->end, keys->end_size);
+    }
+    json_write_object_end(&listing->keys);
+}
+
+static void audit_command(const struct record *record, struct json_span command, const struct message_outcome *outcome) {
+    const struct api_options *options = &record->api->options;
+    struct listing listing = {.audit = options->audit,
+                              .line = {.method = record->method,
+                                       .path = record->path,
+                                       .who = record->principal.name,
+                                       .role = access_role_name(&record->principal),
+                                       .address = record->address,
+                                       .index = outcome->problem.code == PROBLEM_NONE ? outcome->id.index : 0}};
+    const struct machine_keys_output output = {.add = add_keys, .context = &listing};
+    bool known = options->machine_keys != NULL && options->machine_keys(command.data, command.size, false, output);
+    if (!known || listing.keys.size > 0) {
+        write_line(&listing);
+    }
+}
+
+static void on_outcomes(void *context, const struct json_span *commands, const struct message_outcome *outcomes,
+                        size_t count) {
+    struct record *record = context;
+    for (size_t i = 0; i < count; i++) {
+        const struct problem *problem = &outcomes[i].problem;
+        if (problem->code == PROBLEM_NONE ? !outcomes[i].duplicate : problem->outcome_unknown) {
+            audit_command(record, commands[i], &outcomes[i]);
+        }
+    }
+    if (count > 0) {
+        audit_flush(record->api->options.audit);
+    }
+    free(record);
+}
+
+struct write_source write_source_of(const struct request *request) {
+    return (struct write_source){&request->who, request->connection->descriptor, request->route->method,
+                                 request->route->path};
+}
+
+uint64_t write_audit_propose(struct api *api, struct write_source source, const struct node_proposal *proposal,
+                             struct node_wait wait, node_propose_done done, void *context) {
+    if (!api->options.audit_writes) {
+        return node_propose(api->node, proposal, wait, done, context);
+    }
+    struct record *record = memory_alloc(sizeof *record);
+    *record = (struct record){.api = api, .principal = *source.principal, .method = source.method, .path = source.path};
+    access_read_address(source.descriptor, record->address, sizeof record->address);
+    struct node_proposal observed = *proposal;
+    observed.observer = (struct node_observer){.notify = on_outcomes, .context = record};
+    return node_propose(api->node, &observed, wait, done, context);
+}

@@ -1,0 +1,78 @@
+/* Any bytes as a token file. A rejected file has a message that names a line or the lack of tokens. In an accepted one, a
+ * role with a colon is never left without its prefixes, and each list survives a round trip through its text. */
+#include "server/access/token_lines.h"
+#include "server/access/token_prefixes.h"
+#include "server/base/memory.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
+
+static void require(bool truth, const char *what) {
+    if (!truth) {
+        (void)fprintf(stderr, "tokens_fuzz: %s\n", what);
+        abort();
+    }
+}
+
+/* Returns true if the role on this line of the file has a colon. `word` is the role's position, from 0. */
+static bool role_has_colon(const char *file, size_t size, unsigned line, unsigned word) {
+    size_t at = 0;
+    for (; line > 1; at++) {
+        line -= file[at] == '\n' ? 1 : 0;
+    }
+    bool found = false;
+    for (unsigned i = 0; i <= word; i++) {
+        while (file[at] == ' ' || file[at] == '\t' || file[at] == '\r') {
+            at++;
+        }
+        for (found = false; at < size && file[at] != ' ' && file[at] != '\t' && file[at] != '\r'; at++) {
+            found = found || file[at] == ':';
+        }
+    }
+    return found;
+}
+
+static void check_prefixes(const struct token *token) {
+    const struct prefixes *prefixes = token->prefixes;
+    const struct machine_keys all = {.extent = MACHINE_PREFIX, .key = ""};
+    require(prefixes->count > 0 && !prefixes_cover(prefixes, &all), "a list is empty, or covers all keys");
+    require(token->role == (prefixes_allow_writes(prefixes) ? TOKENS_WRITE : TOKENS_READ), "a list has the wrong role");
+    struct json_writer text = {0};
+    const char *why;
+    token_prefixes_write(prefixes, &text);
+    struct prefixes *again = token_prefixes_parse(text.data, text.size, &why);
+    require(again != NULL && prefixes_equal(again, prefixes), "a list changes on a round trip");
+    prefixes_destroy(again);
+    json_writer_discard(&text);
+}
+
+static void check_list(const struct token_list *list, const char *file, size_t size, unsigned role_word) {
+    for (size_t i = 0; i < list->count; i++) {
+        const struct token *token = &list->tokens[i];
+        require(token->size > 0 && token->size <= TOKENS_TOKEN_MAX && token->role != TOKENS_NO_ROLE,
+                "a line is incomplete");
+        require((token->prefixes != NULL) == role_has_colon(file, size, token->line, role_word), "a limit is lost");
+        if (token->prefixes != NULL) {
+            check_prefixes(token);
+        }
+    }
+}
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
+    char *file = memory_copy(data, size);
+    struct token_lines lines;
+    struct tokens_message message = {""};
+    if (token_lines_read(&lines, file, size, "file", &message)) {
+        check_list(&lines.secrets, file, size, 0);
+        check_list(&lines.certificates, file, size, 1);
+        (void)token_warning_find(&lines, TOKEN_WARNING_RESTRICTION);
+    } else {
+        require(strstr(message.text, ", line ") != NULL || strstr(message.text, "has no token") != NULL, "no reason");
+    }
+    token_lines_clear(&lines);
+    free(file);
+    return 0;
+}
