@@ -35,10 +35,7 @@ static const struct kv_dialect *parse_request(struct request *request, enum kv_m
     } else if (kv_call_parse(method, &request->target, request->route->parameters, &request->head, out_call, &problem) &&
                check_key(dialect, out_call->key, out_call->prefix ? "the prefix" : "the key", &problem) &&
                check_key(dialect, (struct json_span){out_call->after, out_call->after_size}, "after", &problem)) {
-        if (dialect->is_json || method == KV_GET || (out_call->ttl_ms == 0 && !out_call->prefix)) {
-            return dialect;
-        }
-        problem_set(&problem, PROBLEM_BAD_REQUEST, false, "with --machine etcd, use /v3 for a TTL or a deletion by prefix");
+        return dialect;
     }
     answer_problem(request, &problem);
     return NULL;
