@@ -2,6 +2,7 @@
 
 #include "api/http/http.h"
 #include "api/kv/stream_id.h"
+#include "api/permission/permission.h"
 #include "api/routes/event_stream.h"
 #include "api/routes/query.h"
 #include "api/routes/query_watch.h"
@@ -146,6 +147,13 @@ static bool find_position(struct request *request, struct key_watch *watch, char
 
 void kv_stream_begin(struct request *request, const struct kv_dialect *dialect, const struct kv_call *call) {
     const struct json_span key = call->key;
+    const struct machine_keys keys = {
+        .extent = call->prefix ? MACHINE_PREFIX : MACHINE_KEY, .key = key.data, .key_size = key.size};
+    struct problem problem;
+    if (!permission_hold_keys(request, &keys, &problem)) {
+        answer_problem(request, &problem);
+        return;
+    }
     char last_key[PAIR_KEY_SIZE_MAX];
     struct key_watch watch = {.key = key,
                               .is_prefix = call->prefix,
