@@ -84,6 +84,8 @@ struct hashmap_undo {
 };
 /* Takes all of it back. */
 void hashmap_undo_run(struct hashmap *map, struct hashmap_undo *undo);
+/* Reports the changes to the observer, once the transaction has succeeded. */
+void hashmap_undo_report(const struct hashmap *map, const struct hashmap_undo *undo);
 void hashmap_undo_discard(struct hashmap_undo *undo);
 
 /* -- hashmap_command.c: a command taken apart -- */

@@ -43,11 +43,6 @@ void hashmap_changes_invalidate(struct hashmap_changes *changes, uint64_t index)
 
 void hashmap_changes_record(struct hashmap_changes *changes, uint64_t index, const char *key, size_t key_size);
 
-struct hashmap;
-struct hashmap_undo;
-/* Reports the changes of a transaction to the observer, once it has succeeded. In hashmap_keys.c. */
-void hashmap_undo_report(const struct hashmap *map, const struct hashmap_undo *undo);
-
 /* Each function returns true if its subject may have changed after the entry at `since`: the key, any key with the prefix,
  * or the number of keys. */
 bool hashmap_changes_affect_key(const struct hashmap_changes *changes, uint64_t since, const char *key, size_t key_size);
