@@ -128,11 +128,12 @@ class ExamplesTest(ClusterTest):
 
     def test_stream_output_matches_the_manual(self):
         def normalize(line):  # Masks the values that differ between clusters.
-            return re.sub(r'(^id: |"(?:index|term)":)[1-9]\d*', r"\1N", re.sub(r"-[0-9a-f]{8}$", "-CLUSTER", line.strip()))
+            line = re.sub(r"^id: [0-9a-f]{16}-\d+-\d+-", "id: POSITION-", line)
+            return re.sub(r'(^id: |"(?:index|term|modified)":)[1-9]\d*', r"\1N", re.sub(r"-[0-9a-f]{8}$", "-CLUSTER", line.strip()))
         nodes = self.cluster().start().nodes
         nodes[0].ask("POST", "/v1/propose", '{"op":"put","key":"greeting","value":"hello"}')
         examples = re.findall(r"^```sh\n(curl -N .*)\n```\n\n((?:    .*\n|\n)+)", manual.page("docs/watch.md"), re.MULTILINE)
-        self.assertEqual(len(examples), 2)
+        self.assertEqual(len(examples), 3)
         for command, shown in examples:
             stream = self.run_in_background(command, nodes)
             for line in shown.rstrip().splitlines():

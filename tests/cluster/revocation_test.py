@@ -36,7 +36,7 @@ class RevocationTest(ClusterTest):
 
     def test_event_streams_and_waiting_queries_end(self):
         self.start()
-        paths = ("/v1/watch", f"/v1/query/watch?q={QUERY}", "/v1/cluster/watch")
+        paths = ("/v1/watch", f"/v1/query/watch?q={QUERY}", "/v1/cluster/watch", "/v1/kv/k?prefix&watch")
         etag = self.node.ask("GET", f"/v1/query?q={QUERY}").headers["ETag"]
         waiting = self.send("goes", "GET", f"/v1/query?q={QUERY}&wait=60s", headers={"If-None-Match": etag})
         ended = [self.send("goes", "GET", path).getresponse() for path in paths]

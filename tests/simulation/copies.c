@@ -193,6 +193,8 @@ static void write_hashmap(struct simulation *simulation) {
     } else if (kind == 6) {
         snprintf(command, sizeof command, "{\"op\":\"touch\",\"key\":\"a/%u\",\"number\":1,\"ttl_ms\":%" PRIu64 "}", key,
                  ttl_ms);
+    } else if (kind == 7 && key < 2) {
+        snprintf(command, sizeof command, "{\"op\":\"delete\",\"prefix\":\"a/\",\"number\":1}");
     } else if (kind < 9) {
         snprintf(command, sizeof command, "{\"op\":\"delete\",\"key\":\"a/%u\",\"number\":1}", key);
     } else {
