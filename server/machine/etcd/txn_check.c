@@ -213,7 +213,47 @@ static bool collect_writes(const struct etcd_list *list, struct write_set *write
     return true;
 }
 
+/* Appends the keys of all puts, in both branches of nested transactions. Returns false if there is a deletion. */
+static bool gather_puts(const struct etcd_list *list, struct write_set *write_set) {
+    const struct etcd_operation *operations = list->items;
+    for (size_t i = 0; i < list->count; i++) {
+        const struct etcd_txn *txn = operations[i].txn;
+        if (operations[i].delete_range != NULL ||
+            (txn != NULL && !(gather_puts(&txn->success, write_set) && gather_puts(&txn->failure, write_set)))) {
+            return false;
+        }
+        if (operations[i].put != NULL) {
+            write_set->puts =
+                memory_grow(write_set->puts, &write_set->put_capacity, write_set->put_count + 1, sizeof *write_set->puts);
+            write_set->puts[write_set->put_count++] = operations[i].put->key;
+        }
+    }
+    return true;
+}
+
+static int compare_keys(const void *left, const void *right) {
+    return key_compare(*(const struct json_span *)left, *(const struct json_span *)right);
+}
+
+/* Returns true if the list deletes nothing, and puts no key twice. For an import of many keys, this is several times faster
+ * than the trees. */
+static bool has_only_distinct_puts(const struct etcd_list *list) {
+    struct write_set write_set = {0};
+    bool distinct = gather_puts(list, &write_set);
+    if (distinct && write_set.put_count > 1) {
+        qsort(write_set.puts, write_set.put_count, sizeof *write_set.puts, compare_keys);
+    }
+    for (size_t i = 1; distinct && i < write_set.put_count; i++) {
+        distinct = key_compare(write_set.puts[i - 1], write_set.puts[i]) != 0;
+    }
+    free(write_set.puts);
+    return distinct;
+}
+
 static bool has_no_duplicates(const struct etcd_list *list) {
+    if (has_only_distinct_puts(list)) {
+        return true;
+    }
     struct write_set write_set = {0};
     bool good = collect_writes(list, &write_set);
     free_write_set(&write_set);
