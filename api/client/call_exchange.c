@@ -7,7 +7,7 @@
 #include <string.h>
 
 /* A node gets a slightly shorter timeout than the client's, so that its response arrives before the client gives up. */
-enum { GRACE_MS = 500, GRACE_DIVISOR = 10, ATTEMPT_MAX_MS = 60000, PATH_MAX_SIZE = 24 * 1024 };
+enum { GRACE_MS = 500, GRACE_DIVISOR = 10, ATTEMPT_MAX_MS = 60000, PATH_MAX_SIZE = 32 * 1024 };
 
 /* Returns the timeout to send to the node: `left_ms` minus a margin for the response to arrive, but at most
  * ATTEMPT_MAX_MS. */
@@ -31,7 +31,9 @@ void call_exchange(struct raftclient *client, struct nodes_entry *node, const st
         .url = url,
         .body = call->body,
         .body_size = call->body_size,
-        .headers = {call->header, call->cluster != NULL && call->cluster[0] != '\0' ? call->cluster : client->cluster},
+        .headers = {call->header, call->cluster != NULL && call->cluster[0] != '\0' ? call->cluster : client->cluster,
+                    call->extra_headers[0], call->extra_headers[1]},
+        .content_type = call->content_type,
         .deadline_ms = deadline_ms,
         .silence_ms = call->silence_ms,
         .sink = call->sink,

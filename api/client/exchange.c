@@ -114,6 +114,11 @@ static void take_header(struct exchange_answer *answer, const char *name, size_t
         snprintf(answer->cluster, sizeof answer->cluster, "Raft-Cluster: %.*s", (int)size, value);
     } else if (name_size == 14 && strncasecmp(name, "Content-Length", 14) == 0) {
         header_number(value, size, &answer->total);
+    } else if (name_size == 4 && strncasecmp(name, "ETag", 4) == 0 && size > 2) {
+        size_t skipped = value[0] == 'W' && size > 4 ? 3 : 1; /* A proxy that compresses makes it W/"N". */
+        header_number(value + skipped, size - skipped - 1, &answer->etag);
+    } else if (name_size == 12 && strncasecmp(name, "Content-Type", 12) == 0) {
+        answer->is_json = size >= 16 && strncasecmp(value, "application/json", 16) == 0;
     } else if (name_size == 11 && strncasecmp(name, "Retry-After", 11) == 0) {
         char text[DIGITS_MAX + 1] = "";
         memcpy(text, value, size < DIGITS_MAX ? size : DIGITS_MAX);
@@ -128,8 +133,8 @@ static size_t read_header(char *line, size_t one, size_t count, void *context) {
     course->heard_ms = clock_ms();
     if (size >= 5 && strncmp(line, "HTTP/", 5) == 0) { /* A new head, after an interim one. */
         answer->status = 0;
-        answer->node = answer->leader = answer->index = answer->total = 0;
-        answer->has_leader = false;
+        answer->node = answer->leader = answer->index = answer->total = answer->etag = 0;
+        answer->has_leader = answer->is_json = false;
         answer->cluster[0] = '\0';
         answer->retry_after_ms = 0;
         return size;
@@ -195,7 +200,7 @@ static struct curl_slist *header_lines(const struct exchange_setting *setting, c
     struct curl_slist *lines = append(NULL, "Expect:"); /* Nobody is asked whether to go on. */
     lines = append(lines, "User-Agent: raftclient/" RAFTD_VERSION);
     if (request->body != NULL) {
-        lines = append(lines, "Content-Type: application/json");
+        lines = append(lines, request->content_type != NULL ? request->content_type : "Content-Type: application/json");
     }
     if (setting->authorization != NULL) {
         lines = append(lines, setting->authorization);
@@ -228,6 +233,7 @@ static void prepare(struct course *course, struct curl_slist *lines, char *error
     CURL *easy = course->setting->easy;
     prepare_security(easy, course->setting);
     curl_easy_setopt(easy, CURLOPT_URL, request->url);
+    curl_easy_setopt(easy, CURLOPT_PATH_AS_IS, strstr(request->url, "/v1/kv/") != NULL ? 1L : 0L); /* ".." is a key. */
     curl_easy_setopt(easy, CURLOPT_HTTPHEADER, lines);
     curl_easy_setopt(easy, CURLOPT_ERRORBUFFER, error);
     curl_easy_setopt(easy, CURLOPT_CONNECTTIMEOUT_MS, (long)course->setting->connect_ms);

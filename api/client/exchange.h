@@ -27,10 +27,11 @@ struct exchange_request {
     const char *url; /* Whole. */
     const char *body;
     size_t body_size;
-    const char *headers[2]; /* More header lines; NULL or "": none. */
-    uint64_t deadline_ms;   /* Of the clock. */
-    uint32_t silence_ms;    /* 0: no limit but the deadline; else the deadline is only for the answer's head. */
-    raftclient_sink sink;   /* Where the body of a 200 goes; NULL: it is kept. */
+    const char *headers[4];   /* More header lines; NULL or "": none. */
+    const char *content_type; /* Header line for the body; NULL: JSON. */
+    uint64_t deadline_ms;     /* Of the clock. */
+    uint32_t silence_ms;      /* 0: no limit but the deadline; else the deadline is only for the answer's head. */
+    raftclient_sink sink;     /* Where the body of a 200 goes; NULL: it is kept. */
     void *sink_context;
 };
 
@@ -52,7 +53,9 @@ struct exchange_answer {
     bool has_leader;                     /* There was a Raft-Leader. */
     char cluster[EXCHANGE_CLUSTER_SIZE]; /* The line Raft-Cluster, to be sent back; "": none. */
     uint32_t retry_after_ms;
-    bool sunk; /* Bytes went to the sink. */
+    uint64_t etag; /* The number in the ETag; 0: none. */
+    bool is_json;  /* The Content-Type is application/json. */
+    bool sunk;     /* Bytes went to the sink. */
     uint64_t total;
     char *body; /* Owned, NUL-terminated; kept from one exchange to the next. */
     size_t body_size, body_capacity;

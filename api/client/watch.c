@@ -1,5 +1,7 @@
 /* A watch of commands or of a query goes from node to node: whenever a stream ends it goes on elsewhere behind the last
  * event that was told of, so that nothing is left out or told twice, whoever dies. */
+#include "api/client/watch.h"
+
 #include "api/client/call.h"
 #include "api/client/clock.h"
 #include "api/client/learn.h"
@@ -20,6 +22,7 @@ struct watch {
     const char *query_path; /* NULL: of commands. */
     raftclient_on_event on_event;
     raftclient_on_change on_change;
+    sse_on_event on_key_event; /* Set if `query_path` is a stream of /v1/kv. */
     void *context;
     struct sse sse;
     uint64_t next;        /* The first index that was not told of. */
@@ -76,12 +79,17 @@ static bool on_event(void *context, const char *name, const char *data, size_t s
     if (watch->query_path == NULL && strcmp(name, "command") == 0) {
         return on_command(watch, data, size);
     }
-    if (watch->query_path != NULL && strcmp(name, "result") == 0) {
+    if (watch->on_change != NULL && strcmp(name, "result") == 0) {
         return on_result(watch, data, size);
     }
     if (strcmp(name, "end") == 0) {
         verdict_read_problem(data, size, &watch->client->problem);
         return false; /* Whatever it is, another node may do better. */
+    }
+    if (watch->on_key_event != NULL) {
+        watch->heard = watch->heard || strcmp(name, "reset") != 0;
+        watch->enough = !watch->on_key_event(watch->context, name, data, size);
+        return !watch->enough;
     }
     return true; /* From a later version. */
 }
@@ -276,4 +284,12 @@ const struct raftclient_answer *raftclient_watch_query(struct raftclient *client
     snprintf(path, sizeof path, "/v1/query/watch?consistency=%s&q=%s", names[consistency], fits ? encoded : "");
     curl_free(encoded);
     return fits ? run(&watch) : call_say(client, RAFTCLIENT_REJECTED, "too_large", "the query is too long for a URL");
+}
+
+const struct raftclient_answer *watch_keys(struct raftclient *client, const char *path, sse_on_event on_key_event,
+                                           void *context) {
+    struct watch watch = {
+        .client = client, .query_path = path, .on_key_event = on_key_event, .context = context, .next = 1};
+    call_begin(client);
+    return run(&watch);
 }

@@ -48,9 +48,19 @@ int ctl_get(const struct ctl *ctl, const char *path, const struct raftclient_ans
 /* Any other request, likewise. What becomes of it is also told when it is interrupted. */
 int ctl_change(struct ctl *ctl, const struct raftclient_request *request, const struct raftclient_answer **out_answer);
 
+/* The client's `on_retry` for writes. A full disk or quota, unlike an election, rarely passes before the timeout, so this
+ * prints that cause once. */
+void propose_report_full_storage(struct raftclient *client);
+
 /* The commands. */
 int propose_run(struct ctl *ctl);
 int query_run(struct ctl *ctl);
+int put_run(struct ctl *ctl);
+int get_run(struct ctl *ctl);
+int del_run(struct ctl *ctl);
+int ls_run(struct ctl *ctl);
+int import_run(struct ctl *ctl);
+int export_run(struct ctl *ctl);
 int status_run(struct ctl *ctl);
 int failover_run(struct ctl *ctl);
 int watch_run(struct ctl *ctl);

@@ -16,7 +16,7 @@ static const struct part parts[OPTIONS_COMMANDS] = {
          "A single command is sent with an idempotency key, a random one unless --key names it. If the outcome is unknown, the\n"
          "message says with which --key to retry. Many commands go through a session, in order. At the first that fails, raftctl\n"
          "stops and names the line. With --key KEY, line 7 has the key KEY-7 instead: you can repeat the whole file, and what was\n"
-         "applied is not applied again.\n"},
+         "applied is not applied again. Each line waits for the disk: to load many keys, use raftctl import.\n"},
     [OPTIONS_QUERY] =
         {"  raftctl query QUERY                query the state machine (JSON) and print the answer\n"
          "  raftctl query -                    send the queries on standard input, one a line\n"
@@ -26,6 +26,51 @@ static const struct part parts[OPTIONS_COMMANDS] = {
          "  --watch                  for query: print each new answer, also while nodes fail\n",
          "With --watch, intermediate results may be skipped, but never the last one. It ends if no node answers within\n"
          "--timeout.\n"},
+    [OPTIONS_PUT] =
+        {"  raftctl put KEY VALUE              store a value\n"
+         "  raftctl put KEY [-]                store the bytes of standard input\n"
+         "  raftctl put KEY --file FILE        store the bytes of a file\n",
+         "  --file FILE              for put: the file with the value\n"
+         "  --json                   for put: the value is JSON, not text\n"
+         "  --ttl DURATION           for put: the key expires after this long, such as 30s, 5m, 12h or 7d\n"
+         "  --if-absent              for put: only if the key does not exist\n"
+         "  --if-exists              for put: only if the key exists\n"
+         "  --if-match N             for put: only if N is the key's last change, \"modified\" in get --output json\n"
+         "  --key KEY                for put: an idempotency key, as for propose\n",
+         "Prints OK. If a condition fails, the exit code is 1. Before a value that may begin with a dash or @, write --.\n"},
+    [OPTIONS_GET] =
+        {"  raftctl get KEY                    print a value\n"
+         "  raftctl get --prefix PREFIX        print the keys that begin with PREFIX, each followed by its value\n"
+         "  raftctl get --watch KEY            print the value, and each new one; also with --prefix\n",
+         "  --prefix                 for get: all keys that begin with the argument\n"
+         "  --watch                  for get: print each change, also while nodes fail\n"
+         "  --raw                    for get: print exactly the bytes of the value, and add no line end\n"
+         "  --consistency LEVEL      for get: linearizable (the default), lease or stale\n"
+         "  --min-index N            for get: wait until the node has applied this log index\n",
+         "If the key does not exist, the exit code is 1. --watch prints an empty line when the key is deleted or expires. With\n"
+         "--prefix it prints the lines PUT, key and value, or DELETE and key. It may skip values, but never the last one.\n"},
+    [OPTIONS_DEL] =
+        {"  raftctl del KEY                    delete a key\n"
+         "  raftctl del --prefix PREFIX        delete all keys that begin with PREFIX, atomically\n",
+         "  --prefix                 for del: all keys that begin with the argument\n"
+         "  --all                    for del --prefix: allow the empty prefix, which deletes every key\n"
+         "  --if-match N             for del: only if N is the key's last change\n"
+         "  --key KEY                for del: an idempotency key, as for propose\n",
+         "Prints the number of deleted keys. If KEY does not exist, or the condition fails, the exit code is 1.\n"},
+    [OPTIONS_LS] =
+        {"  raftctl ls [PREFIX]                list the keys that begin with PREFIX, one a line\n",
+         "  --consistency LEVEL      for ls: linearizable (the default), lease or stale\n"
+         "  --min-index N            for ls: wait until the node has applied this log index\n",
+         "Control characters and bytes that are not UTF-8 are printed as \\xNN. --output json has the exact keys.\n"},
+    [OPTIONS_IMPORT] =
+        {"  raftctl import FILE                store the keys of a file; - is standard input\n",
+         "  --prefix PREFIX          for import: put PREFIX before each key\n"
+         "  --dry-run                for import: check the file, and write nothing\n",
+         "FILE is the output of raftctl export, of the web page's export, of consul kv export or of etcdctl get -w json; or one\n"
+         "JSON object; or .env. The whole file is checked before the first write. Existing keys are overwritten, and others stay,\n"
+         "so an import is safe to repeat. --timeout applies to each batch of keys.\n"},
+    [OPTIONS_EXPORT] = {"  raftctl export [PREFIX]            print one consistent state of the keys, for import\n", "",
+                        "Each line is a JSON object with a key, its value, and the time that it has left if it expires.\n"},
     [OPTIONS_STATUS] = {"  raftctl status                     show all nodes: roles, terms, indexes\n", "", ""},
     [OPTIONS_FAILOVER] = {"  raftctl failover                   show the last failover, step by step\n", "",
                           "Each node uses its own clock, so times of two nodes can differ by some milliseconds.\n"},
@@ -88,8 +133,8 @@ static const char common[] =
     "  --version                show the version\n";
 
 static const char codes[] =
-    "Exit codes: 0 done; 1 rejected or failed (doctor: something is wrong); 2 usage error; 3 the outcome is unknown: it may\n"
-    "have taken effect; 4 no node could do it in time: it will never take effect.\n";
+    "Exit codes: 0 done; 1 rejected or failed (also a missing key or a failed condition; doctor: something is wrong); 2 usage\n"
+    "error; 3 the outcome is unknown: it may have taken effect; 4 no node could do it in time: it will never take effect.\n";
 
 void help_print(FILE *file, enum options_command command) {
     if (command != OPTIONS_COMMANDS) {

@@ -14,6 +14,8 @@ static int (*const commands[OPTIONS_COMMANDS])(struct ctl *) = {
     [OPTIONS_WATCH] = watch_run,     [OPTIONS_MEMBERS] = members_run,   [OPTIONS_TRANSFER] = transfer_run,
     [OPTIONS_UPGRADE] = upgrade_run, [OPTIONS_SNAPSHOT] = snapshot_run, [OPTIONS_DOCTOR] = doctor_run,
     [OPTIONS_BENCH] = bench_run,     [OPTIONS_LOCK] = lock_run,         [OPTIONS_FAILOVER] = failover_run,
+    [OPTIONS_PUT] = put_run,         [OPTIONS_GET] = get_run,           [OPTIONS_DEL] = del_run,
+    [OPTIONS_LS] = ls_run,           [OPTIONS_IMPORT] = import_run,     [OPTIONS_EXPORT] = export_run,
 };
 
 /* The output could not be written. */

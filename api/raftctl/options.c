@@ -1,15 +1,19 @@
 #include "api/raftctl/options.h"
 
+#include "api/raftctl/words/suggestion.h"
+
 #include "server/base/command_line.h"
 #include "server/base/duration.h"
 #include "server/json/json.h"
+#include "server/json/word.h"
 
 #include <inttypes.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
 
-#define ID_MAX ((UINT64_C(1) << 53) - 1)
+#define ID_MAX         ((UINT64_C(1) << 53) - 1)
+#define KEY_TTL_MAX_MS UINT64_C(3153600000000) /* 100 years. */
 
 enum {
     DESCRIPTION_MAX = 128,
@@ -19,7 +23,8 @@ enum {
     VALUE_BYTES_MAX = 1 << 20
 };
 
-static const char *const names[OPTIONS_COMMANDS] = {"propose", "query",    "status", "watch", "members", "transfer",
+static const char *const names[OPTIONS_COMMANDS] = {"propose", "query",    "put",    "get",   "del",     "ls",
+                                                    "import",  "export",   "status", "watch", "members", "transfer",
                                                     "upgrade", "snapshot", "doctor", "bench", "lock",    "failover"};
 
 const char *options_command_name(enum options_command command) {
@@ -37,15 +42,48 @@ bool options_number(const char *text, uint64_t minimum, uint64_t maximum, uint64
     return true;
 }
 
+/* Parses a duration that may also be in hours or days. Returns false if it is 0 or above `maximum_ms`. */
+static bool parse_lifetime(const char *text, uint64_t maximum_ms, uint64_t *out_ms) {
+    static const struct {
+        const char *name;
+        uint64_t ms;
+    } units[] = {{"ms", 1}, {"s", 1000}, {"m", 60000}, {"h", 3600000}, {"d", 86400000}};
+    size_t digits = strspn(text, "0123456789");
+    uint64_t number;
+    for (size_t i = 0; i < sizeof units / sizeof units[0]; i++) {
+        if (strcmp(text + digits, units[i].name) == 0 &&
+            json_number_uint64((struct json_span){text, digits}, maximum_ms / units[i].ms, &number)) {
+            *out_ms = number * units[i].ms;
+            return number > 0;
+        }
+    }
+    return false;
+}
+
 /* -- The table of options -- */
 
-enum kind { TEXT, DURATION, TIMEOUT, NUMBER32, NUMBER64, OUTPUT, CONSISTENCY, FROM, SWITCH };
+enum kind {
+    TEXT,
+    ANY_TEXT,
+    DURATION,
+    LIFETIME,
+    TIMEOUT,
+    NUMBER32,
+    NUMBER64,
+    OUTPUT,
+    CONSISTENCY,
+    FROM,
+    SWITCH,
+    STRICT_SWITCH
+};
 
-enum { ALL = -1, READERS = -2 }; /* Every command; query and bench. */
+#define OF(command) (1 << OPTIONS_##command)
+
+enum { ALL = (1 << OPTIONS_COMMANDS) - 1, READERS = OF(QUERY) | OF(GET) | OF(LS) };
 
 struct row {
     const char *name;
-    int of; /* The command that knows it, ALL or READERS. */
+    int of; /* The commands that know it. Rows of different commands may have the same name. */
     enum kind kind;
     size_t offset;
     uint64_t minimum, maximum;
@@ -61,21 +99,31 @@ static const struct row table[] = {
     {"tls-key", ALL, TEXT, AT(tls_key), 0, 0},
     {"timeout", ALL, TIMEOUT, AT(timeout_ms), 0, OPTIONS_TIMEOUT_MAX_MS},
     {"output", ALL, OUTPUT, AT(json), 0, 0},
-    {"file", OPTIONS_PROPOSE, TEXT, AT(file), 0, 0},
-    {"key", OPTIONS_PROPOSE, TEXT, AT(key), 0, 0},
-    {"consistency", READERS, CONSISTENCY, AT(consistency), 0, 0},
-    {"min-index", OPTIONS_QUERY, NUMBER64, AT(min_index), 0, ID_MAX},
-    {"watch", OPTIONS_QUERY, SWITCH, AT(watch), 0, 0},
-    {"from", OPTIONS_WATCH, FROM, AT(from), 1, ID_MAX},
-    {"count", OPTIONS_WATCH, NUMBER64, AT(count), 1, ID_MAX},
-    {"learner", OPTIONS_MEMBERS, SWITCH, AT(learner), 0, 0},
-    {"connections", OPTIONS_BENCH, NUMBER32, AT(connections), 1, CONNECTIONS_MAX},
-    {"seconds", OPTIONS_BENCH, NUMBER32, AT(seconds), 1, SECONDS_MAX},
-    {"reads", OPTIONS_BENCH, NUMBER32, AT(reads), 0, 100},
-    {"value-bytes", OPTIONS_BENCH, NUMBER32, AT(value_bytes), 0, VALUE_BYTES_MAX},
-    {"command", OPTIONS_BENCH, TEXT, AT(bench_command), 0, 0},
-    {"query", OPTIONS_BENCH, TEXT, AT(bench_query), 0, 0},
-    {"ttl", OPTIONS_LOCK, DURATION, AT(ttl_ms), 0, OPTIONS_TIMEOUT_MAX_MS},
+    {"file", OF(PROPOSE) | OF(PUT), TEXT, AT(file), 0, 0},
+    {"key", OF(PROPOSE) | OF(PUT) | OF(DEL), TEXT, AT(key), 0, 0},
+    {"consistency", READERS | OF(BENCH), CONSISTENCY, AT(consistency), 0, 0},
+    {"min-index", READERS, NUMBER64, AT(min_index), 0, ID_MAX},
+    {"watch", OF(QUERY) | OF(GET), SWITCH, AT(watch), 0, 0},
+    {"from", OF(WATCH), FROM, AT(from), 1, ID_MAX},
+    {"count", OF(WATCH), NUMBER64, AT(count), 1, ID_MAX},
+    {"learner", OF(MEMBERS), SWITCH, AT(learner), 0, 0},
+    {"connections", OF(BENCH), NUMBER32, AT(connections), 1, CONNECTIONS_MAX},
+    {"seconds", OF(BENCH), NUMBER32, AT(seconds), 1, SECONDS_MAX},
+    {"reads", OF(BENCH), NUMBER32, AT(reads), 0, 100},
+    {"value-bytes", OF(BENCH), NUMBER32, AT(value_bytes), 0, VALUE_BYTES_MAX},
+    {"command", OF(BENCH), TEXT, AT(bench_command), 0, 0},
+    {"query", OF(BENCH), TEXT, AT(bench_query), 0, 0},
+    {"ttl", OF(LOCK), DURATION, AT(ttl_ms), 0, OPTIONS_TIMEOUT_MAX_MS},
+    {"ttl", OF(PUT), LIFETIME, AT(key_ttl_ms), 0, KEY_TTL_MAX_MS},
+    {"json", OF(PUT), STRICT_SWITCH, AT(is_json_value), 0, 0},
+    {"if-absent", OF(PUT), STRICT_SWITCH, AT(if_absent), 0, 0},
+    {"if-exists", OF(PUT), STRICT_SWITCH, AT(if_exists), 0, 0},
+    {"if-match", OF(PUT) | OF(DEL), NUMBER64, AT(if_match), 1, INT64_MAX},
+    {"prefix", OF(GET) | OF(DEL) | OF(LS) | OF(EXPORT), STRICT_SWITCH, AT(prefix), 0, 0},
+    {"prefix", OF(IMPORT), ANY_TEXT, AT(key_prefix), 0, 0},
+    {"all", OF(DEL), STRICT_SWITCH, AT(all), 0, 0},
+    {"raw", OF(GET), STRICT_SWITCH, AT(raw), 0, 0},
+    {"dry-run", OF(IMPORT), STRICT_SWITCH, AT(dry_run), 0, 0},
 };
 
 enum { ROWS = sizeof table / sizeof table[0] };
@@ -99,8 +147,11 @@ static bool set(struct options *options, const struct row *row, const char *valu
     size_t choice;
     switch (row->kind) {
     case TEXT:
+    case ANY_TEXT:
         memcpy(at, &value, sizeof value);
-        return value[0] != '\0';
+        return value[0] != '\0' || row->kind == ANY_TEXT;
+    case LIFETIME:
+        return parse_lifetime(value, row->maximum, (uint64_t *)(void *)at);
     case DURATION:
         return duration_parse(value, strlen(value), (uint32_t)row->maximum, (uint32_t *)(void *)at);
     case TIMEOUT:
@@ -133,8 +184,9 @@ static bool set(struct options *options, const struct row *row, const char *valu
         }
         return options_number(value, row->minimum, row->maximum, &options->from);
     case SWITCH:
+    case STRICT_SWITCH:
         *(bool *)at = strcmp(value, "true") == 0;
-        return true;
+        return row->kind == SWITCH || *(bool *)at || strcmp(value, "false") == 0;
     }
     return false;
 }
@@ -143,7 +195,11 @@ static bool set(struct options *options, const struct row *row, const char *valu
 static void describe(const struct row *row, char *out, size_t size) {
     switch (row->kind) {
     case TEXT:
+    case ANY_TEXT:
         snprintf(out, size, "it must not be empty");
+        return;
+    case LIFETIME:
+        snprintf(out, size, "it takes a duration with a unit, such as 30s, 5m, 12h or 7d, of at most 100 years");
         return;
     case DURATION:
     case TIMEOUT:
@@ -163,6 +219,7 @@ static void describe(const struct row *row, char *out, size_t size) {
                  row->minimum, row->maximum);
         return;
     case SWITCH:
+    case STRICT_SWITCH:
         snprintf(out, size, "it takes no value");
         return;
     }
@@ -186,6 +243,51 @@ __attribute__((format(printf, 2, 3))) static enum options_end wrong(struct readi
     return OPTIONS_WRONG;
 }
 
+static bool knows(enum options_command command, int of) {
+    return (of & (1 << command)) != 0;
+}
+
+/* Returns the row of the option at `at`, or ROWS. Of two rows with its name, it prefers the command's, even if the command
+ * is one of the later words. */
+static size_t find_row(const struct reading *reading, const char *const *at, const char **out_value) {
+    size_t first = command_line_find(*at, table, sizeof table[0], ROWS, out_value), command = reading->options.command;
+    while (command == OPTIONS_COMMANDS && *++at != NULL) {
+        choose(*at, names, OPTIONS_COMMANDS, &command);
+    }
+    for (size_t i = first; i < ROWS; i++) {
+        if (strcmp(table[i].name, table[first].name) == 0 && knows((enum options_command)command, table[i].of)) {
+            return i;
+        }
+    }
+    return first;
+}
+
+static enum options_end reject_option(struct reading *reading, const char *word) {
+    const char *known[ROWS];
+    size_t count = 0;
+    for (size_t i = 0; i < ROWS; i++) {
+        if (!reading->has_command || knows(reading->options.command, table[i].of)) {
+            known[count++] = table[i].name;
+        }
+    }
+    const char *meant = suggestion_for_option(word, known, count);
+    if (meant != NULL) {
+        return wrong(reading, "unknown option '%.*s'; did you mean --%s? See raftctl --help", MESSAGE_TEXT_MAX, word,
+                     meant);
+    }
+    return wrong(reading, "unknown option '%.*s'; see raftctl --help%s", MESSAGE_TEXT_MAX, word,
+                 reading->options.command == OPTIONS_PUT ? ". Before a value that begins with a dash, write --" : "");
+}
+
+static enum options_end reject_command(struct reading *reading, const char *word) {
+    const char *meant = suggestion_for_command(word, names, OPTIONS_COMMANDS);
+    if (meant != NULL) {
+        return wrong(reading, "unknown command '%.*s'; did you mean '%s'? See raftctl --help", MESSAGE_TEXT_MAX, word,
+                     meant);
+    }
+    return wrong(reading, "unknown command '%.*s'; see raftctl --help", MESSAGE_TEXT_MAX, word);
+}
+
 static enum options_end read_option(struct reading *reading, const char *const **at) {
     const char *word = **at, *value;
     if (strcmp(word, "--token") == 0 || strncmp(word, "--token=", 8) == 0) {
@@ -193,12 +295,12 @@ static enum options_end read_option(struct reading *reading, const char *const *
                      "a token on the command line could be read by everybody on this machine (ps) and stays in the shell's "
                      "history; use --token-file or RAFTCTL_TOKEN");
     }
-    const size_t found = command_line_find(word, table, sizeof table[0], ROWS, &value);
+    const size_t found = find_row(reading, *at, &value);
     const struct row *row = &table[found];
     if (found == ROWS) {
-        return wrong(reading, "unknown option '%.*s'; see raftctl --help", MESSAGE_TEXT_MAX, word);
+        return reject_option(reading, word);
     }
-    if (value == NULL && row->kind == SWITCH) {
+    if (value == NULL && (row->kind == SWITCH || row->kind == STRICT_SWITCH)) {
         value = "true";
     }
     if (value == NULL && (*at)[1] != NULL) {
@@ -221,7 +323,7 @@ static enum options_end read_word(struct reading *reading, const char *word) {
     if (!reading->has_command) {
         size_t command;
         if (!choose(word, names, OPTIONS_COMMANDS, &command)) {
-            return wrong(reading, "unknown command '%.*s'; see raftctl --help", MESSAGE_TEXT_MAX, word);
+            return reject_command(reading, word);
         }
         options->command = (enum options_command)command;
         reading->has_command = true;
@@ -232,10 +334,6 @@ static enum options_end read_word(struct reading *reading, const char *word) {
     }
     options->arguments[options->argument_count++] = word;
     return OPTIONS_RUN;
-}
-
-static bool knows(enum options_command command, int of) {
-    return of == ALL || of == (int)command || (of == READERS && (command == OPTIONS_QUERY || command == OPTIONS_BENCH));
 }
 
 static enum options_end check(struct reading *reading) {
@@ -280,7 +378,9 @@ enum options_end options_read(const char *const *arguments, const char *const *e
     bool only_words = false, help = false;
     enum options_end end = OPTIONS_RUN;
     for (const char *const *at = arguments; *at != NULL && end == OPTIONS_RUN; at++) {
-        if (only_words || (*at)[0] != '-' || (*at)[1] == '\0') {
+        bool is_negative_value = reading.options.command == OPTIONS_PUT && (*at)[0] == '-' && json_is_digit((*at)[1]);
+        if (only_words || (*at)[0] != '-' || (*at)[1] == '\0' || is_negative_value) {
+            reading.options.is_last_literal = only_words;
             end = read_word(&reading, *at);
         } else if (strcmp(*at, "--") == 0 && reading.options.command == OPTIONS_LOCK) {
             reading.options.program = at + 1; /* Its options are its own. */

@@ -16,6 +16,12 @@ enum {
 enum options_command {
     OPTIONS_PROPOSE,
     OPTIONS_QUERY,
+    OPTIONS_PUT,
+    OPTIONS_GET,
+    OPTIONS_DEL,
+    OPTIONS_LS,
+    OPTIONS_IMPORT,
+    OPTIONS_EXPORT,
     OPTIONS_STATUS,
     OPTIONS_WATCH,
     OPTIONS_MEMBERS,
@@ -55,6 +61,18 @@ struct options {
     const char *bench_command, *bench_query;
     uint32_t ttl_ms;            /* lock; 0: its own. */
     const char *const *program; /* lock: what stands behind --, NULL at the end; NULL: no --. */
+
+    bool is_last_literal;   /* The last argument follows "--". */
+    bool prefix;            /* get, del: the argument is a prefix. */
+    bool all;               /* del: the prefix may be empty. */
+    bool raw;               /* get: add no line end. */
+    bool is_json_value;     /* put: the value is JSON. */
+    uint64_t key_ttl_ms;    /* put; 0: the key does not expire. */
+    bool if_absent;         /* put */
+    bool if_exists;         /* put */
+    uint64_t if_match;      /* put, del: the key's last change must have this number; 0: any. */
+    const char *key_prefix; /* import: text to put before each key; may be NULL. */
+    bool dry_run;           /* import */
 };
 
 enum options_end { OPTIONS_RUN, OPTIONS_HELP, OPTIONS_VERSION, OPTIONS_WRONG };

@@ -14,7 +14,7 @@
 #include <string.h>
 #include <unistd.h>
 
-enum { KEY_BYTES = 16, KEY_SIZE = 2 * KEY_BYTES + 1, LINE_KEY_SIZE = RAFTCLIENT_KEY_MAX + 32 };
+enum { KEY_BYTES = 16, KEY_SIZE = 2 * KEY_BYTES + 1, LINE_KEY_SIZE = RAFTCLIENT_KEY_MAX + 32, LONG_FILE_BYTES = 100000 };
 
 static bool show(const struct ctl *ctl, const struct raftclient_answer *answer) {
     if (ctl->options->json) {
@@ -96,6 +96,17 @@ static int do_line(struct ctl *ctl, const struct lines *lines, const char *line,
     return code == CTL_DONE ? show_done(ctl, answer) : code;
 }
 
+/* Points to `import` if a user at a terminal proposes a long file that begins like an export. */
+static void suggest_import(const struct lines *lines, const char *line, size_t size) {
+    static const char *const beginnings[] = {"{\"op\":\"put\"", "{\"op\":\"set\"", "{\"put\":", "{\"grant\":"};
+    for (size_t i = 0; lines->total > LONG_FILE_BYTES && i < sizeof beginnings / sizeof beginnings[0]; i++) {
+        if (size > strlen(beginnings[i]) && memcmp(line, beginnings[i], strlen(beginnings[i])) == 0 &&
+            isatty(STDERR_FILENO)) {
+            fprintf(stderr, "raftctl: if this file only stores keys, raftctl import is far faster\n");
+        }
+    }
+}
+
 /* Many, in order; the first that fails ends it. */
 static int propose_lines(struct ctl *ctl, const char *path) {
     struct lines lines;
@@ -113,6 +124,9 @@ static int propose_lines(struct ctl *ctl, const char *path) {
         progress.file = NULL; /* The results are told there. */
     }
     while (code == CTL_DONE && lines_next(&lines, &line, &size)) {
+        if (done == 0) {
+            suggest_import(&lines, line, size);
+        }
         interrupt_hold(ctl->client);
         code = do_line(ctl, &lines, line, size, &progress);
         if (code == CTL_DONE) {
@@ -127,8 +141,7 @@ static int propose_lines(struct ctl *ctl, const char *path) {
     return !lines_close(&lines) && code == CTL_DONE ? CTL_FAILED : code;
 }
 
-/* A full disk or quota, unlike an election, rarely passes before the timeout. Prints that cause once. */
-static void report_full_storage(struct raftclient *client) {
+void propose_report_full_storage(struct raftclient *client) {
     if (strcmp(client->answer.code, "storage_full") == 0) {
         fprintf(stderr, "raftctl: retrying until the timeout: %s\n", client->answer.detail);
         client->on_retry = NULL;
@@ -141,6 +154,6 @@ int propose_run(struct ctl *ctl) {
     if (options->argument_count + (options->file != NULL) != 1) {
         return ctl_wrong("propose takes one command (JSON in quotes), or -, or --file FILE");
     }
-    ctl->client->on_retry = report_full_storage;
+    ctl->client->on_retry = propose_report_full_storage;
     return many ? propose_lines(ctl, options->file != NULL ? options->file : "-") : propose_one(ctl, options->arguments[0]);
 }

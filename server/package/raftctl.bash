@@ -1,7 +1,7 @@
 # Completion of raftctl for bash. What there is to complete is asked of the program itself, and the ids of members of the cluster.
 
-# PROGRAM ROLE: the ids of members whose role begins so. The line says how to reach them; bash cuts URLs in COMP_WORDS.
-_raftctl_ids() {
+# PROGRAM COMMAND ARGUMENT...: runs a command with the endpoints and credentials of the line. bash cuts URLs in COMP_WORDS.
+_raftctl_run() {
     local words reach=() i
     read -ra words <<<"${COMP_LINE-${COMP_WORDS[*]}}"
     for ((i = 1; i < ${#words[@]}; i++)); do
@@ -10,7 +10,17 @@ _raftctl_ids() {
         --endpoints | --token-file | --tls-*) reach+=("${words[i]}" "${words[i + 1]-}") ;;
         esac
     done
-    "$1" members --timeout 1s "${reach[@]}" 2>/dev/null | sed -n "s/^\([0-9][0-9]*\)  *$2.*/\1/p"
+    "$1" "$2" --timeout 1s "${reach[@]}" "${@:3}" 2>/dev/null
+}
+
+# PROGRAM ROLE: the ids of members whose role begins so.
+_raftctl_ids() {
+    _raftctl_run "$1" members | sed -n "s/^\([0-9][0-9]*\)  *$2.*/\1/p"
+}
+
+# PROGRAM PREFIX: the first keys with that prefix, each up to its next slash. Other users choose them, so it omits those that a shell would expand.
+_raftctl_keys() {
+    _raftctl_run "$1" ls -- "$2" | head -n 5000 | grep -x '[[:alnum:]_./:@%+=,-]*' | sed -E "s|^(.{${#2}}[^/]*/).*|\1|" | uniq
 }
 
 _raftctl() {
@@ -43,6 +53,11 @@ _raftctl() {
         mapfile -t COMPREPLY < <(compgen -W "$(_raftctl_ids "$program" learner)" -- "$word")
     elif [ "$before" = transfer ]; then
         mapfile -t COMPREPLY < <(compgen -W "$(_raftctl_ids "$program" voter)" -- "$word")
+    elif [ "$command" = import ] && [ "$before" != --prefix ]; then
+        mapfile -t COMPREPLY < <(compgen -f -- "$word")
+    elif [[ $command =~ ^(put|get|del|ls|export)$ && $before =~ ^($command|--prefix|--watch|--raw|--json)$ ]]; then
+        mapfile -t COMPREPLY < <(_raftctl_keys "$program" "$word")
+        [[ ${COMPREPLY[0]-} != */ ]] || compopt -o nospace 2>/dev/null
     elif ((COMP_CWORD == i + 1)); then
         mapfile -t COMPREPLY < <(compgen -W "$(sed -n "s/^  raftctl $command \[\{0,1\}\([a-z][a-z-]*\)\]\{0,1\} .*/\1/p" <<<"$help")" -- "$word")
     fi

@@ -32,6 +32,31 @@ START_TEST(a_command_has_arguments_and_options_on_either_side) {
 }
 END_TEST
 
+START_TEST(prefix_and_ttl_depend_on_the_command) {
+    RUNS("--prefix", "app/", "import", "file");
+    ck_assert_str_eq(options.key_prefix, "app/");
+    RUNS("--prefix", "del", "import");
+    ck_assert(options.prefix && options.command == OPTIONS_DEL);
+    WRONG("it takes no value", "export", "--prefix=app/");
+    RUNS("put", "k", "-5", "--ttl", "90d");
+    ck_assert_uint_eq(options.key_ttl_ms, 7776000000);
+    ck_assert_str_eq(options.arguments[1], "-5");
+    WRONG("with a unit", "put", "k", "v", "--ttl", "30");
+    WRONG("with a unit", "lock", "k", "--ttl", "90d");
+}
+END_TEST
+
+START_TEST(unknown_command_or_option_gets_a_suggestion) {
+    WRONG("did you mean 'status'?", "stauts");
+    WRONG("did you mean 'get'?", "GET");
+    WRONG("did you mean 'del'?", "rm");
+    WRONG("did you mean 'members'?", "member");
+    WRONG("did you mean --prefix?", "get", "-recurse");
+    WRONG("did you mean --dry-run?", "import", "--dryrun");
+    WRONG("unknown option '--recurse'; see", "status", "--recurse");
+}
+END_TEST
+
 START_TEST(there_are_defaults) {
     RUNS("watch");
     ck_assert_str_eq(options.endpoints, "http://127.0.0.1:8001");
@@ -92,7 +117,7 @@ END_TEST
 
 START_TEST(what_cannot_be_is_wrong_and_says_so) {
     WRONG("a command is missing", "--output", "json");
-    WRONG("unknown command 'get'", "get");
+    WRONG("unknown command 'xyz'; see", "xyz");
     WRONG("unknown option '--nope'", "status", "--nope");
     WRONG("unknown option '-x'", "status", "-x");
     WRONG("--file needs a value", "propose", "--file");
@@ -171,6 +196,8 @@ END_TEST
 
 static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, a_command_has_arguments_and_options_on_either_side);
+    tcase_add_test(tcase, prefix_and_ttl_depend_on_the_command);
+    tcase_add_test(tcase, unknown_command_or_option_gets_a_suggestion);
     tcase_add_test(tcase, there_are_defaults);
     tcase_add_test(tcase, values_are_read_within_bounds);
     tcase_add_test(tcase, what_stands_behind_the_dashes_of_lock_is_a_command_of_its_own);

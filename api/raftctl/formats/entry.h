@@ -1,0 +1,54 @@
+/* A key with its value and TTL, as a file or a node supplies it, and its line in an export. */
+#ifndef RAFTCTL_ENTRY_H
+#define RAFTCTL_ENTRY_H
+
+#include "server/json/json.h"
+
+struct entry {
+    struct json_span key;   /* Decoded bytes. Borrowed. */
+    struct json_span value; /* Borrowed. */
+    bool is_key_text;       /* The key comes from a JSON string, so it may have lone surrogates. */
+    bool is_json;           /* The value is a scanned JSON text. Otherwise it is plain bytes. */
+    uint64_t ttl_ms;        /* 0: the key does not expire. */
+    uint64_t lease;         /* Keys with the same lease expire together. 0: none. */
+    uint64_t modified;      /* Number of the key's last change. 0: unknown. */
+    uint64_t line;          /* Line of the file on which the entry begins. */
+};
+
+/* Storage for decoded bytes. Zero-initialize it; the owner frees `data`. */
+struct entry_bytes {
+    char *data;
+    size_t capacity;
+};
+
+/* Storage for one decoded entry, reused from entry to entry. */
+struct entry_buffers {
+    struct entry_bytes key;
+    struct entry_bytes value;
+};
+
+void entry_buffers_free(struct entry_buffers *buffers);
+
+/* Returns the bytes of a JSON string, which stay in `storage` until its next use. */
+struct json_span entry_decode_string(struct json_span string, struct entry_bytes *storage);
+/* Decodes a JSON string in base64. `null` or a missing member yields no bytes. Returns false for anything else. */
+bool entry_decode_base64(struct json_span string, struct entry_bytes *storage, struct json_span *out_bytes);
+/* Parses a 64-bit integer, with or without quotes. A negative one wraps around. Returns false if it is none. */
+bool entry_parse_int64(struct json_span number, uint64_t *out_number);
+
+/* Parses a line of an export, or an entry of /v1/kv. `value.data` is NULL if the object has no value. Returns NULL on
+ * success, or else the cause. */
+const char *entry_parse(struct json_span object, struct entry_buffers *buffers, struct entry *out_entry);
+
+/* Returns the value as bytes: the text of a JSON string, decoded into `storage`, or else the value as it is. */
+struct json_span entry_value_bytes(const struct entry *entry, struct entry_bytes *storage);
+
+/* Returns true if the bytes are valid UTF-8. */
+bool entry_is_utf8(struct json_span bytes);
+
+/* Writes `key` and `value` into an open object; `key_base64` and `value_base64` for bytes that are not UTF-8. */
+void entry_write_members(struct json_writer *writer, const struct entry *entry);
+/* Writes the line of an export, without the line end. For `hashmap` it is also the command that stores the key. */
+void entry_write_line(struct json_writer *writer, const struct entry *entry);
+
+#endif

@@ -1,0 +1,224 @@
+#include "api/raftctl/formats/source.h"
+
+#include "server/base/memory.h"
+#include "server/base/text_encoding.h"
+
+#include <errno.h>
+#include <stdarg.h>
+#include <stdlib.h>
+
+void source_open(struct source *source, FILE *file, size_t entry_max) {
+    *source = (struct source){.file = file, .chunk_bytes = SOURCE_CHUNK_BYTES, .entry_max = entry_max, .line = 1};
+    source->data = memory_grow(NULL, &source->capacity, 1, 1);
+}
+
+void source_close(struct source *source) {
+    free(source->data);
+    source->data = NULL;
+}
+
+bool source_fail(struct source *source, uint64_t line, const char *format, ...) {
+    if (source->error[0] == '\0') {
+        va_list arguments;
+        va_start(arguments, format);
+        vsnprintf(source->error, sizeof source->error, format, arguments);
+        va_end(arguments);
+        source->error_line = line;
+    }
+    source->has_ended = true;
+    return false;
+}
+
+/* -- Reading and decoding -- */
+
+static void append_byte(struct source *source, uint32_t byte) {
+    if (byte != '\n' || !source->is_after_cr) {
+        source->data[source->size++] = (char)(byte == '\r' ? '\n' : byte);
+    }
+    source->is_after_cr = byte == '\r';
+}
+
+static void append_character(struct source *source, uint32_t code) {
+    static const uint32_t leads[] = {0, 0xC0, 0xE0, 0xF0};
+    unsigned rest = code < 0x80 ? 0 : code < 0x800 ? 1 : code < 0x10000 ? 2 : 3;
+    append_byte(source, leads[rest] | code >> (6 * rest));
+    while (rest-- > 0) {
+        append_byte(source, 0x80 | ((code >> (6 * rest)) & 0x3F));
+    }
+}
+
+/* Appends a code unit of UTF-16 or UTF-32. Returns false if it is invalid at this position. */
+static bool append_unit(struct source *source, uint32_t unit) {
+    uint32_t high = source->high_surrogate;
+    bool is_low = unit >= 0xDC00 && unit <= 0xDFFF;
+    if (is_low != (high != 0) || unit > 0x10FFFF) {
+        return false;
+    }
+    source->high_surrogate = unit >= 0xD800 && unit <= 0xDBFF ? unit : 0;
+    if (source->high_surrogate == 0) {
+        append_character(source, is_low ? 0x10000 + ((high - 0xD800) << 10) + (unit - 0xDC00) : unit);
+    }
+    return true;
+}
+
+static void append_wide(struct source *source, const unsigned char *bytes, size_t size) {
+    unsigned width = source->unit_bytes;
+    bool is_valid = true;
+    for (size_t at = 0; is_valid && at + width <= size; at += width) {
+        uint32_t unit = 0;
+        for (unsigned i = 0; i < width; i++) {
+            unit = unit << 8 | bytes[at + (source->is_big_endian ? i : width - 1 - i)];
+        }
+        is_valid = append_unit(source, unit);
+    }
+    if (!is_valid || size % width != 0 || (source->has_ended && source->high_surrogate != 0)) {
+        source_fail(source, source_line_at(source, source->size - source->at),
+                    "the file begins as UTF-%u, but has an invalid character here", 8 * width);
+    }
+}
+
+static void read_chunk(struct source *source) {
+    unsigned char bytes[SOURCE_CHUNK_BYTES];
+    size_t size = fread(bytes, 1, source->chunk_bytes, source->file);
+    if (ferror(source->file)) {
+        source_fail(source, 0, "cannot be read: %s", strerror(errno));
+        return;
+    }
+    source->has_ended = size < source->chunk_bytes;
+    source->bytes_read += size;
+    if (source->unit_bytes == 0) {
+        const char *wide = text_encoding_detect_wide((const char *)bytes, size);
+        source->unit_bytes = wide == NULL ? 1 : strcmp(wide, "UTF-16") == 0 ? 2 : 4;
+        source->is_big_endian = wide != NULL && (bytes[0] == 0 || bytes[0] == 0xFE);
+    }
+    if (source->at > 0) {
+        source->size -= source->at;
+        memmove(source->data, source->data + source->at, source->size);
+        source->at = 0;
+    }
+    source->data = memory_grow(source->data, &source->capacity, source->size + 2 * size, 1);
+    if (source->unit_bytes > 1) {
+        append_wide(source, bytes, size);
+    } else if (!source->is_after_cr && memchr(bytes, '\r', size) == NULL) {
+        memcpy(source->data + source->size, bytes, size);
+        source->size += size;
+    } else {
+        for (size_t i = 0; i < size; i++) {
+            append_byte(source, bytes[i]);
+        }
+    }
+}
+
+int source_fill(struct source *source, size_t offset) {
+    while (offset >= source->size - source->at && !source->has_ended) {
+        read_chunk(source);
+    }
+    if (offset >= source->size - source->at) {
+        return SOURCE_END;
+    }
+    if (offset > source->entry_max) {
+        source_fail(source, source->line,
+                    "the entry is too large: it has more than %zu bytes, or lacks a closing quote or bracket",
+                    source->entry_max);
+        return SOURCE_END;
+    }
+    return (unsigned char)source->data[source->at + offset];
+}
+
+/* -- The window -- */
+
+bool source_has_text(struct source *source, size_t offset, const char *text) {
+    for (; *text != '\0'; text++) {
+        if (source_peek(source, offset++) != (unsigned char)*text) {
+            return false;
+        }
+    }
+    return true;
+}
+
+uint64_t source_line_at(const struct source *source, size_t offset) {
+    const char *at = source->data + source->at, *end = at + offset;
+    uint64_t line = source->line;
+    for (; (at = memchr(at, '\n', (size_t)(end - at))) != NULL; at++) {
+        line++;
+    }
+    return line;
+}
+
+struct json_span source_take(struct source *source, size_t size) {
+    struct json_span bytes = {source->data + source->at, size};
+    source->line = source_line_at(source, size);
+    source->at += size;
+    return bytes;
+}
+
+int source_skip_space(struct source *source) {
+    for (bool in_comment = false;;) {
+        int byte = source_peek(source, 0);
+        if (byte == SOURCE_END) {
+            return byte;
+        }
+        /* "//" at the start of a key is common in .npmrc and etcd, so it needs a space to begin a comment. */
+        in_comment = byte != '\n' && (in_comment || byte == '#' || (byte == '/' && source_has_text(source, 0, "// ")));
+        if (in_comment || byte == ' ' || byte == '\t' || byte == '\n') {
+            source_take(source, 1);
+        } else if (byte == 0xEF && source_has_text(source, 0, "\xEF\xBB\xBF")) {
+            source_take(source, 3);
+        } else {
+            return byte;
+        }
+    }
+}
+
+/* -- JSON -- */
+
+size_t source_measure_json(struct source *source, size_t limit, bool is_one_line) {
+    size_t depth = 0, size = 0;
+    bool in_string = false, is_escaped = false;
+    for (int byte; size < limit && (byte = source_peek(source, size)) != SOURCE_END; size++) {
+        if (byte == '\n' && (is_one_line || in_string)) {
+            break;
+        }
+        if (in_string) {
+            in_string = is_escaped || byte != '"';
+            is_escaped = !is_escaped && byte == '\\';
+            if (!in_string && depth == 0) {
+                return size + 1;
+            }
+        } else if (byte == '"') {
+            in_string = true;
+        } else if (byte == '{' || byte == '[') {
+            depth++;
+        } else if (depth > 0 && (byte == '}' || byte == ']') && --depth == 0) {
+            return size + 1;
+        } else if (depth == 0 && strchr(",]} \t\n", byte) != NULL) {
+            break;
+        }
+    }
+    return size;
+}
+
+bool source_take_json(struct source *source, bool is_one_line, struct json_span *out_value) {
+    size_t size = source_measure_json(source, SIZE_MAX, is_one_line), offset;
+    int next = source_peek(source, size);
+    const char *text = source->data + source->at;
+    if (source->error[0] != '\0') {
+        return false;
+    }
+    if (json_scan(text, size, out_value, &offset)) {
+        source_take(source, size);
+        return true;
+    }
+    uint64_t line = source_line_at(source, offset);
+    if (offset == size && size > 0 && (next == SOURCE_END || next == '\n')) {
+        return source_fail(source, line, "invalid JSON: the %s ends in the middle of a value",
+                           next == SOURCE_END ? "file" : "line");
+    }
+    if (size == 0) {
+        return source_fail(source, line, "invalid JSON: %s", next == SOURCE_END ? "the file ends too early" : "no value");
+    }
+    char shown[sizeof "byte 0xFF"];
+    unsigned byte = offset < size ? (unsigned char)text[offset] : (unsigned)next;
+    snprintf(shown, sizeof shown, byte >= ' ' && byte < 0x7F ? "'%c'" : "byte 0x%02X", byte & 0xFF);
+    return source_fail(source, line, "invalid JSON at %s%s", shown, json_reason(text, size, offset));
+}

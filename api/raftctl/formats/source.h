@@ -1,0 +1,61 @@
+/* A window on a text file of any size. Converts UTF-16 and UTF-32 to UTF-8 and all line ends to LF, and counts lines. */
+#ifndef RAFTCTL_SOURCE_H
+#define RAFTCTL_SOURCE_H
+
+#include "server/json/json.h"
+
+#include <stdio.h>
+
+enum { SOURCE_END = -1, SOURCE_CHUNK_BYTES = 64 * 1024, SOURCE_ERROR_SIZE = 512 };
+
+struct source {
+    FILE *file;         /* Borrowed. */
+    size_t chunk_bytes; /* Bytes of one read: a multiple of 4, at most SOURCE_CHUNK_BYTES. */
+    size_t entry_max;   /* Bytes of the longest entry, which limits the window. */
+    char *data;         /* Owned. The window is data[at] to data[size - 1]. */
+    size_t at;
+    size_t size;
+    size_t capacity;
+    uint64_t line;       /* Line of data[at], from 1. */
+    uint64_t bytes_read; /* Bytes that were read from the file. */
+    unsigned unit_bytes; /* 1 for UTF-8, 2 for UTF-16, 4 for UTF-32; 0 before the first read. */
+    bool is_big_endian;
+    uint32_t high_surrogate; /* First half of a character of UTF-16, or 0. */
+    bool is_after_cr;
+    bool has_ended;
+    uint64_t error_line;           /* 0 if the error concerns the whole file. */
+    char error[SOURCE_ERROR_SIZE]; /* The first error, or "". */
+};
+
+void source_open(struct source *source, FILE *file, size_t entry_max);
+void source_close(struct source *source);
+
+/* Records an error, unless there is one already. Returns false. */
+__attribute__((format(printf, 3, 4))) bool source_fail(struct source *source, uint64_t line, const char *format, ...);
+
+/* Reads until the window has the byte at `offset`. Returns it, or SOURCE_END. */
+int source_fill(struct source *source, size_t offset);
+
+/* Returns the byte at `offset` in the window. Returns SOURCE_END at the end of the file, after an error, and beyond
+ * `entry_max`. Invalidates pointers into the window. */
+static inline int source_peek(struct source *source, size_t offset) {
+    bool is_present = offset < source->size - source->at && offset <= source->entry_max;
+    return is_present ? (unsigned char)source->data[source->at + offset] : source_fill(source, offset);
+}
+
+/* Returns true if `text` is at `offset` in the window. */
+bool source_has_text(struct source *source, size_t offset, const char *text);
+/* Returns the line of the byte at `offset`, which the caller has peeked at. */
+uint64_t source_line_at(const struct source *source, size_t offset);
+/* Consumes bytes that the caller has peeked at. Returns them; they are valid until the next peek. */
+struct json_span source_take(struct source *source, size_t size);
+/* Consumes white space, byte order marks and comments. Returns the next byte, or SOURCE_END. */
+int source_skip_space(struct source *source);
+
+/* Returns the size of the JSON value at the start of the window, going by brackets and quotes alone. Stops at `limit`, and
+ * at a line end if `is_one_line`. */
+size_t source_measure_json(struct source *source, size_t limit, bool is_one_line);
+/* Consumes and validates one JSON value, which is valid until the next peek. Returns false after an error. */
+bool source_take_json(struct source *source, bool is_one_line, struct json_span *out_value);
+
+#endif

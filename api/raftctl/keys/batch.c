@@ -1,0 +1,263 @@
+#include "api/raftctl/keys/batch.h"
+
+#include "server/base/memory.h"
+#include "server/machine/etcd/codec/base64.h"
+#include "server/machine/etcd/txn_check.h"
+#include "server/machine/hashmap/hashmap.h"
+
+#include <inttypes.h>
+#include <stdlib.h>
+
+enum {
+    ETCD_OPERATIONS_MAX = 128, /* The limit below feature level 3, whatever the nodes' options are. */
+    FRAME_BYTES = 48,          /* Upper bound for the text around the keys of a transaction, and around each key. */
+    TXN_DEPTH = 3,             /* Levels of JSON around a value in a txn of `hashmap`. */
+    SEEN_SLOTS = 2 * BATCH_KEYS_MAX
+};
+
+struct batcher {
+    const struct target *target;
+    uint64_t lease_salt;
+    void (*on_batch)(void *context, const struct batch *batch);
+    void *context;
+    size_t group_size; /* Puts in each nested txn of `etcd`. */
+    size_t keys_max;
+    size_t bytes_max;
+    uint64_t own_leases; /* Number of keys that have got a lease of their own. */
+
+    struct batch batch;
+    struct json_writer items;    /* The JSON object of each key, without separators. */
+    size_t ends[BATCH_KEYS_MAX]; /* End of each object in `items`. */
+    struct batch_lease leases[BATCH_KEYS_MAX];
+    uint32_t seen[SEEN_SLOTS]; /* Hash set of the batch's keys; 0 is a free slot. */
+
+    struct json_writer item; /* The object of the entry that is being added. */
+    struct json_writer command;
+    struct entry_bytes value;
+    char cause[BATCH_CAUSE_SIZE];
+};
+
+struct batcher *batcher_create(const struct target *target, uint64_t lease_salt,
+                               void (*on_batch)(void *context, const struct batch *batch), void *context) {
+    struct batcher *batcher = memory_zalloc(sizeof *batcher);
+    batcher->target = target;
+    batcher->lease_salt = lease_salt;
+    batcher->on_batch = on_batch;
+    batcher->context = context;
+    /* A nested txn may have the operations that its parent leaves, so halves give the most keys. */
+    batcher->group_size = (target->operations_max < ETCD_OPERATIONS_MAX ? target->operations_max : ETCD_OPERATIONS_MAX) / 2;
+    batcher->keys_max = target->is_etcd     ? batcher->group_size * batcher->group_size
+                        : target->level > 0 ? BATCH_KEYS_MAX
+                                            : 1;
+    batcher->bytes_max = target->command_max < BATCH_BYTES_MAX ? target->command_max : BATCH_BYTES_MAX;
+    return batcher;
+}
+
+void batcher_destroy(struct batcher *batcher) {
+    json_writer_discard(&batcher->items);
+    json_writer_discard(&batcher->item);
+    json_writer_discard(&batcher->command);
+    free(batcher->value.data);
+    free(batcher);
+}
+
+/* -- Commands -- */
+
+static void append_text(struct json_writer *writer, const char *text) {
+    json_write_bytes(writer, text, strlen(text));
+}
+
+static void append_item(struct batcher *batcher, const char *before, size_t index, const char *after) {
+    size_t begin = index > 0 ? batcher->ends[index - 1] : 0;
+    append_text(&batcher->command, before);
+    json_write_bytes(&batcher->command, batcher->items.data + begin, batcher->ends[index] - begin);
+    append_text(&batcher->command, after);
+}
+
+static void write_hashmap_command(struct batcher *batcher, size_t count) {
+    if (count == 1) {
+        append_item(batcher, "", 0, "");
+        return;
+    }
+    for (size_t i = 0; i < count; i++) {
+        append_item(batcher, i == 0 ? "{\"op\":\"txn\",\"then\":[" : ",", i, i + 1 == count ? "]}" : "");
+    }
+}
+
+static void write_etcd_command(struct batcher *batcher, size_t count) {
+    if (count == 1) {
+        append_item(batcher, "{\"put\":", 0, "}");
+        return;
+    }
+    append_text(&batcher->command, "{\"txn\":{\"success\":[");
+    for (size_t i = 0; i < count; i++) {
+        bool ends_group = (i + 1) % batcher->group_size == 0 || i + 1 == count;
+        append_text(&batcher->command, i > 0 ? "," : "");
+        append_text(&batcher->command, i % batcher->group_size == 0 ? "{\"request_txn\":{\"success\":[" : "");
+        append_item(batcher, "{\"request_put\":", i, ends_group ? "}]}}" : "}");
+    }
+    append_text(&batcher->command, "]}}");
+}
+
+void batcher_flush(struct batcher *batcher) {
+    struct batch *batch = &batcher->batch;
+    if (batch->key_count == 0) {
+        return;
+    }
+    batcher->command.size = 0;
+    (batcher->target->is_etcd ? write_etcd_command : write_hashmap_command)(batcher, batch->key_count);
+    batch->command = (struct json_span){batcher->command.data, batcher->command.size};
+    batch->leases = batcher->leases;
+    batcher->on_batch(batcher->context, batch);
+    *batch = (struct batch){0};
+    batcher->items.size = 0;
+    memset(batcher->seen, 0, sizeof batcher->seen);
+}
+
+/* -- One entry -- */
+
+static size_t measure_depth(const struct entry *entry) {
+    size_t depth = 0, deepest = 0;
+    bool in_string = false;
+    for (size_t at = 0; entry->is_json && json_type(entry->value) >= JSON_ARRAY && at < entry->value.size; at++) {
+        char byte = entry->value.data[at];
+        at += in_string && byte == '\\';
+        in_string = in_string != (byte == '"');
+        depth += !in_string && (byte == '[' || byte == '{');
+        depth -= !in_string && (byte == ']' || byte == '}');
+        deepest = depth > deepest ? depth : deepest;
+    }
+    return deepest;
+}
+
+static const char *check_entry(const struct target *target, const struct entry *entry) {
+    _Static_assert(ETCD_KEY_SIZE_MAX == 4080 && PAIR_KEY_SIZE_MAX == 4096, "the sentences below name the limits");
+    const struct machine_keys keys = {.written = true, .key = entry->key.data, .key_size = entry->key.size};
+    if (target->writable != NULL && !prefixes_cover(target->writable, &keys)) {
+        return "forbidden: the token may not write this key";
+    }
+    if (entry->ttl_ms > HASHMAP_TTL_MS_MAX) {
+        return "the TTL is longer than 100 years";
+    }
+    if (target->is_etcd) {
+        return entry->key.size == 0                  ? "the state machine etcd has no empty key"
+               : entry->key.size > ETCD_KEY_SIZE_MAX ? "the key is too long: it may have 4080 bytes"
+                                                     : NULL;
+    }
+    if (entry->key.size > PAIR_KEY_SIZE_MAX) {
+        return "the key is too long: it may have 4096 bytes";
+    }
+    if (!entry->is_key_text && !entry_is_utf8(entry->key)) {
+        return "the key is not UTF-8, which hashmap requires; --machine etcd stores any bytes";
+    }
+    if (!entry->is_json && !entry_is_utf8(entry->value)) {
+        return "the value is not UTF-8, which hashmap requires; convert it or encode it as base64, or use --machine etcd";
+    }
+    if (entry->ttl_ms > 0 && target->level == 0) {
+        return "a TTL needs a newer feature level; see raftctl upgrade";
+    }
+    return measure_depth(entry) >= JSON_DEPTH_MAX ? "the value nests arrays and objects too deeply" : NULL;
+}
+
+static void write_hashmap_item(struct batcher *batcher, const struct entry *entry) {
+    struct json_writer *item = &batcher->item;
+    json_write_object_begin(item);
+    /* Unlike `put`, `set` does not return the previous value, which could exceed the limit for the results of a txn. */
+    json_write_member_text(item, "op", batcher->target->level > 0 ? "set" : "put");
+    entry_write_members(item, entry);
+    if (entry->ttl_ms > 0) {
+        json_write_member_uint64(item, "ttl_ms", entry->ttl_ms);
+    }
+    json_write_object_end(item);
+}
+
+static void write_etcd_item(struct batcher *batcher, const struct entry *entry, uint64_t lease) {
+    struct json_writer *item = &batcher->item;
+    json_write_object_begin(item);
+    json_write_name(item, "key");
+    base64_write(item, entry->key);
+    json_write_name(item, "value");
+    base64_write(item, entry_value_bytes(entry, &batcher->value));
+    if (lease != 0) {
+        char id[sizeof "9223372036854775807"];
+        snprintf(id, sizeof id, "%" PRId64, (int64_t)lease);
+        json_write_member_text(item, "lease", id);
+    }
+    json_write_object_end(item);
+}
+
+/* Returns the ID of the new lease for an entry, or 0 if it needs none. The ID in the file may belong to another client in
+ * this cluster, so it only decides which keys share a lease. */
+static uint64_t choose_lease(struct batcher *batcher, const struct entry *entry) {
+    if (!batcher->target->is_etcd || entry->ttl_ms == 0) {
+        return 0;
+    }
+    uint64_t salt = batcher->lease_salt;
+    uint64_t id = (entry->lease != 0 ? salt + entry->lease : ~salt + ++batcher->own_leases) & INT64_MAX;
+    return id != 0 ? id : 1;
+}
+
+/* Adds the key to the hash set. Returns false if the batch probably has it already. */
+static bool mark_key(struct batcher *batcher, struct json_span key) {
+    uint32_t hash = 2166136261U; /* FNV-1a */
+    for (size_t i = 0; i < key.size; i++) {
+        hash = (hash ^ (unsigned char)key.data[i]) * 16777619U;
+    }
+    hash += hash == 0;
+    size_t slot = hash % SEEN_SLOTS;
+    while (batcher->seen[slot] != 0 && batcher->seen[slot] != hash) {
+        slot = (slot + 1) % SEEN_SLOTS;
+    }
+    bool is_new = batcher->seen[slot] == 0;
+    batcher->seen[slot] = hash;
+    return is_new;
+}
+
+static void append_entry(struct batcher *batcher, const struct entry *entry, uint64_t lease) {
+    struct batch *batch = &batcher->batch;
+    json_write_bytes(&batcher->items, batcher->item.data, batcher->item.size);
+    batch->first_line = batch->key_count == 0 ? entry->line : batch->first_line;
+    batch->last_line = entry->line;
+    batcher->ends[batch->key_count++] = batcher->items.size;
+    if (lease != 0 && (batch->lease_count == 0 || batcher->leases[batch->lease_count - 1].id != lease)) {
+        batcher->leases[batch->lease_count++] = (struct batch_lease){lease, (entry->ttl_ms + 999) / 1000};
+    }
+}
+
+const char *batcher_add(struct batcher *batcher, const struct entry *entry) {
+    const struct target *target = batcher->target;
+    const char *cause = check_entry(target, entry);
+    if (cause != NULL) {
+        return cause;
+    }
+    uint64_t lease = choose_lease(batcher, entry);
+    batcher->item.size = 0;
+    batcher->item.need_comma = false;
+    if (target->is_etcd) {
+        write_etcd_item(batcher, entry, lease);
+    } else {
+        write_hashmap_item(batcher, entry);
+    }
+    size_t size = batcher->item.size + (target->is_etcd ? strlen("{\"put\":}") : 0);
+    if (size > target->command_max) {
+        snprintf(batcher->cause, sizeof batcher->cause,
+                 "the value is too large: its command has %zu bytes, and the cluster accepts %" PRIu64
+                 " (--max-command-bytes)",
+                 size, target->command_max);
+        return batcher->cause;
+    }
+    size_t count = batcher->batch.key_count;
+    bool is_alone = !target->is_etcd && measure_depth(entry) + TXN_DEPTH > JSON_DEPTH_MAX;
+    bool is_full =
+        count >= batcher->keys_max || batcher->items.size + size + (count + 2) * FRAME_BYTES > batcher->bytes_max;
+    /* A txn of `etcd` may put a key only once. */
+    if (is_alone || is_full || (target->is_etcd && !mark_key(batcher, entry->key))) {
+        batcher_flush(batcher);
+        mark_key(batcher, entry->key);
+    }
+    append_entry(batcher, entry, lease);
+    if (is_alone) {
+        batcher_flush(batcher);
+    }
+    return NULL;
+}

@@ -1,0 +1,39 @@
+/* Checks entries against the limits of a cluster, and packs them into transactions. A transaction is one command, so a
+ * session applies it exactly once: unlike with NDJSON, no late copy of a retried request can overwrite a newer value. */
+#ifndef RAFTCTL_BATCH_H
+#define RAFTCTL_BATCH_H
+
+#include "api/raftctl/formats/entry.h"
+#include "api/raftctl/keys/target.h"
+
+enum { BATCH_KEYS_MAX = 4096, BATCH_BYTES_MAX = 512 * 1024, BATCH_CAUSE_SIZE = 200 };
+
+/* A lease of `etcd` that must exist before the batch is proposed. */
+struct batch_lease {
+    uint64_t id;
+    uint64_t ttl_s;
+};
+
+/* A complete batch. Its memory is borrowed for the callback. */
+struct batch {
+    size_t key_count;
+    uint64_t first_line;
+    uint64_t last_line;
+    size_t lease_count;
+    const struct batch_lease *leases;
+    struct json_span command;
+};
+
+struct batcher;
+
+/* Creates a batcher that passes each complete batch to `on_batch`. `lease_salt` makes the IDs of its leases unique. */
+struct batcher *batcher_create(const struct target *target, uint64_t lease_salt,
+                               void (*on_batch)(void *context, const struct batch *batch), void *context);
+void batcher_destroy(struct batcher *batcher);
+
+/* Adds an entry. Returns NULL, or else the reason why the cluster would reject it, which is valid until the next call. */
+const char *batcher_add(struct batcher *batcher, const struct entry *entry);
+/* Completes the current batch, unless it is empty. */
+void batcher_flush(struct batcher *batcher);
+
+#endif

@@ -1,0 +1,146 @@
+#include "api/raftctl/keys/import_write.h"
+
+#include "api/raftctl/interrupt.h"
+#include "api/raftctl/keys/spool.h"
+#include "api/raftctl/progress.h"
+
+#include "api/client/call.h"
+#include "api/client/clock.h"
+
+#include "server/base/memory.h"
+
+#include <inttypes.h>
+#include <stdlib.h>
+
+enum { RETRY_PAUSE_MS = 200, ERROR_SIZE = 256 };
+
+struct writing {
+    struct ctl *ctl;
+    struct progress progress;
+    uint64_t key_count;
+    uint64_t written;   /* Keys of the batches that are done. */
+    uint64_t last_line; /* Line of the last of these keys. */
+    struct batch batch; /* The current one. */
+    struct batch_lease leases[BATCH_KEYS_MAX];
+    struct entry_bytes command;
+    struct verdict_problem grant_problem; /* The first rejected grant of the last attempt. */
+};
+
+void import_write_spool(FILE *spool, const struct batch *batch) {
+    fwrite(batch, sizeof *batch, 1, spool);
+    fwrite(batch->leases, sizeof *batch->leases, batch->lease_count, spool);
+    fwrite(batch->command.data, 1, batch->command.size, spool);
+}
+
+static bool read_batch(struct writing *writing, FILE *spool) {
+    struct batch *batch = &writing->batch;
+    if (!spool_read(spool, batch, sizeof *batch)) {
+        return false;
+    }
+    writing->command.data = memory_grow(writing->command.data, &writing->command.capacity, batch->command.size, 1);
+    batch->leases = writing->leases;
+    batch->command.data = writing->command.data;
+    return spool_read(spool, writing->leases, batch->lease_count * sizeof *writing->leases) &&
+           spool_read(spool, writing->command.data, batch->command.size);
+}
+
+/* Grants the leases of the batch in one request. A repeated or late grant is harmless: its lease exists, or stays empty.
+ * If a single grant fails, the batch fails for want of its lease. */
+static const struct raftclient_answer *grant_leases(struct writing *writing, uint64_t extra_s) {
+    struct raftclient *client = writing->ctl->client;
+    struct json_writer body = {0};
+    for (size_t i = 0; i < writing->batch.lease_count; i++) {
+        char line[sizeof "{\"grant\":{\"ID\":\"18446744073709551615\",\"TTL\":\"18446744073709551615\"}}\n"];
+        int size = snprintf(line, sizeof line, "{\"grant\":{\"ID\":\"%" PRIu64 "\",\"TTL\":\"%" PRIu64 "\"}}\n",
+                            writing->leases[i].id, writing->leases[i].ttl_s + extra_s);
+        json_write_bytes(&body, line, (size_t)size);
+    }
+    const struct call call = {.method = "POST",
+                              .path = "/v1/propose",
+                              .body = body.data,
+                              .body_size = body.size,
+                              .content_type = "Content-Type: application/x-ndjson",
+                              .kind = VERDICT_READ, /* Its outcome does not matter for the keys. */
+                              .takes_timeout = true,
+                              .deadline_ms = call_deadline(client)};
+    call_begin(client);
+    const struct raftclient_answer *response = call_run(client, &call);
+    json_writer_discard(&body);
+    writing->grant_problem.code[0] = '\0';
+    const char *line = response->body, *end;
+    for (; writing->grant_problem.code[0] == '\0' && (end = strchr(line, '\n')) != NULL; line = end + 1) {
+        verdict_read_problem(line, (size_t)(end - line), &writing->grant_problem);
+    }
+    return response;
+}
+
+/* Proposes the batch. If a lease has expired or was not granted, the batch has had no effect, and is tried again. */
+static const struct raftclient_answer *propose_batch(struct writing *writing) {
+    struct raftclient *client = writing->ctl->client;
+    const struct batch *batch = &writing->batch;
+    uint64_t deadline_ms = call_deadline(client);
+    for (uint64_t attempt = 0;; attempt++) {
+        const struct raftclient_answer *response = batch->lease_count > 0 ? grant_leases(writing, attempt) : NULL;
+        if (response == NULL || response->outcome == RAFTCLIENT_DONE) {
+            response = raftclient_propose(client, batch->command.data, batch->command.size);
+        }
+        char error[ERROR_SIZE];
+        if (response->outcome != RAFTCLIENT_DONE || response->result == NULL ||
+            json_member_text((struct json_span){response->result, response->result_size}, "error", error, sizeof error) ==
+                0) {
+            return response;
+        }
+        if (strstr(error, "lease not found") == NULL || clock_ms() >= deadline_ms) {
+            const struct verdict_problem *grant = &writing->grant_problem;
+            bool is_cause = grant->code[0] != '\0';
+            return call_say(client, RAFTCLIENT_REJECTED, is_cause ? grant->code : "rejected",
+                            is_cause ? grant->detail : error);
+        }
+        exchange_sleep(&client->setting, clock_after(clock_ms(), RETRY_PAUSE_MS));
+    }
+}
+
+static void report_position(const struct writing *writing, bool is_unknown) {
+    const struct batch *batch = &writing->batch;
+    fprintf(stderr, "raftctl: %" PRIu64 " of %" PRIu64 " keys were written", writing->written, writing->key_count);
+    if (writing->written > 0) {
+        fprintf(stderr, ", in the order of the file up to line %" PRIu64, writing->last_line);
+    }
+    if (is_unknown) {
+        fprintf(stderr, "; the next %zu (lines %" PRIu64 " to %" PRIu64 ") may have been written", batch->key_count,
+                batch->first_line, batch->last_line);
+    }
+    fprintf(stderr, "\nraftctl: it is safe to repeat the import\n");
+}
+
+int import_write_all(struct ctl *ctl, FILE *spool, uint64_t key_count) {
+    struct writing *writing = memory_zalloc(sizeof *writing);
+    int code = CTL_DONE;
+    writing->ctl = ctl;
+    writing->key_count = key_count;
+    ctl->client->on_retry = propose_report_full_storage;
+    progress_begin(&writing->progress, "importing");
+    interrupt_hold(ctl->client);
+    while (code == CTL_DONE && writing->written < key_count) {
+        progress_show(&writing->progress, writing->written, key_count);
+        const struct raftclient_answer *response = read_batch(writing, spool) ? propose_batch(writing) : NULL;
+        if (response != NULL && response->outcome == RAFTCLIENT_DONE) {
+            writing->written += writing->batch.key_count;
+            writing->last_line = writing->batch.last_line;
+        } else {
+            progress_end(&writing->progress);
+            code = response != NULL ? ctl_judge(response) : CTL_FAILED;
+        }
+    }
+    progress_end(&writing->progress);
+    if (code != CTL_DONE || interrupt_is_pending()) {
+        report_position(writing, code == CTL_UNKNOWN);
+    }
+    interrupt_release();
+    ctl->changed = code == CTL_DONE && key_count > 0;
+    /* Exit code 4 promises that nothing takes effect. */
+    code = code == CTL_UNAVAILABLE && writing->written > 0 ? CTL_FAILED : code;
+    free(writing->command.data);
+    free(writing);
+    return code;
+}

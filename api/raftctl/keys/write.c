@@ -1,0 +1,196 @@
+/* raftctl put and del. Each request has an idempotency key, so that its retries are applied once. */
+#include "api/raftctl/interrupt.h"
+#include "api/raftctl/keys/output.h"
+#include "api/raftctl/keys/request.h"
+
+#include "api/client/clock.h"
+
+#include "server/base/shell_word.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <unistd.h>
+
+enum {
+    VALUE_BYTES_MAX = 64 << 20, /* The highest --max-command-bytes. */
+    CHUNK_BYTES = 64 << 10,
+    HEADER_SIZE = RAFTCLIENT_KEY_MAX + 64
+};
+
+/* Returns false after printing the cause if --key cannot stand in a header. */
+static bool choose_idempotency_key(const struct options *options, char out_key[RAFTCLIENT_KEY_MAX + 1]) {
+    if (options->key == NULL) {
+        uint64_t random[2];
+        clock_random(random, sizeof random);
+        snprintf(out_key, RAFTCLIENT_KEY_MAX + 1, "%016" PRIx64 "%016" PRIx64, random[0], random[1]);
+        return true;
+    }
+    size_t size = strlen(options->key);
+    bool is_valid = size <= RAFTCLIENT_KEY_MAX && options->key[0] != ' ' && options->key[size - 1] != ' ';
+    for (size_t i = 0; is_valid && i < size; i++) {
+        is_valid = options->key[i] >= ' ' && options->key[i] < 0x7F;
+    }
+    if (!is_valid) {
+        ctl_wrong("--key: an idempotency key is 1 to 128 printable ASCII characters");
+        return false;
+    }
+    memcpy(out_key, options->key, size + 1);
+    return true;
+}
+
+static void format_condition(const struct options *options, char out_header[HEADER_SIZE]) {
+    if (options->if_match != 0) {
+        snprintf(out_header, HEADER_SIZE, "If-Match: \"%" PRIu64 "\"", options->if_match);
+    } else {
+        snprintf(out_header, HEADER_SIZE, "%s",
+                 options->if_absent   ? "If-None-Match: *"
+                 : options->if_exists ? "If-Match: *"
+                                      : "");
+    }
+}
+
+/* Prints the response to a request that was applied. Returns an exit code. */
+static int print_result(struct ctl *ctl, const struct raftclient_answer *response) {
+    const struct options *options = ctl->options;
+    struct json_span object;
+    size_t offset;
+    uint64_t index, deleted = 0, modified = ctl->client->exchange.etag;
+    if (!json_scan(response->body, response->body_size, &object, &offset) ||
+        !json_member_uint64(object, "index", UINT64_MAX, &index)) {
+        fprintf(stderr, "raftctl: the outcome is unknown: the response of %s is not a raftd response\n",
+                response->node_url);
+        return CTL_UNKNOWN;
+    }
+    bool has_count = json_member_uint64(object, "deleted", UINT64_MAX, &deleted);
+    if (options->json && modified != 0) {
+        printf("%.*s,\"modified\":%" PRIu64 "}\n", (int)object.size - 1, object.data, modified);
+    } else if (options->json) {
+        ctl_line(object.data, object.size);
+    } else if (has_count) {
+        printf("%" PRIu64 "\n", deleted);
+    } else {
+        printf("OK\n");
+    }
+    if (has_count && deleted == 0 && !options->prefix) {
+        char name[OUTPUT_NAME_SIZE];
+        fprintf(stderr, "raftctl: key_not_found: the key '%s' does not exist\n",
+                output_format_name(json_span_of(options->arguments[0]), name));
+        return CTL_FAILED;
+    }
+    ctl->changed = true;
+    return CTL_DONE;
+}
+
+static int send_change(struct ctl *ctl, struct call call) {
+    char key[RAFTCLIENT_KEY_MAX + 1], key_header[HEADER_SIZE], condition[HEADER_SIZE];
+    if (!choose_idempotency_key(ctl->options, key)) {
+        return CTL_WRONG_OPTION;
+    }
+    snprintf(key_header, sizeof key_header, "Idempotency-Key: %s", key);
+    format_condition(ctl->options, condition);
+    call.header = key_header;
+    call.extra_headers[0] = condition;
+    call.kind = VERDICT_REPEATABLE;
+    ctl->client->on_retry = propose_report_full_storage;
+    interrupt_hold(ctl->client);
+    const struct raftclient_answer *response = request_send(ctl, &call);
+    int code = request_judge(ctl, response);
+    code = code == CTL_DONE ? print_result(ctl, response) : code;
+    if (code == CTL_UNKNOWN) {
+        char word[SHELL_WORD_SIZE(RAFTCLIENT_KEY_MAX)];
+        shell_word_quoted(key, word, sizeof word);
+        fprintf(stderr, "raftctl: to retry it safely, run it again with --key %s\n", word);
+    }
+    interrupt_release();
+    return code;
+}
+
+/* Reads a whole file, or standard input for "-". Returns false after printing the cause. */
+static bool read_value(const char *path, struct json_writer *value) {
+    bool is_input = strcmp(path, "-") == 0;
+    const char *name = is_input ? "standard input" : path;
+    FILE *file = is_input ? stdin : fopen(path, "r");
+    char chunk[CHUNK_BYTES];
+    for (size_t size = sizeof chunk; file != NULL && size == sizeof chunk && value->size <= VALUE_BYTES_MAX;) {
+        size = fread(chunk, 1, sizeof chunk, file);
+        json_write_bytes(value, chunk, size);
+    }
+    bool is_read = file != NULL && !ferror(file);
+    if (!is_read) {
+        fprintf(stderr, "raftctl: %s cannot be read: %s\n", name, strerror(errno));
+    } else if (value->size > VALUE_BYTES_MAX) {
+        fprintf(stderr, "raftctl: too_large: %s has more than 64 MiB, which no cluster accepts as a value\n", name);
+    }
+    if (file != NULL && !is_input) {
+        fclose(file);
+    }
+    return is_read && value->size <= VALUE_BYTES_MAX;
+}
+
+static int check_put(const struct options *options) {
+    if (options->argument_count == 0 || options->argument_count + (options->file != NULL) > 2) {
+        return ctl_wrong("put takes a key and one value: a word (in quotes if it has spaces), or -, or --file FILE");
+    }
+    if (options->if_absent + options->if_exists + (options->if_match != 0) > 1) {
+        return ctl_wrong("put takes only one of --if-absent, --if-exists and --if-match");
+    }
+    if (options->argument_count == 1 && options->file == NULL && isatty(STDIN_FILENO)) {
+        return ctl_wrong("put needs a value; to type it, use - and end with Ctrl-D");
+    }
+    /* Consul would store the file, etcdctl the text. */
+    const char *value = options->argument_count == 2 ? options->arguments[1] : "";
+    if (value[0] == '@' && !options->is_last_literal && access(value + 1, F_OK) == 0) {
+        return ctl_wrong("to store the file %s, use --file; to store the text, write -- before it", value + 1);
+    }
+    return CTL_DONE;
+}
+
+int put_run(struct ctl *ctl) {
+    const struct options *options = ctl->options;
+    struct request_path path;
+    if (check_put(options) != CTL_DONE || !request_path_begin(&path, options->arguments[0], false)) {
+        return CTL_WRONG_OPTION;
+    }
+    if (options->key_ttl_ms > 0) {
+        request_path_add(&path, "ttl=%" PRIu64 "ms", options->key_ttl_ms);
+    }
+    struct json_writer value = {0};
+    int code = CTL_DONE;
+    if (options->argument_count == 2 && (options->is_last_literal || strcmp(options->arguments[1], "-") != 0)) {
+        json_write_bytes(&value, options->arguments[1], strlen(options->arguments[1]));
+    } else if (!read_value(options->file != NULL ? options->file : "-", &value)) {
+        code = CTL_FAILED;
+    } else if (value.size == 0 && options->argument_count == 1 && options->file == NULL) {
+        code = ctl_wrong("put needs a value, and standard input is empty; to store an empty value, write ''");
+    }
+    const struct call call = {.method = "PUT",
+                              .path = path.text,
+                              .body = value.size > 0 ? value.data : "",
+                              .body_size = value.size,
+                              .content_type = options->is_json_value ? NULL : "Content-Type: application/octet-stream"};
+    code = code == CTL_DONE ? send_change(ctl, call) : code;
+    json_writer_discard(&value);
+    return code;
+}
+
+int del_run(struct ctl *ctl) {
+    const struct options *options = ctl->options;
+    const char *key = options->argument_count > 0 ? options->arguments[0] : "";
+    struct request_path path;
+    if (options->argument_count > 1 || (options->argument_count == 0 && !options->prefix)) {
+        return ctl_wrong("del takes one key, or --prefix and one prefix");
+    }
+    if (options->prefix ? options->if_match != 0 : options->all) {
+        return ctl_wrong("%s", options->prefix ? "--if-match applies to one key, not to --prefix" : "--all needs --prefix");
+    }
+    if (options->prefix && key[0] == '\0' && !options->all) {
+        return ctl_wrong("an empty prefix deletes all keys; to confirm that, add --all");
+    }
+    if (!request_path_begin(&path, key, options->prefix)) {
+        return CTL_WRONG_OPTION;
+    }
+    if (key[0] == '\0') {
+        request_path_add(&path, "all");
+    }
+    return send_change(ctl, (struct call){.method = "DELETE", .path = path.text});
+}

@@ -1,0 +1,218 @@
+"""raftctl put, get, del, ls, import and export, with both state machines."""
+
+import base64
+import json
+import os
+import pty
+import select
+import signal
+import subprocess
+import threading
+import unittest
+
+from ctl_test import DONE, FAILED, RAFTCTL, WRONG, url
+from harness import DEADLINE, Client, ClusterTest, wait_for
+
+SMALL_LIMITS = ["--max-command-bytes", "64KiB", "--max-state-bytes", "1MiB"]
+
+
+def lines_of(entries):
+    return "".join(json.dumps({"op": "put", "key": key, "value": value}) + "\n" for key, value in entries).encode()
+
+
+class KeysTest(ClusterTest):
+    def begin(self, machine, count=1, extra=()):
+        cluster = self.cluster(count, extra=["--machine", machine, *extra]).start()
+        self.environment = {"RAFTCTL_ENDPOINTS": ",".join(url(node) for node in cluster.nodes)}
+        return cluster
+
+    def ctl(self, *arguments, given=b"", code=DONE):
+        """Returns standard output, or standard error if the expected exit code is not 0."""
+        ran = subprocess.run([RAFTCTL, *arguments], input=given, capture_output=True, timeout=120, check=False, env=self.environment)
+        self.assertEqual(ran.returncode, code, (arguments, ran.stderr))
+        return ran.stdout if code == DONE else ran.stderr
+
+    def spawn(self, *arguments, **options):
+        process = subprocess.Popen([RAFTCTL, *arguments], **{"stdout": subprocess.PIPE, "stderr": subprocess.PIPE, **options},
+                                   bufsize=0, env=self.environment)
+        self.addCleanup(lambda: (process.kill(), process.communicate()))
+        return process
+
+    def expect(self, process, *lines):
+        for line in lines:
+            self.assertTrue(select.select([process.stdout], [], [], DEADLINE)[0], line)
+            self.assertEqual(process.stdout.readline(), line + b"\n")
+
+    def exported(self, *prefix):
+        return [json.loads(line) for line in self.ctl("export", *prefix).splitlines()]
+
+    def check_single_keys(self):
+        for key in ("a", "..", "/x//y", "q?%41 #ä"):
+            self.assertEqual(self.ctl("put", key, "-5"), b"OK\n")
+            self.assertEqual(self.ctl("get", key), b"-5\n")
+        self.assertEqual(self.ctl("ls").decode(), "..\n/x//y\na\nq?%41 #ä\n")
+        self.assertIn(b"does not exist", self.ctl("get", "b", code=FAILED))
+        self.assertIn(b"exists", self.ctl("put", "a", "1", "--if-absent", code=FAILED))
+        self.ctl("put", "b", "1", "--if-exists", code=FAILED)
+        modified = str(json.loads(self.ctl("get", "a", "--output", "json"))["modified"])
+        self.ctl("put", "a", "--if-match", modified, given=b"two\nlines\n")
+        self.assertEqual(self.ctl("get", "a"), b"two\nlines\n")
+        self.ctl("del", "a", "--if-match", modified, code=FAILED)
+        for _ in range(2):  # The retry gets the first response.
+            self.assertEqual(self.ctl("del", "a", "--key", "once"), b"1\n")
+        self.ctl("del", "a", code=FAILED)
+        self.ctl("put", "p/\n", "--", "-")
+        self.ctl("put", "p/e", code=WRONG)
+        self.ctl("put", "p/e", "")
+        self.assertEqual(self.ctl("get", "--prefix", "p/"), b"p/\\x0A\n-\np/e\n\n")
+        self.assertEqual(self.ctl("del", "--prefix", "p/"), b"2\n")
+        self.assertIn(b"--all", self.ctl("del", "--prefix", "", code=WRONG))
+        self.assertEqual(self.ctl("del", "--prefix", "", "--all"), b"3\n")
+
+    def check_import_limits(self):
+        """The node runs with SMALL_LIMITS."""
+        error = self.ctl("import", "-", given=b"A=1\nB=" + b"x" * 70000, code=FAILED)
+        self.assertRegex(error, b"line 2: key 'B': the value is too large")
+        self.assertIn(b"quota", self.ctl("import", "-", given=b"".join(b"K%d=%s\n" % (n, b"x" * 30000) for n in range(40)), code=FAILED))
+        self.assertIn(b"would import 1 key", self.ctl("import", "-", "--dry-run", given=b"A=1"))
+        self.assertEqual(self.ctl("ls"), b"")
+        entries = [(f"k{number % 1500:04}", str(number)) for number in range(1600)]
+        self.assertIn(b"imported 1600 keys", self.ctl("--prefix", "i/", "import", "-", given=lines_of(entries)))
+        self.assertEqual({line["key"]: line["value"] for line in self.exported("i/")}, {"i/" + key: value for key, value in entries})
+        self.assertEqual(len(self.ctl("ls", "i/").splitlines()), 1500)
+        self.ctl("del", "--prefix", "i/")
+
+    def test_hashmap(self):
+        self.begin("hashmap", extra=SMALL_LIMITS)
+        self.check_single_keys()
+        self.check_import_limits()
+        self.assertRegex(self.ctl("import", "-", given=b"A=1\nB=\xe4", code=FAILED), b"line 2: key 'B': the value is not UTF-8")
+        self.ctl("put", "--json", "n", '{"a": 10000000000000000001}')
+        self.ctl("put", "t", "x", "--ttl", "2h")
+        self.ctl("import", "-", given=b'{"\\ud800":1.0,"deep":' + b"[" * 511 + b"]" * 511 + b',"z":null}')
+        before = self.ctl("export")
+        self.assertIn(b'{"op":"put","key":"n","value":{"a": 10000000000000000001}}\n', before)
+        self.ctl("del", "--prefix", "--all")
+        self.ctl("import", "-", given=before)
+        after = self.ctl("export").splitlines()
+        self.assertEqual([line.split(b'"ttl_ms"')[0] for line in after], [line.split(b'"ttl_ms"')[0] for line in before.splitlines()])
+        self.assertEqual(len(after), 5)
+        self.assertTrue(3600000 < json.loads(after[2])["ttl_ms"] <= 7200000)
+
+    def test_etcd(self):
+        self.begin("etcd", extra=[*SMALL_LIMITS, "--max-txn-ops", "21"])
+        self.check_single_keys()
+        self.check_import_limits()
+        data = bytes(range(256))
+        self.ctl("put", b"\xff", given=data)
+        self.assertEqual(self.ctl("get", b"\xff"), data)
+        self.ctl("put", "t", "x", "--ttl", "2h")
+        page = [{"grant": {"ID": "7", "TTL": "7200"}}, *({"put": {"key": key, "value": "", "lease": "7"}} for key in ("YQ==", "Yg=="))]
+        self.ctl("import", "-", given="\n".join(map(json.dumps, page)).encode())
+        before = self.ctl("export")
+        self.ctl("del", "--prefix", "--all")
+        self.ctl("import", "-", given=before)
+        first, second, own, binary = self.exported()
+        self.assertEqual(binary, {"op": "put", "key_base64": "/w==", "value_base64": base64.b64encode(data).decode()})
+        self.assertTrue(first["lease"] == second["lease"] != own["lease"])
+        self.assertTrue(all(3600000 < line["ttl_ms"] <= 7200000 for line in (first, second, own)))
+
+    def test_limited_token_imports_all_or_nothing(self):
+        cluster = self.cluster(1)
+        path = os.path.join(cluster.directory, "tokens")
+        with open(os.open(path, os.O_WRONLY | os.O_CREAT, 0o600), "w", encoding="ascii") as file:
+            file.write("write:app/,read:shared/ team-token\nread reader-token\npeer peer-token\n")
+        cluster.nodes[0].arguments += ["--token-file", path, "--machine", "etcd"]
+        cluster.start()
+        self.environment = {"RAFTCTL_ENDPOINTS": url(cluster.nodes[0]), "RAFTCTL_TOKEN": "team-token"}
+        many = lines_of((f"app/{number}", "") for number in range(5000))
+        self.assertRegex(self.ctl("import", "-", given=many + lines_of([("shared/x", "")]), code=FAILED), b"line 5001: key 'shared/x': forbidden")
+        self.assertEqual(self.ctl("ls", "app/"), b"")
+        self.ctl("import", "-", "--prefix", "app/", given=b'{"op":"set","key":"a","value":"1","ttl_ms":900000}')
+        self.ctl("put", "app/b", "2", "--ttl", "1h")
+        self.assertEqual([(line["key"], "ttl_ms" in line) for line in self.exported("app/")], [("app/a", True), ("app/b", True)])
+        self.assertIn(b"forbidden", self.ctl("export", code=FAILED))
+        self.environment["RAFTCTL_TOKEN"] = "reader-token"
+        self.assertIn(b"forbidden", self.ctl("import", "-", "--dry-run", given=b"A=1", code=FAILED))
+
+    def test_watch_and_import_survive_the_leader(self):
+        cluster = self.begin("hashmap", 3, ["--max-command-bytes", "4KiB"])
+        self.ctl("import", "-", given=b"w/a=1\nw/b=2")
+        leader = cluster.leader()
+        prefix = self.spawn("get", "--watch", "--prefix", "w/", "--endpoints", url(leader))
+        single = self.spawn("get", "--watch", "w/a", "--endpoints", url(leader))
+        self.expect(prefix, b"PUT", b"w/a", b"1", b"PUT", b"w/b", b"2")
+        self.expect(single, b"1")
+        path = os.path.join(cluster.directory, "keys")
+        with open(path, "wb") as file:
+            file.write(lines_of((f"k{number}", number) for number in range(3000)))
+        importer = self.spawn("import", path)
+        wait_for(lambda: leader.ask("GET", "/v1/kv/k0").status == 200, "the import has begun")
+        leader.kill()
+        self.assertIn(b"imported 3000 keys", importer.communicate(timeout=120)[0])
+        self.assertEqual(len(self.ctl("ls", "k").splitlines()), 3000)
+        self.ctl("put", "w/a", "3")
+        self.expect(prefix, b"PUT", b"w/a", b"3")
+        self.expect(single, b"3")
+
+        # Restarted nodes reset the stream. The watch must print the deletion, and must not print w/a again.
+        prefix.send_signal(signal.SIGSTOP)
+        leader.start()
+        for node in cluster.nodes:
+            node.kill()
+            node.start()
+        self.ctl("del", "w/b")
+        for node in cluster.nodes:
+            wait_for(lambda: node.ask("GET", "/v1/kv/w/b").status == 404 and node.ask("POST", "/v1/snapshot").status == 200, "a snapshot")
+        for node in cluster.nodes:
+            node.kill()
+            node.start()
+        cluster.wait_ready()
+        prefix.send_signal(signal.SIGCONT)
+        self.expect(prefix, b"DELETE", b"w/b")
+
+    def test_interrupted_import_reports_its_position_and_shows_progress(self):
+        node = self.begin("hashmap", extra=["--max-command-bytes", "1KiB"]).nodes[0]
+        ours, theirs = pty.openpty()
+        self.addCleanup(os.close, ours)
+        self.addCleanup(os.close, theirs)
+        importer = self.spawn("import", "-", stdin=subprocess.PIPE, stderr=theirs)
+        importer.stdin.write(b"".join(b"k%d=1\n" % number for number in range(100000)))
+        importer.stdin.close()
+        importer.stdin = None
+        wait_for(lambda: node.ask("GET", "/v1/kv/k100").status == 200, "the import has begun")
+        importer.send_signal(signal.SIGINT)
+        self.assertEqual(importer.wait(timeout=DEADLINE), -signal.SIGINT)
+        shown = b""
+        while b"safe to repeat" not in shown and select.select([ours], [], [], DEADLINE)[0]:
+            shown += os.read(ours, 65536)
+        self.assertIn(b"\rimporting [", shown)
+        written = int(shown.split(b" of 100000 keys were written")[0].split()[-1])
+        self.assertTrue(0 < written <= len(self.ctl("ls").splitlines()) <= written + 20)
+
+    def test_export_is_one_state_under_writes(self):
+        node = self.begin("hashmap").nodes[0]
+        self.ctl("import", "-", given=lines_of([("a", 0), *((f"m{number}", "x" * 50) for number in range(20000)), ("z", 0)]))
+        stopping = threading.Event()
+
+        def write():
+            client, number = Client(node.port), 0
+            while not stopping.is_set():
+                number += 1
+                client.ask("POST", "/v1/propose", json.dumps({"op": "txn", "then": [{"op": "put", "key": key, "value": number} for key in "az"]}))
+            client.close()
+
+        writer = threading.Thread(target=write)
+        writer.start()
+        try:
+            wait_for(lambda: node.ask("GET", "/v1/kv/a").body != b"0", "the writer has begun")
+            lines = self.ctl("export").splitlines()
+        finally:
+            stopping.set()
+            writer.join()
+        self.assertEqual(len(lines), 20002)
+        self.assertEqual(json.loads(lines[0])["value"], json.loads(lines[-1])["value"])
+
+
+if __name__ == "__main__":
+    unittest.main()

@@ -1,0 +1,87 @@
+/* Any bytes as the file of `raftctl import`. The result must not depend on the size of the reads. The entries of a valid
+ * file must survive an export and a second import, and must become commands that are JSON within the limit. */
+#include "api/raftctl/formats/key_file.h"
+#include "api/raftctl/keys/batch.h"
+
+#include <stdlib.h>
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
+
+enum { COMMAND_MAX = 1024, ENTRY_MAX = 2048 };
+
+struct pass {
+    struct json_writer lines; /* The export of the entries. */
+    struct batcher *batcher;  /* May be NULL. */
+    size_t unbatched;         /* Keys that the batcher has accepted, but not yet passed on. */
+};
+
+static void require(bool truth, const char *what) {
+    if (!truth) {
+        fprintf(stderr, "raftctl_fuzz: %s\n", what);
+        abort();
+    }
+}
+
+static void on_batch(void *context, const struct batch *batch) {
+    struct pass *pass = context;
+    struct json_span value;
+    size_t offset;
+    require(json_scan(batch->command.data, batch->command.size, &value, &offset), "a command is not JSON");
+    require(batch->command.size <= COMMAND_MAX, "a command is too large");
+    pass->unbatched -= batch->key_count;
+}
+
+static bool on_entry(void *context, const struct entry *entry) {
+    struct pass *pass = context;
+    pass->lines.need_comma = false;
+    entry_write_line(&pass->lines, entry);
+    json_write_bytes(&pass->lines, "\n", 1);
+    if (pass->batcher != NULL && batcher_add(pass->batcher, entry) == NULL) {
+        pass->unbatched++;
+    }
+    return true;
+}
+
+static bool run_pass(struct pass *pass, const void *data, size_t size, size_t chunk_bytes, size_t entry_max) {
+    struct reader reader = {.on_entry = on_entry, .context = pass};
+    FILE *file = fmemopen((void *)data, size, "r");
+    source_open(&reader.source, file, entry_max);
+    reader.source.chunk_bytes = chunk_bytes;
+    bool is_valid = key_file_read(&reader);
+    require(is_valid || (reader.source.error[0] != '\0' && reader.source.error_line > 0), "an error lacks line or cause");
+    fclose(file);
+    if (pass->batcher != NULL) {
+        batcher_flush(pass->batcher);
+        batcher_destroy(pass->batcher);
+        require(pass->unbatched == 0, "the batches do not have all keys");
+    }
+    return is_valid;
+}
+
+static bool have_same_lines(const struct pass *left, const struct pass *right) {
+    return left->lines.size == right->lines.size &&
+           (left->lines.size == 0 || memcmp(left->lines.data, right->lines.data, left->lines.size) == 0);
+}
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
+    static const struct target hashmap = {.level = 1, .command_max = COMMAND_MAX};
+    static const struct target etcd = {.is_etcd = true, .command_max = COMMAND_MAX, .operations_max = 4};
+    if (size == 0) {
+        return 0;
+    }
+    struct pass whole = {0}, chunked = {0}, again = {0};
+    whole.batcher = batcher_create(&hashmap, 1, on_batch, &whole);
+    chunked.batcher = batcher_create(&etcd, 1, on_batch, &chunked);
+    bool is_valid = run_pass(&whole, data, size, SOURCE_CHUNK_BYTES, ENTRY_MAX);
+    require(run_pass(&chunked, data, size, 4, ENTRY_MAX) == is_valid, "the size of the reads decides about validity");
+    require(!is_valid || have_same_lines(&whole, &chunked), "the size of the reads changes the entries");
+    /* The line around a value of the highest depth is too deep. */
+    if (is_valid && whole.lines.size > 0 && size < 2 * (size_t)JSON_DEPTH_MAX) {
+        require(run_pass(&again, whole.lines.data, whole.lines.size, SOURCE_CHUNK_BYTES, 1 << 20), "an export is invalid");
+        require(have_same_lines(&whole, &again), "an export imports as other entries");
+    }
+    json_writer_discard(&whole.lines);
+    json_writer_discard(&chunked.lines);
+    json_writer_discard(&again.lines);
+    return 0;
+}

@@ -1,0 +1,178 @@
+#include "api/raftctl/formats/key_file.h"
+
+#include "tests/support/check_main.h"
+
+#include <inttypes.h>
+#include <stdlib.h>
+
+enum { ENTRY_MAX = 1000, TEXT_SIZE = 4096 };
+
+static struct reader reader;
+static char parsed[TEXT_SIZE];
+
+/* Appends "LINE:KEY=VALUE;", with the TTL after a slash. */
+static bool on_entry(void *context, const struct entry *entry) {
+    fprintf(context, "%" PRIu64 ":%.*s=%.*s", entry->line, (int)entry->key.size, entry->key.data, (int)entry->value.size,
+            entry->value.data);
+    fprintf(context, entry->ttl_ms > 0 ? "/%" PRIu64 ";" : ";", entry->ttl_ms);
+    return true;
+}
+
+/* Returns the entries, or "line N: CAUSE". */
+static const char *parse_bytes(const char *bytes, size_t size, size_t chunk_bytes) {
+    FILE *file = tmpfile();
+    FILE *out = fmemopen(parsed, sizeof parsed, "w");
+    parsed[0] = '\0';
+    fwrite(bytes, 1, size, file);
+    rewind(file);
+    reader = (struct reader){.on_entry = on_entry, .context = out};
+    source_open(&reader.source, file, ENTRY_MAX);
+    reader.source.chunk_bytes = chunk_bytes;
+    bool is_valid = key_file_read(&reader);
+    fclose(out);
+    fclose(file);
+    if (!is_valid) {
+        snprintf(parsed, sizeof parsed, "line %" PRIu64 ": %s", reader.source.error_line, reader.source.error);
+    }
+    return parsed;
+}
+
+static const char *parse(const char *text) {
+    return parse_bytes(text, strlen(text), SOURCE_CHUNK_BYTES);
+}
+
+static const struct {
+    enum reader_format format;
+    const char *text;
+    const char *entries;
+} valid[] = {
+    {READER_EMPTY, "\n# nothing\n", ""},
+    {READER_DOTENV, "# c\nA=1\n\n  export B = two words  # c\nC=#fff\nD= # c\nexport=x\nE=a=b",
+     "2:A=1;4:B=two words;5:C=#fff;6:D=;7:export=x;8:E=a=b;"},
+    {READER_DOTENV, "A=\"x\\n\\\"y\\\" # \\d\" # c\nB='it'\\''s \\n'\nC=\"1\n# 2\"\nD=''\n//r/:t=1\n",
+     "1:A=x\n\"y\" # \\d;2:B=it's \\n;3:C=1\n# 2;5:D=;6://r/:t=1;"},
+    {READER_OBJECT, "// c\n{\n \"a\\u00e4\": \"x\", # c\n \"n\": 10000000000000000001,\n \"o\": {\"p\":[1e2]},\n}\n",
+     "3:a\xC3\xA4=\"x\";4:n=10000000000000000001;5:o={\"p\":[1e2]};"},
+    {READER_OBJECT, "{}", ""},
+    {READER_OBJECT, "{\"key\":\"a\",\"value\":\"b\"}", "1:key=\"a\";1:value=\"b\";"},
+    {READER_OBJECT, "{\"header\":\"x\",\"count\":1}", "1:header=\"x\";1:count=1;"},
+    {READER_CONSUL,
+     "[\n\t{\n\t\t\"key\": \"a/\",\n\t\t\"flags\": 0,\n\t\t\"value\": \"\"\n\t},\n{\"key\":\"b\",\"value\":\"eA==\"}]",
+     "2:a/=;7:b=x;"},
+    {READER_CONSUL, "[{\"LockIndex\":0,\"Key\":\"a\",\"Flags\":0,\"Value\":null}]\n[]", "1:a=;"},
+    {READER_ETCDCTL, "{\"header\":{\"cluster_id\":14841639068965178418,\"revision\":1}}\n", ""},
+    {READER_ETCDCTL,
+     "{\"header\":{\"revision\":3},\"kvs\":[{\"key\":\"YQ==\",\"mod_revision\":2},{\"key\":\"Yg==\",\"value\":\"eA==\","
+     "\"lease\":7587869753470548489}],\"count\":2}",
+     "1:a=;1:b=x;"},
+    {READER_EXPORT, "{\"op\":\"put\",\"key\":\"a\",\"value\":1.0}", "1:a=1.0;"},
+    {READER_EXPORT,
+     "{\"key\":\"a\",\"value\":null}\n\n{\"op\":\"set\",\"key_base64\":\"Yg==\",\"value_base64\":\"eA==\",\"ttl_ms\":5}\n",
+     "1:a=null;3:b=x/5;"},
+    {READER_EXPORT, "{\n \"key\": \"a\",\n \"op\": \"put\",\n \"value\": 1\n}\n", "1:a=1;"},
+    {READER_EXPORT,
+     "{\"grant\":{\"ID\":\"-7\",\"TTL\":\"9\"}}\n{\"put\":{\"key\":\"YQ==\",\"value\":\"eA==\",\"lease\":\"-7\"}}\n"
+     "{\"put\":{\"key\":\"Yg==\",\"value\":\"\"}}\n",
+     "2:a=x/9000;3:b=;"},
+};
+
+/* Encodes ASCII text with a byte order mark, in units of `width` bytes. Returns the size. */
+static size_t encode_text(const char *text, size_t width, bool is_big_endian, const char *line_end, char *out) {
+    char converted[TEXT_SIZE] = "";
+    for (; *text != '\0'; text++) {
+        strcat(converted, *text == '\n' ? line_end : (char[]){*text, '\0'});
+    }
+    if (width == 1) {
+        return (size_t)sprintf(out, "\xEF\xBB\xBF%s", converted);
+    }
+    size_t count = strlen(converted) + 1;
+    for (size_t i = 0; i < count * width; i++) {
+        uint32_t unit = i < width ? 0xFEFF : (unsigned char)converted[i / width - 1];
+        out[i] = (char)(unit >> 8 * (is_big_endian ? width - 1 - i % width : i % width));
+    }
+    return count * width;
+}
+
+START_TEST(each_format_is_read_in_each_encoding_and_with_each_line_end) {
+    static const char *const line_ends[] = {"\n", "\r\n", "\r"};
+    for (size_t i = 0; i < sizeof valid / sizeof valid[0]; i++) {
+        ck_assert_str_eq(parse(valid[i].text), valid[i].entries);
+        ck_assert_int_eq(reader.format, valid[i].format);
+        for (size_t variant = 0; variant < 18; variant++) {
+            char bytes[TEXT_SIZE];
+            size_t size = encode_text(valid[i].text, 1U << variant % 3, variant >= 9, line_ends[variant / 3 % 3], bytes);
+            ck_assert_str_eq(parse_bytes(bytes, size, 4), valid[i].entries);
+        }
+    }
+}
+END_TEST
+
+START_TEST(utf16_has_surrogate_pairs_and_can_be_invalid) {
+    ck_assert_str_eq(parse_bytes("A\0=\0\xE4\0\x3D\xD8\x00\xDE", 10, 4), "1:A=\xC3\xA4\xF0\x9F\x98\x80;");
+    ck_assert_ptr_nonnull(strstr(parse_bytes("A\0=\0\n\0\x3D\xD8", 8, 4), "line 2: the file begins as UTF-16"));
+    ck_assert_ptr_nonnull(strstr(parse_bytes("A\0=\0x", 5, 4), "line 1: the file begins as UTF-16"));
+    ck_assert_ptr_nonnull(strstr(parse_bytes("A=1\nB\0=\0x\0", 10, 4), "line 2: this is not a text file"));
+}
+END_TEST
+
+START_TEST(errors_name_line_and_cause) {
+    static const char *const cases[][2] = {
+        {"A=1\nB\n", "line 2: expected NAME=VALUE"},
+        {"NAME\xC2\xA0=1\n", "line 1: the name has a no-break space"},
+        {"A=1\n=2\n", "line 2: the name before"},
+        {"A=1\nB=\"x\nC=2\n", "line 2: the closing quote"},
+        {"A='x\nB='y'\n", "line 1: the closing quote"},
+        {"A=\"x\"y\n", "line 1: text follows"},
+        {"\x1F\x8B\x08", "line 1: this is not a text file"},
+        {"{\n\"a\": 1\n\"b\": 2}", "line 2: invalid JSON: expected ','"},
+        {"{\n\"a\": 'x'}", "line 2: invalid JSON at ''', a single quote"},
+        {"{\n\"a\": \"\xE4\"}", "line 2: invalid JSON at '\"', where it is not UTF-8"},
+        {"{\"a\": 1,\n\"b\": 2", "line 2: invalid JSON: the file ends"},
+        {"{\"a\": 1}\nx", "line 2: invalid JSON: more text"},
+        {"[{\"key\":\"a\",\n\"value\":\"x y\"}]", "line 2: \"value\" is not base64"},
+        {"[\n1]", "line 2: expected {\"key\""},
+        {"{\"header\":{\"revision\":1},\"kvs\":[{\"key\":\"YQ==\"},\n{\"key\":\"Y", "line 2: invalid JSON: the file ends"},
+        {"{\"op\":\"put\",\"key\":\"a\",\"value\":1\n{\"op\":\"put\"}", "line 1: invalid JSON: the line ends"},
+        {"{\"op\":\"delete\",\"key\":\"a\"}", "line 1: import takes only put and set"},
+        {"{\"op\":\"set\",\"key\":\"a\",\"value\":1,\"ttl\":5}", "line 1: unknown member \"ttl\""},
+        {"{\"op\":\"set\",\"key\":\"a\",\"value\":1,\"ttl_ms\":0}", "line 1: \"ttl_ms\" must"},
+        {"{\"op\":\"put\",\"key\":\"a\"}", "line 1: the entry has no \"value\""},
+    };
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+        ck_assert_msg(strstr(parse(cases[i][0]), cases[i][1]) == parsed, "%s: %s", cases[i][0], parsed);
+    }
+}
+END_TEST
+
+START_TEST(window_is_limited_by_the_entry_and_not_by_the_file) {
+    char text[TEXT_SIZE] = "{\"header\":{\"revision\":1},\"kvs\":[";
+    for (size_t i = 0; i < 200; i++) {
+        strcat(text, "{\"key\":\"YQ==\"},");
+    }
+    strcat(text, "]}");
+    ck_assert_uint_eq(strlen(parse_bytes(text, strlen(text), 16)), 200 * strlen("1:a=;"));
+    ck_assert_uint_le(reader.source.capacity, 2 * (size_t)ENTRY_MAX);
+    snprintf(text, sizeof text, "A=1\nB=\"%0*d\"", 3 * ENTRY_MAX, 0);
+    ck_assert_ptr_nonnull(strstr(parse_bytes(text, strlen(text), 16), "line 2: the entry is too large"));
+}
+END_TEST
+
+START_TEST(losses_are_counted) {
+    parse("{\"header\":{},\"kvs\":[{\"key\":\"YQ==\",\"lease\":5},{\"key\":\"Yg==\"}],\"more\":true}");
+    ck_assert(reader.leases_without_ttl == 1 && reader.is_partial);
+    parse("[{\"key\":\"a\",\"flags\":42,\"value\":\"\"},{\"key\":\"b\",\"flags\":0,\"value\":\"\"}]");
+    ck_assert_uint_eq(reader.consul_flags, 1);
+    parse("A=${B}\nC='${D}'");
+    ck_assert_uint_eq(reader.variables, 1);
+}
+END_TEST
+
+static void add_tests(TCase *tcase) {
+    tcase_add_test(tcase, each_format_is_read_in_each_encoding_and_with_each_line_end);
+    tcase_add_test(tcase, utf16_has_surrogate_pairs_and_can_be_invalid);
+    tcase_add_test(tcase, errors_name_line_and_cause);
+    tcase_add_test(tcase, window_is_limited_by_the_entry_and_not_by_the_file);
+    tcase_add_test(tcase, losses_are_counted);
+}
+
+CHECK_MAIN(add_tests)
