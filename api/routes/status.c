@@ -5,6 +5,9 @@
 #include "api/routes/snapshot.h"
 
 #include "server/base/memory.h"
+#include "server/machine/etcd/codec/base64.h"
+#include "server/machine/prefixes.h"
+#include "server/machine/registry.h"
 #include "server/base/now.h"
 
 #include <inttypes.h>
@@ -253,9 +256,31 @@ static void write_token_warnings(const struct tokens *tokens, struct json_writer
     json_write_object_end(writer);
 }
 
-void status_write(const struct api *api, const struct node_status *status, struct json_writer *writer) {
-    bool member = status->cluster_id[0] != '\0';
+/* Writes the limits for the caller's commands, so that a client can check a file before its first write. */
+static void write_accepts(const struct request *request, struct json_writer *writer) {
+    const struct api_options *options = &request->api->options;
+    const struct prefixes *prefixes = request->who.prefixes;
+    json_write_name(writer, "accepts");
     json_write_object_begin(writer);
+    json_write_member_uint64(writer, "command_bytes", options->command_bytes_max);
+    json_write_member_uint64(writer, "txn_operations",
+                             options->txn_operations_max > 0 ? options->txn_operations_max
+                                                             : MACHINE_TXN_OPERATIONS_DEFAULT);
+    if (prefixes != NULL || request->who.role == TOKENS_READ) {
+        json_write_name(writer, "writable_prefixes");
+        json_write_array_begin(writer);
+        for (size_t i = 0; prefixes != NULL && i < prefixes->count; i++) {
+            if (prefixes->list[i].writable) {
+                base64_write(writer, prefixes->list[i].bytes);
+            }
+        }
+        json_write_array_end(writer);
+    }
+    json_write_object_end(writer);
+}
+
+static void write_members(const struct api *api, const struct node_status *status, struct json_writer *writer) {
+    bool member = status->cluster_id[0] != '\0';
     json_write_member_uint64(writer, "id", status->id);
     json_write_member_text(writer, "url", api->options.advertise_url);
     json_write_member_text(writer, "client_url", api->options.client_url);
@@ -296,6 +321,11 @@ void status_write(const struct api *api, const struct node_status *status, struc
     write_token_warnings(api->options.tokens, writer);
     limit_hits_write_status(api->limit_hits, api->now_ms, writer);
     write_waiting(status, writer);
+}
+
+void status_write(const struct api *api, const struct node_status *status, struct json_writer *writer) {
+    json_write_object_begin(writer);
+    write_members(api, status, writer);
     json_write_object_end(writer);
 }
 
@@ -314,7 +344,10 @@ void status_handle(struct request *request) {
     struct node_status *status = memory_alloc(sizeof *status);
     node_status(request->api->node, status);
     struct json_writer writer = {0};
-    status_write(request->api, status, &writer);
+    json_write_object_begin(&writer);
+    write_members(request->api, status, &writer);
+    write_accepts(request, &writer);
+    json_write_object_end(&writer);
     free(status);
     answer_written(request, &(struct answer){.status = 200, .content_type = ANSWER_JSON}, &writer);
 }
