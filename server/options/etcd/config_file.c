@@ -82,7 +82,9 @@ static bool check_misplaced(struct reader *reader, const struct etcd_flag *flag,
         return true;
     }
     char problem[256];
-    snprintf(problem, sizeof problem, " has no effect in etcd at this place: remove it, or write it as %s", flag->file_key);
+    const char *dot = strchr(flag->file_key, '.');
+    snprintf(problem, sizeof problem, " has no effect in etcd at this place: remove it, or indent it as %s below %.*s",
+             dot + 1, (int)(dot - flag->file_key), flag->file_key);
     return reject_at(reader, mark, flag->name, problem);
 }
 

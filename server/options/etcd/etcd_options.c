@@ -16,8 +16,9 @@
 enum {
     MIB = 1024 * 1024,
     QUOTA_DEFAULT_MIB = 2048,
-    REQUEST_BYTES_MAX = 47 * MIB,      /* In base64 it fits into the largest --max-command-bytes. */
-    REQUEST_FRAMING_BYTES = 64 * 1024, /* The JSON around the base64 of a write. */
+    REQUEST_BYTES_MAX = 47 * MIB, /* In base64 it fits into the largest --max-command-bytes. */
+    FRAMING_BYTES_MIN = 1024,     /* Bounds of the allowance for the JSON around the base64 of a write. */
+    FRAMING_BYTES_MAX = 64 * 1024,
     HEARTBEAT_MIN_MS = 10,
     ELECTION_HEARTBEATS_MIN = 5,
     ELECTION_MAX_MS = 50000
@@ -210,7 +211,9 @@ static bool translate_request_limits(struct translation *translation) {
     }
     const int64_t bytes = clamp_number(settings, "max-request-bytes", 1, REQUEST_BYTES_MAX);
     translation->write_bytes = (uint64_t)bytes;
-    add_number(translation, "max-command-bytes", (bytes + 2) / 3 * 4 + REQUEST_FRAMING_BYTES, "");
+    const int64_t framing =
+        bytes / 8 < FRAMING_BYTES_MAX - FRAMING_BYTES_MIN ? FRAMING_BYTES_MIN + bytes / 8 : FRAMING_BYTES_MAX;
+    add_number(translation, "max-command-bytes", (bytes + 2) / 3 * 4 + framing, "");
     return true;
 }
 

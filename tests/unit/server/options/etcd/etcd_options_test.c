@@ -203,6 +203,9 @@ START_TEST(quota_never_exceeds_the_memory) {
 END_TEST
 
 START_TEST(limits_are_adjusted_with_a_warning) {
+    expect_run("--max-request-bytes=3000", "", NULL);
+    ck_assert(options->rpc_write_bytes_max == 3000 && options->command_bytes_max > 4000 &&
+              options->command_bytes_max < 6000);
     expect_run("--max-request-bytes=10485760", "", NULL);
     ck_assert(options->rpc_write_bytes_max == 10 * MIB && options->command_bytes_max > 10 * MIB / 3 * 4);
     expect_run("--max-request-bytes=1000000000 --max-txn-ops=1000000 --heartbeat-interval=1 --election-timeout=5", "",
@@ -298,7 +301,7 @@ static const struct {
     {"", "", "name: \"a\\0b\"", ETCD_WRONG_SETTING, "name must be a value"},
     {"", "", "a: [[[[[[[[[[[[[[[[[[]]]]]]]]]]]]]]]]]]", ETCD_WRONG_SETTING, "nested"},
     {"", "", "a: &a {client-cert-auth: true}\nclient-transport-security: {<<: *a}", ETCD_WRONG_SETTING, "`<<`"},
-    {"", "", "client-cert-auth: true", ETCD_WRONG_SETTING, "client-transport-security.client-cert-auth"},
+    {"", "", "client-cert-auth: true", ETCD_WRONG_SETTING, "as client-cert-auth below client-transport-security"},
     {"", "", "peer-transport-security: {auto-tls: true}", ETCD_WRONG_SETTING, "peer-transport-security.auto-tls"},
     {"", "", "discovery-config: {discovery-token: t}", ETCD_WRONG_SETTING, "discovery-token"},
 };
