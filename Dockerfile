@@ -11,17 +11,22 @@ COPY admin-ui admin-ui
 COPY storage storage
 COPY server server
 COPY api api
-RUN make -j"$(nproc)" BUILD=/build /build/raftd /build/raftctl && strip /build/raftd /build/raftctl
+RUN make -j"$(nproc)" BUILD=/build /build/raftd /build/raftctl /build/claim-directory && strip /build/raftd /build/raftctl /build/claim-directory
 
 FROM debian:$DEBIAN-slim
-RUN apt-get update && apt-get install -y --no-install-recommends libmicrohttpd12 libnghttp2-14 libcurl3-gnutls libgnutls30 libleveldb1d libcjson1 libyaml-0-2 && rm -rf /var/lib/apt/lists/* /var/cache/apt/* \
+RUN apt-get update && apt-get install -y --no-install-recommends libmicrohttpd12 libnghttp2-14 libcurl3-gnutls libgnutls30 libleveldb1d libcjson1 libyaml-0-2 etcd-client && rm -rf /var/lib/apt/lists/* /var/cache/apt/* \
     && useradd --system --uid 8001 --home-dir /var/lib/raftd --shell /usr/sbin/nologin raftd \
-    && install -d -o raftd -g raftd -m 700 /var/lib/raftd /backups
+    && install -d -o raftd -g raftd -m 700 /var/lib/raftd /backups \
+    && install -d -o raftd -g raftd /var/lib/etcd && ln -s raftd /usr/bin/etcd && ln -s /usr/bin/etcdctl /usr/local/bin/etcdctl
 COPY --from=build /build/raftd /build/raftctl /usr/bin/
 COPY server/package/container.sh /usr/bin/raftd-container
 # These precede /usr/bin in PATH, and supply the token that the container has created.
 COPY server/package/container-token.sh /usr/local/bin/raftctl
 COPY server/package/container-token.sh /usr/local/bin/raftd
+# For compose files that were written for etcd's image, which runs as root.
+COPY server/package/image/etcd.sh /usr/local/bin/etcd
+COPY --from=build --chown=root:raftd /build/claim-directory /usr/libexec/raftd/
+RUN chmod 4750 /usr/libexec/raftd/claim-directory
 USER raftd
 # The data of a node: each container needs a volume of its own, and a volume belongs to one node id for good.
 ENV RAFTD_DATA_DIR=/var/lib/raftd

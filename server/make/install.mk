@@ -58,6 +58,10 @@ deb: ## build a Debian package, build/raftd_VERSION_ARCHITECTURE.deb
 	$(MAKE) --no-print-directory BUILD=$(DEB_BUILD) SANITIZE= DESTDIR=$(CURDIR)/build/deb/root PREFIX=/usr install >/dev/null
 	@SOURCE_DATE_EPOCH=$(SOURCE_DATE_EPOCH) CROSS_COMPILE=$(CROSS_COMPILE) server/package/debian/deb.sh $(CURDIR)/build/deb/root $(VERSION) build
 
+# A program that only the image has.
+$(BUILD)/claim-directory: $(BUILD)/server/package/image/claim_directory.o
+	$(call say,link)$(CC) $(ALL_LDFLAGS) -o $@ $^
+
 .PHONY: image
 image: ## build the container image raftd; DEBIAN=trixie; PLATFORMS='linux/amd64 linux/arm64' for each of these
 	server/package/image.sh $(VERSION) $(PLATFORMS)

@@ -28,6 +28,20 @@ supply_doctor_token() { # ARGUMENT...; the doctor itself prefers RAFTD_TOKEN to 
     export RAFTD_TOKEN_FILE="${RAFTD_TOKEN_FILE:-$tokens}"
 }
 
+# A node with etcd's options has its own data directory. Its lock file there has the URL for `raftd health` and `raftd doctor`.
+find_etcd_node() {
+    for process in /proc/[0-9]*; do
+        if { read -r command <"$process/comm"; } 2>/dev/null && [ "$command" = etcd ]; then
+            lock=$(find "$process/fd" -lname '*/lock' -printf %l -quit 2>/dev/null || true)
+            [ -z "$lock" ] || export RAFTD_DATA_DIR="${lock%/lock}"
+        fi
+    done
+}
+
+case $program:${1:-} in
+raftd:etcd) shift && exec /usr/local/bin/etcd "$@" ;;
+raftd:health | raftd:doctor) find_etcd_node ;;
+esac
 if [ -r "$tokens" ]; then
     case $program:${1:-} in
     raftctl:*) supply_raftctl_token "$@" ;;

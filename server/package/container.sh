@@ -1,5 +1,5 @@
 #!/bin/sh
-# Entry point of the image. Runs a node if it gets options or no arguments; otherwise a subcommand of raftd, or another program.
+# Entry point of the image. Runs a node if it gets options or no arguments; otherwise a subcommand of raftd, or another program, such as etcd.
 set -eu
 
 # Succeeds if one of the options is set, as an argument or a variable. Arguments: the names, --, and the container's arguments.
@@ -29,6 +29,12 @@ esac
 case ${1:-} in
 health | doctor | inspect | recover | --help | --version) exec raftd "$@" ;;
 esac
+
+# A compose file for etcd may have only variables. A container that raftd's own options or data define stays a raftd node.
+if [ $# = 0 ] && [ ! -e "$RAFTD_DATA_DIR/lock" ] && ! has_any_option id machine listen advertise cluster join discover insecure tls-cert -- &&
+    [ -n "${ETCD_NAME:-}${ETCD_DATA_DIR:-}${ETCD_CONFIG_FILE:-}${ETCD_LISTEN_CLIENT_URLS:-}${ETCD_ADVERTISE_CLIENT_URLS:-}${ETCD_INITIAL_CLUSTER:-}" ]; then
+    exec etcd
+fi
 
 # The default address, loopback, is unreachable from outside the container, and any other address needs a token.
 # container-token.sh finds the token by its name, `container`.

@@ -75,6 +75,13 @@ process=$(unit_property MainPID)
 in_container kill -STOP "$process"
 until_true 60 "frozen, it is restarted by the watchdog" main_pid_differs_from "$process"
 until_true 10 "it still has the key" has_key
+in_container apt-get install -y --no-install-recommends etcd-server >"$work/log" 2>&1 || { cat "$work/log"; fail "etcd-server cannot be installed"; }
+[ "$(unit_property ActiveState)" = active ] || fail "it does not run beside etcd-server"
+check "etcd-server installs beside it"
+in_container sh -ec "$(sed -n '/^sudo mkdir -p .*etcd.service.d/,/daemon-reload/{s/sudo //;p}' docs/etcd-options.md)" >/dev/null
+in_container sh -ec 'systemctl stop etcd; rm -r /var/lib/etcd/default; systemctl start etcd' || fail "etcd's unit does not start it"
+until_true 10 "after the manual's commands, etcd's unit runs it" in_container curl -sf -m 5 http://localhost:2379/v1/status
+in_container sh -ec 'systemctl stop etcd; rm -r /etc/systemd/system/etcd.service.d /var/lib/etcd/default'
 in_container apt-get purge -y raftd >"$work/log" 2>&1 || { cat "$work/log"; fail "it cannot be purged"; }
 left=$(in_container sh -c 'find / -xdev -name "*raftd*" ! -path "/proc/*" ! -path /raftd.deb; getent passwd raftd || true; pgrep -x raftd || true')
 left=$(grep -v '^/run/systemd' <<<"$left" || true)

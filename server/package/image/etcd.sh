@@ -1,0 +1,55 @@
+#!/bin/sh
+# Installed in the image as /usr/local/bin/etcd, where etcd's image has its program. Prepares the data directory, and runs the link /usr/bin/etcd.
+set -eu
+
+find_flag() { # NAME ARGUMENT...: prints the value of a flag, or else that of its variable.
+    name=$1
+    value=$(printenv "ETCD_$(echo "$name" | tr a-z- A-Z_)" || true)
+    while [ $# -gt 1 ]; do
+        shift
+        case $1 in
+        "-$name" | "--$name") value=${2:-} ;;
+        "-$name="* | "--$name="*) value=${1#*=} ;;
+        esac
+    done
+    printf %s "$value"
+}
+
+find_option() { # NAME ARGUMENT...: the same, but a configuration file replaces both.
+    if [ -z "$file" ]; then
+        find_flag "$@"
+    elif [ -f "$file" ]; then
+        sed -n "s/^$1: *//p" "$file" | sed 's/\(^\| \)#.*//; s/[[:space:]]*$//' | tr -d "\"'" | tail -n 1
+    fi
+}
+
+for argument; do
+    case $argument in
+    -h | -help | --help | -version | --version) exec /usr/bin/etcd "$@" ;;
+    esac
+done
+file=$(find_flag config-file "$@")
+directory=$(find_option data-dir "$@")
+default=$(find_option name "$@")
+default=${default:-default}.etcd
+
+# Bitnami's image turns on access control with these variables, and has its own default for the data directory.
+if [ -n "${ETCD_ROOT_PASSWORD:-}${ETCD_ROOT_PASSWORD_FILE:-}" ] && [ -z "${RAFTD_TOKEN_FILE:-}" ]; then
+    echo "raftd: ETCD_ROOT_PASSWORD would not protect this node: set RAFTD_TOKEN_FILE to a file with the line 'admin PASSWORD root'" >&2
+    exit 1
+fi
+if [ -z "$directory$file" ] && [ -d /bitnami/etcd ]; then
+    directory=/bitnami/etcd/data
+    export ETCD_DATA_DIR=$directory
+fi
+
+# etcd's image starts in /var/lib/etcd, and older ones in /. A volume for the default directory shows which one is expected.
+[ "$PWD" != / ] || [ -d "/$default" ] || cd /var/lib/etcd
+directory=$(realpath -m -- "${directory:-$default}")
+if [ ! -w "$directory" ] && ! (umask 077 && mkdir -p "$directory" && [ -w "$directory" ]) 2>/dev/null; then
+    /usr/libexec/raftd/claim-directory "$directory" ||
+        echo "raftd: user $(id -u) cannot write $directory. If it has etcd's data, move that away and restore a snapshot with RAFTD_RESTORE." \
+            "Otherwise give it to this user, or run the container as root, as etcd's image does" >&2
+fi
+unset RAFTD_DATA_DIR # The image's default for raftd's own options.
+exec /usr/bin/etcd "$@"
