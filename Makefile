@@ -5,12 +5,13 @@ include server/make/compile.mk
 
 # -- Archives. .ci/includes assigns each source folder to one; uses_NAME lists, in link order, the archives that NAME needs.
 ARCHIVES := $(sort $(shell awk '/^[a-z]/ { print $$1 }' .ci/includes))
-uses_api := api server machine storage replies json raft base
+uses_api := api server etcd_backup machine storage replies json raft base
 uses_asetcd := asetcd $(uses_api)
-uses_server := server machine storage replies json raft base
+uses_server := server etcd_backup machine storage replies json raft base
+uses_etcd_backup := etcd_backup machine storage json raft base
 uses_machine := machine json base
 uses_storage := storage json raft base
-uses_raftctl := raftctl client machine storage replies json base
+uses_raftctl := raftctl client etcd_backup machine storage replies json base
 uses_client := client json base
 uses_replies := replies
 uses_json := json base
@@ -51,7 +52,7 @@ $(BUILD)/raftd: $(TOP_SOURCES:%.c=$(BUILD)/%.o) $(uses_asetcd:%=$(LIB)/lib%.a)
 	$(call say,link)$(CC) $(ALL_LDFLAGS) -o $@ $^ $(LIBS) $(ASETCD_LIBS)
 
 $(BUILD)/raftctl: $(CTL_SOURCES:%.c=$(BUILD)/%.o) $(uses_raftctl:%=$(LIB)/lib%.a)
-	$(call say,link)$(CC) $(ALL_LDFLAGS) -o $@ $^ -lcurl -lcjson
+	$(call say,link)$(CC) $(ALL_LDFLAGS) -o $@ $^ -lcurl -lcjson -lgnutls
 
 # Builds in subfolders have their own dependency files, and may be writing them.
 -include $(filter-out $(addsuffix %,$(dir $(wildcard $(BUILD)/*/flags))),$(shell find $(BUILD) -name '*.d' 2>/dev/null))

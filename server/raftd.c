@@ -39,6 +39,7 @@ struct raftd {
     bool parsed; /* The program has supplied `options`. */
     struct diagnostics diagnostics;
     struct reactor_watched watched; /* Owned. */
+    struct restore_check restore_check;
     struct storage *storage;
     struct reactor *reactor;
     pthread_t thread;
@@ -206,6 +207,7 @@ static enum raftd_end make_backup_directory(struct raftd *node) {
     return unusable(node, "raftd", why);
 }
 
+/* Runs twice: before the store is opened, and after. */
 static enum raftd_end restore(struct raftd *node) {
     const struct options *options = &node->options;
     const struct restore_request request = {
@@ -216,16 +218,18 @@ static enum raftd_end restore(struct raftd *node) {
         .joins = options->join_url[0] != '\0' || options->replace,
         .tls = certificates_for_requests(&node->watched.certificates, options),
         .token = node->watched.tokens == NULL ? NULL : tokens_peer(node->watched.tokens),
+        .requires_tokens = options->token_file != NULL && !options->tokens_optional,
+        .check = &node->restore_check,
     };
     struct storage_message message = {.text = ""};
-    switch (options->restore_file == NULL ? RESTORE_WELL
-                                          : restore_begin(&request, node->storage, &node->diagnostics, &message)) {
+    switch (node->storage == NULL ? restore_prepare(&request, options->data_dir, &node->diagnostics, &message)
+                                  : restore_begin(&request, node->storage, &node->diagnostics, &message)) {
     case RESTORE_WELL:
     case RESTORE_LEFT:
         return RAFTD_ENDED;
     case RESTORE_CUT_SHORT:
         node->cut_short = true;
-        return fail(node, RAFTD_ENDED, "stopped while it asked the other nodes for a cluster");
+        return fail(node, RAFTD_ENDED, "stopped before the backup was restored");
     case RESTORE_NO_FILE:
         return fail(node, RAFTD_WRONG_OPTION, "%s", message.text);
     case RESTORE_FAILED:
@@ -337,10 +341,15 @@ static enum raftd_end begin(struct raftd *node, const struct raftd_options *opti
     for (size_t i = 0; i < sizeof steps / sizeof steps[0] && end == RAFTD_ENDED; i++) {
         end = steps[i](node);
     }
+    end = end == RAFTD_ENDED ? restore(node) : end;
+    if (node->cut_short) {
+        return end;
+    }
     end = end == RAFTD_ENDED ? open_storage(node, &given) : end;
     end = end == RAFTD_ENDED ? check_machine(node) : end;
     end = end == RAFTD_ENDED ? make_backup_directory(node) : end;
     end = end == RAFTD_ENDED ? restore(node) : end;
+    restore_check_clear(&node->restore_check); /* Before the node loads its own copy of the state. */
     return end == RAFTD_ENDED && !node->cut_short ? build(node, signals) : end;
 }
 

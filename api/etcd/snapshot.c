@@ -1,34 +1,39 @@
-/* Maintenance/Snapshot: streams a backup of this node's state in chunks, followed by its SHA-256 hash, as etcdctl expects.
- * `raftd --restore` accepts the saved file (storage/snapshot/snapshot_envelope.h). */
+/* Maintenance/Snapshot: streams a backup of this node's state in etcd's format (server/etcd_backup/export.h), in chunks,
+ * followed by its SHA-256 hash. */
 #include "api/etcd/internal.h"
 
 #include "api/routes/snapshot.h"
-#include "storage/snapshot/snapshot_envelope.h"
+#include "server/etcd_backup/export.h"
+#include "server/etcd_backup/records.h"
+#include "server/node/node_disk_job.h"
 
 #include "server/base/memory.h"
 
 #include <gnutls/crypto.h>
 #include <stdlib.h>
 
-enum { CHUNK_BYTES = 32 * 1024 };
-_Static_assert((int)CHUNK_BYTES >= (int)SNAPSHOT_ENVELOPE_MAX, "the envelope fits in a chunk");
+enum {
+    CHUNK_BYTES = 32 * 1024,
+    DOWNLOADS_MEMORY_MAX = 128 << 20 /* No download starts while those in progress may take this much memory. */
+};
 
-/* A download in progress. The disk threads read and close the file. */
+/* A download in progress. The disk threads convert and close the file. */
 struct backup {
     struct api *api;
     struct gateway_call *call;
-    struct snapshot_file *file;
-    gnutls_hash_hd_t hash;
-    uint64_t size;   /* Size of the file. */
-    uint64_t total;  /* Size of the file with its envelope. */
-    uint64_t offset; /* Bytes of the file sent so far. */
-    size_t length;   /* Size of the current chunk. */
-    bool reading;    /* A disk thread owns `chunk`. */
+    bool has_job;    /* A disk thread owns the members after `call_ended`. */
     bool call_ended; /* The call has ended. */
+    struct snapshot_file *file;
+    struct etcd_export *export; /* NULL until the first job has ended. */
+    gnutls_hash_hd_t hash;
+    bool failed;   /* The last job has failed. */
+    uint64_t left; /* Bytes of the database after the current chunk. */
+    size_t length; /* Size of the current chunk. */
     char chunk[CHUNK_BYTES];
 };
 
 static void free_backup(struct backup *backup) {
+    etcd_export_destroy(backup->export);
     node_snapshot_close(backup->api->node, backup->file);
     gnutls_hash_deinit(backup->hash, NULL);
     backup->api->downloads--;
@@ -38,62 +43,60 @@ static void free_backup(struct backup *backup) {
 static void release_backup(void *state) {
     struct backup *backup = state;
     backup->call_ended = true;
-    if (!backup->reading) {
+    if (!backup->has_job) {
         free_backup(backup);
     }
 }
 
-static void send_chunk(struct backup *backup, size_t size, uint64_t left) {
-    struct etcd_snapshot_response response = {.remaining_bytes = left, .blob = {backup->chunk, size}};
+static void send_chunk(struct backup *backup, size_t size) {
+    struct etcd_snapshot_response response = {.remaining_bytes = backup->left, .blob = {backup->chunk, size}};
     backup->call->transport->send(backup->call, &etcd_snapshot_response_schema, &response);
 }
 
-static void send_trailer(struct backup *backup) {
-    struct gateway_call *call = backup->call;
-    size_t size = snapshot_envelope_write(backup->size, backup->chunk);
-    gnutls_hash(backup->hash, backup->chunk, size);
-    send_chunk(backup, size, 0);
-    gnutls_hash_output(backup->hash, backup->chunk);
-    send_chunk(backup, SNAPSHOT_ENVELOPE_HASH, 0);
-    call->transport->end(call);
+/* Produces and hashes the next chunk, on a disk thread. The first call also indexes the whole file. */
+static void produce_chunk(void *context) {
+    struct backup *backup = context;
+    if (backup->export == NULL) {
+        backup->export = etcd_export_create(backup->file);
+        backup->left = backup->export != NULL ? etcd_export_size(backup->export) : 0;
+    }
+    backup->length = backup->left < CHUNK_BYTES ? (size_t)backup->left : CHUNK_BYTES;
+    backup->left -= backup->length;
+    backup->failed = backup->export == NULL || !etcd_export_read(backup->export, backup->chunk, backup->length);
+    if (!backup->failed) {
+        gnutls_hash(backup->hash, backup->chunk, backup->length);
+    }
 }
 
-static void on_chunk_read(void *context, bool read);
+static void on_chunk_produced(void *context, bool ran);
 
 static void read_next_chunk(struct gateway_call *call) {
     struct backup *backup = call->state;
-    if (backup == NULL || backup->reading || !call->transport->has_space(call)) {
+    if (backup == NULL || backup->has_job || !call->transport->has_space(call)) {
         return;
     }
-    uint64_t left = backup->size - backup->offset;
-    if (left == 0) {
-        send_trailer(backup);
+    if (backup->export != NULL && backup->left == 0) {
+        gnutls_hash_output(backup->hash, backup->chunk);
+        send_chunk(backup, ETCD_HASH_SIZE);
+        call->transport->end(call);
         return;
     }
-    backup->length = left < CHUNK_BYTES ? (size_t)left : CHUNK_BYTES;
-    const struct node_snapshot_piece request = {.file = backup->file,
-                                                .offset = backup->offset,
-                                                .bytes = backup->chunk,
-                                                .size = backup->length,
-                                                .done = on_chunk_read,
-                                                .context = backup};
-    backup->reading = node_snapshot_read(backup->api->node, &request);
-    if (!backup->reading) {
+    const struct disk_job job = {.context = backup, .work = produce_chunk, .done = on_chunk_produced};
+    backup->has_job = node_run_disk_job(backup->api->node, backup->export == NULL ? DISK_LANE_LONG : DISK_LANE_SHORT, &job);
+    if (!backup->has_job) {
         gateway_fail(call, GRPC_UNAVAILABLE, "etcdserver: server stopped");
     }
 }
 
-static void on_chunk_read(void *context, bool read) {
+static void on_chunk_produced(void *context, bool ran) {
     struct backup *backup = context;
-    backup->reading = false;
+    backup->has_job = false;
     if (backup->call_ended) {
         free_backup(backup);
-    } else if (!read) {
+    } else if (!ran || backup->failed) {
         gateway_fail(backup->call, GRPC_INTERNAL, "etcdserver: the snapshot cannot be read");
     } else {
-        backup->offset += backup->length;
-        gnutls_hash(backup->hash, backup->chunk, backup->length);
-        send_chunk(backup, backup->length, backup->total - backup->offset);
+        send_chunk(backup, backup->length);
         read_next_chunk(backup->call);
     }
 }
@@ -111,7 +114,8 @@ static void on_snapshot_opened(void *context, const struct node_snapshot_answer 
         gateway_fail_problem(call, &result->problem);
         return;
     }
-    if (api->downloads >= SNAPSHOT_DOWNLOADS_MAX) {
+    uint64_t memory = etcd_export_estimate_memory(node_machine_state(api->node), result->snapshot.length);
+    if (api->downloads >= SNAPSHOT_DOWNLOADS_MAX || api->downloads * memory >= DOWNLOADS_MEMORY_MAX) {
         api_record_limit(api, LIMIT_DOWNLOADS);
         node_snapshot_close(api->node, result->file);
         gateway_fail(call, GRPC_UNAVAILABLE, "etcdserver: too many requests");
@@ -122,8 +126,6 @@ static void on_snapshot_opened(void *context, const struct node_snapshot_answer 
     backup->api = api;
     backup->call = call;
     backup->file = result->file;
-    backup->size = result->snapshot.length;
-    backup->total = backup->size + snapshot_envelope_write(backup->size, backup->chunk);
     if (gnutls_hash_init(&backup->hash, GNUTLS_DIG_SHA256) != 0) {
         abort(); /* Out of memory. */
     }

@@ -1,7 +1,9 @@
 /* Verifies a backup file, prints what it contains, and explains how to create a cluster from it. */
 #include "api/raftctl/ctl.h"
 
+#include "api/raftctl/progress.h"
 #include "server/base/shell_word.h"
+#include "server/etcd_backup/import.h"
 #include "server/machine/registry.h"
 #include "storage/bytes.h"
 #include "storage/crc32c.h"
@@ -22,6 +24,7 @@ struct backup {
     struct snapshot_head head;
     uint64_t bytes;
     bool state_loaded;
+    struct etcd_import *import; /* Owned. NULL unless the file has etcd's format. */
 };
 
 /* Returns the length of the backup, without the trailer that a download by etcdctl has. */
@@ -141,27 +144,75 @@ static const char *check_contents(const char *path, struct backup *backup) {
     return failure;
 }
 
+static bool on_import_progress(void *progress, uint64_t done, uint64_t total) {
+    progress_show(progress, done, total);
+    return true;
+}
+
+/* Loads a file in etcd's format as a restore does. Returns NULL, or the error. */
+static const char *check_etcd_file(const char *path, struct backup *backup) {
+    static struct storage_message error;
+    struct progress progress;
+    progress_begin(&progress, "verifying");
+    const struct etcd_import_options options = {.on_progress = on_import_progress, .context = &progress};
+    backup->import = etcd_import_file(path, &options, &error);
+    progress_end(&progress);
+    if (backup->import == NULL) {
+        return error.text;
+    }
+    backup->head = backup->import->is_from_raftd ? backup->import->head : (struct snapshot_head){.machine = "etcd"};
+    backup->bytes = backup->import->file_bytes;
+    backup->state_loaded = true;
+    return NULL;
+}
+
+static bool print_json(const struct backup *backup) {
+    const struct snapshot_head *head = &backup->head;
+    const struct etcd_import *import = backup->import;
+    bool printed = printf("{\"index\":%" PRIu64 ",\"term\":%" PRIu64
+                          ",\"machine\":\"%s\",\"cluster_id\":\"%s\",\"size_bytes\":%" PRIu64 ",\"state_loaded\":%s",
+                          head->id.index, head->id.term, head->machine, head->cluster_id, backup->bytes,
+                          backup->state_loaded ? "true" : "false") > 0;
+    if (printed && import != NULL) {
+        printed = printf(",\"revision\":%" PRId64 ",\"keys\":%" PRIu64 ",\"leases\":%" PRIu64 ",\"auth_enabled\":%s",
+                         import->store->revision, cow_tree_count(&import->store->keys),
+                         cow_tree_count(&import->store->leases.all), import->auth_enabled ? "true" : "false") > 0;
+    }
+    return printed && printf("}\n") > 0;
+}
+
+static bool print_contents(const struct backup *backup, const char *path) {
+    const struct snapshot_head *head = &backup->head;
+    const struct etcd_import *import = backup->import;
+    bool printed = printf("%s is complete: %" PRIu64 " bytes", path, backup->bytes) > 0;
+    if (printed && (import == NULL || import->is_from_raftd)) {
+        printed = printf(", everything up to index %" PRIu64 " of the state machine %s, from cluster %s", head->id.index,
+                         head->machine, head->cluster_id) > 0;
+    }
+    if (printed && import != NULL) {
+        printed = printf(".\nIt has etcd's format, with %" PRIu64 " keys and %" PRIu64 " leases at revision %" PRId64 "%s",
+                         cow_tree_count(&import->store->keys), cow_tree_count(&import->store->leases.all),
+                         import->store->revision,
+                         import->auth_enabled ? ".\nAuthentication was enabled in etcd. Its users and roles are not "
+                                                "restored, so the restore needs --token-file"
+                                              : "") > 0;
+    }
+    return printed &&
+           printf(".\n%s\n", backup->state_loaded
+                                 ? ""
+                                 : "The state itself was not loaded, because this state machine is not built in.\n") > 0;
+}
+
 static int print_report(const struct ctl *ctl, const struct backup *backup, const char *path) {
     static const char common_flags[] = "--listen 0.0.0.0:8001 --token-file TOKENS"
                                        " --cluster 1=http://node1:8001,2=http://node2:8001,3=http://node3:8001";
     const struct snapshot_head *head = &backup->head;
     char file[SHELL_WORD_SIZE(PATH_MAX)];
-    bool printed;
     shell_word(path, file, sizeof file);
     if (ctl->options->json) {
-        printed = printf("{\"index\":%" PRIu64 ",\"term\":%" PRIu64
-                         ",\"machine\":\"%s\",\"cluster_id\":\"%s\",\"size_bytes\":%" PRIu64 ",\"state_loaded\":%s}\n",
-                         head->id.index, head->id.term, head->machine, head->cluster_id, backup->bytes,
-                         backup->state_loaded ? "true" : "false") > 0;
-        return printed ? CTL_DONE : CTL_FAILED;
+        return print_json(backup) ? CTL_DONE : CTL_FAILED;
     }
-    printed =
-        printf("%s is complete: %" PRIu64 " bytes, everything up to index %" PRIu64
-               " of the state machine %s, from cluster %s.\n"
-               "%s\n",
-               path, backup->bytes, head->id.index, head->machine, head->cluster_id,
-               backup->state_loaded ? ""
-                                    : "The state itself was not loaded, because this state machine is not built in.\n") > 0;
+    bool printed = print_contents(backup, path);
     printed = printed && printf("It creates a new cluster with a new id; the old one, if it still runs, is not affected. "
                                 "Start nodes with empty\n"
                                 "data directories and the same list, and one of them (or all) with the file:\n"
@@ -179,24 +230,30 @@ static int print_report(const struct ctl *ctl, const struct backup *backup, cons
     return printed ? CTL_DONE : CTL_FAILED;
 }
 
+/* Checks a file in raftd's format. Returns NULL, or the error. */
+static const char *check_raftd_file(const char *path, struct backup *backup) {
+    struct stat info;
+    FILE *file = fopen(path, "r");
+    if (file == NULL) {
+        return describe_read_error();
+    }
+    bool is_pipe = fstat(fileno(file), &info) == 0 && !S_ISREG(info.st_mode) && !S_ISDIR(info.st_mode);
+    const char *error = is_pipe ? "is not a file: save the backup to a regular file first" : check_file(file, backup);
+    fclose(file);
+    return error != NULL ? error : check_contents(path, backup);
+}
+
 int snapshot_verify(struct ctl *ctl, const char *path) {
     struct backup backup = {.bytes = 0};
     char absolute_path[PATH_MAX];
-    struct stat info;
-    FILE *file = fopen(path, "r");
-    bool is_pipe = file != NULL && fstat(fileno(file), &info) == 0 && !S_ISREG(info.st_mode) && !S_ISDIR(info.st_mode);
-    const char *error = is_pipe ? "is not a file: save the backup to a regular file first"
-                        : file == NULL || realpath(path, absolute_path) == NULL ? describe_read_error()
-                                                                                : check_file(file, &backup);
-    if (file != NULL) {
-        fclose(file);
-    }
-    if (error == NULL) {
-        error = check_contents(path, &backup);
+    const char *error = etcd_import_recognizes(path) ? check_etcd_file(path, &backup) : check_raftd_file(path, &backup);
+    if (error == NULL && realpath(path, absolute_path) == NULL) {
+        error = describe_read_error();
     }
     if (error != NULL) {
         fprintf(stderr, "raftctl: %s %s\n", path, error);
-        return CTL_FAILED;
     }
-    return print_report(ctl, &backup, absolute_path);
+    int code = error != NULL ? CTL_FAILED : print_report(ctl, &backup, absolute_path);
+    etcd_import_destroy(backup.import);
+    return code;
 }

@@ -43,26 +43,34 @@ static void copy_section(struct snapshot_file *from, enum snapshot_section secti
     }
 }
 
-enum storage_error new_cluster_snapshot(struct snapshot_file *file, const char *cluster_id, const struct members *members,
-                                        const struct machine *machine, struct snapshot_directory *directory,
-                                        struct storage_snapshot *out_snapshot, struct storage_message *out_message) {
-    struct snapshot_head head = *snapshot_file_head(file);
+enum storage_error new_cluster_create_file(struct snapshot_head head, const char *cluster_id, const struct members *members,
+                                           struct snapshot_directory *directory, struct snapshot_writer_file **out_writer,
+                                           struct storage_message *out_message) {
     memcpy(head.cluster_id, cluster_id, sizeof head.cluster_id);
     if (members != NULL) {
         head.id.index += head.id.index <= RAFT_NUMBER_MAX / 2 ? lost_entries() : 0;
         head.configuration_index = head.id.index;
     }
+    enum storage_error error = snapshot_file_create(directory, &head, out_writer, out_message);
+    if (error == STORAGE_OK && members != NULL) {
+        struct json_writer text = {0};
+        members_write(members, &text);
+        snapshot_file_write(*out_writer, SNAPSHOT_CONFIGURATION, text.data, text.size);
+        json_writer_discard(&text);
+    }
+    return error;
+}
+
+enum storage_error new_cluster_snapshot(struct snapshot_file *file, const char *cluster_id, const struct members *members,
+                                        const struct machine *machine, struct snapshot_directory *directory,
+                                        struct storage_snapshot *out_snapshot, struct storage_message *out_message) {
     struct snapshot_writer_file *writer;
-    enum storage_error error = snapshot_file_create(directory, &head, &writer, out_message);
+    enum storage_error error =
+        new_cluster_create_file(*snapshot_file_head(file), cluster_id, members, directory, &writer, out_message);
     if (error != STORAGE_OK) {
         return error;
     }
-    if (members != NULL) {
-        struct json_writer text = {0};
-        members_write(members, &text);
-        snapshot_file_write(writer, SNAPSHOT_CONFIGURATION, text.data, text.size);
-        json_writer_discard(&text);
-    } else {
+    if (members == NULL) {
         copy_section(file, SNAPSHOT_CONFIGURATION, writer);
     }
     copy_section(file, SNAPSHOT_SESSIONS, writer);

@@ -10,6 +10,12 @@
 /* Generates a cluster ID. Returns false with a message if the system provides no random bytes. */
 bool new_cluster_id(char out_cluster_id[STORAGE_CLUSTER_ID_SIZE + 1], struct storage_message *out_message);
 
+/* Creates a snapshot file with the given cluster ID. Unless `members` is NULL, moves the index far ahead, and writes
+ * `members` as the configuration. The caller writes the other sections, and finishes the file. */
+enum storage_error new_cluster_create_file(struct snapshot_head head, const char *cluster_id, const struct members *members,
+                                           struct snapshot_directory *directory, struct snapshot_writer_file **out_writer,
+                                           struct storage_message *out_message);
+
 /* Copies `file` into `directory` with the given cluster ID. The copy takes effect with the storage_write that names it.
  * Unless `members` is NULL, the snapshot's index moves far ahead, and `members` is the configuration from that index on.
  * If `machine` is `etcd`, the revisions move ahead (server/bootstrap/new_revisions.h). Pass NULL for both if log entries

@@ -2,11 +2,14 @@
 
 #include "server/base/error_text.h"
 #include "server/base/now.h"
+#include "server/base/told_to_end.h"
 #include "server/bootstrap/cluster_probe.h"
+#include "server/bootstrap/etcd_restore.h"
 #include "server/bootstrap/marks.h"
 #include "server/bootstrap/new_cluster.h"
 #include "server/node/snapshots/restoring.h"
 #include "storage/directory.h"
+#include "storage/identity.h"
 
 #include <errno.h>
 #include <inttypes.h>
@@ -62,6 +65,9 @@ static bool copy_backup(const struct restore_request *request, const struct stor
     struct members members = {.count = 1, .list = {*members_find(request->cluster, request->id)}};
     members.list[0].voter = true;
     memcpy(members.list[0].incarnation, state->identity.incarnation, sizeof members.list[0].incarnation);
+    if (request->check->import != NULL) {
+        return etcd_restore_write(request->check->import, cluster_id, &members, directory, out_snapshot, out_message);
+    }
     struct snapshot_file *backup;
     struct storage_snapshot read;
     if (snapshot_file_open_path(request->file, &backup, &read, out_message) != STORAGE_OK) {
@@ -191,8 +197,54 @@ static enum restore_end found_cluster(const struct restore_request *request, str
     return RESTORE_WELL;
 }
 
+/* Checks the whole file. Keeps its contents if it has etcd's format. */
+static enum restore_end check_backup(const struct restore_request *request, const struct diagnostics *diagnostics,
+                                     struct storage_message *out_message) {
+    uint64_t begun_s = clock_s();
+    if (etcd_import_recognizes(request->file)) {
+        request->check->import =
+            etcd_restore_read(request->file, request->machine, request->requires_tokens, diagnostics, out_message);
+        if (request->check->import == NULL) {
+            return told_to_end() ? RESTORE_CUT_SHORT : RESTORE_FAILED;
+        }
+    } else if (!can_be_read(request->file, out_message)) {
+        return RESTORE_NO_FILE;
+    } else if (!is_sound(request, out_message)) {
+        name_option(request->file, out_message);
+        return RESTORE_FAILED;
+    }
+    request->check->duration_s = clock_s() - begun_s;
+    return RESTORE_WELL;
+}
+
+static bool has_store(const char *directory) {
+    char path[4096];
+    snprintf(path, sizeof path, "%s/" IDENTITY_NAME, directory);
+    return access(path, F_OK) == 0;
+}
+
+enum restore_end restore_prepare(const struct restore_request *request, const char *directory,
+                                 const struct diagnostics *diagnostics, struct storage_message *out_message) {
+    if (has_store(directory)) {
+        return RESTORE_WELL;
+    }
+    if (!etcd_restore_check_directory(directory, out_message)) {
+        return RESTORE_FAILED;
+    }
+    bool reads = request->file != NULL && !request->joins && etcd_import_recognizes(request->file);
+    return reads ? check_backup(request, diagnostics, out_message) : RESTORE_WELL;
+}
+
+void restore_check_clear(struct restore_check *check) {
+    etcd_import_destroy(check->import);
+    check->import = NULL;
+}
+
 enum restore_end restore_begin(const struct restore_request *request, struct storage *storage,
                                const struct diagnostics *diagnostics, struct storage_message *out_message) {
+    if (request->file == NULL) {
+        return RESTORE_WELL;
+    }
     if (lies_in_snapshots(request->file, storage)) {
         snprintf(out_message->text, sizeof out_message->text,
                  "--restore %.300s: this node removes files from its own " DIRECTORY_SNAPSHOTS
@@ -214,16 +266,12 @@ enum restore_end restore_begin(const struct restore_request *request, struct sto
                  "restore the backup, remove --join (RAFTD_JOIN) or --replace (RAFTD_REPLACE)");
         return RESTORE_NO_FILE;
     }
-    if (!can_be_read(request->file, out_message)) {
-        return RESTORE_NO_FILE;
+    enum restore_end end = request->check->import == NULL ? check_backup(request, diagnostics, out_message) : RESTORE_WELL;
+    if (end != RESTORE_WELL) {
+        return end;
     }
-    uint64_t begun_s = clock_s();
-    if (!is_sound(request, out_message)) {
-        name_option(request->file, out_message);
-        return RESTORE_FAILED;
-    }
-    uint64_t founding_ms = FOUNDING_MS + (clock_s() - begun_s) * 1000 * FOUNDING_READS;
+    uint64_t founding_ms = FOUNDING_MS + request->check->duration_s * 1000 * FOUNDING_READS;
     founding_ms = founding_ms < FOUNDING_MAX_MS ? founding_ms : FOUNDING_MAX_MS;
-    enum restore_end end = ask_others(request, &state, founding_ms, diagnostics);
+    end = ask_others(request, &state, founding_ms, diagnostics);
     return end == RESTORE_WELL ? found_cluster(request, storage, &state, diagnostics, out_message) : end;
 }

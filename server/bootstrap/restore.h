@@ -29,14 +29,22 @@
 #include "server/access/tls.h"
 #include "storage/storage.h"
 
+/* The result of checking the file, which restore_prepare keeps for restore_begin. Zero-initialise before use. */
+struct restore_check {
+    struct etcd_import *import; /* Owned. The contents of a file in etcd's format; otherwise NULL. */
+    uint64_t duration_s;
+};
+
 struct restore_request {
-    const char *file;
+    const char *file; /* NULL if there is nothing to restore. */
     const struct machine *machine;
     const struct members *cluster; /* --cluster; of a node alone itself. */
     raft_node_id id;
     bool joins;                  /* --join or --replace are given, too. */
     const struct tls_files *tls; /* For asking the others; NULL: http. */
     const char *token;           /* The same; NULL: none. */
+    bool requires_tokens;        /* The node serves no client without a token. */
+    struct restore_check *check;
 };
 
 enum restore_end {
@@ -46,6 +54,12 @@ enum restore_end {
     RESTORE_NO_FILE,   /* Nothing can be read there, or nothing stays there: the option is wrong. */
     RESTORE_FAILED     /* It is no backup that this node can begin with, or the disk failed. */
 };
+
+/* Runs before the store is opened. Rejects a data directory of etcd. If `directory` has no
+ * store yet, also reads a file in etcd's format, so that an error in it leaves nothing behind. */
+enum restore_end restore_prepare(const struct restore_request *request, const char *directory,
+                                 const struct diagnostics *diagnostics, struct storage_message *out_message);
+void restore_check_clear(struct restore_check *check);
 
 /* Unless it is RESTORE_WELL the directory is as it was; after the last two `out_message` says in one line what is wrong. */
 enum restore_end restore_begin(const struct restore_request *request, struct storage *storage,

@@ -1,5 +1,5 @@
-/* The envelope around a snapshot file that etcdctl saves. etcdctl requires a length that is a multiple of 512, followed by
- * a SHA-256 of those bytes. So the file is padded with zeros and a trailer that records its length. */
+/* The envelope around a snapshot file that etcdctl has saved from raftd 0.2.0. etcdctl requires a length that is a multiple
+ * of 512, followed by a SHA-256 of those bytes. So the file is padded with zeros and a trailer that records its length. */
 #ifndef RAFTD_SNAPSHOT_ENVELOPE_H
 #define RAFTD_SNAPSHOT_ENVELOPE_H
 
@@ -7,13 +7,9 @@
 #include <stdint.h>
 
 enum {
-    SNAPSHOT_ENVELOPE_MAX = 512 + 16, /* Maximum size of padding and trailer. */
-    SNAPSHOT_ENVELOPE_END = 16,       /* Size of the trailer: a magic string and the file's length. */
+    SNAPSHOT_ENVELOPE_END = 16, /* Size of the trailer: a magic string and the file's length. */
     SNAPSHOT_ENVELOPE_HASH = 32
 };
-
-/* Writes the padding and trailer for a file of `length` bytes. Returns their size. */
-size_t snapshot_envelope_write(uint64_t length, char out_bytes[SNAPSHOT_ENVELOPE_MAX]);
 
 /* Returns the trailer's offset in a saved file of `size` bytes, or 0 if etcdctl cannot have saved a file of that size. */
 uint64_t snapshot_envelope_find(uint64_t size);

@@ -1,7 +1,9 @@
 /* Streaming responses over gRPC and as JSON: backups and election observers. */
 #include "tests/unit/api/etcd/rpc.h"
 
+#include "server/etcd_backup/import.h"
 #include "server/machine/etcd/service_request.h"
+#include "server/machine/etcd/snapshot.h"
 #include "storage/snapshot/snapshot_file.h"
 
 #include <gnutls/crypto.h>
@@ -13,6 +15,11 @@ enum { HASH = 32 };
 
 /* -- Backups -- */
 
+static bool write_state(void *writer, const void *bytes, size_t size) {
+    return snapshot_file_write(writer, SNAPSHOT_STATE, bytes, size);
+}
+
+/* Gives the node a snapshot with one value of `size` bytes, or with an invalid state if that is 0. */
 static void make_snapshot(struct harness *harness, size_t size) {
     const struct snapshot_head head = {
         .id = {20, 2}, .configuration_index = 1, .cluster_id = "00112233445566778899aabbccddeeff", .machine = "etcd"};
@@ -22,7 +29,14 @@ static void make_snapshot(struct harness *harness, size_t size) {
     ck_assert_int_eq(snapshot_file_create(harness->node->snapshots, &head, &writer, &message), STORAGE_OK);
     ck_assert(snapshot_file_write(writer, SNAPSHOT_CONFIGURATION, "{}", 2));
     char *bytes = memory_zalloc(size);
-    ck_assert(snapshot_file_write(writer, SNAPSHOT_STATE, bytes, size));
+    struct store *store = store_create();
+    store_begin(store);
+    store_put(store, json_span_of("key"), (struct json_span){bytes, size}, 0);
+    store_end(store);
+    struct etcd_frozen *frozen = etcd_snapshot_freeze(store);
+    ck_assert(size == 0 || etcd_snapshot_write(frozen, (struct machine_output){write_state, writer}));
+    etcd_snapshot_release(frozen);
+    store_destroy(store);
     free(bytes);
     ck_assert_int_eq(snapshot_file_finish(writer, &harness->node->status.snapshot, &message), STORAGE_OK);
 }
@@ -68,14 +82,47 @@ START_TEST(backup_is_valid_for_etcdctl_and_for_restore) {
     int file = mkstemp(path);
     ck_assert_int_eq(write(file, all, size), (ssize_t)size);
     close(file);
-    struct snapshot_file *snapshot;
-    struct storage_snapshot found;
     struct storage_message message;
-    ck_assert_msg(snapshot_file_open_path(path, &snapshot, &found, &message) == STORAGE_OK, "%s", message.text);
-    ck_assert_uint_eq(found.length, harness->node->status.snapshot.length);
-    snapshot_file_close(snapshot);
+    struct etcd_import *import = etcd_import_file(path, &(struct etcd_import_options){0}, &message);
+    ck_assert_msg(import != NULL, "%s", message.text);
+    ck_assert_uint_eq(kv_of(store_get(import->store, json_span_of("key"))).value.size, state_sizes[_i]);
+    etcd_import_destroy(import);
     unlink(path);
     free(all);
+    caller_close(caller);
+    struct snapshot_directory *directory = harness->node->snapshots;
+    gateway_end(harness);
+    snapshot_directory_close(directory);
+}
+END_TEST
+
+START_TEST(backup_of_an_invalid_state_fails) {
+    struct harness *harness = gateway_begin();
+    make_snapshot(harness, 0);
+    struct caller *caller = caller_open(harness);
+    struct call_reply *reply = begin_call(caller, "/etcdserverpb.Maintenance/Snapshot", &etcd_empty_request, "{}", true);
+    caller_await(caller, reply);
+    ck_assert_str_eq(reply->status, "13");
+    caller_close(caller);
+    struct snapshot_directory *directory = harness->node->snapshots;
+    gateway_end(harness);
+    snapshot_directory_close(directory);
+}
+END_TEST
+
+START_TEST(second_backup_of_many_keys_is_rejected) {
+    struct harness *harness = gateway_begin();
+    make_snapshot(harness, 1);
+    struct store *store = harness->node->machine_state;
+    struct cow_node many = {.total = 6000000};
+    struct cow_tree keys = store->keys;
+    struct caller *caller = caller_open(harness);
+    store->keys.root = &many;
+    harness->api->downloads = (unsigned)_i;
+    struct call_reply *reply = begin_call(caller, "/etcdserverpb.Maintenance/Snapshot", &etcd_empty_request, "{}", true);
+    caller_await(caller, reply);
+    ck_assert_str_eq(reply->status, _i == 0 ? "0" : "14");
+    store->keys = keys;
     caller_close(caller);
     struct snapshot_directory *directory = harness->node->snapshots;
     gateway_end(harness);
@@ -103,7 +150,7 @@ END_TEST
 
 struct text {
     int client;
-    char bytes[4096];
+    char bytes[65536];
     size_t size;
 };
 
@@ -122,7 +169,7 @@ START_TEST(a_backup_in_json_is_a_stream_too) {
     client_send_text(harness, text.client,
                      "POST /v3/maintenance/snapshot HTTP/1.1\r\nHost: localhost\r\nContent-Length: 2\r\n\r\n{}");
     harness_until(harness, is_complete, &text);
-    const char *first = strstr(text.bytes, "\",\"blob\":\"cmFmdHNuYX"); /* The file's first bytes. */
+    const char *first = strstr(text.bytes, "{\"result\":{\"blob\":\"AAAAAAAAAAAEAAAAAAAAAO3aDO0"); /* A meta page. */
     ck_assert_ptr_nonnull(first);
     ck_assert_ptr_nonnull(strstr(first + 1, "{\"result\":{\"blob\":\""));
     close(text.client);
@@ -177,6 +224,8 @@ END_TEST
 static void add_tests(TCase *tcase) {
     tcase_add_loop_test(tcase, backup_is_valid_for_etcdctl_and_for_restore, 0,
                         (int)(sizeof state_sizes / sizeof state_sizes[0]));
+    tcase_add_test(tcase, backup_of_an_invalid_state_fails);
+    tcase_add_loop_test(tcase, second_backup_of_many_keys_is_rejected, 0, 2);
     tcase_add_test(tcase, a_backup_ends_with_its_client);
     tcase_add_test(tcase, a_backup_in_json_is_a_stream_too);
     tcase_add_test(tcase, observer_receives_each_leader_value);

@@ -1,0 +1,320 @@
+#include "server/etcd_backup/import.h"
+
+#include "server/base/error_text.h"
+#include "server/base/memory.h"
+#include "server/etcd_backup/bolt_reader.h"
+#include "server/etcd_backup/bolt_writer.h"
+#include "server/etcd_backup/records.h"
+#include "server/machine/btree/cow_cursor.h"
+#include "server/machine/etcd/codec/protobuf.h"
+#include "server/machine/etcd/limits.h"
+#include "server/machine/etcd/response.h"
+#include "server/machine/etcd/txn_check.h"
+#include "storage/bytes.h"
+#include "storage/failure.h"
+#include "storage/snapshot/snapshot_format.h"
+
+#include <gnutls/crypto.h>
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define REVISION_MAX (INT64_MAX / 2) /* Leaves space for the jumps of later restores. */
+enum { QUOTED_KEY_SIZE = 60 };
+
+struct importer {
+    struct etcd_import *import;
+    struct store *store;
+    const struct etcd_import_options *options;
+    struct bolt_reader reader;
+    uint64_t size;           /* The size of the database. */
+    struct cow_tree deleted; /* The keys whose newest record is a deletion, until the walk reaches their creation. */
+    struct storage_message *message;
+};
+
+static bool report_damage(struct importer *importer, const char *damage) {
+    importer->reader.damage = damage;
+    return false;
+}
+
+static bool has_name(struct json_span key, const char *name) {
+    return key_compare(key, json_span_of(name)) == 0;
+}
+
+static bool decode_record(const struct etcd_message *schema, struct json_span bytes, void *out_record) {
+    struct etcd_arena arena = {0}; /* The records have only numbers and borrowed bytes. */
+    struct etcd_why why;
+    bool valid = protobuf_read(schema, bytes, out_record, &arena, &why);
+    etcd_arena_free(&arena);
+    return valid;
+}
+
+/* Reports progress, as the second half of the whole. Returns false if the import must end. */
+static bool may_continue(struct importer *importer) {
+    const struct etcd_import_options *options = importer->options;
+    uint64_t done = importer->reader.bytes_read < importer->size ? importer->reader.bytes_read : importer->size;
+    if (options->state_bytes_max > 0 && etcd_size(importer->store) > options->state_bytes_max) {
+        failure_tell(importer->message, STORAGE_UNUSABLE,
+                     "holds more than the %" PRIu64 " MiB of data that fit into the memory of this process. Give it more "
+                     "memory, or delete keys in etcd and save a new snapshot",
+                     options->state_bytes_max >> 20);
+        return false;
+    }
+    if (options->on_progress != NULL &&
+        !options->on_progress(options->context, importer->size + done, 2 * importer->size)) {
+        failure_tell(importer->message, STORAGE_FAILED, "was not read to its end");
+        return false;
+    }
+    return true;
+}
+
+/* Decodes a revision, and raises the store's revision to it. Returns false if it is invalid. */
+static bool read_revision(struct importer *importer, struct json_span bytes, int64_t *out_revision) {
+    if (bytes.size != ETCD_REVISION_SIZE || bytes_get_u64(bytes.data) > REVISION_MAX) {
+        return report_damage(importer, "a revision is invalid");
+    }
+    *out_revision = (int64_t)bytes_get_u64(bytes.data);
+    if (*out_revision > importer->store->revision) {
+        importer->store->revision = *out_revision;
+    }
+    return true;
+}
+
+/* -- Keys -- */
+
+static bool reject_long_key(struct importer *importer, struct json_span key) {
+    char quoted[QUOTED_KEY_SIZE + 1] = "";
+    for (size_t i = 0; i < QUOTED_KEY_SIZE; i++) {
+        quoted[i] = (char)(key.data[i] >= ' ' && key.data[i] <= '~' ? key.data[i] : '?');
+    }
+    failure_tell(importer->message, STORAGE_UNUSABLE,
+                 "has a key of %zu bytes that begins with \"%s\", but raftd's keys have at most %d bytes. Delete the key "
+                 "in etcd, and save a new snapshot",
+                 key.size, quoted, ETCD_KEY_SIZE_MAX);
+    return false;
+}
+
+/* Returns the name of a key in `deleted`. A key that is too long for the tree is shortened to its hash and its beginning.
+ */
+static struct json_span name_deleted_key(struct json_span key, char buffer[PAIR_KEY_SIZE_MAX]) {
+    if (key.size <= ETCD_KEY_SIZE_MAX) {
+        return key;
+    }
+    if (gnutls_hash_fast(GNUTLS_DIG_SHA256, key.data, key.size, buffer) != 0) {
+        abort(); /* Out of memory. */
+    }
+    memcpy(buffer + ETCD_HASH_SIZE, key.data, PAIR_KEY_SIZE_MAX - ETCD_HASH_SIZE);
+    return (struct json_span){buffer, PAIR_KEY_SIZE_MAX};
+}
+
+static bool add_key(struct importer *importer, const struct etcd_key_value *record) {
+    if (record->key.size > ETCD_KEY_SIZE_MAX) {
+        return reject_long_key(importer, record->key);
+    }
+    struct pair *pair = kv_pair(&(struct kv){.create_revision = record->create_revision,
+                                             .mod_revision = record->mod_revision,
+                                             .version = record->version,
+                                             .lease = record->lease,
+                                             .key = record->key,
+                                             .value = record->value});
+    importer->store->key_bytes += store_pair_bytes(pair);
+    cow_tree_put(&importer->store->keys, pair);
+    return true;
+}
+
+static bool is_valid_put(const struct etcd_key_value *record, int64_t revision) {
+    return record->mod_revision == revision && record->create_revision >= 1 && record->create_revision <= revision &&
+           record->version >= 1 && record->version <= REVISION_MAX;
+}
+
+/* Receives the changes from the newest to the oldest, so that a value that was replaced never takes memory. */
+static bool on_change(void *context, struct json_span key, struct json_span value) {
+    struct importer *importer = context;
+    bool is_deletion = key.size == ETCD_REVISION_SIZE + 1 && key.data[ETCD_REVISION_SIZE] == ETCD_DELETION_MARK;
+    int64_t revision;
+    struct etcd_key_value record;
+    if (!may_continue(importer) ||
+        !read_revision(importer, (struct json_span){key.data, key.size - is_deletion}, &revision)) {
+        return false;
+    }
+    if (value.size == 0) { /* The record only marks a revision. */
+        return true;
+    }
+    if (!decode_record(&etcd_key_value_schema, value, &record) || record.key.size == 0 ||
+        (!is_deletion && !is_valid_put(&record, revision))) {
+        return report_damage(importer, "the record of a key is invalid");
+    }
+    if (store_get(importer->store, record.key) != NULL) {
+        return true;
+    }
+    char buffer[PAIR_KEY_SIZE_MAX];
+    struct json_span name = name_deleted_key(record.key, buffer);
+    if (is_deletion) {
+        pair_release(cow_tree_put(&importer->deleted, pair_create(name.data, name.size, json_span_of(""))));
+        return true;
+    }
+    if (cow_tree_get(&importer->deleted, name.data, name.size) == NULL) {
+        return add_key(importer, &record);
+    }
+    if (record.version == 1) { /* If the key has an earlier record, that is a deletion again. */
+        pair_release(cow_tree_remove(&importer->deleted, name.data, name.size));
+    }
+    return true;
+}
+
+/* -- Leases -- */
+
+static bool on_lease(void *context, struct json_span key, struct json_span value) {
+    struct importer *importer = context;
+    struct etcd_lease_record record;
+    if (key.size != sizeof(uint64_t) || !decode_record(&etcd_lease_record_schema, value, &record) || record.id == 0 ||
+        (uint64_t)record.id != bytes_get_u64(key.data) || record.ttl_s > LEASE_TTL_MAX_S ||
+        record.remaining_s > LEASE_TTL_MAX_S) {
+        return report_damage(importer, "the record of a lease is invalid");
+    }
+    int64_t ttl_s = record.ttl_s < LEASE_TTL_MIN_S ? LEASE_TTL_MIN_S : record.ttl_s;
+    int64_t remaining_s = record.remaining_s > 0 ? record.remaining_s : ttl_s;
+    leases_set(&importer->store->leases, record.id, ttl_s, (uint64_t)remaining_s * 1000); /* Cluster time starts at 0. */
+    return may_continue(importer);
+}
+
+static bool check_lease_sizes(struct importer *importer) {
+    const struct store *store = importer->store;
+    struct cow_cursor cursor = cow_cursor_seek(&store->leases.all, "", 0, false);
+    const struct pair *pair;
+    while ((pair = cow_cursor_next(&cursor)) != NULL) {
+        struct lease lease;
+        int64_t id = lease_of_pair(pair, &lease);
+        if (leases_find(&store->leases, id, &lease) && lease.keys > store_limits(store)->lease_keys) {
+            failure_tell(importer->message, STORAGE_UNUSABLE,
+                         "has %" PRIu64 " keys on the lease %016" PRIx64 ", but raftd allows %" PRIu64
+                         ". Revoke the lease in etcd, or move keys to other leases, and save a new snapshot",
+                         lease.keys, (uint64_t)id, store_limits(store)->lease_keys);
+            return false;
+        }
+    }
+    return true;
+}
+
+/* -- The other buckets -- */
+
+static bool on_meta(void *context, struct json_span key, struct json_span value) {
+    int64_t revision;
+    bool is_compaction = has_name(key, ETCD_KEY_COMPACTION_FINISHED) || has_name(key, ETCD_KEY_COMPACTION_SCHEDULED);
+    return !is_compaction || read_revision(context, value, &revision);
+}
+
+static bool on_auth(void *context, struct json_span key, struct json_span value) {
+    struct importer *importer = context;
+    if (has_name(key, ETCD_KEY_AUTH_ENABLED)) {
+        importer->import->auth_enabled = value.size != 1 || value.data[0] != 0;
+    }
+    return true;
+}
+
+static bool read_head(struct importer *importer, struct json_span value) {
+    struct etcd_import *import = importer->import;
+    struct snapshot_head head;
+    enum snapshot_format_error error =
+        value.size == SNAPSHOT_FORMAT_HEAD ? snapshot_format_parse_head(value.data, &head) : SNAPSHOT_FORMAT_VALUE;
+    if (importer->reader.transaction != BOLT_WRITER_TRANSACTION) {
+        /* etcd has changed the file, and has kept this bucket without updating it. */
+        import->head.id = error == SNAPSHOT_FORMAT_OK ? head.id : import->head.id;
+        return true;
+    }
+    if (error == SNAPSHOT_FORMAT_VERSION) {
+        failure_tell(importer->message, STORAGE_UNUSABLE,
+                     "was written by a newer version of raftd. Restore it with that version");
+        return false;
+    }
+    if (error != SNAPSHOT_FORMAT_OK || strcmp(head.machine, import->head.machine) != 0) {
+        return report_damage(importer, "raftd's header is invalid");
+    }
+    import->head = head;
+    import->is_from_raftd = true;
+    return true;
+}
+
+static bool on_raftd_record(void *context, struct json_span key, struct json_span value) {
+    struct importer *importer = context;
+    struct etcd_import *import = importer->import;
+    struct leases *leases = &importer->store->leases;
+    struct lease lease;
+    if (key.data[0] == ETCD_RAFTD_HEAD) {
+        return read_head(importer, value);
+    }
+    if (!import->is_from_raftd) {
+        return true;
+    }
+    uint64_t number = key.size == ETCD_RAFTD_KEY_SIZE ? bytes_get_u64(key.data + 1) : UINT64_MAX;
+    if (key.data[0] == ETCD_RAFTD_EXPIRY && value.size == sizeof(uint64_t) &&
+        leases_find(leases, (int64_t)number, &lease)) {
+        leases_set(leases, (int64_t)number, lease.ttl_s, bytes_get_u64(value.data));
+        return true;
+    }
+    if (key.data[0] == ETCD_RAFTD_SESSIONS && number == import->sessions.size) {
+        json_write_bytes(&import->sessions, value.data, value.size);
+        return true;
+    }
+    return report_damage(importer, "a record of raftd is invalid");
+}
+
+/* -- The database -- */
+
+static bool require_bucket(struct importer *importer, const char *name) {
+    struct bolt_reader *reader = &importer->reader;
+    if (!reader->found_bucket) {
+        failure_tell(importer->message, STORAGE_UNUSABLE,
+                     "is a bbolt database without the bucket \"%s\", so it is damaged or not a snapshot of etcd", name);
+    }
+    return reader->found_bucket;
+}
+
+static bool read_buckets(struct importer *importer) {
+    struct bolt_reader *reader = &importer->reader;
+    bool ok = bolt_walk(reader, ETCD_BUCKET_META, BOLT_ASCENDING, on_meta, importer) &&
+              require_bucket(importer, ETCD_BUCKET_META) &&
+              bolt_walk(reader, ETCD_BUCKET_AUTH, BOLT_ASCENDING, on_auth, importer) &&
+              bolt_walk(reader, ETCD_BUCKET_LEASES, BOLT_ASCENDING, on_lease, importer) &&
+              bolt_walk(reader, ETCD_BUCKET_RAFTD, BOLT_ASCENDING, on_raftd_record, importer) &&
+              bolt_walk(reader, ETCD_BUCKET_KEYS, BOLT_DESCENDING, on_change, importer) &&
+              require_bucket(importer, ETCD_BUCKET_KEYS);
+    cow_tree_clear(&importer->deleted);
+    if (!ok) {
+        return false;
+    }
+    store_raise(importer->store, importer->import->head.level);
+    importer->store->compacted = importer->store->revision;
+    importer->store->compacted_lossy = true;
+    store_attach_keys(importer->store);
+    return importer->import->is_from_raftd || check_lease_sizes(importer);
+}
+
+struct etcd_import *etcd_import_database(struct snapshot_blob *file, uint64_t size,
+                                         const struct etcd_import_options *options, struct storage_message *out_message) {
+    struct etcd_import *import = memory_alloc(sizeof *import);
+    *import = (struct etcd_import){.store = store_create(),
+                                   .file_bytes = file->size,
+                                   .head = {.id = {.index = 1, .term = 1}, .machine = "etcd", .level = SNAPSHOT_LEVEL_MAX}};
+    struct importer importer = {
+        .import = import, .store = import->store, .options = options, .size = size, .message = out_message};
+    if (bolt_open(&importer.reader, file, size) && read_buckets(&importer)) {
+        return import;
+    }
+    char why[ERROR_TEXT_SIZE];
+    if (importer.reader.read_error != 0) {
+        failure_tell(out_message, STORAGE_FAILED, "cannot be read: %s", error_text(importer.reader.read_error, why));
+    } else if (importer.reader.damage != NULL) {
+        failure_tell(out_message, STORAGE_DAMAGED, "is damaged: %s. Use another snapshot", importer.reader.damage);
+    }
+    etcd_import_destroy(import);
+    return NULL;
+}
+
+void etcd_import_destroy(struct etcd_import *import) {
+    if (import != NULL) {
+        store_destroy(import->store);
+        json_writer_discard(&import->sessions);
+        free(import);
+    }
+}

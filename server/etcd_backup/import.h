@@ -1,0 +1,42 @@
+/* Reads a snapshot in etcd's format into a state of the state machine `etcd`. The history is not kept: the newest revision
+ * counts as compacted. */
+#ifndef RAFTD_ETCD_BACKUP_IMPORT_H
+#define RAFTD_ETCD_BACKUP_IMPORT_H
+
+#include "server/machine/etcd/store.h"
+#include "storage/snapshot/snapshot_file.h"
+#include "storage/snapshot/snapshot_medium.h"
+
+struct etcd_import {
+    struct store *store; /* Owned. */
+    uint64_t file_bytes;
+    bool auth_enabled;  /* etcd served this data only to its users. */
+    bool is_from_raftd; /* raftd wrote the file, and etcd has not changed it since. */
+    /* If is_from_raftd, the header of the snapshot that the file was made from. Otherwise that of a new cluster, but its
+     * index and term are not below those of a raftd cluster that the data once came from. */
+    struct snapshot_head head;
+    struct json_writer sessions; /* Owned. The serialized table of sessions; empty unless is_from_raftd. */
+};
+
+struct etcd_import_options {
+    uint64_t state_bytes_max; /* The import fails once the state exceeds this size; 0 for no limit. */
+    /* Called often, unless NULL. `done` grows towards `total`. Returns false to cancel the import. */
+    bool (*on_progress)(void *context, uint64_t done, uint64_t total);
+    void *context;
+};
+
+/* Returns true if `path` is a regular file in etcd's format, complete or not, or a data directory of etcd. */
+bool etcd_import_recognizes(const char *path);
+/* Returns true if `path` is a data directory of etcd, or its subdirectory `member`. */
+bool etcd_is_data_directory(const char *path);
+
+/* Verifies and reads the snapshot at `path`. Returns NULL on failure, with a message that continues a sentence after the
+ * file's name. */
+struct etcd_import *etcd_import_file(const char *path, const struct etcd_import_options *options,
+                                     struct storage_message *out_message);
+/* Like etcd_import_file, for the database in the first `size` bytes of `file`. Verifies no hash. */
+struct etcd_import *etcd_import_database(struct snapshot_blob *file, uint64_t size,
+                                         const struct etcd_import_options *options, struct storage_message *out_message);
+void etcd_import_destroy(struct etcd_import *import); /* NULL is a no-op. */
+
+#endif

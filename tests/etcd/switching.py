@@ -1,0 +1,103 @@
+"""Moves a cluster from etcd to raftd and back, with the commands of docs/etcd.md."""
+
+import json
+import os
+import shutil
+import subprocess
+
+from comparison import REFERENCE
+from harness import RAFTD, Node, free_ports, wait_for
+
+JUMP = 1_000_000_000
+ALL = {"key": "AA==", "range_end": "AA=="}
+
+
+def run(program, *arguments):
+    """Runs a program, which must succeed, and returns its standard output."""
+    result = subprocess.run([program, *arguments], capture_output=True, text=True, timeout=120, check=False)
+    assert result.returncode == 0, f"{program} {arguments}: {result.stderr}"
+    return result.stdout
+
+
+def call(node, path, request=None):
+    """Makes a call of the JSON gateway, which must succeed, and returns the response."""
+    response = node.ask("POST", "/v3" + path, json.dumps(request or {}))
+    assert response.status == 200, response
+    return response.json()
+
+
+def read_contents(node):
+    """Returns the revision, and all keys and leases with their metadata."""
+    response = call(node, "/kv/range", ALL)
+    leases = {}
+    for lease in call(node, "/lease/leases").get("leases", []):
+        details = call(node, "/lease/timetolive", {**lease, "keys": True})
+        leases[lease["ID"]] = details["grantedTTL"], sorted(details.get("keys", []))
+    return int(response["header"]["revision"]), {"keys": response.get("kvs", []), "leases": leases}
+
+
+class Installation:
+    """Members with etcd's options, which stay the same whether etcd or raftd runs. `programs` is the folder of etcd's programs."""
+
+    def __init__(self, directory, count=1, programs=REFERENCE):
+        self.directory, self.programs = directory, programs
+        self.files = 0
+        ports = {f"m{number}": free_ports(2) for number in range(1, count + 1)}
+        cluster = ",".join(f"{name}=http://127.0.0.1:{peer_port}" for name, (_, peer_port) in ports.items())
+        self.nodes, self.identities, self.options = [], [], []
+        for number, (name, (port, peer_port)) in enumerate(ports.items(), 1):
+            url, peer_url, data = f"http://127.0.0.1:{port}", f"http://127.0.0.1:{peer_port}", os.path.join(directory, f"{name}.etcd")
+            self.identities.append(["--name", name, "--data-dir", data, "--initial-cluster", cluster, "--initial-advertise-peer-urls", peer_url])
+            self.options.append([*self.identities[-1], "--listen-client-urls", url, "--advertise-client-urls", url, "--listen-peer-urls", peer_url])
+            self.nodes.append(Node(number, port, data, []))
+
+    def start(self, program, before=(), after=()):
+        for node, options in zip(self.nodes, self.options):
+            node.program, node.arguments = program, [*before, *options, *after]
+            node.start()
+        for node in self.nodes:
+            wait_for(lambda node=node: node.ask("GET", "/health").status == 200, f"member {node.number} serves", 90)
+        return self
+
+    def start_etcd(self):
+        return self.start(os.path.join(self.programs, "etcd"))
+
+    def kill(self):
+        for node in self.nodes:
+            if node.process is not None:
+                node.kill()
+
+    def etcdctl(self, *arguments):
+        return run(os.path.join(self.programs, "etcdctl"), f"--endpoints=127.0.0.1:{self.nodes[0].port}", *arguments)
+
+    def etcdutl(self, *arguments):
+        """Runs etcdutl, or etcdctl in etcd 3.4, which has these commands instead."""
+        path = os.path.join(self.programs, "etcdutl")
+        return run(path if self.has_etcdutl() else os.path.join(self.programs, "etcdctl"), *arguments)
+
+    def has_etcdutl(self):
+        return os.path.exists(os.path.join(self.programs, "etcdutl"))
+
+    def save(self):
+        self.files += 1
+        path = os.path.join(self.directory, f"snapshot{self.files}.db")
+        self.etcdctl("snapshot", "save", path)
+        return path
+
+    def remove_data(self):
+        self.kill()
+        for node in self.nodes:
+            shutil.rmtree(node.directory, ignore_errors=True)
+
+    def switch_to_raftd(self, path=None):
+        path = path or self.save()
+        self.remove_data()
+        self.start(RAFTD, ["etcd"], ["--restore", path])
+        wait_for(self.nodes[0].ready, "all members have joined", 90)
+
+    def switch_to_etcd(self, path=None, bump=True):
+        path = path or self.save()
+        self.remove_data()
+        for identity in self.identities:
+            self.etcdutl("snapshot", "restore", path, *identity, *(["--bump-revision", str(JUMP), "--mark-compacted"] if bump else []))
+        self.start_etcd()
