@@ -1,6 +1,7 @@
 #include "api/routes/status.h"
 
 #include "api/http/answer.h"
+#include "api/permission/permission.h"
 #include "api/routes/member_list.h"
 #include "api/routes/snapshot.h"
 
@@ -349,5 +350,6 @@ void status_handle(struct request *request) {
     write_accepts(request, &writer);
     json_write_object_end(&writer);
     free(status);
+    permission_hide_hashes(&request->who, writer.data, writer.size);
     answer_written(request, &(struct answer){.status = 200, .content_type = ANSWER_JSON}, &writer);
 }
