@@ -95,7 +95,7 @@ bool kv_stream_id_parse(struct json_span id, const struct kv_stream_scope *scope
     if (memcmp(hash.data, scope->hash, hash.size) != 0) {
         return true;
     }
-    position.copy = (enum key_copy)(letter - copy_letters);
+    position.copy = (enum key_copy_state)(letter - copy_letters);
     position.last_key = (struct json_span){out_key, scope->key.size + suffix.size / 2};
     if (position.last_key.size > PAIR_KEY_SIZE_MAX) {
         return false;

@@ -7,6 +7,7 @@
 #ifndef RAFTD_API_KV_STREAM_ID_H
 #define RAFTD_API_KV_STREAM_ID_H
 
+#include "server/machine/btree/pair.h"
 #include "server/node/key_stream.h"
 
 /* The id of a client that has received nothing. */

@@ -3,7 +3,10 @@
 #ifndef RAFTD_MACHINE_KEY_SOURCE_H
 #define RAFTD_MACHINE_KEY_SOURCE_H
 
-#include "server/machine/btree/cow_tree.h"
+#include "server/json/json.h"
+
+struct cow_tree;
+struct pair;
 
 /* A key with its value. The spans are borrowed from the pair. */
 struct key_entry {

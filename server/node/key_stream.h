@@ -6,7 +6,7 @@
 #include "server/machine/key_source.h"
 #include "server/node/node.h"
 
-enum key_copy {
+enum key_copy_state {
     KEY_COPY_UNKNOWN, /* The client needs a reset. */
     KEY_COPY_EMPTY,   /* The client has been reset, and has no key yet. */
     KEY_COPY_PARTIAL, /* The client has the keys up to and including `last_key`. */
@@ -15,7 +15,7 @@ enum key_copy {
 
 /* Describes a client's copy. It is valid on every node of the cluster. */
 struct key_position {
-    enum key_copy copy;
+    enum key_copy_state copy;
     raft_index since;          /* The copy lacks only changes after this index. */
     raft_index seen;           /* The copy may have changes up to this index, so no older state may follow. */
     struct json_span last_key; /* Borrowed. Only for KEY_COPY_PARTIAL. */

@@ -128,7 +128,7 @@ class ExamplesTest(ClusterTest):
 
     def test_stream_output_matches_the_manual(self):
         def normalize(line):  # Masks the values that differ between clusters.
-            line = re.sub(r"^id: [0-9a-f]{16}-\d+-\d+-", "id: POSITION-", line)
+            line = re.sub(r"^id: [0-9a-f]{16}-\d+-\d+-", "id: POSITION-", line.strip())
             return re.sub(r'(^id: |"(?:index|term|modified)":)[1-9]\d*', r"\1N", re.sub(r"-[0-9a-f]{8}$", "-CLUSTER", line.strip()))
         nodes = self.cluster().start().nodes
         nodes[0].ask("POST", "/v1/propose", '{"op":"put","key":"greeting","value":"hello"}')
