@@ -45,7 +45,7 @@ static bool end_event(struct sse *sse, sse_on_event on_event, void *context) {
         more = on_event(context, sse->name, sse->data, sse->data_size - 1); /* Without the last line's end. */
     }
     if (more) {
-        memcpy(sse->id, sse->coming_id, sizeof sse->id);
+        memcpy(sse->id, sse->coming_id, strlen(sse->coming_id) + 1);
     }
     sse->data_size = 0;
     sse->name[0] = '\0';
@@ -71,7 +71,8 @@ static bool end_line(struct sse *sse, sse_on_event on_event, void *context) {
     if (name_size == 5 && memcmp(line, "event", 5) == 0) {
         keep(sse->name, SSE_NAME_SIZE, value, value_size);
     } else if (name_size == 2 && memcmp(line, "id", 2) == 0) {
-        keep(sse->coming_id, SSE_ID_SIZE, value, value_size);
+        /* A shortened id could name another position. */
+        keep(sse->coming_id, SSE_ID_SIZE, value, value_size < SSE_ID_SIZE ? value_size : 0);
     }
     return true;
 }

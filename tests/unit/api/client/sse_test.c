@@ -78,11 +78,25 @@ START_TEST(a_new_stream_begins_with_nothing_of_the_last_one) {
 }
 END_TEST
 
+START_TEST(id_is_kept_whole_or_not_at_all) {
+    enum { LONGEST_SENT = 8300, TOO_LONG = 20000 };
+    static char text[TOO_LONG + 16];
+    struct sse sse = {.limit = 0};
+    sse_begin(&sse, sizeof text);
+    ck_assert(sse_read(&sse, text, (size_t)sprintf(text, "id: %0*d\n\n", LONGEST_SENT, 0), tell, NULL));
+    ck_assert_uint_eq(strlen(sse.id), LONGEST_SENT);
+    ck_assert(sse_read(&sse, text, (size_t)sprintf(text, "id: %0*d\n\n", TOO_LONG, 0), tell, NULL));
+    ck_assert_str_eq(sse.id, "");
+    sse_end(&sse);
+}
+END_TEST
+
 static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, events_are_the_same_in_whatever_pieces_they_come);
     tcase_add_test(tcase, who_wants_no_more_gets_no_more);
     tcase_add_test(tcase, an_event_has_a_limit_however_it_comes);
     tcase_add_test(tcase, a_new_stream_begins_with_nothing_of_the_last_one);
+    tcase_add_test(tcase, id_is_kept_whole_or_not_at_all);
 }
 
 CHECK_MAIN(add_tests)
