@@ -1,4 +1,4 @@
-// Exports a folder's keys as commands, one a line, for `raftctl propose --file`.
+// Exports a folder's keys as commands, one a line, for `raftctl import`.
 
 import { offerFile } from "../download.js";
 import { setText } from "../dom.js";
