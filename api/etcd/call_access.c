@@ -24,8 +24,11 @@ bool gateway_check_range(struct gateway_call *call, struct json_span key, struct
     return false;
 }
 
+struct write_source gateway_rpc_write_source(const struct grpc_call *rpc) {
+    int descriptor = rpc->api->options.audit_writes ? grpc_call_socket(rpc) : -1; /* A simulated call has no socket. */
+    return (struct write_source){&rpc->principal, descriptor, "POST", "", rpc->method->path};
+}
+
 struct write_source gateway_write_source(const struct gateway_call *call) {
-    return call->rpc != NULL
-               ? (struct write_source){&call->principal, grpc_call_socket(call->rpc), "POST", call->method->rpc.path}
-               : write_source_of(call->request);
+    return call->rpc != NULL ? gateway_rpc_write_source(call->rpc) : write_source_of(call->request);
 }

@@ -12,6 +12,7 @@ bool gateway_allows_range(const struct gateway_call *call, struct json_span key,
 bool gateway_check_range(struct gateway_call *call, struct json_span key, struct json_span range_end, bool written);
 /* Returns the client of the call, for write_audit_propose. */
 struct write_source gateway_write_source(const struct gateway_call *call);
+struct write_source gateway_rpc_write_source(const struct grpc_call *rpc);
 
 /* Ends the streams that have a watch outside their token's present prefixes. In streams/watch.c. */
 void gateway_watches_recheck(struct gateway *gateway);

@@ -64,6 +64,19 @@ static const char *check_streamable(const struct etcd_range *range) {
     return etcd_range_is_filtered(range) ? "RangeStream does not support revision filters" : NULL;
 }
 
+/* `etcdctl endpoint health` reads the key "health", and accepts a denial only if it has etcd's exact text. */
+static bool check_access(struct gateway_call *call, const struct etcd_range *range) {
+    struct problem problem;
+    if (gateway_allows_range(call, range->key, range->range_end, false, &problem)) {
+        return true;
+    }
+    if (range->range_end.size == 0 && key_compare(range->key, json_span_of("health")) == 0) {
+        problem.detail[0] = '\0';
+    }
+    gateway_fail_problem(call, &problem);
+    return false;
+}
+
 void gateway_range(struct gateway_call *call, const void *message) {
     const struct etcd_range *range = message;
     const struct etcd_request request = {.call = ETCD_CALL_RANGE, .range = *range};
@@ -77,7 +90,7 @@ void gateway_range(struct gateway_call *call, const void *message) {
         gateway_fail(call, GRPC_UNIMPLEMENTED, error);
         return;
     }
-    if (!gateway_check_range(call, range->key, range->range_end, false)) {
+    if (!check_access(call, range)) {
         return;
     }
     struct range_query *saved = memory_alloc(sizeof *saved + range->key.size + range->range_end.size);

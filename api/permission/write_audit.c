@@ -6,6 +6,7 @@
 
 #include <net/if.h>
 #include <netinet/in.h>
+#include <stdio.h>
 #include <stdlib.h>
 
 enum {
@@ -17,8 +18,7 @@ enum {
 struct record {
     struct api *api;
     struct access_principal principal;
-    const char *method;
-    const char *path;
+    char request[96]; /* The method and the path. */
     char address[INET6_ADDRSTRLEN + IF_NAMESIZE];
 };
 
@@ -68,8 +68,7 @@ static void add_keys(void *context, const struct machine_keys *keys) {
 static void audit_command(const struct record *record, struct json_span command, const struct message_outcome *outcome) {
     const struct api_options *options = &record->api->options;
     struct listing listing = {.audit = options->audit,
-                              .line = {.method = record->method,
-                                       .path = record->path,
+                              .line = {.request = record->request,
                                        .who = record->principal.name,
                                        .role = access_role_name(&record->principal),
                                        .address = record->address,
@@ -98,7 +97,7 @@ static void on_outcomes(void *context, const struct json_span *commands, const s
 
 struct write_source write_source_of(const struct request *request) {
     return (struct write_source){&request->who, request->connection->descriptor, request->route->method,
-                                 request->route->path};
+                                 request->other_api != NULL ? "/v3" : "", request->route->path};
 }
 
 uint64_t write_audit_propose(struct api *api, struct write_source source, const struct node_proposal *proposal,
@@ -107,7 +106,8 @@ uint64_t write_audit_propose(struct api *api, struct write_source source, const 
         return node_propose(api->node, proposal, wait, done, context);
     }
     struct record *record = memory_alloc(sizeof *record);
-    *record = (struct record){.api = api, .principal = *source.principal, .method = source.method, .path = source.path};
+    *record = (struct record){.api = api, .principal = *source.principal};
+    (void)snprintf(record->request, sizeof record->request, "%s %s%s", source.method, source.root, source.path);
     access_read_address(source.descriptor, record->address, sizeof record->address);
     struct node_proposal observed = *proposal;
     observed.observer = (struct node_observer){.notify = on_outcomes, .context = record};

@@ -4,11 +4,12 @@
 
 #include "api/http/request.h"
 
-/* The client behind a proposal. The texts of `method` and `path` must last as long as the process. */
+/* The client behind a proposal. */
 struct write_source {
     const struct access_principal *principal;
     int descriptor; /* The client's socket. */
     const char *method;
+    const char *root; /* The start of the path that the route omits; may be empty. */
     const char *path;
 };
 

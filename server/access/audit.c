@@ -236,11 +236,9 @@ void audit_event(struct audit *audit, const char *event, uint64_t term, uint64_t
 
 void audit_write(struct audit *audit, const struct audit_write *write) {
     enum { CHUNK_BYTES = LINE_WRITER_BYTES_MAX / 4 };
-    char text[2 * AUDIT_TEXT_MAX];
     struct json_writer *line = &audit->chunk;
-    (void)snprintf(text, sizeof text, "%s %s", write->method, write->path);
     begin(audit, line, "write");
-    json_write_member_text(line, "request", text);
+    json_write_member_text(line, "request", write->request);
     json_write_member_text(line, "who", write->who);
     json_write_member_text(line, "role", write->role);
     json_write_member_text(line, "address", write->address);

@@ -55,8 +55,7 @@ struct audit_request {
 };
 
 struct audit_write {
-    const char *method;
-    const char *path; /* The path of the route, or the name of the call. */
+    const char *request; /* The method, and the path of the route or the name of the call. */
     const char *who;
     const char *role;
     const char *address;

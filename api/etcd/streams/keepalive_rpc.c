@@ -1,8 +1,8 @@
 /* Lease/LeaseKeepAlive over gRPC: each message on the stream renews a lease and gets its own response. */
 #include "api/etcd/internal.h"
 
+#include "api/etcd/call_access.h"
 #include "api/permission/permission.h"
-#include "api/permission/write_audit.h"
 #include "server/base/list.h"
 #include "server/base/memory.h"
 #include "server/machine/etcd/codec/protobuf.h"
@@ -106,9 +106,8 @@ static void on_adopted(void *context, const struct problem *problem, raft_index 
     struct problem denial;
     if (permission_admit(rpc->api, &rpc->principal, &body, &command, false, &denial)) {
         const struct node_proposal proposal = {.body = body, .commands = &command, .count = 1};
-        const struct write_source source = {&rpc->principal, grpc_call_socket(rpc), "POST", rpc->method->path};
-        renewal->pending.ticket =
-            write_audit_propose(rpc->api, source, &proposal, renewal->pending.wait, on_renewed, renewal);
+        renewal->pending.ticket = write_audit_propose(rpc->api, gateway_rpc_write_source(rpc), &proposal,
+                                                      renewal->pending.wait, on_renewed, renewal);
     } else {
         fail_problem(renewal, &denial);
     }
