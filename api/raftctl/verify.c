@@ -227,6 +227,14 @@ static int print_report(const struct ctl *ctl, const struct backup *backup, cons
                                 "commands. Without tokens, use --insecure instead of --token-file TOKENS. For a state "
                                 "machine of your own, give its\n"
                                 "file to --machine. On a data directory that is not empty, --restore does nothing.\n") > 0;
+    if (printed && backup->import != NULL) {
+        printed = printf("\n"
+                         "To replace an etcd, stop all its members, move their data directories away, and start each with "
+                         "its options:\n"
+                         "\n"
+                         "  raftd etcd OPTIONS --restore %s\n",
+                         file) > 0;
+    }
     return printed ? CTL_DONE : CTL_FAILED;
 }
 

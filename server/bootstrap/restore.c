@@ -213,31 +213,33 @@ static enum restore_end check_backup(const struct restore_request *request, cons
         name_option(request->file, out_message);
         return RESTORE_FAILED;
     }
+    request->check->passed = true;
     request->check->duration_s = clock_s() - begun_s;
     return RESTORE_WELL;
 }
 
-static bool has_store(const char *directory) {
+static bool has_file(const char *directory, const char *name) {
     char path[4096];
-    snprintf(path, sizeof path, "%s/" IDENTITY_NAME, directory);
+    snprintf(path, sizeof path, "%s/%s", directory, name);
     return access(path, F_OK) == 0;
 }
 
 enum restore_end restore_prepare(const struct restore_request *request, const char *directory,
                                  const struct diagnostics *diagnostics, struct storage_message *out_message) {
-    if (has_store(directory)) {
+    if (has_file(directory, IDENTITY_NAME)) {
         return RESTORE_WELL;
     }
     if (!etcd_restore_check_directory(directory, out_message)) {
         return RESTORE_FAILED;
     }
-    bool reads = request->file != NULL && !request->joins && etcd_import_recognizes(request->file);
-    return reads ? check_backup(request, diagnostics, out_message) : RESTORE_WELL;
+    bool is_unused = !has_file(directory, DIRECTORY_LOCK); /* A custom store has a lock file, but no identity file. */
+    return is_unused && request->file != NULL && !request->joins ? check_backup(request, diagnostics, out_message)
+                                                                 : RESTORE_WELL;
 }
 
 void restore_check_clear(struct restore_check *check) {
     etcd_import_destroy(check->import);
-    check->import = NULL;
+    *check = (struct restore_check){0};
 }
 
 enum restore_end restore_begin(const struct restore_request *request, struct storage *storage,
@@ -266,7 +268,7 @@ enum restore_end restore_begin(const struct restore_request *request, struct sto
                  "restore the backup, remove --join (RAFTD_JOIN) or --replace (RAFTD_REPLACE)");
         return RESTORE_NO_FILE;
     }
-    enum restore_end end = request->check->import == NULL ? check_backup(request, diagnostics, out_message) : RESTORE_WELL;
+    enum restore_end end = request->check->passed ? RESTORE_WELL : check_backup(request, diagnostics, out_message);
     if (end != RESTORE_WELL) {
         return end;
     }

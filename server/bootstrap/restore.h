@@ -31,6 +31,7 @@
 
 /* The result of checking the file, which restore_prepare keeps for restore_begin. Zero-initialise before use. */
 struct restore_check {
+    bool passed;
     struct etcd_import *import; /* Owned. The contents of a file in etcd's format; otherwise NULL. */
     uint64_t duration_s;
 };
@@ -55,8 +56,8 @@ enum restore_end {
     RESTORE_FAILED     /* It is no backup that this node can begin with, or the disk failed. */
 };
 
-/* Runs before the store is opened. Rejects a data directory of etcd. If `directory` has no
- * store yet, also reads a file in etcd's format, so that an error in it leaves nothing behind. */
+/* Runs before the store is opened. Rejects a data directory of etcd. If raftd has never used `directory`, also checks the
+ * file, so that an error in it leaves nothing behind. */
 enum restore_end restore_prepare(const struct restore_request *request, const char *directory,
                                  const struct diagnostics *diagnostics, struct storage_message *out_message);
 void restore_check_clear(struct restore_check *check);

@@ -1,6 +1,7 @@
 """etcd's snapshots in and out: real etcd and raftd take over each other's data. ETCD_PROGRAMS lists more folders with versions of etcd."""
 
 import base64
+import gzip
 import hashlib
 import json
 import os
@@ -203,6 +204,8 @@ class SwitchTest(unittest.TestCase):
         with open(path, "rb") as file:
             data = file.read()
         self.assert_rejected(self.write(data[:9000] + bytes([data[9000] ^ 1]) + data[9001:]), "fails its SHA-256 checksum")
+        self.assert_rejected(self.write(bytes(100) + data[100:]), "is not a ")
+        self.assert_rejected(self.write(gzip.compress(data)), "is compressed")
         self.assert_rejected(self.write(data[:-1000]), "It is cut off")
         self.assert_rejected(self.write(data[:8192] + hashlib.sha256(data[:8192]).digest()), "is damaged: it has fewer pages")
         self.assert_rejected(path, "Start it with --machine etcd", machine="hashmap", by_raftctl=False)
