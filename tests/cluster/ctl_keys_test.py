@@ -11,7 +11,7 @@ import threading
 import unittest
 
 from ctl_test import DONE, FAILED, RAFTCTL, WRONG, url
-from harness import DEADLINE, Client, ClusterTest, wait_for
+from harness import DEADLINE, ROOT, Client, ClusterTest, wait_for
 
 SMALL_LIMITS = ["--max-command-bytes", "64KiB", "--max-state-bytes", "1MiB"]
 
@@ -33,9 +33,9 @@ class KeysTest(ClusterTest):
         return ran.stdout if code == DONE else ran.stderr
 
     def spawn(self, *arguments, **options):
-        process = subprocess.Popen([RAFTCTL, *arguments], **{"stdout": subprocess.PIPE, "stderr": subprocess.PIPE, **options},
-                                   bufsize=0, env=self.environment)
-        self.addCleanup(lambda: (process.kill(), process.communicate()))
+        options = {"stdout": subprocess.PIPE, "stderr": subprocess.PIPE, **options}
+        process = self.enterContext(subprocess.Popen([RAFTCTL, *arguments], **options, bufsize=0, env=self.environment))
+        self.addCleanup(process.kill)
         return process
 
     def expect(self, process, *lines):
@@ -117,6 +117,47 @@ class KeysTest(ClusterTest):
         self.assertTrue(first["lease"] == second["lease"] != own["lease"])
         self.assertTrue(all(3600000 < line["ttl_ms"] <= 7200000 for line in (first, second, own)))
 
+    def test_files_json_output_and_completion(self):
+        cluster = self.begin("hashmap")
+        path = os.path.join(cluster.directory, "value")
+        with open(path, "wb") as file:
+            file.write(b"A=${B}")
+        modified = json.loads(self.ctl("put", "d/e/f", "--file", path, "--output", "json"))["modified"]
+        self.assertEqual(self.ctl("get", "d/e/f", "--raw", "--consistency", "stale", "--min-index", str(modified)), b"A=${B}")
+        entry = {"key": "d/e/f", "value": "A=${B}", "modified": modified}
+        self.assertEqual(json.loads(self.ctl("get", "--prefix", "d", "--output", "json")), entry)
+        self.assertEqual(json.loads(self.ctl("ls", "--output", "json")), {"key": "d/e/f", "modified": modified})
+        watch = self.spawn("get", "--watch", "d/e/f", "--output", "json")
+        self.expect(watch, json.dumps({"event": "put", **entry}, separators=(",", ":")).encode())
+        self.assertEqual(json.loads(self.ctl("del", "d/e/f", "--output", "json"))["deleted"], 1)
+        self.expect(watch, b'{"event":"delete","key":"d/e/f"}')
+        self.assertEqual(json.loads(self.ctl("import", path, "--output", "json")), {"format": ".env", "keys": 1, "dry_run": False})
+        lossy = {b"${...}": b"A=${B}", b"flags": b'[{"key":"a","flags":1,"value":""}]',
+                 b"lease": b'{"kvs":[{"key":"YQ==","lease":1}]}', b"only some": b'{"header":{"revision":1},"more":true}'}
+        for warning, text in lossy.items():
+            self.assertIn(warning, self.spawn("import", "-", "--dry-run", stdin=subprocess.PIPE).communicate(text, timeout=60)[1])
+        for arguments in (("put", "k", "--file", path + "x"), ("import", path + "x"), ("import", cluster.directory)):
+            self.assertIn(b"cannot be read", self.ctl(*arguments, code=FAILED))
+        self.assertIn(b"omit --json", self.ctl("put", "k", "{", "--json", code=FAILED))
+        for arguments in (("put", "k", "@" + path), ("put", "k", "a", "b"), ("put", "", "a"), ("put", "k", "a", "--key", "ä"),
+                          ("put", "k", "a", "--if-absent", "--if-exists"), ("get",), ("get", "k" * 4097), ("get", "k", "--raw", "--watch"),
+                          ("del",), ("del", "k", "--all"), ("del", "k", "--prefix", "--if-match", "1"), ("ls", "a", "b"), ("import",),
+                          ("export", "a", "b")):
+            self.ctl(*arguments, code=WRONG)
+
+        self.ctl("import", "-", given=b'{"app/db/a":1,"app/db/b":1,"app/x":1,"app/$(x)":1}')
+        script = '. "$0"; COMP_WORDS=("$@"); COMP_CWORD=2; COMP_LINE="$*"; _raftctl; echo "${COMPREPLY[@]}"'
+        command = ["bash", "-c", script, os.path.join(ROOT, "server", "package", "raftctl.bash"), RAFTCTL]
+        for words, offered in ((["get", "app/"], "app/db/ app/x"), (["import", path[:-1]], path), (["put", "--if-a"], "--if-absent")):
+            printed = subprocess.check_output(command + words, env={**self.environment, "PATH": os.environ["PATH"]}, text=True)
+            self.assertEqual(printed, offered + "\n")
+
+    def test_another_state_machine_is_named(self):
+        self.begin("register")
+        self.assertIn(b"runs register", self.ctl("import", "-", given=b"A=1", code=FAILED))
+        for arguments in (("put", "k", "v"), ("ls",), ("export",)):
+            self.assertIn(b"/v1/propose", self.ctl(*arguments, code=FAILED))
+
     def test_limited_token_imports_all_or_nothing(self):
         cluster = self.cluster(1)
         path = os.path.join(cluster.directory, "tokens")
@@ -179,7 +220,6 @@ class KeysTest(ClusterTest):
         importer = self.spawn("import", "-", stdin=subprocess.PIPE, stderr=theirs)
         importer.stdin.write(b"".join(b"k%d=1\n" % number for number in range(100000)))
         importer.stdin.close()
-        importer.stdin = None
         wait_for(lambda: node.ask("GET", "/v1/kv/k100").status == 200, "the import has begun")
         importer.send_signal(signal.SIGINT)
         self.assertEqual(importer.wait(timeout=DEADLINE), -signal.SIGINT)
