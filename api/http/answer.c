@@ -54,7 +54,7 @@ static void add_raft_fields(struct fields *fields, const struct request *request
     add_number(fields, "Raft-Node", brief.id);
     add_number(fields, "Raft-Leader", brief.leader);
     add_number(fields, "Raft-Term", brief.term);
-    fields->index = fields->count;
+    fields->varying[VARYING_INDEX] = fields->count;
     add_number(fields, "Raft-Index", answer->index != 0 ? answer->index : brief.applied_index);
     add(fields, "Raft-Consistency", answer->consistency);
 }
@@ -73,7 +73,7 @@ static bool needs_new_handshake(const struct request *request) {
 static void collect(struct fields *fields, const struct request *request, const struct answer *answer) {
     fields->count = 0;
     fields->number_count = 0;
-    fields->index = FIELDS_MAX;
+    fields->varying[VARYING_INDEX] = FIELDS_MAX;
     add(fields, "Content-Type", answer->content_type);
     add(fields, "X-Content-Type-Options", "nosniff");
     if (request->v1) {
@@ -84,6 +84,7 @@ static void collect(struct fields *fields, const struct request *request, const 
     add(fields, "Grpc-Message", answer->grpc_message);
     add(fields, "Location", answer->location);
     add(fields, "Allow", answer->allow);
+    fields->varying[VARYING_ETAG] = answer->etag != NULL ? fields->count : FIELDS_MAX;
     add(fields, "ETag", answer->etag);
     /* Without a word caches keep what they like: old values of queries, and a 410 for ever. */
     add(fields, "Cache-Control", answer->policy != NULL ? "no-cache" : "no-store");

@@ -4,14 +4,17 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* Writes the NUL-terminated names and values of all fields except Raft-Index. Returns their size, or 0 if they do not
- * fit. */
+/* Writes the NUL-terminated names and values of all fields except the varying ones. Returns their size, or 0 if some
+ * field does not fit. */
 static size_t join_fields(const struct fields *fields, char out_text[RESPONSE_CACHE_TEXT_SIZE]) {
     size_t size = 0;
     for (size_t i = 0; i < fields->count; i++) {
         size_t name = strlen(fields->names[i]) + 1;
         size_t value = strlen(fields->values[i]) + 1;
-        if (i == fields->index) {
+        if (i == fields->varying[VARYING_INDEX] || i == fields->varying[VARYING_ETAG]) {
+            if (value > VARYING_VALUE_SIZE) {
+                return 0;
+            }
             continue;
         }
         if (name + value > RESPONSE_CACHE_TEXT_SIZE - size) {
@@ -24,22 +27,23 @@ static size_t join_fields(const struct fields *fields, char out_text[RESPONSE_CA
     return size;
 }
 
-static const char *raft_index_of(const struct fields *fields) {
-    return fields->index < fields->count ? fields->values[fields->index] : "";
+static const char *varying_value(const struct fields *fields, size_t field) {
+    return fields->varying[field] < fields->count ? fields->values[fields->varying[field]] : "";
 }
 
-static bool set_index(struct response_cache *cache, const struct fields *fields) {
-    const char *value = raft_index_of(fields);
-    if (strcmp(cache->index, value) == 0) {
+static bool set_varying(struct response_cache *cache, const struct fields *fields, size_t field) {
+    const char *value = varying_value(fields, field);
+    char *cached = cache->varying[field];
+    if (strcmp(cached, value) == 0) {
         return true;
     }
-    if (cache->index[0] == '\0' || value[0] == '\0') {
+    if (cached[0] == '\0' || value[0] == '\0') {
         return false;
     }
-    const char *name = fields->names[fields->index];
-    bool set = MHD_del_response_header(cache->response, name, cache->index) == MHD_YES &&
+    const char *name = fields->names[fields->varying[field]];
+    bool set = MHD_del_response_header(cache->response, name, cached) == MHD_YES &&
                MHD_add_response_header(cache->response, name, value) == MHD_YES;
-    strcpy(cache->index, value);
+    strcpy(cached, value);
     return set;
 }
 
@@ -47,7 +51,8 @@ struct MHD_Response *response_cache_reuse(struct response_cache *cache, const st
                                           size_t size) {
     char text[RESPONSE_CACHE_TEXT_SIZE];
     if (cache->response == NULL || size != cache->size || join_fields(fields, text) != cache->text_size ||
-        memcmp(text, cache->text, cache->text_size) != 0 || !set_index(cache, fields)) {
+        memcmp(text, cache->text, cache->text_size) != 0 || !set_varying(cache, fields, VARYING_INDEX) ||
+        !set_varying(cache, fields, VARYING_ETAG)) {
         return NULL;
     }
     memcpy(cache->body, body, size);
@@ -63,7 +68,9 @@ void response_cache_store(struct response_cache *cache, struct MHD_Response *res
         cache->response = response;
         cache->body = body;
         cache->size = size;
-        strcpy(cache->index, raft_index_of(fields));
+        for (size_t field = 0; field < VARYING_FIELDS; field++) {
+            strcpy(cache->varying[field], varying_value(fields, field));
+        }
     }
 }
 

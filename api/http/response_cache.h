@@ -1,6 +1,6 @@
 /* Caches the last response of a connection for reuse. Most responses to commands and to peers have the same body length
- * and, except for Raft-Index, the same header fields. Reuse saves the three allocations that libmicrohttpd makes for each
- * field. */
+ * and, except for Raft-Index and ETag, the same header fields. Reuse saves the three allocations that libmicrohttpd makes
+ * for each field. */
 #ifndef RAFTD_API_RESPONSE_CACHE_H
 #define RAFTD_API_RESPONSE_CACHE_H
 
@@ -15,10 +15,14 @@ enum {
     RESPONSE_CACHE_TEXT_SIZE = 480  /* Maximum size of the cached fields. */
 };
 
+/* The fields whose values may differ from those of the cached response. */
+enum varying_field { VARYING_INDEX, VARYING_ETAG, VARYING_FIELDS };
+enum { VARYING_VALUE_SIZE = FIELD_NUMBER_SIZE + 2 /* A number in quotes. */ };
+
 /* The header fields of one response. Names and values are borrowed, except for the values in `numbers`. */
 struct fields {
     size_t count;
-    size_t index; /* Position of Raft-Index; FIELDS_MAX: absent. */
+    size_t varying[VARYING_FIELDS]; /* Their positions; FIELDS_MAX: absent. */
     const char *names[FIELDS_MAX];
     const char *values[FIELDS_MAX];
     size_t number_count;
@@ -30,8 +34,8 @@ struct response_cache {
     struct MHD_Response *response; /* One reference is owned; NULL: there is none. */
     char *body;                    /* Owned by libmicrohttpd, which reads it only while sending. */
     size_t size;
-    char index[FIELD_NUMBER_SIZE]; /* The value of Raft-Index. */
-    size_t text_size;              /* Size of `text`: the names and values of the other fields. */
+    char varying[VARYING_FIELDS][VARYING_VALUE_SIZE]; /* Their values; empty: absent. */
+    size_t text_size;                                 /* Size of `text`: the names and values of the other fields. */
     char text[RESPONSE_CACHE_TEXT_SIZE];
 };
 

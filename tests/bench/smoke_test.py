@@ -16,6 +16,7 @@ import gateway
 import grpc
 import machine
 import outages
+import paths
 import plot
 from servers import Raftd, fill
 
@@ -242,6 +243,9 @@ class Cells(unittest.TestCase):
                 self.assertEqual(found["failed"], 0, cell.name)
         finally:
             server.stop()
+
+    def test_paths_are_compared_with_commands_and_queries(self):
+        self.assertEqual({method: len(pairs) for method, pairs in paths.compare("hashmap", 1, 0.05).items()}, {"PUT": 1, "GET": 1})
 
     def test_raftd_answers_calls_of_grpc(self):
         server = grpc.Grpc().start()

@@ -25,6 +25,7 @@ struct options {
     int pids[PIDS_MAX]; /* Of servers, whose CPU time is told. */
     size_t pid_count;
     bool etcd;               /* Its JSON gateway, not raftd. */
+    bool paths;              /* /v1/kv, not /v1/propose and /v1/query. */
     bool grpc;               /* etcd's calls. */
     bool zookeeper;          /* Its own protocol. */
     unsigned reads;          /* Percent of all operations. */

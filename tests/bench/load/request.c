@@ -138,10 +138,31 @@ static void build_read(struct request *request, const struct options *options, c
     request->length = (size_t)all;
 }
 
+static void build_path_request(struct request *request, const struct options *options, enum kind kind, const char *host,
+                               uint64_t *random) {
+    request->bytes = malloc(512 + options->value_bytes);
+    if (!request->bytes)
+        abort();
+    char *out = stpcpy(request->bytes, kind == KIND_WRITE ? "PUT /v1/kv/" : "GET /v1/kv/");
+    request->first_key = (size_t)(out - request->bytes);
+    request->keys = 1;
+    out += KEY_BYTES;
+    if (kind == KIND_WRITE) {
+        out +=
+            snprintf(out, 400, " HTTP/1.1\r\nHost: %s\r\nContent-Length: %zu\r\n\r\n", host, (size_t)options->value_bytes);
+        out = put_value(out, options, random);
+    } else {
+        out += snprintf(out, 400, "?consistency=%s HTTP/1.1\r\nHost: %s\r\n\r\n", options->consistency, host);
+    }
+    request->length = (size_t)(out - request->bytes);
+}
+
 void request_build(struct request *request, const struct options *options, enum kind kind, const char *host,
                    uint64_t *random) {
     if (options->grpc)
         grpc_build(request, options, kind, random);
+    else if (options->paths)
+        build_path_request(request, options, kind, host, random);
     else if (kind == KIND_WRITE)
         build_write(request, options, host, random);
     else
