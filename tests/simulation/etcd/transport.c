@@ -4,8 +4,15 @@
 #include "api/etcd/streams/watch.h"
 #include "api/grpc/outcome.h"
 #include "server/base/list.h"
+#include "server/machine/etcd/scope.h"
 
-enum { SOURCE_CHUNK_BYTES = 97, FRAGMENT_BYTES_MIN = 130, RANGE_MESSAGE_BYTES = 60, LEADERLESS_HEARTBEATS = 2 };
+enum {
+    SOURCE_CHUNK_BYTES = 97,
+    FRAGMENT_BYTES_MIN = 130,
+    RANGE_MESSAGE_BYTES = 60,
+    LEADERLESS_HEARTBEATS = 2,
+    SCOPE_BYTES_MAX = 4096
+};
 
 static const char *const paths[METHOD_COUNT] = {
     [METHOD_RANGE] = "/etcdserverpb.KV/Range",
@@ -220,6 +227,8 @@ static void start_server(struct world *world, size_t at) {
     struct api *api = memory_zalloc(sizeof *api);
     api->node = member->node;
     api->options.extension_api = &gateway_api;
+    api->options.machine_keys = etcd_keys;
+    api->options.ndjson_bytes_max = SCOPE_BYTES_MAX;
     api->host.storage_bytes = measure_storage;
     api->responses.max = API_RESPONSES_MAX;
     api->now_ms = member_now_ms(member);
@@ -318,6 +327,20 @@ static void draw_behaviour(struct rpc *rpc) {
     rpc->call.requires_leader = world_chance(world, 3);
 }
 
+/* Gives some calls with a lease a token that is limited to prefixes. These cover all keys of the clients, so the model
+ * expects no denial, but the commands carry a scope through the log. */
+static struct access_principal choose_principal(const struct world *world, size_t at, enum method method) {
+    static struct prefix letters[] = {{{"a", 1}, {"b", 1}, true}, {{"b", 1}, {"c", 1}, true}, {{"c", 1}, {"d", 1}, true},
+                                      {{"d", 1}, {"e", 1}, true}, {{"E", 1}, {"F", 1}, true}, {{"L", 1}, {"M", 1}, true}};
+    static const struct prefixes prefixes = {.list = letters, .count = sizeof letters / sizeof letters[0]};
+    bool has_lease = method == METHOD_PUT || method == METHOD_REVOKE || method == METHOD_KEEPALIVE ||
+                     method == METHOD_TIME_TO_LIVE || method == METHOD_LOCK || method == METHOD_CAMPAIGN;
+    bool is_limited = has_lease && world->invocation_count % 3 == 0 &&
+                      world->cluster->members[at].node->applier.level >= MACHINE_LEVEL_EVENTS;
+    return is_limited ? (struct access_principal){.role = TOKENS_WRITE, .prefixes = &prefixes}
+                      : (struct access_principal){.role = TOKENS_ADMIN};
+}
+
 struct rpc *rpc_open(struct world *world, size_t at, enum method method) {
     transport_turn(world, at);
     struct server *server = &world->servers[at];
@@ -325,7 +348,7 @@ struct rpc *rpc_open(struct world *world, size_t at, enum method method) {
     *rpc = (struct rpc){
         .call = {.api = server->api,
                  .method = gateway_api.find_method(paths[method], strlen(paths[method])),
-                 .principal = {.role = TOKENS_ADMIN},
+                 .principal = choose_principal(world, at, method),
                  .has_no_other_node = world->invocation_count % 2 == 0},
         .world = world,
         .at = at,

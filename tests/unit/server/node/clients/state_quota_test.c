@@ -141,6 +141,28 @@ START_TEST(retry_gets_its_first_result) {
 }
 END_TEST
 
+/* The table keeps a session with an owner under another number. If the quota missed it, it would admit the command. */
+START_TEST(quota_applies_in_session_with_owner) {
+    static const char owner[] = "\"" ORIGIN_OWNER_LABEL "ann\"";
+    static const char text[] = PUT("a", "1");
+    struct setting setting = start_cluster(machine_hashmap());
+    struct origin origin = {.type = RAFT_SESSION, .key = json_span_of(owner)};
+    struct json_span command = {0};
+    struct client *client = NULL;
+    for (int step = 0; step < 2; step++) {
+        const struct node_proposal proposal = {.commands = &command, .count = 1, .origins = &origin};
+        client = client_new(setting.cluster, setting.leader);
+        client->ticket =
+            node_propose(cluster_node(setting.cluster, setting.leader), &proposal, CLIENT_WAIT, client_proposed, client);
+        origin = (struct origin){RAFT_COMMAND, client_await(client)->lines[0].id.index, 1, origin.key};
+        command = json_span_of(text);
+        fill(setting, 0, step == 0 ? 10 : 0);
+    }
+    assert_problem(client, PROBLEM_STORAGE_FULL, false);
+    cluster_destroy(setting.cluster);
+}
+END_TEST
+
 /* The others apply the command while the old leader, whose state is full, still takes itself for the leader. */
 START_TEST(deposed_leader_does_not_reject_a_retry) {
     struct setting setting = start_cluster(machine_hashmap());
@@ -217,6 +239,7 @@ static void add_tests(TCase *tcase) {
     tcase_add_loop_test(tcase, burst_fills_the_quota_exactly_and_overwrites_are_not_rejected, 0, 2);
     tcase_add_loop_test(tcase, rejection_ends_its_batch_but_not_the_requests_of_other_clients, 0, 2);
     tcase_add_loop_test(tcase, retry_gets_its_first_result, 0, 2);
+    tcase_add_test(tcase, quota_applies_in_session_with_owner);
     tcase_add_test(tcase, deposed_leader_does_not_reject_a_retry);
     tcase_add_test(tcase, machine_without_growth_is_throttled_and_can_still_delete);
     tcase_add_test(tcase, etcd_drops_history_before_it_rejects_a_put);
