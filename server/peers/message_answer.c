@@ -374,6 +374,8 @@ static bool read_kind(struct json_span value, struct head *head, struct message_
     return false;
 }
 
+_Static_assert(sizeof(struct raft_message) >= 2 * sizeof(uint64_t), "it is the largest response without members");
+
 bool message_answer_read(enum message_kind kind, unsigned status, struct json_span value,
                          struct message_answer *out_answer) {
     struct head head = {0};
@@ -393,7 +395,9 @@ bool message_answer_read(enum message_kind kind, unsigned status, struct json_sp
     answer.term = head.term;
     answer.round = head.round;
     memcpy(answer.incarnation, head.incarnation, sizeof answer.incarnation);
-    *out_answer = answer;
+    /* The member lists are by far the largest part of the union. */
+    bool has_members = kind == MESSAGE_PROBE || kind == MESSAGE_CHANGE;
+    memcpy(out_answer, &answer, has_members ? sizeof answer : offsetof(struct message_answer, raft) + sizeof answer.raft);
     return true;
 }
 

@@ -398,6 +398,9 @@ static bool read_raft(struct json_span value, struct head *head, struct buffer *
     return good;
 }
 
+_Static_assert(sizeof(struct raft_message) >= sizeof(struct message_propose),
+               "it is the largest request in JSON without members");
+
 bool message_request_read(enum message_kind kind, struct json_span value, struct buffer *body,
                           struct message_request *out_request, struct problem *out_problem) {
     struct head head = {0};
@@ -442,7 +445,10 @@ bool message_request_read(enum message_kind kind, struct json_span value, struct
     }
     if (good) {
         copy_head(&head, &request);
-        *out_request = request;
+        /* The member lists are by far the largest part of the union. */
+        bool has_members = kind == MESSAGE_PROBE || kind == MESSAGE_CHANGE;
+        memcpy(out_request, &request,
+               has_members ? sizeof request : offsetof(struct message_request, raft) + sizeof request.raft);
     }
     return good;
 }
