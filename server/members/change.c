@@ -8,7 +8,8 @@
 #include <stdio.h>
 #include <string.h>
 
-static const char *const names[] = {"add", "promote", "remove", "put", "replace", "move"};
+static const char *const names[] = {"add",  "promote", "remove", "put",      "replace",
+                                    "move", "reserve", "claim",  "describe", "relocate"};
 _Static_assert(sizeof names / sizeof names[0] == CHANGE_KIND_COUNT, "every kind has a name");
 
 const struct members_member *change_subject(const struct change *change) {
@@ -18,6 +19,14 @@ const struct members_member *change_subject(const struct change *change) {
 
 static bool is_by_id(enum change_kind kind) {
     return kind == CHANGE_PROMOTE || kind == CHANGE_REMOVE;
+}
+
+bool change_needs_profiles(const struct change *change) {
+    return change->kind >= CHANGE_RESERVE;
+}
+
+bool change_is_edit(const struct change *change) {
+    return change->kind == CHANGE_MOVE || (change_needs_profiles(change) && change->kind != CHANGE_RESERVE);
 }
 
 /* -- JSON -- */
@@ -45,6 +54,17 @@ static bool read_kind(struct json_span name, enum change_kind *out_kind) {
     return false;
 }
 
+/* Returns true if exactly the members of a reservation are unstarted, and no other wants a vote. */
+static bool has_valid_flags(const struct change *change) {
+    for (size_t i = 0; i < change->members.count; i++) {
+        const struct members_member *member = &change->members.list[i];
+        if (member->unstarted != (change->kind == CHANGE_RESERVE) || (member->wants_vote && !member->unstarted)) {
+            return false;
+        }
+    }
+    return true;
+}
+
 bool change_read(struct json_span value, struct change *out_change) {
     struct json_span kind = {0};
     struct json_span members = {0};
@@ -69,8 +89,9 @@ bool change_read(struct json_span value, struct change *out_change) {
     bool counted = change.kind == CHANGE_PUT ? change.members.count > 0 : change.members.count == 1;
     bool named = !is_by_id(change.kind) || id != 0;
     bool says_who = !change.own || (change.kind != CHANGE_PUT && change.members.list[0].incarnation[0] != '\0');
-    bool needs_own = change.kind == CHANGE_REPLACE || change.kind == CHANGE_MOVE;
-    if (!counted || !named || !says_who || (needs_own && !change.own)) {
+    bool needs_own = change.kind == CHANGE_REPLACE || change.kind == CHANGE_MOVE || change.kind == CHANGE_CLAIM ||
+                     change.kind == CHANGE_DESCRIBE;
+    if (!counted || !named || !says_who || (needs_own && !change.own) || !has_valid_flags(&change)) {
         return false;
     }
     *out_change = change;
@@ -109,6 +130,7 @@ void change_destination(const struct members *members, struct members *out_membe
         /* While there are two configurations, the voters are those that it leads to (§4.3). */
         member.voter = joint || settled ? member.voter : next == MEMBERS_NEXT_VOTER;
         member.outgoing = member.joining = false;
+        member.wants_vote = member.wants_vote && !member.voter;
         member.next = MEMBERS_NEXT_NONE;
         if (stays) {
             bool added = members_add(&found, &member);
@@ -206,7 +228,11 @@ static bool promote(raft_node_id id, struct members *members, struct problem *ou
         problem_set(out_problem, PROBLEM_NOT_FOUND, false, "node %" PRIu64 " is not a member", id);
         return false;
     }
+    if (member->unstarted) {
+        return refuse(out_problem, "node %" PRIu64 " has not started yet, so it cannot vote", id);
+    }
     member->voter = true;
+    member->wants_vote = false;
     return true;
 }
 
@@ -232,8 +258,13 @@ static bool put(const struct members *wanted, const struct members *from, struct
             return false;
         }
         const struct members_member *known = members_find(from, member.id);
+        if (known != NULL && known->unstarted && member.voter) {
+            return refuse(out_problem, "node %" PRIu64 " has not started yet, so it cannot vote", known->id);
+        }
         if (known != NULL) {
-            memcpy(member.incarnation, known->incarnation, sizeof member.incarnation);
+            member = *known;
+            member.voter = wanted->list[i].voter;
+            member.wants_vote = member.wants_vote && !member.voter;
         } else if (!members_add(&all, &member)) {
             return refuse(out_problem, "during the change there would be more than %d members: make it in smaller steps",
                           RAFT_MEMBERS_MAX);
@@ -282,6 +313,52 @@ static bool move(const struct change *change, struct members *members, struct pr
     return true;
 }
 
+static bool has_free_urls(const struct members_member *wanted, const struct members *members, struct problem *out_problem) {
+    const struct members_member *other = members_find_by_urls(members, wanted);
+    return other == NULL || refuse(out_problem, "node %" PRIu64 " already has one of these URLs", other->id);
+}
+
+static bool reserve_member(const struct members_member *wanted, struct members *members, struct problem *out_problem) {
+    if (members_find(members, wanted->id) != NULL) {
+        return refuse(out_problem, "node %" PRIu64 " is a member already", wanted->id);
+    }
+    return has_free_urls(wanted, members, out_problem) && add(wanted, false, members, out_problem);
+}
+
+/* Takes the name and the client URLs. The peer URLs of a member with a name are changed only by CHANGE_RELOCATE. */
+static void copy_profile(const struct members_member *from, struct members_member *member) {
+    struct members_profile profile = from->profile;
+    if (member->unstarted || (member->profile.name[0] != '\0' && profile.name[0] != '\0')) {
+        memcpy(profile.other_urls, member->profile.other_urls, sizeof profile.other_urls);
+    }
+    member->profile = profile;
+}
+
+static bool edit_member(const struct change *change, struct members *members, struct problem *out_problem) {
+    const struct members_member *wanted = change_subject(change);
+    struct members_member *member = find(members, wanted->id);
+    if (member == NULL) {
+        problem_set(out_problem, PROBLEM_NOT_FOUND, false, "node %" PRIu64 " is not a member", wanted->id);
+        return false;
+    }
+    if (change->kind == CHANGE_RELOCATE) {
+        if (!member->unstarted && member->profile.name[0] == '\0') {
+            return refuse(out_problem, "node %" PRIu64 " reports its URL itself", member->id);
+        }
+        memcpy(member->url, wanted->url, sizeof member->url);
+        memcpy(member->profile.other_urls, wanted->profile.other_urls, sizeof member->profile.other_urls);
+        return has_free_urls(wanted, members, out_problem);
+    }
+    bool is_claimed = change->kind == CHANGE_CLAIM && member->unstarted;
+    if (!is_claimed && strcmp(member->incarnation, wanted->incarnation) != 0) {
+        return refuse(out_problem, "node %" PRIu64 " is not a member with this data directory", wanted->id);
+    }
+    copy_profile(wanted, member);
+    memcpy(member->incarnation, wanted->incarnation, sizeof member->incarnation);
+    member->unstarted = false;
+    return true;
+}
+
 bool change_target(const struct change *change, const struct members *from, struct members *out_target,
                    struct problem *out_problem) {
     assert(change_is_settled(from));
@@ -306,6 +383,14 @@ bool change_target(const struct change *change, const struct members *from, stru
     case CHANGE_MOVE:
         good = move(change, &target, out_problem);
         break;
+    case CHANGE_RESERVE:
+        good = reserve_member(change_subject(change), &target, out_problem);
+        break;
+    case CHANGE_CLAIM:
+    case CHANGE_DESCRIBE:
+    case CHANGE_RELOCATE:
+        good = edit_member(change, &target, out_problem);
+        break;
     case CHANGE_KIND_COUNT:
         assert(false);
     }
@@ -326,6 +411,16 @@ bool change_is_done(const struct change *change, const struct members *members) 
         return member == NULL;
     case CHANGE_PROMOTE:
         return member != NULL && member->voter;
+    case CHANGE_RESERVE:
+    case CHANGE_RELOCATE:
+        return member != NULL && strcmp(member->url, subject->url) == 0 &&
+               strcmp(member->profile.other_urls, subject->profile.other_urls) == 0;
+    case CHANGE_CLAIM:
+        return member != NULL && !is_incarnation_other(subject, member);
+    case CHANGE_DESCRIBE:
+        return member != NULL && !is_incarnation_other(subject, member) &&
+               strcmp(member->profile.name, subject->profile.name) == 0 &&
+               strcmp(member->profile.client_urls, subject->profile.client_urls) == 0;
     default:
         return member != NULL && strcmp(member->url, subject->url) == 0 && !is_incarnation_other(subject, member) &&
                !(member->voter && is_learner_wanted(change));
@@ -357,6 +452,11 @@ bool change_is_same(const struct change *begun, const struct change *other) {
     }
     if (is_by_id(begun->kind)) {
         return change_subject(begun)->id == change_subject(other)->id;
+    }
+    if (change_needs_profiles(begun) &&
+        (is_incarnation_other(change_subject(begun), change_subject(other)) ||
+         !members_profile_equal(&change_subject(begun)->profile, &change_subject(other)->profile))) {
+        return false;
     }
     return members_same_list(&begun->members, &other->members);
 }

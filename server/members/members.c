@@ -73,6 +73,54 @@ bool members_is_learner(const struct members_member *member) {
     return !member->voter && !member->outgoing;
 }
 
+raft_node_id members_id_of(uint64_t number) {
+    return 100000000 + number % 900000000;
+}
+
+bool members_set_peer_urls(struct members_member *member, const char *urls) {
+    struct json_span url;
+    member->url[0] = member->profile.other_urls[0] = '\0';
+    while (members_urls_next(&urls, &url)) {
+        if (!members_url_valid(url.data, url.size)) {
+            return false;
+        }
+        if (member->url[0] == '\0') {
+            memcpy(member->url, url.data, url.size);
+            member->url[url.size] = '\0';
+        } else if (!members_urls_add(member->profile.other_urls, url)) {
+            return false;
+        }
+    }
+    return member->url[0] != '\0';
+}
+
+static bool has_any_url(const struct members_member *member, const char *urls) {
+    struct json_span url;
+    while (members_urls_next(&urls, &url)) {
+        if (members_urls_has(member->url, url) || members_urls_has(member->profile.other_urls, url)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+const struct members_member *members_find_by_urls(const struct members *members, const struct members_member *wanted) {
+    for (size_t i = 0; i < members->count; i++) {
+        const struct members_member *member = &members->list[i];
+        if (member->id != wanted->id &&
+            (has_any_url(member, wanted->url) || has_any_url(member, wanted->profile.other_urls))) {
+            return member;
+        }
+    }
+    return NULL;
+}
+
+void members_fit_level(struct members *members, uint32_t level) {
+    for (size_t i = 0; i < members->count && level < MEMBERS_PROFILE_LEVEL; i++) {
+        members->list[i].profile = (struct members_profile){0};
+    }
+}
+
 bool members_same_list(const struct members *left, const struct members *right) {
     if (left->count != right->count) {
         return false;
@@ -150,6 +198,7 @@ bool members_of_configuration(const struct raft_configuration *configuration, co
         member->voter = members_has_id(from->voters, from->voter_count, member->id);
         member->outgoing = members_has_id(from->outgoing, from->outgoing_count, member->id);
         member->joining = members_has_id(from->joining, from->joining_count, member->id);
+        member->wants_vote = member->wants_vote && members_is_learner(member);
         member->next = members_has_id(from->next_voters, from->next_voter_count, member->id)       ? MEMBERS_NEXT_VOTER
                        : members_has_id(from->next_learners, from->next_learner_count, member->id) ? MEMBERS_NEXT_LEARNER
                                                                                                    : MEMBERS_NEXT_NONE;

@@ -5,6 +5,7 @@
 #define RAFTD_MEMBERS_H
 
 #include "server/json/json.h"
+#include "server/members/members_profile.h"
 #include "server/raft/raft.h"
 #include "storage/storage.h"
 
@@ -22,12 +23,15 @@ enum members_next {
 
 struct members_member {
     raft_node_id id;
-    bool voter;    /* Of the configuration that is, or is gone to. */
-    bool outgoing; /* A voter of the configuration that is left (§4.3), besides `voter` or alone. */
-    bool joining;  /* A learner that the change under way brought, and takes away again if it is given up. */
+    bool voter;      /* Of the configuration that is, or is gone to. */
+    bool outgoing;   /* A voter of the configuration that is left (§4.3), besides `voter` or alone. */
+    bool joining;    /* A learner that the change under way brought, and takes away again if it is given up. */
+    bool unstarted;  /* A learner without a disk: no node has claimed it yet (server/node/membership/reservations.h). */
+    bool wants_vote; /* A learner that the leader promotes once it has started and caught up. */
     enum members_next next;
     char url[MEMBERS_URL_SIZE];                     /* http://host:port, without a trailing slash. */
     char incarnation[STORAGE_INCARNATION_SIZE + 1]; /* Empty in a --cluster list: not known yet. */
+    struct members_profile profile;
 };
 
 /* Who was a member and is none, by its incarnation. */
@@ -61,6 +65,16 @@ bool members_was_removed(const struct members *members, raft_node_id id, const c
 /* Neither a voter nor one that was. */
 bool members_is_learner(const struct members_member *member);
 
+/* Returns an ID of nine digits for a random number or a hash. */
+raft_node_id members_id_of(uint64_t number);
+/* Sets the member's URL and its other URLs from a list (members_profile.h). Returns false if the list is empty, or one of
+ * its URLs is not valid for a node. */
+bool members_set_peer_urls(struct members_member *member, const char *urls);
+/* Returns the first member, except the one with the ID of `wanted`, that has one of its peer URLs, or NULL. */
+const struct members_member *members_find_by_urls(const struct members *members, const struct members_member *wanted);
+/* Removes what a configuration must not contain at feature level `level`. */
+void members_fit_level(struct members *members, uint32_t level);
+
 /* Equal in ids, URLs and roles (incarnations are not looked at). */
 bool members_same_list(const struct members *left, const struct members *right);
 
@@ -76,7 +90,8 @@ bool members_of_configuration(const struct raft_configuration *configuration, co
 
 /* {"voters":[{"id":1,"url":"..","incarnation":".."}],"learners":[],"outgoing":[]}, the payload of a configuration entry.
  * While new voters catch up they are learners with "promote":true, "next":{"voters":[1,4],"learners":[]} says where that
- * leads and "joining":[4] who goes again if it is given up. "removed":[{"id":5,"incarnation":".."}] are members no more. */
+ * leads and "joining":[4] who goes again if it is given up. "removed":[{"id":5,"incarnation":".."}] are members no more.
+ * From MEMBERS_PROFILE_LEVEL on, a member may have a profile, and a learner "unstarted":true and "wants_vote":true. */
 void members_write(const struct members *members, struct json_writer *writer);
 /* "voters", "learners" and "outgoing" alone, without the object's brackets; clients are not told incarnations. */
 void members_write_lists(const struct members *members, bool incarnations, struct json_writer *writer);

@@ -46,6 +46,13 @@ static void write_list(const struct members *members, const char *name, chooser 
         if (members_is_learner(member) && is_next_voter(member)) {
             json_write_member_bool(writer, "promote", true);
         }
+        if (member->unstarted) {
+            json_write_member_bool(writer, "unstarted", true);
+        }
+        if (member->wants_vote) {
+            json_write_member_bool(writer, "wants_vote", true);
+        }
+        members_profile_write(&member->profile, writer);
         json_write_object_end(writer);
     }
     json_write_array_end(writer);
@@ -117,8 +124,14 @@ static bool read_member(struct json_span value, struct members_member *member) {
         {.name = "url", .type = MESSAGE_FIELD_STRING, .out = &url},
         {.name = "incarnation", .type = MESSAGE_FIELD_DIGITS, .optional = true, .out = member->incarnation},
         {.name = "promote", .type = MESSAGE_FIELD_BOOL, .optional = true, .out = &promote},
+        {.name = "unstarted", .type = MESSAGE_FIELD_BOOL, .optional = true, .out = &member->unstarted},
+        {.name = "wants_vote", .type = MESSAGE_FIELD_BOOL, .optional = true, .out = &member->wants_vote},
     };
-    if (!message_field_read(value, fields, sizeof fields / sizeof fields[0], (struct message_place){0}, NULL)) {
+    if (!message_field_read(value, fields, sizeof fields / sizeof fields[0], (struct message_place){0}, NULL) ||
+        !members_profile_read(value, &member->profile)) {
+        return false;
+    }
+    if (member->unstarted && (promote || member->incarnation[0] != '\0')) {
         return false;
     }
     char *text = message_field_text(url, MEMBERS_URL_SIZE - 1);
@@ -157,7 +170,7 @@ static bool read_list(struct json_span array, bool voters, bool outgoing, struct
         if (!read_member(value, &member)) {
             return false;
         }
-        if ((voters || outgoing) && member.next != MEMBERS_NEXT_NONE) {
+        if ((voters || outgoing) && (member.next != MEMBERS_NEXT_NONE || member.unstarted || member.wants_vote)) {
             return false; /* Only learners are promoted. */
         }
         if (outgoing ? !add_outgoing(members, &member) : !members_add(members, &member)) {

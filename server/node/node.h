@@ -65,7 +65,10 @@ struct node_options {
     const char *discover; /* under this name, for messages. 0: --cluster lists them; else that is empty at first. */
     bool learner;         /* --learner: joins to stay one. */
     bool replace;         /* --replace: takes the place of the node of this id that lost its disk. */
-    enum node_founding founding; /* Whether the list is still to be taken in. */
+    struct members_profile profile; /* Empty unless the node has a name. */
+    bool is_reserved;               /* Joins only in the place of an unstarted member (membership/reservations.h). */
+    uint32_t founding_delay_ms;     /* A blank node waits this long for a call from a cluster before it founds one. */
+    enum node_founding founding;    /* Whether the list is still to be taken in. */
     const struct machine *machine;
     bool sole_voter;         /* Of the newest configuration in its log, all of which is committed, then. */
     uint32_t founding_level; /* Up to this, no member can run an older program: none of those has this machine. */

@@ -80,6 +80,7 @@ struct node {
     struct joining *joining;
     struct admission *admission;
     struct leaderless *leaderless;
+    struct reservations *reservations;
     struct state_differs *state_differs;
     struct state_repair *state_repair;
     struct events *events;

@@ -72,9 +72,10 @@ struct node_status {
     struct storage_snapshot snapshot; /* The one that counts; length 0: none yet. */
     uint64_t snapshots_taken;         /* In this life, here. */
     uint64_t snapshots_failed;
-    uint64_t snapshots_installed;  /* From a leader. */
-    uint64_t snapshot_duration_ms; /* Of the last one. */
-    struct members members;        /* Empty while waiting. */
+    uint64_t snapshots_installed;   /* From a leader. */
+    uint64_t snapshot_duration_ms;  /* Of the last one. */
+    struct members members;         /* Empty while waiting. */
+    struct members_profile profile; /* This node's; `members` may not have it yet. */
     raft_index members_index;
     size_t waiting_count;
     struct node_waiting waiting[RAFT_MEMBERS_MAX];

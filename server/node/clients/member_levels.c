@@ -12,8 +12,8 @@ void member_levels_probe(struct node *node, uint64_t since, struct member_levels
     out_levels->known = true;
     for (size_t i = 0; i < members->count; i++) {
         const struct members_member *member = &members->list[i];
-        if (member->id == node->options.id) {
-            continue;
+        if (member->id == node->options.id || member->unstarted) {
+            continue; /* The level of an unstarted member is checked when it starts. */
         }
         const struct peer *peer = peer_table_probe(node, member->url, since, MEMBER_LEVELS_RETRY_MS);
         bool responded =

@@ -67,7 +67,8 @@ static void choose_peers(struct node *node) {
 
 void formation_start(struct node *node, const struct members *founding) {
     struct formation *formation = node->formation;
-    *formation = (struct formation){.state = founding == NULL ? MESSAGE_BLANK : MESSAGE_HOLDING};
+    *formation =
+        (struct formation){.state = founding == NULL ? MESSAGE_BLANK : MESSAGE_HOLDING, .started_ms = node->now_ms};
     if (founding != NULL) {
         formation->founding = *founding;
     }
@@ -133,7 +134,13 @@ static void found_cluster(struct node *node) {
         const struct peer *peer = member->id == own.id ? NULL : peer_table_find(node, member->url);
         memcpy(member->incarnation, peer == NULL ? own.incarnation : peer->incarnation, sizeof member->incarnation);
         levels[i] = peer == NULL ? own.level : peer->response.level;
+        /* Only the node itself has its client URLs. rules_founder has checked that its list has the same IDs. */
+        if (peer != NULL) {
+            member->profile = members_find(&peer->response.list, member->id)->profile;
+        }
     }
+    const uint32_t level = rules_first_level(&own, levels, founding.count);
+    members_fit_level(&founding, level);
     unsigned char bytes[STORAGE_CLUSTER_ID_SIZE / 2];
     node->io.random(node->io.random_context, bytes, sizeof bytes);
     char cluster_id[STORAGE_CLUSTER_ID_SIZE + 1];
@@ -144,7 +151,7 @@ static void found_cluster(struct node *node) {
     snprintf(line, sizeof line, "all %zu listed nodes are up and empty: this node creates cluster %s", founding.count,
              cluster_id);
     log_info(node, line);
-    write_founding(node, &founding, rules_first_level(&own, levels, founding.count), cluster_id);
+    write_founding(node, &founding, level, cluster_id);
 }
 
 static void become_formed(struct node *node) {
@@ -216,6 +223,8 @@ struct rules_own formation_own(const struct node *node) {
         .discovers = node->options.expect > 0,
         .replaces = node->options.replace,
         .has_admitter = find_restored(node->formation) != NULL,
+        .is_named = node->options.profile.name[0] != '\0',
+        .is_reserved = node->options.is_reserved,
         .level = cluster_level_known(node),
         .founding = node->formation->state == MESSAGE_BLANK ? NULL : &node->formation->founding,
         .cluster_id = node->identity.cluster_id,
@@ -276,7 +285,8 @@ static void handle_probe(struct node *node, struct formation_peer *peer, const s
     peer->means = rules_founder(&own, &peer->member, row, why, own_why);
     set_why(node, peer->member.id, peer->why, why);
     const struct formation_peer *disowner = find_disowner(node->formation);
-    if (disowner == NULL || disowner == peer) { /* Otherwise the reasons from two clusters would alternate. */
+    if ((disowner == NULL && !node->formation->is_disk_lost) ||
+        disowner == peer) { /* Otherwise the reasons from two clusters would alternate. */
         set_why(node, 0, node->formation->own_why, own_why);
     }
     if (peer->means == RULES_HOLDS) {
@@ -307,9 +317,24 @@ void formation_turn(struct node *node, bool may_found) {
     const enum rules_next next = rules_founding(&own, others, formation->peer_count);
     if (next == RULES_FORM) {
         become_formed(node);
-    } else if (next == RULES_FOUND && may_found) {
+    } else if (next == RULES_FOUND && may_found && !formation->is_disk_lost &&
+               node_is_due(node, formation->started_ms + node->options.founding_delay_ms)) {
         found_cluster(node);
     }
+}
+
+/* A list of named nodes is often older than the cluster, and may name none of the members that have survived. */
+void formation_misdirected(struct node *node, const struct message_address *address) {
+    const struct rules_own own = formation_own(node);
+    if (!own.is_named || node->options.join_url != NULL || node->formation->is_disk_lost ||
+        !rules_is_for_lost_disk(&own, address)) {
+        return;
+    }
+    char why[PROBLEM_DETAIL_SIZE];
+    snprintf(why, sizeof why, "%s: cluster %s knows node %" PRIu64 " with another data directory",
+             rules_lost_disk_remedy(true), address->cluster_id, own.id);
+    node->formation->is_disk_lost = true;
+    set_why(node, 0, node->formation->own_why, why);
 }
 
 void formation_receive_probe(struct node *node, const struct message_request *request, bool joins, uint64_t ticket) {

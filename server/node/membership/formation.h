@@ -38,6 +38,8 @@ struct formation {
     struct members founding;           /* HOLDING: the first configuration. */
     uint64_t since;                    /* HOLDING: only answers to later questions count. */
     bool founds;                       /* This process has written it. */
+    uint64_t started_ms;               /* When the node started. */
+    bool is_disk_lost;                 /* A cluster has called another disk with this ID: this run founds none. */
     char own_why[PROBLEM_DETAIL_SIZE]; /* What keeps this node itself out; empty: nothing. */
     size_t peer_count;                 /* The others of the list; once HOLDING, of those who founded the cluster. */
     struct formation_peer peers[RAFT_MEMBERS_MAX];
@@ -64,6 +66,8 @@ const char *formation_restored_url(const struct formation *formation);
 void formation_receive_probe(struct node *node, const struct message_request *request, bool joins, uint64_t ticket);
 /* A Raft request that names this node's id and incarnation has come while the node waits: the cluster counts it in. */
 void formation_claimed(struct node *node, const char *cluster_id);
+/* Handles a request that is not meant for this node, while the node is in no cluster. */
+void formation_misdirected(struct node *node, const struct message_address *address);
 /* Who is missing, in words. */
 void formation_waiting(const struct node *node, struct node_status *status);
 

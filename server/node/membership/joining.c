@@ -72,9 +72,11 @@ static void choose_target(struct node *node) {
 
 static void send_join_request(struct node *node, enum change_kind kind) {
     struct joining *joining = node->joining;
-    struct message_request request = member_requests_own_request(node, kind, NODE_TIMEOUT_MAX_MS);
+    /* A claim does not wait for the node to catch up, so it is repeated sooner if the leader has died silently. */
+    uint32_t timeout_ms = kind == CHANGE_CLAIM ? RAFT_CATCH_UP_SILENCE_MS + NODE_TIMEOUT_DEFAULT_MS : NODE_TIMEOUT_MAX_MS;
+    struct message_request request = member_requests_own_request(node, kind, timeout_ms);
     joining->request = node_new_number(node);
-    requests_in_flight_send(node, &joining->asked, &request, joining->request, NODE_TIMEOUT_MAX_MS);
+    requests_in_flight_send(node, &joining->asked, &request, joining->request, timeout_ms);
     if (!joining->refused) {
         set_why(node, "was asked to add this node");
     }
@@ -93,7 +95,9 @@ static void handle_probe(struct node *node, const struct peer *peer) {
         joining->known = peer->response.members;
         node->own_membership.joined = true;
     }
-    if (next == RULES_JOIN_ADD || next == RULES_JOIN_REPLACE) {
+    if (next == RULES_JOIN_CLAIM) {
+        send_join_request(node, CHANGE_CLAIM);
+    } else if (next == RULES_JOIN_ADD || next == RULES_JOIN_REPLACE) {
         send_join_request(node, next == RULES_JOIN_ADD ? CHANGE_ADD : CHANGE_REPLACE);
     } else {
         set_why(node, why);

@@ -128,14 +128,16 @@ static void handle_probe(struct node *node, const struct peer *peer) {
         .id = node->options.id,
         .incarnation = node->identity.incarnation,
         .url = node->options.url,
+        .is_named = node->options.profile.name[0] != '\0',
+        .is_reserved = node->options.is_reserved,
         .was_member = own_membership_was_member(node) || node->own_membership.was_removed,
         .members_index = members_history_current(&node->members_history)->index,
         .members_committed = members_history_is_committed(&node->members_history, node->core),
     };
     const enum rules_stay stay = rules_staying(&member, probe);
-    if (stay == RULES_REJOINS) {
+    if (stay == RULES_REJOINS || stay == RULES_RECLAIMS) {
         if (check->request_number == 0) {
-            send_own_change(node, &met, CHANGE_ADD);
+            send_own_change(node, &met, stay == RULES_REJOINS ? CHANGE_ADD : CHANGE_CLAIM);
         }
         return;
     }
@@ -167,7 +169,7 @@ static void poll_probe(struct node *node) {
 static bool has_moved(const struct node *node) {
     const struct members_member *self =
         members_history_self(&node->members_history, node->options.id, node->identity.incarnation);
-    bool listed = self != NULL && strcmp(self->url, node->options.url) != 0;
+    bool listed = self != NULL && rules_must_move(self, node->options.url, node->options.profile.name[0] != '\0');
     return node->leaderless->misplaced || (listed && !own_membership_is_removed(node));
 }
 

@@ -45,6 +45,15 @@ bool member_change_leader_is_busy(const struct node *node) {
     return node->member_change_leader->state != MEMBER_CHANGE_LEADER_IDLE;
 }
 
+bool member_change_leader_is_automatic(const struct node *node) {
+    const struct member_change_leader *lead = node->member_change_leader;
+    const enum change_kind kind = lead->change.kind;
+    if (!lead->found && kind == CHANGE_PROMOTE) {
+        return members_find(&lead->origin, change_subject(&lead->change)->id)->wants_vote;
+    }
+    return !lead->found && (kind == CHANGE_CLAIM || kind == CHANGE_DESCRIBE);
+}
+
 bool member_change_leader_is_unclear(const struct node *node) {
     return node->member_change_leader->found && change_is_settled(current(node));
 }
@@ -69,6 +78,7 @@ static bool append(struct node *node, const struct raft_configuration *configura
     if (cluster_level_newest(node) > 0) {
         members_note_removed(&told, current(node));
     }
+    members_fit_level(&told, cluster_level_newest(node));
     members_write(&told, &writer);
     char *text = json_writer_take(&writer, &size);
     struct buffer *buffer = buffer_take(text, size);
@@ -152,7 +162,7 @@ static void begin(struct node *node) {
         say(node, "changes the members to", &lead->target);
         break;
     case RAFT_CHANGE_NONE:
-        if (lead->change.kind == CHANGE_MOVE && append(node, &first, &lead->target)) {
+        if (change_is_edit(&lead->change) && append(node, &first, &lead->target)) {
             lead->state = MEMBER_CHANGE_LEADER_RUNNING;
         } else {
             end(node, NULL);
@@ -185,6 +195,9 @@ static void set_conflict(struct problem *out_problem, const char *url, const cha
 
 /* Who asks for itself runs, but is not where it says: most often at 127.0.0.1, which is each machine itself. */
 static const char *advice(const struct node *node) {
+    if (node->member_change_leader->change.kind == CHANGE_CLAIM) {
+        return "; the new member must listen at its peer URL";
+    }
     return node->member_change_leader->change.own ? "; start the new node with --advertise, the URL where others reach it"
                                                   : "";
 }
@@ -230,7 +243,8 @@ static void ask_new(struct node *node) {
     for (size_t i = 0; i < lead->target.count; i++) {
         struct members_member *member = &lead->target.list[i];
         struct problem problem;
-        if (members_find(&lead->origin, member->id) != NULL) {
+        const struct members_member *known = members_find(&lead->origin, member->id);
+        if (member->unstarted || (known != NULL && !known->unstarted)) {
             continue;
         }
         const struct peer *peer = peer_table_probe(node, member->url, lead->since, MEMBER_CHANGE_LEADER_PROBE_MS);
@@ -324,6 +338,11 @@ bool member_change_leader_take(struct node *node, const struct change *change, s
         change_is_done(change, current(node))) {
         return true;
     }
+    if (change_needs_profiles(change) && cluster_level_newest(node) < MEMBERS_PROFILE_LEVEL) {
+        problem_set(out_problem, PROBLEM_LEVEL_TOO_LOW, false, "this needs feature level %d: run raftctl upgrade",
+                    MEMBERS_PROFILE_LEVEL);
+        return false;
+    }
     if (was_removed(node, change, out_problem)) {
         return false;
     }
@@ -332,7 +351,7 @@ bool member_change_leader_take(struct node *node, const struct change *change, s
     if (!change_target(&known, current(node), &target, out_problem)) {
         return false;
     }
-    if (members_same_list(&target, current(node))) {
+    if (!change_needs_profiles(change) && members_same_list(&target, current(node))) {
         return true;
     }
     reset(node);

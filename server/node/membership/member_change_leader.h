@@ -50,6 +50,8 @@ bool member_change_leader_take(struct node *node, const struct change *change, s
 /* Something is under way: does whoever wants this wait for the same end? */
 bool member_change_leader_is_for(const struct node *node, const struct change *change);
 bool member_change_leader_is_busy(const struct node *node);
+/* Returns true if the running change is one that nodes make by themselves (server/node/membership/reservations.h). */
+bool member_change_leader_is_automatic(const struct node *node);
 /* What the log ends with may be the last step of a change or no change at all: known as soon as it is committed. */
 bool member_change_leader_is_unclear(const struct node *node);
 void member_change_leader_turn(struct node *node);

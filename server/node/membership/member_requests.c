@@ -2,6 +2,7 @@
 
 #include "server/base/memory.h"
 #include "server/node/contacts.h"
+#include "server/node/membership/rules.h"
 #include "server/node/node_state.h"
 #include "server/node/requests_in_flight.h"
 
@@ -19,10 +20,16 @@ void member_requests_clear(struct member_requests *requests) {
     *requests = (struct member_requests){0};
 }
 
-struct message_request member_requests_own_request(const struct node *node, enum change_kind kind, uint32_t timeout_ms) {
-    struct members_member self = {.id = node->options.id, .voter = !node->options.learner};
+struct members_member member_requests_self(const struct node *node) {
+    struct members_member self = {
+        .id = node->options.id, .voter = !node->options.learner, .profile = node->options.profile};
     snprintf(self.url, sizeof self.url, "%s", node->options.url);
     memcpy(self.incarnation, node->identity.incarnation, sizeof self.incarnation);
+    return self;
+}
+
+struct message_request member_requests_own_request(const struct node *node, enum change_kind kind, uint32_t timeout_ms) {
+    const struct members_member self = member_requests_self(node);
     return (struct message_request){
         .kind = MESSAGE_CHANGE,
         .change = {.change = {.kind = kind, .own = true, .members = {.count = 1, .list = {self}}},
@@ -37,6 +44,17 @@ static void fail_request(struct member_request *waiter, const struct problem *pr
     waiter->response.problem.outcome_unknown = waiter->response.problem.outcome_unknown || waiter->maybe_applied;
 }
 
+static raft_node_id draw_member_id(struct node *node) {
+    const struct members *members = &members_history_current(&node->members_history)->members;
+    raft_node_id id;
+    do {
+        uint64_t random;
+        node->io.random(node->io.random_context, &random, sizeof random);
+        id = members_id_of(random);
+    } while (!rules_is_new_id(members, id));
+    return id;
+}
+
 uint64_t node_change(struct node *node, const struct change *change, struct node_wait wait, node_change_done done,
                      void *context) {
     struct member_requests *requests = node->member_requests;
@@ -47,6 +65,9 @@ uint64_t node_change(struct node *node, const struct change *change, struct node
     waiter->forward = wait.forward;
     waiter->deadline_ms = node->now_ms + wait.timeout_ms;
     waiter->change = *change;
+    if (change->kind == CHANGE_RESERVE && change_subject(change)->id == 0) {
+        waiter->change.members.list[0].id = draw_member_id(node); /* Only once, so that a retry adds no second member. */
+    }
     waiter->done = done;
     waiter->context = context;
     requests->list[requests->count++] = waiter;
@@ -187,6 +208,9 @@ static void accept_request(struct node *node, struct member_request *waiter) {
         if (member_change_leader_is_for(node, &waiter->change) || override_role(node, &waiter->change)) {
             waiter->state = MEMBER_REQUESTS_ACCEPTED;
             return;
+        }
+        if (member_change_leader_is_automatic(node)) {
+            return; /* The caller cannot know of that change, so the request waits for its end. */
         }
         problem_set(&problem, PROBLEM_CHANGE_IN_PROGRESS, false, "another change of the members is under way");
         fail_request(waiter, &problem);

@@ -41,6 +41,8 @@ struct member_requests {
 
 void member_requests_init(struct node *node);
 void member_requests_clear(struct member_requests *requests);
+/* Returns this node as a member, according to its options. */
+struct members_member member_requests_self(const struct node *node);
 /* Returns a request about this node itself: to add it, to replace its old disk, or to update its URL. */
 struct message_request member_requests_own_request(const struct node *node, enum change_kind kind, uint32_t timeout_ms);
 bool member_requests_cancel(struct member_requests *requests, uint64_t ticket);

@@ -32,13 +32,24 @@ bool rules_may_hold(const struct rules_own *own, const struct message_probe_answ
     return is_disk(members_find(&response->members, own->id), own->incarnation) && is_valid_founding(own, response);
 }
 
+bool rules_is_for_lost_disk(const struct rules_own *own, const struct message_address *address) {
+    return own->founding == NULL && address->to == own->id && address->cluster_id[0] != '\0' &&
+           address->to_incarnation[0] != '\0' && strcmp(address->to_incarnation, own->incarnation) != 0;
+}
+
+const char *rules_lost_disk_remedy(bool is_named) {
+    return is_named ? "remove this member, add it again and start it with the state existing, or bring its data back"
+                    : "start this node with --replace, or bring its old data directory back";
+}
+
 /* Classifies a peer whose cluster does not include this disk. The message starts with the remedy, because its end may be
  * truncated. */
 static enum rules_founder classify_exclusion(const struct rules_own *own, const struct message_probe_answer *response,
                                              char out_own_why[PROBLEM_DETAIL_SIZE]) {
     bool taken = members_find(&response->members, own->id) != NULL;
-    const char *remedy = taken ? "start this node with --replace, or bring its old data directory back"
-                               : "start this node with --replace to add it";
+    const char *remedy = taken           ? rules_lost_disk_remedy(own->is_named)
+                         : own->is_named ? "add this member, and start it with the state existing"
+                                         : "start this node with --replace to add it";
     if (response->state != MESSAGE_FORMED) {
         remedy = "bring its old data directory back, or, if none of the listed nodes has ever served, "
                  "empty the data directories of all";
@@ -113,7 +124,8 @@ enum rules_founder rules_founder(const struct rules_own *own, const struct membe
     const struct message_probe_answer *response = &peer->response;
     out_why[0] = out_own_why[0] = '\0';
     if (peer->id != listed->id) {
-        snprintf(out_why, PROBLEM_DETAIL_SIZE, "node %" PRIu64 " answers at %.200s", peer->id, listed->url);
+        snprintf(out_why, PROBLEM_DETAIL_SIZE, "node %" PRIu64 " answers at %.150s%s", peer->id, listed->url,
+                 own->is_named ? ": compare the cluster tokens and the initial clusters" : "");
     } else if (strcmp(response->machine, own->machine) != 0) {
         snprintf(out_why, PROBLEM_DETAIL_SIZE, "runs --machine %.64s, this node %s", response->machine, own->machine);
     } else if (own->founding != NULL) {
@@ -121,8 +133,9 @@ enum rules_founder rules_founder(const struct rules_own *own, const struct membe
     } else if (response->state != MESSAGE_BLANK) {
         return classify_member(own, response, out_why, out_own_why);
     } else if (!members_same_list(&response->list, own->list)) {
-        set_reason(out_why, own->discovers
-                                ? "does not see the same nodes as this one yet, or expects another number"
+        set_reason(out_why, own->discovers ? "does not see the same nodes as this one yet, or expects another number"
+                            : own->is_named
+                                ? "was started with a different initial cluster or cluster token than this node"
                                 : "was started with a different --cluster list than this node; compare the two commands");
     } else {
         return RULES_FITS;
@@ -157,8 +170,15 @@ uint32_t rules_first_level(const struct rules_own *own, const uint64_t *levels, 
 static enum rules_join choose_join_request(const struct rules_own *own, const struct message_probe_answer *response,
                                            char out_why[PROBLEM_DETAIL_SIZE]) {
     const struct members_member *self = members_find(&response->members, own->id);
+    if (self == NULL && own->is_reserved) {
+        set_reason(out_why, "does not have this node as a member: if it was removed, add it again and restart it");
+        return RULES_JOIN_WAIT;
+    }
     if (self == NULL) {
         return RULES_JOIN_ADD;
+    }
+    if (self->unstarted) {
+        return RULES_JOIN_CLAIM;
     }
     if (is_disk(self, own->incarnation)) {
         set_reason(out_why, "has this node as a member: waiting for its leader");
@@ -168,9 +188,8 @@ static enum rules_join choose_join_request(const struct rules_own *own, const st
         return RULES_JOIN_REPLACE;
     }
     snprintf(out_why, PROBLEM_DETAIL_SIZE,
-             "start this node with --replace, or bring its old data directory back: the cluster there "
-             "knows node %" PRIu64 " with another one; an empty one must not vote in its place",
-             own->id);
+             "%s: the cluster there knows node %" PRIu64 " with another one; an empty one must not vote in its place",
+             rules_lost_disk_remedy(own->is_named), own->id);
     return RULES_JOIN_WAIT;
 }
 
@@ -194,6 +213,46 @@ enum rules_join rules_joining(const struct rules_own *own, const struct peer *pe
     return RULES_JOIN_NO_CLUSTER;
 }
 
+/* -- Reservations and profiles -- */
+
+bool rules_is_new_id(const struct members *members, raft_node_id id) {
+    for (size_t i = 0; i < members->removed_count; i++) {
+        if (members->removed[i].id == id) {
+            return false;
+        }
+    }
+    return members_find(members, id) == NULL;
+}
+
+enum rules_place rules_find_place(const struct members_member *self, const struct members *members,
+                                  const struct members_member **out_member) {
+    struct members_member wanted = *self;
+    wanted.id = 0;
+    *out_member = members_find_by_urls(members, &wanted);
+    if (*out_member == NULL) {
+        return RULES_PLACE_NONE;
+    }
+    return (*out_member)->unstarted || is_disk(*out_member, self->incarnation) ? RULES_PLACE_OWN : RULES_PLACE_TAKEN;
+}
+
+/* The promotion has its own rounds of catching up (§4.2.1), but it delays all other changes. It therefore starts only when
+ * the bulk of the log has arrived. */
+bool rules_must_promote(const struct members_member *member, const struct rules_progress *progress) {
+    return member->wants_vote && !member->unstarted && progress->is_responding &&
+           progress->match_index >= progress->members_index;
+}
+
+/* The URL in the options of a named node counts only until the configuration has its name. From then on clients set it. */
+bool rules_must_move(const struct members_member *listed, const char *url, bool is_named) {
+    return !(is_named && listed->profile.name[0] != '\0') && strcmp(listed->url, url) != 0;
+}
+
+bool rules_must_describe(const struct members_member *listed, const char *url, const struct members_profile *profile) {
+    bool differs =
+        strcmp(listed->profile.name, profile->name) != 0 || strcmp(listed->profile.client_urls, profile->client_urls) != 0;
+    return differs && !rules_must_move(listed, url, profile->name[0] != '\0');
+}
+
 /* -- Staying -- */
 
 enum rules_stay rules_staying(const struct rules_member *member, const struct message_probe_answer *response) {
@@ -202,12 +261,15 @@ enum rules_stay rules_staying(const struct rules_member *member, const struct me
     /* This node's newest configuration may have been discarded, in which case the peer's counts even if it is older. */
     bool lost = response->members_committed && !member->members_committed;
     if (is_disk(self, member->incarnation)) {
-        return (later || lost) && strcmp(self->url, member->url) != 0 ? RULES_MOVED : RULES_STAYS;
+        return (later || lost) && rules_must_move(self, member->url, member->is_named) ? RULES_MOVED : RULES_STAYS;
+    }
+    if (self != NULL && self->unstarted) {
+        return later || lost ? RULES_RECLAIMS : RULES_STAYS;
     }
     /* The node was dropped while it joined, or the entry that added it was lost with its leader. No operator removed it, so
      * it requests to join again. The leader knows which nodes an operator removed. */
     if ((later && !member->was_member) || (lost && !later)) {
-        return RULES_REJOINS;
+        return member->is_reserved ? RULES_RECLAIMS : RULES_REJOINS;
     }
     return later ? RULES_REMOVED : RULES_STAYS;
 }

@@ -18,6 +18,8 @@ struct rules_own {
     bool discovers;             /* `list` comes from --discover. */
     bool replaces;              /* --replace */
     bool has_admitter;          /* A listed node admits blank nodes (RULES_ADMITS). */
+    bool is_named;              /* The node has a name, and its ID is derived or reserved for it. */
+    bool is_reserved;           /* The node joins only in the place of an unstarted member. */
     uint32_t level;             /* The newest feature level that this node supports. */
 
     const struct members *founding; /* The first configuration on this disk; NULL if the disk is blank. */
@@ -44,6 +46,12 @@ enum rules_founder rules_founder(const struct rules_own *own, const struct membe
 /* Returns true if the response has a valid first configuration that includes this blank disk, so that it may be written. */
 bool rules_may_hold(const struct rules_own *own, const struct message_probe_answer *response);
 
+/* Returns true if a request is for another disk with this blank node's ID. A cluster then still counts on that disk, so
+ * this node must not found a second one. */
+bool rules_is_for_lost_disk(const struct rules_own *own, const struct message_address *address);
+/* Returns what to do about a lost disk, as the start of a message. */
+const char *rules_lost_disk_remedy(bool is_named);
+
 enum rules_next { RULES_WAIT, RULES_FOUND, RULES_FORM };
 /* Returns the next step, given fresh classifications of all other founders: wait, write the first configuration
  * (RULES_FOUND), or record that all founders hold it (RULES_FORM). */
@@ -56,11 +64,41 @@ enum rules_join {
     RULES_JOIN_NO_CLUSTER, /* The peer is not a member of a cluster that this node can join. */
     RULES_JOIN_WAIT,       /* The peer is a member, but there is nothing to request. */
     RULES_JOIN_ADD,
-    RULES_JOIN_REPLACE
+    RULES_JOIN_REPLACE,
+    RULES_JOIN_CLAIM /* The cluster has an unstarted member with this node's ID. */
 };
 /* Returns what a blank node that wants to join (--join, --replace, --discover) requests from the peer. If nothing,
  * `out_why` gives the reason. */
 enum rules_join rules_joining(const struct rules_own *own, const struct peer *peer, char out_why[PROBLEM_DETAIL_SIZE]);
+
+/* -- Members that are added before they run (server/node/membership/reservations.h) -- */
+
+/* Returns true if no member has or had `id`, as far as the configuration shows. */
+bool rules_is_new_id(const struct members *members, raft_node_id id);
+
+enum rules_place {
+    RULES_PLACE_NONE, /* No member has one of the node's URLs. */
+    RULES_PLACE_OWN,  /* The member at its URL is unstarted, or this very disk: start with that member's ID. */
+    RULES_PLACE_TAKEN /* That member has started with another disk, which may have voted. */
+};
+/* Finds the member that a blank node is meant to be, by its peer URLs. `self` has those and the incarnation; its ID is
+ * ignored. Sets `out_member` unless there is none. */
+enum rules_place rules_find_place(const struct members_member *self, const struct members *members,
+                                  const struct members_member **out_member);
+
+/* The leader's view of a learner. */
+struct rules_progress {
+    bool is_responding;
+    raft_index match_index;
+    raft_index members_index; /* The index of the leader's configuration. */
+};
+/* Returns true if the leader must start to promote the learner, without a client's request. */
+bool rules_must_promote(const struct members_member *member, const struct rules_progress *progress);
+
+/* Returns true if a node must report `url`, because the configuration lists it at another one. */
+bool rules_must_move(const struct members_member *listed, const char *url, bool is_named);
+/* Returns true if a node must report `profile`, because the configuration lists another one. */
+bool rules_must_describe(const struct members_member *listed, const char *url, const struct members_profile *profile);
 
 /* -- Members without contact to a leader -- */
 
@@ -68,16 +106,19 @@ struct rules_member {
     raft_node_id id;
     const char *incarnation;
     const char *url;
+    bool is_named;            /* As in struct rules_own. */
+    bool is_reserved;         /* As in struct rules_own. */
     bool was_member;          /* Some configuration has included this disk, or it was removed before the node started. */
     raft_index members_index; /* The index of the newest configuration in the node's log. */
     bool members_committed;   /* That configuration is known to be committed. */
 };
 
 enum rules_stay {
-    RULES_STAYS,   /* The node is a member, or the peer has no newer information. */
-    RULES_REJOINS, /* The change that added the node was abandoned or lost: request to join again. */
-    RULES_REMOVED, /* The node was removed: stop campaigning. */
-    RULES_MOVED    /* The cluster has another URL for the node: announce the current one. */
+    RULES_STAYS,    /* The node is a member, or the peer has no newer information. */
+    RULES_REJOINS,  /* The change that added the node was abandoned or lost: request to join again. */
+    RULES_RECLAIMS, /* The node's claim of an unstarted member was lost: repeat it. */
+    RULES_REMOVED,  /* The node was removed: stop campaigning. */
+    RULES_MOVED     /* The cluster has another URL for the node: announce the current one. */
 };
 /* Returns what a peer's probe response implies for this node's membership. */
 enum rules_stay rules_staying(const struct rules_member *member, const struct message_probe_answer *response);

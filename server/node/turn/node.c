@@ -269,6 +269,7 @@ void node_turn(struct node *node, uint64_t now_ms) {
     reads_turn(node);
     leader_transfer_turn(node);
     leader_shutdown_turn(node);
+    reservations_turn(node);
     member_requests_turn(node);
     leaderless_turn(node, node->proposals->queued.head != NULL);
     admission_turn(node);

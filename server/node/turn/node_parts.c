@@ -38,6 +38,7 @@ struct node *node_parts_create(void) {
     node->joining = &parts->joining;
     node->admission = &parts->admission;
     node->leaderless = &parts->leaderless;
+    node->reservations = &parts->reservations;
     node->state_differs = &parts->state_differs;
     node->state_repair = &parts->state_repair;
     node->events = &parts->events;

@@ -26,6 +26,7 @@
 #include "server/node/membership/member_change_leader.h"
 #include "server/node/membership/member_requests.h"
 #include "server/node/membership/leaderless.h"
+#include "server/node/membership/reservations.h"
 #include "server/node/node_metrics.h"
 #include "server/node/node_state.h"
 #include "server/node/peer_table.h"
@@ -72,6 +73,7 @@ struct node_parts {
     struct joining joining;
     struct admission admission;
     struct leaderless leaderless;
+    struct reservations reservations;
     struct state_differs state_differs;
     struct state_repair state_repair;
     struct events events;

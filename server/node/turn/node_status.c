@@ -100,6 +100,18 @@ bool node_event(const struct node *node, uint64_t *inout_count, struct event *ou
     return true;
 }
 
+/* The leader does not call an unstarted member, so its lag and its silence mean nothing. */
+static void omit_unstarted_peers(const struct node *node, struct raft_status *status) {
+    size_t kept = 0;
+    for (size_t i = 0; i < status->peer_count; i++) {
+        const struct members_member *member = members_history_find(&node->members_history, status->peers[i].id);
+        if (member == NULL || !member->unstarted) {
+            status->peers[kept++] = status->peers[i];
+        }
+    }
+    status->peer_count = kept;
+}
+
 void node_status(const struct node *node, struct node_status *out_status) {
     *out_status = (struct node_status){
         .id = node->options.id,
@@ -136,6 +148,7 @@ void node_status(const struct node *node, struct node_status *out_status) {
         .full = disk_space_is_full(node),
         .files_deleted = node->disk_space->room.files_deleted,
     };
+    out_status->profile = node->options.profile;
     out_status->quota = state_quota_status(node);
     memcpy(out_status->incarnation, node->identity.incarnation, sizeof out_status->incarnation);
     if (node->core == NULL) {
@@ -152,6 +165,7 @@ void node_status(const struct node *node, struct node_status *out_status) {
     }
     memcpy(out_status->cluster_id, node->identity.cluster_id, sizeof out_status->cluster_id);
     raft_status(node->core, &out_status->raft);
+    omit_unstarted_peers(node, &out_status->raft);
     fill_log_terms(node->core, out_status);
     for (size_t i = 0; i < out_status->raft.peer_count; i++) {
         out_status->snapshot_percent[i] = snapshot_sends_percent(node, out_status->raft.peers[i].id);
@@ -214,7 +228,7 @@ const char *node_ignored_option(const struct node *node) {
     const struct node_options *options = &node->options;
     bool alone = members_history_current(&node->members_history)->members.count == 1 &&
                  members_history_self(&node->members_history, options->id, node->identity.incarnation) != NULL;
-    if (node->core == NULL || !alone || node_is_taking_in(node)) {
+    if (node->core == NULL || !alone || node_is_taking_in(node) || options->profile.name[0] != '\0') {
         return NULL;
     }
     if (options->join_url != NULL) {

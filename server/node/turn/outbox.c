@@ -107,6 +107,11 @@ static void send(struct node *node, const struct raft_message *message) {
         send_answer(node, message);
         return;
     }
+    const struct members_member *to = members_history_find(&node->members_history, message->to);
+    if (to != NULL && to->unstarted) {
+        raft_send_failed(node->core, message->to, message->round);
+        return;
+    }
     if (message->type == RAFT_INSTALL_SNAPSHOT) {
         snapshot_sends_begin(node, message);
         return;

@@ -145,6 +145,9 @@ void node_receive(struct node *node, const struct message_request *request, stru
         return;
     }
     if (!is_for_us(node, &request->address)) {
+        if (node->core == NULL) {
+            formation_misdirected(node, &request->address);
+        }
         refuse_misdirected(node, request, ticket);
         return;
     }

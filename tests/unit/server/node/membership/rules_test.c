@@ -1,5 +1,5 @@
 /* Table tests of the rules for founding, joining and leaving a cluster. This node is node 1 with disk "a". A member is
- * written as its ID and disk, followed by `+` if it does not vote yet. */
+ * written as its ID and disk, followed by `+` if it does not vote yet, or by `?` if it is unstarted. */
 #include "server/node/membership/rules.h"
 #include "server/sessions/cluster_entry.h"
 #include "tests/support/check_main.h"
@@ -13,6 +13,9 @@ static struct members read_members(const char *text) {
         struct members_member *member = &members.list[members.count > 0 ? members.count - 1 : 0];
         if (text[0] == '+') {
             member->voter = false;
+        } else if (text[0] == '?') {
+            *member = (struct members_member){.id = member->id, .unstarted = true};
+            snprintf(member->url, sizeof member->url, "http://node%d", (int)member->id);
         } else if (text[0] >= '1' && text[0] <= '9') {
             member = &members.list[members.count++];
             *member = (struct members_member){.id = (raft_node_id)(text[0] - '0'), .voter = true, .incarnation = {text[1]}};
@@ -74,7 +77,7 @@ static struct rules_own blank_own(void) {
 /* -- Classifying node 2 of the list -- */
 
 enum { UNKNOWN_LEVEL = CLUSTER_LEVEL_NEWEST + 1 };
-enum started { PLAIN, REPLACE, DISCOVER, TAKEN_IN };
+enum started { PLAIN, REPLACE, DISCOVER, TAKEN_IN, RESERVED };
 
 #define BLANK(...)                                                                                                         \
     { .state = MESSAGE_BLANK, __VA_ARGS__ }
@@ -199,6 +202,10 @@ static const struct {
     {"a cluster with this disk", PLAIN, FORMED("1a 2b"), RULES_JOIN_WAIT, "for its leader"},
     {"one with the disk that was here", PLAIN, FORMED("1x 2b"), RULES_JOIN_WAIT, "--replace"},
     {"the same, with --replace", REPLACE, FORMED("1x 2b"), RULES_JOIN_REPLACE, ""},
+    {"one that has reserved this ID", RESERVED, FORMED("1? 2b"), RULES_JOIN_CLAIM, ""},
+    {"the same, with --replace", REPLACE, FORMED("1? 2b"), RULES_JOIN_CLAIM, ""},
+    {"one that has removed the reservation", RESERVED, FORMED("2b"), RULES_JOIN_WAIT, "add it again"},
+    {"one where another disk has claimed it", RESERVED, FORMED("1x 2b"), RULES_JOIN_WAIT, "must not vote"},
     {"a blank node", PLAIN, BLANK(), RULES_JOIN_NO_CLUSTER, "is not in a cluster yet"},
     {"a node that waits for others", PLAIN, HOLDS("2b 3c"), RULES_JOIN_NO_CLUSTER, "not in a cluster"},
     {"another machine", PLAIN, FORMED("2b", .machine = "register"), RULES_JOIN_NO_CLUSTER, "runs"},
@@ -210,6 +217,7 @@ START_TEST(joining_node_chooses_its_request_by_the_probe_response) {
     struct rules_own own = blank_own();
     char why[PROBLEM_DETAIL_SIZE];
     own.replaces = join_cases[_i].started == REPLACE;
+    own.is_reserved = join_cases[_i].started == RESERVED;
     const struct peer peer = make_peer(&join_cases[_i].reported);
     ck_assert_msg(rules_joining(&own, &peer, why) == join_cases[_i].join, "%s", join_cases[_i].when);
     ck_assert_msg(strstr(why, join_cases[_i].why) != NULL, "%s: %s", join_cases[_i].when, why);
@@ -244,6 +252,8 @@ static const struct {
     {"the other one is behind", "2b 3c", 5, true, true, true, "http://node1", RULES_STAYS},
     {"given up on its way in", "2b 3c", 20, true, true, false, "http://node1", RULES_REJOINS},
     {"the entry that took it in is lost", "2b 3c", 5, true, false, true, "http://node1", RULES_REJOINS},
+    {"its claim is lost", "1? 2b", 20, true, true, true, "http://node1", RULES_RECLAIMS},
+    {"unstarted for a peer that is behind", "1? 2b", 5, true, true, true, "http://node1", RULES_STAYS},
     {"known at another URL", "1a 2b", 10, true, true, true, "http://elsewhere", RULES_MOVED},
     {"known there by who is behind", "1a 2b", 5, true, true, true, "http://elsewhere", RULES_STAYS},
     {"the same, but its own news is lost", "1a 2b", 5, true, false, true, "http://elsewhere", RULES_MOVED},
@@ -268,6 +278,42 @@ START_TEST(leaderless_member_detects_its_removal_or_move) {
 }
 END_TEST
 
+/* -- Reservations -- */
+
+static const struct {
+    const char *members;
+    enum rules_place place;
+} place_cases[] = {
+    {"1b 2?", RULES_PLACE_OWN}, {"1b 2a+", RULES_PLACE_OWN}, {"1b 2x+", RULES_PLACE_TAKEN}, {"1b 3?", RULES_PLACE_NONE}};
+
+START_TEST(blank_node_finds_its_place_by_any_of_its_urls) {
+    const struct members members = read_members(place_cases[_i].members);
+    struct members_member self = {.id = 2, .incarnation = "a"};
+    const struct members_member *found;
+    ck_assert(members_set_peer_urls(&self, "http://first,http://node2"));
+    ck_assert_int_eq(rules_find_place(&self, &members, &found), place_cases[_i].place);
+    ck_assert_ptr_eq(found, members_find(&members, 2));
+}
+END_TEST
+
+START_TEST(new_member_gets_no_id_of_a_removed_one) {
+    struct members members = read_members("1a");
+    members_add_removed(&members, 2, "b");
+    ck_assert(!rules_is_new_id(&members, 1) && !rules_is_new_id(&members, 2) && rules_is_new_id(&members, 3));
+}
+END_TEST
+
+START_TEST(node_reports_its_url_until_the_configuration_has_its_name) {
+    const struct members_profile named = {.name = "a"};
+    struct members_member listed = read_members("1a").list[0];
+    ck_assert(rules_must_move(&listed, "http://new", true) && !rules_must_describe(&listed, "http://new", &named));
+    ck_assert(rules_must_describe(&listed, listed.url, &named));
+    listed.profile = named;
+    ck_assert(!rules_must_move(&listed, "http://new", true) && !rules_must_describe(&listed, "http://new", &named));
+    ck_assert(rules_must_move(&listed, "http://new", false));
+}
+END_TEST
+
 #define ROWS(cases) (int)(sizeof(cases) / sizeof *(cases))
 
 static void add_tests(TCase *tcase) {
@@ -277,6 +323,9 @@ static void add_tests(TCase *tcase) {
     tcase_add_loop_test(tcase, joining_node_chooses_its_request_by_the_probe_response, 0, ROWS(join_cases));
     tcase_add_test(tcase, unreachable_peer_gets_no_join_request);
     tcase_add_loop_test(tcase, leaderless_member_detects_its_removal_or_move, 0, ROWS(stay_cases));
+    tcase_add_loop_test(tcase, blank_node_finds_its_place_by_any_of_its_urls, 0, ROWS(place_cases));
+    tcase_add_test(tcase, new_member_gets_no_id_of_a_removed_one);
+    tcase_add_test(tcase, node_reports_its_url_until_the_configuration_has_its_name);
 }
 
 CHECK_MAIN(add_tests)

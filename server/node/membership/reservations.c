@@ -1,0 +1,103 @@
+#include "server/node/membership/reservations.h"
+
+#include "server/base/memory.h"
+#include "server/node/contacts.h"
+#include "server/node/membership/member_requests.h"
+#include "server/node/membership/rules.h"
+#include "server/node/node_state.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+static void on_request_done(void *context, const struct node_change_answer *response) {
+    struct reservations_request *request = context;
+    (void)response; /* The configuration shows whether the change is still needed. */
+    request->is_pending = false;
+}
+
+static bool is_request_due(const struct node *node, const struct reservations_request *request) {
+    return !request->is_pending && node_is_due(node, request->next_ms);
+}
+
+static void request_change(struct node *node, struct reservations_request *request, enum change_kind kind,
+                           const struct members_member *subject) {
+    struct change *change = memory_zalloc(sizeof *change);
+    change->kind = kind;
+    change->own = kind == CHANGE_DESCRIBE;
+    members_add(&change->members, subject);
+    request->is_pending = true;
+    request->next_ms = node->now_ms + node->options.election_timeout_ms;
+    /* A promotion is not forwarded: the next leader decides by its own view of the member. */
+    node_change(node, change, (struct node_wait){NODE_TIMEOUT_DEFAULT_MS, change->own}, on_request_done, request);
+    free(change);
+}
+
+static bool has_caught_up(const struct node *node, const struct members_member *member) {
+    struct raft_status status;
+    raft_status(node->core, &status);
+    for (size_t i = 0; i < status.peer_count; i++) {
+        const struct raft_peer_status *peer = &status.peers[i];
+        if (peer->id == member->id) {
+            const struct rules_progress progress = {
+                .is_responding = node->now_ms - peer->last_contact_ms < node->options.election_timeout_ms,
+                .match_index = peer->match_index,
+                .members_index = members_history_current(&node->members_history)->index,
+            };
+            return rules_must_promote(member, &progress);
+        }
+    }
+    return false;
+}
+
+static void promote_learner(struct node *node) {
+    const struct members *members = &members_history_current(&node->members_history)->members;
+    struct reservations_request *request = &node->reservations->promotion;
+    for (size_t i = 0; i < members->count; i++) {
+        const struct members_member *member = &members->list[i];
+        if (member->wants_vote && has_caught_up(node, member) && is_request_due(node, request)) {
+            request_change(node, request, CHANGE_PROMOTE, &(struct members_member){.id = member->id});
+        }
+    }
+}
+
+static void describe_self(struct node *node) {
+    const struct members_member *listed =
+        members_history_self(&node->members_history, node->options.id, node->identity.incarnation);
+    struct reservations_request *request = &node->reservations->description;
+    if (listed != NULL && rules_must_describe(listed, node->options.url, &node->options.profile) &&
+        is_request_due(node, request)) {
+        const struct members_member self = member_requests_self(node);
+        request_change(node, request, CHANGE_DESCRIBE, &self);
+    }
+}
+
+/* A client changes a member's URL before it restarts the member there. Until then, this node also tries the old URL.
+ * Otherwise a cluster of two could not commit the change. */
+static void remember_old_urls(struct node *node) {
+    const struct members_history_at *current = members_history_current(&node->members_history);
+    if (current->index == node->reservations->members_index || current->index == 0) {
+        return;
+    }
+    node->reservations->members_index = current->index;
+    const struct members *before = &members_history_as_of(&node->members_history, current->index - 1)->members;
+    for (size_t i = 0; i < before->count; i++) {
+        const struct members_member *old = &before->list[i];
+        const struct members_member *member = members_find(&current->members, old->id);
+        if (member != NULL && old->profile.name[0] != '\0' && strcmp(member->url, old->url) != 0) {
+            contacts_moved(node, old);
+        }
+    }
+}
+
+void reservations_turn(struct node *node) {
+    if (node->core == NULL || node->shutting_down || cluster_level_newest(node) < MEMBERS_PROFILE_LEVEL) {
+        return;
+    }
+    remember_old_urls(node);
+    if (node_leader(node) != 0) {
+        describe_self(node);
+    }
+    if (node_is_leader(node) && !member_change_leader_is_busy(node)) {
+        promote_learner(node);
+    }
+}

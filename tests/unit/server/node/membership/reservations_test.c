@@ -1,0 +1,248 @@
+/* Members that are added before they run, and members' profiles, in a cluster with simulated time. */
+#include "tests/support/check_main.h"
+#include "tests/unit/server/cluster_members.h"
+
+static void give_name(struct cluster *cluster, size_t at) {
+    struct members_profile *profile = &cluster->members[at].options.profile;
+    snprintf(profile->name, sizeof profile->name, "name%zu", at + 1);
+    snprintf(profile->client_urls, sizeof profile->client_urls, "http://client%zu:2379", at + 1);
+}
+
+/* Returns `count` stopped nodes with names. Those after the founders join only in the place of an unstarted member. */
+static struct cluster *create_named(size_t count, size_t founders) {
+    struct cluster *cluster = cluster_create(count, 1);
+    for (size_t i = 0; i < count; i++) {
+        struct node_options *options = &cluster->members[i].options;
+        give_name(cluster, i);
+        options->cluster = i < founders ? cluster_list(founders) : (struct members){0};
+        options->cluster.list[i].profile = options->profile;
+        options->join_url = i < founders ? NULL : cluster->members[0].url;
+        options->is_reserved = i >= founders;
+    }
+    return cluster;
+}
+
+static struct cluster *form_named(size_t count, size_t founders) {
+    struct cluster *cluster = create_named(count, founders);
+    for (size_t i = 0; i < founders; i++) {
+        cluster_start(cluster, i);
+    }
+    cluster_await_leader(cluster);
+    cluster_run(cluster, HEARTBEAT_MS);
+    return cluster;
+}
+
+static const struct members_member *find_listed(struct cluster *cluster, size_t at, size_t which) {
+    return members_find(&members_history_current(&cluster_node(cluster, at)->members_history)->members, which + 1);
+}
+
+static enum problem_code await_code(struct client *client) {
+    client_await(client);
+    return client->problem.code;
+}
+
+static enum problem_code request_change(struct cluster *cluster, enum change_kind kind, struct members_member subject) {
+    const struct change change = {.kind = kind, .members = {.count = 1, .list = {subject}}};
+    return await_code(members_change(cluster, 0, &change, NODE_TIMEOUT_MAX_MS, true));
+}
+
+static enum problem_code reserve(struct cluster *cluster, size_t which, bool wants_vote) {
+    struct members_member subject = members_at(cluster, which, false);
+    subject.unstarted = true;
+    subject.wants_vote = wants_vote;
+    return request_change(cluster, CHANGE_RESERVE, subject);
+}
+
+static void assert_waits(struct cluster *cluster, size_t at, const char *reason) {
+    char why[1024];
+    ck_assert_ptr_null(cluster_node(cluster, at)->core);
+    ck_assert(!node_ready(cluster_node(cluster, at), why, sizeof why));
+    ck_assert_msg(strstr(why, reason) != NULL, "%s", why);
+}
+
+START_TEST(first_configuration_has_all_profiles) {
+    struct cluster *cluster = form_named(3, 3);
+    ck_assert_uint_eq(cluster_status(cluster, 1).members_index, 1);
+    for (size_t i = 0; i < 3; i++) {
+        ck_assert(members_profile_equal(&find_listed(cluster, 1, i)->profile, &cluster->members[i].options.profile));
+    }
+    strcpy(cluster->members[2].options.profile.client_urls, "http://a:1,http://b:1");
+    cluster_restart(cluster, 2);
+    cluster_run(cluster, 5 * (uint64_t)ELECTION_MS);
+    ck_assert_str_eq(find_listed(cluster, 1, 2)->profile.client_urls, "http://a:1,http://b:1");
+    cluster_destroy(cluster);
+}
+END_TEST
+
+START_TEST(unstarted_voter_is_in_no_majority_and_is_never_given_up) {
+    struct cluster *cluster = form_named(2, 1);
+    ck_assert_int_eq(reserve(cluster, 1, true), PROBLEM_NONE);
+    const uint64_t messages = cluster->messages;
+    cluster_run(cluster, 2 * (uint64_t)RAFT_CATCH_UP_SILENCE_MS);
+    ck_assert_uint_eq(cluster->messages, messages);
+    ck_assert_int_eq(await_code(members_by_id(cluster, 0, CHANGE_PROMOTE, 1)), PROBLEM_CONFLICT);
+    const struct change both = {.kind = CHANGE_PUT, .members = cluster_list(2)};
+    ck_assert_int_eq(await_code(members_change(cluster, 0, &both, NODE_TIMEOUT_MAX_MS, true)), PROBLEM_CONFLICT);
+    client_await(cluster_snapshot(cluster, 0));
+    cluster_restart(cluster, 0);
+    cluster_await_leader(cluster);
+    assert_members(cluster, 0, "1+2");
+    cluster_start(cluster, 1);
+    members_await(cluster, 1, "1,2");
+    ck_assert_str_eq(find_listed(cluster, 0, 1)->profile.name, "name2");
+    ck_assert(!find_listed(cluster, 0, 1)->wants_vote);
+    cluster_destroy(cluster);
+}
+END_TEST
+
+/* The leader dies at each stage of the claim and the promotion. */
+START_TEST(next_leader_finishes_the_addition) {
+    struct cluster *cluster = form_named(4, 3);
+    client_await(cluster_transfer(cluster, 0, 1));
+    cluster_await_leader(cluster);
+    ck_assert_int_eq(reserve(cluster, 3, true), PROBLEM_NONE);
+    cluster->network_ms = 10;
+    cluster_start(cluster, 3);
+    cluster_run(cluster, 20 * (uint64_t)_i);
+    cluster_kill(cluster, 1);
+    members_await(cluster, 0, "1,2,3,4");
+    cluster_destroy(cluster);
+}
+END_TEST
+
+START_TEST(lost_claim_is_repeated) {
+    struct cluster *cluster = form_named(4, 3);
+    client_await(cluster_transfer(cluster, 0, 0));
+    ck_assert_int_eq(reserve(cluster, 3, true), PROBLEM_NONE);
+    cluster_run(cluster, HEARTBEAT_MS);
+    cluster->lost[0][1] = cluster->lost[0][2] = true;
+    cluster_start(cluster, 3);
+    cluster_run(cluster, 5 * (uint64_t)HEARTBEAT_MS);
+    ck_assert(!find_listed(cluster, 3, 3)->unstarted && find_listed(cluster, 1, 3)->unstarted);
+    cluster_kill(cluster, 0);
+    cluster->members[3].options.join_url = NULL;
+    cluster_restart(cluster, 3);
+    members_await(cluster, 1, "1,2,3,4");
+    cluster_destroy(cluster);
+}
+END_TEST
+
+START_TEST(learner_stays_one_until_it_is_promoted) {
+    struct cluster *cluster = form_named(2, 1);
+    ck_assert_int_eq(reserve(cluster, 1, false), PROBLEM_NONE);
+    cluster_start(cluster, 1);
+    cluster_run(cluster, 10 * (uint64_t)ELECTION_MS);
+    assert_members(cluster, 1, "1+2");
+    ck_assert_int_eq(await_code(members_by_id(cluster, 1, CHANGE_PROMOTE, 1)), PROBLEM_NONE);
+    assert_members(cluster, 0, "1,2");
+    cluster_destroy(cluster);
+}
+END_TEST
+
+START_TEST(removed_reservation_admits_no_node) {
+    struct cluster *cluster = form_named(2, 1);
+    ck_assert_int_eq(reserve(cluster, 1, true), PROBLEM_NONE);
+    ck_assert_int_eq(await_code(members_by_id(cluster, 0, CHANGE_REMOVE, 1)), PROBLEM_NONE);
+    cluster_start(cluster, 1);
+    cluster_run(cluster, 10 * (uint64_t)ELECTION_MS);
+    assert_members(cluster, 0, "1");
+    assert_waits(cluster, 1, "does not have this node as a member");
+    cluster_destroy(cluster);
+}
+END_TEST
+
+START_TEST(place_is_claimed_by_one_disk_only) {
+    struct cluster *cluster = form_named(2, 1);
+    ck_assert_int_eq(reserve(cluster, 1, false), PROBLEM_NONE);
+    cluster_start(cluster, 1);
+    cluster_run(cluster, ELECTION_MS);
+    cluster_kill(cluster, 1);
+    cluster_blank_disk(cluster, 1);
+    cluster_start(cluster, 1);
+    cluster_run(cluster, 10 * (uint64_t)ELECTION_MS);
+    assert_waits(cluster, 1, "remove this member, add it again");
+    struct members_member self = members_at(cluster, 1, false);
+    memcpy(self.incarnation, cluster->members[1].incarnation, sizeof self.incarnation);
+    const struct change claim = {.kind = CHANGE_CLAIM, .own = true, .members = {.count = 1, .list = {self}}};
+    ck_assert_int_eq(await_code(members_change(cluster, 0, &claim, NODE_TIMEOUT_MAX_MS, true)), PROBLEM_CONFLICT);
+    cluster_destroy(cluster);
+}
+END_TEST
+
+/* With `_i` 0 the survivor has no majority, and only campaigns. */
+START_TEST(first_member_without_its_disk_founds_no_second_cluster) {
+    const size_t count = 2 + (size_t)_i;
+    struct cluster *cluster = form_named(count, 1);
+    for (size_t i = 1; i < count; i++) {
+        ck_assert_int_eq(reserve(cluster, i, true), PROBLEM_NONE);
+        cluster_start(cluster, i);
+        members_await(cluster, i, i == 1 ? "1,2" : "1,2,3");
+    }
+    cluster_kill(cluster, 0);
+    cluster_blank_disk(cluster, 0);
+    cluster->members[0].options.founding_delay_ms = 2 * ELECTION_MS;
+    cluster_start(cluster, 0);
+    cluster_run(cluster, 3 * (uint64_t)ELECTION_MS);
+    cluster_set_around(cluster, cluster->lost, 0, true);
+    cluster_run(cluster, 10 * (uint64_t)ELECTION_MS);
+    assert_waits(cluster, 0, "knows node 1 with another data directory");
+    cluster_destroy(cluster);
+}
+END_TEST
+
+/* `_i` is the member that moves. In a cluster of two, the change itself needs it at its old URL. */
+START_TEST(client_moves_a_member_with_a_name) {
+    struct cluster *cluster = form_named(2, 2);
+    const size_t mover = (size_t)_i;
+    struct members_member subject = members_at(cluster, mover, false);
+    strcpy(subject.url, cluster->members[1 - mover].url);
+    ck_assert_int_eq(request_change(cluster, CHANGE_RELOCATE, subject), PROBLEM_CONFLICT);
+    strcpy(subject.url, "http://elsewhere:2380");
+    cluster->members[0].options.cluster.count = cluster->members[0].node->options.cluster.count = 0;
+    cluster->members[1].options.cluster.count = cluster->members[1].node->options.cluster.count = 0;
+    ck_assert_int_eq(request_change(cluster, CHANGE_RELOCATE, subject), PROBLEM_NONE);
+    cluster_run(cluster, 10 * (uint64_t)ELECTION_MS);
+    ck_assert_str_eq(find_listed(cluster, 0, mover)->url, subject.url);
+    cluster_kill(cluster, mover);
+    strcpy(cluster->members[mover].url, subject.url);
+    cluster_start(cluster, mover);
+    cluster_await_leader(cluster);
+    ck_assert_int_eq(await_code(members_by_id(cluster, mover, CHANGE_REMOVE, 1 - mover)), PROBLEM_NONE);
+    cluster_destroy(cluster);
+}
+END_TEST
+
+START_TEST(older_cluster_gets_no_new_fields_until_its_upgrade) {
+    struct cluster *cluster = create_named(3, 2);
+    cluster_set_levels_unknown(cluster, 1, CLUSTER_LEVEL_NEWEST - MEMBERS_PROFILE_LEVEL + 1);
+    cluster_start(cluster, 0);
+    cluster_start(cluster, 1);
+    cluster_await_leader(cluster);
+    cluster_run(cluster, 3 * (uint64_t)ELECTION_MS);
+    ck_assert_int_eq(reserve(cluster, 2, true), PROBLEM_LEVEL_TOO_LOW);
+    ck_assert_str_eq(find_listed(cluster, 1, 0)->profile.name, "");
+    cluster_set_levels_unknown(cluster, 1, 0);
+    struct client *upgrade = client_new(cluster, 0);
+    upgrade->ticket = node_upgrade(cluster_node(cluster, 0), CLIENT_WAIT, client_proposed, upgrade);
+    client_await(upgrade);
+    cluster_run(cluster, 3 * (uint64_t)ELECTION_MS);
+    ck_assert_str_eq(find_listed(cluster, 1, 0)->profile.name, "name1");
+    ck_assert_int_eq(reserve(cluster, 2, true), PROBLEM_NONE);
+    cluster_destroy(cluster);
+}
+END_TEST
+
+static void add_tests(TCase *tcase) {
+    tcase_add_test(tcase, first_configuration_has_all_profiles);
+    tcase_add_test(tcase, unstarted_voter_is_in_no_majority_and_is_never_given_up);
+    tcase_add_loop_test(tcase, next_leader_finishes_the_addition, 0, 12);
+    tcase_add_test(tcase, lost_claim_is_repeated);
+    tcase_add_test(tcase, learner_stays_one_until_it_is_promoted);
+    tcase_add_test(tcase, removed_reservation_admits_no_node);
+    tcase_add_test(tcase, place_is_claimed_by_one_disk_only);
+    tcase_add_loop_test(tcase, first_member_without_its_disk_founds_no_second_cluster, 0, 2);
+    tcase_add_loop_test(tcase, client_moves_a_member_with_a_name, 0, 2);
+    tcase_add_test(tcase, older_cluster_gets_no_new_fields_until_its_upgrade);
+}
+
+CHECK_MAIN(add_tests)
