@@ -30,7 +30,11 @@ static const char *unrest(struct simulation *simulation) {
         const struct members_member *listed = &members->list[i];
         const struct member *member = &cluster->members[listed->id - 1];
         if (faults_is_lost(cluster, listed)) {
-            return "a member lost its disk";
+            return listed->unstarted ? "a member has not started" : "a member lost its disk";
+        }
+        const char *pending = reservations_find_unrest(leading, listed, member->node);
+        if (pending != NULL) {
+            return pending;
         }
         if (strcmp(listed->url, member->url) != 0) {
             return "a member has moved";
@@ -56,16 +60,18 @@ static const char *await_rest(struct simulation *simulation) {
     const char *why = NULL;
     for (uint64_t ms = 0; ms < calm_ms(simulation) && (why = unrest(simulation)) != NULL;
          ms += simulation->plan.heartbeat_ms) {
+        reservations_follow(simulation);
         cluster_run(simulation->cluster, simulation->plan.heartbeat_ms);
     }
     return why;
 }
 
-/* An operator may have named a URL that a node had left meanwhile, when it was no member. */
+/* An operator may have named a URL that a node had left meanwhile, when it was no member, or reserved a place
+ * for a node that knows that it was removed. */
 static bool is_misplaced(const struct cluster *cluster, size_t leader, size_t at) {
     const struct members *members = &members_history_current(&cluster->members[leader].node->members_history)->members;
     const struct members_member *listed = members_find(members, at + 1);
-    return listed != NULL && strcmp(listed->url, cluster->members[at].url) != 0;
+    return listed != NULL && (listed->unstarted || strcmp(listed->url, cluster->members[at].url) != 0);
 }
 
 /* Whoever lost its disk is told where the cluster is, and to take its place; whoever is not where it is looked for is
@@ -125,6 +131,7 @@ static void restart_stranded(struct simulation *simulation) {
 static void await_leader(struct simulation *simulation) {
     for (uint64_t ms = 0; ms < calm_ms(simulation) && cluster_leader(simulation->cluster) == CLUSTER_MAX;
          ms += simulation->plan.heartbeat_ms) {
+        reservations_follow(simulation);
         cluster_run(simulation->cluster, simulation->plan.heartbeat_ms);
     }
 }
@@ -177,6 +184,7 @@ void ending_run(struct simulation *simulation) {
         restart_stranded(simulation);
         await_leader(simulation);
     }
+    reservations_follow(simulation);
     mend(simulation);
     const char *why = await_rest(simulation);
     if (why != NULL && faults_hopeless(simulation)) {

@@ -35,7 +35,8 @@ static void check_levels(const struct simulation *simulation, const struct membe
     const struct members *members = &members_history_current(&member->node->members_history)->members;
     for (size_t i = 0; i < members->count; i++) {
         const struct member *listed = &simulation->cluster->members[members->list[i].id - 1];
-        ck_assert_msg(cluster_level_newest(member->node) + listed->options.levels_unknown <= CLUSTER_LEVEL_NEWEST,
+        ck_assert_msg(members->list[i].unstarted ||
+                          cluster_level_newest(member->node) + listed->options.levels_unknown <= CLUSTER_LEVEL_NEWEST,
                       "node %zu has a level in its log that node %zu does not know", member->at + 1, listed->at + 1);
     }
 }

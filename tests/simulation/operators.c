@@ -81,6 +81,7 @@ void operators_step(struct simulation *simulation) {
     if (draw_fault(simulation, FAULT_MEMBERS, rate[FAULT_MEMBERS])) {
         change_members(simulation);
     }
+    reservations_step(simulation);
     if (draw_fault(simulation, FAULT_TRANSFER, rate[FAULT_TRANSFER])) {
         transfer(simulation);
     }

@@ -69,13 +69,14 @@ enum fault {
     FAULT_MOVE,  /* Nodes come back at another URL. */
     FAULT_MEMBERS,
     FAULT_TRANSFER,
-    FAULT_SNAPSHOT, /* Asked for. Those that are due are taken all the same. */
-    FAULT_EXTREMES, /* Not of the world but of what the cluster is: quick messages, short logs, long requests. */
-    FAULT_CANCEL,   /* Clients give up waiting. */
-    FAULT_WATCH,    /* Clients watch queries, and go from node to node. */
-    FAULT_LEVELS,   /* The machine has time, and some begin with an older program (holders.c). */
-    FAULT_QUOTA,    /* Nodes have small, different quotas on the size of the state (quota.c). */
-    FAULT_STREAM,   /* Clients hold copies of keys, and move between nodes (copies.h). */
+    FAULT_SNAPSHOT,     /* Asked for. Those that are due are taken all the same. */
+    FAULT_EXTREMES,     /* Not of the world but of what the cluster is: quick messages, short logs, long requests. */
+    FAULT_CANCEL,       /* Clients give up waiting. */
+    FAULT_WATCH,        /* Clients watch queries, and go from node to node. */
+    FAULT_LEVELS,       /* The machine has time, and some begin with an older program (holders.c). */
+    FAULT_QUOTA,        /* Nodes have small, different quotas on the size of the state (quota.c). */
+    FAULT_STREAM,       /* Clients hold copies of keys, and move between nodes (copies.h). */
+    FAULT_RESERVATIONS, /* Nodes have names, and members are added before they run (reservations.c). */
     FAULT_COUNT
 };
 
@@ -186,7 +187,8 @@ struct holder {
 struct plan {
     uint32_t heartbeat_ms;
     uint32_t election_ms;
-    bool slow; /* Time-outs of minutes: sessions and keys expire. */
+    bool slow;      /* Time-outs of minutes: sessions and keys expire. */
+    bool has_names; /* The nodes have profiles, and the operator makes reservations. */
     size_t founders;
     uint32_t founding_level; /* The newest that all of them know at first. */
     size_t actors;
@@ -223,6 +225,7 @@ struct simulation {
     raft_term led;             /* The newest term that a step has seen led, ... */
     unsigned new_steps;        /* ... and for how many steps that is still new. */
     unsigned moves[CLUSTER_MAX];
+    raft_index urls_index;             /* The newest configuration whose URLs the nodes with names have moved to. */
     raft_index served[CLUSTER_MAX];    /* The highest index in a response of each node, */
     unsigned served_life[CLUSTER_MAX]; /* and the life of the node that sent it. */
     uint64_t stops_ms[CLUSTER_MAX];    /* It was told to end, and is killed then; 0: it was not. */
@@ -329,6 +332,15 @@ void quota_end(struct simulation *simulation);
 /* Checks a failed line of the actor's response, if the quota has rejected it. */
 void quota_check_rejection(struct simulation *simulation, const struct actor *actor, const struct operation *operation,
                            size_t line);
+
+/* -- reservations.c -- */
+void reservations_draw(struct simulation *simulation);
+void reservations_step(struct simulation *simulation);
+/* Moves the nodes with names to their committed URLs. */
+void reservations_follow(struct simulation *simulation);
+/* Returns what the leader still has to change about the member `listed`, which runs as `node`, or NULL. */
+const char *reservations_find_unrest(const struct node *leader, const struct members_member *listed,
+                                     const struct node *node);
 
 /* -- operators.c -- */
 void operators_step(struct simulation *simulation);

@@ -167,6 +167,18 @@ static inline bool truth_holds(struct truth *truth, const struct members_member 
 
 /* -- Writes -- */
 
+/* `known` is the member in the previous configuration, or NULL. */
+static inline void truth_check_reservation(const struct node *node, const struct members_member *known,
+                                           const struct members_member *member) {
+    ck_assert_msg(members_is_learner(member) || (member->incarnation[0] != '\0' && (known == NULL || !known->unstarted)),
+                  "a member that has not started counts towards a majority");
+    ck_assert_msg(known == NULL || !known->wants_vote || member->wants_vote || member->voter,
+                  "a member that was added as a voter stays a learner");
+    ck_assert_msg(cluster_level_newest(node) >= MEMBERS_PROFILE_LEVEL ||
+                      (!member->unstarted && member->profile.name[0] == '\0'),
+                  "a configuration has fields that its feature level does not allow");
+}
+
 /* A configuration comes after a committed one, and after its leader has committed in its term (the erratum of 2015). */
 static inline void truth_check_configuration(struct truth *truth, const struct node *node, const struct raft_entry *entry) {
     struct members members;
@@ -192,8 +204,9 @@ static inline void truth_check_configuration(struct truth *truth, const struct n
     for (size_t i = 0; i < members.count; i++) {
         truth->joint += members.list[i].outgoing && i == 0 ? 1 : 0;
         const struct members_member *known = members_find(&before->members, members.list[i].id);
-        ck_assert_msg(known == NULL || strcmp(known->incarnation, members.list[i].incarnation) == 0,
+        ck_assert_msg(known == NULL || known->unstarted || strcmp(known->incarnation, members.list[i].incarnation) == 0,
                       "a member is another server from one configuration to the next");
+        truth_check_reservation(node, known, &members.list[i]);
     }
 }
 
@@ -461,7 +474,9 @@ static inline void truth_turned(void *context, const struct member *member) {
     copies_check_matches(member, &seen->copies);
     truth_check_commits(truth, member, seen);
     truth_check_state(truth, member, seen);
-    seen->members = members_history_current(&node->members_history)->members;
+    const struct members *members = &members_history_current(&node->members_history)->members;
+    seen->members.count = members->count; /* The whole struct is too large to copy in every turn. */
+    memcpy(seen->members.list, members->list, members->count * sizeof *members->list);
     const uint64_t facts[] = {truth->cluster->now_ms, member->at, raft_current_term(node->core), seen->commit,
                               raft_last_index(node->core)};
     truth->trace = truth_hash(truth->trace, facts, sizeof facts);
