@@ -101,6 +101,10 @@ struct log_store;
 enum storage_error storage_open(const char *directory, raft_node_id node_id, void (*log)(void *context, const char *line),
                                 void *log_context, struct storage **out_storage, struct storage_message *out_message);
 
+/* Replaces the closed store in `directory` by a new one for `node_id`. The caller has just checked that the store is blank:
+ * it is in no cluster, so it has neither voted nor stored an entry. */
+enum storage_error storage_renew(const char *directory, raft_node_id node_id, struct storage_message *out_message);
+
 /* The system ends the process if it takes more than `limit_bytes`. If that is below 128 MiB, stores take less memory and
  * more disk. Call it before any store is opened. */
 void storage_fit(uint64_t limit_bytes);

@@ -35,6 +35,7 @@ struct api_options {
     size_t command_bytes_max;              /* 1 MiB. */
     size_t rpc_write_bytes_max;            /* A write request over gRPC; 0: GRPC_WRITE_DEFAULT. */
     uint32_t txn_operations_max;           /* Operations in a txn of `etcd`; 0: the default. */
+    uint64_t learners_max;                 /* Learners that MemberAdd allows at a time; 0: one. */
     size_t query_bytes_max;                /* 64 KiB. */
     size_t ndjson_bytes_max;               /* 64 MiB. */
     size_t unread_bytes_max;  /* Lowers API_BODIES_MAX and API_RESPONSES_MAX if memory is short; 0: does not. */

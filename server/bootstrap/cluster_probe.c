@@ -33,7 +33,23 @@ struct cluster_probe {
     bool restored;                           /* A node has reported a restored cluster that admits the others. */
     bool multiple_clusters;                  /* The nodes have reported different clusters. */
     char cluster_id[STORAGE_CLUSTER_ID_SIZE + 1];
+
+    cluster_probe_on_members *on_members; /* Set by cluster_probe_fetch, which also repeats probes that succeed. */
+    void *context;
+    uint64_t fetch_until_ms;
 };
+
+static void report_members(struct cluster_probe *probes, const struct cluster_probe_peer *peer,
+                           const struct message_answer *response) {
+    if (response->probe.state != MESSAGE_FORMED || probes->fetch_until_ms == 0) {
+        return;
+    }
+    if (probes->on_members(probes->context, peer->member, response)) {
+        probes->fetch_until_ms = 0;
+    } else if (probes->now_ms + CLUSTER_PROBE_MS < probes->fetch_until_ms) {
+        probes->fetch_until_ms = probes->now_ms + CLUSTER_PROBE_MS;
+    }
+}
 
 static void on_response(void *context, uint64_t token, enum transport_end end, const struct message_answer *response,
                         const char *why) {
@@ -48,7 +64,9 @@ static void on_response(void *context, uint64_t token, enum transport_end end, c
         return;
     }
     peer->responded = true;
-    if (response->probe.state != MESSAGE_BLANK) {
+    if (probes->on_members != NULL) {
+        report_members(probes, peer, response);
+    } else if (response->probe.state != MESSAGE_BLANK) {
         probes->multiple_clusters =
             probes->multiple_clusters ||
             (probes->in_cluster != NULL && strcmp(probes->cluster_id, response->probe.cluster_id) != 0);
@@ -78,7 +96,7 @@ static bool send_due_probes(struct cluster_probe *probes, const struct cluster_p
     bool missing = false;
     for (size_t i = 0; i < probes->count; i++) {
         struct cluster_probe_peer *peer = &probes->list[i];
-        bool done = peer->responded || (peer->failed && request->founding_ms == 0);
+        bool done = probes->on_members == NULL && (peer->responded || (peer->failed && request->founding_ms == 0));
         missing = missing || !done;
         if (!done && !peer->in_flight && probes->now_ms >= peer->next_ms) {
             peer->in_flight = true;
@@ -131,12 +149,18 @@ static void format_silent_nodes(const struct cluster_probe *probes, char out_tex
     }
 }
 
-enum cluster_probe_result cluster_probe_run(const struct cluster_probe_request *request,
-                                            char out_text[CLUSTER_PROBE_TEXT_SIZE]) {
-    struct cluster_probe probes = {.now_ms = now_us(CLOCK_MONOTONIC) / 1000};
+static bool is_over(const struct cluster_probe *probes, const struct cluster_probe_request *request, uint64_t begun_ms) {
+    if (probes->on_members != NULL) {
+        return probes->now_ms >= probes->fetch_until_ms;
+    }
+    return is_decided(probes) || probes->now_ms - begun_ms >= total_timeout_ms(probes, request);
+}
+
+/* Returns false if it was interrupted. */
+static bool run_probes(struct cluster_probe *probes, const struct cluster_probe_request *request) {
     for (size_t i = 0; i < request->list->count; i++) {
         if (request->list->list[i].id != request->self->node_id) {
-            probes.list[probes.count++].member = &request->list->list[i];
+            probes->list[probes->count++].member = &request->list->list[i];
         }
     }
     const struct peers_options options = {
@@ -147,18 +171,34 @@ enum cluster_probe_result cluster_probe_run(const struct cluster_probe_request *
     };
     struct peers *peers = peers_create(&options);
     peers_set_token(peers, request->token);
-    peers_attach(peers, on_response, &probes);
-    const uint64_t begun_ms = probes.now_ms;
+    peers_attach(peers, on_response, probes);
+    const uint64_t begun_ms = probes->now_ms;
     bool interrupted = false;
-    while (!is_decided(&probes) && !interrupted && probes.now_ms - begun_ms < total_timeout_ms(&probes, request) &&
-           send_due_probes(&probes, request, peers_transport(peers))) {
+    while (!interrupted && !is_over(probes, request, begun_ms) &&
+           send_due_probes(probes, request, peers_transport(peers))) {
         peers_run(peers);
         peers_wait(peers, NULL, 0, CLUSTER_PROBE_WAIT_MS);
         peers_run(peers);
-        probes.now_ms = now_us(CLOCK_MONOTONIC) / 1000;
+        probes->now_ms = now_us(CLOCK_MONOTONIC) / 1000;
         interrupted = told_to_end();
     }
     peers_destroy(peers);
+    return !interrupted;
+}
+
+bool cluster_probe_fetch(const struct cluster_probe_request *request, cluster_probe_on_members *on_members, void *context,
+                         char out_text[CLUSTER_PROBE_TEXT_SIZE]) {
+    struct cluster_probe probes = {.now_ms = now_us(CLOCK_MONOTONIC) / 1000, .on_members = on_members, .context = context};
+    probes.fetch_until_ms = probes.now_ms + CLUSTER_PROBE_FETCH_MS;
+    bool completed = run_probes(&probes, request);
+    format_silent_nodes(&probes, out_text);
+    return completed;
+}
+
+enum cluster_probe_result cluster_probe_run(const struct cluster_probe_request *request,
+                                            char out_text[CLUSTER_PROBE_TEXT_SIZE]) {
+    struct cluster_probe probes = {.now_ms = now_us(CLOCK_MONOTONIC) / 1000};
+    bool interrupted = !run_probes(&probes, request);
     if (probes.in_cluster != NULL) {
         snprintf(out_text, CLUSTER_PROBE_TEXT_SIZE, "node %" PRIu64 " (%s) belongs to cluster %s", probes.in_cluster->id,
                  probes.in_cluster->url, probes.cluster_id);

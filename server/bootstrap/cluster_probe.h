@@ -13,9 +13,10 @@
 
 #include "server/members/members.h"
 #include "server/access/tls.h"
+#include "server/peers/message.h"
 #include "storage/storage.h"
 
-enum { CLUSTER_PROBE_MS = 5000, CLUSTER_PROBE_TEXT_SIZE = 512 };
+enum { CLUSTER_PROBE_MS = 5000, CLUSTER_PROBE_FETCH_MS = 30000, CLUSTER_PROBE_TEXT_SIZE = 512 };
 
 struct cluster_probe_request {
     const struct members *list; /* --cluster. */
@@ -37,5 +38,14 @@ enum cluster_probe_result {
 uint64_t cluster_probe_longest_ms(const struct cluster_probe_request *request);
 enum cluster_probe_result cluster_probe_run(const struct cluster_probe_request *request,
                                             char out_text[CLUSTER_PROBE_TEXT_SIZE]);
+
+/* Handles the response of a node that is in a formed cluster. Returns true to end the probes. */
+typedef bool cluster_probe_on_members(void *context, const struct members_member *source,
+                                      const struct message_answer *response);
+/* Probes the listed nodes again and again, until `on_members` returns true: for at most CLUSTER_PROBE_FETCH_MS, and at most
+ * CLUSTER_PROBE_MS after its first call. `out_text` lists the silent nodes. Returns false if SIGTERM or SIGINT is pending.
+ */
+bool cluster_probe_fetch(const struct cluster_probe_request *request, cluster_probe_on_members *on_members, void *context,
+                         char out_text[CLUSTER_PROBE_TEXT_SIZE]);
 
 #endif

@@ -59,6 +59,10 @@ struct options_member {
     char *cluster_token;   /* NULL: "etcd-cluster". */
     bool existing;         /* The cluster runs already, and this member was added to it. */
     uint64_t learners_max; /* Learners that MemberAdd allows at a time; 0: one. */
+
+    struct members_member self; /* Derived: this member, with the ID that it has as a founder. */
+    bool is_reserved;           /* Derived: it joins only in the place of an unstarted member. */
+    uint32_t founding_delay_ms; /* Derived: see struct node_options. */
 };
 
 struct options {

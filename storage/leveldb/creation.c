@@ -97,6 +97,19 @@ static enum storage_error creation_make(const struct directory *directory, raft_
     return error == STORAGE_OK ? creation_finish(directory, out_message) : error;
 }
 
+enum storage_error storage_renew(const char *path, raft_node_id node_id, struct storage_message *out_message) {
+    struct directory *directory = NULL;
+    enum storage_error error = directory_open(path, &directory, out_message);
+    if (error != STORAGE_OK) {
+        return error;
+    }
+    /* From here on the directory is half made. creation_make syncs that before it removes anything else. */
+    bool unmade = mark(directory) && unlinkat(directory->descriptor, IDENTITY_NAME, 0) == 0;
+    error = unmade ? creation_make(directory, node_id, out_message) : failed(directory, "the file identity", out_message);
+    directory_close(directory);
+    return error;
+}
+
 enum storage_error creation_ensure(const struct directory *directory, raft_node_id node_id,
                                    struct storage_message *out_message) {
     enum directory_contents contents = DIRECTORY_FOREIGN;

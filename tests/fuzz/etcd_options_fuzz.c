@@ -1,6 +1,7 @@
 /* etcd's options. The input is lines: arguments, an empty line, variables, an empty line, and then the bytes of a
  * configuration file, if there are any. Accepted options must be complete and within raftd's bounds. */
 #include "server/base/memory.h"
+#include "server/bootstrap/named_member.h"
 #include "server/machine/registry.h"
 #include "server/options/etcd/etcd_options.h"
 
@@ -61,6 +62,21 @@ static void check_accepted(const struct options *options) {
     require(options->rpc_write_bytes_max <= options->command_bytes_max, "a write that fits into no command");
 }
 
+/* The initial cluster becomes the first configuration, which every member must be able to read. */
+static void check_initial_cluster(struct options *options) {
+    struct storage_message message;
+    options->data_dir[0] = '\0'; /* Opens no directory of this machine. */
+    if (!named_member_prepare(options, &message)) {
+        return;
+    }
+    require(members_find(&options->cluster, options->id) != NULL, "a list without the member itself");
+    struct json_writer writer = {0};
+    struct members read;
+    members_write(&options->cluster, &writer);
+    require(members_read((struct json_span){writer.data, writer.size}, &read), "a list that cannot be read");
+    json_writer_discard(&writer);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
     char *text = memory_text((const char *)data, size);
     char *at = text;
@@ -80,6 +96,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
     const enum etcd_result result = etcd_options_read(arguments, environment, &etcd);
     if (result == ETCD_RUN) {
         check_accepted(&etcd.options);
+        check_initial_cluster(&etcd.options);
     }
     require((etcd.settings.error.text[0] != '\0') == (result == ETCD_WRONG_FLAG || result == ETCD_WRONG_SETTING),
             "a rejection without a message, or a message without a rejection");

@@ -1,0 +1,25 @@
+/* Derives the ID and the cluster of a node that has a name instead (struct options_member).
+ *
+ *     data directory     state       ID                                       start
+ *     in a cluster       any         the directory's                          the initial cluster only supplies hints
+ *     blank              new         a hash of the token and the peer URLs    founds the cluster with the listed nodes
+ *     blank              existing    the cluster's, for these peer URLs       claims that unstarted member
+ *
+ * A backup is restored in either state, unless a listed node is in a cluster. The store is opened before the ID is final,
+ * so a blank store with another ID is replaced. Blocks, and uses only the caller's thread. */
+#ifndef RAFTD_NAMED_MEMBER_H
+#define RAFTD_NAMED_MEMBER_H
+
+#include "server/bootstrap/restore.h"
+#include "server/options/options.h"
+
+/* Sets the profile, the URL, the cluster list, and the ID to open the store with. Returns false if an option is invalid. An
+ * invalid initial cluster is tolerated if the data directory has a store. Does nothing for a node without a name. */
+bool named_member_prepare(struct options *options, struct storage_message *out_message);
+
+/* Takes the place of restore_begin for a node with a name, also if `request` has no file. If the store is blank, sets the
+ * final ID and how to join, and may replace `*storage`; that is NULL after some failures. */
+enum restore_end named_member_start(struct options *options, struct restore_request request, struct storage **storage,
+                                    struct diagnostics *diagnostics, struct storage_message *out_message);
+
+#endif

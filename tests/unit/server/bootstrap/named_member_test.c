@@ -1,0 +1,79 @@
+/* The ID, the profile and the cluster list that follow from a member's name and the initial cluster. */
+#include "server/bootstrap/named_member.h"
+#include "tests/support/check_main.h"
+
+#include <string.h>
+
+static struct storage_message message;
+
+/* The options borrow their texts, and have no data directory. */
+static bool prepare(struct options *out_options, const char *name, const char *peer_urls, const char *list,
+                    const char *token) {
+    *out_options = (struct options){.data_dir = "",
+                                    .member = {.name = (char *)name,
+                                               .peer_urls = (char *)peer_urls,
+                                               .client_urls = "http://z:2379, http://y:2379",
+                                               .initial_cluster = (char *)list,
+                                               .cluster_token = (char *)token}};
+    return named_member_prepare(out_options, &message);
+}
+
+START_TEST(ids_depend_on_the_token_and_the_urls_but_not_on_their_order) {
+    static struct options a;
+    static struct options b;
+    ck_assert(prepare(&a, "a", "http://a:1", "a=http://a:1,b=http://b:1,b=http://B:2", NULL));
+    ck_assert(prepare(&b, "b", "http://b:1,http://B:2", "b=http://B:2, a=http://a:1,b=http://b:1,", "etcd-cluster"));
+    ck_assert(members_same_list(&a.cluster, &b.cluster));
+    ck_assert_uint_eq(a.id, 538668988); /* Founders of different versions must agree on it. */
+    ck_assert_str_eq(b.advertise_url, "http://B:2");
+    const struct members_profile *profile = &members_find(&b.cluster, b.id)->profile;
+    ck_assert_str_eq(profile->name, "b");
+    ck_assert_str_eq(profile->other_urls, "http://b:1");
+    ck_assert_str_eq(profile->client_urls, "http://y:2379,http://z:2379");
+    ck_assert(prepare(&b, "a", "http://a:1", NULL, "other"));
+    ck_assert_uint_eq(b.cluster.count, 1);
+    ck_assert_uint_ne(a.id, b.id);
+}
+END_TEST
+
+static const struct {
+    const char *name;
+    const char *peer_urls;
+    const char *list;
+    const char *error;
+} invalid_cases[] = {
+    {"a\n", "http://a:1", NULL, "--name must be"},
+    {"a\xFF", "http://a:1", NULL, "--name must be"},
+    {"a", "http://a:1/path", NULL, "--initial-advertise-peer-urls: 'http://a:1/path' is not a URL"},
+    {"a", "http://a:1", "http://a:1", "'http://a:1' is not NAME=URL"},
+    {"a", "http://a:1", "a=http://a:1,b=", "--initial-cluster: '' is not a URL"},
+    {"a", "http://a:1", "b=http://a:1", "has no member with this one's --name, a"},
+    {"a", "http://a:1", "a=http://a:2", "is not what --initial-cluster lists for a, http://a:2"},
+    {"a", "http://a:1", "a=http://a:1,b=http://b:1,b=http://a:1", "a and b have the same URL"},
+};
+
+START_TEST(invalid_option_is_named) {
+    static struct options options;
+    ck_assert(!prepare(&options, invalid_cases[_i].name, invalid_cases[_i].peer_urls, invalid_cases[_i].list, NULL));
+    ck_assert_msg(strstr(message.text, invalid_cases[_i].error) != NULL, "%s", message.text);
+}
+END_TEST
+
+START_TEST(list_has_at_most_as_many_members_as_a_cluster) {
+    static struct options options;
+    char list[1024] = "";
+    for (int i = 0; i <= RAFT_MEMBERS_MAX; i++) {
+        snprintf(list + strlen(list), sizeof list - strlen(list), "n%d=http://n%d:1,", i, i);
+        ck_assert(prepare(&options, "n0", "http://n0:1", list, NULL) == (i < RAFT_MEMBERS_MAX));
+    }
+    ck_assert_ptr_nonnull(strstr(message.text, "more than 31 members"));
+}
+END_TEST
+
+static void add_tests(TCase *tcase) {
+    tcase_add_test(tcase, ids_depend_on_the_token_and_the_urls_but_not_on_their_order);
+    tcase_add_loop_test(tcase, invalid_option_is_named, 0, sizeof invalid_cases / sizeof *invalid_cases);
+    tcase_add_test(tcase, list_has_at_most_as_many_members_as_a_cluster);
+}
+
+CHECK_MAIN(add_tests)
