@@ -1,4 +1,4 @@
-/* etcd's Cluster service: lists, removes and promotes members. */
+/* etcd's Cluster service: lists, adds, promotes, updates and removes members. */
 #include "api/etcd/internal.h"
 
 #include "api/routes/cluster/members_status.h"
@@ -9,46 +9,76 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
 enum { CHANGE_TIMEOUT_MS = 60000 };
+
+/* The state of a call of this service. */
+struct member_call {
+    enum change_kind kind;
+    struct members_member subject;      /* The member that the request names or describes. */
+    bool confirmed;                     /* A linearizable read has shown that this node's configuration is current. */
+    uint32_t level;                     /* The cluster's feature level. */
+    struct members members;             /* The configuration to respond with. */
+    struct members_profile own_profile; /* Newer than this node's in `members`, or the same. */
+};
 
 /* Storage for the strings that a member's message points to. */
 struct member_strings {
     char name[sizeof "node18446744073709551615"];
-    struct json_span peer_url;
-    struct json_span client_url;
+    struct json_span peer_urls[1 + MEMBERS_URLS_SIZE / 2];
+    struct json_span client_urls[MEMBERS_URLS_SIZE / 2];
 };
 
-/* Returns the message for a member. Clients replace their initial endpoints with its client URLs. The peer URL stands in if
- * the client URL is unknown, or if the client is inside the cluster's network (request_is_inside). */
-static struct etcd_member describe_member(const struct gateway_call *call, const struct members_member *member, bool self,
-                                          struct member_strings *strings) {
+static size_t split_urls(const char *urls, struct json_span *out_items) {
+    size_t count = 0;
+    while (members_urls_next(&urls, &out_items[count])) {
+        count++;
+    }
+    return count;
+}
+
+static bool has_name(const struct members_profile *profile) {
+    return profile->name[0] != '\0';
+}
+
+/* Returns the client URL of a member without a name. The peer URL stands in if the client URL is unknown, or if the client
+ * is inside the cluster's network (request_is_inside). */
+static const char *choose_client_url(const struct gateway_call *call, const struct members_member *member, bool self) {
     const struct api *api = call->api;
     const char *client_url =
         self ? api->options.client_url : client_urls_find(&api->client_urls, member->id, member->url, 0);
     bool inside = call->request != NULL ? request_is_inside(call->request) : call->rpc->inside;
-    snprintf(strings->name, sizeof strings->name, "node%" PRIu64, member->id);
-    strings->peer_url = json_span_of(member->url);
-    strings->client_url = json_span_of(client_url != NULL && !inside ? client_url : member->url);
-    return (struct etcd_member){
-        .id = member->id,
-        .name = json_span_of(strings->name),
-        .peer_urls = {.items = &strings->peer_url, .count = 1},
-        .client_urls = {.items = &strings->client_url, .count = 1},
-        .is_learner = members_is_learner(member),
-    };
+    return client_url != NULL && !inside ? client_url : member->url;
 }
 
-/* The state of a call of this service. */
-struct member_call {
-    uint64_t id;            /* The member that the request names. */
-    bool confirmed;         /* A linearizable read has shown that this node's configuration is current. */
-    struct members members; /* The configuration to respond with. */
-};
+/* Returns the message for a member. Clients replace their initial endpoints with its client URLs, and take a member without
+ * a name for unstarted. */
+static struct etcd_member describe_member(const struct gateway_call *call, const struct members_member *member, bool self,
+                                          struct member_strings *strings) {
+    const struct member_call *state = call->state;
+    const struct members_profile *profile = self ? &state->own_profile : &member->profile;
+    strings->peer_urls[0] = json_span_of(member->url);
+    struct etcd_member message = {
+        .id = member->id,
+        .name = json_span_of(profile->name),
+        .peer_urls = {strings->peer_urls, 1 + split_urls(member->profile.other_urls, strings->peer_urls + 1)},
+        .client_urls = {strings->client_urls, split_urls(profile->client_urls, strings->client_urls)},
+        .is_learner = gateway_is_learner(member),
+    };
+    if (!member->unstarted && !has_name(profile)) {
+        snprintf(strings->name, sizeof strings->name, "node%" PRIu64, member->id);
+        message.name = json_span_of(strings->name);
+        strings->client_urls[0] = json_span_of(choose_client_url(call, member, self));
+        message.client_urls.count = 1;
+    }
+    return message;
+}
 
-static struct member_call *create_member_call(struct gateway_call *call, uint64_t id) {
+static struct member_call *create_member_call(struct gateway_call *call, enum change_kind kind, uint64_t id) {
     struct member_call *state = memory_zalloc(sizeof *state);
-    state->id = id;
+    state->kind = kind;
+    state->subject.id = id;
     call->state = state;
     call->release = free;
     return state;
@@ -59,6 +89,8 @@ static void read_own_configuration(struct gateway_call *call) {
     struct node_status *status = memory_alloc(sizeof *status);
     node_status(call->api->node, status);
     state->members = status->members;
+    state->level = status->level;
+    state->own_profile = status->profile;
     free(status);
 }
 
@@ -67,7 +99,8 @@ static void read_own_configuration(struct gateway_call *call) {
 static void on_client_urls_known(void *context, const struct node_requests *responses) {
     (void)responses; /* The members were queried only to learn their client URLs. */
     struct gateway_call *call = context;
-    const struct members *list = &((const struct member_call *)call->state)->members;
+    const struct member_call *state = call->state;
+    const struct members *list = &state->members;
     struct node_brief brief;
     node_brief(call->api->node, &brief);
     struct member_strings *strings = memory_alloc(list->count * sizeof *strings);
@@ -75,8 +108,16 @@ static void on_client_urls_known(void *context, const struct node_requests *resp
     for (size_t i = 0; i < list->count; i++) {
         members[i] = describe_member(call, &list->list[i], list->list[i].id == brief.id, &strings[i]);
     }
-    struct etcd_members_response response = {.members = {.items = members, .count = list->count}};
-    gateway_respond(call, 0, &response);
+    const struct etcd_list items = {.items = members, .count = list->count};
+    if (state->kind == CHANGE_RESERVE) {
+        const struct members_member *added = members_find_by_urls(list, &state->subject);
+        struct etcd_member_add_response response = {.member = added == NULL ? NULL : &members[added - list->list],
+                                                    .members = items};
+        gateway_respond(call, 0, &response);
+    } else {
+        struct etcd_members_response response = {.members = items};
+        gateway_respond(call, 0, &response);
+    }
     free(members);
     free(strings);
 }
@@ -86,7 +127,8 @@ static bool knows_all_client_urls(const struct api *api, const struct members *m
     node_brief(api->node, &brief);
     for (size_t i = 0; i < members->count; i++) {
         const struct members_member *member = &members->list[i];
-        if (member->id != brief.id && client_urls_find(&api->client_urls, member->id, member->url, api->now_ms) == NULL) {
+        bool is_known = member->id == brief.id || member->unstarted || has_name(&member->profile);
+        if (!is_known && client_urls_find(&api->client_urls, member->id, member->url, api->now_ms) == NULL) {
             return false;
         }
     }
@@ -125,7 +167,7 @@ static void confirm_configuration(struct gateway_call *call, node_query_done don
 
 void gateway_members(struct gateway_call *call, const void *message) {
     const struct etcd_member_list_request *request = message;
-    (void)create_member_call(call, 0);
+    (void)create_member_call(call, CHANGE_KIND_COUNT, 0);
     if (request->linearizable) {
         confirm_configuration(call, on_list_readable);
     } else {
@@ -144,6 +186,14 @@ static const struct gateway_error learner_behind = {
 static const struct gateway_error last_voter = {
     .code = GRPC_UNKNOWN, .text = "etcdserver: re-configuration failed due to not enough started members"};
 static const struct gateway_error unhealthy = {.code = GRPC_UNAVAILABLE, .text = "etcdserver: unhealthy cluster"};
+static const struct gateway_error invalid_urls = {.code = GRPC_INVALID_ARGUMENT,
+                                                  .text = "etcdserver: given member URLs are invalid"};
+static const struct gateway_error url_exists = {.code = GRPC_FAILED_PRECONDITION,
+                                                .text = "etcdserver: Peer URLs already exists"};
+static const struct gateway_error too_many_learners = {.code = GRPC_FAILED_PRECONDITION,
+                                                       .text = "etcdserver: too many learner members in cluster"};
+static const struct gateway_error too_many_members = {.code = GRPC_FAILED_PRECONDITION,
+                                                      .text = "etcdserver: too many members in cluster"};
 
 static size_t count_voters(const struct members *members) {
     size_t count = 0;
@@ -156,7 +206,7 @@ static size_t count_voters(const struct members *members) {
 /* Returns etcd's error for a change that the leader has rejected, or NULL if the problem is not specific to changes. */
 static const struct gateway_error *find_change_error(const struct gateway_call *call, const struct problem *problem) {
     const struct member_call *state = call->state;
-    bool promotes = call->method->handle == gateway_promote_member;
+    bool removes_last = state->kind == CHANGE_REMOVE && count_voters(&state->members) == 1;
     switch (problem->outcome_unknown ? PROBLEM_NONE : problem->code) {
     case PROBLEM_NOT_FOUND:
         return &not_found;
@@ -165,10 +215,16 @@ static const struct gateway_error *find_change_error(const struct gateway_call *
     case PROBLEM_CHANGE_IN_PROGRESS:
         return &unhealthy;
     case PROBLEM_CONFLICT:
-        return promotes ? &learner_behind : count_voters(&state->members) == 1 ? &last_voter : &unhealthy;
+        return state->kind == CHANGE_PROMOTE ? &learner_behind : removes_last ? &last_voter : &unhealthy;
     default:
         return NULL;
     }
+}
+
+/* The change is committed, whether or not this node has caught up with it. */
+static void on_change_visible(void *context, const struct node_query_answer *result) {
+    (void)result;
+    respond_members(context);
 }
 
 static void on_changed(void *context, const struct node_change_answer *result) {
@@ -180,19 +236,25 @@ static void on_changed(void *context, const struct node_change_answer *result) {
         gateway_fail_error(call, &(struct gateway_error){error->code, error->text, problem_name(result->problem.code)});
     } else if (result->problem.code != PROBLEM_NONE) {
         gateway_fail_problem(call, &result->problem);
-    } else if (result->unchanged) { /* Another request was first. */
-        gateway_fail_error(call, call->method->handle == gateway_promote_member ? &not_learner : &not_found);
+    } else if (result->unchanged && (state->kind == CHANGE_PROMOTE || state->kind == CHANGE_REMOVE)) {
+        /* Another request was first. */
+        gateway_fail_error(call, state->kind == CHANGE_PROMOTE ? &not_learner : &not_found);
     } else {
         state->members = result->members; /* This node may not have received the new configuration yet. */
-        respond_members(call);
+        if (state->kind == CHANGE_RESERVE || state->kind == CHANGE_RELOCATE) {
+            confirm_configuration(call, on_change_visible); /* So that a MemberList at this node shows the change. */
+        } else {
+            respond_members(call);
+        }
     }
 }
 
-static void request_change(struct gateway_call *call, uint64_t id, enum change_kind kind) {
+static void request_change(struct gateway_call *call) {
+    const struct member_call *state = call->state;
     struct change *requested = memory_zalloc(sizeof *requested);
-    requested->kind = kind;
+    requested->kind = state->kind;
     requested->members.count = 1;
-    requested->members.list[0].id = id;
+    requested->members.list[0] = state->subject;
     call->pending.ticket =
         node_change(call->api->node, requested, (struct node_wait){CHANGE_TIMEOUT_MS, true}, on_changed, call);
     free(requested);
@@ -211,39 +273,117 @@ static void on_confirmed(void *context, const struct node_query_answer *result) 
     }
 }
 
-/* This node's configuration may be stale, so it is confirmed before it causes an error. */
-static void change_member(struct gateway_call *call) {
-    const struct member_call *state = call->state;
-    read_own_configuration(call);
-    const struct members_member *member = members_find(&state->members, state->id);
-    bool promotes = call->method->handle == gateway_promote_member;
-    const struct gateway_error *error = member == NULL                            ? &not_found
-                                        : promotes && !members_is_learner(member) ? &not_learner
-                                                                                  : NULL;
-    if (error != NULL && !state->confirmed) {
-        confirm_configuration(call, on_confirmed);
-    } else if (error != NULL) {
-        gateway_fail_error(call, error);
-    } else if (call->method->handle == gateway_update_member) {
-        gateway_reject(call, NULL);
+static void on_upgraded(void *context, const struct message_outcome *outcomes, size_t count) {
+    struct gateway_call *call = context;
+    (void)count;
+    if (outcomes[0].problem.code != PROBLEM_NONE) {
+        struct problem problem = outcomes[0].problem;
+        problem.outcome_unknown = false; /* The level may have been raised, but the members are as before. */
+        gateway_fail_problem(call, &problem);
     } else {
-        request_change(call, state->id, promotes ? CHANGE_PROMOTE : CHANGE_REMOVE);
+        request_change(call);
     }
 }
 
-static void begin_change(struct gateway_call *call, const struct etcd_member_request *request) {
-    (void)create_member_call(call, request->id);
-    change_member(call);
+static const struct gateway_error *check_addition(const struct gateway_call *call) {
+    const struct member_call *state = call->state;
+    uint64_t learners = 0;
+    for (size_t i = 0; i < state->members.count; i++) {
+        learners += gateway_is_learner(&state->members.list[i]) ? 1 : 0;
+    }
+    if (members_find_by_urls(&state->members, &state->subject) != NULL) {
+        return &url_exists;
+    }
+    if (!state->subject.wants_vote && learners > 0 && learners >= call->api->options.learners_max) {
+        return &too_many_learners;
+    }
+    return state->members.count == RAFT_MEMBERS_MAX ? &too_many_members : NULL;
 }
 
-void gateway_remove_member(struct gateway_call *call, const void *message) {
-    begin_change(call, message);
+/* Returns the error that this node's configuration implies, or NULL. */
+static const struct gateway_error *check_change(const struct gateway_call *call) {
+    const struct member_call *state = call->state;
+    if (state->kind == CHANGE_RESERVE) {
+        return check_addition(call);
+    }
+    const struct members_member *member = members_find(&state->members, state->subject.id);
+    if (member == NULL) {
+        return &not_found;
+    }
+    if (state->kind == CHANGE_PROMOTE) {
+        return member->unstarted ? &learner_behind : gateway_is_learner(member) ? NULL : &not_learner;
+    }
+    if (state->kind != CHANGE_RELOCATE) {
+        return NULL;
+    }
+    if (members_find_by_urls(&state->members, &state->subject) != NULL) {
+        return &url_exists;
+    }
+    return member->unstarted || has_name(&member->profile) ? NULL : &call->method->rejection;
+}
+
+/* This node's configuration may be stale, so it is confirmed before it causes an error. An addition always confirms it,
+ * because the leader does not count learners, and because a leader without a majority would keep the entry. */
+static void change_member(struct gateway_call *call) {
+    const struct member_call *state = call->state;
+    read_own_configuration(call);
+    const struct gateway_error *error = check_change(call);
+    if ((error != NULL || state->kind == CHANGE_RESERVE) && !state->confirmed) {
+        confirm_configuration(call, on_confirmed);
+    } else if (error == &call->method->rejection) {
+        gateway_reject(call, NULL);
+    } else if (error != NULL) {
+        gateway_fail_error(call, error);
+    } else if (state->kind == CHANGE_RESERVE && state->level < MEMBERS_PROFILE_LEVEL) {
+        call->pending.ticket = node_upgrade(call->api->node, call->pending.wait, on_upgraded, call);
+    } else {
+        request_change(call);
+    }
+}
+
+static bool has_port(struct json_span url) {
+    size_t end = url.size;
+    while (url.data[end - 1] >= '0' && url.data[end - 1] <= '9') {
+        end--;
+    }
+    return url.data[end - 1] == ':';
+}
+
+static void change_with_urls(struct gateway_call *call, const struct etcd_list *peer_urls) {
+    struct member_call *state = call->state;
+    char urls[MEMBERS_URLS_SIZE] = "";
+    bool valid = true;
+    for (size_t i = 0; i < peer_urls->count && valid; i++) {
+        const struct json_span url = ((const struct json_span *)peer_urls->items)[i];
+        valid = members_url_valid(url.data, url.size) && has_port(url) && members_urls_add(urls, url);
+    }
+    if (valid && members_set_peer_urls(&state->subject, urls)) {
+        change_member(call);
+    } else {
+        gateway_fail_error(call, &invalid_urls);
+    }
+}
+
+void gateway_add_member(struct gateway_call *call, const void *message) {
+    const struct etcd_member_add_request *request = message;
+    struct member_call *state = create_member_call(call, CHANGE_RESERVE, 0);
+    state->subject.unstarted = true;
+    state->subject.wants_vote = !request->is_learner;
+    change_with_urls(call, &request->peer_urls);
 }
 
 void gateway_update_member(struct gateway_call *call, const void *message) {
-    begin_change(call, message);
+    const struct etcd_member_update_request *request = message;
+    (void)create_member_call(call, CHANGE_RELOCATE, request->id);
+    change_with_urls(call, &request->peer_urls);
+}
+
+void gateway_remove_member(struct gateway_call *call, const void *message) {
+    (void)create_member_call(call, CHANGE_REMOVE, ((const struct etcd_member_request *)message)->id);
+    change_member(call);
 }
 
 void gateway_promote_member(struct gateway_call *call, const void *message) {
-    begin_change(call, message);
+    (void)create_member_call(call, CHANGE_PROMOTE, ((const struct etcd_member_request *)message)->id);
+    change_member(call);
 }

@@ -301,6 +301,11 @@ void gateway_reject(struct gateway_call *call, const void *message);
 /* -- cluster.c -- */
 
 void gateway_members(struct gateway_call *call, const void *message);
+/* Returns false for a member that was added as a voter, even while it has no vote yet. */
+static inline bool gateway_is_learner(const struct members_member *member) {
+    return members_is_learner(member) && !member->wants_vote;
+}
+void gateway_add_member(struct gateway_call *call, const void *message);
 void gateway_remove_member(struct gateway_call *call, const void *message);
 void gateway_update_member(struct gateway_call *call, const void *message);
 void gateway_promote_member(struct gateway_call *call, const void *message);

@@ -61,7 +61,7 @@ static void send_status(struct gateway_call *call) {
         .raft_applied_index = status->applied_index,
         .errors = {.items = errors.list, .count = errors.count},
         .db_size_in_use = bytes,
-        .is_learner = self != NULL && members_is_learner(self),
+        .is_learner = self != NULL && gateway_is_learner(self),
         .storage_version = json_span_of(GATEWAY_CLUSTER_VERSION),
         .db_size_quota = (int64_t)status->quota.max_bytes,
         .downgrade_info = &(struct etcd_downgrade_info){.enabled = false},

@@ -46,7 +46,6 @@ USERS_AND_ROLES = [
 ]
 # Calls that raftd rejects with code 12, and its text. etcd must reject the request too, or the states would differ.
 UNSUPPORTED = {
-    "MemberAdd": "etcdserver: a node of raftd joins by itself: start it with --join",
     "UserAdd": "etcdserver: raftd's users are the lines of its --token-file",
     "RoleAdd": "etcdserver: raftd's users are the lines of its --token-file",
 }
@@ -60,7 +59,7 @@ WRITES = [
     ("Resign", {"leader": {**LEADER, "rev": 1}}), ("DeleteRange", {"key": A, "prev_kv": True}), ("LeaseRevoke", {"ID": 7}),
     ("LeaseRevoke", {"ID": 7}), ("Compact", {"revision": 999}),
 ]
-ALL_READS = LOCAL + READS + OTHER_READS + SETTINGS + USERS_AND_ROLES + [(name, {}) for name in UNSUPPORTED]
+ALL_READS = LOCAL + READS + OTHER_READS + SETTINGS + USERS_AND_ROLES + [(name, {}) for name in ("MemberAdd", *UNSUPPORTED)]
 PROBES = ["GET /version", "GET /health", "GET /health?serializable=true", "GET /health?exclude=NOSPACE&serializable=true", "GET /livez",
           "GET /livez?verbose", "GET /livez?verbose&exclude=serializable_read", "GET /livez?verbose&exclude=other", "POST /health", "POST /livez"]
 
@@ -68,8 +67,8 @@ PROBES = ["GET /version", "GET /health", "GET /health?serializable=true", "GET /
 ROLES = {
     None: {"MemberList", "Authenticate"},
     "writer": {"Put", "DeleteRange", "Compact", "LeaseGrant", "LeaseRevoke", "LeaseKeepAlive", "Lock", "Unlock", "Campaign", "Proclaim", "Resign"},
-    "root": {"MemberRemove", "MemberPromote", "MemberUpdate", "Defragment", "MoveLeader", "Snapshot", "Downgrade", "AuthDisable", "UserList",
-             "RoleList"},
+    "root": {"MemberAdd", "MemberRemove", "MemberPromote", "MemberUpdate", "Defragment", "MoveLeader", "Snapshot", "Downgrade", "AuthDisable",
+             "UserList", "RoleList"},
 }
 UNCHECKED_IN_ETCD = {"Status", "Alarm", "MoveLeader", "Downgrade", "Compact", "LeaseGrant", "LeaseRevoke", "LeaseKeepAlive", "LeaseTimeToLive",
                      "LeaseLeases", "Observe"}

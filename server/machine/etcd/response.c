@@ -167,6 +167,12 @@ static const struct etcd_field members_fields[] = {
     ETCD_PART(2, etcd_members_response, members, ETCD_LIST, "members", member_schema),
 };
 const struct etcd_message etcd_members_response_schema = SCHEMA(etcd_members_response, members_fields);
+static const struct etcd_field member_add_fields[] = {
+    HEADER(etcd_member_add_response),
+    ETCD_PART(2, etcd_member_add_response, member, ETCD_MESSAGE, "member", member_schema),
+    ETCD_PART(3, etcd_member_add_response, members, ETCD_LIST, "members", member_schema),
+};
+const struct etcd_message etcd_member_add_response_schema = SCHEMA(etcd_member_add_response, member_add_fields);
 
 /* -- Maintenance -- */
 

@@ -104,6 +104,13 @@ struct etcd_members_response {
 };
 extern const struct etcd_message etcd_members_response_schema;
 
+struct etcd_member_add_response {
+    struct etcd_header *header;
+    struct etcd_member *member;
+    struct etcd_list members; /* Items: struct etcd_member. */
+};
+extern const struct etcd_message etcd_member_add_response_schema;
+
 /* -- Maintenance -- */
 
 struct etcd_downgrade_info {

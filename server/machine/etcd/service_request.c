@@ -9,6 +9,19 @@ const struct etcd_message etcd_empty_request = {.size = 1};
 static const struct etcd_field member_list_fields[] = {ETCD_FIELD(1, etcd_member_list_request, linearizable, ETCD_BOOL)};
 const struct etcd_message etcd_member_list_request_schema = ETCD_MESSAGE_OF(etcd_member_list_request, member_list_fields);
 
+static const struct etcd_field member_add_fields[] = {
+    ETCD_NAMED(1, etcd_member_add_request, peer_urls, ETCD_TEXT_LIST, "peerURLs"),
+    ETCD_NAMED(2, etcd_member_add_request, is_learner, ETCD_BOOL, "isLearner"),
+};
+const struct etcd_message etcd_member_add_request_schema = ETCD_MESSAGE_OF(etcd_member_add_request, member_add_fields);
+
+static const struct etcd_field member_update_fields[] = {
+    ETCD_NAMED(1, etcd_member_update_request, id, ETCD_UINT64, "ID"),
+    ETCD_NAMED(2, etcd_member_update_request, peer_urls, ETCD_TEXT_LIST, "peerURLs"),
+};
+const struct etcd_message etcd_member_update_request_schema =
+    ETCD_MESSAGE_OF(etcd_member_update_request, member_update_fields);
+
 static const struct etcd_field member_fields[] = {ETCD_NAMED(1, etcd_member_request, id, ETCD_UINT64, "ID")};
 const struct etcd_message etcd_member_request_schema = ETCD_MESSAGE_OF(etcd_member_request, member_fields);
 

@@ -15,7 +15,19 @@ struct etcd_member_list_request {
 };
 extern const struct etcd_message etcd_member_list_request_schema;
 
-/* The request of MemberRemove, MemberPromote and MemberUpdate. */
+struct etcd_member_add_request {
+    struct etcd_list peer_urls; /* Items: struct json_span. */
+    bool is_learner;
+};
+extern const struct etcd_message etcd_member_add_request_schema;
+
+struct etcd_member_update_request {
+    uint64_t id;
+    struct etcd_list peer_urls; /* Items: struct json_span. */
+};
+extern const struct etcd_message etcd_member_update_request_schema;
+
+/* The request of MemberRemove and MemberPromote. */
 struct etcd_member_request {
     uint64_t id;
 };

@@ -60,7 +60,7 @@ static const struct {
     {"/v3/lease/keepalive", "[", 500, ERROR("unexpected EOF", "2")},
     {"/v3/auth/authenticate", "{\"name\":\"a\",\"password\":\"b\"}", 412,
      ERROR("etcdserver: authentication is not enabled", "9")},
-    {"/v3/cluster/member/add", "{}", 501, ERROR("etcdserver: a node of raftd joins by itself: start it with --join", "12")},
+    {"/v3/cluster/member/add", "{}", 400, ERROR("etcdserver: given member URLs are invalid", "3")},
     {"/v3/lock/lock", "{\"name\":\"YQ==\",\"lease\":9}", 500, ERROR("etcdserver: requested lease not found", "2")},
     {"/v3/kv/nope", "{}", 404, "Not Found\n"},
     {"/v3", "{}", 404, "Not Found\n"},
