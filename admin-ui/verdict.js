@@ -76,7 +76,7 @@ export function standingWords(configuration, id) {
     const outgoing = among(configuration.outgoing);
     if (outgoing && !voter) return learner ? "voter, becomes learner" : "outgoing voter";
     if (voter && !outgoing && configuration.outgoing.length > 0) return "incoming voter";
-    if (learner) return learner.promote ? "becomes a voter" : "does not vote";
+    if (learner) return learner.promote || learner.wants_vote ? "becomes a voter" : "does not vote";
     return voter ? "" : "not a member";
 }
 
@@ -133,7 +133,10 @@ function findDivergence(nodes) {
 }
 
 function memberNotes({ learners, voters, outgoing }) {
-    const notes = learners.filter((learner) => learner.promote).map((learner) => `Node ${learner.id} is catching up and will become a voter.`);
+    const notes = learners.flatMap(({ id, url, promote, unstarted, wants_vote: wantsVote }) => {
+        if (unstarted) return `Node ${id} at ${url} was added and has not started yet.`;
+        return promote || wantsVote ? `Node ${id} is catching up and will become a voter.` : [];
+    });
     const ids = (members) => listWords(members.map((member) => member.id));
     if (outgoing.length > 0) notes.push(`The voters change from ${ids(outgoing)} to ${ids(voters)}. Until then, commits need a majority of both.`);
     return notes;

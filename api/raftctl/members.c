@@ -19,7 +19,9 @@ static void add_rows(struct table *table, const cJSON *configuration, const char
     cJSON_ArrayForEach(member, response_json_array(configuration, list_name)) {
         if (response_json_number(member, "id", &id)) {
             table_cell(table, "%" PRIu64, id);
-            table_cell(table, "%s%s", role, response_json_is_true(member, "promote") ? ", becoming a voter" : "");
+            bool is_promoted = response_json_is_true(member, "promote") || response_json_is_true(member, "wants_vote");
+            table_cell(table, "%s%s%s", role, response_json_is_true(member, "unstarted") ? ", not started" : "",
+                       is_promoted ? ", becoming a voter" : "");
             table_cell(table, "%s", response_json_text(member, "url"));
         }
     }

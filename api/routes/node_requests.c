@@ -95,7 +95,7 @@ void node_requests_add_all(struct node_requests *requests, const char *path) {
         const struct members_member *member = &status->members.list[i];
         if (member->id == status->id) {
             add_entry(requests, member->id, member->url);
-        } else {
+        } else if (!member->unstarted) {
             node_requests_add(requests, member->id, member->url, path, API_NODE_REQUEST_TIMEOUT_MS);
         }
     }

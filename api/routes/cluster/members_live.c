@@ -106,7 +106,10 @@ static void list_all(struct members_live *live) {
         }
     }
     for (size_t i = 0; i < status->members.count; i++) {
-        list(live, status->members.list[i].id, status->members.list[i].url);
+        const struct members_member *member = &status->members.list[i];
+        if (!member->unstarted || member->id == status->id) {
+            list(live, member->id, member->url);
+        }
     }
     if (members_find(&status->members, status->id) == NULL) {
         list(live, status->id, live->api->options.advertise_url);

@@ -122,6 +122,12 @@ struct checkup_peer {
     uint64_t snapshot_percent; /* 0 as well when there is none on its way. */
 };
 
+/* A member that was added and has not started. */
+struct checkup_unstarted {
+    raft_node_id id;
+    char url[MEMBERS_URL_SIZE];
+};
+
 struct checkup {
     raft_node_id self;
     char client_url[MEMBERS_URL_SIZE];            /* Of the node that was asked. */
@@ -133,6 +139,9 @@ struct checkup {
     size_t handed_over;                            /* how many of them the leader before had asked for, */
     char leader_changed_at[CHECKUP_TEXT_SIZE / 2]; /* and when: "15:04:05, 15:06:10". */
     bool disk_stalled;                             /* Somebody's, lately: its node then hands over unasked. */
+    bool has_names;                                /* The nodes run with etcd's options. */
+    size_t unstarted_count;
+    struct checkup_unstarted unstarted[RAFT_MEMBERS_MAX]; /* These are not in `nodes`. */
     size_t count;
     struct checkup_node nodes[CHECKUP_NODES_MAX];
     /* By places in `nodes`: whether the first reaches the second, and what was said why not, last. */
@@ -216,6 +225,9 @@ void checkup_cluster(const struct checkup *checkup, struct checkup_findings *fin
 void checkup_contacts(const struct checkup *checkup, struct checkup_findings *findings); /* Who reaches whom. */
 void checkup_nodes(const struct checkup *checkup, struct checkup_findings *findings);    /* Each by itself. */
 void checkup_removed(const struct checkup *checkup, const struct checkup_node *node, struct checkup_findings *findings);
+void checkup_unstarted(const struct checkup *checkup, struct checkup_findings *findings);
+/* Replaces the commands that start a node with raftd's options, if the nodes run with etcd's. */
+void checkup_adapt_commands(const struct checkup *checkup, struct checkup_findings *findings);
 void checkup_clocks(const struct checkup *checkup, struct checkup_findings *findings);
 void checkup_limits(const struct checkup *checkup, struct checkup_findings *findings);
 

@@ -48,6 +48,7 @@ static void judge(const struct checkup *checkup, struct checkup_findings *out_fi
     checkup_cluster(checkup, out_findings);
     checkup_contacts(checkup, out_findings);
     checkup_nodes(checkup, out_findings);
+    checkup_unstarted(checkup, out_findings);
     checkup_clocks(checkup, out_findings);
     checkup_limits(checkup, out_findings);
 }
@@ -55,6 +56,7 @@ static void judge(const struct checkup *checkup, struct checkup_findings *out_fi
 void checkup_judge(const struct checkup *checkup, struct checkup_findings *out_findings) {
     out_findings->count = 0;
     judge(checkup, out_findings);
+    checkup_adapt_commands(checkup, out_findings);
     worst_first(out_findings);
     for (size_t i = 0; i < out_findings->count; i++) {
         quote_addresses(out_findings->list[i].command);
@@ -234,6 +236,7 @@ static struct checkup_node *include(struct checkup *checkup, raft_node_id id, co
 static void list(struct checkup *checkup, const struct request *request, const struct node_status *status) {
     const struct api *api = request->api;
     checkup->self = status->id;
+    checkup->has_names = status->profile.name[0] != '\0';
     checkup->leader = status->raft.leader;
     checkup->term = status->raft.hard_state.term;
     checkup->now_s = now_us(CLOCK_REALTIME) / 1000000;
@@ -243,10 +246,16 @@ static void list(struct checkup *checkup, const struct request *request, const s
     for (size_t i = 0; i < status->members.count; i++) {
         const struct members_member *member = &status->members.list[i];
         bool self = member->id == status->id;
+        if (member->unstarted && !self) {
+            struct checkup_unstarted *unstarted = &checkup->unstarted[checkup->unstarted_count++];
+            unstarted->id = member->id;
+            memcpy(unstarted->url, member->url, sizeof unstarted->url);
+            continue;
+        }
         struct checkup_node *node = include(checkup, member->id, self ? api->options.advertise_url : member->url);
         node->member = true;
         node->voter = member->voter;
-        node->promote = members_is_learner(member) && member->next == MEMBERS_NEXT_VOTER;
+        node->promote = members_is_learner(member) && (member->next == MEMBERS_NEXT_VOTER || member->wants_vote);
         snprintf(node->incarnation, sizeof node->incarnation, "%s", member->incarnation);
     }
     if (members_find(&status->members, status->id) == NULL) {
