@@ -175,6 +175,16 @@ struct problem access_restate_problem(const struct access_principal *principal, 
     return restated;
 }
 
+/* Returns true if a node in no cluster may see a request that it will reject anyway. A member that has lost its disk may
+ * know no other host, and only such a request keeps it from founding a second cluster. */
+static bool is_for_another_disk(const struct route *route, struct certificate_identity *certificate,
+                                const struct message_request *message, const struct node_status *status) {
+    bool is_raft =
+        route->body == ROUTE_PEER && (route->kind == MESSAGE_APPEND_ENTRIES || route->kind == MESSAGE_REQUEST_VOTE);
+    return is_raft && status->cluster_id[0] == '\0' && certificate_identity_has_any_host(certificate) &&
+           (message == NULL || strcmp(message->address.to_incarnation, status->incarnation) != 0);
+}
+
 /* Returns true if the certificate is valid for the host of the sender. A sender outside the cluster may only probe and
  * apply to join, with a certificate for the URL that it gives. `message` is NULL for a GET, and until the body has arrived.
  */
@@ -195,7 +205,8 @@ static bool has_host_of_sender(const struct request *request, struct certificate
     struct node_status *status = memory_alloc(sizeof *status);
     node_status(api->node, status);
     uint64_t wanted = message != NULL && url != NULL ? id : 0;
-    bool matches = peer_hosts_match(api->peer_hosts, certificate, wanted, &status->members, api->now_ms);
+    bool matches = is_for_another_disk(route, certificate, message, status) ||
+                   peer_hosts_match(api->peer_hosts, certificate, wanted, &status->members, api->now_ms);
     free(status);
     return matches;
 }
