@@ -14,7 +14,7 @@
 #include "server/options/options.h"
 #include "server/raftd_run.h"
 #include "server/reactor.h"
-#include "server/bootstrap/restore.h"
+#include "server/bootstrap/named_member.h"
 #include "server/bootstrap/discover_self.h"
 #include "server/supervisor.h"
 
@@ -89,9 +89,10 @@ static enum raftd_end open_machine(struct raftd *node, const struct machine *giv
 /* Who and where it is, where it was told neither. */
 static enum raftd_end find_self(struct raftd *node) {
     struct storage_message message;
-    bool found = discover_self(&node->options, &message);
+    bool is_named = node->options.member.name != NULL;
+    bool found = (is_named ? named_member_prepare : discover_self)(&node->options, &message);
     node->diagnostics.node_id = node->options.id;
-    return found ? RAFTD_ENDED : fail(node, RAFTD_WRONG_OPTION, "--discover: %s", message.text);
+    return found ? RAFTD_ENDED : fail(node, RAFTD_WRONG_OPTION, "%s%s", is_named ? "" : "--discover: ", message.text);
 }
 
 static bool knows_others(const struct options *options) {
@@ -142,6 +143,7 @@ static enum raftd_end open_audit(struct raftd *node) {
     if (node->options.audit_log == NULL) {
         return RAFTD_ENDED;
     }
+    audit_close(node->watched.audit);
     node->watched.audit = audit_open(node->options.audit_log, node->options.id, &message);
     return node->watched.audit != NULL ? RAFTD_ENDED : fail(node, RAFTD_WRONG_OPTION, "--audit-log: %s", message.text);
 }
@@ -222,11 +224,12 @@ static enum raftd_end restore(struct raftd *node) {
         .check = &node->restore_check,
     };
     struct storage_message message = {.text = ""};
-    switch (node->storage == NULL ? restore_prepare(&request, options->data_dir, &node->diagnostics, &message)
-                                  : restore_begin(&request, node->storage, &node->diagnostics, &message)) {
+    switch (node->storage == NULL
+                ? restore_prepare(&request, options->data_dir, &node->diagnostics, &message)
+                : named_member_start(&node->options, request, &node->storage, &node->diagnostics, &message)) {
     case RESTORE_WELL:
-    case RESTORE_LEFT:
-        return RAFTD_ENDED;
+    case RESTORE_LEFT: /* A member with a name may have found its ID only now, and the audit log names it. */
+        return options->id == request.id ? RAFTD_ENDED : open_audit(node);
     case RESTORE_CUT_SHORT:
         node->cut_short = true;
         return fail(node, RAFTD_ENDED, "stopped before the backup was restored");
@@ -235,7 +238,7 @@ static enum raftd_end restore(struct raftd *node) {
     case RESTORE_FAILED:
         break;
     }
-    return unusable(node, "restore", message.text);
+    return unusable(node, options->restore_file != NULL ? "restore" : "raftd", message.text);
 }
 
 /* -- Life -- */

@@ -177,9 +177,6 @@ static raft_node_id read_stored_id(const char *data_dir) {
 
 bool named_member_prepare(struct options *options, struct storage_message *out_message) {
     struct options_member *given = &options->member;
-    if (given->name == NULL) {
-        return true;
-    }
     if (!derive_self(given, out_message)) {
         return false;
     }
@@ -317,6 +314,9 @@ static bool fit_store(const struct options *options, struct storage **storage, s
 
 enum restore_end named_member_start(struct options *options, struct restore_request request, struct storage **storage,
                                     struct diagnostics *diagnostics, struct storage_message *out_message) {
+    if (options->member.name == NULL) {
+        return restore_begin(&request, *storage, diagnostics, out_message);
+    }
     struct storage_state state;
     storage_state(*storage, &state);
     const bool is_blank = state.identity.cluster_id[0] == '\0' && state.last.index == 0 && state.snapshot.length == 0;

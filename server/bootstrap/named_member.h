@@ -14,10 +14,10 @@
 #include "server/options/options.h"
 
 /* Sets the profile, the URL, the cluster list, and the ID to open the store with. Returns false if an option is invalid. An
- * invalid initial cluster is tolerated if the data directory has a store. Does nothing for a node without a name. */
+ * invalid initial cluster is tolerated if the data directory has a store. */
 bool named_member_prepare(struct options *options, struct storage_message *out_message);
 
-/* Takes the place of restore_begin for a node with a name, also if `request` has no file. If the store is blank, sets the
+/* Calls restore_begin. If the node has a name and the store is blank, also sets the
  * final ID and how to join, and may replace `*storage`; that is NULL after some failures. */
 enum restore_end named_member_start(struct options *options, struct restore_request request, struct storage **storage,
                                     struct diagnostics *diagnostics, struct storage_message *out_message);

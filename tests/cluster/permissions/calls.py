@@ -104,6 +104,7 @@ METHODS = {
     "Election/Leader": [Use("read", None, election, reveals=True)],
     "Election/Observe": [Use("read", None, election, reveals=True)],
 
+    "Cluster/MemberAdd": [Use("admin", "members", lambda f, node: {"peerURLs": [f"http://localhost:{node.port}"]})],
     "Cluster/MemberRemove": [Use("admin", "members", lambda f, node: {"ID": 3})],
     "Cluster/MemberPromote": [Use("admin", "members", lambda f, node: {"ID": 3})],
     "Maintenance/MoveLeader": [Use("admin", "leader", lambda f, node: {"targetID": f.follower.number}, at="leader")],

@@ -1,0 +1,249 @@
+"""Members that start with etcd's options. The same steps add, promote, update and remove members of etcd and of raftd, and must give the same
+results. Further tests cover what only raftd guarantees."""
+
+import json
+import os
+import re
+import shutil
+import subprocess
+import tempfile
+import unittest
+from concurrent.futures import ThreadPoolExecutor
+
+from clusters import call_grpc, call_json
+from comparison import ETCD, ETCDCTL
+from harness import Node, free_ports, wait_for
+
+NAMES = ("one", "two", "three", "four")
+PUT = {"key": "YQ==", "value": "Yg=="}
+
+
+class Members:
+    """The processes of one cluster, by name."""
+
+    def __init__(self, test, is_etcd=False):
+        self.is_etcd = is_etcd
+        self.directory = tempfile.mkdtemp(prefix="raftd-members-")
+        self.ports = {name: free_ports(3) for name in NAMES}  # For clients, for peers, and a spare one.
+        self.nodes = {}
+        self.ids = []  # In the order in which they first appeared.
+        test.addCleanup(self.close)
+
+    def close(self):
+        for node in self.nodes.values():
+            if node.process is not None:
+                node.kill()
+        shutil.rmtree(self.directory, ignore_errors=True)
+
+    def url(self, name, port=1):
+        return f"http://127.0.0.1:{self.ports[name][port]}"
+
+    def start(self, name, listed, *extra):
+        data = os.path.join(self.directory, name)
+        node = self.nodes[name] = Node(name, self.ports[name][0], data, [
+            *([] if self.is_etcd else ["etcd"]), "--name", name, "--data-dir", data, "--listen-client-urls", self.url(name, 0),
+            "--advertise-client-urls", f"http://localhost:{self.ports[name][0]},{self.url(name, 0)}", "--listen-peer-urls", self.url(name),
+            "--initial-advertise-peer-urls", self.url(name), "--initial-cluster", ",".join(f"{other}={self.url(other)}" for other in listed),
+            "--heartbeat-interval", "50", "--election-timeout", "500", "--unsafe-no-fsync", "--strict-reconfig-check=false", *extra])
+        node.program = ETCD if self.is_etcd else node.program
+        return node.start()
+
+    def join(self, name, listed):
+        return self.start(name, listed, "--initial-cluster-state=existing")
+
+    def lose_disk(self, name):
+        self.nodes[name].kill()
+        shutil.rmtree(self.nodes[name].directory)
+
+    def call(self, at, method, request, transport=call_grpc):
+        return transport(self.ports[at][0], method, [request], {}, None, lambda: None)
+
+    def must(self, at, method, request):
+        """Repeats the call until it succeeds, and returns the response."""
+        return wait_for(lambda: self.call(at, method, request)["messages"], f"{method} succeeds at {at}")[0]
+
+    def list(self, at):
+        return self.must(at, "MemberList", {"linearizable": True})["members"]
+
+    def id_of(self, at, name):
+        return next(member["ID"] for member in self.list(at) if self.url(name) in member["peerURLs"])
+
+    def wait_started(self, at, name):
+        wait_for(lambda: any(member.get("name") == name and "clientURLs" in member for member in self.list(at)),
+                 f"{name} of {self.nodes[name].program} has started")
+
+    def wait_voters(self, at, count):
+        wait_for(lambda: len(self.nodes[at].ask("GET", "/v1/members").json()["voters"]) == count, f"{count} members vote")
+
+    def etcdctl(self, at, *arguments):
+        done = subprocess.run([ETCDCTL, "--endpoints", self.url(at, 0), *arguments], capture_output=True, text=True, check=True)
+        return done.stdout
+
+    def describe(self, value):
+        """Returns a result without headers, with names for ports and numbers for IDs, and with its members in order."""
+        if isinstance(value, list):
+            items = [self.describe(item) for item in value]
+            return sorted(items, key=str) if items and isinstance(items[0], dict) else items
+        if isinstance(value, dict):
+            if "ID" in value and value["ID"] not in self.ids:
+                self.ids.append(value["ID"])
+            return {key: self.ids.index(item) if key == "ID" else self.describe(item) for key, item in sorted(value.items()) if key != "header"}
+        for name, ports in self.ports.items():
+            for place, port in enumerate(ports):
+                value = value.replace(f":{port}", f":{name}{place}") if isinstance(value, str) else value
+        return value
+
+
+def grow_and_shrink(members):
+    """Returns the results of a cluster's life: it grows as kubeadm and kubespray do it, and shrinks again."""
+    results = []
+
+    def record(at, method, request, transport=call_grpc):
+        result = members.call(at, method, request, transport)
+        result.pop("status", None)  # fields_test.py compares the HTTP status of each code.
+        for message in result["messages"]:
+            message.pop("error", None)
+            for member in message.get("members", []) if method == "MemberUpdate" else []:
+                member.pop("isLearner", None)  # etcd 3.5.16 loses it.
+        results.append((method, members.describe(request), members.describe(result)))
+        return result["messages"][0] if result["messages"] else None
+
+    def record_list(at):
+        results.append(("list", members.describe(members.list(at))))
+
+    members.start("one", ["one"])
+    members.wait_started("one", "one")
+    record_list("one")
+    for transport, port in ((call_grpc, 0), (call_json, 1)):  # Within one second, etcd derives the same ID from the same URLs.
+        first, moved = members.url("four", port), members.url("four", 2)
+        second = first.replace("http://127.0.0.1", "https://LocalHost")
+        for urls in ([], [""], ["nonsense"], ["http://localhost"], [first + "/"], [first.replace("http", "ftp")], [members.url("one")]):
+            record("one", "MemberAdd", {"peerURLs": urls, "isLearner": True}, transport)
+        spare = record("one", "MemberAdd", {"peerURLs": [second, first], "isLearner": True}, transport)["member"]["ID"]
+        record("one", "MemberAdd", {"peerURLs": [second], "isLearner": True}, transport)
+        record("one", "MemberAdd", {"peerURLs": [members.url("three")], "isLearner": True}, transport)
+        record("one", "MemberPromote", {"ID": spare}, transport)
+        for urls in ([members.url("one")], [moved], [moved]):  # An update without URLs crashes etcd 3.5.16.
+            record("one", "MemberUpdate", {"ID": spare, "peerURLs": urls}, transport)
+        record("one", "MemberRemove", {"ID": spare}, transport)
+        record("one", "MemberUpdate", {"ID": spare, "peerURLs": [moved]}, transport)
+
+    two = record("one", "MemberAdd", {"peerURLs": [members.url("two")], "isLearner": True})["member"]["ID"]
+    members.join("two", ["two", "one"])
+    members.wait_started("one", "two")
+    record_list("one")
+    results.append(("promoted", members.describe(members.must("one", "MemberPromote", {"ID": two}))))
+
+    printed = members.etcdctl("two", "member", "add", "three", "--peer-urls", members.url("three"))
+    results.append(("etcdctl", sorted(re.split(r'[\s,"]+', re.sub(r"\b[0-9a-f]{7,16}\b", "ID", members.describe(printed))))))
+    record_list("one")
+    record("one", "MemberPromote", {"ID": members.id_of("one", "three")})
+    members.join("three", ["one", "two", "three"])
+    members.wait_started("one", "three")
+    if not members.is_etcd:
+        members.wait_voters("one", 3)
+
+    three = members.id_of("one", "three")
+    members.nodes["three"].stop()
+    results.append(("updated", members.describe(members.must("one", "MemberUpdate", {"ID": three, "peerURLs": [members.url("three", 2)]}))))
+    members.start("three", ["three"], "--listen-peer-urls", members.url("three", 2), "--initial-cluster-token", "other")
+    members.must("three", "Put", PUT)
+    record_list("three")
+    members.lose_disk("three")
+    results.append(("removed", members.describe(members.must("one", "MemberRemove", {"ID": three}))))
+
+    results.append(("added again", members.describe(members.must("one", "MemberAdd", {"peerURLs": [members.url("three")]}))))
+    members.join("three", ["one", "two", "three"])
+    members.wait_started("one", "three")
+    for name in ("one", "two", "three"):
+        members.nodes[name].kill()
+    members.start("one", ["one"])
+    members.join("two", ["two", "one"])
+    record_list("one")
+    return results
+
+
+class MembersTest(unittest.TestCase):
+    maxDiff = None
+
+    def test_same_results_as_etcd(self):
+        with ThreadPoolExecutor() as pool:
+            ours, theirs = pool.map(grow_and_shrink, [Members(self), Members(self, is_etcd=True)])
+        self.assertEqual(len(ours), len(theirs))
+        for our, their in zip(ours, theirs):
+            with self.subTest(step=their[:2]):
+                self.assertEqual(our, their)
+
+    def wait_log(self, node, text):
+        wait_for(lambda: text in node.log(), f"{node.number} logs: {text}")
+
+    def test_founders_need_the_same_token_but_not_the_same_order(self):
+        members = Members(self)
+        one = members.start("one", ["one", "two"])
+        members.start("two", ["two", "one"], "--initial-cluster-token", "other")
+        self.wait_log(one, "compare the cluster tokens")
+        self.assertEqual(one.status()["role"], "waiting")
+        members.nodes["two"].stop()
+        members.start("two", ["two", "one"])
+        self.assertEqual(sorted(member["name"] for member in members.list("one")), ["one", "two"])
+
+    def test_unstarted_voter_costs_no_majority_and_raises_no_alarm(self):
+        members = Members(self)
+        one = members.start("one", ["one"])
+        members.must("one", "Put", PUT)
+        stranger = members.join("two", ["one", "two"])
+        self.assertEqual(stranger.wait_exit(), 1)
+        self.assertIn("run `member add` first", stranger.log())
+        added = int(members.must("one", "MemberAdd", {"peerURLs": [members.url("two")]})["member"]["ID"])
+        self.assertNotIn("code", members.call("one", "Put", PUT))
+        self.assertEqual(one.ask("GET", "/v1/members").json()["learners"],
+                         [{"id": added, "url": members.url("two"), "unstarted": True, "wants_vote": True}])
+        findings = one.ask("GET", "/v1/doctor").json()["findings"]
+        self.assertEqual([(found["code"], found["severity"]) for found in findings if found["node"] == added], [("member_unstarted", "hint")])
+        self.assertNotIn("--join", json.dumps(findings))
+        self.assertNotIn(str(added).encode(), one.ask("GET", "/metrics").body)
+        self.assertEqual(len(one.ask("GET", "/v1/cluster").json()["nodes"]), 1)
+        members.join("two", ["one", "two"])  # In the directory of the failed start.
+        members.wait_voters("one", 2)
+
+    def test_member_without_its_disk_stays_out_until_it_is_added_again(self):
+        members = Members(self)
+        members.start("one", ["one"])
+        for count, name in ((2, "two"), (3, "three")):
+            members.must("one", "MemberAdd", {"peerURLs": [members.url(name)]})
+            members.join(name, NAMES[:count])
+            members.wait_voters("one", count)
+        members.must("one", "Put", PUT)
+        old_id = members.id_of("two", "one")
+        members.lose_disk("one")
+        one = members.start("one", ["one"], "--election-timeout", "10000")  # Leaves the others time to call it.
+        self.wait_log(one, "remove this member, add it again")
+        self.assertEqual(one.status()["role"], "waiting")
+        one.stop()
+        self.assertEqual(members.join("one", NAMES[:3]).wait_exit(), 1)
+        self.assertIn("has already started with another data directory", one.log())
+        members.must("two", "MemberRemove", {"ID": old_id})
+        self.assertNotEqual(members.must("two", "MemberAdd", {"peerURLs": [members.url("one")]})["member"]["ID"], old_id)
+        members.join("one", NAMES[:3])
+        members.wait_voters("two", 3)
+        self.assertEqual(members.must("one", "Range", {"key": PUT["key"]})["kvs"][0]["value"], PUT["value"])
+
+    def test_members_with_stale_lists_restore_one_cluster(self):
+        old = Members(self)
+        old.start("one", ["one"])
+        old.must("one", "Put", PUT)
+        backup = os.path.join(old.directory, "backup")
+        old.etcdctl("one", "snapshot", "save", backup)
+        members = Members(self)
+        members.start("one", ["one"], "--restore", backup)
+        members.list("one")
+        for count, name in ((2, "two"), (3, "three")):
+            members.start(name, NAMES[:count], "--initial-cluster-state=existing", "--restore", backup)
+        members.wait_voters("one", 3)
+        for name in NAMES[:3]:
+            members.wait_started("one", name)
+            self.assertEqual(members.must(name, "Range", {"key": PUT["key"]})["kvs"][0]["value"], PUT["value"])
+
+
+if __name__ == "__main__":
+    unittest.main()
