@@ -22,7 +22,7 @@ tests/packaging/docker/single.sh # It builds the image, which the others find.
 # They mostly wait, so they run side by side: those that need the ports 8001 to 8003, and those that take any.
 others=$(mktemp)
 trap 'rm -f "$others"' EXIT
-in_turn tests/packaging/docker/scale.sh tests/packaging/debian/systemd.sh >"$others" 2>&1 &
+in_turn tests/packaging/docker/{scale,etcd}.sh tests/packaging/debian/systemd.sh >"$others" 2>&1 &
 status=0
 in_turn tests/packaging/docker/{three,host,page,image,tls,patroni}.sh || status=1
 wait $! || status=1
