@@ -50,7 +50,8 @@ static void apply_to(struct driver *twin, struct json_span command) {
     (void)twin->machine->apply(twin->state, ++twin->index, command.data, command.size, bytes_output(&twin->result));
 }
 
-/* Writes one key in both states. If the client may not read it, the values differ, and one state gets another key too. */
+/* Writes one key in both states. If the client may not read it, the states differ in its value or presence,
+ * and in a key next to it. */
 static void write_as_other_client(struct run *run) {
     static const char *const keys[] = {"a",   "a/3", "a/6", "a0",  "b",   "b.", "b/1",
                                        "b/4", "b0",  "c",   "c/2", "c/5", "c0", "d"};
@@ -64,7 +65,8 @@ static void write_as_other_client(struct run *run) {
         const char *head = is_etcd(run) ? "{\"txn\":{\"success\":[" : "{\"op\":\"txn\",\"then\":[";
         const char *tail = is_etcd(run) ? "]}}" : "]}";
         json_write_bytes(&command, head, strlen(head));
-        write_put(run, key, is_hidden && i == 1 ? "secret" : "b", lease, &command);
+        bool is_absent = is_hidden && i == 0 && !is_etcd(run); /* `etcd` needs a write for its revision. */
+        write_put(run, is_absent ? neighbour : key, is_hidden && i == 1 ? "secret" : "b", lease, &command);
         if (is_hidden && i == 1) {
             write_put(run, neighbour, "secret", 0, &command);
         }
@@ -130,6 +132,35 @@ static void send_request(struct run *run, struct json_span request, bool is_quer
                   request.data, run->twins[0].result.data, run->twins[1].result.data);
 }
 
+static struct json_span choose_bound(struct generator *generator, bool is_end) {
+    static const char *const bounds[] = {"a", "a/", "a/3", "a0", "b", "b/", "b/1", "b0", "c", "c/", "c/2", "c0", "d"};
+    return is_end && random_chance(generator, 40)   ? (struct json_span){0}
+           : is_end && random_chance(generator, 15) ? (struct json_span){"", 1}
+                                                    : json_span_of(RANDOM_ITEM(generator, bounds));
+}
+
+/* Writes a txn with a single range, in any place. The general generator's txns have so many that few are allowed. */
+static void generate_narrow_txn(struct generator *generator, bool is_query, struct sample *sample) {
+    const struct json_span key = choose_bound(generator, false);
+    const struct json_span end = choose_bound(generator, true);
+    struct etcd_compare compare = {
+        .key = key, .range_end = end, .target = ETCD_VALUE, .result = ETCD_LESS, .value = json_span_of("secret")};
+    struct etcd_range range = {.key = key, .range_end = end, .count_only = random_chance(generator, 30)};
+    struct etcd_delete deletion = {.key = key, .range_end = end};
+    struct etcd_operation operation = {.range = &range};
+    if (!is_query && random_chance(generator, 30)) {
+        operation = (struct etcd_operation){.delete_range = &deletion};
+    }
+    struct etcd_compare never = {.key = json_span_of("b/"), .target = ETCD_VERSION, .result = ETCD_LESS};
+    struct etcd_txn places[] = {
+        {.compare = {&compare, 1}}, {.success = {&operation, 1}}, {.compare = {&never, 1}, .failure = {&operation, 1}}};
+    struct etcd_operation nested = {.txn = &RANDOM_ITEM(generator, places)};
+    const struct etcd_request request = {.call = ETCD_CALL_TXN,
+                                         .txn = random_chance(generator, 50) ? *nested.txn
+                                                                             : (struct etcd_txn){.success = {&nested, 1}}};
+    etcd_request_write(&request, &sample->text);
+}
+
 /* Returns true if the request was allowed. */
 static bool try_random_request(struct run *run) {
     const struct machine *machine = run->twins[0].machine;
@@ -137,7 +168,13 @@ static bool try_random_request(struct run *run) {
     struct sample sample = {0};
     run->generator.oddity = random_chance(&run->generator, 70) ? 0 : 10;
     run->generator.index = run->twins[0].index;
-    (is_etcd(run) ? generate_etcd_request : generate_hashmap_request)(&run->generator, is_query, &sample);
+    if (!is_etcd(run)) {
+        generate_hashmap_request(&run->generator, is_query, &sample);
+    } else if (random_chance(&run->generator, 30)) {
+        generate_narrow_txn(&run->generator, is_query, &sample);
+    } else {
+        generate_etcd_request(&run->generator, is_query, &sample);
+    }
     struct json_span request = {sample.text.data, sample.text.size};
     run->allowed = true;
     bool known =
