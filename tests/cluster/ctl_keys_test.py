@@ -81,6 +81,12 @@ class KeysTest(ClusterTest):
         self.assertEqual({line["key"]: line["value"] for line in self.exported("i/")}, {"i/" + key: value for key, value in entries})
         self.assertEqual(len(self.ctl("ls", "i/").splitlines()), 1500)
         self.ctl("del", "--prefix", "i/")
+        largest = b'"\n' * 32768  # Its command is larger than the limit.
+        self.ctl("put", "i/large", "--ttl", "1h", given=largest)
+        self.ctl("import", "-", "--prefix", "i/", given=self.ctl("export", "i/") + lines_of([("small", "x")]))
+        self.assertEqual(self.ctl("get", "i/i/large"), largest)
+        self.assertIn("ttl_ms", self.exported("i/i/")[0])
+        self.assertEqual(self.ctl("del", "--prefix", "i/"), b"3\n")
 
     def test_hashmap(self):
         self.begin("hashmap", extra=SMALL_LIMITS)

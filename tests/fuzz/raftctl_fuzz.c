@@ -26,8 +26,11 @@ static void on_batch(void *context, const struct batch *batch) {
     struct pass *pass = context;
     struct json_span value;
     size_t offset;
-    require(json_scan(batch->command.data, batch->command.size, &value, &offset), "a command is not JSON");
-    require(batch->command.size <= COMMAND_MAX, "a command is too large");
+    size_t skipped = batch->is_put ? strlen(batch->command.data) + 1 : 0;
+    struct json_span body = {batch->command.data + skipped, batch->command.size - skipped};
+    require(batch->is_put != batch->is_put_json || json_scan(body.data, body.size, &value, &offset),
+            "a command is not JSON");
+    require(body.size <= COMMAND_MAX, "a command is too large");
     pass->unbatched -= batch->key_count;
 }
 

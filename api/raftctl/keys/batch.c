@@ -9,9 +9,10 @@
 #include <stdlib.h>
 
 enum {
-    ETCD_OPERATIONS_MAX = 128, /* The limit below feature level 3, whatever the nodes' options are. */
-    FRAME_BYTES = 48,          /* Upper bound for the text around the keys of a transaction, and around each key. */
-    TXN_DEPTH = 3,             /* Levels of JSON around a value in a txn of `hashmap`. */
+    ETCD_OPERATIONS_MAX = 128,         /* The limit below feature level 3, whatever the nodes' options are. */
+    FRAME_BYTES = 48,                  /* Upper bound for the text around the keys of a transaction, and around each key. */
+    TXN_DEPTH = 3,                     /* Levels of JSON around a value in a txn of `hashmap`. */
+    PUT_COMMAND_MAX = (8 << 20) - 256, /* /v1/kv rejects a PUT whose command is above both this and the usual limit. */
     SEEN_SLOTS = 2 * BATCH_KEYS_MAX
 };
 
@@ -224,6 +225,39 @@ static void append_entry(struct batcher *batcher, const struct entry *entry, uin
     }
 }
 
+/* Passes on an entry whose command is too large as a PUT, where the limit applies to the value alone. Such a value may come
+ * from an export. Returns NULL, or the reason why a PUT would fail too. */
+static const char *add_as_put(struct batcher *batcher, const struct entry *entry, size_t command_size) {
+    const struct target *target = batcher->target;
+    struct json_span bytes = entry_value_bytes(entry, &batcher->value);
+    bool is_text = bytes.data != entry->value.data && entry_is_utf8(bytes);
+    bool is_json = !target->is_etcd && entry->is_json && (entry->value.size <= target->command_max || !is_text);
+    struct json_span body = is_json ? entry->value : bytes;
+    bool fits_in_path = entry->key.size > 0 && memchr(entry->key.data, '\0', entry->key.size) == NULL &&
+                        (target->is_etcd || entry_is_utf8(entry->key));
+    if (body.size > target->command_max || command_size > PUT_COMMAND_MAX || !fits_in_path) {
+        snprintf(batcher->cause, sizeof batcher->cause,
+                 "the value is too large: it takes %zu bytes, and the cluster accepts %" PRIu64 " (--max-command-bytes)",
+                 body.size > target->command_max ? body.size : command_size, target->command_max);
+        return batcher->cause;
+    }
+    batcher_flush(batcher);
+    batcher->command.size = 0;
+    json_write_bytes(&batcher->command, entry->key.data, entry->key.size);
+    json_write_bytes(&batcher->command, "", 1);
+    json_write_bytes(&batcher->command, body.data, body.size);
+    const struct batch batch = {.key_count = 1,
+                                .first_line = entry->line,
+                                .last_line = entry->line,
+                                .leases = batcher->leases,
+                                .command = {batcher->command.data, batcher->command.size},
+                                .is_put = true,
+                                .is_put_json = is_json,
+                                .put_ttl_ms = entry->ttl_ms};
+    batcher->on_batch(batcher->context, &batch);
+    return NULL;
+}
+
 const char *batcher_add(struct batcher *batcher, const struct entry *entry) {
     const struct target *target = batcher->target;
     const char *cause = check_entry(target, entry);
@@ -240,11 +274,7 @@ const char *batcher_add(struct batcher *batcher, const struct entry *entry) {
     }
     size_t size = batcher->item.size + (target->is_etcd ? strlen("{\"put\":}") : 0);
     if (size > target->command_max) {
-        snprintf(batcher->cause, sizeof batcher->cause,
-                 "the value is too large: its command has %zu bytes, and the cluster accepts %" PRIu64
-                 " (--max-command-bytes)",
-                 size, target->command_max);
-        return batcher->cause;
+        return add_as_put(batcher, entry, size);
     }
     size_t count = batcher->batch.key_count;
     bool is_alone = !target->is_etcd && measure_depth(entry) + TXN_DEPTH > JSON_DEPTH_MAX;

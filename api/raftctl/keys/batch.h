@@ -22,6 +22,11 @@ struct batch {
     size_t lease_count;
     const struct batch_lease *leases;
     struct json_span command;
+
+    /* A value near the size limit fits only in a PUT of /v1/kv. `command` then has the key, a NUL and the body. */
+    bool is_put;
+    bool is_put_json;
+    uint64_t put_ttl_ms;
 };
 
 struct batcher;

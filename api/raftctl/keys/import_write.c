@@ -1,6 +1,7 @@
 #include "api/raftctl/keys/import_write.h"
 
 #include "api/raftctl/interrupt.h"
+#include "api/raftctl/keys/request.h"
 #include "api/raftctl/keys/spool.h"
 #include "api/raftctl/progress.h"
 
@@ -74,10 +75,35 @@ static const struct raftclient_answer *grant_leases(struct writing *writing, uin
     return response;
 }
 
+static const struct raftclient_answer *send_put(const struct writing *writing) {
+    const struct batch *batch = &writing->batch;
+    size_t body_offset = strlen(batch->command.data) + 1;
+    struct request_path path;
+    request_path_begin(&path, batch->command.data, false); /* The batcher has checked the key. */
+    if (batch->put_ttl_ms > 0) {
+        request_path_add(&path, "ttl=%" PRIu64 "ms", batch->put_ttl_ms);
+    }
+    uint64_t random[2];
+    char header[sizeof "Idempotency-Key: " + 2 * sizeof random];
+    clock_random(random, sizeof random);
+    snprintf(header, sizeof header, "Idempotency-Key: %016" PRIx64 "%016" PRIx64, random[0], random[1]);
+    struct call call = {.method = "PUT",
+                        .path = path.text,
+                        .body = batch->command.data + body_offset,
+                        .body_size = batch->command.size - body_offset,
+                        .header = header,
+                        .content_type = batch->is_put_json ? NULL : REQUEST_PLAIN_BYTES,
+                        .kind = VERDICT_REPEATABLE};
+    return request_send(writing->ctl, &call);
+}
+
 /* Proposes the batch. If a lease has expired or was not granted, the batch has had no effect, and is tried again. */
 static const struct raftclient_answer *propose_batch(struct writing *writing) {
     struct raftclient *client = writing->ctl->client;
     const struct batch *batch = &writing->batch;
+    if (batch->is_put) {
+        return send_put(writing);
+    }
     uint64_t deadline_ms = call_deadline(client);
     for (uint64_t attempt = 0;; attempt++) {
         const struct raftclient_answer *response = batch->lease_count > 0 ? grant_leases(writing, attempt) : NULL;

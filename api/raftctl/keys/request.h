@@ -11,6 +11,8 @@
 /* Enough for a key and the base64 of a second one, both percent-encoded. */
 enum { REQUEST_PATH_SIZE = 7 * PAIR_KEY_SIZE_MAX + 512 };
 
+#define REQUEST_PLAIN_BYTES "Content-Type: application/octet-stream"
+
 struct request_path {
     char text[REQUEST_PATH_SIZE];
     size_t size;

@@ -167,7 +167,7 @@ int put_run(struct ctl *ctl) {
                               .path = path.text,
                               .body = value.size > 0 ? value.data : "",
                               .body_size = value.size,
-                              .content_type = options->is_json_value ? NULL : "Content-Type: application/octet-stream"};
+                              .content_type = options->is_json_value ? NULL : REQUEST_PLAIN_BYTES};
     code = code == CTL_DONE ? send_change(ctl, call) : code;
     json_writer_discard(&value);
     return code;
