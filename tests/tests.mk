@@ -194,7 +194,8 @@ test-all: test sanitized-tests soak ## run the long tests, too: simulation, fuzz
 .PHONY: kubernetes-test
 kubernetes-test: all ## run unmodified kube-apiservers on raftd, and raftd on Kubernetes; without micromamba, the first time builds them, which takes ten minutes or more
 	@KUBERNETES=$$(tests/packaging/kubernetes/build) && export KUBERNETES RAFTD=$(abspath $(BUILD)/raftd) && \
-		python3 -B tests/packaging/kubernetes/apiserver_test.py && tests/packaging/kubernetes/pods
+		python3 -B tests/packaging/kubernetes/apiserver_test.py && python3 -B tests/packaging/kubernetes/switch_test.py && \
+		tests/packaging/kubernetes/pods
 
 # Runs five real nodes with injected faults, under ThreadSanitizer and then under AddressSanitizer, which checks for leaks at exit.
 .PHONY: sanitized-faults

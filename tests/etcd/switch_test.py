@@ -138,6 +138,9 @@ class SwitchTest(unittest.TestCase):
             with self.subTest(programs):
                 self.move_there_and_back(self.install(1, programs))
 
+    def test_three_members_move_to_raftd_and_back(self):
+        self.move_there_and_back(self.install(3))
+
     def test_etcd_continues_at_the_revision_of_raftd(self):
         raftd, etcd = self.start_raftd(), self.install()
         empty = self.save(raftd)
