@@ -328,6 +328,8 @@ enum restore_end named_member_start(struct options *options, struct restore_requ
         return RESTORE_FAILED;
     }
     request.id = options->id;
+    request.instead = options->member.existing ? "This member tries to join it"
+                                               : "To let this member join it, start it with the state existing";
     enum restore_end end =
         request.file == NULL ? RESTORE_LEFT : restore_begin(&request, *storage, diagnostics, out_message);
     if (end != RESTORE_LEFT || !is_blank || !options->member.existing) {

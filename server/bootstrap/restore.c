@@ -148,11 +148,13 @@ static enum restore_end ask_others(const struct restore_request *request, const 
     }
     switch (cluster_probe_run(&question, text)) {
     case CLUSTER_PROBE_CLUSTER:
-        diagnostics_write(diagnostics, DIAGNOSTICS_WARNING, "restore",
-                          "--restore %s is ignored: %s, and its data is newer than any backup of it. To let this "
-                          "node join it, start it with --replace instead of --restore. To start over from the "
-                          "backup, first stop all listed nodes and empty their data directories",
-                          request->file, text);
+        diagnostics_write(
+            diagnostics, DIAGNOSTICS_WARNING, "restore",
+            "--restore %s is ignored: %s, and its data is newer than any backup of it. %s. To start over from the "
+            "backup, first stop all listed nodes and empty their data directories",
+            request->file, text,
+            request->instead != NULL ? request->instead
+                                     : "To let this node join it, start it with --replace instead of --restore");
         return RESTORE_LEFT;
     case CLUSTER_PROBE_RESTORED:
         diagnostics_write(diagnostics, DIAGNOSTICS_INFO, "restore",

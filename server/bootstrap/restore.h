@@ -45,6 +45,8 @@ struct restore_request {
     const struct tls_files *tls; /* For asking the others; NULL: http. */
     const char *token;           /* The same; NULL: none. */
     bool requires_tokens;        /* The node serves no client without a token. */
+    const char
+        *instead; /* Completes the warning that a listed node is in a cluster; NULL: the advice for raftd's options. */
     struct restore_check *check;
 };
 

@@ -229,13 +229,17 @@ static bool recover(const struct recover_request *request, const struct inspect_
         const struct members_member *self = members_find(&report->members, report->state.identity.node_id);
         char url[SHELL_WORD_SIZE(MEMBERS_URL_SIZE)];
         shell_word(self->url, url, sizeof url);
+        char joining[sizeof url + 80];
+        snprintf(joining, sizeof joining, "start them with --join %s, or as before if all have the same --cluster list",
+                 url);
         printf("\n"
                "Node %" PRIu64 " is the only voter of cluster %s. Start it as before. Then move the others' data "
                "directories\n"
-               "away and start them with --join %s, or as before if all have the same --cluster list.\n"
+               "away and %s.\n"
                "Clients that watch must query the state again and go on from there: the log of the new "
                "cluster continues at a far higher index.\n",
-               self->id, write.cluster_id, url);
+               self->id, write.cluster_id,
+               self->profile.name[0] != '\0' ? "add them again with `etcdctl member add`" : joining);
     }
     return done;
 }
