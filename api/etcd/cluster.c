@@ -333,6 +333,9 @@ static void change_member(struct gateway_call *call) {
     } else if (error == &call->method->rejection) {
         gateway_reject(call, NULL);
     } else if (error != NULL) {
+        if (error == &too_many_members) {
+            api_record_limit(call->api, LIMIT_MEMBERS);
+        }
         gateway_fail_error(call, error);
     } else if (state->kind == CHANGE_RESERVE && state->level < MEMBERS_PROFILE_LEVEL) {
         call->pending.ticket = node_upgrade(call->api->node, call->pending.wait, on_upgraded, call);
