@@ -246,6 +246,7 @@ static bool start_api(struct reactor *reactor, uint64_t now_ms, struct storage_m
         .peer_tls = reactor->certificates->list[TLS_PEER],
         .peer_client_tls = reactor->certificates->list[TLS_PEER_CLIENT],
         .audit = reactor->audit,
+        .audit_writes = options->audit_writes,
         .diagnostics = reactor->diagnostics,
         .backups = reactor->backups,
         .command_bytes_max = options->command_bytes_max,

@@ -25,6 +25,8 @@
             .message = gateway_rpc_message,                                                                                \
             .drained = gateway_rpc_drained,                                                                                \
             .cancel = gateway_rpc_cancel}
+/* A token that is limited to prefixes may call the method. Its handler checks the keys, or shows none. */
+#define LIMITED .route.allows_limited = true, .rpc.allows_limited = true
 /* A method that the state machine serves. */
 #define MACHINE_CALL(json_path, name, min_role, route_class, call)                                                         \
     ENDPOINTS(json_path, name, min_role, route_class), .handle = gateway_call_machine, .write_role = TOKENS_WRITE,         \
@@ -58,10 +60,10 @@
 
 /* Lookup is linear, so the most frequent methods come first. */
 static const struct gateway_method methods[] = {
-    {ENDPOINTS("/kv/range", "etcdserverpb.KV/Range", TOKENS_READ, ROUTE_CLASS_QUERY), .handle = gateway_range,
+    {ENDPOINTS("/kv/range", "etcdserverpb.KV/Range", TOKENS_READ, ROUTE_CLASS_QUERY), LIMITED, .handle = gateway_range,
      .machine_call = ETCD_CALL_RANGE},
-    {MACHINE_CALL("/kv/txn", "etcdserverpb.KV/Txn", TOKENS_READ, ROUTE_CLASS_PROPOSE, ETCD_CALL_TXN)},
-    {MACHINE_WRITE("/kv/put", "etcdserverpb.KV/Put", ETCD_CALL_PUT)},
+    {MACHINE_CALL("/kv/txn", "etcdserverpb.KV/Txn", TOKENS_READ, ROUTE_CLASS_PROPOSE, ETCD_CALL_TXN), LIMITED},
+    {MACHINE_WRITE("/kv/put", "etcdserverpb.KV/Put", ETCD_CALL_PUT), LIMITED},
     {.route = {.method = "POST",
                .path = "/lease/keepalive",
                .handle = gateway_keepalive,
@@ -79,6 +81,7 @@ static const struct gateway_method methods[] = {
              .message = gateway_keepalive_message,
              .half_closed = gateway_keepalive_half_closed,
              .cancel = gateway_keepalive_cancel},
+     LIMITED,
      .streams = true},
     {.route = {.method = "POST",
                .path = "/watch",
@@ -96,15 +99,17 @@ static const struct gateway_method methods[] = {
              .message = gateway_watch_message,
              .drained = gateway_watch_drained,
              .cancel = gateway_watch_cancel},
+     LIMITED,
      .streams = true},
-    {ENDPOINTS("/kv/rangestream", "etcdserverpb.KV/RangeStream", TOKENS_READ, ROUTE_CLASS_QUERY), .handle = gateway_range,
-     .machine_call = ETCD_CALL_RANGE, .response = &etcd_range_stream_response_schema, .streams = true},
-    {MACHINE_WRITE("/kv/deleterange", "etcdserverpb.KV/DeleteRange", ETCD_CALL_DELETE)},
+    {ENDPOINTS("/kv/rangestream", "etcdserverpb.KV/RangeStream", TOKENS_READ, ROUTE_CLASS_QUERY), LIMITED,
+     .handle = gateway_range, .machine_call = ETCD_CALL_RANGE, .response = &etcd_range_stream_response_schema,
+     .streams = true},
+    {MACHINE_WRITE("/kv/deleterange", "etcdserverpb.KV/DeleteRange", ETCD_CALL_DELETE), LIMITED},
     {MACHINE_WRITE("/kv/compaction", "etcdserverpb.KV/Compact", ETCD_CALL_COMPACT)},
-    {MACHINE_WRITE("/lease/grant", "etcdserverpb.Lease/LeaseGrant", ETCD_CALL_GRANT)},
-    {MACHINE_WRITE("/lease/revoke", "etcdserverpb.Lease/LeaseRevoke", ETCD_CALL_REVOKE)},
+    {MACHINE_WRITE("/lease/grant", "etcdserverpb.Lease/LeaseGrant", ETCD_CALL_GRANT), LIMITED},
+    {MACHINE_WRITE("/lease/revoke", "etcdserverpb.Lease/LeaseRevoke", ETCD_CALL_REVOKE), LIMITED},
     /* TimeToLive is usually a command, because only the log has the exact time. */
-    {ENDPOINTS("/lease/timetolive", "etcdserverpb.Lease/LeaseTimeToLive", TOKENS_READ, ROUTE_CLASS_PROPOSE),
+    {ENDPOINTS("/lease/timetolive", "etcdserverpb.Lease/LeaseTimeToLive", TOKENS_READ, ROUTE_CLASS_PROPOSE), LIMITED,
      .handle = gateway_call_machine, .write_role = TOKENS_READ, .machine_call = ETCD_CALL_TIMETOLIVE},
     {MACHINE_CALL("/lease/leases", "etcdserverpb.Lease/LeaseLeases", TOKENS_READ, ROUTE_CLASS_QUERY, ETCD_CALL_LEASES)},
 
@@ -122,9 +127,11 @@ static const struct gateway_method methods[] = {
                    .text = "etcdserver: a node of raftd reports its URL itself: start it with another --advertise"}},
 
     {HANDLED("/maintenance/status", "etcdserverpb.Maintenance/Status", TOKENS_READ, gateway_status, etcd_empty_request,
-             etcd_status_response_schema)},
+             etcd_status_response_schema),
+     LIMITED},
     {HANDLED("/maintenance/alarm", "etcdserverpb.Maintenance/Alarm", TOKENS_READ, gateway_alarm, etcd_alarm_request_schema,
-             etcd_alarm_response_schema)},
+             etcd_alarm_response_schema),
+     LIMITED},
     {HANDLED("/maintenance/hash", "etcdserverpb.Maintenance/Hash", TOKENS_READ, gateway_hash, etcd_empty_request,
              etcd_hash_response_schema)},
     {HANDLED("/maintenance/hashkv", "etcdserverpb.Maintenance/HashKV", TOKENS_READ, gateway_hash_kv,
@@ -142,7 +149,8 @@ static const struct gateway_method methods[] = {
     {HANDLED("/auth/authenticate", "etcdserverpb.Auth/Authenticate", TOKENS_NO_ROLE, gateway_authenticate,
              etcd_user_request_schema, etcd_authenticate_response_schema)},
     {HANDLED("/auth/status", "etcdserverpb.Auth/AuthStatus", TOKENS_READ, gateway_auth_status, etcd_empty_request,
-             etcd_auth_status_response_schema)},
+             etcd_auth_status_response_schema),
+     LIMITED},
     {ADMIN("/auth/disable", "etcdserverpb.Auth/AuthDisable", gateway_respond_empty_auth, etcd_empty_request,
            etcd_header_response)},
     {ADMIN("/auth/user/list", "etcdserverpb.Auth/UserList", gateway_respond_empty_auth, etcd_empty_request,
@@ -165,21 +173,25 @@ static const struct gateway_method methods[] = {
 
     {ELECTION("/lock/lock", "v3lockpb.Lock/Lock", TOKENS_WRITE, gateway_lock, etcd_lock_request_schema,
               etcd_lock_response_schema),
-     .blocks = true},
+     LIMITED, .blocks = true},
     {ELECTION("/lock/unlock", "v3lockpb.Lock/Unlock", TOKENS_WRITE, gateway_unlock, etcd_unlock_request_schema,
-              etcd_header_response)},
+              etcd_header_response),
+     LIMITED},
     {ELECTION("/election/campaign", "v3electionpb.Election/Campaign", TOKENS_WRITE, gateway_campaign,
               etcd_lock_request_schema, etcd_campaign_response_schema),
-     .blocks = true},
+     LIMITED, .blocks = true},
     {ELECTION("/election/proclaim", "v3electionpb.Election/Proclaim", TOKENS_WRITE, gateway_proclaim,
-              etcd_proclaim_request_schema, etcd_header_response)},
+              etcd_proclaim_request_schema, etcd_header_response),
+     LIMITED},
     {ELECTION("/election/resign", "v3electionpb.Election/Resign", TOKENS_WRITE, gateway_resign,
-              etcd_proclaim_request_schema, etcd_header_response)},
+              etcd_proclaim_request_schema, etcd_header_response),
+     LIMITED},
     {ELECTION("/election/leader", "v3electionpb.Election/Leader", TOKENS_READ, gateway_leader, etcd_lock_request_schema,
-              etcd_leader_response_schema)},
+              etcd_leader_response_schema),
+     LIMITED},
     {ELECTION("/election/observe", "v3electionpb.Election/Observe", TOKENS_READ, gateway_observe, etcd_lock_request_schema,
               etcd_leader_response_schema),
-     .streams = true},
+     LIMITED, .streams = true},
 };
 
 static const struct route root_routes[] = {

@@ -330,6 +330,9 @@ static bool settle(const struct given *given, struct options *options, struct op
     if (options->command_bytes_max > options->ndjson_bytes_max || options->command_bytes_max > options->queued_bytes_max) {
         return fail(out_message, "--max-command-bytes must not be above --max-ndjson-bytes and --max-queued-bytes");
     }
+    if (options->audit_writes && options->audit_log == NULL) {
+        return fail(out_message, "--audit-writes needs --audit-log");
+    }
     if (options->tokens_optional && options->token_file == NULL) {
         return fail(out_message, "--tokens-optional needs --token-file");
     }

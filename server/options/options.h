@@ -93,9 +93,10 @@ struct options {
     char *token_file; /* Owned; NULL: nobody is asked who they are. */
     bool tokens_optional;
     char *audit_log; /* Owned; NULL: none. */
-    char *tls_cert;  /* Owned; NULL: no TLS. */
-    char *tls_key;   /* Owned; there when tls_cert is. */
-    char *tls_ca;    /* Owned; NULL: nodes show no certificates of theirs. */
+    bool audit_writes;
+    char *tls_cert; /* Owned; NULL: no TLS. */
+    char *tls_key;  /* Owned; there when tls_cert is. */
+    char *tls_ca;   /* Owned; NULL: nodes show no certificates of theirs. */
     bool tls_optional;
     bool prefer_http2;
     bool insecure;

@@ -55,6 +55,8 @@ const struct option options_table[] = {
      "while enabling tokens on a running cluster: accept requests without one"},
     {"audit-log", "FILE", NULL, OPTION_PATH, FIELD(audit_log), 0, 0,
      "append a JSON line for each request that needs the role admin, and for each denied one; -: standard output"},
+    {"audit-writes", NULL, NULL, OPTION_SWITCH, FIELD(audit_writes), 0, 0,
+     "also add a line to --audit-log for each write: the client, the keys and the index, never the value"},
     {"tls-cert", "FILE", NULL, OPTION_PATH, FIELD(tls_cert), 0, 0,
      "serve https with this certificate and its chain (PEM); reloaded when it changes"},
     {"tls-key", "FILE", NULL, OPTION_PATH, FIELD(tls_key), 0, 0,

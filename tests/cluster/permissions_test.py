@@ -13,6 +13,7 @@ from permissions.bodies import TABLES
 from permissions.calls import METHODS, ROUTES, list_calls
 from permissions.client import INCLUDES, Client, Principal, contains, presentations_of, with_role
 from permissions.fixture import ROLES, Fixture
+from permissions.limited import LimitedChecks
 from permissions.listeners import ListenersTest  # noqa: F401 (unittest runs it)
 from permissions.machines import Etcd, Hashmap, Register, Sqlite
 
@@ -42,7 +43,7 @@ class TablesTest(unittest.TestCase):
         self.assertLessEqual(set(METHODS), {row["rpc"].rpartition(".")[2] for row in TABLES["methods"] + TABLES["health"]})
 
 
-class PermissionsTest(ClusterTest):
+class PermissionsTest(LimitedChecks, ClusterTest):
     def start(self, machine, **options):
         self.random = random.Random(f"{SEED} {self.id()}")
         self.fixture = Fixture(self, machine, self.random, **options)
@@ -193,7 +194,7 @@ class PermissionsTest(ClusterTest):
                     sent = client.send(call, transport, node, use.request(fixture, node), call.spellings[0])
                     if not call.blocks:
                         sent.wait_for_response()
-                    if call.blocks or (call.streams if call.kind == "grpc" else sent.exchange.is_stream()):
+                    if call.blocks or (not use.ends and (call.streams if call.kind == "grpc" else sent.exchange.is_stream())):
                         streams.append((use, sent))
         return withheld, streams
 
@@ -283,6 +284,8 @@ class PermissionsTest(ClusterTest):
         self.check_limits([self.wrong, self.by_token["peer"], self.by_token["write"], self.by_token["admin"]], self.calls)
         self.check_downgrades(DOWNGRADES, self.create_token, self.calls)
         self.check_effects(self.by_token.get, [call for call in self.calls if call.api != "raftd" or call.is_machine_route])
+        self.check_narrowing(self.calls)
+        self.check_limited(self.calls)
         self.check_writer(self.by_token["write"])  # It comes last, because it leaves leases that expire.
 
     def test_etcd_with_certificates(self):
@@ -301,6 +304,7 @@ class PermissionsTest(ClusterTest):
                           self.sample())
         self.check_effects(by_certificate.get, self.named("kv/put|defragment"))
         self.check_downgrades([("write", None), ("write", "read")], self.create_certificate, self.sample("kv/txn|v3/watch|Watch/Watch|keepalive"))
+        self.check_limited(self.named("kv/put|kv/range|/v1/log"), self.create_certificate)
 
     def test_etcd_with_optional_tokens(self):
         self.start(Etcd, extra=["--tokens-optional"])
@@ -312,17 +316,24 @@ class PermissionsTest(ClusterTest):
         self.start(Hashmap)
         self.check_all_operations_have_samples()
         self.check_machine()
+        self.check_narrowing(self.calls)
+        self.check_limited(self.calls)
+        self.check_stored_results()
+        self.check_messages()
+        self.check_hidden_hash()
         self.check_writer(self.by_token["write"])
         self.check_effects(self.by_token.get, [call for call in self.calls if not call.is_machine_route])
 
     def test_register(self):
         self.start(Register)
+        self.check_machine_without_keys()
         self.check_all_operations_have_samples()
         self.check_machine()
 
     @unittest.skipUnless(os.path.exists(Sqlite.argument), "the machine sqlite was left out")
     def test_sqlite(self):
         self.start(Sqlite)
+        self.check_machine_without_keys()
         self.check_machine()
 
 

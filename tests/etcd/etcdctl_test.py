@@ -101,6 +101,29 @@ class EtcdctlTest(unittest.TestCase):
             self.assertEqual((verified.returncode, verified.stderr), (0, ""))
             self.assertIn("is complete", verified.stdout)
 
+    def test_token_that_is_limited_to_a_prefix(self):
+        cluster = RaftdCluster(1, tokens=True)
+        self.addCleanup(cluster.close)
+        cluster.start()
+        with open(os.path.join(cluster.directory, "tokens"), "a", encoding="ascii") as file:
+            file.write("\nwrite:team/ s3cret-of-the-team team\n")
+        program = [ETCDCTL, f"--endpoints={cluster.url(1)}", "--user=team:s3cret-of-the-team"]
+
+        def run(words):
+            return subprocess.run([*program, *words.split()], capture_output=True, text=True, check=False, timeout=60)
+
+        wait_for(lambda: run("put team/a 1").returncode == 0, "the node has the new token")
+        self.assertEqual(run("endpoint health").returncode, 0)
+        self.assertEqual(run("lock team/lock echo held").stdout, "held\n")
+        with subprocess.Popen([*program, "elect", "team/leader", "me"], stdout=subprocess.PIPE, text=True) as candidate:
+            self.addCleanup(candidate.kill)
+            self.assertRegex(candidate.stdout.readline(), "^team/leader/")
+            candidate.terminate()
+        for words in ("put other 1", "get --prefix team", "del --from-key team/", "watch other", "lock other echo", "elect other me", "compact 2"):
+            denied = run(words)
+            self.assertNotEqual(denied.returncode, 0, words)
+            self.assertIn("permission denied: the token is limited to prefixes", denied.stderr, words)
+
     def test_make_mirror_migrates_from_etcd(self):
         clusters = RaftdCluster(1, tokens=True), EtcdCluster(1)
         for cluster in clusters:

@@ -74,7 +74,7 @@ class PatroniTest(ClusterTest):
         subprocess.run([os.path.join(ROOT, "server", "certs.sh"), certs, "1"], check=True, capture_output=True)
         tokens = os.path.join(cluster.directory, "tokens")
         with open(tokens, "w", encoding="ascii") as file:
-            file.write("write s3cret patroni\npeer others\n")
+            file.write("write:/service/ s3cret patroni\npeer others\n")
         node.arguments[node.arguments.index("--client-url") + 1] = f"https://localhost:{node.port}"
         node.arguments += ["--tls-cert", f"{certs}/node1.pem", "--tls-key", f"{certs}/node1.key", "--token-file", tokens]
         node.start()

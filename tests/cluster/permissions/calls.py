@@ -17,7 +17,8 @@ ANYBODY = ""
 #   request  a function of the fixture and the receiving node. Returns the message. The members "{id}" and "?" go into the URL instead
 #   reveals  the response contains a secret
 #   at       the only node that accepts it: "leader" or "follower"
-Use = namedtuple("Use", "role effect request reveals at", defaults=(None, lambda f, node: {}, False, None))
+#   ends     the response is a stream that ends by itself
+Use = namedtuple("Use", "role effect request reveals at ends", defaults=(None, lambda f, node: {}, False, None, False))
 
 
 def peer_message(fixture, node, **members):
@@ -36,8 +37,16 @@ def snapshot_chunk(f, node):
     return {"?": peer_message(f, node, term=f.term + 1, snapshot_index=1000000, snapshot_term=f.term, length=1000, crc=1, offset=0, done="false")}
 
 
+def by_key(**parameters):
+    return lambda f, node: {"?": parameters}
+
+
 # The effect "term" leaves the cluster without a leader.
 ROUTES = {
+    "GET /v1/kv/{key}": [Use("read", None, by_key(**dict.fromkeys(names, "")), reveals=True) for names in (["watch"], [], ["prefix"], ["prefix", "watch"])],
+    "PUT /v1/kv/{key}": [Use("write", "state"), Use("write", "state", by_key(ttl=f"{TTL_S}s"))],
+    "DELETE /v1/kv/{key}": [Use("write", "state"), Use("write", "state", by_key(prefix=""))],
+
     "POST /v1/sessions": [Use("write", "sessions")],
     "GET /v1/sessions/{id}": [Use("write", None, lambda f, node: {"{id}": f.session})],
     "DELETE /v1/sessions/{id}": [Use("write", "sessions", lambda f, node: {"{id}": f.session})],
@@ -81,7 +90,7 @@ def election(f, node):
 
 METHODS = {
     "KV/Range": [Use("read", None, lambda f, node: {"key": f.machine.key}, reveals=True)],
-    "KV/RangeStream": [Use("read", None, lambda f, node: {"key": f.machine.key}, reveals=True)],
+    "KV/RangeStream": [Use("read", None, lambda f, node: {"key": f.machine.key}, reveals=True, ends=True)],
     "KV/Txn": [Use("read", None, lambda f, node: {"success": [{"request_range": {"key": f.machine.key}}]}, reveals=True),
                Use("write", "state", lambda f, node: {"success": [{"request_put": put(f, node)}]}),
                Use("write", "state", lambda f, node: {"compare": [{"key": f.machine.key}], "failure": [
@@ -134,6 +143,7 @@ class Call:
     def __init__(self, api, name, row, spellings, uses, properties=None):
         properties = properties or {}
         self.api, self.name, self.spellings = api, name, spellings
+        self.key = properties["rpc"].rpartition(".")[2] if "rpc" in properties else name  # As in ROUTES and METHODS.
         self.kind = "grpc" if api == "grpc" else "http"
         self.table_role, self.body = row["role"], row.get("body", "other")
         self.schema = properties.get("schema")
@@ -166,6 +176,7 @@ class Call:
 
     def fill_path(self, random, fixture, path, in_url):
         path = path.replace("{id}", str(in_url.get("{id}", fixture.index))).replace("/{file}", random.choice(TABLES["assets"]))
+        path = path.replace("{key}", fixture.secrets[0])
         return path + ("?" + urllib.parse.urlencode(in_url["?"]) if in_url.get("?") else "")
 
 
@@ -188,7 +199,8 @@ def method_calls(row):
 
 def list_calls(machine):
     """Returns all calls of a node with that state machine."""
-    calls = [route_call("raftd", row, machine) for row in TABLES["route_table"]]
+    has_keys = machine.argument in ("hashmap", "etcd")
+    calls = [route_call("raftd", row, machine) for row in TABLES["route_table"] if has_keys or "{key}" not in row["path"]]
     if machine.argument == "etcd":
         calls += [route_call("etcd", row, machine) for row in TABLES["root_routes"]]
         calls += [call for row in TABLES["methods"] + TABLES["health"] for call in method_calls(row)]

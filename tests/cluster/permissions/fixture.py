@@ -69,6 +69,7 @@ class Fixture:
         self.tokens = {role: self.draw_secret() for role in ROLES}
         self.secrets = [key, self.value_prefix]
         self.token_file = os.path.join(self.cluster.directory, "tokens")
+        self.audit_log = os.path.join(self.cluster.directory, "audit")  # All nodes append to it.
         self.certificates = make_certs(os.path.join(self.cluster.directory, "certs")) if tls else None
         self.make_context = functools.lru_cache(maxsize=None)(self.create_context)
         self.own_connections = Connections(self.make_context)
@@ -88,6 +89,7 @@ class Fixture:
             at = node.arguments.index("--cluster")
             node.arguments[at:at + 2] = ["--cluster", f"1={self.url(node)}"] if node.number == 1 else ["--join", self.url(self.nodes[0])]
             node.arguments += ["--advertise", self.url(node), "--token-file", self.token_file] + ["--learner"] * (node.number == 3)
+            node.arguments += ["--audit-log", self.audit_log, "--audit-writes"]
             node.headers = bearer(self.tokens["admin"])
             if self.certificates:
                 own = os.path.join(self.certificates, f"node{node.number}")

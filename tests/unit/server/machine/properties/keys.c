@@ -161,6 +161,15 @@ static void generate_narrow_txn(struct generator *generator, bool is_query, stru
     etcd_request_write(&request, &sample->text);
 }
 
+/* Writes a txn of `hashmap` with a single condition, whose result shows whether its key exists. */
+static void generate_probe(struct generator *generator, struct sample *sample) {
+    const struct json_span key = choose_bound(generator, false);
+    char text[96];
+    int size = snprintf(text, sizeof text, "{\"op\":\"txn\",\"if\":[{\"key\":\"%.*s\",\"absent\":true}],\"then\":[]}",
+                        (int)key.size, key.data);
+    json_write_bytes(&sample->text, text, (size_t)size);
+}
+
 /* Returns true if the request was allowed. */
 static bool try_random_request(struct run *run) {
     const struct machine *machine = run->twins[0].machine;
@@ -168,7 +177,9 @@ static bool try_random_request(struct run *run) {
     struct sample sample = {0};
     run->generator.oddity = random_chance(&run->generator, 70) ? 0 : 10;
     run->generator.index = run->twins[0].index;
-    if (!is_etcd(run)) {
+    if (!is_etcd(run) && !is_query && random_chance(&run->generator, 10)) {
+        generate_probe(&run->generator, &sample);
+    } else if (!is_etcd(run)) {
         generate_hashmap_request(&run->generator, is_query, &sample);
     } else if (random_chance(&run->generator, 30)) {
         generate_narrow_txn(&run->generator, is_query, &sample);
