@@ -7,6 +7,7 @@
 #include "api/routes/doctor/doctor.h"
 #include "api/http/parameters.h"
 #include "api/kv/kv.h"
+#include "api/permission/whoami.h"
 #include "api/routes/events.h"
 #include "api/routes/health.h"
 #include "api/routes/log_page.h"
@@ -82,6 +83,7 @@ const struct route route_table[] = {
     CHANGE("POST", "/v1/snapshot", snapshot_handle_post, ADMIN, ADMIN, PARAMETER_TIMEOUT, UNUSED),
     GET("/v1/snapshot", snapshot_handle_get, ADMIN, ADMIN, PARAMETER_TIMEOUT),
     GET("/v1/status", status_handle, STATUS, LIMITED_READ, 0),
+    GET("/v1/whoami", whoami_handle, STATUS, LIMITED_READ, 0),
     GET("/v1/cluster", cluster_handle, STATUS, LIMITED_READ, 0),
     GET("/v1/cluster/watch", cluster_watch_handle, WATCH, LIMITED_READ, 0),
     GET("/v1/doctor", doctor_handle, STATUS, READ, 0),

@@ -33,6 +33,7 @@ void entry_cache_append(struct entry_cache *cache, const struct raft_entry *entr
     }
     cache->entries = memory_grow(cache->entries, &cache->capacity, cache->end + 1, sizeof *cache->entries);
     cache->entries[cache->end++] = *entry;
+    assert(entry->key_size == 0 || entry->buffer != NULL);
     buffer_retain(entry->buffer);
     cache->bytes += cost(entry);
     cache->next++;

@@ -165,6 +165,7 @@ static bool read_entry(struct json_span object, struct message_place place, stru
     }
     const char *name = NULL;
     const char *what = read_origin(&origin, time_ms, entry, &name);
+    entry->buffer = entry->key_size > 0 ? body : NULL; /* A session's entry may have a key without a command. */
     if (what == NULL && json_string_is(type, cluster_type)) {
         what = read_cluster_entry(&fields[7], body, entry, &name);
     } else if (what == NULL) {

@@ -19,7 +19,7 @@ static bool append_chunk(struct node *node, struct proposal *proposal, size_t co
         entries[i].time_ms = time_ms;
         entries[i].size = (uint32_t)proposal->commands[line].size;
         entries[i].data = entries[i].size == 0 ? NULL : proposal->commands[line].data;
-        entries[i].buffer = entries[i].size == 0 ? NULL : proposal->body;
+        entries[i].buffer = entries[i].size + entries[i].key_size == 0 ? NULL : proposal->body;
     }
     bool appended = raft_propose(node->core, entries, count);
     if (appended) {

@@ -143,22 +143,23 @@ END_TEST
 
 /* The table keeps a session with an owner under another number. If the quota missed it, it would admit the command. */
 START_TEST(quota_applies_in_session_with_owner) {
-    static const char owner[] = "\"" ORIGIN_OWNER_LABEL "ann\"";
-    static const char text[] = PUT("a", "1");
+    static const char bytes[] = "\"" ORIGIN_OWNER_LABEL "ann\"" PUT("a", "1");
     struct setting setting = start_cluster(machine_hashmap());
-    struct origin origin = {.type = RAFT_SESSION, .key = json_span_of(owner)};
+    struct buffer *body = buffer_copy(bytes, strlen(bytes));
+    struct origin origin = {.type = RAFT_SESSION, .key = {body->data, strlen(bytes) - strlen(PUT("a", "1"))}};
     struct json_span command = {0};
     struct client *client = NULL;
     for (int step = 0; step < 2; step++) {
-        const struct node_proposal proposal = {.commands = &command, .count = 1, .origins = &origin};
+        const struct node_proposal proposal = {.body = body, .commands = &command, .count = 1, .origins = &origin};
         client = client_new(setting.cluster, setting.leader);
         client->ticket =
             node_propose(cluster_node(setting.cluster, setting.leader), &proposal, CLIENT_WAIT, client_proposed, client);
         origin = (struct origin){RAFT_COMMAND, client_await(client)->lines[0].id.index, 1, origin.key};
-        command = json_span_of(text);
+        command = (struct json_span){body->data + origin.key.size, body->size - origin.key.size};
         fill(setting, 0, step == 0 ? 10 : 0);
     }
     assert_problem(client, PROBLEM_STORAGE_FULL, false);
+    buffer_release(body);
     cluster_destroy(setting.cluster);
 }
 END_TEST
