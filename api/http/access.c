@@ -199,7 +199,7 @@ static bool has_host_of_sender(const struct request *request, struct certificate
     const struct route *route = request->route;
     bool may_apply = route->body == ROUTE_PEER && (route->kind == MESSAGE_PROBE || route->kind == MESSAGE_CHANGE);
     if (message == NULL ? may_apply && certificate_identity_has_any_host(certificate)
-                        : url == NULL && peer_hosts_match_url(certificate, peer_hosts_find_applicant(message))) {
+                        : url == NULL && peer_hosts_is_applicant(certificate, message)) {
         return true;
     }
     struct node_status *status = memory_alloc(sizeof *status);

@@ -1,5 +1,6 @@
 #include "api/http/client_urls.h"
 
+#include <stdio.h>
 #include <string.h>
 
 const char *client_urls_find(const struct client_urls *urls, raft_node_id id, const char *url, uint64_t now_ms) {
@@ -61,4 +62,10 @@ bool client_urls_read(struct json_span status, char out_client_url[MEMBERS_URL_S
         out_client_url[size] = '\0';
     }
     return good;
+}
+
+bool client_urls_find_listed(const struct members_member *member, char out_client_url[MEMBERS_URL_SIZE]) {
+    const char *urls = member != NULL ? member->profile.client_urls : "";
+    snprintf(out_client_url, MEMBERS_URL_SIZE, "%.*s", (int)strcspn(urls, ","), urls);
+    return out_client_url[0] != '\0';
 }

@@ -35,4 +35,7 @@ void client_urls_remember(struct client_urls *urls, raft_node_id id, const char 
  * absolute, of printable characters, not too long. */
 bool client_urls_read(struct json_span status, char out_client_url[MEMBERS_URL_SIZE]);
 
+/* Copies the first client URL in the member's profile. Returns false, and copies "", if it has none. */
+bool client_urls_find_listed(const struct members_member *member, char out_client_url[MEMBERS_URL_SIZE]);
+
 #endif

@@ -63,11 +63,29 @@ static bool names(const char *url, struct name host) {
     return found.size > 0 && same(found, host);
 }
 
-static bool member_names(const struct node *node, struct name host) {
+/* Copies the next URL of a list with commas, and advances `*cursor`. Returns false at the end. */
+static bool copy_next_url(const char **cursor, char out_url[MEMBERS_URLS_SIZE]) {
+    struct json_span url;
+    return members_urls_next(cursor, &url) && snprintf(out_url, MEMBERS_URLS_SIZE, "%.*s", (int)url.size, url.data) >= 0;
+}
+
+static bool is_in_urls(const char *urls, struct name host) {
+    char url[MEMBERS_URLS_SIZE];
+    while (copy_next_url(&urls, url)) {
+        if (names(url, host)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* With `for_clients`, the client URLs in the members' profiles count too. */
+static bool member_names(const struct node *node, struct name host, bool for_clients) {
     struct node_status status;
     node_status(node, &status);
     for (size_t i = 0; i < status.members.count; i++) {
-        if (names(status.members.list[i].url, host)) {
+        if (names(status.members.list[i].url, host) ||
+            (for_clients && is_in_urls(status.members.list[i].profile.client_urls, host))) {
             return true;
         }
     }
@@ -94,7 +112,7 @@ static bool is_named(const struct guard *guard, struct name name) {
             return true;
         }
     }
-    return member_names(guard->node, name);
+    return member_names(guard->node, name, true);
 }
 
 bool guard_host_allowed(const struct guard *guard, const char *host, size_t size) {
@@ -109,12 +127,12 @@ bool guard_is_from_browser(const struct head *head, bool get_returns_data) {
 bool guard_host_is_for_members(const struct guard *guard, const char *host, size_t size) {
     struct name name = without_port(host, size);
     return name.size > 0 && !guard->has_separate_ports && !names(guard->client_url, name) &&
-           (names(guard->advertise_url, name) || member_names(guard->node, name));
+           (names(guard->advertise_url, name) || member_names(guard->node, name, false));
 }
 
 /* A source of a Content-Security-Policy, which has no form for an IPv6 address; " HOST:*". */
 static void add_source(const char *url, char *text, size_t size) {
-    char source[MEMBERS_URL_SIZE + 4];
+    char source[MEMBERS_URLS_SIZE + 4];
     struct name host = host_of(url);
     size_t used = strlen(text);
     int added = snprintf(source, sizeof source, " %.*s:*", (int)host.size, host.text);
@@ -132,7 +150,11 @@ void guard_write_sources(const struct guard *guard, char *text, size_t size) {
         add_source(*at, text, size);
     }
     for (size_t i = 0; i < status.members.count; i++) {
+        char url[MEMBERS_URLS_SIZE];
         add_source(status.members.list[i].url, text, size);
+        for (const char *urls = status.members.list[i].profile.client_urls; copy_next_url(&urls, url);) {
+            add_source(url, text, size);
+        }
     }
 }
 

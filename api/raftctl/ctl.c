@@ -97,6 +97,9 @@ static const char *cure_of_distrust(const char *detail) {
     if (strstr(detail, "does not match") != NULL) {
         return "; use the host name of its certificate in --endpoints";
     }
+    if (strstr(detail, "require a client certificate") != NULL) {
+        return "; add --tls-cert and --tls-key";
+    }
     return "; name its certificate authority with --tls-ca or RAFTCTL_TLS_CA";
 }
 

@@ -135,12 +135,11 @@ bool peer_hosts_match(struct peer_hosts *hosts, struct certificate_identity *cer
     return false;
 }
 
-const char *peer_hosts_find_applicant(const struct message_request *message) {
-    const struct members_member *sender = NULL;
-    if (message->kind == MESSAGE_PROBE) {
-        sender = members_find(&message->probe.list, message->address.from);
-    } else if (message->kind == MESSAGE_CHANGE && message->change.change.own && message->change.change.kind != CHANGE_PUT) {
-        sender = members_find(&message->change.change.members, message->address.from);
+bool peer_hosts_is_applicant(struct certificate_identity *certificate, const struct message_request *message) {
+    if (message->kind != MESSAGE_CHANGE) {
+        return message->kind == MESSAGE_PROBE && certificate_identity_has_any_host(certificate);
     }
-    return sender != NULL ? sender->url : NULL;
+    const struct change *change = &message->change.change;
+    const struct members_member *sender = members_find(&change->members, message->address.from);
+    return change->own && change->kind != CHANGE_PUT && sender != NULL && peer_hosts_match_url(certificate, sender->url);
 }

@@ -30,8 +30,8 @@ bool peer_hosts_match_url(struct certificate_identity *certificate, const char *
 bool peer_hosts_match(struct peer_hosts *hosts, struct certificate_identity *certificate, raft_node_id id,
                       const struct members *members, uint64_t now_ms);
 
-/* Returns the URL that a node outside the cluster gives as its own, in a probe or in its request to join. Returns NULL for
- * all other messages. */
-const char *peer_hosts_find_applicant(const struct message_request *message);
+/* Returns true if a node outside the cluster may send the message: a probe, with a certificate for any host, or its own
+ * request to join, with a certificate for the URL in it. */
+bool peer_hosts_is_applicant(struct certificate_identity *certificate, const struct message_request *message);
 
 #endif

@@ -133,7 +133,7 @@ class OpenPortsTest(KubeadmTest):
         member = self.create_member(1)
         member.peer_url = f"http://localhost:{member.peer_port}"
         self.start_cluster([member], listen_client_urls=client_urls.format(member.port), listen_peer_urls="http://localhost:0",
-                           initial_advertise_peer_urls=member.peer_url)
+                           initial_advertise_peer_urls=member.peer_url, advertise_client_urls=f"{member.client_url},http://second.test:2379")
         return member, int(re.findall(r"serving clients on http://\S+:(\d+)", member.log())[-1])
 
     def test_programs_may_send_any_host_but_pages_may_not(self):
@@ -149,6 +149,7 @@ class OpenPortsTest(KubeadmTest):
         self.assertEqual(status("POST", "/v3/kv/range", Host=f"127.0.0.1:{port}", Origin="http://elsewhere.test"), 403)
         self.assertEqual(status("POST", "/v3/kv/range", Host=f"127.0.0.1:{port}", Origin=f"http://127.0.0.1:{port}"), 200)
         self.assertEqual(member.ask("POST", "/v3/kv/range", {"key": encode("a")}, {"Origin": member.client_url}).status, 200)
+        wait_for(lambda: status("GET", "/v1/log", Host="second.test:2379", Accept_Language="en") == 200, "every advertised host is known")
         if has_ipv6():
             self.assertEqual(request("::1", port, None, "GET", "/version").status, 200)
 

@@ -80,7 +80,9 @@ static void list(struct members_live *live, raft_node_id id, const char *url) {
     }
     place->id = id;
     snprintf(place->url, sizeof place->url, "%s", url);
-    if (place->client_url[0] == '\0' && !live->api->guard.has_separate_ports) {
+    if (place->client_url[0] == '\0' &&
+        !client_urls_find_listed(members_find(&live->status.members, id), place->client_url) &&
+        !live->api->guard.has_separate_ports) {
         snprintf(place->client_url, sizeof place->client_url, "%s", url);
     }
 }

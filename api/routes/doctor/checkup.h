@@ -130,6 +130,7 @@ struct checkup_unstarted {
 
 struct checkup {
     raft_node_id self;
+    bool has_etcd_options;                        /* The node was started with etcd's options, so the commands use these. */
     char client_url[MEMBERS_URL_SIZE];            /* Of the node that was asked. */
     char cluster_id[STORAGE_CLUSTER_ID_SIZE + 1]; /* Its own; empty: none. */
     raft_node_id leader;                          /* As it knows it. */

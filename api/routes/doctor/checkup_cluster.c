@@ -92,6 +92,9 @@ static void look_at_voters(const struct checkup *checkup, struct checkup_finding
         const char *url = checkup_join_url(checkup, 0);
         checkup_say(found->command, "raftd --id ID --join %s ...   # on two more machines%s", url,
                     is_loopback(url) ? "; first start this node with --listen and --advertise, and join that URL" : "");
+        if (checkup->has_etcd_options) {
+            checkup_say(found->command, "etcdctl member add NAME --peer-urls URL   # for two more machines");
+        }
     } else if (voters > 0 && voters % 2 == 0) {
         struct checkup_finding *found = checkup_add(findings, CHECKUP_WARNING, "even_voters", 0);
         checkup_say(found->problem, "an even number of voters tolerates no more failures than one voter fewer");
@@ -100,6 +103,10 @@ static void look_at_voters(const struct checkup *checkup, struct checkup_finding
         checkup_say(found->command,
                     "raftd --id ID --join %s ...   # one more; or remove one: curl -X DELETE %s/v1/members/ID",
                     checkup_join_url(checkup, 0), checkup->client_url);
+        if (checkup->has_etcd_options) {
+            checkup_say(found->command,
+                        "etcdctl member add NAME --peer-urls URL   # one more; or: etcdctl member remove ID");
+        }
     }
 }
 

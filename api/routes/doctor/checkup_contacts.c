@@ -96,6 +96,9 @@ static void tell_elsewhere(const struct checkup *checkup, const struct checkup_n
                     "mv DIR DIR.old; raftd --id %" PRIu64
                     " --replace ...   # if that data is old; otherwise correct the host name or port of %s",
                     node->id, node->url);
+    } else if (checkup->has_etcd_options) {
+        checkup_say(found->command, "raftd doctor CLIENT-URL   # of the node at %s: is that cluster the one in use?",
+                    node->url);
     } else {
         checkup_say(found->command, "raftd doctor %s   # is that cluster the one in use?", node->url);
     }
@@ -146,6 +149,11 @@ static void tell_refusal(const struct checkup *checkup, size_t place, const stru
                     "renew --tls-cert and --tls-key of node %" PRIu64 ": signed by an authority in --tls-ca of all "
                     "nodes, not expired, for the host name in %s; raftd reloads the files automatically",
                     node->id, node->url);
+    }
+    if (checkup->has_etcd_options && view->refusal != CHECKUP_TOKEN_REFUSED) {
+        checkup_say(found->command,
+                    "replace the rejected --peer-cert-file: it must be signed by an authority in --peer-trusted-ca-file of "
+                    "all members, and valid for the host in its member's peer URL; raftd reloads the files automatically");
     }
 }
 

@@ -177,9 +177,11 @@ static void look_at_certificate(const struct checkup *checkup, const struct chec
                 left_s == 0 ? "has expired" : "expires soon");
     checkup_say(found->evidence, "%" PRIu64 " hours are left", left_s / 3600);
     checkup_say(found->command,
-                "replace the files of --tls-cert and --tls-key of node %" PRIu64 "; if its authority expires, first add "
-                "a new one to --tls-ca of all nodes; raftd reloads the files automatically",
-                node->id);
+                "replace the files of %s of node %" PRIu64 "; if its authority expires, first add "
+                "a new one to %s of all nodes; raftd reloads the files automatically",
+                checkup->has_etcd_options ? "--cert-file and --peer-cert-file, with their keys,"
+                                          : "--tls-cert and --tls-key",
+                node->id, checkup->has_etcd_options ? "the trusted CA files" : "--tls-ca");
 }
 
 static void look_at_tokens(const struct checkup_node *node, struct checkup_findings *findings) {

@@ -180,7 +180,7 @@ bool checkup_take_status(struct checkup *checkup, size_t place, size_t time, con
 
 enum checkup_reach checkup_why_not(const char *url, const char *why) {
     /* Any known token suffices between nodes, so over TLS a 403 is about the certificate. */
-    bool forbidden = strncmp(why, "answers 403", 11) == 0;
+    bool forbidden = strncmp(why, "answers 403", 11) == 0 || strstr(why, "rejects the TLS handshake") != NULL;
     if (strncmp(why, "answers 401", 11) == 0 || (forbidden && strncmp(url, "https:", 6) != 0)) {
         return CHECKUP_TOKEN_REFUSED;
     }

@@ -236,6 +236,7 @@ static struct checkup_node *include(struct checkup *checkup, raft_node_id id, co
 static void list(struct checkup *checkup, const struct request *request, const struct node_status *status) {
     const struct api *api = request->api;
     checkup->self = status->id;
+    checkup->has_etcd_options = api->options.listener_count > 0;
     checkup->has_names = status->profile.name[0] != '\0';
     checkup->leader = status->raft.leader;
     checkup->term = status->raft.hard_state.term;
