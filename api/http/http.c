@@ -324,6 +324,7 @@ struct http *http_create(struct api *api) {
         secured = secured || api->listeners[i].tls;
         plain = plain || !api->listeners[i].tls;
     }
+    plain = plain || !secured;
     http->daemons[PLAIN] = plain ? start(http, false) : NULL;
     http->daemons[SECURED] = secured ? start(http, true) : NULL;
     if ((plain && http->daemons[PLAIN] == NULL) || (secured && http->daemons[SECURED] == NULL) ||
