@@ -37,7 +37,9 @@ void requests_in_flight_send(struct node *node, const struct members_member *to,
     const char *elsewhere = NULL;
     if (request->kind != MESSAGE_PROBE) {
         contacts_asked(node, to->id);
-        elsewhere = contacts_elsewhere(node, to);
+        /* A node requests a change for itself at a URL that has just responded to a probe. */
+        bool is_probed = request->kind == MESSAGE_CHANGE && request->change.forward;
+        elsewhere = is_probed ? NULL : contacts_elsewhere(node, to);
     }
     call->elsewhere = elsewhere != NULL;
     traces_sent(node, to->id, request, context);

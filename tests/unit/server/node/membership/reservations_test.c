@@ -127,6 +127,26 @@ START_TEST(lost_claim_is_repeated) {
 }
 END_TEST
 
+/* The node is cut off, removed and added again, while the only other member moves. Its failing pre-votes must not divert
+ * its claim to the old URL in its list. */
+START_TEST(claim_goes_to_the_url_that_has_responded) {
+    struct cluster *cluster = form_named(3, 3);
+    cluster_kill(cluster, 2);
+    cluster_await_leader(cluster);
+    ck_assert_int_eq(await_code(members_by_id(cluster, 0, CHANGE_REMOVE, 2)), PROBLEM_NONE);
+    ck_assert_int_eq(await_code(members_by_id(cluster, 0, CHANGE_REMOVE, 1)), PROBLEM_NONE);
+    cluster_kill(cluster, 1);
+    struct members_member moved = {.id = 1, .url = "http://elsewhere:2380"};
+    ck_assert_int_eq(request_change(cluster, CHANGE_RELOCATE, moved), PROBLEM_NONE);
+    strcpy(cluster->members[0].url, moved.url);
+    ck_assert_int_eq(reserve(cluster, 2, true), PROBLEM_NONE);
+    cluster->members[2].options.join_url = cluster->members[0].url;
+    cluster_start(cluster, 2);
+    members_await(cluster, 0, "1,3");
+    cluster_destroy(cluster);
+}
+END_TEST
+
 START_TEST(learner_stays_one_until_it_is_promoted) {
     struct cluster *cluster = form_named(2, 1);
     ck_assert_int_eq(reserve(cluster, 1, false), PROBLEM_NONE);
@@ -237,6 +257,7 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, unstarted_voter_is_in_no_majority_and_is_never_given_up);
     tcase_add_loop_test(tcase, next_leader_finishes_the_addition, 0, 12);
     tcase_add_test(tcase, lost_claim_is_repeated);
+    tcase_add_test(tcase, claim_goes_to_the_url_that_has_responded);
     tcase_add_test(tcase, learner_stays_one_until_it_is_promoted);
     tcase_add_test(tcase, removed_reservation_admits_no_node);
     tcase_add_test(tcase, place_is_claimed_by_one_disk_only);
