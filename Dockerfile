@@ -2,7 +2,7 @@
 # bookworm or trixie
 ARG DEBIAN=bookworm
 FROM debian:$DEBIAN-slim AS build
-RUN apt-get update && apt-get install -y --no-install-recommends gcc libc6-dev make libmicrohttpd-dev libnghttp2-dev libcurl4-gnutls-dev libgnutls28-dev libleveldb-dev libcjson-dev libyaml-dev && rm -rf /var/lib/apt/lists/* /var/cache/apt/*
+RUN apt-get update && apt-get install -y --no-install-recommends gcc libc6-dev make libmicrohttpd-dev libnghttp2-dev libcurl4-gnutls-dev libgnutls28-dev libleveldb-dev libcjson-dev libsqlite3-dev libyaml-dev && rm -rf /var/lib/apt/lists/* /var/cache/apt/*
 WORKDIR /src
 # No more than the programs are made of, so that a changed page of the manual compiles nothing.
 COPY Makefile VERSION ./
@@ -11,14 +11,15 @@ COPY admin-ui admin-ui
 COPY storage storage
 COPY server server
 COPY api api
-RUN make -j"$(nproc)" BUILD=/build /build/raftd /build/raftctl /build/claim-directory && strip /build/raftd /build/raftctl /build/claim-directory
+RUN make -j"$(nproc)" BUILD=/build all /build/claim-directory && strip /build/raftd /build/raftctl /build/claim-directory /build/machines/sqlite.so
 
 FROM debian:$DEBIAN-slim
-RUN apt-get update && apt-get install -y --no-install-recommends libmicrohttpd12 libnghttp2-14 libcurl3-gnutls libgnutls30 libleveldb1d libcjson1 libyaml-0-2 etcd-client && rm -rf /var/lib/apt/lists/* /var/cache/apt/* \
+RUN apt-get update && apt-get install -y --no-install-recommends libmicrohttpd12 libnghttp2-14 libcurl3-gnutls libgnutls30 libleveldb1d libcjson1 libsqlite3-0 libyaml-0-2 etcd-client && rm -rf /var/lib/apt/lists/* /var/cache/apt/* \
     && useradd --system --uid 8001 --home-dir /var/lib/raftd --shell /usr/sbin/nologin raftd \
     && install -d -o raftd -g raftd -m 700 /var/lib/raftd /backups \
     && install -d -o raftd -g raftd /var/lib/etcd && ln -s raftd /usr/bin/etcd && ln -s /usr/bin/etcdctl /usr/local/bin/etcdctl
 COPY --from=build /build/raftd /build/raftctl /usr/bin/
+COPY --from=build /build/machines/sqlite.so /usr/lib/raftd/machines/
 COPY server/package/container.sh /usr/bin/raftd-container
 # These precede /usr/bin in PATH, and supply the token that the container has created.
 COPY server/package/container-token.sh /usr/local/bin/raftctl

@@ -8,7 +8,7 @@
 #include "server/common/diagnostics.h"
 #include "server/common/heap.h"
 #include "server/machine/plugin/machine_exec.h"
-#include "server/machine/plugin/machine_library.h"
+#include "server/machine/plugin/shipped.h"
 #include "server/bootstrap/marks.h"
 #include "server/node/node.h"
 #include "server/options/options.h"
@@ -82,7 +82,7 @@ static enum raftd_end open_machine(struct raftd *node, const struct machine *giv
         node->watched.program = true;
         return *machine != NULL ? RAFTD_ENDED : fail(node, RAFTD_WRONG_OPTION, "--machine: %s", program.text);
     }
-    *machine = machine_library_open(path, &library);
+    *machine = strchr(path, '/') != NULL ? machine_library_open(path, &library) : machine_shipped_open(path, &library);
     return *machine != NULL ? RAFTD_ENDED : fail(node, RAFTD_WRONG_OPTION, "--machine: %s", library.text);
 }
 

@@ -10,10 +10,10 @@ refuse() {
     echo "new-machine: $1" >&2
     exit 2
 }
-[ -n "$name" ] || refuse "which one? make new-machine NAME=mine"
+[ -n "$name" ] || refuse "the name is missing: make new-machine NAME=mine, or new-machine mine [FOLDER]"
 case $name in
 *[!A-Za-z0-9._-]* | .* | -*) refuse "NAME is letters, digits, '.', '_' and '-', and begins with a letter, digit or '_': $name" ;;
-hashmap | register) refuse "$name is a machine that ships with raftd" ;;
+hashmap | register | etcd | sqlite) refuse "$name is a machine that ships with raftd" ;;
 esac
 [ "${#name}" -le 64 ] || refuse "NAME has at most 64 characters"
 [ ! -e "$folder" ] || refuse "$folder is there already, and nothing is overwritten"

@@ -11,6 +11,8 @@ INCLUDE_DIR := $(DESTDIR)$(PREFIX)/include/raftd
 DOC_DIR := $(DESTDIR)$(PREFIX)/share/doc/raftd
 MAN_DIR := $(DESTDIR)$(PREFIX)/share/man
 COMPLETION_DIR := $(DESTDIR)$(PREFIX)/share/bash-completion/completions
+MACHINE_DIR := $(DESTDIR)$(PREFIX)/lib/raftd/machines
+DATA_DIR := $(DESTDIR)$(PREFIX)/share/raftd
 UNIT_DIR := $(DESTDIR)$(PREFIX)/lib/systemd/system
 
 # The timestamp of generated files: that of the last commit, or of the file VERSION without git.
@@ -31,6 +33,13 @@ install: all $(BUILD)/raftd.8 $(BUILD)/raftctl.1 install-libraries ## install pr
 	install -m 755 $(BUILD)/raftd $(BIN_DIR)/raftd
 	install -m 755 $(BUILD)/raftctl $(BIN_DIR)/raftctl
 	install -m 644 server/machine/machine.h $(INCLUDE_DIR)/machine.h
+	install -d $(MACHINE_DIR) $(DATA_DIR)/skeleton $(DATA_DIR)/examples
+	install -m 644 $(BUILD)/machines/sqlite.so $(MACHINE_DIR)
+	install -m 755 server/machine/new-machine.sh $(DATA_DIR)/new-machine
+	ln -sf ../../include/raftd/machine.h $(DATA_DIR)/machine.h
+	install -m 644 $(wildcard server/machine/skeleton/*) $(DATA_DIR)/skeleton
+	install -m 644 $(wildcard server/machine/examples/*.c) $(DATA_DIR)/examples
+	install -m 755 $(wildcard server/machine/examples/*.py) $(DATA_DIR)/examples
 	install -m 644 LICENSE $(wildcard README.md CHANGELOG.md SECURITY.md api/openapi.json) $(DOC_DIR)
 	install -d $(DOC_DIR)/docs $(DOC_DIR)/examples
 	install -m 644 $(wildcard docs/*.md) $(DOC_DIR)/docs
@@ -48,7 +57,7 @@ install: all $(BUILD)/raftd.8 $(BUILD)/raftctl.1 install-libraries ## install pr
 uninstall: uninstall-libraries ## remove what install installed
 	rm -f $(BIN_DIR)/raftd $(MAN_DIR)/man8/raftd.8 $(COMPLETION_DIR)/raftd $(UNIT_DIR)/raftd.service
 	rm -f $(BIN_DIR)/raftctl $(MAN_DIR)/man1/raftctl.1 $(COMPLETION_DIR)/raftctl
-	rm -rf $(INCLUDE_DIR) $(DOC_DIR)
+	rm -rf $(INCLUDE_DIR) $(DOC_DIR) $(DATA_DIR) $(dir $(MACHINE_DIR))
 
 # The package has its own build directory, so that it leaves other builds unchanged. DEB_BUILD=build reuses the objects of `make`.
 DEB_BUILD ?= build/deb

@@ -2,7 +2,7 @@
 $(BUILD)/include/raftd/machine.h: server/machine/machine.h
 	@mkdir -p $(@D)
 	@cp $< $@
-MACHINE_CFLAGS = $(ALL_CFLAGS:-I.=-I$(BUILD)/include) -fPIC -fvisibility=default
+MACHINE_CFLAGS = $(ALL_CFLAGS:-I.=-I$(BUILD)/include) -fPIC -fvisibility=default -ffile-prefix-map=$(BUILD)=build
 define machine_library
 $$(BUILD)/$(1)/%.so: $(2)/%.c $$(BUILD)/include/raftd/machine.h $$(BUILD)/flags
 	@mkdir -p $$(@D)
@@ -10,13 +10,12 @@ $$(BUILD)/$(1)/%.so: $(2)/%.c $$(BUILD)/include/raftd/machine.h $$(BUILD)/flags
 endef
 $(eval $(call machine_library,machines,server/machine/examples))
 
-# The SQLite state machine needs libsqlite3-dev. If that cannot be installed, the build skips it with a message.
+# The SQLite state machine ships as a library, so that raftd does not depend on SQLite.
 SQLITE_MACHINE := $(wildcard server/machine/sqlite/*.c)
-$(BUILD)/machines/sqlite.so: $(SQLITE_MACHINE) $(wildcard server/machine/sqlite/*.h) $(BUILD)/include/raftd/machine.h $(BUILD)/flags
+$(BUILD)/machines/sqlite.so: $(SQLITE_MACHINE) $(wildcard server/machine/sqlite/*.h) $(BUILD)/include/raftd/machine.h $(BUILD)/flags | $(SETUP)-build
 	@mkdir -p $(@D)
-	@there() { echo '#include <sqlite3.h>' | $(CC) -E - >/dev/null 2>&1; }; there || .ci/setup machines || true; \
-	if there; then printf '  %-7s %s\n' link $@; $(CC) $(MACHINE_CFLAGS) -shared -o $@ $(SQLITE_MACHINE) -lsqlite3 -lm; \
-	else echo "the machine sqlite is left out: there is no sqlite3.h (Debian: libsqlite3-dev)"; fi
+	$(call say,link)$(CC) $(MACHINE_CFLAGS) $(filter -Wl$(comma)%,$(ALL_LDFLAGS)) -shared -o $@ $(SQLITE_MACHINE) -lsqlite3 -lm
+all: $(BUILD)/machines/sqlite.so
 EXAMPLE_MACHINES := $(patsubst server/machine/examples/%.c,$(BUILD)/machines/%.so,$(wildcard server/machine/examples/*.c)) $(BUILD)/machines/sqlite.so
 
 .PHONY: machines

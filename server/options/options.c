@@ -107,7 +107,7 @@ static bool read_value(const struct option *option, const struct given *given, s
         }
         return true;
     case OPTION_MACHINE:
-        if (strchr(text, '/') != NULL) {
+        if (strchr(text, '/') != NULL || strcmp(text, "sqlite") == 0) {
             options->machine_path = memory_text(text, strlen(text));
             return true;
         }
@@ -115,7 +115,7 @@ static bool read_value(const struct option *option, const struct given *given, s
         return options->machine != NULL ||
                fail_value(
                    option, given, out_message,
-                   "a state machine: hashmap, register, etcd, a library like ./mine.so, or a program like exec:./mine");
+                   "a state machine: hashmap, register, etcd, sqlite, a library like ./mine.so, or a program like exec:./mine");
     case OPTION_LOG_LEVEL:
         return diagnostics_level_parse(text, field) ||
                fail_value(option, given, out_message, "debug, info, warning or error");

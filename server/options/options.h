@@ -82,7 +82,7 @@ struct options {
     bool replace;
     char *restore_file;            /* Owned; NULL: not given. */
     const struct machine *machine; /* NULL: the library at machine_path has it. */
-    char *machine_path;            /* Owned; NULL: a machine that ships. */
+    char *machine_path;            /* Owned; NULL: a built-in machine. Without a slash, a library that ships. */
     uint32_t heartbeat_ms;
     uint32_t election_timeout_ms;
     char *backup_dir; /* Owned; NULL: none. */

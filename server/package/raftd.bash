@@ -14,7 +14,7 @@ _raftd() {
         ;;
     --log-level) mapfile -t COMPREPLY < <(compgen -W 'debug info warning error' -- "$word") && return ;;
     --log-format) mapfile -t COMPREPLY < <(compgen -W 'text json' -- "$word") && return ;;
-    --machine) mapfile -t COMPREPLY < <(compgen -W 'hashmap register etcd' -f -- "$word") && return ;;
+    --machine) mapfile -t COMPREPLY < <(compgen -W 'hashmap register etcd sqlite' -f -- "$word") && return ;;
     esac
     if [[ $word == -* ]]; then
         mapfile -t COMPREPLY < <(compgen -W "$(grep -oE -- '--[a-z][a-z0-9-]*' <<<"$help" | sort -u)" -- "$word")

@@ -63,7 +63,7 @@ Description: replicated state machines over HTTP
  A node of a Raft cluster: commands are proposed and state is queried with HTTP
  and JSON, on any node, by curl or a browser. Commands are on the disks of a
  majority before they are answered. Ships with the state machines hashmap (keys
- and values) and register.
+ and values), etcd, sqlite and register, and a skeleton for your own.
  .
  With raftctl, a command line for clusters, and the libraries libraft (the
  consensus module by itself), libraftclient and libraftd (a whole node) for

@@ -73,8 +73,9 @@ check "a program can be named"
 ! docker run --rm raftd health >/dev/null 2>&1 || fail "a subcommand of raftd can be given"
 check "a subcommand of raftd can be given"
 
-start_container raftd --listen 0.0.0.0:9001 --advertise http://localhost:9001 --insecure
+start_container raftd --listen 0.0.0.0:9001 --advertise http://localhost:9001 --insecure --machine sqlite
 until_true 30 "the health check finds another port" is_healthy
+succeeds "the image has SQLite" docker exec "$name" raftctl --endpoints http://localhost:9001 query '{"sql":"SELECT 1"}'
 
 echo "admin first" >"$secret/tokens"
 chmod -R a+rX "$secret"
