@@ -1,5 +1,6 @@
 #include "api/etcd/internal.h"
 
+#include "api/grpc/grpc.h"
 #include "server/base/memory.h"
 #include "server/machine/etcd/etcd.h"
 #include "server/machine/etcd/txn.h"
@@ -26,6 +27,9 @@ void gateway_call_end(struct gateway_call *call) {
     if (call->handling) { /* gateway_call_begin frees it when the handler returns. */
         return;
     }
+    if (call->request != NULL) { /* The gRPC server counts its own calls. */
+        grpc_counters_find(grpc_counters(call->api->grpc), &call->method->rpc)->handled[call->code]++;
+    }
     if (call->release != NULL) {
         call->release(call->state);
     }
@@ -44,6 +48,7 @@ void gateway_call_cancel(struct gateway_call *call) {
     } else {
         gateway_withdraw(call);
     }
+    call->code = GRPC_CANCELLED;
     if (call->rpc != NULL) { /* The transport may still send a status. */
         call->rpc->may_take_effect = call->may_take_effect;
     }

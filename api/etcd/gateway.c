@@ -51,4 +51,5 @@ const struct extension_api gateway_api = {
     .destroy = destroy_gateway,
     .turn = run_turn,
     .recheck_access = recheck_access,
+    .write_metrics = gateway_write_metrics,
 };

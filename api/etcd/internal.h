@@ -101,6 +101,7 @@ struct gateway_call {
     void (*release)(void *state);                  /* Frees `state` when the call ends; may be NULL. */
     void (*on_drained)(struct gateway_call *call); /* Called when a stream has space again. */
     void (*on_cancel)(struct gateway_call *call);  /* Called on disconnect; defaults to gateway_withdraw. */
+    unsigned code;                                 /* The status of a JSON call, for the metrics. */
     bool may_take_effect;                          /* A command of the call has taken effect, or still may. */
     bool handling;                                 /* The handler is running. */
     bool ended;                                    /* The call ended while its handler was running. */

@@ -3,6 +3,7 @@
 
 #include "api/http/revocation.h"
 
+#include "api/grpc/grpc.h"
 #include "server/base/memory.h"
 
 #include <inttypes.h>
@@ -67,6 +68,7 @@ static void respond_listing(struct gateway_call *call, struct etcd_listing *list
 
 static void fail_call(struct gateway_call *call, const struct gateway_error *error) {
     gateway_json_fail(call->request, error);
+    call->code = error->code;
     gateway_call_end(call);
 }
 
@@ -95,6 +97,7 @@ static void end_stream(struct gateway_call *call) {
 
 static void fail_stream(struct gateway_call *call, const struct gateway_error *error) {
     gateway_json_stream_end(call->json_stream, error);
+    call->code = error->code;
     gateway_call_end(call);
 }
 
@@ -138,6 +141,7 @@ static struct gateway_call *create_call(struct request *request) {
     call->principal = request->who;
     call->begun_us = request->begun_us;
     call->pending = (struct gateway_pending){.wait = {GATEWAY_TIMEOUT_MS, true}};
+    grpc_counters_find(grpc_counters(call->api->grpc), &call->method->rpc)->started++;
     return call;
 }
 
@@ -173,11 +177,13 @@ static bool dispatch_call(struct request *request, const struct buffer *body, st
     valid = etcd_message_read(schema, call->request_json, message, &arena, out_why);
     if (valid && gateway_blocking_outage(call->api) != NULL && !is_local_call(call, message)) {
         request_close(request);
+        call->code = GRPC_UNAVAILABLE;
         gateway_call_end(call);
     } else if (valid && call->method->streams) {
         if (open_stream(call)) {
             (void)gateway_call_begin(call, message);
         } else {
+            call->code = GRPC_UNAVAILABLE;
             gateway_call_end(call);
         }
     } else if (valid && !gateway_call_begin(call, message)) {

@@ -9,4 +9,7 @@ bool gateway_owns(const char *path, size_t size);
 const struct route *gateway_find_route(const char *method, const char *path, size_t size, char out_allow[ROUTE_ALLOW_SIZE]);
 const struct grpc_method *gateway_find_method(const char *path, size_t size);
 
+/* Writes etcd's series for /metrics (metrics.c). */
+void gateway_write_metrics(const struct api *api, const struct node_status *status, struct exposition *text);
+
 #endif

@@ -57,6 +57,20 @@ static void audit_call(const struct grpc_stream *stream, unsigned status, const 
     auditing_write(call->api, stream->connection->channel.descriptor, &line);
 }
 
+void grpc_stream_count_start(struct grpc_stream *stream, const struct grpc_method *method) {
+    stream->counted = method;
+    if (method != NULL) {
+        grpc_counters_find(&stream->connection->grpc->counters, method)->started++;
+    }
+}
+
+void grpc_stream_count_end(struct grpc_stream *stream, enum grpc_code code) {
+    if (stream->counted != NULL) {
+        grpc_counters_find(&stream->connection->grpc->counters, stream->counted)->handled[code]++;
+        stream->counted = NULL;
+    }
+}
+
 void grpc_stream_record(struct grpc_stream *stream, enum grpc_code code, const char *problem) {
     struct grpc_call *call = &stream->call;
     if (stream->recorded) {

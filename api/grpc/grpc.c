@@ -51,6 +51,7 @@ void grpc_destroy(struct grpc *grpc) {
     if (grpc->events >= 0) {
         close(grpc->events);
     }
+    grpc_counters_clear(&grpc->counters);
     free(grpc);
 }
 
@@ -97,6 +98,10 @@ void grpc_add_connection(struct grpc *grpc, const struct accepted_connection *ac
     }
     grpc_schedule_sweep(grpc, connection->begun_ms + GRPC_HANDSHAKE_MS);
     grpc_connection_wake(connection);
+}
+
+struct grpc_counters *grpc_counters(struct grpc *grpc) {
+    return &grpc->counters;
 }
 
 int grpc_descriptor(const struct grpc *grpc) {

@@ -10,7 +10,7 @@
 #ifndef RAFTD_API_GRPC_H
 #define RAFTD_API_GRPC_H
 
-#include "api/grpc/call.h"
+#include "api/grpc/counters.h"
 #include "api/http/acceptor.h"
 
 enum {
@@ -56,6 +56,9 @@ void grpc_destroy(struct grpc *grpc);
 
 /* Takes ownership of an accepted connection and serves it, with TLS if `secured` is set. */
 void grpc_add_connection(struct grpc *grpc, const struct accepted_connection *accepted, bool secured);
+
+/* Returns the counts of all calls. Another transport of the same methods may add its calls. */
+struct grpc_counters *grpc_counters(struct grpc *grpc);
 
 int grpc_descriptor(const struct grpc *grpc);
 uint64_t grpc_timeout_ms(const struct grpc *grpc, uint64_t now_ms);

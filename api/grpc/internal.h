@@ -34,7 +34,8 @@ struct grpc_stream {
     struct grpc_stream *previous;
     struct grpc_stream *next;
     struct grpc_stream *next_drained;
-    struct grpc_http_stream *http; /* Owned; NULL: the stream carries a gRPC call. */
+    struct grpc_http_stream *http;     /* Owned; NULL: the stream carries a gRPC call. */
+    const struct grpc_method *counted; /* The method for which the call counts as started; NULL: none. */
     int32_t id;
     bool open;            /* The method has begun, and has neither ended nor been cancelled. */
     bool half_closed;     /* The client has closed its side of the stream. */
@@ -151,6 +152,7 @@ struct grpc {
     uint64_t certificate_delay_until_ms; /* Until then, new connections with an invalid certificate are delayed. */
     struct grpc_refusal refusals[GRPC_REFUSALS_MAX]; /* A ring buffer. */
     size_t refusal_count;
+    struct grpc_counters counters;
     bool draining; /* grpc_drain was called. */
     bool stopping; /* grpc_stop was called. */
     char input[GRPC_INPUT_BYTES];
@@ -292,6 +294,9 @@ void grpc_stream_record(struct grpc_stream *stream, enum grpc_code code, const c
 void grpc_stream_record_rejected(struct grpc_stream *stream, enum grpc_code code, const char *problem);
 /* Records that the client has abandoned the call, unless an outcome is already recorded. */
 void grpc_stream_record_abandoned(struct grpc_stream *stream);
+/* Count a call as started, and once as ended. A `method` of NULL is not counted. */
+void grpc_stream_count_start(struct grpc_stream *stream, const struct grpc_method *method);
+void grpc_stream_count_end(struct grpc_stream *stream, enum grpc_code code);
 
 /* -- outgoing.c: responses -- */
 

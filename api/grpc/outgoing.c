@@ -126,6 +126,7 @@ static void enqueue_message(struct grpc_stream *stream, const struct grpc_outgoi
         grpc_schedule_sweep(stream->connection->grpc, stream->progress_ms + GRPC_STALLED_MS);
     }
     grpc_stream_record(stream, GRPC_OK, NULL);
+    stream->connection->grpc->counters.sent_bytes += message->size;
     for (size_t i = 0; i < 4; i++) {
         message->prefix[1 + i] = (unsigned char)(message->size >> (8 * (3 - i)));
     }

@@ -59,6 +59,7 @@ void grpc_stream_destroy(struct grpc_stream *stream) {
         grpc_stream_record_abandoned(stream);
     }
     cancel_method(stream);
+    grpc_stream_count_end(stream, stream->refused ? GRPC_UNAVAILABLE : GRPC_CANCELLED);
     if (stream->drained) {
         unlink_drained(stream);
     }
@@ -87,6 +88,7 @@ static void end_call(struct grpc_stream *stream, enum grpc_code code, const char
         text = status.text;
     }
     grpc_stream_record(stream, code, stream->call.problem);
+    grpc_stream_count_end(stream, code);
     stream->open = false;
     grpc_anonymous_close(stream);
     if (grpc_stream_try_refuse(stream)) {
@@ -216,6 +218,7 @@ void grpc_stream_begin(struct grpc_stream *stream, bool has_body) {
         return;
     }
     call->begun_us = propose_latency_now_us();
+    grpc_stream_count_start(stream, method);
     struct problem problem;
     bool allowed = grpc_stream_authenticate(stream, method, &problem);
     if (!check_preconditions(stream, method)) {
@@ -299,6 +302,7 @@ void grpc_stream_receive(struct grpc_stream *stream, const char *bytes, size_t s
             if (!stream->has_message) {
                 grpc_stream_check_repetition(stream, message, length);
             }
+            stream->connection->grpc->counters.received_bytes += length;
             stream->has_message = true;
             stream->message_due_ms = UINT64_MAX;
             stream->call.method->message(&stream->call, message, length);

@@ -7,7 +7,9 @@
 #include "server/common/problem.h"
 
 struct api;
+struct exposition;
 struct grpc_method;
+struct node_status;
 struct request;
 
 struct extension_api {
@@ -26,6 +28,8 @@ struct extension_api {
     void (*recheck_access)(void *state);
     /* Returns the gRPC method with this path (api/grpc/call.h), or NULL. If the member is NULL, gRPC is not served. */
     const struct grpc_method *(*find_method)(const char *path, size_t size);
+    /* Adds the series that this API's clients expect to /metrics. May be NULL. */
+    void (*write_metrics)(const struct api *api, const struct node_status *status, struct exposition *text);
 };
 
 #endif

@@ -3,6 +3,7 @@
 #include "api/routes/metrics.h"
 
 #include "api/http/answer.h"
+#include "api/http/extension_api.h"
 #include "api/metrics/exposition.h"
 #include "api/routes/metrics_traffic.h"
 #include "api/metrics/process.h"
@@ -221,6 +222,9 @@ void metrics_handle(struct request *request) {
     metrics_traffic_write(&text, api, status);
     write_options(&text, api);
     write_process(&text, api);
+    if (api->options.extension_api != NULL && api->options.extension_api->write_metrics != NULL) {
+        api->options.extension_api->write_metrics(api, status, &text);
+    }
     free(status);
     answer_written(request, &(struct answer){.status = 200, .content_type = EXPOSITION_TYPE}, &text.text);
 }

@@ -2,6 +2,7 @@
 
 #include "api/http/access.h"
 #include "api/http/answer.h"
+#include "api/http/connections.h"
 #include "api/http/http.h"
 
 /* The node may do what it was asked; nobody is left to hear of it. The ticket finds no request any more. */
@@ -16,6 +17,7 @@ static void hand_over(struct request *request, const struct message_request *mes
         return;
     }
     http_mark_peer(request, message->address.from);
+    peer_traffic_add(peers_traffic(request->api->peers), message->address.from, 0, body->size);
     request_wait(request, undo, NULL);
     node_receive(request->api->node, message, body, http_ticket(request));
 }
@@ -60,6 +62,7 @@ void peer_reply(void *context, uint64_t ticket, const struct message_answer *ans
     bool refused = answer->problem.code != PROBLEM_NONE;
     struct json_writer writer = {0};
     message_answer_write(answer, &writer);
+    peer_traffic_add(peers_traffic(api->peers), request->connection->peer_id, writer.size, 0);
     answer_written(request,
                    &(struct answer){
                        .status = refused ? problem_status(answer->problem.code) : 200,

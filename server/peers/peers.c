@@ -32,6 +32,7 @@ struct peers {
     size_t waits_capacity;
     bool connecting; /* One more append connection is being made. */
     uint64_t last_ticket;
+    struct peer_traffic traffic;
     bool running;
     bool due; /* Something may have come, or is to set out: libcurl asks the system about each request when it runs. */
 };
@@ -193,6 +194,7 @@ static void post_json(struct peers *peers, const char *url, const struct message
     size_t size;
     char *text = json_writer_take(&writer, &size);
     post.body = buffer_take(text, size);
+    peer_traffic_add(&peers->traffic, post.to, size, 0);
     if (request->kind != MESSAGE_APPEND_ENTRIES || !append_connections_send(&peers->appends, &post, peers->token)) {
         post_by_exchange(peers, &post);
     }
@@ -210,6 +212,7 @@ static void post_bytes(struct peers *peers, const char *url, const struct messag
     char whole_url[PEERS_URL_SIZE];
     int url_size = snprintf(whole_url, sizeof whole_url, "%s/raft/v1/%s?%s", url, message_kind_name(request->kind), query);
     assert(url_size > 0 && (size_t)url_size < sizeof whole_url);
+    peer_traffic_add(&peers->traffic, exchange->to, install->size, 0);
     peers_exchange_post(exchange, whole_url, peers->bytes_headers, buffer_retain(install->buffer), install->bytes,
                         install->size, false, timeout_ms);
     start(peers, exchange);
@@ -228,6 +231,10 @@ static void send_message(void *context, const char *url, const struct message_re
 
 struct transport peers_transport(struct peers *peers) {
     return (struct transport){.context = peers, .send = send_message};
+}
+
+struct peer_traffic *peers_traffic(struct peers *peers) {
+    return &peers->traffic;
 }
 
 uint64_t peers_get(struct peers *peers, const char *url, uint32_t timeout_ms, peers_got got, void *context) {
@@ -283,6 +290,7 @@ static void report_answer(struct peers *peers, enum message_kind kind, uint64_t 
     size_t offset;
     struct message_answer answer;
     if (json_scan_message(text, size, &value, &offset) && message_answer_read(kind, status, value, &answer)) {
+        peer_traffic_add(&peers->traffic, answer.from, 0, size);
         peers->answered(peers->answered_context, token, TRANSPORT_ANSWERED, &answer, "");
         message_answer_clear(&answer);
     } else {

@@ -12,6 +12,7 @@
 #define RAFTD_PEERS_H
 
 #include "server/access/tls.h"
+#include "server/peers/peer_traffic.h"
 #include "server/peers/transport.h"
 
 #include <curl/curl.h>
@@ -46,6 +47,8 @@ void peers_attach(struct peers *peers, peers_answered answered, void *context);
 /* The token that all requests from now on carry (Authorization: Bearer); NULL for none. Copied. */
 void peers_set_token(struct peers *peers, const char *token);
 struct transport peers_transport(struct peers *peers);
+/* Returns the counts of bytes. The caller adds the requests that this node receives, and its responses to them. */
+struct peer_traffic *peers_traffic(struct peers *peers);
 
 /* GET of `url` (whole), for what a node shows of others (/v1/cluster). `got` is called exactly once, in peers_run, unless
  * cancelled. */
