@@ -42,7 +42,7 @@ static void take(void *context, const struct accepted_connection *guest, enum pr
     if (tls != NULL && !secured) {
         tls_count_plain(tls, &guest->address, guest->address_size);
     }
-    if (api->grpc != NULL && greeting == (secured ? PROTOCOL_TLS_HTTP2 : PROTOCOL_HTTP2)) {
+    if (greeting == (secured ? PROTOCOL_TLS_HTTP2 : PROTOCOL_HTTP2)) {
         grpc_add_connection(api->grpc, guest, secured);
     } else {
         http_take(api->http, guest, secured);
@@ -81,20 +81,16 @@ static bool open_listeners(struct api *api, struct acceptor_options *acceptor, s
 /* False: one of them did not start. */
 static bool start(struct api *api, struct storage_message *out_message) {
     const struct extension_api *other_api = api->options.extension_api;
-    bool grpc = other_api != NULL && other_api->find_method != NULL;
-    struct acceptor_options options = {.detect_protocol = grpc || tls_is_optional(api->options.tls),
-                                       .context = api,
-                                       .has_capacity = has_room,
-                                       .on_connection = take,
-                                       .on_limit = on_limit};
+    struct acceptor_options options = {
+        .context = api, .has_capacity = has_room, .on_connection = take, .on_limit = on_limit};
     if (!open_listeners(api, &options, out_message)) {
         return false;
     }
     api->http = http_create(api);
-    api->grpc = grpc ? grpc_create(api, other_api->find_method) : NULL;
+    api->grpc = grpc_create(api, other_api != NULL ? other_api->find_method : NULL);
     options.pending_max = api->options.connections_max; /* http_create may have lowered it. */
     api->acceptor = acceptor_open(&options);
-    if (api->http != NULL && api->acceptor != NULL && (api->grpc != NULL || !grpc)) {
+    if (api->http != NULL && api->acceptor != NULL && api->grpc != NULL) {
         return true;
     }
     grpc_destroy(api->grpc);
@@ -183,16 +179,14 @@ unsigned api_descriptors(const struct api *api, int *out_descriptors, unsigned c
     unsigned count = http_descriptors(api->http, out_descriptors, capacity);
     assert(capacity >= count + 2);
     out_descriptors[count++] = acceptor_descriptor(api->acceptor);
-    if (api->grpc != NULL) {
-        out_descriptors[count++] = grpc_descriptor(api->grpc);
-    }
+    out_descriptors[count++] = grpc_descriptor(api->grpc);
     return count;
 }
 
 uint64_t api_timeout_ms(const struct api *api, uint64_t now_ms) {
     uint64_t http = http_timeout_ms(api->http, now_ms);
     uint64_t door = acceptor_timeout_ms(api->acceptor, now_ms);
-    uint64_t grpc = api->grpc != NULL ? grpc_timeout_ms(api->grpc, now_ms) : UINT64_MAX;
+    uint64_t grpc = grpc_timeout_ms(api->grpc, now_ms);
     uint64_t least = http < door ? http : door;
     return least < grpc ? least : grpc;
 }
@@ -231,9 +225,7 @@ static void recheck_access(struct api *api) {
     api->tokens_generation = tokens_generation(tokens);
     api->next_recheck_ms = api->now_ms + API_RECHECK_MS;
     http_recheck_access(api->http);
-    if (api->grpc != NULL) {
-        grpc_recheck_access(api->grpc);
-    }
+    grpc_recheck_access(api->grpc);
     if (api->extension_state != NULL && api->options.extension_api->recheck_access != NULL) {
         api->options.extension_api->recheck_access(api->extension_state);
     }
@@ -252,9 +244,7 @@ void api_run(struct api *api, uint64_t now_ms, unsigned ready) {
     if ((ready & READY_HTTP) != 0 || http_timeout_ms(api->http, now_ms) == 0) {
         http_run(api->http, ready);
     }
-    if (api->grpc != NULL) {
-        grpc_run(api->grpc, (ready & READY_GRPC) != 0);
-    }
+    grpc_run(api->grpc, (ready & READY_GRPC) != 0);
 }
 
 void api_reply(void *context, uint64_t ticket, const struct message_answer *answer) {
@@ -271,13 +261,11 @@ void api_close_idle_clients(const struct api *api) {
 
 void api_drain(struct api *api) {
     api->draining = true;
-    if (api->grpc != NULL) {
-        grpc_drain(api->grpc);
-    }
+    grpc_drain(api->grpc);
 }
 
 bool api_is_drained(const struct api *api) {
-    return api->grpc == NULL || grpc_is_drained(api->grpc);
+    return grpc_is_drained(api->grpc);
 }
 
 static bool has_unused_connection(const struct connections *connections) {
@@ -298,7 +286,7 @@ bool api_has_handshakes(const struct api *api) {
         }
     }
     return acceptor_has_backlog(api->acceptor) || acceptor_pending_count(api->acceptor) > 0 ||
-           has_unused_connection(http_connections(api->http)) || (api->grpc != NULL && grpc_has_handshakes(api->grpc));
+           has_unused_connection(http_connections(api->http)) || grpc_has_handshakes(api->grpc);
 }
 
 void api_refuse_callers(const struct api *api) {
@@ -312,11 +300,9 @@ void api_stop_accepting(struct api *api) {
     api->stopping = true;
     acceptor_close(api->acceptor, api->now_ms);
     http_close_idle(api->http);
-    if (api->grpc != NULL) {
-        grpc_stop(api->grpc);
-    }
+    grpc_stop(api->grpc);
 }
 
 bool api_idle(const struct api *api) {
-    return http_is_idle(api->http) && (api->grpc == NULL || grpc_is_idle(api->grpc));
+    return http_is_idle(api->http) && grpc_is_idle(api->grpc);
 }

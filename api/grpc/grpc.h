@@ -1,4 +1,4 @@
-/* The gRPC server, for a state machine whose extension API has gRPC methods (api/http/extension_api.h). libnghttp2 reads
+/* The HTTP/2 server. It serves the gRPC methods of the extension API (api/http/extension_api.h), if any. libnghttp2 reads
  * and writes the HTTP/2 frames. This module adds calls, their deadlines, and the limits that keep one client from
  * exhausting the node.
  *
@@ -49,7 +49,8 @@ static inline size_t grpc_calls_max(const struct api *api) {
     return calls > GRPC_STREAMS_MAX ? calls : GRPC_STREAMS_MAX;
 }
 
-/* Creates the server. Returns NULL if its epoll descriptor or library state cannot be allocated. */
+/* Creates the server. If `find` is NULL, it rejects every gRPC call. Returns NULL if its epoll descriptor or library state
+ * cannot be allocated. */
 struct grpc *grpc_create(struct api *api, grpc_find_method find);
 /* Cancels every call and frees the server. Does nothing if `grpc` is NULL. */
 void grpc_destroy(struct grpc *grpc);

@@ -5,6 +5,7 @@
 #include "api/http/access.h"
 
 #include "api/http/connections.h"
+#include "api/http/misdirected.h"
 
 #include "server/base/list.h"
 #include "server/base/memory.h"
@@ -140,7 +141,7 @@ static void reject_unknown_method(struct grpc_stream *stream) {
     size_t size = headers->path_size < GRPC_PATH_MAX ? headers->path_size : GRPC_PATH_MAX;
     char text[TEXT_SIZE];
     snprintf(text, sizeof text, "unknown method %.*s", (int)size, headers->path);
-    grpc_stream_fail(stream, GRPC_UNIMPLEMENTED, text);
+    grpc_stream_fail(stream, GRPC_UNIMPLEMENTED, stream->connection->grpc->find != NULL ? text : MISDIRECTED_NOT_ETCD);
 }
 
 /* Returns false if the call has ended: it is unknown, not allowed, or beyond a limit. */
@@ -206,9 +207,8 @@ void grpc_stream_begin(struct grpc_stream *stream, bool has_body) {
     const struct grpc_headers *headers = &stream->connection->headers;
     struct grpc_call *call = &stream->call;
     bool serves_calls = stream->connection->listener == LISTENER_ALL || stream->connection->listener == LISTENER_CLIENT;
-    const struct grpc_method *method = serves_calls && headers->path_size <= GRPC_PATH_MAX
-                                           ? stream->connection->grpc->find(headers->path, headers->path_size)
-                                           : NULL;
+    grpc_find_method find = serves_calls && headers->path_size <= GRPC_PATH_MAX ? stream->connection->grpc->find : NULL;
+    const struct grpc_method *method = find != NULL ? find(headers->path, headers->path_size) : NULL;
     if (headers->authorization.count == 0 && grpc_connection_close_if_lapsed(stream->connection)) {
         grpc_stream_refuse(stream, NULL);
         return;

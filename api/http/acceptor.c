@@ -129,9 +129,9 @@ static void add_pending(struct acceptor *acceptor, const struct accepted_connect
 
 static void dispatch_connection(struct acceptor *acceptor, const struct accepted_connection *accepted, uint64_t now_ms) {
     enum protocol protocol = PROTOCOL_UNDECIDED;
-    if (acceptor->options.detect_protocol && !peek_protocol(accepted, &protocol)) {
+    if (!peek_protocol(accepted, &protocol)) {
         close(accepted->descriptor);
-    } else if (acceptor->options.detect_protocol && protocol == PROTOCOL_UNDECIDED) {
+    } else if (protocol == PROTOCOL_UNDECIDED) {
         add_pending(acceptor, accepted, now_ms);
     } else {
         acceptor->options.on_connection(acceptor->options.context, accepted, protocol);

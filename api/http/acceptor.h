@@ -1,8 +1,6 @@
 /* Accepts connections, detects each one's protocol from its first bytes without consuming them, and hands it to the
  * matching server. A connection that has sent too few bytes stays pending for at most CONNECTIONS_HEAD_MS. Beyond
- * `pending_max` pending connections, the oldest is closed.
- *
- * If the port serves only one protocol, detection is off and each connection is handed over as soon as it is accepted. */
+ * `pending_max` pending connections, the oldest is closed. */
 #ifndef RAFTD_API_ACCEPTOR_H
 #define RAFTD_API_ACCEPTOR_H
 
@@ -24,12 +22,11 @@ struct accepted_connection {
 struct acceptor_options {
     int listening[LISTENERS_MAX]; /* The listening sockets. The acceptor takes ownership. */
     size_t listening_count;
-    bool detect_protocol; /* The port serves several protocols. */
     size_t pending_max;
     void *context;
     /* If it returns false, a new connection replaces the oldest pending one, or stays in the backlog if none is pending. */
     bool (*has_capacity)(void *context);
-    /* Receives a connection. `protocol` is PROTOCOL_UNDECIDED if detection is off, or was unfinished at acceptor_close. */
+    /* Receives a connection. `protocol` is PROTOCOL_UNDECIDED if detection was unfinished at acceptor_close. */
     void (*on_connection)(void *context, const struct accepted_connection *accepted, enum protocol protocol);
     /* Reports that a limit has closed a connection, or keeps new ones waiting. May be NULL. */
     void (*on_limit)(void *context, enum limit limit);

@@ -54,7 +54,7 @@ struct api {
     struct members_status *next_status;                     /* Owned; waits for a free slot in `statuses`; NULL: none. */
     struct acceptor *acceptor;                              /* Owned. */
     struct http *http;                                      /* Owned. */
-    struct grpc *grpc;                                      /* Owned; NULL: gRPC is not served. */
+    struct grpc *grpc;                                      /* Owned; the HTTP/2 server. */
     size_t grpc_connections;                                /* Open now; they also count toward HTTP/1's limit. */
     struct listener listeners[LISTENERS_MAX];               /* With the ports that they are bound to. */
     size_t listener_count;

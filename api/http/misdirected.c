@@ -6,8 +6,8 @@
 #include <string.h>
 
 bool misdirected_is_grpc(const struct request *request) {
-    return request->api->grpc != NULL && request->connection->transport == NULL && request->route == NULL &&
-           head_is_grpc(&request->head);
+    return request->api->options.extension_api != NULL && request->connection->transport == NULL &&
+           request->route == NULL && head_is_grpc(&request->head);
 }
 
 static bool field_contains(const struct request *request, const char *name, const char *text) {
@@ -19,4 +19,12 @@ static bool field_contains(const struct request *request, const char *name, cons
 bool misdirected_reads_status(const struct request *request) {
     /* Every gRPC library sends "te: trailers", but nginx removes it. */
     return field_contains(request, "TE", "trailers") || field_contains(request, "User-Agent", "grpc");
+}
+
+const char *misdirected_explain_unknown_path(const struct request *request) {
+    const struct target *target = &request->target;
+    bool is_etcd_path = target->path_size >= strlen("/v3") && memcmp(target->path, "/v3", strlen("/v3")) == 0;
+    return is_etcd_path && request->api->options.extension_api == NULL
+               ? MISDIRECTED_NOT_ETCD
+               : "there is no such path; /openapi.json lists them all";
 }

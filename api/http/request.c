@@ -151,7 +151,7 @@ static void judge_route(struct request *request) {
             refuse(request, PROBLEM_METHOD_NOT_ALLOWED,
                    "this path does not support this method; the header Allow lists those that it does");
         } else {
-            refuse(request, PROBLEM_NOT_FOUND, "there is no such path; /openapi.json lists them all");
+            refuse(request, PROBLEM_NOT_FOUND, misdirected_explain_unknown_path(request));
         }
         return;
     }

@@ -67,7 +67,7 @@ const struct option options_table[] = {
     {"tls-optional", NULL, NULL, OPTION_SWITCH, FIELD(tls_optional), 0, 0,
      "while enabling TLS on a running cluster: also accept requests without it, and reach nodes by http or https"},
     {"prefer-http2", NULL, NULL, OPTION_SWITCH, FIELD(prefer_http2), 0, 0,
-     "with --machine etcd and TLS: select HTTP/2, which gRPC needs, if a client or proxy offers both h2 and http/1.1"},
+     "with TLS: select HTTP/2, which gRPC needs, if a client or proxy offers both h2 and http/1.1"},
     {"insecure", NULL, NULL, OPTION_SWITCH, FIELD(insecure), 0, 0,
      "listen beyond this machine without --token-file: anyone who can reach the port has full access"},
     {"allow-host", "NAME,...", NULL, OPTION_LIST, FIELD(allow_hosts), 0, 0,

@@ -95,6 +95,16 @@ class FaultsTest(ClusterTest):
         self.assertEqual((status, response["code"], response["error"]), (503, 14, "etcdserver: no leader"))
         return False
 
+    def test_a_node_with_another_state_machine_names_the_option(self):
+        node = self.cluster(1).start().nodes[0]
+        for command in (["get", "a"], ["put", "a", "1"], ["member", "list"], ["endpoint", "health"], ["endpoint", "status"], ["lock", "a"],
+                        ["--user=a:b", "get", "a"], ["snapshot", "save", os.path.join(node.directory, "saved")]):
+            result = subprocess.run([ETCDCTL, f"--endpoints=127.0.0.1:{node.port}", "--command-timeout=10m", "--dial-timeout=10m", *command],
+                                    capture_output=True, text=True, timeout=60)
+            self.assertNotEqual(result.returncode, 0, command)
+            self.assertIn("--machine etcd", result.stdout + result.stderr, command)
+        self.assertIn(b"--machine etcd", node.ask("POST", "/v3/kv/range", "{}").body)
+
     def test_the_go_client_fails_no_write_while_the_members_restart(self):
         cluster = self.gateway(election="3s")  # A busy machine must not cause an election.
         endpoints = ",".join(f"127.0.0.1:{node.port}" for node in cluster.nodes)

@@ -67,13 +67,14 @@ START_TEST(a_request_that_arrives_when_it_is_destroyed_does_not_begin) {
 }
 END_TEST
 
-START_TEST(it_has_three_descriptors_to_wait_on) {
+START_TEST(it_has_four_descriptors_to_wait_on) {
     struct harness *harness = harness_begin();
     int descriptors[4] = {-1, -1, -1, -1};
-    ck_assert_uint_eq(api_descriptors(harness->api, descriptors, 4), 3);
+    ck_assert_uint_eq(api_descriptors(harness->api, descriptors, 4), 4);
     ck_assert_int_ge(descriptors[0], 0);
     ck_assert_int_ge(descriptors[1], 0);
     ck_assert_int_ge(descriptors[2], 0);
+    ck_assert_int_ge(descriptors[3], 0);
     harness_end(harness);
 }
 END_TEST
@@ -82,7 +83,7 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, an_address_that_cannot_be_had_is_told_in_a_sentence);
     tcase_add_test(tcase, it_can_be_destroyed_whatever_is_under_way);
     tcase_add_test(tcase, a_request_that_arrives_when_it_is_destroyed_does_not_begin);
-    tcase_add_test(tcase, it_has_three_descriptors_to_wait_on);
+    tcase_add_test(tcase, it_has_four_descriptors_to_wait_on);
 }
 
 CHECK_MAIN(add_tests)

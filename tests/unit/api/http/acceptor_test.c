@@ -32,7 +32,7 @@ static void on_connection(void *context, const struct accepted_connection *accep
     fixture.protocols[fixture.count++] = protocol;
 }
 
-static void set_up(bool detect_protocol, size_t pending_max) {
+static void set_up(size_t pending_max) {
     memset(&fixture, 0, sizeof fixture);
     fixture.now_ms = 1000;
     fixture.capacity = ACCEPTED_MAX;
@@ -44,7 +44,6 @@ static void set_up(bool detect_protocol, size_t pending_max) {
     ck_assert_int_eq(getsockname(listening, (struct sockaddr *)&fixture.at, &size), 0);
     const struct acceptor_options options = {.listening = {listening},
                                              .listening_count = 1,
-                                             .detect_protocol = detect_protocol,
                                              .pending_max = pending_max,
                                              .has_capacity = has_capacity,
                                              .on_connection = on_connection};
@@ -83,7 +82,7 @@ static bool is_closed(int client) {
 }
 
 START_TEST(detected_connection_is_handed_over_unread) {
-    set_up(true, 4);
+    set_up(4);
     int clients[] = {connect_and_send("P"), connect_and_send("GET /"), connect_and_send("")};
     run_acceptor();
     ck_assert_uint_eq(fixture.count, 1);
@@ -104,19 +103,8 @@ START_TEST(detected_connection_is_handed_over_unread) {
 }
 END_TEST
 
-START_TEST(without_detection_connection_is_handed_over_at_once) {
-    set_up(false, 4);
-    int client = connect_and_send("");
-    run_acceptor();
-    ck_assert_uint_eq(fixture.count, 1);
-    ck_assert_int_eq(fixture.protocols[0], PROTOCOL_UNDECIDED);
-    close(client);
-    tear_down();
-}
-END_TEST
-
 START_TEST(pending_connection_is_closed_on_timeout_or_for_a_newer_one) {
-    set_up(true, 2);
+    set_up(2);
     int clients[5];
     for (size_t i = 0; i < 3; i++) {
         clients[i] = connect_and_send("P");
@@ -138,7 +126,7 @@ START_TEST(pending_connection_is_closed_on_timeout_or_for_a_newer_one) {
 END_TEST
 
 START_TEST(without_capacity_accepting_pauses) {
-    set_up(true, 2);
+    set_up(2);
     fixture.capacity = 0;
     int client = connect_and_send("GET /");
     run_acceptor();
@@ -160,7 +148,7 @@ START_TEST(reject_new_still_accepts_the_backlog) {
     if (skipped_emulated("QEMU has no SO_BINDTOIFINDEX")) {
         return;
     }
-    set_up(false, 4);
+    set_up(4);
     int first = connect_and_send("GET /");
     acceptor_reject_new(fixture.acceptor);
     int second = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
@@ -175,7 +163,7 @@ START_TEST(reject_new_still_accepts_the_backlog) {
 END_TEST
 
 START_TEST(close_hands_over_pending_and_backlogged_connections) {
-    set_up(true, 4);
+    set_up(4);
     int first = connect_and_send("P");
     run_acceptor();
     int second = connect_and_send("GET /");
@@ -190,7 +178,6 @@ END_TEST
 
 static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, detected_connection_is_handed_over_unread);
-    tcase_add_test(tcase, without_detection_connection_is_handed_over_at_once);
     tcase_add_test(tcase, pending_connection_is_closed_on_timeout_or_for_a_newer_one);
     tcase_add_test(tcase, without_capacity_accepting_pauses);
     tcase_add_test(tcase, reject_new_still_accepts_the_backlog);

@@ -380,6 +380,7 @@ START_TEST(beyond_the_limit_the_longest_idle_client_goes) {
     }
     ck_assert(exchange(harness, clients[0], HEALTH)); /* Now the second one is the longest idle. */
     clients[3] = client_open(harness);
+    ck_assert(exchange(harness, clients[3], HEALTH));
     ck_assert(client_sees_end(harness, clients[1]));
     ck_assert(exchange(harness, clients[0], HEALTH));
     ck_assert(exchange(harness, clients[2], HEALTH));
@@ -401,12 +402,9 @@ START_TEST(beyond_the_limit_who_is_refused_goes_before_newcomers) {
     int clients[4];
     for (int i = 0; i < 4; i++) {
         clients[i] = client_open(harness);
-        if (i < 3) {
-            ck_assert(client_send_text(harness, clients[i],
-                                       i == 0
-                                           ? "POST /v1/propose HTTP/1.1\r\nHost: elsewhere\r\nContent-Length: 9\r\n\r\n"
-                                           : "POST /v1/propose HTTP/1.1\r\nHost: localhost\r\nContent-Length: 9\r\n\r\n"));
-        }
+        ck_assert(client_send_text(harness, clients[i],
+                                   i == 0 ? "POST /v1/propose HTTP/1.1\r\nHost: elsewhere\r\nContent-Length: 9\r\n\r\n"
+                                          : "POST /v1/propose HTTP/1.1\r\nHost: localhost\r\nContent-Length: 9\r\n\r\n"));
         settle(harness);
         harness->now_ms += 1000;
     }
@@ -540,10 +538,10 @@ START_TEST(when_all_are_busy_twice_the_limit_is_where_waiting_clients_go) {
     }
     harness->now_ms += 1;
     clients[4] = client_open(harness);
+    ck_assert(exchange(harness, clients[4], HEALTH));
     ck_assert(client_sees_end(harness, clients[0]));
     settle(harness);
     ck_assert(harness->node->calls[0].cancelled);
-    ck_assert(exchange(harness, clients[4], HEALTH));
     for (int i = 0; i < 5; i++) {
         close(clients[i]);
     }
