@@ -173,6 +173,11 @@ enum grpc_code grpc_stream_record_denied(struct grpc_stream *stream, const struc
         *out_text = grpc_format_no_token(call->api, &call->principal, problem, buffer);
         return GRPC_INVALID_ARGUMENT;
     }
+    if (access_is_denied_by_prefix(&call->principal, problem)) {
+        (void)snprintf(buffer, GRPC_UNAUTHORIZED_TEXT_SIZE, "etcdserver: permission denied: %s", problem->detail);
+        *out_text = buffer;
+        return code;
+    }
     *out_text = code == GRPC_PERMISSION_DENIED ? "etcdserver: permission denied" : "etcdserver: invalid auth token";
     return code;
 }

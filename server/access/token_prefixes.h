@@ -10,7 +10,7 @@
 
 /* Parses a list. Returns NULL if it is invalid, with the reason, a string literal, in `out_why`. */
 struct prefixes *token_prefixes_parse(const char *text, size_t size, const char **out_why);
-/* Returns true if a word that follows a list looks like more of that list. */
+/* Returns true if a word that follows a list resembles a part of that list. */
 bool token_prefixes_may_continue(const char *text, size_t size);
 
 /* Appends bytes to `writer` in the encoding of the token file, as printable ASCII that needs no escapes in JSON. */

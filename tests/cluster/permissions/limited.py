@@ -19,9 +19,11 @@ OPEN = {*(f"GET /v1/{path}" for path in ("status", "whoami", "cluster", "cluster
 # The calls that create something for the client, or that find nothing of another client.
 OWN = {"POST /v1/sessions", "DELETE /v1/sessions/{id}", "Lease/LeaseGrant"}
 # The calls whose keys decide. All calls that are not named on this page are forbidden.
-KEYED = {"POST /v1/propose", "POST /v1/query", "GET /v1/query", "GET /v1/query/watch", *(f"{verb} /v1/kv/{{key}}" for verb in ("GET", "PUT", "DELETE")),
+KEYED = {"POST /v1/propose", "POST /v1/query", "GET /v1/query", "GET /v1/query/watch",
+         *(f"{verb} /v1/kv/{{key}}" for verb in ("GET", "PUT", "DELETE")),
          "KV/Range", "KV/RangeStream", "KV/Txn", "KV/Put", "KV/DeleteRange", "Watch/Watch", "Lease/LeaseRevoke", "Lease/LeaseKeepAlive",
-         "Lease/LeaseTimeToLive", "Lock/Lock", "Lock/Unlock", *(f"Election/{name}" for name in ("Campaign", "Proclaim", "Resign", "Leader", "Observe"))}
+         "Lease/LeaseTimeToLive", "Lock/Lock", "Lock/Unlock",
+         *(f"Election/{name}" for name in ("Campaign", "Proclaim", "Resign", "Leader", "Observe"))}
 
 
 def is_about_all_keys(message):
@@ -35,7 +37,8 @@ class LimitedChecks:
         """Returns a principal for each list of prefixes, and puts them into the token file."""
         made = [(create or self.create_token)(f"team{number}") for number in range(len(roles))]
         self.fixture.reload_tokens([line.format(role) for (_, line), role in zip(made, roles)])
-        return [with_role(f"{principal.name} for {role}", "write", principal.tokens, principal.certificate) for (principal, _), role in zip(made, roles)]
+        return [with_role(f"{principal.name} for {role}", "write", principal.tokens, principal.certificate)
+                for (principal, _), role in zip(made, roles)]
 
     def planted_prefix(self):
         return self.fixture.secrets[0]
@@ -46,7 +49,8 @@ class LimitedChecks:
 
     def check_limited(self, calls, create=None):
         """Runs the checks that every state machine with `keys` must pass."""
-        outsider, reader, owner = self.create_limited(ELSEWHERE, f"read:{self.planted_prefix()}", f"read:shared/,write:{self.planted_prefix()}", create=create)
+        prefix = self.planted_prefix()
+        outsider, reader, owner = self.create_limited(ELSEWHERE, f"read:{prefix}", f"read:shared/,write:{prefix}", create=create)
         self.check_outsider(outsider, calls)
         self.check_reader(reader, calls)
         self.check_owner(owner, calls)
@@ -226,13 +230,15 @@ class LimitedChecks:
         team, reader = self.create_limited("write:own/,read:a%20b%2C%FF", "read:own/")
         self.assertEqual(self.call_as(team, "GET", "/v1/whoami"), (200, {"name": "team0", "role": "write", "credential": "token", "prefixes": [
             {"prefix": "own/", "access": "write"}, {"prefix_base64": base64.b64encode(b"a b,\xff").decode(), "access": "read"}]}))
-        self.assertEqual(self.call_as(self.by_token["read"], "GET", "/v1/whoami"), (200, {"name": "read-user", "role": "read", "credential": "token"}))
+        self.assertEqual(self.call_as(self.by_token["read"], "GET", "/v1/whoami"),
+                         (200, {"name": "read-user", "role": "read", "credential": "token"}))
         for principal, key in ((team, "other/ä"), (reader, "own/a")):
             status, problem = self.call_as(principal, "POST", "/v1/propose", {"op": "delete", "key": key})
             self.assertEqual((status, problem["code"], problem["outcome"]), (403, "forbidden", "rejected"))
             self.assertIn(f'may not write the key "{key}"', problem["detail"])
 
-        lines = [b'{"op":"put","key":"own/1","value":1}', b'{"op":"put","key":"own/2","k\\u0065y":"other","value":1}', b'{"op":"delete","key":"own/1"}']
+        lines = [b'{"op":"put","key":"own/1","value":1}', b'{"op":"put","key":"own/2","k\\u0065y":"other","value":1}',
+                 b'{"op":"delete","key":"own/1"}']
         status, *results = self.call_as(team, "POST", "/v1/propose", b"\n".join(lines), [("content-type", "application/x-ndjson")])
         self.assertEqual((status, [result.get("code") for result in results]), (200, [None, "forbidden", None]))
         with open(fixture.audit_log, encoding="utf-8") as file:

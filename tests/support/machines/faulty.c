@@ -103,6 +103,12 @@ static void expire(void *state, uint64_t index, struct machine_output result) {
     say(result, index == 1 ? "no JSON" : "[1]");
 }
 
+/* The whole request is its key. */
+static bool report_keys(const char *request, size_t size, bool is_query, struct machine_keys_output output) {
+    output.add(output.context, &(struct machine_keys){.written = !is_query, .key = request, .key_size = size});
+    return true;
+}
+
 const struct machine *raftd_machine(void) {
     static struct {
         struct machine machine;
@@ -121,13 +127,15 @@ const struct machine *raftd_machine(void) {
                            .restore = restore,
                            .advance = advance,
                            .due = due,
-                           .expire = expire}};
+                           .expire = expire,
+                           .keys = report_keys}};
     struct machine *machine = &table.machine;
     static const char long_name[] = "a2345678901234567890123456789012345678901234567890123456789012345";
     machine->abi_version += is_fault("version") ? 1 : 0;
-    machine->table_size = is_fault("size")    ? 80
-                          : is_fault("short") ? offsetof(struct machine, may_have_changed)
-                                              : machine->table_size;
+    machine->table_size = is_fault("size")      ? 80
+                          : is_fault("short")   ? offsetof(struct machine, may_have_changed)
+                          : is_fault("keyless") ? offsetof(struct machine, keys)
+                                                : machine->table_size;
     machine->table_size += is_fault("longer") || is_fault("later") ? 8 : 0;
     machine->due = is_fault("time") ? NULL : machine->due;
     table.later = is_fault("later") ? abort : NULL;

@@ -49,8 +49,8 @@ END_TEST
 START_TEST(a_table_that_does_not_fit_is_refused) {
     static const char *const faults[][2] = {
         {"version", "compiled for version 2 of the machine interface, this raftd has version 1"},
-        {"size", "has a table of 80 bytes, but version 1 of the machine interface needs 88 to 152"},
-        {"later", "has a table of 160 bytes, but version 1 of the machine interface needs 88 to 152"},
+        {"size", "has a table of 80 bytes, but version 1 of the machine interface needs 88 to 160"},
+        {"later", "has a table of 168 bytes, but version 1 of the machine interface needs 88 to 160"},
         {"name", "name must be 1 to 64"},
         {"long", "name must be 1 to 64"},
         {"empty", "name must be 1 to 64"},
@@ -86,6 +86,20 @@ START_TEST(a_table_of_an_earlier_version_may_be_shorter) {
     ck_assert(machine->restore != NULL);
     /* What the library has behind its table is no part of it. */
     ck_assert(machine->advance == NULL && machine->due == NULL && machine->expire == NULL);
+}
+END_TEST
+
+static void count_written_keys(void *context, const struct machine_keys *keys) {
+    *(size_t *)context += keys->written && keys->key_size == 1 ? 1 : 0;
+}
+
+START_TEST(keys_is_used_only_if_the_table_includes_it) {
+    setenv("RAFTD_FAULT", _i == 0 ? "keyless" : "", 1);
+    const struct machine *machine = opened("faulty");
+    size_t count = 0;
+    ck_assert(_i == 0 ? machine->keys == NULL
+                      : machine->keys("1", 1, false, (struct machine_keys_output){count_written_keys, &count}));
+    ck_assert_uint_eq(count, _i);
 }
 END_TEST
 
@@ -243,6 +257,7 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, a_process_runs_one_machine);
     tcase_add_test(tcase, a_table_of_a_later_version_may_be_longer);
     tcase_add_test(tcase, a_table_of_an_earlier_version_may_be_shorter);
+    tcase_add_loop_test(tcase, keys_is_used_only_if_the_table_includes_it, 0, 2);
     tcase_add_test(tcase, what_expires_answers_json);
     tcase_add_test(tcase, check_may_be_left_out);
     tcase_add_test(tcase, good_answers_pass_as_they_are);
