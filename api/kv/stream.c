@@ -159,7 +159,10 @@ void kv_stream_begin(struct request *request, const struct kv_dialect *dialect, 
                               .is_prefix = call->prefix,
                               .consistency = request->parameters.consistency,
                               .min_index = request->parameters.min_index,
-                              .wait = {NODE_QUERY_WATCH_SILENT_MS, true}};
+                              .wait = request->parameters.wait};
+    if (!request->parameters.has_timeout) {
+        watch.wait.timeout_ms = NODE_QUERY_WATCH_SILENT_MS;
+    }
     if (!find_position(request, &watch, last_key)) {
         return;
     }

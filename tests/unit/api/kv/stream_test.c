@@ -13,8 +13,8 @@ static bool deliver(struct stream *stream, const struct key_event *event) {
 START_TEST(id_of_an_event_is_the_position_of_the_next_request) {
     struct harness *harness = harness_begin();
     struct stream stream;
-    stream_request(&stream, harness, "1.0", TARGET "&consistency=lease&min_index=5", "", FAKE_WATCH_KEYS);
-    ck_assert(stream.call->consistency == NODE_LEASE && stream.call->min_index == 5);
+    stream_request(&stream, harness, "1.0", TARGET "&consistency=lease&min_index=5&timeout=2s", "", FAKE_WATCH_KEYS);
+    ck_assert(stream.call->consistency == NODE_LEASE && stream.call->min_index == 5 && stream.call->timeout_ms == 2000);
     deliver(&stream, &(struct key_event){.kind = KEY_EVENT_PUT,
                                          .entry = {json_span_of("a/\n"), json_span_of("[1,\n2]"), 9, .ttl_ms = 5},
                                          .position = {KEY_COPY_PARTIAL, 10, 12, json_span_of("a/\n")}});
@@ -40,6 +40,7 @@ START_TEST(keep_alive_carries_the_current_position) {
     struct harness *harness = harness_begin();
     struct stream stream;
     stream_request(&stream, harness, "1.0", TARGET, "", FAKE_WATCH_KEYS);
+    ck_assert_uint_eq(stream.call->timeout_ms, NODE_QUERY_WATCH_SILENT_MS);
     deliver(&stream, &(struct key_event){.kind = KEY_EVENT_SYNCED, .position = {KEY_COPY_WHOLE, 12, 12, {0}}});
     until_text(&stream, "-12-12-w\ndata: {\"index\":12}\n\n");
     stream.call->position = (struct key_position){KEY_COPY_WHOLE, 99, 99, {0}};
