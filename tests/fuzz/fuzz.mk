@@ -18,6 +18,7 @@ fuzz_uses_options := $(uses_server)
 fuzz_uses_etcd_options := asetcd $(uses_server)
 fuzz_libs_etcd_options := $(ASETCD_LIBS)
 fuzz_uses_recovery := $(uses_storage)
+fuzz_uses_stream_id := $(uses_api)
 fuzz_uses_query := $(uses_api)
 fuzz_uses_ndjson := $(uses_api)
 # The json target compares raftd's parser with cJSON on the same input.
