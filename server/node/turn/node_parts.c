@@ -58,6 +58,7 @@ void node_parts_destroy(struct node *node) {
     peer_table_clear(node->peer_table);
     proposals_clear(node->proposals);
     forwards_clear(node->forwards);
+    node->disk_ended = true; /* A replaced state that only a stream still holds is freed on this thread. */
     key_streams_clear(node->key_streams);
     reads_clear(node->reads);
     log_reads_clear(node->log_reads);
