@@ -46,10 +46,10 @@ for library in libraft libraftclient libraftd; do
 done
 check "its libraries can be linked and run"
 
-"$raftd" --help | grep -oE -- '--[a-z][a-z-]*' | sort -u >"$work/options"
+"$raftd" --help | grep -oE -- '--[a-z][a-z0-9-]*' | sort -u >"$work/options"
 [ "$(wc -l <"$work/options")" -ge 20 ] || fail "the options cannot be read from --help"
 zcat "$root/usr/share/man/man8/raftd.8.gz" >"$work/raftd.8"
-grep -oE -- '\\-\\-[a-z][a-z\\-]*' "$work/raftd.8" | tr -d '\134' | sed 's/-$//' | sort -u >"$work/manual"
+grep -oE -- '\\-\\-[a-z][a-z0-9\\-]*' "$work/raftd.8" | tr -d '\134' | sed 's/-$//' | sort -u >"$work/manual"
 diff "$work/options" "$work/manual" || fail "the manual has other options than the program"
 check "the manual page has the program's options, all $(wc -l <"$work/options")"
 "$raftctl" --help | sed -n 's/^  \(--[a-z][a-z-]*\).*/\1/p' | sort -u >"$work/ctl_options"
