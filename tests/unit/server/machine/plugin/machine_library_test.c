@@ -99,7 +99,7 @@ START_TEST(keys_is_used_only_if_the_table_includes_it) {
     size_t count = 0;
     ck_assert(_i == 0 ? machine->keys == NULL
                       : machine->keys("1", 1, false, (struct machine_keys_output){count_written_keys, &count}));
-    ck_assert_uint_eq(count, _i);
+    ck_assert_uint_eq(count, (size_t)_i);
 }
 END_TEST
 
