@@ -40,6 +40,20 @@ static bool find_suite(const char *name, struct tls_suite *out_suite, gnutls_pro
     }
 }
 
+/* Returns 0 for the strongest suites: those with forward secrecy and an AEAD. */
+static int rank_suite(const struct tls_suite *suite) {
+    return 2 * (suite->key_exchange == GNUTLS_KX_RSA) + (suite->mac != GNUTLS_MAC_AEAD);
+}
+
+/* Keeps the stronger suites first. As in etcd, the order of the list does not make a weak suite preferred. */
+static void insert_suite(struct tls_policy *policy, const struct tls_suite *suite) {
+    size_t at = policy->suite_count++;
+    for (; at > 0 && rank_suite(&policy->suites[at - 1]) > rank_suite(suite); at--) {
+        policy->suites[at] = policy->suites[at - 1];
+    }
+    policy->suites[at] = *suite;
+}
+
 bool tls_policy_set_suites(struct tls_policy *policy, const char *const *names, struct tls_message *out_message) {
     if (names == NULL || names[0] == NULL) {
         return true;
@@ -54,7 +68,7 @@ bool tls_policy_set_suites(struct tls_policy *policy, const char *const *names, 
             return fail(out_message, "the list has more than %d cipher suites", TLS_POLICY_SUITES_MAX);
         }
         if (version != GNUTLS_TLS1_3) {
-            policy->suites[policy->suite_count++] = suite;
+            insert_suite(policy, &suite);
         }
     }
     if (policy->suite_count == 0) {

@@ -101,9 +101,11 @@ class HandshakeTest(KubeadmTest):
     def test_versions_cipher_suites_and_allowed_host(self):
         member = self.create_member(1)
         self.client_certificate = self.authority.issue("allowed", "a", ["DNS:*.clients.test"])
-        suites = "TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256,TLS_ECDHE_ECDSA_WITH_AES_256_GCM_SHA384,TLS_ECDHE_ECDSA_WITH_CHACHA20_POLY1305_SHA256"
+        suites = ("TLS_ECDHE_ECDSA_WITH_AES_128_CBC_SHA,TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256,TLS_ECDHE_ECDSA_WITH_AES_256_GCM_SHA384,"
+                  "TLS_ECDHE_ECDSA_WITH_CHACHA20_POLY1305_SHA256")
         self.start_cluster([member], cipher_suites=suites, tls_max_version="TLS1.2", client_cert_allowed_hostname="a.clients.test")
-        for suite in ("ECDHE-ECDSA-AES256-GCM-SHA384", "ECDHE-ECDSA-CHACHA20-POLY1305"):
+        self.assertEqual(self.negotiate(member), "ECDHE-ECDSA-AES256-GCM-SHA384")  # The first strong one.
+        for suite in ("ECDHE-ECDSA-AES128-SHA", "ECDHE-ECDSA-CHACHA20-POLY1305"):
             self.assertEqual(self.negotiate(member, suite), suite)
         self.assertIsNone(self.negotiate(member, "ECDHE-ECDSA-AES128-GCM-SHA256"))
         self.assertIsNone(self.negotiate(member, version=ssl.TLSVersion.TLSv1_3))
