@@ -122,6 +122,7 @@ START_TEST(each_routes_parameters_are_described_and_no_others) {
                  {"after", PARAMETER_KEYS},
                  {"after_base64", PARAMETER_KEYS},
                  {"watch", PARAMETER_KEYS},
+                 {"meta", PARAMETER_KEYS},
                  {"ttl", PARAMETER_KEYS}};
     cJSON *root = description();
     for (size_t i = 0; i < route_count; i++) {
