@@ -31,6 +31,17 @@ def read_descriptors():
     return [found[package] for package in PACKAGES]
 
 
+def add_status_fields(descriptor):
+    """Adds the fields that etcd 3.6 added to Status. raftd sends them, and the reference does not know them."""
+    field = descriptor_pb2.FieldDescriptorProto
+    for message in descriptor.message_type:
+        if message.name == "StatusResponse":
+            for number, name, kind in ((11, "storageVersion", field.TYPE_STRING), (12, "dbSizeQuota", field.TYPE_INT64),
+                                       (13, "downgradeInfo", field.TYPE_BYTES)):
+                if all(known.number != number for known in message.field):
+                    message.field.add(name=name, number=number, type=kind, label=field.LABEL_OPTIONAL)
+
+
 def read_methods():
     """Returns all methods by their short name."""
     pool, methods, names = descriptor_pool.DescriptorPool(), {}, []
@@ -38,6 +49,7 @@ def read_methods():
     for descriptor in read_descriptors():
         descriptor.dependency[:] = names  # Drops the files that only define options.
         names.append(descriptor.name)
+        add_status_fields(descriptor)
         pool.Add(descriptor)
         for service in descriptor.service:
             for method in service.method:
