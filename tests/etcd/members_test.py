@@ -13,6 +13,7 @@ from concurrent.futures import ThreadPoolExecutor
 from clusters import call_grpc, call_json
 from comparison import ETCD, ETCDCTL
 from harness import Node, free_ports, wait_for
+from kubeadm import KubeadmTest
 
 NAMES = ("one", "two", "three", "four")
 PUT = {"key": "YQ==", "value": "Yg=="}
@@ -243,6 +244,22 @@ class MembersTest(unittest.TestCase):
         for name in NAMES[:3]:
             members.wait_started("one", name)
             self.assertEqual(members.must(name, "Range", {"key": PUT["key"]})["kvs"][0]["value"], PUT["value"])
+
+
+class CertificatesTest(KubeadmTest):
+    def test_first_member_without_its_disk_notices_a_member_whose_host_it_does_not_know(self):
+        first, second = self.create_member(2), self.create_member(3)
+        first.flags.update({"heartbeat-interval": 50, "election-timeout": 500})
+        self.start_cluster([first])
+        self.assertEqual(first.ask("POST", "/v3/cluster/member/add", {"peerURLs": [second.peer_url]}).status, 200)
+        second.flags.update({"initial-cluster": f"cp2={first.peer_url},cp3={second.peer_url}", "initial-cluster-state": "existing"})
+        second.start()
+        wait_for(lambda: len(second.ask("GET", "/v1/members").json()["voters"]) == 2, "the second member votes")
+        first.kill()
+        shutil.rmtree(first.directory)
+        first.flags["election-timeout"] = 10000  # Leaves the other time to call it.
+        first.start()
+        wait_for(lambda: "remove this member, add it again" in first.log(), "the first member notices its lost disk")
 
 
 if __name__ == "__main__":
