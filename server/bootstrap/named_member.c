@@ -5,6 +5,7 @@
 #include "server/bootstrap/cluster_probe.h"
 #include "server/bootstrap/marks.h"
 #include "server/node/membership/rules.h"
+#include "server/options/option_value.h"
 #include "storage/identity.h"
 
 #include <fcntl.h>
@@ -205,13 +206,19 @@ bool named_member_prepare(struct options *options, struct storage_message *out_m
     return true;
 }
 
+static bool is_loopback(const char *url) {
+    struct options_address address;
+    return option_value_address(strstr(url, "://") + strlen("://"), &address) && option_value_loopback(address.host);
+}
+
 static bool derive_for_blank_store(struct options *options, struct storage_message *out_message) {
     if (!derive_cluster(options, out_message)) {
         return false;
     }
     /* The first member of a cluster that grew keeps a list of one. If it has lost its disk, only a call from the others can
      * reveal them. Within this time they elect a leader or campaign. */
-    bool may_have_grown = options->member.initial_cluster != NULL && options->cluster.count == 1;
+    bool may_have_grown =
+        options->cluster.count == 1 && (options->member.initial_cluster != NULL || !is_loopback(options->advertise_url));
     options->member.founding_delay_ms = may_have_grown ? 2 * options->election_timeout_ms : 0;
     bool needs_others = options->replace || (options->member.existing && options->restore_file == NULL);
     return options->cluster.count > 1 || !needs_others ||
