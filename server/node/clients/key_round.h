@@ -2,8 +2,8 @@
  *
  *     [reset] ---> the journal's changes to keys that the copy has ---> the keys that it has not had yet ---> synced
  *
- * The journal names the keys, and all values come from the view. So a round is finite and exact, however the state changes
- * meanwhile. The position is valid after every step: the client can continue with a new round on any node. */
+ * The journal names the keys, and all values come from the view. So a round is finite and exact, even during
+ * writes. The position is valid after every step: the client can continue with a new round on any node. */
 #ifndef RAFTD_KEY_ROUND_H
 #define RAFTD_KEY_ROUND_H
 
