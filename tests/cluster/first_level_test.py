@@ -100,6 +100,19 @@ class FirstLevelTest(ClusterTest):
                 self.restart_all_with(cluster, RAFTD)
                 self.assert_level(cluster, supported)
 
+    @needs_previous
+    def test_commands_of_level_3_wait_for_the_last_earlier_node(self):
+        cluster = self.create_cluster([PREVIOUS, RAFTD, RAFTD]).start()
+        self.wait_level(cluster, level(cluster.nodes[0])[1])
+        new = cluster.nodes[1]
+        wait_for(lambda: new.ask("POST", "/v1/leader/transfer", '{"to":1}').status == 200, "the earlier version leads")
+        for response in (new.propose({"op": "add", "key": "a", "by": 1}), new.ask("DELETE", "/v1/kv/a?prefix")):
+            self.assertEqual((response.json()["code"], response.json()["outcome"]), ("level_too_low", "rejected"))
+        self.assertEqual(new.ask("GET", "/v1/kv/a").body, b"3")
+        self.assertEqual(new.ask("DELETE", "/v1/kv/a").json()["deleted"], 1)
+        self.restart_all_with(cluster, RAFTD)
+        self.assertEqual(wait_for(lambda: new.propose({"op": "add", "key": "a", "by": 0}).json().get("result"), "level 3"), {"value": 0})
+
     def make_backup(self, reached):
         """Creates a cluster of the earlier version at feature level `reached`. Returns the path of its backup."""
         old = self.create_cluster([PREVIOUS]).start()

@@ -48,10 +48,12 @@ class Hashmap(Machine):
         put = {"op": "put", "key": self.key, "value": 1}
         return [put, {"op": "cas", "key": self.key, "expected": self.value, "value": 1}, {"op": "delete", "key": self.key},
                 {"op": "set", "key": self.key, "value": 1, "if": {"absent": False}}, {"op": "touch", "key": self.key, "ttl_ms": TTL_S * 2000},
-                {"op": "txn", "if": [{"key": self.key, "absent": False}], "then": [put], "else": [put]}]
+                {"op": "txn", "if": [{"key": self.key, "absent": False}], "then": [put], "else": [put]},
+                {"op": "add", "key": self.key + "-count", "by": 1}, {"op": "delete", "prefix": self.key}]
 
     def queries(self):
-        return [{"op": "get", "key": self.key, "meta": True}, {"op": "list", "prefix": "", "limit": 5, "folders": "/"}, {"op": "count"}]
+        return [{"op": "get", "key": self.key, "meta": True}, {"op": "list", "prefix": "", "limit": 5, "folders": "/"}, {"op": "count"},
+                {"op": "count", "prefix": self.key}]
 
 
 class Register(Machine):
@@ -122,7 +124,8 @@ class Etcd(Machine):
     def commands(self):
         put = {"key": self.key, "value": b"1"}
         return [{"put": put}, {"deleterange": {"key": self.key}}, {"txn": {"success": [{"request_put": put}]}},
-                {"compaction": {"revision": self.revision}}, {"grant": {"TTL": TTL_S}}, {"revoke": {"ID": LEASE}}, {"keepalive": {"ID": LEASE}}]
+                {"compaction": {"revision": self.revision}}, {"grant": {"TTL": TTL_S}}, {"revoke": {"ID": LEASE}}, {"keepalive": {"ID": LEASE}},
+                {"putexpiring": {**put, "ttl_ms": TTL_S * 1000}}, {"deleteprefix": {"prefix": self.key}}]
 
     def queries(self):
         return [{"range": {"key": self.key}}, {"timetolive": {"ID": LEASE, "keys": True}}, {"leases": {}}, {"browse": {}}]
