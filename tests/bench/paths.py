@@ -1,5 +1,5 @@
-"""Compares /v1/kv with the requests that it replaces, on one cluster and in turn: /v1/propose and /v1/query for `hashmap`, and the JSON
-gateway for `etcd`. Prints the median of the rounds' ratios of CPU time, which a busy host changes little."""
+"""Compares /v1/kv with /v1/propose and /v1/query, on one cluster and in turn, for both state machines.
+Prints the median of the rounds' ratios of CPU time, which a busy host changes little."""
 
 import os
 import statistics
@@ -9,7 +9,7 @@ from servers import Raftd, load
 SECONDS = float(os.environ.get("BENCH_SECONDS") or 1)
 ROUNDS = int(os.environ.get("BENCH_ROUNDS") or 9)
 KEYS = 1000
-BASELINES = {"hashmap": [], "etcd": ["--etcd"]}
+BASELINES = {"hashmap": [], "etcd": ["--wrapped"]}
 
 
 def measure_cpu_us(server: Raftd, options: list[str], reads: int, seconds: float) -> float:

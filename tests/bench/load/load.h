@@ -26,6 +26,7 @@ struct options {
     size_t pid_count;
     bool etcd;               /* Its JSON gateway, not raftd. */
     bool paths;              /* /v1/kv, not /v1/propose and /v1/query. */
+    bool wrapped;            /* With `etcd`: its requests as commands and queries of /v1/propose and /v1/query. */
     bool grpc;               /* etcd's calls. */
     bool zookeeper;          /* Its own protocol. */
     unsigned reads;          /* Percent of all operations. */

@@ -9,6 +9,7 @@ static const char USAGE[] = "load [options] HOST:PORT...: a closed loop of reque
                             "  --etcd               the JSON gateway of etcd (default: raftd)\n"
                             "  --grpc               the same by gRPC; only reads, or only writes\n"
                             "  --paths              /v1/kv; without --batch, and reads need keys that are there\n"
+                            "  --wrapped            etcd's requests at /v1/propose and /v1/query; without --batch\n"
                             "  --zookeeper          the protocol of ZooKeeper; writes only, of keys that are there\n"
                             "  --connections N      1; spread over the servers, one request under way on each\n"
                             "  --seconds S          5\n"
@@ -51,6 +52,9 @@ static void read_option(struct options *options, int letter, char *value) {
         break;
     case 'P':
         options->paths = true;
+        break;
+    case 'W':
+        options->etcd = options->wrapped = true;
         break;
     case 'g':
         options->grpc = true;
@@ -105,12 +109,11 @@ static void read_option(struct options *options, int letter, char *value) {
 
 void options_read(struct options *options, int argc, char **argv) {
     static const struct option known[] = {
-        {"etcd", 0, NULL, 'e'},       {"connections", 1, NULL, 'c'}, {"seconds", 1, NULL, 's'},
-        {"operations", 1, NULL, 'o'}, {"reads", 1, NULL, 'r'},       {"consistency", 1, NULL, 'y'},
-        {"value", 1, NULL, 'v'},      {"batch", 1, NULL, 'b'},       {"keys", 1, NULL, 'k'},
-        {"first", 1, NULL, 'f'},      {"pids", 1, NULL, 'p'},        {"sequential", 0, NULL, 'q'},
-        {"timeline", 0, NULL, 't'},   {"zookeeper", 0, NULL, 'z'},   {"grpc", 0, NULL, 'g'},
-        {"help", 0, NULL, 'h'},       {"paths", 0, NULL, 'P'},       {NULL, 0, NULL, 0},
+        {"etcd", 0, NULL, 'e'},     {"connections", 1, NULL, 'c'}, {"seconds", 1, NULL, 's'}, {"operations", 1, NULL, 'o'},
+        {"reads", 1, NULL, 'r'},    {"consistency", 1, NULL, 'y'}, {"value", 1, NULL, 'v'},   {"batch", 1, NULL, 'b'},
+        {"keys", 1, NULL, 'k'},     {"first", 1, NULL, 'f'},       {"pids", 1, NULL, 'p'},    {"sequential", 0, NULL, 'q'},
+        {"timeline", 0, NULL, 't'}, {"zookeeper", 0, NULL, 'z'},   {"grpc", 0, NULL, 'g'},    {"help", 0, NULL, 'h'},
+        {"paths", 0, NULL, 'P'},    {"wrapped", 0, NULL, 'W'},     {NULL, 0, NULL, 0},
     };
     *options = (struct options){
         .connections = 1, .seconds = 5, .value_bytes = 100, .batch = 1, .keys = 1000, .consistency = "linearizable"};

@@ -63,12 +63,16 @@ static char *put_value(char *out, const struct options *options, uint64_t *rando
 }
 
 static const char *write_begin(const struct options *options) {
+    if (options->wrapped)
+        return "{\"put\":{\"key\":\"";
     if (!options->etcd)
         return "{\"op\":\"put\",\"key\":\"";
     return options->batch > 1 ? "{\"requestPut\":{\"key\":\"" : "{\"key\":\"";
 }
 
 static const char *write_end(const struct options *options) {
+    if (options->wrapped)
+        return "\"}}";
     if (!options->etcd)
         return options->batch > 1 ? "\"}\n" : "\"}";
     return options->batch > 1 ? "\"}}," : "\"}";
@@ -106,7 +110,9 @@ static void build_write(struct request *request, const struct options *options, 
     request->bytes = malloc(length + 512);
     if (!request->bytes)
         abort();
-    const char *path = !options->etcd ? "/v1/propose" : options->batch > 1 ? "/v3/kv/txn" : "/v3/kv/put";
+    const char *path = !options->etcd || options->wrapped ? "/v1/propose"
+                       : options->batch > 1               ? "/v3/kv/txn"
+                                                          : "/v3/kv/put";
     int head = snprintf(request->bytes, 512, "POST %s HTTP/1.1\r\nHost: %s\r\n%sContent-Length: %zu\r\n\r\n", path, host,
                         options->batch > 1 && !options->etcd ? "Content-Type: application/x-ndjson\r\n" : "", length);
     memcpy(request->bytes + head, body, length);
@@ -120,7 +126,14 @@ static void build_read(struct request *request, const struct options *options, c
     if (!request->bytes)
         abort();
     int before, all;
-    if (options->etcd) {
+    if (options->wrapped) {
+        before = snprintf(
+            request->bytes, 512,
+            "POST /v1/query?consistency=%s HTTP/1.1\r\nHost: %s\r\nContent-Length: %zu\r\n\r\n{\"range\":{\"key\":\"",
+            options->consistency, host, strlen("{\"range\":{\"key\":\"\"}}") + KEY_BYTES / 3 * 4);
+        all = before +
+              snprintf(request->bytes + before, 512 - (size_t)before, "%.*s\"}}", KEY_BYTES / 3 * 4, "AAAAAAAAAAAAAAAA");
+    } else if (options->etcd) {
         const char *end = strcmp(options->consistency, "stale") == 0 ? "\",\"serializable\":true}" : "\"}";
         before = snprintf(request->bytes, 512,
                           "POST /v3/kv/range HTTP/1.1\r\nHost: %s\r\nContent-Length: %zu\r\n\r\n{\"key\":\"", host,
