@@ -54,8 +54,7 @@ bool answer_has_room(struct request *request, size_t size);
 /* Answers a request, whether it waits or not. */
 void answer_send(struct request *request, const struct answer *answer);
 
-/* The answer `answer` with what was written as its body. Empties the writer. Below /v1, adds a newline to JSON, for
- * terminals and tools that read lines. */
+/* Responds with the writer's contents as the body, and empties the writer. Below /v1, adds a newline to JSON. */
 void answer_written(struct request *request, const struct answer *answer, struct json_writer *writer);
 
 /* Whether an error says when to try again. */

@@ -79,7 +79,7 @@ static enum machine_verdict check_name(struct driver *driver, int row, const cha
 START_TEST(ignored_members_are_rejected_and_notes_accepted) {
     struct driver driver = driver_create(cases[_i].machine());
     if (driver.machine->raise != NULL) {
-        driver_raise(&driver);
+        driver.machine->raise(driver.state, MACHINE_LEVEL_EVENTS, ++driver.index);
     }
     char name[64];
     int size;
