@@ -179,12 +179,12 @@ void ending_run(struct simulation *simulation) {
     TELL(simulation, "all faults end");
     faults_end(simulation);
     cluster_run(cluster, 15 * (uint64_t)simulation->plan.election_ms);
+    reservations_follow(simulation);
     await_leader(simulation);
     if (cluster_leader(cluster) == CLUSTER_MAX) {
         restart_stranded(simulation);
         await_leader(simulation);
     }
-    reservations_follow(simulation);
     mend(simulation);
     const char *why = await_rest(simulation);
     if (why != NULL && faults_hopeless(simulation)) {
