@@ -143,6 +143,20 @@ void node_brief(const struct node *node, struct node_brief *out_brief) {
     *out_brief = (struct node_brief){.cluster_id = "", .id = 1, .leader = leads() ? 1 : 2};
 }
 
+/* The checks of peers and of the header Host are linked in, but the handler does not call them. */
+void node_status(const struct node *node, struct node_status *out_status) {
+    (void)node;
+    (void)out_status;
+    require(false, "the handler reads the status");
+}
+
+const char *node_member_url(const struct node *node, raft_node_id id) {
+    (void)node;
+    (void)id;
+    require(false, "the handler reads a member's URL");
+    return NULL;
+}
+
 /* From the first line that is refused on, all are. */
 static size_t refused_from(void) {
     return (world.way & 2) == 0 ? world.good : (size_t)(world.way >> 2) % (world.good + 1);
