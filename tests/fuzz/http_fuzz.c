@@ -123,7 +123,8 @@ static bool may(const struct route *route, unsigned held) {
     bool admin = strcmp(path, "/v1/leader/transfer") == 0 || strcmp(path, "/v1/snapshot") == 0 ||
                  strcmp(path, "/v1/upgrade") == 0 ||
                  (strncmp(path, "/v1/members", 11) == 0 && strcmp(route->method, "GET") != 0);
-    bool write = strcmp(path, "/v1/propose") == 0 || strncmp(path, "/v1/sessions", 12) == 0;
+    bool write = strcmp(path, "/v1/propose") == 0 || strncmp(path, "/v1/sessions", 12) == 0 ||
+                 (strncmp(path, "/v1/kv/", 7) == 0 && strcmp(route->method, "GET") != 0);
     if (strncmp(path, "/raft/", 6) == 0) {
         return held == HELD_PEER;
     }

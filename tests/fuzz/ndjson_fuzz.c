@@ -3,6 +3,7 @@
  * played here: every line that is not blank must get one answer, in its place, of the kind that a second reading of the
  * body expects, and the good ones go to the node in order, as they were sent. */
 #include "api/http/answer.h"
+#include "api/http/connections.h"
 #include "api/routes/propose_lines.h"
 #include "api/routes/redirect.h"
 
@@ -291,7 +292,10 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
     }
     memset(&world, 0, sizeof world);
     struct api api = {.options = {.command_bytes_max = data[0]}};
-    struct request request = {.api = &api, .parameters = {.wait = {5000, (data[1] & 1) == 0}}};
+    struct connection connection = {.descriptor = -1};
+    const struct route route = {.method = "POST", .path = "/v1/propose"};
+    struct request request = {
+        .api = &api, .connection = &connection, .route = &route, .parameters = {.wait = {5000, (data[1] & 1) == 0}}};
     world.body = buffer_copy(data + 2, size - 2);
     world.way = data[1];
     expect(world.body->data, world.body->size, data[0]);

@@ -90,8 +90,8 @@ START_TEST(keys_and_leases_mean_the_same_as_in_json) {
                   "{\"key\":\"YQ==\",\"revision\":9}", "11", "etcdserver: mvcc: required revision is a future revision");
     check_failure(caller, "/etcdserverpb.KV/Put", etcd_request_schema(ETCD_CALL_PUT), "{\"key\":\"YQ==\",\"lease\":8}", "5",
                   "etcdserver: requested lease not found");
-    check_failure(caller, "/etcdserverpb.KV/RangeStream", &etcd_empty_request, "{}", "12",
-                  "unknown method /etcdserverpb.KV/RangeStream");
+    check_failure(caller, "/etcdserverpb.KV/Unknown", &etcd_empty_request, "{}", "12",
+                  "unknown method /etcdserverpb.KV/Unknown");
     caller_close(caller);
     gateway_end(harness);
 }
