@@ -333,7 +333,7 @@ static void change_member(struct gateway_call *call) {
     } else if (error == &call->method->rejection) {
         gateway_reject(call, NULL);
     } else if (error != NULL) {
-        if (error == &too_many_members) {
+        if (error == &too_many_members || error == &too_many_learners) {
             api_record_limit(call->api, LIMIT_MEMBERS);
         }
         gateway_fail_error(call, error);

@@ -81,7 +81,7 @@ static const struct limit_row rows[LIMIT_COUNT] = {
     [LIMIT_ANONYMOUS_BYTES] = {"anonymous_bytes", "", LIMIT_OF_CLIENT,
                                "a client without a token sent too much, or read too little",
                                "look for clients without a valid token"},
-    [LIMIT_MEMBERS] = {"members", "", LIMIT_OF_CLIENT, "a change would have made too many members",
+    [LIMIT_MEMBERS] = {"members", "", LIMIT_OF_CLIENT, "a change would have made too many members or learners",
                        "remove members first, or make the change in smaller steps"},
     [LIMIT_CATCH_UP] = {"catch_up", "", LIMIT_OF_CLIENT, "a new member did not catch up",
                         "check the new node and its network, and add it again"},
