@@ -1,6 +1,7 @@
 #include "server/node/snapshots/restoring.h"
 
 #include "server/base/memory.h"
+#include "server/machine/registry.h"
 #include "server/node/node_state.h"
 #include "server/node/snapshots/snapshots.h"
 #include "storage/failure.h"
@@ -101,6 +102,15 @@ static bool judge_head(const struct restored *restored, const char *cluster_id, 
     return true;
 }
 
+/* Gives a built-in state machine the snapshot's level, as on a node that has replayed the log. Its state may come from a
+ * version for which that level changed nothing in it. These machines ignore a level that they already have. */
+static void raise_built_in(const struct restored *restored) {
+    const struct machine *machine = restored->machine;
+    if (machine->raise != NULL && machine == machine_by_name(machine->name)) {
+        machine->raise(restored->state, restored->head.level, restored->head.id.index);
+    }
+}
+
 bool restoring_read(struct snapshot_file *file, const struct machine *machine, const char *cluster_id,
                     struct restored *out_restored, struct storage_message *out_message) {
     struct restored restored = {.head = *snapshot_file_head(file), .machine = machine};
@@ -116,6 +126,7 @@ bool restoring_read(struct snapshot_file *file, const struct machine *machine, c
         restoring_discard(&restored);
         return false;
     }
+    raise_built_in(&restored);
     *out_restored = restored;
     return true;
 }

@@ -204,6 +204,37 @@ START_TEST(level_is_restored_from_log_and_snapshot) {
 }
 END_TEST
 
+static void raise_to_level_1(void *state, uint32_t level, uint64_t index) {
+    (void)level;
+    machine_hashmap()->raise(state, 1, index);
+}
+
+/* Node 0 restores a snapshot whose state does not record the level. The others replay the log. */
+START_TEST(restored_state_gets_the_level_of_its_snapshot) {
+    struct machine earlier = *machine_hashmap();
+    earlier.raise = raise_to_level_1;
+    struct cluster *cluster = cluster_create(3, 12);
+    for (size_t i = 0; i < cluster->count; i++) {
+        cluster->members[i].options.machine = &earlier;
+    }
+    cluster_form(cluster);
+    assert_level(cluster, CLUSTER_LEVEL_NEWEST);
+    client_await(cluster_snapshot(cluster, 0));
+    for (size_t i = 0; i < cluster->count; i++) {
+        cluster->members[i].options.machine = machine_hashmap();
+        cluster_restart(cluster, i);
+    }
+    size_t leader = cluster_await_leader(cluster);
+    assert_result(client_await(cluster_propose(cluster, leader, "{\"op\":\"add\",\"key\":\"a\",\"by\":1}")),
+                  "{\"value\":1}");
+    cluster_run(cluster, 2 * HEARTBEAT_MS);
+    for (size_t i = 0; i < cluster->count; i++) {
+        assert_result(client_await(QUERY(cluster, i, .text = GET("a"))), "{\"found\":true,\"value\":1}");
+    }
+    cluster_destroy(cluster);
+}
+END_TEST
+
 START_TEST(unknown_level_is_reported_as_a_newer_version) {
     struct cluster *cluster = leases_cluster(1, 9);
     cluster_form_old(cluster);
@@ -233,6 +264,7 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, raise_up_to_the_founding_level_needs_no_probe_responses);
     tcase_add_test(tcase, learners_count_and_an_older_program_cannot_join_afterwards);
     tcase_add_test(tcase, level_is_restored_from_log_and_snapshot);
+    tcase_add_test(tcase, restored_state_gets_the_level_of_its_snapshot);
     tcase_add_test(tcase, unknown_level_is_reported_as_a_newer_version);
 }
 
