@@ -1,10 +1,11 @@
 """A new cluster starts at the highest feature level that all founding members support. An upgraded cluster keeps its level.
 If RAFTD_PREVIOUS names an earlier raftd, also tests clusters of both versions, and backups of the earlier one."""
 
+import json
 import os
 import unittest
 
-from harness import RAFTD, ClusterTest, wait_for
+from harness import RAFTD, ClusterTest, free_ports, wait_for
 from recover_test import recover
 from restore_test import download, restoring
 
@@ -112,6 +113,42 @@ class FirstLevelTest(ClusterTest):
         self.assertEqual(new.ask("DELETE", "/v1/kv/a").json()["deleted"], 1)
         self.restart_all_with(cluster, RAFTD)
         self.assertEqual(wait_for(lambda: new.propose({"op": "add", "key": "a", "by": 0}).json().get("result"), "level 3"), {"value": 0})
+        for node in cluster.nodes:  # Now they start from the state of version 3.
+            wait_for(lambda: level(node)[0] >= 3, "the node has level 3")  # pylint: disable=cell-var-from-loop
+            self.assertEqual(node.ask("POST", "/v1/snapshot").status, 200)
+        self.restart_all_with(cluster, RAFTD)
+        self.assertEqual(new.propose({"op": "add", "key": "a", "by": 2}).json()["result"], {"value": 2})
+        cluster.wait_equal()
+
+    @needs_previous
+    def test_names_and_unstarted_members_wait_for_the_last_earlier_node(self):
+        if self.founding_level() < 2:
+            self.skipTest("the earlier version has no --machine etcd")
+        cluster = self.create_cluster([PREVIOUS] * 3, extra=["--machine", "etcd"]).start()
+        old, named = cluster.nodes[:2]
+        url = f"http://127.0.0.1:{named.port}"
+        client_port, unused_port = free_ports(2)
+        self.assertEqual(named.stop(), 0)
+        named.program, named.port = RAFTD, client_port
+        named.arguments = ["etcd", "--name", "two", "--data-dir", named.directory, "--listen-peer-urls", url,
+                           "--initial-advertise-peer-urls", url, "--listen-client-urls", f"http://127.0.0.1:{client_port}",
+                           "--advertise-client-urls", f"http://127.0.0.1:{client_port}", "--heartbeat-interval", "50",
+                           "--election-timeout", "500"]
+        wait_for(named.start().ready, "the named node serves")
+
+        def add_member():
+            return named.ask("POST", "/v3/cluster/member/add", json.dumps({"peerURLs": [f"http://127.0.0.1:{unused_port}"]}))
+
+        for leader in (old, named):
+            body = json.dumps({"to": leader.number})
+            wait_for(lambda body=body: named.ask("POST", "/v1/leader/transfer", body).status == 200, "it leads")
+            self.assertIn("level", add_member().json()["message"])
+            self.assertEqual(named.ask("PUT", "/v1/kv/a", "1").status, 200)
+            self.assertNotIn(b"two", named.ask("GET", "/v1/members").body)
+        self.restart_all_with(cluster, RAFTD)
+        wait_for(lambda: old.ask("POST", "/v1/upgrade").status == 200, "level 3")
+        wait_for(lambda: b'"name":"two"' in old.ask("GET", "/v1/members").body, "the configuration has the name")
+        self.assertEqual(add_member().status, 200)
 
     def make_backup(self, reached):
         """Creates a cluster of the earlier version at feature level `reached`. Returns the path of its backup."""
