@@ -59,7 +59,7 @@ static uint64_t number_of(const struct raft_entry *entry) {
 /* §6.3: the same key, which goes with the command's number, or a number in its session that is not above all before it; or
  * a session that is over. */
 static bool is_again(struct replay *replay, const struct raft_entry *entry, uint64_t number) {
-    if (entry->key != NULL) {
+    if (entry->key != NULL && entry->session == 0) { /* In a session, the key names the owner. */
         return replay->where[number] != 0 && replay->now_ms - replay->first_ms[number] < SESSIONS_EXPIRY_MS;
     }
     if (entry->session == 0) {
@@ -108,6 +108,8 @@ static void apply(struct replay *replay, const struct raft_entry *entry) {
     replay->used_ms[entry->id.index] = replay->now_ms; /* Of the session that it opens, if so. */
     ck_assert_uint_lt(number, replay->simulation->next_value);
     ck_assert_uint_le(entry->session, replay->simulation->truth->committed);
+    const struct origin origin = origin_of_entry(entry);
+    ck_assert(!origin_has_owner(&origin) || replay->level >= ORIGIN_OWNER_LEVEL);
     if (cluster_entry_is(entry)) {
         apply_cluster_entry(replay, entry);
     } else {

@@ -151,8 +151,10 @@ static void send_once(struct simulation *simulation, struct actor *actor, size_t
     const struct operation *operation = &simulation->operations[actor->operation];
     snprintf(key, sizeof key, "\"key\" %" PRIu64, operation->number);
     bool keys = actor->kind == ACTOR_KEYS;
-    actor->attempt = cluster_propose_once(simulation->cluster, at, actor->command, keys ? key : NULL,
-                                          keys ? 0 : actor->session, keys ? 0 : actor->sequence);
+    actor->attempt = actor->owner != NULL ? cluster_propose_as(simulation->cluster, at, actor->owner, actor->session,
+                                                               actor->sequence, actor->command)
+                                          : cluster_propose_once(simulation->cluster, at, actor->command, keys ? key : NULL,
+                                                                 keys ? 0 : actor->session, keys ? 0 : actor->sequence);
     actor->attempt->floor = simulation->truth->committed;
     tell_asked(simulation, actor, actor->command);
 }
@@ -164,6 +166,7 @@ static bool looks(struct simulation *simulation, size_t at) {
 }
 
 static void begin(struct simulation *simulation, struct actor *actor, size_t at) {
+    static const char *const owners[] = {NULL, ORIGIN_OWNER_LABEL "ann", NULL, ORIGIN_OWNER_LABEL "bob"};
     actor->operation = simulation->operation_count;
     if (pick(simulation, 5) < 2 || looks(simulation, at)) {
         read_something(simulation, actor, at);
@@ -171,7 +174,9 @@ static void begin(struct simulation *simulation, struct actor *actor, size_t at)
         write_plain(simulation, actor, at);
     } else if (actor->kind == ACTOR_SESSION && actor->session == 0) {
         actor->operations = 0;
-        actor->attempt = cluster_change_session(simulation->cluster, at, 0);
+        actor->owner = owners[simulation->step % (sizeof owners / sizeof owners[0])];
+        actor->attempt = actor->owner != NULL ? cluster_propose_as(simulation->cluster, at, actor->owner, 0, 0, "")
+                                              : cluster_change_session(simulation->cluster, at, 0);
         actor->used_ms = simulation->cluster->now_ms;
         tell_asked(simulation, actor, "a session");
     } else {

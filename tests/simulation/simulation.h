@@ -127,6 +127,7 @@ enum actor_kind { ACTOR_PLAIN, ACTOR_KEYS, ACTOR_SESSION, ACTOR_KINDS };
 struct actor {
     enum actor_kind kind;
     uint64_t session;
+    const char *owner; /* The session's owner (server/sessions/origin.h), or NULL. */
     uint64_t sequence;
     size_t operation;       /* The first of those under way, ... */
     size_t operations;      /* ... and how many: more than one is a batch. */

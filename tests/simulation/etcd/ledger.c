@@ -70,7 +70,8 @@ static void apply_command(struct world *world, const struct raft_entry *entry, s
     bool generates = request.call == ETCD_CALL_ADOPT || (request.call == ETCD_CALL_GRANT && request.lease.id == 0);
     int64_t id = generates ? generate_lease_id(&world->ledger, entry) : 0;
     record->method = method_of(request.call);
-    if (request.call == ETCD_CALL_PUT_EXPIRING || request.call == ETCD_CALL_DELETE_PREFIX) {
+    if (path_client_has_sent(&request)) {
+        record->method = METHOD_COUNT;
         ck_assert_uint_ge(record->level, MACHINE_LEVEL_EVENTS);
         record->path_number = path_client_apply(world, &request);
     } else if (record->method != METHOD_COUNT) {

@@ -1,11 +1,14 @@
-/* A client that proposes the commands which only /v1/kv uses: putexpiring and deleteprefix. The other clients read and
- * watch their effects. */
+/* A client that proposes the commands which only /v1/kv uses: putexpiring and deleteprefix. It also revokes leases
+ * with the scope of a token that may write only one prefix. The other clients read and watch the effects. */
 #include "world.h"
 
 #include "server/machine/etcd/codec/protobuf.h"
 #include "server/machine/etcd/request.h"
+#include "server/machine/etcd/scope.h"
 
-enum { IDLE_STEPS = 12, DELETION_CHANCE = 4 };
+enum { IDLE_STEPS = 12, DELETION_CHANCE = 4, REVOCATION_CHANCE = 4 };
+
+static struct prefix own_prefix = {{"a", 1}, {"b", 1}, true};
 
 /* -- The model -- */
 
@@ -39,12 +42,51 @@ static int64_t apply_deletion(struct world *world, struct json_span prefix) {
     return count;
 }
 
+/* Returns 1 if the lease is revoked, 0 if it does not exist, and -1 if the scope denies it. */
+static int64_t apply_revocation(struct world *world, int64_t id) {
+    const struct model_keys keys = model_latest(&world->model)->keys;
+    for (size_t i = 0; i < keys.count; i++) {
+        if (keys.list[i].lease == id &&
+            !model_in_range(keys.list[i].key, bytes_of_span(own_prefix.bytes), bytes_of_span(own_prefix.end))) {
+            world->denied_index = world->model.state_count - 1;
+            return -1;
+        }
+    }
+    struct wire request = {0};
+    wire_put_int(&request, LEASE_ID, id);
+    struct model_result result = model_apply(&world->model, METHOD_REVOKE, wire_view(&request), 0);
+    free(result.body.data);
+    free(request.data);
+    return result.error == NULL;
+}
+
+/* The scopes of the other clients have several prefixes. */
+bool path_client_has_sent(const struct etcd_request *request) {
+    return request->call == ETCD_CALL_PUT_EXPIRING || request->call == ETCD_CALL_DELETE_PREFIX ||
+           (request->scope != NULL && request->scope->write.count == 1);
+}
+
 int64_t path_client_apply(struct world *world, const struct etcd_request *request) {
+    if (request->call == ETCD_CALL_REVOKE) {
+        return apply_revocation(world, request->lease.id);
+    }
     return request->call == ETCD_CALL_PUT_EXPIRING ? apply_expiring_put(world, &request->expiring_put)
                                                    : apply_deletion(world, request->prefix_deletion.prefix);
 }
 
 /* -- The client -- */
+
+static void write_command(const struct etcd_request *request, struct json_writer *writer) {
+    if (request->call != ETCD_CALL_REVOKE) {
+        etcd_request_write(request, writer);
+        return;
+    }
+    struct json_writer plain = {0};
+    etcd_request_write(request, &plain);
+    etcd_write_with_scope((struct json_span){plain.data, plain.size}, &(struct prefixes){.list = &own_prefix, .count = 1},
+                          writer);
+    json_writer_discard(&plain);
+}
 
 static void send_command(struct world *world, size_t at) {
     const struct bytes bytes = world_pick_key(world);
@@ -52,7 +94,9 @@ static void send_command(struct world *world, size_t at) {
     struct etcd_compare compare = {
         .key = key, .target = ETCD_MOD, .result = world_chance(world, 2) ? ETCD_EQUAL : ETCD_GREATER};
     struct etcd_request request = {.call = ETCD_CALL_DELETE_PREFIX, .prefix_deletion.prefix = key};
-    if (!world_chance(world, DELETION_CHANCE)) {
+    if (world_chance(world, REVOCATION_CHANCE)) {
+        request = (struct etcd_request){.call = ETCD_CALL_REVOKE, .lease.id = world_pick_lease(world)};
+    } else if (!world_chance(world, DELETION_CHANCE)) {
         request.call = ETCD_CALL_PUT_EXPIRING;
         request.expiring_put =
             (struct etcd_expiring_put){.key = key, .value = json_span_of("path"), .compare.items = &compare};
@@ -61,23 +105,29 @@ static void send_command(struct world *world, size_t at) {
     }
     struct json_writer writer = {0};
     size_t size;
-    etcd_request_write(&request, &writer);
+    write_command(&request, &writer);
     char *command = json_writer_take(&writer, &size);
     TELL(world->simulation, "the client of /v1/kv proposes at node %zu: %s", at + 1, command);
     world->path_attempt = cluster_propose(world->cluster, at, command);
     world->path_attempt->op = etcd_call_name(request.call);
+    world->path_attempt->floor = world->simulation->truth->committed;
     free(command);
 }
 
 static void check_result(struct world *world, const struct client *attempt) {
     const struct client_line *line = &attempt->lines[0];
+    ledger_advance(world);
     if (line->problem.code != PROBLEM_NONE) {
-        ck_assert_msg(line->problem.code != PROBLEM_INVALID_COMMAND, "%s", line->problem.detail);
+        bool is_denial = world->denied_index > attempt->floor && strstr(line->problem.detail, PREFIXES_DENIED) != NULL;
+        ck_assert_msg(line->problem.code != PROBLEM_INVALID_COMMAND || is_denial, "%s", line->problem.detail);
         return;
     }
-    ledger_advance(world);
     ck_assert_uint_lt(line->id.index, world->model.state_count);
     int64_t number = world->ledger.records[line->id.index].path_number;
+    if (strcmp(attempt->op, etcd_call_name(ETCD_CALL_REVOKE)) == 0) {
+        ck_assert_msg(number == (strstr(line->text, "\"error\"") == NULL), "the model disagrees with %s", line->text);
+        return;
+    }
     bool deletes = strcmp(attempt->op, etcd_call_name(ETCD_CALL_DELETE_PREFIX)) == 0;
     char rest[64] = "";
     char expected[128];

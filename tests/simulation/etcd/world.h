@@ -46,7 +46,7 @@ struct record {
     enum method method;   /* METHOD_COUNT unless the entry is a write. */
     struct bytes request; /* Kept by the model. */
     struct model_result result;
-    int64_t path_number;                 /* The lease ID of a putexpiring, or the count of a deleteprefix. */
+    int64_t path_number;                 /* A putexpiring's lease ID, a deleteprefix's count, or a revoke's outcome. */
     uint32_t level;                      /* The cluster's feature level. */
     const struct invocation *invocation; /* The request that the entry is attributed to, or NULL. */
 };
@@ -79,6 +79,7 @@ struct world {
     uint64_t upgrade_step;         /* From this step on all members support the newest feature level. */
     const struct members *members; /* The members at the end, when clients only finish their work; NULL before. */
     struct client *path_attempt;   /* The pending command of path_client.c, or NULL. The cluster owns it. */
+    size_t denied_index;           /* The log index of the last command that its scope denied. */
     struct kv_clients *kv_clients;
     struct watch_clients *watch_clients;
     struct lock_clients *lock_clients;
@@ -176,7 +177,8 @@ void kv_clients_destroy(struct world *world);
 bool kv_clients_step(struct world *world);
 
 void path_client_step(struct world *world);
-/* Applies a putexpiring or deleteprefix to the model. Returns `path_number` of its record. */
+bool path_client_has_sent(const struct etcd_request *request);
+/* Applies a command of that client to the model. Returns `path_number` of its record. */
 int64_t path_client_apply(struct world *world, const struct etcd_request *request);
 
 void watch_clients_create(struct world *world);

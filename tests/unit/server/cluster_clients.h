@@ -134,6 +134,22 @@ static inline struct client *cluster_change_session(struct cluster *cluster, siz
     return client;
 }
 
+/* Proposes a command in the owner's session. An empty command opens a session, or closes `session`. */
+static inline struct client *cluster_propose_as(struct cluster *cluster, size_t at, const char *owner, uint64_t session,
+                                                uint64_t sequence, const char *text) {
+    struct client *client = client_new(cluster, at);
+    struct json_span command = json_span_of(text);
+    struct origin origin;
+    struct buffer *body = origin_with_key(owner, strlen(owner), &command, &origin);
+    origin.type = command.size > 0 ? RAFT_COMMAND : RAFT_SESSION;
+    origin.session = session;
+    origin.sequence = sequence;
+    const struct node_proposal proposal = {.body = body, .commands = &command, .count = 1, .origins = &origin};
+    client->ticket = node_propose(cluster_node(cluster, at), &proposal, CLIENT_WAIT, client_proposed, client);
+    buffer_release(body);
+    return client;
+}
+
 #define PUT(key, value) "{\"op\":\"put\",\"key\":\"" key "\",\"value\":" value "}"
 #define GET(key)        "{\"op\":\"get\",\"key\":\"" key "\"}"
 

@@ -5,20 +5,9 @@
 #define ANN ORIGIN_OWNER_LABEL "ann"
 #define BOB ORIGIN_OWNER_LABEL "bob"
 
-/* Proposes a command in the owner's session. An empty command opens a session, or closes `session`. */
 static struct client *propose_as(struct cluster *cluster, size_t at, const char *owner, uint64_t session, uint64_t sequence,
                                  const char *text) {
-    struct client *client = client_new(cluster, at);
-    struct json_span command = json_span_of(text);
-    struct origin origin;
-    struct buffer *body = origin_with_key(owner, strlen(owner), &command, &origin);
-    origin.type = command.size > 0 ? RAFT_COMMAND : RAFT_SESSION;
-    origin.session = session;
-    origin.sequence = sequence;
-    const struct node_proposal proposal = {.body = body, .commands = &command, .count = 1, .origins = &origin};
-    client->ticket = node_propose(cluster_node(cluster, at), &proposal, CLIENT_WAIT, client_proposed, client);
-    buffer_release(body);
-    return client_await(client);
+    return client_await(cluster_propose_as(cluster, at, owner, session, sequence, text));
 }
 
 static uint64_t find_owner(const char *key) {
