@@ -32,7 +32,9 @@ struct watch {
     bool enough;          /* The callback wants no more. */
     bool heard;           /* The stream told of something. */
     bool bad;             /* The stream told what makes no sense. */
-    char cluster[EXCHANGE_CLUSTER_SIZE]; /* Header line: whose indexes these are; "": not known yet. */
+    char cluster[EXCHANGE_CLUSTER_SIZE];    /* Header line: whose indexes these are; "": not known yet. */
+    struct verdict_problem cause;           /* The last problem that a node which is still reachable has reported. */
+    char cause_url[RAFTCLIENT_URL_MAX + 1]; /* That node; "": none. */
 };
 
 static bool on_command(struct watch *watch, const char *data, size_t size) {
@@ -117,6 +119,7 @@ static void follow(struct watch *watch, struct nodes_entry *node) {
                               .path = watch->query_path != NULL ? watch->query_path : path,
                               .header = watch->query_path != NULL && watch->sse.id[0] == '\0' ? NULL : header,
                               .cluster = watch->cluster,
+                              .takes_timeout = watch->on_key_event != NULL, /* Limits the wait for the first read. */
                               .silence_ms = RAFTCLIENT_SILENCE_MS,
                               .sink = sink,
                               .sink_context = watch};
@@ -132,7 +135,8 @@ static void follow(struct watch *watch, struct nodes_entry *node) {
     client->answer.node = client->exchange.node;
     client->answer.leader = client->exchange.leader;
     snprintf(client->node_url, sizeof client->node_url, "%s", node->url);
-    if (watch->heard || (client->exchange.sunk && clock_ms() - begun >= GOOD_STREAM_MS)) {
+    /* A node without a leader opens a stream, too. A working stream of keys always has an event. */
+    if (watch->heard || (watch->on_key_event == NULL && client->exchange.sunk && clock_ms() - begun >= GOOD_STREAM_MS)) {
         watch->rounds = 0;
         watch->first_index = 0;
         watch->give_up_ms = call_deadline(client);
@@ -178,6 +182,20 @@ static bool judge(struct watch *watch, struct nodes_entry *node) {
         }
     }
     return true;
+}
+
+/* Keeps a node's own problem, such as no_leader, as the cause of a failure while the other nodes are unreachable. */
+static void record_cause(struct watch *watch, const struct nodes_entry *node) {
+    struct raftclient *client = watch->client;
+    if (strcmp(client->problem.code, "unreachable") != 0) {
+        watch->cause = client->problem;
+        snprintf(watch->cause_url, sizeof watch->cause_url, "%s", client->problem.code[0] != '\0' ? node->url : "");
+    } else if (strcmp(watch->cause_url, node->url) == 0 && clock_ms() < watch->give_up_ms) {
+        watch->cause_url[0] = '\0';
+    } else if (watch->cause_url[0] != '\0') {
+        client->problem = watch->cause;
+        snprintf(client->node_url, sizeof client->node_url, "%s", watch->cause_url);
+    }
 }
 
 /* Who is asked next, after a pause when all were. NULL: the watch is over. */
@@ -255,6 +273,10 @@ static const struct raftclient_answer *run(struct watch *watch) {
     for (struct nodes_entry *node; (node = choose(watch)) != NULL;) {
         follow(watch, node);
         if (!judge(watch, node)) {
+            break;
+        }
+        record_cause(watch, node);
+        if (clock_ms() >= watch->give_up_ms) {
             break;
         }
     }
