@@ -10,6 +10,13 @@ refuse() {
     echo "new-machine: $1" >&2
     exit 2
 }
+case $name in
+-h | --help)
+    echo "usage: new-machine NAME [FOLDER]"
+    echo "Creates a state machine that builds and runs. FOLDER (./NAME) gets NAME.c, a Makefile and the interface."
+    exit 0
+    ;;
+esac
 [ -n "$name" ] || refuse "the name is missing: make new-machine NAME=mine, or new-machine mine [FOLDER]"
 case $name in
 *[!A-Za-z0-9._-]* | .* | -*) refuse "NAME is letters, digits, '.', '_' and '-', and begins with a letter, digit or '_': $name" ;;

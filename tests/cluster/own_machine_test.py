@@ -54,6 +54,7 @@ class OwnMachineTest(ClusterTest):
     def test_nothing_is_overwritten_and_names_are_looked_at(self):
         folder = os.path.join(self.folder, "there")
         os.mkdir(folder)
+        self.assertIn("usage: new-machine NAME", run("server/machine/new-machine.sh", "--help"))
         self.assertIn("nothing is overwritten", run("server/machine/new-machine.sh", "mine", folder, code=2))
         self.assertEqual(os.listdir(folder), [])
         for name in ("", "a b", "../up", ".hidden", "-x", "hashmap", "x" * 65):

@@ -284,12 +284,13 @@ static const struct etcd_error *run_query(const struct store *store, struct etcd
 }
 
 static enum machine_verdict query(const void *state, const char *text, size_t size, struct machine_output result) {
+    static const char usage[] = "a query must be an object like {\"range\":{\"key\":\"YQ==\"}}, named as in /v3/kv/range";
     struct etcd_arena arena = {0};
     struct etcd_request request;
     struct etcd_why why;
     enum machine_verdict verdict = MACHINE_DONE;
     if (!etcd_request_read(text, size, &request, &arena, &why) || !etcd_check_scope(state, &request, &why)) {
-        verdict = operation_refuse(result, why.text);
+        verdict = operation_refuse(result, strcmp(why.text, ETCD_REQUEST_USAGE) == 0 ? usage : why.text);
     } else if (!is_read_only(&request)) {
         verdict = operation_refuse(result, OPERATION_IS_COMMAND);
     } else {

@@ -323,8 +323,7 @@ static bool read_request(const char *text, size_t size, bool lenient, struct etc
     }
     if (cursor.at == NULL || !json_next_member(&cursor, &name, &body) || !find_call(name, &out_request->call) ||
         (lenient && calls[out_request->call].is_late)) {
-        snprintf(out_why->text, sizeof out_why->text,
-                 "this must be an object like {\"put\":{\"key\":\"YQ==\",\"value\":\"MQ==\"}}, named as in /v3/kv/put");
+        snprintf(out_why->text, sizeof out_why->text, ETCD_REQUEST_USAGE);
         return false;
     }
     const struct etcd_message *message = calls[out_request->call].message;

@@ -188,6 +188,10 @@ struct etcd_request {
 
 extern const struct etcd_message etcd_watch_message_schema;
 
+/* The message for a text that names no call. */
+#define ETCD_REQUEST_USAGE                                                                                                 \
+    "this must be an object like {\"put\":{\"key\":\"YQ==\",\"value\":\"MQ==\"}}, named as in /v3/kv/put"
+
 /* Parses a command or query, and validates it without the state. Returns false if it is invalid, with etcd's message in
  * `out_why`. */
 bool etcd_request_read(const char *text, size_t size, struct etcd_request *out_request, struct etcd_arena *arena,

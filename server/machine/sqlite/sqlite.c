@@ -173,9 +173,14 @@ static enum machine_verdict query(const void *opaque, const char *text, size_t s
     const struct state *state = opaque;
     struct connection *reader = state->reader;
     struct text result = {NULL, 0, 0}, why = {NULL, 0, 0};
+    struct value object = {text, size}, member;
+    if (value_member(object, "batch", &member) && !value_member(object, "sql", &member)) {
+        text_say(&why, "a query is one statement: propose a batch at /v1/propose");
+        return answer(output, false, &result, &why);
+    }
     reload_schema(reader);
     connection_begin(reader);
-    bool done = statement_run(reader, (struct value){text, size}, &result, &why);
+    bool done = statement_run(reader, object, &result, &why);
     return answer(output, done, &result, &why);
 }
 

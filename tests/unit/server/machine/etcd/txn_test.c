@@ -178,6 +178,13 @@ START_TEST(check_rejects_invalid_requests) {
 }
 END_TEST
 
+START_TEST(malformed_query_is_shown_a_query) {
+    struct driver etcd = etcd_driver();
+    ck_assert_ptr_nonnull(strstr(driver_query_refusal(&etcd, "{\"op\":\"get\"}"), "like {\"range\":"));
+    driver_destroy(&etcd);
+}
+END_TEST
+
 /* Both branches may put the key, because only one of them runs. */
 START_TEST(both_branches_of_a_nested_transaction_may_put_a_key) {
     struct driver etcd = etcd_driver();
@@ -196,6 +203,7 @@ static void add_tests(TCase *tcase) {
     tcase_add_loop_test(tcase, failed_transaction_changes_nothing, 0, (int)(sizeof errors / sizeof errors[0]));
     tcase_add_test(tcase, too_large_response_rolls_back_the_transaction);
     tcase_add_loop_test(tcase, check_rejects_invalid_requests, 0, (int)(sizeof refusals / sizeof refusals[0]));
+    tcase_add_test(tcase, malformed_query_is_shown_a_query);
     tcase_add_test(tcase, both_branches_of_a_nested_transaction_may_put_a_key);
 }
 

@@ -225,7 +225,7 @@ START_TEST(queries_change_nothing) {
         contains(driver_query_refusal(&driver, plain(cases[i])), "a query changes nothing: propose this");
     }
     contains(driver_query_refusal(&driver, plain("SELECT random()")), "the function random");
-    contains(driver_query_refusal(&driver, "{\"batch\":[]}"), "a statement is");
+    contains(driver_query_refusal(&driver, "{\"batch\":[]}"), "propose a batch at /v1/propose");
     ck_assert_str_eq(driver_query(&driver, plain("SELECT last_insert_rowid() AS l, count(*) AS n FROM t")),
                      "{\"columns\":[\"l\",\"n\"],\"rows\":[[0,0]]}");
     driver_destroy(&driver);
