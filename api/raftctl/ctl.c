@@ -6,6 +6,7 @@
 
 #include <errno.h>
 #include <stdarg.h>
+#include <stdlib.h>
 #include <string.h>
 
 int ctl_wrong(const char *format, ...) {
@@ -47,6 +48,25 @@ static bool read_token(struct ctl *ctl, const char *path) {
     return true;
 }
 
+/* Returns the endpoints as URLs; the caller frees them. HOST:PORT means https if an option for TLS or another endpoint
+ * implies it. */
+static char *complete_endpoints(const struct options *options) {
+    struct json_writer urls = {0};
+    bool has_tls = options->tls_ca != NULL || options->tls_cert != NULL || strstr(options->endpoints, "https://") != NULL;
+    const char *scheme = has_tls ? "https://" : "http://";
+    for (const char *at = options->endpoints;; at++) {
+        size_t size = strcspn(at, ",");
+        if (memchr(at, ':', size) != NULL && memchr(at, '/', size) == NULL) {
+            json_write_bytes(&urls, scheme, strlen(scheme));
+        }
+        json_write_bytes(&urls, at, size + 1);
+        at += size;
+        if (*at == '\0') {
+            return urls.data;
+        }
+    }
+}
+
 struct raftclient *ctl_client(const struct ctl *ctl) {
     const struct options *options = ctl->options;
     char error[512];
@@ -58,7 +78,7 @@ struct raftclient *ctl_client(const struct ctl *ctl) {
         .tls_cert = options->tls_cert,
         .tls_key = options->tls_key,
     };
-    const char *urls = ctl->nodes[0] != '\0' ? ctl->nodes : options->endpoints;
+    const char *urls = ctl->nodes[0] != '\0' ? ctl->nodes : ctl->endpoints;
     struct raftclient *client = raftclient_create(urls, &client_options, error, sizeof error);
     if (client == NULL) {
         ctl_wrong("%s", error);
@@ -80,12 +100,18 @@ bool ctl_open(struct ctl *ctl, const struct options *options) {
     if (options->token_file != NULL && !read_token(ctl, options->token_file)) {
         return false;
     }
+    ctl->endpoints = complete_endpoints(options);
     ctl->client = ctl_client(ctl);
+    if (ctl->client == NULL) {
+        free(ctl->endpoints);
+        ctl->endpoints = NULL;
+    }
     return ctl->client != NULL;
 }
 
 void ctl_close(struct ctl *ctl) {
     raftclient_destroy(ctl->client);
+    free(ctl->endpoints);
     explicit_bzero(ctl->token, sizeof ctl->token);
 }
 

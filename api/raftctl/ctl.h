@@ -13,6 +13,7 @@ enum { CTL_TOKEN_FILE_MAX = 4096 };
 struct ctl {
     const struct options *options;
     struct raftclient *client;
+    char *endpoints; /* Owned. Those of the options, each with a scheme. */
     char token[CTL_TOKEN_FILE_MAX];
     char nodes[RAFTCLIENT_NODES_MAX * (RAFTCLIENT_URL_MAX + 1)]; /* Of ctl_keep_nodes; "": the endpoints. */
     bool changed; /* The cluster: it was done, whatever becomes of the output. */

@@ -65,7 +65,8 @@ static const struct part parts[OPTIONS_COMMANDS] = {
     [OPTIONS_IMPORT] =
         {"  raftctl import FILE                store the keys of a file; - is standard input\n",
          "  --prefix PREFIX          for import: put PREFIX before each key\n"
-         "  --dry-run                for import: check the file, and write nothing\n",
+         "  --dry-run                for import: check the file, and write nothing\n"
+         "  --empty-values           for import: accept a file of etcdctl in which no key has a value\n",
          "FILE is the output of raftctl export, of the web page's export, of consul kv export or of etcdctl get -w json; or one\n"
          "JSON object; or .env. The whole file is checked before the first write. Existing keys are overwritten, and others stay,\n"
          "so an import is safe to repeat. --timeout applies to each batch of keys.\n"},

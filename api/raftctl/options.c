@@ -3,7 +3,6 @@
 #include "api/raftctl/words/suggestion.h"
 
 #include "server/base/command_line.h"
-#include "server/base/duration.h"
 #include "server/json/json.h"
 #include "server/json/word.h"
 
@@ -19,6 +18,7 @@ enum {
     DESCRIPTION_MAX = 128,
     MESSAGE_TEXT_MAX = 200,
     SECONDS_MAX = 3600,
+    FRACTION_SCALE_MAX = 1000000000,
     CONNECTIONS_MAX = 1024,
     VALUE_BYTES_MAX = 1 << 20
 };
@@ -42,22 +42,51 @@ bool options_number(const char *text, uint64_t minimum, uint64_t maximum, uint64
     return true;
 }
 
-/* Parses a duration that may also be in hours or days. Returns false if it is 0 or above `maximum_ms`. */
-static bool parse_lifetime(const char *text, uint64_t maximum_ms, uint64_t *out_ms) {
+/* Parses one number with its unit, such as "1.5s", and advances `*io_text`. Returns false above `maximum_ms`. */
+static bool parse_duration_part(const char **io_text, uint64_t maximum_ms, uint64_t *out_ms) {
     static const struct {
         const char *name;
         uint64_t ms;
     } units[] = {{"ms", 1}, {"s", 1000}, {"m", 60000}, {"h", 3600000}, {"d", 86400000}};
-    size_t digits = strspn(text, "0123456789");
-    uint64_t number;
+    const struct json_span whole = {*io_text, strspn(*io_text, "0123456789")};
+    const char *unit = whole.data + whole.size;
+    uint64_t number, fraction = 0, scale = 1;
+    if (unit[0] == '.' && json_is_digit(unit[1])) {
+        for (unit++; json_is_digit(*unit) && scale < FRACTION_SCALE_MAX; unit++, scale *= 10) {
+            fraction = 10 * fraction + (uint64_t)(*unit - '0');
+        }
+    }
     for (size_t i = 0; i < sizeof units / sizeof units[0]; i++) {
-        if (strcmp(text + digits, units[i].name) == 0 &&
-            json_number_uint64((struct json_span){text, digits}, maximum_ms / units[i].ms, &number)) {
-            *out_ms = number * units[i].ms;
-            return number > 0;
+        size_t size = strlen(units[i].name);
+        if (strncmp(unit, units[i].name, size) == 0 && json_number_uint64(whole, maximum_ms / units[i].ms, &number)) {
+            *io_text = unit + size;
+            *out_ms = number * units[i].ms + (fraction * units[i].ms + scale - 1) / scale;
+            return true;
         }
     }
     return false;
+}
+
+/* Parses a duration such as 7d, 1.5s or 1h30m. Returns false if it is 0 or above `maximum_ms`. */
+static bool parse_lifetime(const char *text, uint64_t maximum_ms, uint64_t *out_ms) {
+    uint64_t sum_ms = 0;
+    for (uint64_t part_ms; *text != '\0' && sum_ms <= maximum_ms; sum_ms += part_ms) {
+        if (!parse_duration_part(&text, maximum_ms, &part_ms)) {
+            return false;
+        }
+    }
+    *out_ms = sum_ms;
+    return sum_ms > 0 && sum_ms <= maximum_ms;
+}
+
+/* Like parse_lifetime, for a `maximum_ms` of 32 bits. */
+static bool parse_duration(const char *text, uint64_t maximum_ms, uint32_t *out_ms) {
+    uint64_t ms;
+    if (!parse_lifetime(text, maximum_ms, &ms)) {
+        return false;
+    }
+    *out_ms = (uint32_t)ms;
+    return true;
 }
 
 /* -- The table of options -- */
@@ -124,6 +153,7 @@ static const struct row table[] = {
     {"all", OF(DEL), STRICT_SWITCH, AT(all), 0, 0},
     {"raw", OF(GET), STRICT_SWITCH, AT(raw), 0, 0},
     {"dry-run", OF(IMPORT), STRICT_SWITCH, AT(dry_run), 0, 0},
+    {"empty-values", OF(IMPORT), STRICT_SWITCH, AT(empty_values), 0, 0},
 };
 
 enum { ROWS = sizeof table / sizeof table[0] };
@@ -153,10 +183,10 @@ static bool set(struct options *options, const struct row *row, const char *valu
     case LIFETIME:
         return parse_lifetime(value, row->maximum, (uint64_t *)(void *)at);
     case DURATION:
-        return duration_parse(value, strlen(value), (uint32_t)row->maximum, (uint32_t *)(void *)at);
+        return parse_duration(value, row->maximum, (uint32_t *)(void *)at);
     case TIMEOUT:
         options->once = choose(value, nothing, 3, &choice);
-        return options->once || duration_parse(value, strlen(value), (uint32_t)row->maximum, &options->timeout_ms);
+        return options->once || parse_duration(value, row->maximum, &options->timeout_ms);
     case NUMBER32:
         if (!options_number(value, row->minimum, row->maximum, &number)) {
             return false;
@@ -199,7 +229,7 @@ static void describe(const struct row *row, char *out, size_t size) {
         snprintf(out, size, "it must not be empty");
         return;
     case LIFETIME:
-        snprintf(out, size, "it takes a duration with a unit, such as 30s, 5m, 12h or 7d, of at most 100 years");
+        snprintf(out, size, "it takes a duration with a unit, such as 30s, 1.5s, 1h30m or 7d, of at most 100 years");
         return;
     case DURATION:
     case TIMEOUT:

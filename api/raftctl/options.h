@@ -73,6 +73,7 @@ struct options {
     uint64_t if_match;      /* put, del: the key's last change must have this number; 0: any. */
     const char *key_prefix; /* import: text to put before each key; may be NULL. */
     bool dry_run;           /* import */
+    bool empty_values;      /* import: accept a file of etcdctl in which no key has a value. */
 };
 
 enum options_end { OPTIONS_RUN, OPTIONS_HELP, OPTIONS_VERSION, OPTIONS_WRONG };

@@ -67,7 +67,7 @@ static int download(struct ctl *ctl, raftclient_sink sink_to, struct save *save)
                                                .sink_context = save};
     uint32_t timeout_ms = ctl->options->timeout_ms != 0 ? ctl->options->timeout_ms : SAVE_TIMEOUT_MS;
     const struct raftclient_answer *answer =
-        backup_source_download(ctl->client, ctl->options->endpoints, &request, timeout_ms, &save->source);
+        backup_source_download(ctl->client, ctl->endpoints, &request, timeout_ms, &save->source);
     progress_end(&save->progress);
     return ctl_judge(answer);
 }

@@ -60,7 +60,7 @@ static int tell_wait(const struct ctl *ctl) {
 int watch_run(struct ctl *ctl) {
     struct tale tale = {.ctl = ctl, .left = ctl->options->count};
     if (ctl->options->argument_count != 0) {
-        return ctl_wrong("watch takes no argument");
+        return ctl_wrong("watch takes no argument; to watch a key, use raftctl get --watch KEY");
     }
     int code = tell_wait(ctl);
     if (code != CTL_DONE) {

@@ -23,6 +23,19 @@ _raftctl_keys() {
     _raftctl_run "$1" ls -- "$2" | head -n 5000 | grep -x '[[:alnum:]_./:@%+=,-]*' | sed -E "s|^(.{${#2}}[^/]*/).*|\1|" | uniq
 }
 
+# POSITION: succeeds if the words after the command at POSITION are only options with their values, so that a key comes next.
+_raftctl_expects_key() {
+    local i
+    for ((i = $1 + 1; i < COMP_CWORD; i++)); do
+        case ${COMP_WORDS[i]} in
+        = | :) ((++i < COMP_CWORD)) || return ;; # bash cuts a value at these characters.
+        --prefix | --watch | --raw | --json | --if-absent | --if-exists | --all | -- | --*=*) ;;
+        -*) [ "${COMP_WORDS[i + 1]}" = = ] || ((++i < COMP_CWORD)) || return ;;
+        *) return 1 ;;
+        esac
+    done
+}
+
 _raftctl() {
     local program=${COMP_WORDS[0]} word=${COMP_WORDS[COMP_CWORD]} before=${COMP_WORDS[COMP_CWORD - 1]} help commands command='' i
     help=$("$program" --help 2>/dev/null) || return
@@ -55,7 +68,7 @@ _raftctl() {
         mapfile -t COMPREPLY < <(compgen -W "$(_raftctl_ids "$program" voter)" -- "$word")
     elif [ "$command" = import ] && [ "$before" != --prefix ]; then
         mapfile -t COMPREPLY < <(compgen -f -- "$word")
-    elif [[ $command =~ ^(put|get|del|ls|export)$ && $before =~ ^($command|--prefix|--watch|--raw|--json)$ ]]; then
+    elif [[ $command =~ ^(put|get|del|ls|export)$ ]] && _raftctl_expects_key "$i"; then
         mapfile -t COMPREPLY < <(_raftctl_keys "$program" "$word")
         [[ ${COMPREPLY[0]-} != */ ]] || compopt -o nospace 2>/dev/null
     elif ((COMP_CWORD == i + 1)); then

@@ -10,7 +10,7 @@ import subprocess
 import threading
 import unittest
 
-from ctl_test import DONE, FAILED, RAFTCTL, WRONG, url
+from ctl_test import DONE, FAILED, RAFTCTL, UNAVAILABLE, WRONG, url
 from harness import DEADLINE, ROOT, Client, ClusterTest, wait_for
 
 SMALL_LIMITS = ["--max-command-bytes", "64KiB", "--max-state-bytes", "1MiB"]
@@ -75,6 +75,11 @@ class KeysTest(ClusterTest):
         self.assertRegex(error, b"line 2: key 'B': the value is too large")
         self.assertIn(b"quota", self.ctl("import", "-", given=b"".join(b"K%d=%s\n" % (n, b"x" * 30000) for n in range(40)), code=FAILED))
         self.assertIn(b"would import 1 key", self.ctl("import", "-", "--dry-run", given=b"A=1"))
+        self.assertRegex(self.ctl("import", "-", given=b'{"a":1,\n"":2}', code=FAILED), b"line 2: key '': the key is empty")
+        keys_only = b'{"header":{"revision":2},"kvs":[{"key":"YQ==","version":1}],"count":1}'
+        self.assertIn(b"--keys-only", self.ctl("import", "-", given=keys_only, code=FAILED))
+        self.assertIn(b"would import 1 key", self.ctl("import", "-", "--dry-run", "--empty-values", given=keys_only))
+        self.assertIn(b"omit --json", self.ctl("put", "k", "{", "--json", code=FAILED))
         self.assertEqual(self.ctl("ls"), b"")
         entries = [(f"k{number % 1500:04}", str(number)) for number in range(1600)]
         self.assertIn(b"imported 1600 keys", self.ctl("--prefix", "i/", "import", "-", given=lines_of(entries)))
@@ -123,6 +128,35 @@ class KeysTest(ClusterTest):
         self.assertTrue(first["lease"] == second["lease"] != own["lease"])
         self.assertTrue(all(3600000 < line["ttl_ms"] <= 7200000 for line in (first, second, own)))
 
+    def test_etcd_import_repeats_without_new_leases_and_counts_as_the_quota_does(self):
+        node = self.begin("etcd", extra=SMALL_LIMITS).nodes[0]
+
+        def measure_state():
+            self.ctl("ls", "none")  # The status is updated after the turn that applies a command.
+            return json.loads(node.ask("GET", "/v1/status").body)["state"]["bytes"]
+
+        lines = [{"op": "set", "key": f"k{number:02}", "value": "ä", "ttl_ms": 3600000 + 400 * number} for number in range(30)]
+        for number, line in enumerate(lines[:20]):
+            line["lease"] = str(1 + number % 15)
+        text = "".join(json.dumps(line) + "\n" for line in lines).encode()
+        states = []
+        for _ in range(2):
+            self.ctl("import", "-", given=text)
+            states.append((measure_state(), [line["lease"] for line in self.exported()]))
+        self.assertEqual(states[0], states[1])
+        used, leases = states[0]
+        self.assertEqual((leases[:5], len(set(leases[:20])), len(set(leases[20:]))), (leases[15:20], 15, 5))
+
+        def pad(size):
+            return lines_of((f"pad{number:02}", "x" * (size // 40 + (number < size % 40))) for number in range(40))
+
+        space = (1 << 20) - used - 40 * (80 + len("pad00"))
+        self.ctl("import", "-", "--dry-run", given=text + pad(space))
+        self.assertIn(b"quota", self.ctl("import", "-", "--dry-run", given=text + pad(space + 1), code=FAILED))
+        self.ctl("import", "-", given=pad(space - 1000))
+        self.ctl("import", "-", "--timeout", "1s", given=lines_of((f"z{number}", "") for number in range(1000)), code=FAILED)
+        self.assertLess(measure_state(), 1.02 * (1 << 20))
+
     def test_files_json_output_and_completion(self):
         cluster = self.begin("hashmap")
         path = os.path.join(cluster.directory, "value")
@@ -139,12 +173,14 @@ class KeysTest(ClusterTest):
         self.expect(watch, b'{"event":"delete","key":"d/e/f"}')
         self.assertEqual(json.loads(self.ctl("import", path, "--output", "json")), {"format": ".env", "keys": 1, "dry_run": False})
         lossy = {b"${...}": b"A=${B}", b"flags": b'[{"key":"a","flags":1,"value":""}]',
-                 b"lease": b'{"kvs":[{"key":"YQ==","lease":1}]}', b"only some": b'{"header":{"revision":1},"more":true}'}
+                 b"lease": b'{"kvs":[{"key":"YQ==","value":"MQ==","lease":1}]}', b"only some": b'{"header":{"revision":1},"more":true}'}
         for warning, text in lossy.items():
             self.assertIn(warning, self.spawn("import", "-", "--dry-run", stdin=subprocess.PIPE).communicate(text, timeout=60)[1])
         for arguments in (("put", "k", "--file", path + "x"), ("import", path + "x"), ("import", cluster.directory)):
             self.assertIn(b"cannot be read", self.ctl(*arguments, code=FAILED))
-        self.assertIn(b"omit --json", self.ctl("put", "k", "{", "--json", code=FAILED))
+        self.assertIn(b"get --watch", self.ctl("watch", "k", code=WRONG))
+        self.assertIn(b">FILE", self.spawn("export", "out.json").communicate(timeout=60)[1])
+        self.assertEqual(self.ctl("get", "A", "--endpoints", url(cluster.nodes[0]).split("//")[1]), b"${B}\n")
         for arguments in (("put", "k", "@" + path), ("put", "k", "a", "b"), ("put", "", "a"), ("put", "k", "a", "--key", "ä"),
                           ("put", "k", "a", "--if-absent", "--if-exists"), ("get",), ("get", "k" * 4097), ("get", "k", "--raw", "--watch"),
                           ("del",), ("del", "k", "--all"), ("del", "k", "--prefix", "--if-match", "1"), ("ls", "a", "b"), ("import",),
@@ -152,9 +188,11 @@ class KeysTest(ClusterTest):
             self.ctl(*arguments, code=WRONG)
 
         self.ctl("import", "-", given=b'{"app/db/a":1,"app/db/b":1,"app/x":1,"app/$(x)":1}')
-        script = '. "$0"; COMP_WORDS=("$@"); COMP_CWORD=2; COMP_LINE="$*"; _raftctl; echo "${COMPREPLY[@]}"'
+        script = '. "$0"; COMP_WORDS=("$@"); COMP_CWORD=$(($# - 1)); COMP_LINE="$*"; _raftctl; echo "${COMPREPLY[@]}"'
         command = ["bash", "-c", script, os.path.join(ROOT, "server", "package", "raftctl.bash"), RAFTCTL]
-        for words, offered in ((["get", "app/"], "app/db/ app/x"), (["import", path[:-1]], path), (["put", "--if-a"], "--if-absent")):
+        for words, offered in ((["get", "app/"], "app/db/ app/x"), (["import", path[:-1]], path), (["put", "--if-a"], "--if-absent"),
+                               (["put", "--output", "json", "--if-absent", "--ttl", "=", "1s", "app/x"], "app/x"),
+                               (["put", "k", "--json", "app/x"], "")):
             printed = subprocess.check_output(command + words, env={**self.environment, "PATH": os.environ["PATH"]}, text=True)
             self.assertEqual(printed, offered + "\n")
 
@@ -219,22 +257,43 @@ class KeysTest(ClusterTest):
         self.expect(prefix, b"DELETE", b"w/b")
 
     def test_interrupted_import_reports_its_position_and_shows_progress(self):
-        node = self.begin("hashmap", extra=["--max-command-bytes", "1KiB"]).nodes[0]
+        self.begin("hashmap", extra=SMALL_LIMITS)
+        self.ctl("import", "-", given=b"".join(b"old%d=%s\n" % (number, b"x" * 50000) for number in range(18)))
         ours, theirs = pty.openpty()
         self.addCleanup(os.close, ours)
         self.addCleanup(os.close, theirs)
-        importer = self.spawn("import", "-", stdin=subprocess.PIPE, stderr=theirs)
-        importer.stdin.write(b"".join(b"k%d=1\n" % number for number in range(100000)))
-        importer.stdin.close()
-        wait_for(lambda: node.ask("GET", "/v1/kv/k100").status == 200, "the import has begun")
+        shown = bytearray()
+
+        def read_until(text):
+            while text not in shown:
+                self.assertTrue(select.select([ours], [], [], DEADLINE)[0], shown)
+                shown.extend(os.read(ours, 65536))
+
+        # The keys do not fit beside the old ones, so the import cannot end before the signal.
+        importer = self.spawn("import", "-", "--timeout", "1h", stdin=subprocess.PIPE, stderr=theirs)
+        with importer.stdin, open(importer.stdin.fileno(), "wb", closefd=False) as pipe:
+            pipe.write(b"".join(b"k%d=%s\n" % (number, b"x" * 5000) for number in range(100)))
+        read_until(b"retrying until the timeout")
         importer.send_signal(signal.SIGINT)
         self.assertEqual(importer.wait(timeout=DEADLINE), -signal.SIGINT)
-        shown = b""
-        while b"safe to repeat" not in shown and select.select([ours], [], [], DEADLINE)[0]:
-            shown += os.read(ours, 65536)
+        read_until(b"safe to repeat")
         self.assertIn(b"\rimporting [", shown)
-        written = int(shown.split(b" of 100000 keys were written")[0].split()[-1])
-        self.assertTrue(0 < written <= len(self.ctl("ls").splitlines()) <= written + 20)
+        written = int(shown.split(b" of 100 keys were written")[0].split()[-1])
+        self.assertTrue(0 < written == len(self.ctl("ls", "k").splitlines()))
+
+    def test_streams_leave_a_node_without_a_leader_and_end_without_a_majority(self):
+        healthy = url(self.begin("hashmap").nodes[0])
+        self.ctl("put", "a", "1")
+        alone, absent, _ = self.cluster(3).nodes
+        alone.start()
+        wait_for(lambda: alone.ask("GET", "/v1/status").status == 200, "the node responds")
+        watch = self.spawn("get", "--watch", "a", "--timeout", "20s", "--endpoints", f"{url(alone)},{healthy}")
+        failing = [self.spawn(*arguments, "--timeout", "3s", "--endpoints", f"{url(alone)},{url(absent)}")
+                   for arguments in (("export",), ("get", "--watch", "a"))]
+        for process in failing:
+            self.assertRegex(process.communicate(timeout=DEADLINE)[1], b"no_leader|not_ready|timeout")
+            self.assertEqual(process.returncode, UNAVAILABLE)
+        self.expect(watch, b"1")
 
     def test_export_is_one_state_under_writes(self):
         node = self.begin("hashmap").nodes[0]

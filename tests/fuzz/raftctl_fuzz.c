@@ -73,8 +73,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
         return 0;
     }
     struct pass whole = {0}, chunked = {0}, again = {0};
-    whole.batcher = batcher_create(&hashmap, 1, on_batch, &whole);
-    chunked.batcher = batcher_create(&etcd, 1, on_batch, &chunked);
+    whole.batcher = batcher_create(&hashmap, on_batch, &whole);
+    chunked.batcher = batcher_create(&etcd, on_batch, &chunked);
     bool is_valid = run_pass(&whole, data, size, SOURCE_CHUNK_BYTES, ENTRY_MAX);
     require(run_pass(&chunked, data, size, 4, ENTRY_MAX) == is_valid, "the size of the reads decides about validity");
     require(!is_valid || have_same_lines(&whole, &chunked), "the size of the reads changes the entries");

@@ -30,6 +30,16 @@ static bool read_items(struct reader *reader, int opener, bool (*read_item)(stru
     return true;
 }
 
+/* Like read_items, for each array or object up to the end of the file. */
+static bool read_documents(struct reader *reader, int opener, bool (*read_item)(struct reader *reader)) {
+    while (source_skip_space(&reader->source) != SOURCE_END) {
+        if (!read_items(reader, opener, read_item)) {
+            return false;
+        }
+    }
+    return true;
+}
+
 /* Consumes the name of a member and its colon. The decoded name stays in the buffer for keys. */
 static bool read_name(struct reader *reader, struct json_span *out_name) {
     struct source *source = &reader->source;
@@ -85,7 +95,9 @@ static bool emit_etcd_pair(struct reader *reader, struct json_span pair, uint64_
     if (key.data == NULL || !entry_decode_base64(key, &reader->buffers.key, &entry.key)) {
         return source_fail(&reader->source, line, "the entry needs a \"key\" in base64");
     }
-    if (!entry_decode_base64(find_member(pair, "value"), &reader->buffers.value, &entry.value)) {
+    struct json_span value = find_member(pair, "value");
+    reader->has_etcd_value = reader->has_etcd_value || (value.data != NULL && json_type(value) != JSON_NULL);
+    if (!entry_decode_base64(value, &reader->buffers.value, &entry.value)) {
         return source_fail(&reader->source, line, "\"value\" is not base64");
     }
     if (lease.data != NULL && json_type(lease) != JSON_NULL && !entry_parse_int64(lease, &entry.lease)) {
@@ -125,12 +137,7 @@ static bool read_etcdctl_member(struct reader *reader) {
 }
 
 bool json_formats_read_etcdctl(struct reader *reader) {
-    while (source_skip_space(&reader->source) != SOURCE_END) {
-        if (!read_items(reader, '{', read_etcdctl_member)) {
-            return false;
-        }
-    }
-    return true;
+    return read_documents(reader, '{', read_etcdctl_member);
 }
 
 /* -- raftd's export -- */
@@ -197,20 +204,76 @@ static bool emit_export_line(struct reader *reader, struct json_span object, uin
     return reader->on_entry(reader->context, &entry);
 }
 
+/* Returns true if the first member of the next object is not on the line of its brace, as jq writes it. */
+static bool is_indented(struct source *source) {
+    size_t at = 1;
+    while (source_peek(source, at) == ' ') {
+        at++;
+    }
+    int next = source_peek(source, at);
+    return next == '\n' || next == '/' || next == '#';
+}
+
 bool json_formats_read_export(struct reader *reader) {
     struct source *source = &reader->source;
     while (source_skip_space(source) != SOURCE_END) {
         uint64_t line = source->line;
         struct json_span object;
-        bool is_indented = source_has_text(source, 0, "{\n"); /* By jq. */
-        if (!source_take_json(source, !is_indented, &object) || !emit_export_line(reader, object, line)) {
+        if (!source_take_json(source, !is_indented(source), &object) || !emit_export_line(reader, object, line)) {
             return false;
         }
     }
     return true;
 }
 
+/* -- A list of /v1/kv -- */
+
+static bool read_list_entry(struct reader *reader) {
+    uint64_t line = reader->source.line;
+    struct json_span object;
+    return source_take_json(&reader->source, false, &object) && emit_export_line(reader, object, line);
+}
+
+static bool read_list_member(struct reader *reader) {
+    struct json_span name = {0}, value;
+    uint64_t line = reader->source.line;
+    if (!read_name(reader, &name)) {
+        return false;
+    }
+    if (is_named(name, "entries")) {
+        return read_items(reader, '[', read_list_entry);
+    }
+    if (!is_named(name, "index") && !is_named(name, "more")) {
+        return source_fail(&reader->source, line, "a list of /v1/kv has only index, entries and more");
+    }
+    if (!source_take_json(&reader->source, false, &value)) {
+        return false;
+    }
+    reader->is_partial = is_named(name, "more") ? json_type(value) == JSON_TRUE : reader->is_partial;
+    return true;
+}
+
+bool json_formats_read_list(struct reader *reader) {
+    return read_documents(reader, '{', read_list_member);
+}
+
 /* -- Consul -- */
+
+/* Rejects an entry from another partition or namespace than the first one, since their keys may have the same names. */
+static bool check_consul_scope(struct reader *reader, struct json_span pair, bool is_from_api, uint64_t line) {
+    char partition[READER_SCOPE_SIZE / 2], namespace[READER_SCOPE_SIZE / 2], scope[READER_SCOPE_SIZE];
+    json_member_text(pair, is_from_api ? "Partition" : "partition", partition, sizeof partition);
+    json_member_text(pair, is_from_api ? "Namespace" : "namespace", namespace, sizeof namespace);
+    snprintf(scope, sizeof scope, "%s/%s", partition[0] != '\0' ? partition : "default",
+             namespace[0] != '\0' ? namespace : "default");
+    if (reader->consul_scope[0] == '\0') {
+        memcpy(reader->consul_scope, scope, sizeof scope);
+    }
+    return strcmp(scope, reader->consul_scope) == 0 ||
+           source_fail(&reader->source, line,
+                       "the entry has another namespace or partition than the first one; export each by itself, and "
+                       "import it with its own --prefix");
+}
 
 static bool read_consul_pair(struct reader *reader) {
     struct entry entry = {.line = reader->source.line};
@@ -229,6 +292,14 @@ static bool read_consul_pair(struct reader *reader) {
         return source_fail(&reader->source, entry.line,
                            "expected {\"key\":...,\"flags\":0,\"value\":...}, as consul kv export writes it");
     }
+    if (flags.data == NULL) {
+        return source_fail(&reader->source, entry.line,
+                           "the entry lacks the \"flags\" of consul kv export, so its value may be base64 or text; add "
+                           "\"flags\":0 for base64, or use one JSON object {KEY:VALUE,...} for text");
+    }
+    if (!check_consul_scope(reader, pair, is_from_api, entry.line)) {
+        return false;
+    }
     entry.key = entry_decode_string(key, &reader->buffers.key);
     if (!entry_decode_base64(value, &reader->buffers.value, &entry.value)) {
         uint64_t line = entry.line;
@@ -237,15 +308,10 @@ static bool read_consul_pair(struct reader *reader) {
         }
         return source_fail(&reader->source, line, "\"value\" is not base64, as consul kv export writes it");
     }
-    reader->consul_flags += flags.data != NULL && !is_named(flags, "0");
+    reader->consul_flags += !is_named(flags, "0");
     return reader->on_entry(reader->context, &entry);
 }
 
 bool json_formats_read_consul(struct reader *reader) {
-    while (source_skip_space(&reader->source) != SOURCE_END) {
-        if (!read_items(reader, '[', read_consul_pair)) {
-            return false;
-        }
-    }
-    return true;
+    return read_documents(reader, '[', read_consul_pair);
 }

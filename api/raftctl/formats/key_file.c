@@ -12,6 +12,7 @@ const char *key_file_format_name(enum reader_format format) {
         [READER_EXPORT] = "raftd export",
         [READER_CONSUL] = "consul kv export",
         [READER_ETCDCTL] = "etcdctl get -w json",
+        [READER_LIST] = "list of /v1/kv",
         [READER_OBJECT] = "JSON object",
         [READER_DOTENV] = ".env",
     };
@@ -53,6 +54,26 @@ static bool is_etcdctl(struct json_span object) {
     return has_nested_member(object, "header", "revision") || has_nested_member(object, "header", "cluster_id");
 }
 
+static bool is_list(struct json_span object) {
+    struct json_span entries;
+    return json_member(object, "entries", &entries) && json_type(entries) == JSON_ARRAY && has_member(object, "index") &&
+           has_member(object, "more") && count_members(object) == 3;
+}
+
+static bool is_query_response(struct json_span object) {
+    return has_member(object, "index") && has_member(object, "term") && has_member(object, "result") &&
+           count_members(object) == 3;
+}
+
+/* Returns true if `text` begins with `before`, a number and `after`. */
+static bool has_number_between(const char *text, const char *before, const char *after) {
+    if (strncmp(text, before, strlen(before)) != 0) {
+        return false;
+    }
+    text += strlen(before);
+    return strncmp(text + strspn(text, "0123456789"), after, strlen(after)) == 0;
+}
+
 /* Returns true for any command, also one that import rejects: its members must not become keys. */
 static bool is_export(struct json_span object) {
     bool has_key = has_member(object, "key") || has_member(object, "key_base64");
@@ -92,6 +113,9 @@ static enum reader_format detect_by_beginning(struct source *source) {
             return beginnings[i].format;
         }
     }
+    if (has_number_between(text, "{\"index\":", ",\"entries\":[{\"key")) {
+        return READER_LIST;
+    }
     bool has_sorted_members = strncmp(text, "{\"count\":", 9) == 0 && strstr(text, ",\"header\":{\"") != NULL;
     return has_sorted_members ? READER_ETCDCTL : READER_OBJECT;
 }
@@ -110,11 +134,19 @@ static enum reader_format detect_object(struct source *source) {
     if (is_etcdctl(object)) {
         return READER_ETCDCTL;
     }
+    if (is_list(object)) {
+        return READER_LIST;
+    }
+    if (is_query_response(object)) {
+        source_fail(source, source->line, "this is a response of /v1/query; save the keys with raftctl export");
+    }
     return has_second_object || is_export(object) ? READER_EXPORT : READER_OBJECT;
 }
 
 static enum reader_format detect_format(struct source *source) {
-    switch (source_skip_space(source)) {
+    int first = source_skip_space(source);
+    source->is_json = first == '[' || first == '{';
+    switch (first) {
     case SOURCE_END:
         return READER_EMPTY;
     case '[':
@@ -132,6 +164,7 @@ bool key_file_read(struct reader *reader) {
         [READER_EXPORT] = json_formats_read_export,
         [READER_CONSUL] = json_formats_read_consul,
         [READER_ETCDCTL] = json_formats_read_etcdctl,
+        [READER_LIST] = json_formats_read_list,
         [READER_OBJECT] = json_formats_read_object,
         [READER_DOTENV] = dotenv_read,
     };

@@ -7,7 +7,17 @@
 
 #include "server/machine/btree/cow_tree.h"
 
-enum reader_format { READER_EMPTY, READER_EXPORT, READER_CONSUL, READER_ETCDCTL, READER_OBJECT, READER_DOTENV };
+enum reader_format {
+    READER_EMPTY,
+    READER_EXPORT,
+    READER_CONSUL,
+    READER_ETCDCTL,
+    READER_LIST,
+    READER_OBJECT,
+    READER_DOTENV
+};
+
+enum { READER_SCOPE_SIZE = 256 };
 
 struct reader {
     struct source source;
@@ -19,10 +29,12 @@ struct reader {
     uint64_t leases_without_ttl; /* Keys that had a lease whose TTL is not in the file. */
     uint64_t consul_flags;       /* Keys whose `flags` are not 0. */
     uint64_t variables;          /* Values in .env with a ${NAME} that a shell would expand. */
-    bool is_partial;             /* etcdctl has printed only some of the keys. */
+    bool is_partial;             /* The file has only the first keys of a list. */
+    bool has_etcd_value;         /* Some pair of etcd has a "value". With --keys-only, etcdctl prints none. */
 
     struct entry_buffers buffers;
-    struct cow_tree lease_ttls; /* Maps the ID of each lease in the file to its TTL in milliseconds. */
+    char consul_scope[READER_SCOPE_SIZE]; /* "PARTITION/NAMESPACE" of Consul's first entry. */
+    struct cow_tree lease_ttls;           /* Maps the ID of each lease in the file to its TTL in milliseconds. */
 };
 
 #endif

@@ -152,16 +152,44 @@ struct json_span source_take(struct source *source, size_t size) {
     return bytes;
 }
 
+/* Returns true if the "//" at the start of the window begins a comment. In .npmrc it begins a name. */
+static bool is_slash_comment(struct source *source) {
+    if (source->is_json || source_peek(source, 2) == ' ') {
+        return true;
+    }
+    int byte;
+    for (size_t at = 2; (byte = source_peek(source, at)) != '=' && byte != '\n' && byte != SOURCE_END; at++) {
+    }
+    return byte != '=';
+}
+
+/* Replaces the block comment at `offset` with spaces, except for its line ends. */
+static void blank_block_comment(struct source *source, size_t offset) {
+    size_t end = offset + 2;
+    for (; !source_has_text(source, end, "*/"); end++) {
+        if (source_peek(source, end) == SOURCE_END) {
+            source_fail(source, source_line_at(source, offset), "the comment that begins with /* has no end");
+            break;
+        }
+    }
+    end += source_has_text(source, end, "*/") ? 2 : 0;
+    for (char *at = source->data + source->at + offset; offset < end; offset++, at++) {
+        *at = *at == '\n' ? '\n' : ' ';
+    }
+}
+
 int source_skip_space(struct source *source) {
     for (bool in_comment = false;;) {
         int byte = source_peek(source, 0);
         if (byte == SOURCE_END) {
             return byte;
         }
-        /* "//" at the start of a key is common in .npmrc and etcd, so it needs a space to begin a comment. */
-        in_comment = byte != '\n' && (in_comment || byte == '#' || (byte == '/' && source_has_text(source, 0, "// ")));
+        in_comment = byte != '\n' && (in_comment || byte == '#' ||
+                                      (byte == '/' && source_has_text(source, 0, "//") && is_slash_comment(source)));
         if (in_comment || byte == ' ' || byte == '\t' || byte == '\n') {
             source_take(source, 1);
+        } else if (byte == '/' && source_has_text(source, 0, "/*")) {
+            blank_block_comment(source, 0);
         } else if (byte == 0xEF && source_has_text(source, 0, "\xEF\xBB\xBF")) {
             source_take(source, 3);
         } else {
@@ -171,6 +199,17 @@ int source_skip_space(struct source *source) {
 }
 
 /* -- JSON -- */
+
+/* Replaces the comment at `offset` with spaces, if there is one. */
+static void blank_comment(struct source *source, size_t offset) {
+    if (source_has_text(source, offset, "/*")) {
+        blank_block_comment(source, offset);
+    } else if (source_has_text(source, offset, "#") || source_has_text(source, offset, "//")) {
+        for (int byte; (byte = source_peek(source, offset)) != '\n' && byte != SOURCE_END; offset++) {
+            source->data[source->at + offset] = ' ';
+        }
+    }
+}
 
 size_t source_measure_json(struct source *source, size_t limit, bool is_one_line) {
     size_t depth = 0, size = 0;
@@ -191,7 +230,9 @@ size_t source_measure_json(struct source *source, size_t limit, bool is_one_line
             depth++;
         } else if (depth > 0 && (byte == '}' || byte == ']') && --depth == 0) {
             return size + 1;
-        } else if (depth == 0 && strchr(",]} \t\n", byte) != NULL) {
+        } else if (depth > 0 && (byte == '/' || byte == '#')) {
+            blank_comment(source, size);
+        } else if (depth == 0 && strchr(",]} \t\n/#", byte) != NULL) {
             break;
         }
     }

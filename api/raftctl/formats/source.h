@@ -23,6 +23,7 @@ struct source {
     uint32_t high_surrogate; /* First half of a character of UTF-16, or 0. */
     bool is_after_cr;
     bool has_ended;
+    bool is_json;                  /* Any "//" begins a comment. */
     uint64_t error_line;           /* 0 if the error concerns the whole file. */
     char error[SOURCE_ERROR_SIZE]; /* The first error, or "". */
 };
@@ -53,7 +54,7 @@ struct json_span source_take(struct source *source, size_t size);
 int source_skip_space(struct source *source);
 
 /* Returns the size of the JSON value at the start of the window, going by brackets and quotes alone. Stops at `limit`, and
- * at a line end if `is_one_line`. */
+ * at a line end if `is_one_line`. Replaces the comments in the value with spaces. */
 size_t source_measure_json(struct source *source, size_t limit, bool is_one_line);
 /* Consumes and validates one JSON value, which is valid until the next peek. Returns false after an error. */
 bool source_take_json(struct source *source, bool is_one_line, struct json_span *out_value);

@@ -2,6 +2,7 @@
 
 #include "server/base/memory.h"
 #include "server/machine/etcd/codec/base64.h"
+#include "server/machine/etcd/store.h"
 #include "server/machine/etcd/txn_check.h"
 #include "server/machine/hashmap/hashmap.h"
 
@@ -13,23 +14,26 @@ enum {
     FRAME_BYTES = 48,                  /* Upper bound for the text around the keys of a transaction, and around each key. */
     TXN_DEPTH = 3,                     /* Levels of JSON around a value in a txn of `hashmap`. */
     PUT_COMMAND_MAX = (8 << 20) - 256, /* /v1/kv rejects a PUT whose command is above both this and the usual limit. */
+    ETCD_KEY_BYTES = STORE_KEY_OVERHEAD_BYTES + 4 * sizeof(int64_t), /* With its revisions, version and lease. */
+    QUOTA_SHARES = 100, /* The last command may exceed the quota by its own size, so a batch takes at most one share. */
     SEEN_SLOTS = 2 * BATCH_KEYS_MAX
 };
 
 struct batcher {
     const struct target *target;
-    uint64_t lease_salt;
     void (*on_batch)(void *context, const struct batch *batch);
     void *context;
     size_t group_size; /* Puts in each nested txn of `etcd`. */
     size_t keys_max;
     size_t bytes_max;
-    uint64_t own_leases; /* Number of keys that have got a lease of their own. */
+    struct lease_plan plan;
+    uint64_t state_bytes;       /* See batcher_state_bytes. */
+    uint64_t batch_state_bytes; /* The part of the current batch. */
 
     struct batch batch;
     struct json_writer items;    /* The JSON object of each key, without separators. */
     size_t ends[BATCH_KEYS_MAX]; /* End of each object in `items`. */
-    struct batch_lease leases[BATCH_KEYS_MAX];
+    struct planned_lease leases[BATCH_KEYS_MAX];
     uint32_t seen[SEEN_SLOTS]; /* Hash set of the batch's keys; 0 is a free slot. */
 
     struct json_writer item; /* The object of the entry that is being added. */
@@ -38,11 +42,10 @@ struct batcher {
     char cause[BATCH_CAUSE_SIZE];
 };
 
-struct batcher *batcher_create(const struct target *target, uint64_t lease_salt,
-                               void (*on_batch)(void *context, const struct batch *batch), void *context) {
+struct batcher *batcher_create(const struct target *target, void (*on_batch)(void *context, const struct batch *batch),
+                               void *context) {
     struct batcher *batcher = memory_zalloc(sizeof *batcher);
     batcher->target = target;
-    batcher->lease_salt = lease_salt;
     batcher->on_batch = on_batch;
     batcher->context = context;
     /* A nested txn may have the operations that its parent leaves, so halves give the most keys. */
@@ -58,8 +61,17 @@ void batcher_destroy(struct batcher *batcher) {
     json_writer_discard(&batcher->items);
     json_writer_discard(&batcher->item);
     json_writer_discard(&batcher->command);
+    lease_plan_free(&batcher->plan);
     free(batcher->value.data);
     free(batcher);
+}
+
+uint64_t batcher_state_bytes(const struct batcher *batcher) {
+    return batcher->state_bytes;
+}
+
+uint64_t batcher_lease_offset(const struct batcher *batcher) {
+    return lease_plan_offset(&batcher->plan);
 }
 
 /* -- Commands -- */
@@ -100,6 +112,23 @@ static void write_etcd_command(struct batcher *batcher, size_t count) {
     append_text(&batcher->command, "]}}");
 }
 
+static int compare_leases(const void *left, const void *right) {
+    uint64_t first = ((const struct planned_lease *)left)->id, second = ((const struct planned_lease *)right)->id;
+    return (first > second) - (first < second);
+}
+
+/* Returns the number of leases that remain. */
+static size_t remove_duplicates(struct planned_lease *leases, size_t count) {
+    size_t kept = 0;
+    qsort(leases, count, sizeof *leases, compare_leases);
+    for (size_t i = 0; i < count; i++) {
+        if (kept == 0 || leases[kept - 1].id != leases[i].id) {
+            leases[kept++] = leases[i];
+        }
+    }
+    return kept;
+}
+
 void batcher_flush(struct batcher *batcher) {
     struct batch *batch = &batcher->batch;
     if (batch->key_count == 0) {
@@ -109,9 +138,11 @@ void batcher_flush(struct batcher *batcher) {
     (batcher->target->is_etcd ? write_etcd_command : write_hashmap_command)(batcher, batch->key_count);
     batch->command = (struct json_span){batcher->command.data, batcher->command.size};
     batch->leases = batcher->leases;
+    batch->lease_count = remove_duplicates(batcher->leases, batch->lease_count);
     batcher->on_batch(batcher->context, batch);
     *batch = (struct batch){0};
     batcher->items.size = 0;
+    batcher->batch_state_bytes = 0;
     memset(batcher->seen, 0, sizeof batcher->seen);
 }
 
@@ -187,15 +218,13 @@ static void write_etcd_item(struct batcher *batcher, const struct entry *entry, 
     json_write_object_end(item);
 }
 
-/* Returns the ID of the new lease for an entry, or 0 if it needs none. The ID in the file may belong to another client in
- * this cluster, so it only decides which keys share a lease. */
-static uint64_t choose_lease(struct batcher *batcher, const struct entry *entry) {
-    if (!batcher->target->is_etcd || entry->ttl_ms == 0) {
-        return 0;
+/* Returns the bytes that an entry counts towards the quota, without its lease. */
+static uint64_t measure_state(struct batcher *batcher, const struct entry *entry) {
+    if (!batcher->target->is_etcd) {
+        return hashmap_key_bytes(entry->key.size, entry->value.size + (entry->is_json ? 0 : strlen("\"\"")));
     }
-    uint64_t salt = batcher->lease_salt;
-    uint64_t id = (entry->lease != 0 ? salt + entry->lease : ~salt + ++batcher->own_leases) & INT64_MAX;
-    return id != 0 ? id : 1;
+    return ETCD_KEY_BYTES + entry->key.size + entry_value_bytes(entry, &batcher->value).size +
+           (entry->ttl_ms > 0 ? LEASE_ATTACHMENT_BYTES + entry->key.size : 0);
 }
 
 /* Adds the key to the hash set. Returns false if the batch probably has it already. */
@@ -214,14 +243,14 @@ static bool mark_key(struct batcher *batcher, struct json_span key) {
     return is_new;
 }
 
-static void append_entry(struct batcher *batcher, const struct entry *entry, uint64_t lease) {
+static void append_entry(struct batcher *batcher, const struct entry *entry, struct planned_lease lease) {
     struct batch *batch = &batcher->batch;
     json_write_bytes(&batcher->items, batcher->item.data, batcher->item.size);
     batch->first_line = batch->key_count == 0 ? entry->line : batch->first_line;
     batch->last_line = entry->line;
     batcher->ends[batch->key_count++] = batcher->items.size;
-    if (lease != 0 && (batch->lease_count == 0 || batcher->leases[batch->lease_count - 1].id != lease)) {
-        batcher->leases[batch->lease_count++] = (struct batch_lease){lease, (entry->ttl_ms + 999) / 1000};
+    if (lease.id != 0) {
+        batcher->leases[batch->lease_count++] = lease;
     }
 }
 
@@ -264,11 +293,17 @@ const char *batcher_add(struct batcher *batcher, const struct entry *entry) {
     if (cause != NULL) {
         return cause;
     }
-    uint64_t lease = choose_lease(batcher, entry);
+    struct planned_lease lease = {0};
+    uint64_t state_bytes = measure_state(batcher, entry), leases_before = batcher->plan.count;
+    if (target->is_etcd && entry->ttl_ms > 0) {
+        lease = lease_plan_assign(&batcher->plan, entry);
+        state_bytes += (batcher->plan.count - leases_before) * LEASE_BYTES;
+    }
+    batcher->state_bytes += state_bytes;
     batcher->item.size = 0;
     batcher->item.need_comma = false;
     if (target->is_etcd) {
-        write_etcd_item(batcher, entry, lease);
+        write_etcd_item(batcher, entry, lease.id);
     } else {
         write_hashmap_item(batcher, entry);
     }
@@ -278,14 +313,16 @@ const char *batcher_add(struct batcher *batcher, const struct entry *entry) {
     }
     size_t count = batcher->batch.key_count;
     bool is_alone = !target->is_etcd && measure_depth(entry) + TXN_DEPTH > JSON_DEPTH_MAX;
-    bool is_full =
-        count >= batcher->keys_max || batcher->items.size + size + (count + 2) * FRAME_BYTES > batcher->bytes_max;
+    bool is_full = count >= batcher->keys_max ||
+                   batcher->items.size + size + (count + 2) * FRAME_BYTES > batcher->bytes_max ||
+                   (target->state_max > 0 && batcher->batch_state_bytes + state_bytes > target->state_max / QUOTA_SHARES);
     /* A txn of `etcd` may put a key only once. */
     if (is_alone || is_full || (target->is_etcd && !mark_key(batcher, entry->key))) {
         batcher_flush(batcher);
         mark_key(batcher, entry->key);
     }
     append_entry(batcher, entry, lease);
+    batcher->batch_state_bytes += state_bytes;
     if (is_alone) {
         batcher_flush(batcher);
     }

@@ -4,15 +4,10 @@
 #define RAFTCTL_BATCH_H
 
 #include "api/raftctl/formats/entry.h"
+#include "api/raftctl/keys/lease_plan.h"
 #include "api/raftctl/keys/target.h"
 
 enum { BATCH_KEYS_MAX = 4096, BATCH_BYTES_MAX = 512 * 1024, BATCH_CAUSE_SIZE = 200 };
-
-/* A lease of `etcd` that must exist before the batch is proposed. */
-struct batch_lease {
-    uint64_t id;
-    uint64_t ttl_s;
-};
 
 /* A complete batch. Its memory is borrowed for the callback. */
 struct batch {
@@ -20,7 +15,7 @@ struct batch {
     uint64_t first_line;
     uint64_t last_line;
     size_t lease_count;
-    const struct batch_lease *leases;
+    const struct planned_lease *leases; /* They must exist before the batch is proposed. */
     struct json_span command;
 
     /* A value near the size limit fits only in a PUT of /v1/kv. `command` then has the key, a NUL and the body. */
@@ -31,14 +26,19 @@ struct batch {
 
 struct batcher;
 
-/* Creates a batcher that passes each complete batch to `on_batch`. `lease_salt` makes the IDs of its leases unique. */
-struct batcher *batcher_create(const struct target *target, uint64_t lease_salt,
-                               void (*on_batch)(void *context, const struct batch *batch), void *context);
+/* Creates a batcher that passes each complete batch to `on_batch`. */
+struct batcher *batcher_create(const struct target *target, void (*on_batch)(void *context, const struct batch *batch),
+                               void *context);
 void batcher_destroy(struct batcher *batcher);
 
 /* Adds an entry. Returns NULL, or else the reason why the cluster would reject it, which is valid until the next call. */
 const char *batcher_add(struct batcher *batcher, const struct entry *entry);
 /* Completes the current batch, unless it is empty. */
 void batcher_flush(struct batcher *batcher);
+
+/* Returns the bytes that the entries so far would count towards the quota of an empty cluster, if their keys differ. */
+uint64_t batcher_state_bytes(const struct batcher *batcher);
+/* Returns the offset for the IDs of all leases, once all entries are added. */
+uint64_t batcher_lease_offset(const struct batcher *batcher);
 
 #endif

@@ -57,7 +57,7 @@ int export_run(struct ctl *ctl) {
                 RESETS_MAX);
     }
     if (code == CTL_DONE && export.is_synced && export.copy.spooled == 0 && options->argument_count > 0) {
-        fprintf(stderr, "raftctl: no key begins with that prefix\n");
+        fprintf(stderr, "raftctl: no key begins with that prefix; to write a file, use raftctl export >FILE\n");
     }
     if (code == CTL_DONE && !(export.is_synced && key_copy_print(&export.copy, stdout))) {
         code = CTL_FAILED;

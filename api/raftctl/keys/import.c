@@ -8,8 +8,6 @@
 #include "api/raftctl/keys/spool.h"
 #include "api/raftctl/progress.h"
 
-#include "api/client/clock.h"
-
 #include <errno.h>
 #include <inttypes.h>
 #include <sys/stat.h>
@@ -18,7 +16,6 @@
 enum {
     ESCAPE_BYTES = 6,      /* JSON takes up to six bytes for one. */
     ENTRY_SLACK = 2 << 20, /* An entry that is somewhat too large is still parsed, so that the error names its key. */
-    KEY_STATE_BYTES = 48,  /* The least that a key adds to the state, beyond its bytes and those of its value. */
     SAMPLE_KEYS = 10,      /* Keys that --dry-run lists. */
     PROGRESS_EVERY_KEYS = 64
 };
@@ -36,6 +33,8 @@ struct import {
     struct json_writer sample;
     uint64_t key_count;
     uint64_t state_bytes; /* Approximate size of the keys in the cluster's state. */
+    uint64_t first_line;  /* Line of the first key. */
+    uint64_t lease_offset;
 };
 
 static void on_batch(void *context, const struct batch *batch) {
@@ -55,12 +54,15 @@ static bool on_entry(void *context, const struct entry *found) {
         json_write_bytes(&import->key, entry.key.data, entry.key.size);
         entry.key = (struct json_span){import->key.data, import->key.size};
     }
-    const char *cause = batcher_add(import->batcher, &entry);
+    /* `propose` can store the empty key in `hashmap`, and an export of that state must stay importable. */
+    bool is_own = import->reader.format == READER_EXPORT || import->reader.format == READER_LIST;
+    const char *cause = entry.key.size == 0 && !is_own ? "the key is empty" : batcher_add(import->batcher, &entry);
     char name[OUTPUT_NAME_SIZE];
     if (cause != NULL) {
         return source_fail(&import->reader.source, entry.line, "key '%s': %s", output_format_name(entry.key, name), cause);
     }
-    import->state_bytes += entry.key.size + entry.value.size + KEY_STATE_BYTES;
+    import->state_bytes = batcher_state_bytes(import->batcher);
+    import->first_line = import->key_count == 0 ? entry.line : import->first_line;
     if (import->target.state_max > 0 && import->state_bytes > import->target.state_max) {
         return source_fail(&import->reader.source, entry.line,
                            "the keys up to here exceed the cluster's quota of %" PRIu64 " bytes (--max-state-bytes)",
@@ -96,22 +98,30 @@ static void print_warnings(const struct import *import) {
                 reader->variables);
     }
     if (reader->is_partial) {
-        fprintf(stderr, "raftctl: warning: the file has \"more\":true; etcdctl has printed only some of the keys\n");
+        fprintf(stderr, "raftctl: warning: the file has \"more\":true; it holds only some of the keys\n");
     }
+}
+
+/* Rejects the output of `etcdctl get --keys-only`, which cannot be distinguished from keys with empty values. */
+static bool check_values(struct import *import) {
+    struct reader *reader = &import->reader;
+    return reader->format != READER_ETCDCTL || reader->has_etcd_value || import->key_count == 0 ||
+           import->ctl->options->empty_values ||
+           source_fail(&reader->source, import->first_line,
+                       "no key has a value, as with etcdctl get --keys-only; to store empty values, add --empty-values");
 }
 
 /* Runs the first pass. Returns false after printing the cause. */
 static bool check_file(struct import *import, FILE *file) {
     struct source *source = &import->reader.source;
-    uint64_t lease_salt;
-    clock_random(&lease_salt, sizeof lease_salt);
-    import->batcher = batcher_create(&import->target, lease_salt, on_batch, import);
+    import->batcher = batcher_create(&import->target, on_batch, import);
     import->reader = (struct reader){.on_entry = on_entry, .context = import};
     source_open(source, file, ESCAPE_BYTES * import->target.command_max + ENTRY_SLACK);
     progress_begin(&import->progress, "checking");
-    bool is_valid = key_file_read(&import->reader);
+    bool is_valid = key_file_read(&import->reader) && check_values(import);
     if (is_valid) {
         batcher_flush(import->batcher);
+        import->lease_offset = batcher_lease_offset(import->batcher);
     }
     progress_end(&import->progress);
     batcher_destroy(import->batcher);
@@ -160,7 +170,8 @@ static int import_file(struct import *import, FILE *file) {
         return CTL_FAILED;
     }
     print_warnings(import);
-    code = options->dry_run ? CTL_DONE : import_write_all(import->ctl, import->spool, import->key_count);
+    code =
+        options->dry_run ? CTL_DONE : import_write_all(import->ctl, import->spool, import->key_count, import->lease_offset);
     if (code == CTL_DONE) {
         print_summary(import);
     }

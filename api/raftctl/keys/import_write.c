@@ -22,9 +22,13 @@ struct writing {
     uint64_t written;   /* Keys of the batches that are done. */
     uint64_t last_line; /* Line of the last of these keys. */
     struct batch batch; /* The current one. */
-    struct batch_lease leases[BATCH_KEYS_MAX];
+    struct planned_lease leases[BATCH_KEYS_MAX];
     struct entry_bytes command;
-    struct verdict_problem grant_problem; /* The first rejected grant of the last attempt. */
+    uint64_t lease_offset;
+    bool is_repeated;                             /* Most leases of the previous batch existed already. */
+    struct planned_lease pending[BATCH_KEYS_MAX]; /* Leases of the batch that are not yet granted or renewed. */
+    size_t pending_count;
+    struct verdict_problem grant_problem; /* The first rejected grant or renewal of the last attempt. */
 };
 
 void import_write_spool(FILE *spool, const struct batch *batch) {
@@ -41,19 +45,46 @@ static bool read_batch(struct writing *writing, FILE *spool) {
     writing->command.data = memory_grow(writing->command.data, &writing->command.capacity, batch->command.size, 1);
     batch->leases = writing->leases;
     batch->command.data = writing->command.data;
-    return spool_read(spool, writing->leases, batch->lease_count * sizeof *writing->leases) &&
-           spool_read(spool, writing->command.data, batch->command.size);
+    if (!spool_read(spool, writing->leases, batch->lease_count * sizeof *writing->leases) ||
+        !spool_read(spool, writing->command.data, batch->command.size)) {
+        return false;
+    }
+    if (batch->lease_count > 0) {
+        lease_plan_apply_offset(writing->command.data, batch->command.size, writing->lease_offset);
+    }
+    return true;
 }
 
-/* Grants the leases of the batch in one request. A repeated or late grant is harmless: its lease exists, or stays empty.
- * If a single grant fails, the batch fails for want of its lease. */
-static const struct raftclient_answer *grant_leases(struct writing *writing, uint64_t extra_s) {
+/* Removes the pending leases whose line in the response has a TTL: they now have their full time. */
+static void read_lease_results(struct writing *writing, const char *line) {
+    size_t kept = 0;
+    writing->grant_problem.code[0] = '\0';
+    for (size_t i = 0; i < writing->pending_count; i++) {
+        struct json_span object, result, ttl;
+        size_t size = strcspn(line, "\n"), offset;
+        if (!json_scan(line, size, &object, &offset) || !json_member(object, "result", &result) ||
+            !json_member(result, "TTL", &ttl)) {
+            writing->pending[kept++] = writing->pending[i];
+            if (writing->grant_problem.code[0] == '\0') {
+                verdict_read_problem(line, size, &writing->grant_problem);
+            }
+        }
+        line += size + (line[size] == '\n');
+    }
+    writing->pending_count = kept;
+}
+
+/* Grants or renews the pending leases in one request. A repeated or late copy is harmless: it renews a lease, or leaves an
+ * empty one. */
+static const struct raftclient_answer *send_leases(struct writing *writing, bool renews, uint64_t extra_s) {
     struct raftclient *client = writing->ctl->client;
     struct json_writer body = {0};
-    for (size_t i = 0; i < writing->batch.lease_count; i++) {
+    for (size_t i = 0; i < writing->pending_count; i++) {
         char line[sizeof "{\"grant\":{\"ID\":\"18446744073709551615\",\"TTL\":\"18446744073709551615\"}}\n"];
-        int size = snprintf(line, sizeof line, "{\"grant\":{\"ID\":\"%" PRIu64 "\",\"TTL\":\"%" PRIu64 "\"}}\n",
-                            writing->leases[i].id, writing->leases[i].ttl_s + extra_s);
+        uint64_t id = writing->pending[i].id + writing->lease_offset;
+        int size = renews ? snprintf(line, sizeof line, "{\"keepalive\":{\"ID\":\"%" PRIu64 "\"}}\n", id)
+                          : snprintf(line, sizeof line, "{\"grant\":{\"ID\":\"%" PRIu64 "\",\"TTL\":\"%" PRIu64 "\"}}\n",
+                                     id, writing->pending[i].ttl_s + extra_s);
         json_write_bytes(&body, line, (size_t)size);
     }
     const struct call call = {.method = "POST",
@@ -67,10 +98,27 @@ static const struct raftclient_answer *grant_leases(struct writing *writing, uin
     call_begin(client);
     const struct raftclient_answer *response = call_run(client, &call);
     json_writer_discard(&body);
-    writing->grant_problem.code[0] = '\0';
-    const char *line = response->body, *end;
-    for (; writing->grant_problem.code[0] == '\0' && (end = strchr(line, '\n')) != NULL; line = end + 1) {
-        verdict_read_problem(line, (size_t)(end - line), &writing->grant_problem);
+    if (response->outcome == RAFTCLIENT_DONE) {
+        read_lease_results(writing, response->body);
+    }
+    return response;
+}
+
+/* Gives each lease of the batch its full time. One that an earlier import has left needs a renewal, any other a grant. It
+ * begins with what most leases of the previous batch needed. Some leases may still be pending afterwards. */
+static const struct raftclient_answer *prepare_leases(struct writing *writing, uint64_t extra_s) {
+    bool renews = writing->is_repeated;
+    writing->pending_count = writing->batch.lease_count;
+    memcpy(writing->pending, writing->leases, writing->pending_count * sizeof *writing->pending);
+    const struct raftclient_answer *response = send_leases(writing, renews, extra_s);
+    if (response->outcome != RAFTCLIENT_DONE || writing->pending_count == 0) {
+        return response;
+    }
+    writing->is_repeated = writing->pending_count > writing->batch.lease_count / 2 ? !renews : renews;
+    const struct verdict_problem first = writing->grant_problem;
+    response = send_leases(writing, !renews, extra_s);
+    if (writing->pending_count > 0 && writing->grant_problem.code[0] == '\0') {
+        writing->grant_problem = first;
     }
     return response;
 }
@@ -106,19 +154,24 @@ static const struct raftclient_answer *propose_batch(struct writing *writing) {
     }
     uint64_t deadline_ms = call_deadline(client);
     for (uint64_t attempt = 0;; attempt++) {
-        const struct raftclient_answer *response = batch->lease_count > 0 ? grant_leases(writing, attempt) : NULL;
-        if (response == NULL || response->outcome == RAFTCLIENT_DONE) {
-            response = raftclient_propose(client, batch->command.data, batch->command.size);
-        }
-        char error[ERROR_SIZE];
-        if (response->outcome != RAFTCLIENT_DONE || response->result == NULL ||
-            json_member_text((struct json_span){response->result, response->result_size}, "error", error, sizeof error) ==
-                0) {
+        char error[ERROR_SIZE] = "a lease can be neither granted nor renewed";
+        const struct raftclient_answer *response = batch->lease_count > 0 ? prepare_leases(writing, attempt) : NULL;
+        if (response != NULL && response->outcome != RAFTCLIENT_DONE) {
             return response;
         }
-        if (strstr(error, "lease not found") == NULL || clock_ms() >= deadline_ms) {
-            const struct verdict_problem *grant = &writing->grant_problem;
-            bool is_cause = grant->code[0] != '\0';
+        if (writing->pending_count == 0) {
+            response = raftclient_propose(client, batch->command.data, batch->command.size);
+            struct json_span result = {response->result, response->result_size};
+            if (response->outcome != RAFTCLIENT_DONE || result.data == NULL ||
+                json_member_text(result, "error", error, sizeof error) == 0) {
+                return response;
+            }
+        }
+        const struct verdict_problem *grant = &writing->grant_problem;
+        bool is_cause = writing->pending_count > 0 && grant->code[0] != '\0';
+        bool may_pass =
+            writing->pending_count > 0 ? strcmp(grant->code, "forbidden") != 0 : strstr(error, "lease not found") != NULL;
+        if (!may_pass || clock_ms() >= deadline_ms) {
             return call_say(client, RAFTCLIENT_REJECTED, is_cause ? grant->code : "rejected",
                             is_cause ? grant->detail : error);
         }
@@ -139,11 +192,12 @@ static void report_position(const struct writing *writing, bool is_unknown) {
     fprintf(stderr, "\nraftctl: it is safe to repeat the import\n");
 }
 
-int import_write_all(struct ctl *ctl, FILE *spool, uint64_t key_count) {
+int import_write_all(struct ctl *ctl, FILE *spool, uint64_t key_count, uint64_t lease_offset) {
     struct writing *writing = memory_zalloc(sizeof *writing);
     int code = CTL_DONE;
     writing->ctl = ctl;
     writing->key_count = key_count;
+    writing->lease_offset = lease_offset;
     ctl->client->on_retry = propose_report_full_storage;
     progress_begin(&writing->progress, "importing");
     interrupt_hold(ctl->client);

@@ -6,6 +6,7 @@
 #include "api/client/clock.h"
 
 #include "server/base/shell_word.h"
+#include "server/base/text_encoding.h"
 
 #include <errno.h>
 #include <inttypes.h>
@@ -127,6 +128,18 @@ static bool read_value(const char *path, struct json_writer *value) {
     return is_read && value->size <= VALUE_BYTES_MAX;
 }
 
+/* Checks the value for --json, since `etcd` would store any bytes. Returns an exit code. */
+static int check_json(const char *data, size_t size) {
+    struct json_span value;
+    size_t mark = text_encoding_bom_size(data, size), offset;
+    if (json_scan(data + mark, size - mark, &value, &offset)) {
+        return CTL_DONE;
+    }
+    fprintf(stderr, "raftctl: bad_json: the value stops being JSON at byte %zu%s; to store text, omit --json\n",
+            mark + offset, json_reason(data + mark, size - mark, offset));
+    return CTL_FAILED;
+}
+
 static int check_put(const struct options *options) {
     if (options->argument_count == 0 || options->argument_count + (options->file != NULL) > 2) {
         return ctl_wrong("put takes a key and one value: a word (in quotes if it has spaces), or -, or --file FILE");
@@ -168,6 +181,7 @@ int put_run(struct ctl *ctl) {
                               .body = value.size > 0 ? value.data : "",
                               .body_size = value.size,
                               .content_type = options->is_json_value ? NULL : REQUEST_PLAIN_BYTES};
+    code = code == CTL_DONE && options->is_json_value ? check_json(call.body, call.body_size) : code;
     code = code == CTL_DONE ? send_change(ctl, call) : code;
     json_writer_discard(&value);
     return code;

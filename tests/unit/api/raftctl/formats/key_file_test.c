@@ -53,11 +53,21 @@ static const struct {
      "1:A=x\n\"y\" # \\d;2:B=it's \\n;3:C=1\n# 2;5:D=;6://r/:t=1;"},
     {READER_OBJECT, "// c\n{\n \"a\\u00e4\": \"x\", # c\n \"n\": 10000000000000000001,\n \"o\": {\"p\":[1e2]},\n}\n",
      "3:a\xC3\xA4=\"x\";4:n=10000000000000000001;5:o={\"p\":[1e2]};"},
+    {READER_DOTENV, ";A=1\n//c\n/* B=1\n*/\nC=C:\\d\\\nexport D=x -y=z\nE=host=h user=u\n",
+     "5:C=C:\\d\\;6:D=x -y=z;7:E=host=h user=u;"},
+    {READER_OBJECT, "//c\n/* \" */{/**/\"a\"/*\n*/://=\n1/*}*/,\"b\":[1,//]\n\"/*#\"#\"\n]}//",
+     "2:a=1;4:b=[1,   \n\"/*#\"  \n];"},
+    {READER_CONSUL, "[{\"key\":\"a\", // it's \"}\n\"flags\":0,/*\n*/\"value\":\"//8=\"}]", "1:a=\xFF\xFF;"},
+    {READER_EXPORT, "{ // c\n\"op\":\"put\",\"key\":\"a\",/* c */\"value\":1}", "1:a=1;"},
+    {READER_LIST,
+     "{\"index\":4,\"entries\":[{\"key\":\"a\",\"value\":\"h\",\"modified\":4}],\"more\":true}\n"
+     "{\"entries\":[{\"key_base64\":\"Yg==\",\"value\":1}],\"index\":4,\"more\":false}",
+     "1:a=\"h\";2:b=1;"},
     {READER_OBJECT, "{}", ""},
     {READER_OBJECT, "{\"key\":\"a\",\"value\":\"b\"}", "1:key=\"a\";1:value=\"b\";"},
     {READER_OBJECT, "{\"header\":\"x\",\"count\":1}", "1:header=\"x\";1:count=1;"},
     {READER_CONSUL,
-     "[\n\t{\n\t\t\"key\": \"a/\",\n\t\t\"flags\": 0,\n\t\t\"value\": \"\"\n\t},\n{\"key\":\"b\",\"value\":\"eA==\"}]",
+     "[\n\t{\n\t\t\"key\": \"a/\",\n\t\t\"flags\": 0,\n\t\t\"value\": \"\"\n\t},\n{\"key\":\"b\",\"flags\":0,\"namespace\":\"default\",\"value\":\"eA==\"}]",
      "2:a/=;7:b=x;"},
     {READER_CONSUL, "[{\"LockIndex\":0,\"Key\":\"a\",\"Flags\":0,\"Value\":null}]\n[]", "1:a=;"},
     {READER_ETCDCTL, "{\"header\":{\"cluster_id\":14841639068965178418,\"revision\":1}}\n", ""},
@@ -123,13 +133,26 @@ START_TEST(errors_name_line_and_cause) {
         {"A=1\nB=\"x\nC=2\n", "line 2: the closing quote"},
         {"A='x\nB='y'\n", "line 1: the closing quote"},
         {"A=\"x\"y\n", "line 1: text follows"},
+        {"A=1\n//B=1\n", "line 2: the name begins with a symbol"},
+        {"!A=1\n", "line 1: the name begins with a symbol"},
+        {"A=1\nA+=2\n", "line 2: only '=' assigns"},
+        {"B:=3\n", "line 1: only '=' assigns"},
+        {"A=one \\\n  two=2\n", "line 1: a backslash does not continue"},
+        {"A=one\\\ntwo=2\n", "line 1: a backslash does not continue"},
+        {"A=\"one\\\ntwo\"\n", "line 1: a backslash does not continue"},
+        {"export A=1 B=2\n", "line 1: export has a second assignment"},
+        {"[{\"key\":\"a\",\"value\":\"test\"}]", "line 1: the entry lacks the \"flags\""},
+        {"[{\"key\":\"a\",\"flags\":0,\"value\":\"\"},\n{\"key\":\"a\",\"flags\":0,\"value\":\"\",\"namespace\":\"n\"}]",
+         "line 2: the entry has another namespace"},
+        {"{\"index\":1,\"term\":1,\"result\":{}}", "line 1: this is a response of /v1/query"},
+        {"{\"a\":[\n/* 1]}", "line 2: the comment that begins with /* has no end"},
         {"\x1F\x8B\x08", "line 1: this is not a text file"},
         {"{\n\"a\": 1\n\"b\": 2}", "line 2: invalid JSON: expected ','"},
         {"{\n\"a\": 'x'}", "line 2: invalid JSON at ''', a single quote"},
         {"{\n\"a\": \"\xE4\"}", "line 2: invalid JSON at '\"', where it is not UTF-8"},
         {"{\"a\": 1,\n\"b\": 2", "line 2: invalid JSON: the file ends"},
         {"{\"a\": 1}\nx", "line 2: invalid JSON: more text"},
-        {"[{\"key\":\"a\",\n\"value\":\"x y\"}]", "line 2: \"value\" is not base64"},
+        {"[{\"key\":\"a\",\"flags\":0,\n\"value\":\"x y\"}]", "line 2: \"value\" is not base64"},
         {"[\n1]", "line 2: expected {\"key\""},
         {"{\"header\":{\"revision\":1},\"kvs\":[{\"key\":\"YQ==\"},\n{\"key\":\"Y", "line 2: invalid JSON: the file ends"},
         {"{\"op\":\"put\",\"key\":\"a\",\"value\":1\n{\"op\":\"put\"}", "line 1: invalid JSON: the line ends"},
@@ -152,6 +175,13 @@ START_TEST(window_is_limited_by_the_entry_and_not_by_the_file) {
     strcat(text, "]}");
     ck_assert_uint_eq(strlen(parse_bytes(text, strlen(text), 16)), 200 * strlen("1:a=;"));
     ck_assert_uint_le(reader.source.capacity, 2 * (size_t)ENTRY_MAX);
+    strcpy(text, "{\"index\":12,\"entries\":[");
+    for (size_t i = 0; i < 100; i++) {
+        strcat(text, "{\"key\":\"a\",\"value\":1},");
+    }
+    strcat(text, "],\"more\":true}");
+    ck_assert_uint_eq(strlen(parse_bytes(text, strlen(text), 16)), 100 * strlen("1:a=1;"));
+    ck_assert(reader.is_partial);
     snprintf(text, sizeof text, "A=1\nB=\"%0*d\"", 3 * ENTRY_MAX, 0);
     ck_assert_ptr_nonnull(strstr(parse_bytes(text, strlen(text), 16), "line 2: the entry is too large"));
 }
