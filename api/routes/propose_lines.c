@@ -163,6 +163,7 @@ static void answer_lines(struct request *request, const struct batch *batch, con
         if (batch->verdicts[i].code != PROBLEM_NONE) {
             write_verdict(request, &batch->verdicts[i], &writer);
         } else {
+            assert(outcomes != NULL);
             highest = outcomes->id.index > highest ? outcomes->id.index : highest;
             struct message_outcome outcome = *outcomes++;
             if (outcome.problem.code != PROBLEM_NONE) {
