@@ -53,6 +53,19 @@ static void on_limit(void *context, enum limit limit) {
     api_record_limit(context, limit);
 }
 
+/* Replaces the message if the listener can be opened now that this node's other ones are closed. */
+static void explain_overlap(struct listener listener, struct storage_message *message) {
+    struct storage_message ignored;
+    const int descriptor = listen_open_listener(&listener, &ignored);
+    if (descriptor >= 0) {
+        close(descriptor);
+        snprintf(
+            message->text, sizeof message->text,
+            "cannot listen on %.200s port %u: another URL of this member includes that address; give each its own port",
+            listener.host, listener.port);
+    }
+}
+
 /* Opens all sockets, or none. */
 static bool open_listeners(struct api *api, struct acceptor_options *acceptor, struct storage_message *out_message) {
     const struct api_options *options = &api->options;
@@ -69,9 +82,10 @@ static bool open_listeners(struct api *api, struct acceptor_options *acceptor, s
         api->listeners[i] = options->listeners[i];
         acceptor->listening[i] = listen_open_listener(&api->listeners[i], out_message);
         if (acceptor->listening[i] < 0) {
-            while (i > 0) {
-                close(acceptor->listening[--i]);
+            for (size_t j = 0; j < i; j++) {
+                close(acceptor->listening[j]);
             }
+            explain_overlap(api->listeners[i], out_message);
             return false;
         }
     }

@@ -28,16 +28,19 @@ static bool check_password(const struct tokens *tokens, const struct etcd_user_r
 
 static const struct gateway_error use_token_file = {
     .code = GRPC_UNIMPLEMENTED, .text = "etcdserver: who may do what stands in raftd's --token-file: change it there"};
+static const struct gateway_error use_variable = {
+    .code = GRPC_UNIMPLEMENTED, .text = "etcdserver: raftd's users are the lines of the file in RAFTD_TOKEN_FILE"};
 
 void gateway_reject_auth(struct gateway_call *call, const void *message) {
     (void)message;
-    call->transport->fail(call, call->api->options.tokens != NULL ? &use_token_file : &call->method->rejection);
+    const struct gateway_error *error = call->api->options.tokens != NULL ? &use_token_file : &call->method->rejection;
+    const bool has_etcd_options = call->api->options.listener_count > 0;
+    call->transport->fail(call, has_etcd_options && error->code == GRPC_UNIMPLEMENTED ? &use_variable : error);
 }
 
 void gateway_respond_empty_auth(struct gateway_call *call, const void *message) {
-    (void)message;
     if (call->api->options.tokens != NULL) {
-        call->transport->fail(call, &use_token_file);
+        gateway_reject_auth(call, message);
     } else {
         gateway_respond(call, gateway_revision(call->api), &(struct etcd_names_response){.header = NULL});
     }

@@ -121,7 +121,9 @@ bool guard_host_allowed(const struct guard *guard, const char *host, size_t size
 }
 
 bool guard_is_from_browser(const struct head *head, bool get_returns_data) {
-    return head->origin.count > 0 || (get_returns_data && head->accept_language.count > 0);
+    /* Node's fetch sends Sec-Fetch-Mode alone. A browser sends both headers or neither, and a page cannot change that. */
+    bool is_program = head->fetch_mode.count > 0 && head->fetch_site.count == 0;
+    return head->origin.count > 0 || (get_returns_data && head->accept_language.count > 0 && !is_program);
 }
 
 bool guard_host_is_for_members(const struct guard *guard, const char *host, size_t size) {

@@ -23,6 +23,7 @@ static struct head_value *field(struct head *head, const char *name, size_t size
         {"raft-token", &head->token},
         {"sec-fetch-site", &head->fetch_site},
         {"sec-fetch-dest", &head->fetch_dest},
+        {"sec-fetch-mode", &head->fetch_mode},
         {"accept-language", &head->accept_language},
         {"access-control-request-method", &head->preflight_method},
         {"raft-cluster", &head->cluster},

@@ -31,6 +31,7 @@ struct head {
     struct head_value token;      /* Raft-Token, for clients behind a proxy that takes Authorization for itself. */
     struct head_value fetch_site; /* Sec-Fetch-Site, and -Dest: which page makes the browser ask, and what for. */
     struct head_value fetch_dest;
+    struct head_value fetch_mode;
     struct head_value accept_language;  /* All browsers send it, and no page can leave it out; other nodes do not. */
     struct head_value preflight_method; /* Access-Control-Request-Method. */
     struct head_value cluster;          /* Raft-Cluster: the request is meant for this cluster and no other. */

@@ -94,7 +94,9 @@ static void judge_sender(struct request *request) {
     }
     request->listed_origin = origin == GUARD_LISTED;
     if (origin == GUARD_FOREIGN) {
-        refuse(request, PROBLEM_FORBIDDEN, "pages of this Origin may not use this node; --allow-origin allows one");
+        refuse(request, PROBLEM_FORBIDDEN,
+               own.has_separate_ports ? "pages of this Origin may not use this node; --cors allows one"
+                                      : "pages of this Origin may not use this node; --allow-origin allows one");
     }
 }
 

@@ -148,6 +148,11 @@ class OpenPortsTest(KubeadmTest):
         self.assertEqual(status("POST", "/v3/kv/range", Accept_Language="*"), 200)  # As Node's fetch sends it.
         self.assertEqual(status("POST", "/v3/kv/range", Origin="http://etcd:2379"), 400)
         self.assertEqual(status("GET", "/v1/log", Accept_Language="en"), 421)
+        self.assertEqual(status("GET", "/v1/log", Accept_Language="*"), 421)  # A page can set this header.
+        self.assertEqual(status("GET", "/metrics", Accept_Language="*", Sec_Fetch_Mode="cors"), 200)
+        self.assertEqual(status("GET", "/metrics", Accept_Language="*", Sec_Fetch_Mode="cors", Sec_Fetch_Site="same-origin"), 421)
+        self.assertIn(b"--cors allows", member.ask("GET", "/v1/log", None, {"Origin": "http://elsewhere.test"}).body)
+        self.assertIn(b"RAFTD_TOKEN_FILE", member.ask("POST", "/v3/auth/user/add", {"name": "a"}).body)
         self.assertEqual(status("POST", "/v3/kv/range", Host=f"127.0.0.1:{port}", Origin="http://elsewhere.test"), 403)
         self.assertEqual(status("POST", "/v3/kv/range", Host=f"127.0.0.1:{port}", Origin=f"http://127.0.0.1:{port}"), 200)
         self.assertEqual(member.ask("POST", "/v3/kv/range", {"key": encode("a")}, {"Origin": member.client_url}).status, 200)

@@ -456,6 +456,10 @@ START_TEST(an_address_that_nobody_reaches_is_told_of_who_serves) {
     const struct checkup_finding *finding = found("advertise_unreachable", CHECKUP_PROBLEM, 1);
     says(finding->evidence, "node 2, node 3 does not reach it at http://node1.test:8001: could not resolve host");
     says(finding->command, "--advertise");
+    checkup->has_names = checkup->has_etcd_options = true;
+    finding = found("advertise_unreachable", CHECKUP_PROBLEM, 1);
+    says(finding->problem, "at its peer URL");
+    says(finding->command, "etcdctl member update 1 ");
     end();
 }
 END_TEST
