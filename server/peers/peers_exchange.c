@@ -297,7 +297,7 @@ static const char *why_broken(const struct peers_exchange *exchange, CURLcode re
         return shaken_us == 0 && exchange->body_taken == 0 ? no_tls : "connection broken";
     }
     bool silent = result != CURLE_PARTIAL_FILE && result != CURLE_SEND_FAIL_REWIND;
-    return begun > 0 && silent ? "closed without an answer: does that node have --tls-cert?" : "connection broken";
+    return begun > 0 && silent ? "closed without a response: it has stopped, or expects TLS" : "connection broken";
 }
 
 /* Returns the reason for a failure of TLS in the words of etcd's options, or NULL if the common words fit. */

@@ -3,7 +3,7 @@
 #include "tests/support/check_main.h"
 #include "tests/unit/server/peers_side.h"
 
-#define SILENT "closed without an answer: does that node have --tls-cert?"
+#define SILENT "closed without a response: it has stopped, or expects TLS"
 
 START_TEST(an_answer_is_read_and_reported) {
     struct fake_peer *peer = fake_peer_start(FAKE_PEER_ANSWERS, READ_INDEX_ANSWER);

@@ -87,7 +87,7 @@ START_TEST(one_with_tls_and_one_without_are_told_who_has_it) {
     char url[64];
     snprintf(url, sizeof url, "http://127.0.0.1:%u", server.port);
     struct end *end = ask(side, url, MESSAGE_PROPOSE, 3, LONG_MS);
-    ck_assert_str_eq(end->why, "closed without an answer: does that node have --tls-cert?");
+    ck_assert_str_eq(end->why, "closed without a response: it has stopped, or expects TLS");
     side_stop(side);
     fake_tls_stop(&server);
 }
