@@ -253,6 +253,7 @@ static void request_change(struct gateway_call *call) {
     const struct member_call *state = call->state;
     struct change *requested = memory_zalloc(sizeof *requested);
     requested->kind = state->kind;
+    requested->if_in_sync = state->kind == CHANGE_PROMOTE;
     requested->members.count = 1;
     requested->members.list[0] = state->subject;
     call->pending.ticket =

@@ -35,6 +35,9 @@ void change_write(const struct change *change, struct json_writer *writer) {
     json_write_object_begin(writer);
     json_write_member_text(writer, "kind", names[change->kind]);
     json_write_member_bool(writer, "own", change->own);
+    if (change->if_in_sync) {
+        json_write_member_bool(writer, "if_in_sync", true);
+    }
     if (is_by_id(change->kind)) {
         json_write_member_uint64(writer, "id", change_subject(change)->id);
     } else {
@@ -73,6 +76,7 @@ bool change_read(struct json_span value, struct change *out_change) {
     struct message_field fields[] = {
         {.name = "kind", .type = MESSAGE_FIELD_STRING, .out = &kind},
         {.name = "own", .type = MESSAGE_FIELD_BOOL, .optional = true, .out = &change.own},
+        {.name = "if_in_sync", .type = MESSAGE_FIELD_BOOL, .optional = true, .out = &change.if_in_sync},
         {.name = "id", .type = MESSAGE_FIELD_ID, .optional = true, .out = &id},
         {.name = "members", .type = MESSAGE_FIELD_OBJECT, .optional = true, .out = &members},
     };

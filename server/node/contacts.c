@@ -49,6 +49,13 @@ void contacts_moved(struct node *node, const struct members_member *member) {
     memcpy(contact->incarnation, member->incarnation, sizeof contact->incarnation);
 }
 
+void contacts_prefer_listed(struct node *node, raft_node_id id) {
+    struct contact *contact = find(node->contacts, id);
+    if (contact != NULL) {
+        contact->elsewhere = false;
+    }
+}
+
 const char *contacts_elsewhere(const struct node *node, const struct members_member *to) {
     const struct contact *contact = find(node->contacts, to->id);
     const struct members_member *listed = members_find(&node->options.cluster, to->id);

@@ -39,6 +39,8 @@ void contacts_clear(struct contacts *contacts);
 void contacts_asked(struct node *node, raft_node_id id);
 /* A member says that it is found there. Who is no member with that disk is not believed. */
 void contacts_moved(struct node *node, const struct members_member *member);
+/* Sends the next request for the member to its URL in the configuration. */
+void contacts_prefer_listed(struct node *node, raft_node_id id);
 /* Where else it may be, if it is to be called there; else NULL. Borrowed. */
 const char *contacts_elsewhere(const struct node *node, const struct members_member *to);
 /* The member that `members` has where `mover` says that it is now, and that is not there any more: it has said so, or

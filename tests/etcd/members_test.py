@@ -217,10 +217,11 @@ class MembersTest(unittest.TestCase):
         members.must("one", "Put", PUT)
         old_id = members.id_of("two", "one")
         members.lose_disk("one")
-        one = members.start("one", ["one"], "--election-timeout", "10000")  # Leaves the others time to call it.
-        self.wait_log(one, "remove this member, add it again")
-        self.assertEqual(one.status()["role"], "waiting")
-        one.stop()
+        for token in ("etcd-cluster", "other"):  # The second one derives another ID, as a changed peer URL does.
+            one = members.start("one", ["one"], "--initial-cluster-token", token, "--election-timeout", "10000")  # Leaves time for a call.
+            wait_for(lambda: "remove this member, add it again" in str(one.status()), f"it notices its lost disk with the token {token}")
+            self.assertEqual(one.status()["role"], "waiting")
+            one.stop()
         self.assertEqual(members.join("one", NAMES[:3]).wait_exit(), 1)
         self.assertIn("has already started with another data directory", one.log())
         members.must("two", "MemberRemove", {"ID": old_id})

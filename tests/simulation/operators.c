@@ -26,6 +26,7 @@ static void change_members(struct simulation *simulation) {
     switch (draw(simulation, FAULT_MEMBERS, 5)) {
     case 0:
         change.kind = CHANGE_PROMOTE;
+        change.if_in_sync = simulation->plan.has_names && voter;
         break;
     case 1:
         change.kind = CHANGE_REMOVE;

@@ -39,7 +39,7 @@ struct formation {
     uint64_t since;                    /* HOLDING: only answers to later questions count. */
     bool founds;                       /* This process has written it. */
     uint64_t started_ms;               /* When the node started. */
-    bool is_disk_lost;                 /* A cluster has called another disk with this ID: this run founds none. */
+    bool is_disk_lost;                 /* A cluster has called another disk at this address: this run founds none. */
     char own_why[PROBLEM_DETAIL_SIZE]; /* What keeps this node itself out; empty: nothing. */
     size_t peer_count;                 /* The others of the list; once HOLDING, of those who founded the cluster. */
     struct formation_peer peers[RAFT_MEMBERS_MAX];

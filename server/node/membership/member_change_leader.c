@@ -1,6 +1,7 @@
 #include "server/node/membership/member_change_leader.h"
 
 #include "server/node/contacts.h"
+#include "server/node/membership/learner_progress.h"
 #include "server/node/node_state.h"
 #include "server/node/peer_table.h"
 
@@ -49,7 +50,8 @@ bool member_change_leader_is_automatic(const struct node *node) {
     const struct member_change_leader *lead = node->member_change_leader;
     const enum change_kind kind = lead->change.kind;
     if (!lead->found && kind == CHANGE_PROMOTE) {
-        return members_find(&lead->origin, change_subject(&lead->change)->id)->wants_vote;
+        return (lead->change.if_in_sync && lead->state == MEMBER_CHANGE_LEADER_ASKING) ||
+               members_find(&lead->origin, change_subject(&lead->change)->id)->wants_vote;
     }
     return !lead->found && (kind == CHANGE_CLAIM || kind == CHANGE_DESCRIBE);
 }
@@ -196,7 +198,7 @@ static void set_conflict(struct problem *out_problem, const char *url, const cha
 /* Who asks for itself runs, but is not where it says: most often at 127.0.0.1, which is each machine itself. */
 static const char *advice(const struct node *node) {
     if (node->member_change_leader->change.kind == CHANGE_CLAIM) {
-        return "; the new member must listen at its peer URL";
+        return "; the new member must listen at its first peer URL";
     }
     return node->member_change_leader->change.own ? "; start the new node with --advertise, the URL where others reach it"
                                                   : "";
@@ -236,6 +238,22 @@ static void fail_silent(struct node *node, const struct peer *peer) {
     end(node, &problem);
 }
 
+/* Begins the promotion once the learner is in sync. Nothing is in the log before, so a rejection is final. */
+static void check_learner(struct node *node) {
+    struct member_change_leader *lead = node->member_change_leader;
+    const raft_node_id id = change_subject(&lead->change)->id;
+    const struct rules_progress progress = learner_progress_get(node, id);
+    if (rules_is_in_sync(&progress, lead->requested_ms, lead->commit_index)) {
+        lead->state = MEMBER_CHANGE_LEADER_BEGINNING;
+        begin(node);
+    } else if (!progress.is_responding ||
+               node_is_due(node, lead->requested_ms + node->options.heartbeat_ms + MEMBER_CHANGE_LEADER_SYNC_MS)) {
+        struct problem problem;
+        problem_set(&problem, PROBLEM_CATCH_UP_FAILED, false, "node %" PRIu64 " is not in sync with the leader", id);
+        end(node, &problem);
+    }
+}
+
 /* Who is in the target and was not there, or was somebody else, is asked. */
 static void ask_new(struct node *node) {
     struct member_change_leader *lead = node->member_change_leader;
@@ -272,6 +290,8 @@ static void begin_asking(struct node *node) {
     lead->state = MEMBER_CHANGE_LEADER_ASKING;
     lead->since = node_new_number(node);
     lead->give_up_ms = node->now_ms + RAFT_CATCH_UP_SILENCE_MS;
+    lead->requested_ms = node->now_ms;
+    lead->commit_index = raft_commit_index(node->core);
 }
 
 /* -- Taking -- */
@@ -452,6 +472,9 @@ void member_change_leader_turn(struct node *node) {
         lead->state = MEMBER_CHANGE_LEADER_RUNNING;
         lead->found = true;
         lead->term = raft_current_term(node->core);
+    } else if (lead->state == MEMBER_CHANGE_LEADER_ASKING && lead->change.kind == CHANGE_PROMOTE &&
+               lead->change.if_in_sync) {
+        check_learner(node);
     } else if (lead->state == MEMBER_CHANGE_LEADER_ASKING) {
         ask_new(node);
     } else if (lead->state == MEMBER_CHANGE_LEADER_BEGINNING) {

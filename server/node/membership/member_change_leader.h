@@ -11,7 +11,10 @@
 
 #include "server/node/node.h"
 
-enum { MEMBER_CHANGE_LEADER_PROBE_MS = 200 /* Between two questions to the same new node. */ };
+enum {
+    MEMBER_CHANGE_LEADER_PROBE_MS = 200, /* Between two questions to the same new node. */
+    MEMBER_CHANGE_LEADER_SYNC_MS = 500   /* With `if_in_sync`, a learner has a heartbeat and this long to respond. */
+};
 
 enum member_change_leader_state {
     MEMBER_CHANGE_LEADER_IDLE,
@@ -39,6 +42,9 @@ struct member_change_leader {
     uint64_t since;      /* ASKING: the number of that; */
     uint64_t give_up_ms; /* who has not answered by then is not there. */
 
+    uint64_t requested_ms;   /* When ASKING began. */
+    raft_index commit_index; /* The commit index at that time. */
+
     bool due; /* The consensus module wants `due_configuration` appended. */
     struct raft_configuration due_configuration;
     raft_node_id given_up_on; /* 0: nobody. */
@@ -50,7 +56,8 @@ bool member_change_leader_take(struct node *node, const struct change *change, s
 /* Something is under way: does whoever wants this wait for the same end? */
 bool member_change_leader_is_for(const struct node *node, const struct change *change);
 bool member_change_leader_is_busy(const struct node *node);
-/* Returns true if the running change is one that nodes make by themselves (server/node/membership/reservations.h). */
+/* Returns true if the running change is one that nodes make by themselves (server/node/membership/reservations.h), or a
+ * promotion that is still being checked. */
 bool member_change_leader_is_automatic(const struct node *node);
 /* What the log ends with may be the last step of a change or no change at all: known as soon as it is committed. */
 bool member_change_leader_is_unclear(const struct node *node);

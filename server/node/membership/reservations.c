@@ -2,8 +2,8 @@
 
 #include "server/base/memory.h"
 #include "server/node/contacts.h"
+#include "server/node/membership/learner_progress.h"
 #include "server/node/membership/member_requests.h"
-#include "server/node/membership/rules.h"
 #include "server/node/node_state.h"
 
 #include <stdlib.h>
@@ -33,20 +33,8 @@ static void request_change(struct node *node, struct reservations_request *reque
 }
 
 static bool has_caught_up(const struct node *node, const struct members_member *member) {
-    struct raft_status status;
-    raft_status(node->core, &status);
-    for (size_t i = 0; i < status.peer_count; i++) {
-        const struct raft_peer_status *peer = &status.peers[i];
-        if (peer->id == member->id) {
-            const struct rules_progress progress = {
-                .is_responding = node->now_ms - peer->last_contact_ms < node->options.election_timeout_ms,
-                .match_index = peer->match_index,
-                .members_index = members_history_current(&node->members_history)->index,
-            };
-            return rules_must_promote(member, &progress);
-        }
-    }
-    return false;
+    const struct rules_progress progress = learner_progress_get(node, member->id);
+    return rules_must_promote(member, &progress);
 }
 
 static void promote_learner(struct node *node) {
@@ -87,6 +75,22 @@ static void remember_old_urls(struct node *node) {
             contacts_moved(node, old);
         }
     }
+    if (current->term < raft_current_term(node->core)) {
+        node->reservations->leader_term = 0; /* The leader was elected after this change. */
+    }
+}
+
+/* A new leader may have been restarted at its new URL. A command that goes to the old one could fail with an unknown
+ * outcome, if only the scheme has changed. */
+static void prefer_listed_url(struct node *node) {
+    const struct members_member *leader = members_history_find(&node->members_history, node_leader(node));
+    if (leader == NULL || node->reservations->leader_term == raft_current_term(node->core)) {
+        return;
+    }
+    node->reservations->leader_term = raft_current_term(node->core);
+    if (leader->profile.name[0] != '\0') {
+        contacts_prefer_listed(node, leader->id);
+    }
 }
 
 void reservations_turn(struct node *node) {
@@ -95,6 +99,7 @@ void reservations_turn(struct node *node) {
     }
     remember_old_urls(node);
     if (node_leader(node) != 0) {
+        prefer_listed_url(node);
         describe_self(node);
     }
     if (node_is_leader(node) && !member_change_leader_is_busy(node)) {

@@ -22,6 +22,7 @@ struct reservations {
     struct reservations_request promotion;
     struct reservations_request description;
     raft_index members_index; /* The configuration that was last checked for changed URLs. */
+    raft_term leader_term;    /* The last term in which this node has known the leader. */
 };
 
 /* Call it before member_requests_turn, which starts the changes that this requests. */

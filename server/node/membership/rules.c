@@ -33,8 +33,8 @@ bool rules_may_hold(const struct rules_own *own, const struct message_probe_answ
 }
 
 bool rules_is_for_lost_disk(const struct rules_own *own, const struct message_address *address) {
-    return own->founding == NULL && address->to == own->id && address->cluster_id[0] != '\0' &&
-           address->to_incarnation[0] != '\0' && strcmp(address->to_incarnation, own->incarnation) != 0;
+    return own->founding == NULL && address->cluster_id[0] != '\0' && address->to_incarnation[0] != '\0' &&
+           strcmp(address->to_incarnation, own->incarnation) != 0;
 }
 
 const char *rules_lost_disk_remedy(bool is_named) {
@@ -42,14 +42,26 @@ const char *rules_lost_disk_remedy(bool is_named) {
                     : "start this node with --replace, or bring its old data directory back";
 }
 
+/* Returns the remedy if the peer's cluster has a member at this named node's URL, whatever its ID. Otherwise NULL. */
+static const char *find_remedy_by_url(const struct rules_own *own, const struct message_probe_answer *response) {
+    const struct members_member *self = members_find(own->list, own->id);
+    const struct members_member *member;
+    if (!own->is_named || self == NULL || rules_find_place(self, &response->members, &member) == RULES_PLACE_NONE) {
+        return NULL;
+    }
+    return member->unstarted ? "this member was added, so start it with the state existing" : rules_lost_disk_remedy(true);
+}
+
 /* Classifies a peer whose cluster does not include this disk. The message starts with the remedy, because its end may be
  * truncated. */
 static enum rules_founder classify_exclusion(const struct rules_own *own, const struct message_probe_answer *response,
                                              char out_own_why[PROBLEM_DETAIL_SIZE]) {
     bool taken = members_find(&response->members, own->id) != NULL;
-    const char *remedy = taken           ? rules_lost_disk_remedy(own->is_named)
-                         : own->is_named ? "add this member, and start it with the state existing"
-                                         : "start this node with --replace to add it";
+    const char *remedy = taken ? rules_lost_disk_remedy(own->is_named) : find_remedy_by_url(own, response);
+    if (remedy == NULL) {
+        remedy = own->is_named ? "add this member, and start it with the state existing"
+                               : "start this node with --replace to add it";
+    }
     if (response->state != MESSAGE_FORMED) {
         remedy = "bring its old data directory back, or, if none of the listed nodes has ever served, "
                  "empty the data directories of all";
@@ -123,7 +135,13 @@ enum rules_founder rules_founder(const struct rules_own *own, const struct membe
                                  char out_why[PROBLEM_DETAIL_SIZE], char out_own_why[PROBLEM_DETAIL_SIZE]) {
     const struct message_probe_answer *response = &peer->response;
     out_why[0] = out_own_why[0] = '\0';
-    if (peer->id != listed->id) {
+    const char *remedy = own->founding == NULL && response->state == MESSAGE_FORMED && peer->id != listed->id
+                             ? find_remedy_by_url(own, response)
+                             : NULL;
+    if (remedy != NULL) { /* Members that were added later do not have the IDs that a list implies. */
+        snprintf(out_why, PROBLEM_DETAIL_SIZE, "is in cluster %s, which has this node's peer URL: %s", response->cluster_id,
+                 remedy);
+    } else if (peer->id != listed->id) {
         snprintf(out_why, PROBLEM_DETAIL_SIZE, "node %" PRIu64 " answers at %.150s%s", peer->id, listed->url,
                  own->is_named ? ": compare the cluster tokens and the initial clusters" : "");
     } else if (strcmp(response->machine, own->machine) != 0) {
@@ -233,6 +251,10 @@ enum rules_place rules_find_place(const struct members_member *self, const struc
         return RULES_PLACE_NONE;
     }
     return (*out_member)->unstarted || is_disk(*out_member, self->incarnation) ? RULES_PLACE_OWN : RULES_PLACE_TAKEN;
+}
+
+bool rules_is_in_sync(const struct rules_progress *progress, uint64_t requested_ms, raft_index commit_index) {
+    return progress->contact_ms > requested_ms && progress->match_index >= commit_index;
 }
 
 /* The promotion has its own rounds of catching up (§4.2.1), but it delays all other changes. It therefore starts only when

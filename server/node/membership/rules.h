@@ -46,8 +46,8 @@ enum rules_founder rules_founder(const struct rules_own *own, const struct membe
 /* Returns true if the response has a valid first configuration that includes this blank disk, so that it may be written. */
 bool rules_may_hold(const struct rules_own *own, const struct message_probe_answer *response);
 
-/* Returns true if a request is for another disk with this blank node's ID. A cluster then still counts on that disk, so
- * this node must not found a second one. */
+/* Returns true if a request that reached this blank node is for another disk. A cluster then still counts on that disk, so
+ * this node must not found a second one. The IDs may differ: a named node derives its ID from URLs that can change. */
 bool rules_is_for_lost_disk(const struct rules_own *own, const struct message_address *address);
 /* Returns what to do about a lost disk, as the start of a message. */
 const char *rules_lost_disk_remedy(bool is_named);
@@ -89,11 +89,15 @@ enum rules_place rules_find_place(const struct members_member *self, const struc
 /* The leader's view of a learner. */
 struct rules_progress {
     bool is_responding;
+    uint64_t contact_ms; /* The time of its last response. */
     raft_index match_index;
     raft_index members_index; /* The index of the leader's configuration. */
 };
 /* Returns true if the leader must start to promote the learner, without a client's request. */
 bool rules_must_promote(const struct members_member *member, const struct rules_progress *progress);
+/* Returns true if the learner has responded after a client's request to promote it, and has all entries that were committed
+ * at that time. Earlier responses do not count, because it may have stopped since. */
+bool rules_is_in_sync(const struct rules_progress *progress, uint64_t requested_ms, raft_index commit_index);
 
 /* Returns true if a node must report `url`, because the configuration lists it at another one. */
 bool rules_must_move(const struct members_member *listed, const char *url, bool is_named);

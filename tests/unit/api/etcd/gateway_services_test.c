@@ -67,6 +67,7 @@ START_TEST(a_learner_is_promoted_and_a_member_removed) {
     harness->node->status.members.list[0].voter = false;
     check_post(harness, "/v3/cluster/member/promote", "{\"ID\":\"1\"}", 200, MEMBERS);
     ck_assert_int_eq(fake_node_last(harness->node)->change.kind, CHANGE_PROMOTE);
+    ck_assert(fake_node_last(harness->node)->change.if_in_sync);
     ck_assert_uint_eq(change_subject(&fake_node_last(harness->node)->change)->id, 1);
     struct reply reply = post(harness, "/v3/cluster/member/remove", "{\"ID\":\"1\"}");
     ck_assert_uint_eq(reply.status, 200);

@@ -57,6 +57,7 @@ START_TEST(what_was_written_is_read) {
         about(CHANGE_ADD, node(4, true), false),
         about(CHANGE_ADD, node(4, false), true),
         by_id(CHANGE_PROMOTE, 4),
+        {.kind = CHANGE_PROMOTE, .if_in_sync = true, .members = by_id(CHANGE_PROMOTE, 4).members},
         by_id(CHANGE_REMOVE, RAFT_NUMBER_MAX),
         {.kind = CHANGE_PUT, .members = all},
         about(CHANGE_REPLACE, node(4, true), true),
@@ -70,7 +71,7 @@ START_TEST(what_was_written_is_read) {
         struct change read;
         ck_assert_msg(change_read(value_of(text), &read), "%s", text);
         ck_assert_int_eq(read.kind, changes[i].kind);
-        ck_assert(read.own == changes[i].own);
+        ck_assert(read.own == changes[i].own && read.if_in_sync == changes[i].if_in_sync);
         ck_assert(members_same_list(&read.members, &changes[i].members));
         ck_assert_str_eq(read.members.list[0].incarnation, changes[i].members.list[0].incarnation);
         free(text);

@@ -159,6 +159,39 @@ START_TEST(learner_stays_one_until_it_is_promoted) {
 }
 END_TEST
 
+/* The learner has stopped long ago (`_i` 0), has just stopped (1), or lacks entries (2). A follower gets the request. */
+START_TEST(learner_that_is_not_in_sync_is_not_promoted) {
+    struct cluster *cluster = form_named(3, 2);
+    client_await(cluster_transfer(cluster, 0, 1));
+    ck_assert_int_eq(reserve(cluster, 2, false), PROBLEM_NONE);
+    cluster_start(cluster, 2);
+    cluster_run(cluster, 3 * (uint64_t)ELECTION_MS);
+    if (_i == 2) {
+        cluster->members[2].hold_writes = true;
+        client_await(cluster_propose(cluster, 1, PUT("a", "1")));
+    } else {
+        cluster_kill(cluster, 2);
+        cluster_run(cluster, _i == 0 ? ELECTION_MS : 0);
+    }
+    const raft_index index = cluster_status(cluster, 1).members_index;
+    const uint64_t begun_ms = cluster->now_ms;
+    const struct change promotion = {
+        .kind = CHANGE_PROMOTE, .if_in_sync = true, .members = {.count = 1, .list = {{.id = 3}}}};
+    assert_problem(client_await(members_change(cluster, 0, &promotion, NODE_TIMEOUT_MAX_MS, true)), PROBLEM_CATCH_UP_FAILED,
+                   false);
+    ck_assert_uint_le(cluster->now_ms - begun_ms, _i == 0 ? HEARTBEAT_MS : 2 * HEARTBEAT_MS + MEMBER_CHANGE_LEADER_SYNC_MS);
+    cluster->members[2].hold_writes = false;
+    if (_i < 2) {
+        cluster_start(cluster, 2);
+    }
+    cluster_run(cluster, 3 * (uint64_t)ELECTION_MS);
+    ck_assert_uint_eq(cluster_status(cluster, 1).members_index, index);
+    ck_assert_int_eq(await_code(members_change(cluster, 0, &promotion, NODE_TIMEOUT_MAX_MS, true)), PROBLEM_NONE);
+    assert_members(cluster, 1, "1,2,3");
+    cluster_destroy(cluster);
+}
+END_TEST
+
 START_TEST(removed_reservation_admits_no_node) {
     struct cluster *cluster = form_named(2, 1);
     ck_assert_int_eq(reserve(cluster, 1, true), PROBLEM_NONE);
@@ -232,6 +265,27 @@ START_TEST(client_moves_a_member_with_a_name) {
 }
 END_TEST
 
+/* With `_i` 1 the follower is restarted, and reads the change from its log again. */
+START_TEST(follower_calls_a_new_leader_at_its_new_url) {
+    struct cluster *cluster = form_named(3, 3);
+    client_await(cluster_transfer(cluster, 0, 1));
+    const struct members_member moved = {.id = 1, .url = "https://elsewhere:2380"};
+    ck_assert_int_eq(request_change(cluster, CHANGE_RELOCATE, moved), PROBLEM_NONE);
+    cluster_run(cluster, HEARTBEAT_MS);
+    cluster_kill(cluster, 0);
+    strcpy(cluster->members[0].url, moved.url);
+    cluster_start(cluster, 0);
+    cluster_run(cluster, ELECTION_MS);
+    ck_assert_int_eq(await_code(cluster_transfer(cluster, 1, 0)), PROBLEM_NONE);
+    if (_i == 1) {
+        cluster_restart(cluster, 2);
+    }
+    cluster_run(cluster, 2 * (uint64_t)HEARTBEAT_MS);
+    ck_assert_ptr_null(contacts_elsewhere(cluster_node(cluster, 2), find_listed(cluster, 2, 0)));
+    cluster_destroy(cluster);
+}
+END_TEST
+
 START_TEST(older_cluster_gets_no_new_fields_until_its_upgrade) {
     struct cluster *cluster = create_named(3, 2);
     cluster_set_levels_unknown(cluster, 1, CLUSTER_LEVEL_NEWEST - MEMBERS_PROFILE_LEVEL + 1);
@@ -259,10 +313,12 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, lost_claim_is_repeated);
     tcase_add_test(tcase, claim_goes_to_the_url_that_has_responded);
     tcase_add_test(tcase, learner_stays_one_until_it_is_promoted);
+    tcase_add_loop_test(tcase, learner_that_is_not_in_sync_is_not_promoted, 0, 3);
     tcase_add_test(tcase, removed_reservation_admits_no_node);
     tcase_add_test(tcase, place_is_claimed_by_one_disk_only);
     tcase_add_loop_test(tcase, first_member_without_its_disk_founds_no_second_cluster, 0, 2);
     tcase_add_loop_test(tcase, client_moves_a_member_with_a_name, 0, 2);
+    tcase_add_loop_test(tcase, follower_calls_a_new_leader_at_its_new_url, 0, 2);
     tcase_add_test(tcase, older_cluster_gets_no_new_fields_until_its_upgrade);
 }
 

@@ -296,6 +296,33 @@ START_TEST(blank_node_finds_its_place_by_any_of_its_urls) {
 }
 END_TEST
 
+/* This node's list implies the ID 7 for the URL of member 1. With `_i` 1, the peer's ID also differs from the list. */
+START_TEST(named_node_gets_the_remedy_for_the_member_at_its_url) {
+    static const char *const cases[][2] = {{"1? 2b", "was added, so start it"}, {"1x 2b", "remove this member, add it"}};
+    struct members list = read_members("1");
+    struct rules_own own = blank_own();
+    own.id = list.list[0].id = 7;
+    own.list = &list;
+    own.is_named = true;
+    const struct members_member listed = {.id = _i == 0 ? 2 : 8, .url = "http://node2"};
+    for (size_t i = 0; i < 2; i++) {
+        const struct peer peer = make_peer(&(struct reported)FORMED(cases[i][0]));
+        char why[2][PROBLEM_DETAIL_SIZE];
+        ck_assert_int_eq(rules_founder(&own, &listed, &peer, why[1], why[0]), _i == 0 ? RULES_LEFT_OUT : RULES_BLOCKS);
+        ck_assert_msg(has_reason(why[_i], cases[i][1]), "%s", why[_i]);
+    }
+}
+END_TEST
+
+START_TEST(request_for_another_disk_reveals_a_cluster_whatever_its_id) {
+    const struct rules_own own = blank_own();
+    ck_assert(rules_is_for_lost_disk(&own, &(struct message_address){.to = 1, .to_incarnation = "x", .cluster_id = "c1"}));
+    ck_assert(rules_is_for_lost_disk(&own, &(struct message_address){.to = 7, .to_incarnation = "x", .cluster_id = "c1"}));
+    ck_assert(!rules_is_for_lost_disk(&own, &(struct message_address){.to = 1, .to_incarnation = "a", .cluster_id = "c1"}));
+    ck_assert(!rules_is_for_lost_disk(&own, &(struct message_address){.to = 7, .to_incarnation = "x"}));
+}
+END_TEST
+
 START_TEST(new_member_gets_no_id_of_a_removed_one) {
     struct members members = read_members("1a");
     members_add_removed(&members, 2, "b");
@@ -324,6 +351,8 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, unreachable_peer_gets_no_join_request);
     tcase_add_loop_test(tcase, leaderless_member_detects_its_removal_or_move, 0, ROWS(stay_cases));
     tcase_add_loop_test(tcase, blank_node_finds_its_place_by_any_of_its_urls, 0, ROWS(place_cases));
+    tcase_add_loop_test(tcase, named_node_gets_the_remedy_for_the_member_at_its_url, 0, 2);
+    tcase_add_test(tcase, request_for_another_disk_reveals_a_cluster_whatever_its_id);
     tcase_add_test(tcase, new_member_gets_no_id_of_a_removed_one);
     tcase_add_test(tcase, node_reports_its_url_until_the_configuration_has_its_name);
 }
