@@ -15,6 +15,7 @@
 #include "server/raftd_run.h"
 #include "server/reactor.h"
 #include "server/subcommands/recover.h"
+#include "server/supervisor.h"
 #include "storage/storage.h"
 
 #include <curl/curl.h>
@@ -148,12 +149,19 @@ static void ignore_signals(void) {
     }
 }
 
+static void announce_restore(const char *file) {
+    struct supervisor *supervisor = supervisor_open(getenv("NOTIFY_SOCKET"), NULL, NULL);
+    supervisor_expect_restore(supervisor, file);
+    supervisor_close(supervisor);
+}
+
 /* With SIGHUP it reads certificates and tokens anew. */
 static enum raftd_end run_node(struct options *options) {
     const bool as_etcd = options->member.name != NULL;
     ignore_signals();
     close_up(options);
     raise_descriptor_limit();
+    announce_restore(options->restore_file);
     char why[RAFTD_MESSAGE_SIZE];
     sigset_t signals = reactor_ending_signals();
     sigaddset(&signals, SIGHUP);

@@ -177,6 +177,7 @@ static bool start_node(struct reactor *reactor, uint64_t now_ms, struct storage_
         .profile = options->member.self.profile,
         .is_reserved = options->member.is_reserved,
         .founding_delay_ms = options->member.founding_delay_ms,
+        .backup_version = options->backup_version,
         .founding = reactor->founding,
         .machine = options->machine,
         .founding_level = machine_founding_level(options->machine),

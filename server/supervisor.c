@@ -8,6 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
+#include <sys/stat.h>
 #include <sys/un.h>
 #include <unistd.h>
 
@@ -76,6 +77,18 @@ static void tell(const struct supervisor *supervisor, const char *lines) {
     ssize_t sent = sendto(supervisor->descriptor, lines, strlen(lines), MSG_NOSIGNAL,
                           (const struct sockaddr *)&supervisor->address, supervisor->address_size);
     (void)sent; /* Nobody there, or too busy: it will ask by its watchdog, or it does not care. */
+}
+
+void supervisor_expect_restore(struct supervisor *supervisor, const char *path) {
+    /* The stages of a restore block, so one generous extension covers them all, and the wait for the other nodes. */
+    enum { BASE_S = 600, BYTES_PER_S = 1 << 20 };
+    struct stat status;
+    if (supervisor != NULL && path != NULL && stat(path, &status) == 0) {
+        char line[64];
+        snprintf(line, sizeof line, "EXTEND_TIMEOUT_USEC=%llu000000",
+                 BASE_S + ((unsigned long long)status.st_size / BYTES_PER_S));
+        tell(supervisor, line);
+    }
 }
 
 void supervisor_ready(struct supervisor *supervisor) {

@@ -85,6 +85,12 @@ void gateway_brief(const struct api *api, struct node_brief *out_brief) {
     }
 }
 
+bool gateway_awaits_members(const struct api *api) {
+    struct node_brief brief;
+    node_brief(api->node, &brief);
+    return brief.awaits_members;
+}
+
 /* Returns the first half of the random cluster ID as a number. */
 static uint64_t cluster_number(const struct node_brief *brief) {
     uint64_t number = 0;
@@ -161,6 +167,9 @@ void gateway_fail_problem(struct gateway_call *call, const struct problem *probl
                         strcmp(call->method->route.path, "/cluster/member/promote") == 0;
     if (problem->code == PROBLEM_NO_LEADER && !seeks_leader) {
         error.text = call->transport->no_leader_text;
+    }
+    if (problem->code == PROBLEM_NOT_READY && !problem->outcome_unknown && gateway_awaits_members(call->api)) {
+        error.text = problem->detail; /* etcd has no such state, and the text names the missing member. */
     }
     gateway_fail_error(call, &error);
 }

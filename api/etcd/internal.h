@@ -179,6 +179,8 @@ bool gateway_should_disconnect(const struct api *api, const struct problem *prob
 
 /* Like node_brief, but a removed node keeps the ID of its cluster, to which its state still belongs. */
 void gateway_brief(const struct api *api, struct node_brief *out_brief);
+/* Returns true while a restored cluster rejects writes because a member has not joined. */
+bool gateway_awaits_members(const struct api *api);
 /* Returns the revision in the header of a state machine result, or 0. */
 uint64_t gateway_result_revision(struct json_span result);
 /* Returns the header of a response, and records its revision as served. */

@@ -12,9 +12,13 @@ enum { FIRST_BUCKET = 6 }; /* Histograms begin at 64 microseconds. */
 
 static void write_server(struct exposition *text, const struct api *api, const struct node_status *status) {
     const uint64_t *outcomes = api->http_metrics.commands;
+    struct node_brief brief;
+    node_brief(api->node, &brief);
     exposition_begin(text, "etcd_server_version", "gauge", "Always 1; the label has the version that clients are shown.");
     exposition_number(text, "server_version=\"" GATEWAY_VERSION "\"", 1);
-    exposition_gauge(text, "etcd_server_has_leader", "1 if this node knows a leader.", status->raft.leader != 0);
+    exposition_gauge(text, "etcd_server_has_leader",
+                     "1 if this node knows a leader, and no restore is waiting for a member.",
+                     status->raft.leader != 0 && !brief.awaits_members);
     exposition_gauge(text, "etcd_server_is_leader", "1 if this node is the leader.", status->role == NODE_LEADER);
     exposition_counter(text, "etcd_server_leader_changes_seen_total", "New leaders that this node has seen.",
                        status->leader_changes);

@@ -64,13 +64,29 @@ static const char *check_streamable(const struct etcd_range *range) {
     return etcd_range_is_filtered(range) ? "RangeStream does not support revision filters" : NULL;
 }
 
-/* `etcdctl endpoint health` reads the key "health", and accepts a denial only if it has etcd's exact text. */
+/* Returns true for the request of `etcdctl endpoint health`. */
+static bool is_health_check(const struct etcd_range *range) {
+    return range->range_end.size == 0 && key_compare(range->key, json_span_of("health")) == 0;
+}
+
+/* etcdctl reports a successful health check as a committed proposal. So it must fail while only reads are served. */
+static bool check_health(struct gateway_call *call, const struct etcd_range *range) {
+    char why[PROBLEM_DETAIL_SIZE];
+    if (!is_health_check(range) || range->serializable || !gateway_awaits_members(call->api) ||
+        node_ready(call->api->node, why, sizeof why)) {
+        return true;
+    }
+    gateway_fail(call, GRPC_FAILED_PRECONDITION, why); /* etcdctl would retry GRPC_UNAVAILABLE, and drop the text. */
+    return false;
+}
+
+/* The health check accepts a denial only if it has etcd's exact text. */
 static bool check_access(struct gateway_call *call, const struct etcd_range *range) {
     struct problem problem;
     if (gateway_allows_range(call, range->key, range->range_end, false, &problem)) {
         return true;
     }
-    if (range->range_end.size == 0 && key_compare(range->key, json_span_of("health")) == 0) {
+    if (is_health_check(range)) {
         problem.detail[0] = '\0';
     }
     gateway_fail_problem(call, &problem);
@@ -90,7 +106,7 @@ void gateway_range(struct gateway_call *call, const void *message) {
         gateway_fail(call, GRPC_UNIMPLEMENTED, error);
         return;
     }
-    if (!check_access(call, range)) {
+    if (!check_health(call, range) || !check_access(call, range)) {
         return;
     }
     struct range_query *saved = memory_alloc(sizeof *saved + range->key.size + range->range_end.size);

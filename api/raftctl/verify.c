@@ -174,9 +174,11 @@ static bool print_json(const struct backup *backup) {
                           head->id.index, head->id.term, head->machine, head->cluster_id, backup->bytes,
                           backup->state_loaded ? "true" : "false") > 0;
     if (printed && import != NULL) {
-        printed = printf(",\"revision\":%" PRId64 ",\"keys\":%" PRIu64 ",\"leases\":%" PRIu64 ",\"auth_enabled\":%s",
+        printed = printf(",\"revision\":%" PRId64 ",\"keys\":%" PRIu64 ",\"leases\":%" PRIu64
+                         ",\"auth_enabled\":%s,\"users\":%" PRIu64,
                          import->store->revision, cow_tree_count(&import->store->keys),
-                         cow_tree_count(&import->store->leases.all), import->auth_enabled ? "true" : "false") > 0;
+                         cow_tree_count(&import->store->leases.all), import->auth_enabled ? "true" : "false",
+                         import->user_count) > 0;
     }
     return printed && printf("}\n") > 0;
 }
@@ -196,6 +198,12 @@ static bool print_contents(const struct backup *backup, const char *path) {
                          import->auth_enabled ? ".\nAuthentication was enabled in etcd. Its users and roles are not "
                                                 "restored, so the restore needs --token-file"
                                               : "") > 0;
+    }
+    if (printed && import != NULL && !import->auth_enabled && import->user_count > 0) {
+        printed =
+            printf(".\nWarning: a restore drops etcd's users (%" PRIu64 ") and roles. Authentication was disabled, so they "
+                   "protected nothing",
+                   import->user_count) > 0;
     }
     return printed &&
            printf(".\n%s\n", backup->state_loaded

@@ -31,6 +31,7 @@ struct cluster_probe {
     uint64_t now_ms;
     const struct members_member *in_cluster; /* A node that belongs to a cluster; NULL: none found yet. */
     bool restored;                           /* A node has reported a restored cluster that admits the others. */
+    uint64_t backup_version;                 /* Of that cluster; 0 if unknown. */
     bool multiple_clusters;                  /* The nodes have reported different clusters. */
     char cluster_id[STORAGE_CLUSTER_ID_SIZE + 1];
 
@@ -71,6 +72,7 @@ static void on_response(void *context, uint64_t token, enum transport_end end, c
             probes->multiple_clusters ||
             (probes->in_cluster != NULL && strcmp(probes->cluster_id, response->probe.cluster_id) != 0);
         probes->restored = probes->restored || response->probe.restored;
+        probes->backup_version = response->probe.restored ? response->probe.backup_version : probes->backup_version;
         probes->in_cluster = peer->member;
         memcpy(probes->cluster_id, response->probe.cluster_id, sizeof probes->cluster_id);
     }
@@ -117,20 +119,28 @@ static bool is_decided(const struct cluster_probe *probes) {
     return probes->in_cluster != NULL && (probes->restored || !any_in_flight);
 }
 
+/* Returns true if `member` founds a cluster before this node does. The IDs of named members depend on a token that may
+ * differ between them, so their URLs decide. */
+static bool goes_first(const struct cluster_probe_request *request, const struct members_member *member) {
+    const struct members_member *self = members_find(request->list, request->self->node_id);
+    return self != NULL && self->profile.name[0] != '\0' ? strcmp(member->url, self->url) < 0
+                                                         : member->id < request->self->node_id;
+}
+
 uint64_t cluster_probe_longest_ms(const struct cluster_probe_request *request) {
     uint64_t longest = CLUSTER_PROBE_MS;
     for (size_t i = 0; i < request->list->count; i++) {
-        longest += request->list->list[i].id < request->self->node_id ? request->founding_ms : 0;
+        longest += goes_first(request, &request->list->list[i]) ? request->founding_ms : 0;
     }
     return longest;
 }
 
-/* Returns the total timeout, which shrinks by `founding_ms` for each node with a smaller ID that has responded. */
+/* Returns the total timeout, which shrinks by `founding_ms` for each node that goes first and has responded. */
 static uint64_t total_timeout_ms(const struct cluster_probe *probes, const struct cluster_probe_request *request) {
     uint64_t timeout = cluster_probe_longest_ms(request);
     for (size_t i = 0; i < probes->count; i++) {
         const struct cluster_probe_peer *peer = &probes->list[i];
-        timeout -= peer->responded && peer->member->id < request->self->node_id ? request->founding_ms : 0;
+        timeout -= peer->responded && goes_first(request, peer->member) ? request->founding_ms : 0;
     }
     return timeout;
 }
@@ -199,6 +209,9 @@ enum cluster_probe_result cluster_probe_run(const struct cluster_probe_request *
                                             char out_text[CLUSTER_PROBE_TEXT_SIZE]) {
     struct cluster_probe probes = {.now_ms = now_us(CLOCK_MONOTONIC) / 1000};
     bool interrupted = !run_probes(&probes, request);
+    if (request->out_backup_version != NULL) {
+        *request->out_backup_version = probes.backup_version;
+    }
     if (probes.in_cluster != NULL) {
         snprintf(out_text, CLUSTER_PROBE_TEXT_SIZE, "node %" PRIu64 " (%s) belongs to cluster %s", probes.in_cluster->id,
                  probes.in_cluster->url, probes.cluster_id);

@@ -3,8 +3,8 @@
  *
  * A node that responds is not probed again. A silent node may still be starting, so it is retried for CLUSTER_PROBE_MS. It
  * may even be about to found the same cluster. So that only one node does, each waits `founding_ms` longer for every silent
- * node with a smaller ID. Founding takes time, so the caller probes again when it ends, with `founding_ms` 0: then each
- * node gets one attempt.
+ * node with a smaller ID (URL, if it has a name). Founding takes time, so the caller probes again when it ends, with
+ * `founding_ms` 0: then each node gets one attempt.
  *
  * A dead node cannot delay a restore beyond that. It is indistinguishable from a partitioned node, whose cluster therefore
  * stays unknown. Blocks, and uses only the caller's thread. */
@@ -21,10 +21,11 @@ enum { CLUSTER_PROBE_MS = 5000, CLUSTER_PROBE_FETCH_MS = 30000, CLUSTER_PROBE_TE
 struct cluster_probe_request {
     const struct members *list; /* --cluster. */
     const struct storage_identity *self;
-    const char *machine;         /* Name of the state machine. */
-    const struct tls_files *tls; /* NULL: http. */
-    const char *token;           /* The peer token; NULL: none. */
-    uint64_t founding_ms;        /* Time that a node needs to found a cluster and start responding; 0: no retries. */
+    const char *machine;          /* Name of the state machine. */
+    const struct tls_files *tls;  /* NULL: http. */
+    const char *token;            /* The peer token; NULL: none. */
+    uint64_t founding_ms;         /* Time that a node needs to found a cluster and start responding; 0: no retries. */
+    uint64_t *out_backup_version; /* Unless NULL, receives what the founder of a restored cluster reports. */
 };
 
 enum cluster_probe_result {

@@ -129,6 +129,11 @@ struct etcd_import *etcd_restore_read(const char *file, const struct machine *ma
     if (import->auth_enabled) {
         diagnostics_write(diagnostics, DIAGNOSTICS_WARNING, "restore",
                           "etcd's users and roles are not restored: only the token file grants access");
+    } else if (import->user_count > 0) {
+        diagnostics_write(diagnostics, DIAGNOSTICS_WARNING, "restore",
+                          "etcd's users (%" PRIu64
+                          ") and roles are dropped. Authentication was disabled, so they protected nothing",
+                          import->user_count);
     }
     return import;
 }

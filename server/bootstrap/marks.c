@@ -9,7 +9,7 @@
 #include <string.h>
 #include <unistd.h>
 
-enum { NAME_MAX_BYTES = 100, LINE_MAX_BYTES = 4096 };
+enum { NAME_MAX_BYTES = 100, LINE_MAX_BYTES = 4096, MEMBERS_MAX_BYTES = 1 << 20 };
 
 static const char *const names[] = {
     [MARK_RENUMBER] = "renumber", [MARK_RECOVERED] = "recovered", [MARK_RESTORING] = "restoring"};
@@ -25,10 +25,12 @@ bool marks_has(const char *directory, enum mark mark) {
     return exists;
 }
 
-bool marks_set(const char *directory, enum mark mark, struct storage_message *out_message) {
+static bool write_mark(const char *directory, enum mark mark, struct json_span text, struct storage_message *out_message) {
     int descriptor = open_directory(directory);
-    int file = descriptor < 0 ? -1 : openat(descriptor, names[mark], O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
-    bool set = file >= 0 && fsync(descriptor) == 0;
+    int file = descriptor < 0 ? -1 : openat(descriptor, names[mark], O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
+    bool set = file >= 0 &&
+               (text.size == 0 || (write(file, text.data, text.size) == (ssize_t)text.size && fsync(file) == 0)) &&
+               fsync(descriptor) == 0;
     file_close(file);
     file_close(descriptor);
     if (!set) {
@@ -36,6 +38,38 @@ bool marks_set(const char *directory, enum mark mark, struct storage_message *ou
                  strerror(errno));
     }
     return set;
+}
+
+bool marks_set(const char *directory, enum mark mark, struct storage_message *out_message) {
+    return write_mark(directory, mark, json_span_of(""), out_message);
+}
+
+bool marks_set_members(const char *directory, enum mark mark, const struct members *members,
+                       struct storage_message *out_message) {
+    struct json_writer writer = {0};
+    members_write(members, &writer);
+    bool set = write_mark(directory, mark, (struct json_span){writer.data, writer.size}, out_message);
+    json_writer_discard(&writer);
+    return set;
+}
+
+bool marks_read_members(const char *directory, enum mark mark, struct members *out_members) {
+    char *text = NULL;
+    size_t size;
+    size_t offset;
+    struct json_span value;
+    struct members members;
+    int descriptor = open_directory(directory);
+    bool exists = descriptor >= 0 && file_read(descriptor, names[mark], MEMBERS_MAX_BYTES, &text, &size);
+    bool valid = exists && json_scan(text, size, &value, &offset) && members_read(value, &members);
+    if (exists) {
+        free(text);
+    }
+    file_close(descriptor);
+    if (valid) {
+        *out_members = members;
+    }
+    return valid;
 }
 
 void marks_remove(const char *directory, enum mark mark, const struct diagnostics *diagnostics) {

@@ -7,7 +7,7 @@
 #include "server/common/diagnostics.h"
 #include "server/node/node.h"
 
-/* Empty files: only their presence matters. */
+/* Their presence matters. They are empty, except that `restoring` may list the awaited members. */
 enum mark {
     MARK_RENUMBER,  /* `renumber`: the log has yet to be moved ahead (server/bootstrap/renumber.h). */
     MARK_RECOVERED, /* `recovered`: blank nodes of --cluster await admission (server/node/membership/admission.h). */
@@ -17,6 +17,11 @@ enum mark {
 bool marks_has(const char *directory, enum mark mark);
 /* Creates the marker and syncs the directory. Returns false with a message. */
 bool marks_set(const char *directory, enum mark mark, struct storage_message *out_message);
+/* Like marks_set, with `members` as the contents. */
+bool marks_set_members(const char *directory, enum mark mark, const struct members *members,
+                       struct storage_message *out_message);
+/* Returns false, and leaves `out_members` unchanged, if the marker is missing or lists no members. */
+bool marks_read_members(const char *directory, enum mark mark, struct members *out_members);
 /* Removes the marker if it exists. A failure only logs a warning: the next start finds the marker again. */
 void marks_remove(const char *directory, enum mark mark, const struct diagnostics *diagnostics);
 

@@ -5,8 +5,12 @@
  *     blank              new         a hash of the token and the peer URLs    founds the cluster with the listed nodes
  *     blank              existing    the cluster's, for these peer URLs       claims that unstarted member
  *
- * A backup is restored in either state, unless a listed node is in a cluster. The store is opened before the ID is final,
- * so a blank store with another ID is replaced. Blocks, and uses only the caller's thread. */
+ * A backup is restored unless a listed node is in a cluster. etcd ignores the initial cluster after its first start, so the
+ * lists are often outdated and differ between members. If this node is a member in etcd's snapshot, the members there
+ * replace its list. Otherwise a node with the state existing cannot trust its list, and waits for another node to restore.
+ *
+ * The store is opened before the ID is final, so a blank store with another ID is replaced. Blocks, and uses only the
+ * caller's thread. */
 #ifndef RAFTD_NAMED_MEMBER_H
 #define RAFTD_NAMED_MEMBER_H
 
@@ -14,7 +18,7 @@
 #include "server/options/options.h"
 
 /* Sets the profile, the URL, the cluster list, and the ID to open the store with. Returns false if an option is invalid. An
- * invalid initial cluster is tolerated if the data directory has a store. */
+ * invalid initial cluster is tolerated if the data directory has a store, or if a backup may replace it. */
 bool named_member_prepare(struct options *options, struct storage_message *out_message);
 
 /* Calls restore_begin. If the node has a name and the store is blank, also sets the

@@ -1,6 +1,7 @@
 #include "server/bootstrap/restore.h"
 
 #include "server/base/error_text.h"
+#include "server/base/fail.h"
 #include "server/base/now.h"
 #include "server/base/told_to_end.h"
 #include "server/bootstrap/cluster_probe.h"
@@ -24,7 +25,9 @@ enum {
      * long as it took to check: it is copied, synced and read again. */
     FOUNDING_MS = 5000,
     FOUNDING_MAX_MS = 60000,
-    FOUNDING_READS = 4
+    FOUNDING_READS = 4,
+    WAIT_PAUSE_MS = 500, /* Between the probes of a node that waits for another one to found the cluster. */
+    WAIT_LOG_S = 30
 };
 
 static uint64_t clock_s(void) {
@@ -130,15 +133,48 @@ static bool lies_in_snapshots(const char *file, const struct storage *storage) {
     return there;
 }
 
+/* Handles a cluster that another node has restored from a file at `revision`. Joining it would lose the writes that only
+ * this node's file has. If this node stays out, that cluster accepts no writes. */
+static enum restore_end compare_files(const struct restore_request *request, uint64_t revision, const char *cluster,
+                                      const struct diagnostics *diagnostics, struct storage_message *out_message) {
+    const uint64_t own = request->check->revision;
+    if (revision != 0 && own > revision) {
+        fail(out_message,
+             "--restore %.150s has revision %" PRIu64
+             ", but another member has restored an older file, at revision %" PRIu64
+             ". Stop all members, empty their data directories, and start them with the same file",
+             request->file, own, revision);
+        return RESTORE_FAILED;
+    }
+    if (own == revision) {
+        diagnostics_write(diagnostics, DIAGNOSTICS_INFO, "restore",
+                          "--restore %s is ignored: %s, which was restored and adds the empty nodes of its --cluster list",
+                          request->file, cluster);
+    } else if (own != 0 && revision != 0) {
+        diagnostics_write(diagnostics, DIAGNOSTICS_WARNING, "restore",
+                          "--restore %s, at revision %" PRIu64 ", is ignored: %s, which was restored from a newer file, at "
+                          "revision %" PRIu64,
+                          request->file, own, cluster, revision);
+    } else {
+        diagnostics_write(diagnostics, DIAGNOSTICS_WARNING, "restore",
+                          "--restore %s is ignored: %s, which may have been restored from another file", request->file,
+                          cluster);
+    }
+    return RESTORE_LEFT;
+}
+
 /* RESTORE_WELL: nobody is known to have a cluster, and this node may found one. */
 static enum restore_end ask_others(const struct restore_request *request, const struct storage_state *state,
-                                   uint64_t founding_ms, const struct diagnostics *diagnostics) {
+                                   uint64_t founding_ms, const struct diagnostics *diagnostics,
+                                   struct storage_message *out_message) {
+    uint64_t revision = 0;
     const struct cluster_probe_request question = {.list = request->cluster,
                                                    .self = &state->identity,
                                                    .machine = request->machine->name,
                                                    .tls = request->tls,
                                                    .token = request->token,
-                                                   .founding_ms = founding_ms};
+                                                   .founding_ms = founding_ms,
+                                                   .out_backup_version = &revision};
     char text[CLUSTER_PROBE_TEXT_SIZE];
     if (founding_ms != 0) {
         diagnostics_write(diagnostics, DIAGNOSTICS_INFO, "restore",
@@ -157,10 +193,7 @@ static enum restore_end ask_others(const struct restore_request *request, const 
                                      : "To let this node join it, start it with --replace instead of --restore");
         return RESTORE_LEFT;
     case CLUSTER_PROBE_RESTORED:
-        diagnostics_write(diagnostics, DIAGNOSTICS_INFO, "restore",
-                          "--restore %s is ignored: %s, which was restored and adds the empty nodes of its --cluster list",
-                          request->file, text);
-        return RESTORE_LEFT;
+        return compare_files(request, revision, text, diagnostics, out_message);
     case CLUSTER_PROBE_INTERRUPTED:
         return RESTORE_CUT_SHORT;
     case CLUSTER_PROBE_NO_CLUSTER:
@@ -171,6 +204,22 @@ static enum restore_end ask_others(const struct restore_request *request, const 
                           "no node reports an existing cluster, but some did not answer: %s", text);
     }
     return RESTORE_WELL;
+}
+
+/* Returns once a listed node is in a cluster, or a signal is pending. */
+static enum restore_end wait_for_cluster(const struct restore_request *request, const struct storage_state *state,
+                                         const struct diagnostics *diagnostics, struct storage_message *out_message) {
+    const struct timespec pause = {.tv_nsec = WAIT_PAUSE_MS * 1000000L};
+    uint64_t log_s = 0;
+    enum restore_end end;
+    while ((end = ask_others(request, state, 0, diagnostics, out_message)) == RESTORE_WELL) {
+        if (clock_s() >= log_s) {
+            log_s = clock_s() + WAIT_LOG_S;
+            diagnostics_write(diagnostics, DIAGNOSTICS_WARNING, "restore", "%s", request->why_wait);
+        }
+        nanosleep(&pause, NULL);
+    }
+    return end;
 }
 
 /* The others are asked once more at the last moment, so that little time passes between their answers and the founding. */
@@ -186,12 +235,14 @@ static enum restore_end found_cluster(const struct restore_request *request, str
     }
     bool copied = copy_backup(request, state, cluster_id, directory, &snapshot, out_message);
     snapshot_directory_close(directory);
-    enum restore_end end = copied ? ask_others(request, state, 0, diagnostics) : RESTORE_FAILED;
+    enum restore_end end = copied ? ask_others(request, state, 0, diagnostics, out_message) : RESTORE_FAILED;
     if (end != RESTORE_WELL) {
         return end;
     }
-    if (!marks_set(storage_directory(storage), MARK_RESTORING, out_message) ||
-        !write_cluster(storage, cluster_id, &snapshot, out_message)) {
+    const char *path = storage_directory(storage);
+    bool marked = request->keeps_cluster ? marks_set_members(path, MARK_RESTORING, request->cluster, out_message)
+                                         : marks_set(path, MARK_RESTORING, out_message);
+    if (!marked || !write_cluster(storage, cluster_id, &snapshot, out_message)) {
         return RESTORE_FAILED;
     }
     diagnostics_write(diagnostics, DIAGNOSTICS_INFO, "restore", "creates cluster %s from %s, as of index %" PRIu64,
@@ -199,9 +250,11 @@ static enum restore_end found_cluster(const struct restore_request *request, str
     return RESTORE_WELL;
 }
 
-/* Checks the whole file. Keeps its contents if it has etcd's format. */
-static enum restore_end check_backup(const struct restore_request *request, const struct diagnostics *diagnostics,
-                                     struct storage_message *out_message) {
+enum restore_end restore_check_file(const struct restore_request *request, const struct diagnostics *diagnostics,
+                                    struct storage_message *out_message) {
+    if (request->check->passed) {
+        return RESTORE_WELL;
+    }
     uint64_t begun_s = clock_s();
     if (etcd_import_recognizes(request->file)) {
         request->check->import =
@@ -209,6 +262,8 @@ static enum restore_end check_backup(const struct restore_request *request, cons
         if (request->check->import == NULL) {
             return told_to_end() ? RESTORE_CUT_SHORT : RESTORE_FAILED;
         }
+        const uint64_t revision = (uint64_t)request->check->import->store->revision;
+        request->check->revision = revision <= RAFT_NUMBER_MAX ? revision : 0; /* A probe carries no higher number. */
     } else if (!can_be_read(request->file, out_message)) {
         return RESTORE_NO_FILE;
     } else if (!is_sound(request, out_message)) {
@@ -235,7 +290,7 @@ enum restore_end restore_prepare(const struct restore_request *request, const ch
         return RESTORE_FAILED;
     }
     bool is_unused = !has_file(directory, DIRECTORY_LOCK); /* A custom store has a lock file, but no identity file. */
-    return is_unused && request->file != NULL && !request->joins ? check_backup(request, diagnostics, out_message)
+    return is_unused && request->file != NULL && !request->joins ? restore_check_file(request, diagnostics, out_message)
                                                                  : RESTORE_WELL;
 }
 
@@ -270,12 +325,15 @@ enum restore_end restore_begin(const struct restore_request *request, struct sto
                  "restore the backup, remove --join (RAFTD_JOIN) or --replace (RAFTD_REPLACE)");
         return RESTORE_NO_FILE;
     }
-    enum restore_end end = request->check->passed ? RESTORE_WELL : check_backup(request, diagnostics, out_message);
+    enum restore_end end = restore_check_file(request, diagnostics, out_message);
     if (end != RESTORE_WELL) {
         return end;
     }
+    if (request->why_wait != NULL) {
+        return wait_for_cluster(request, &state, diagnostics, out_message);
+    }
     uint64_t founding_ms = FOUNDING_MS + request->check->duration_s * 1000 * FOUNDING_READS;
     founding_ms = founding_ms < FOUNDING_MAX_MS ? founding_ms : FOUNDING_MAX_MS;
-    end = ask_others(request, &state, founding_ms, diagnostics);
+    end = ask_others(request, &state, founding_ms, diagnostics, out_message);
     return end == RESTORE_WELL ? found_cluster(request, storage, &state, diagnostics, out_message) : end;
 }

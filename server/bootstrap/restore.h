@@ -33,6 +33,7 @@
 struct restore_check {
     bool passed;
     struct etcd_import *import; /* Owned. The contents of a file in etcd's format; otherwise NULL. */
+    uint64_t revision;          /* The revision of a file in etcd's format; 0 if unknown. */
     uint64_t duration_s;
 };
 
@@ -47,6 +48,8 @@ struct restore_request {
     bool requires_tokens;        /* The node serves no client without a token. */
     const char
         *instead; /* Completes the warning that a listed node is in a cluster; NULL: the advice for raftd's options. */
+    const char *why_wait; /* Unless NULL, the node founds no cluster, but waits for one and logs this. */
+    bool keeps_cluster;   /* `cluster` does not follow from the options, so MARK_RESTORING keeps it for a restart. */
     struct restore_check *check;
 };
 
@@ -62,6 +65,9 @@ enum restore_end {
  * file, so that an error in it leaves nothing behind. */
 enum restore_end restore_prepare(const struct restore_request *request, const char *directory,
                                  const struct diagnostics *diagnostics, struct storage_message *out_message);
+/* Checks the whole file, unless that has been done. Keeps its contents in `request->check` if it has etcd's format. */
+enum restore_end restore_check_file(const struct restore_request *request, const struct diagnostics *diagnostics,
+                                    struct storage_message *out_message);
 void restore_check_clear(struct restore_check *check);
 
 /* Unless it is RESTORE_WELL the directory is as it was; after the last two `out_message` says in one line what is wrong. */

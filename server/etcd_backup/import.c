@@ -20,7 +20,7 @@
 #include <string.h>
 
 #define REVISION_MAX (INT64_MAX / 2) /* Leaves space for the jumps of later restores. */
-enum { QUOTED_KEY_SIZE = 60 };
+enum { QUOTED_KEY_SIZE = 60, MEMBERS_BYTES_MAX = 256 * 1024 };
 
 struct importer {
     struct etcd_import *import;
@@ -29,6 +29,7 @@ struct importer {
     struct bolt_reader reader;
     uint64_t size;           /* The size of the database. */
     struct cow_tree deleted; /* The keys whose newest record is a deletion, until the walk reaches their creation. */
+    bool has_unusable_member;
     struct storage_message *message;
 };
 
@@ -212,6 +213,48 @@ static bool on_auth(void *context, struct json_span key, struct json_span value)
     return true;
 }
 
+static bool on_user(void *context, struct json_span key, struct json_span value) {
+    struct importer *importer = context;
+    (void)key;
+    (void)value;
+    importer->import->user_count++;
+    return true;
+}
+
+static bool on_removed_member(void *context, struct json_span key, struct json_span value) {
+    struct importer *importer = context;
+    (void)key;
+    (void)value;
+    importer->import->has_removed_members = true;
+    return true;
+}
+
+static bool on_member(void *context, struct json_span key, struct json_span value) {
+    struct importer *importer = context;
+    struct json_writer *members = &importer->import->members;
+    struct json_span record;
+    size_t offset;
+    (void)key;
+    if (members->size + value.size <= MEMBERS_BYTES_MAX && json_scan(value.data, value.size, &record, &offset)) {
+        json_write_value(members, record);
+    } else {
+        importer->has_unusable_member = true;
+    }
+    return true;
+}
+
+/* An unusable record does not fail the import, because the keys do not depend on it. */
+static bool read_members(struct importer *importer) {
+    struct json_writer *members = &importer->import->members;
+    json_write_array_begin(members);
+    bool ok = bolt_walk(&importer->reader, ETCD_BUCKET_MEMBERS, BOLT_ASCENDING, on_member, importer);
+    json_write_array_end(members);
+    if (importer->has_unusable_member || members->size == strlen("[]")) {
+        json_writer_discard(members);
+    }
+    return ok && bolt_walk(&importer->reader, ETCD_BUCKET_REMOVED, BOLT_ASCENDING, on_removed_member, importer);
+}
+
 static bool read_head(struct importer *importer, struct json_span value) {
     struct etcd_import *import = importer->import;
     struct snapshot_head head;
@@ -275,6 +318,7 @@ static bool read_buckets(struct importer *importer) {
     bool ok = bolt_walk(reader, ETCD_BUCKET_META, BOLT_ASCENDING, on_meta, importer) &&
               require_bucket(importer, ETCD_BUCKET_META) &&
               bolt_walk(reader, ETCD_BUCKET_AUTH, BOLT_ASCENDING, on_auth, importer) &&
+              bolt_walk(reader, ETCD_BUCKET_USERS, BOLT_ASCENDING, on_user, importer) && read_members(importer) &&
               bolt_walk(reader, ETCD_BUCKET_LEASES, BOLT_ASCENDING, on_lease, importer) &&
               bolt_walk(reader, ETCD_BUCKET_RAFTD, BOLT_ASCENDING, on_raftd_record, importer) &&
               bolt_walk(reader, ETCD_BUCKET_KEYS, BOLT_DESCENDING, on_change, importer) &&
@@ -315,6 +359,7 @@ void etcd_import_destroy(struct etcd_import *import) {
     if (import != NULL) {
         store_destroy(import->store);
         json_writer_discard(&import->sessions);
+        json_writer_discard(&import->members);
         free(import);
     }
 }

@@ -10,7 +10,11 @@
 struct etcd_import {
     struct store *store; /* Owned. */
     uint64_t file_bytes;
-    bool auth_enabled;  /* etcd served this data only to its users. */
+    bool auth_enabled; /* etcd served this data only to its users. */
+    uint64_t user_count;
+    bool has_removed_members; /* A member was removed at some time. */
+    /* Owned. A JSON array of etcd's records of its members. Empty if there are none, or if one is not usable. */
+    struct json_writer members;
     bool is_from_raftd; /* raftd wrote the file, and etcd has not changed it since. */
     /* If is_from_raftd, the header of the snapshot that the file was made from. Otherwise that of a new cluster, but its
      * index and term are not below those of a raftd cluster that the data once came from. */

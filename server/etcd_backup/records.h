@@ -4,11 +4,14 @@
 
 #include "server/machine/etcd/codec/message.h"
 
-#define ETCD_BUCKET_AUTH   "auth"
-#define ETCD_BUCKET_KEYS   "key"
-#define ETCD_BUCKET_LEASES "lease"
-#define ETCD_BUCKET_META   "meta"
-#define ETCD_BUCKET_RAFTD  "raftd"
+#define ETCD_BUCKET_AUTH    "auth"
+#define ETCD_BUCKET_KEYS    "key"
+#define ETCD_BUCKET_LEASES  "lease"
+#define ETCD_BUCKET_META    "meta"
+#define ETCD_BUCKET_MEMBERS "members"
+#define ETCD_BUCKET_RAFTD   "raftd"
+#define ETCD_BUCKET_REMOVED "members_removed"
+#define ETCD_BUCKET_USERS   "authUsers"
 
 #define ETCD_KEY_AUTH_ENABLED         "authEnabled"
 #define ETCD_KEY_COMPACTION_FINISHED  "finishedCompactRev"

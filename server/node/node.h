@@ -68,6 +68,7 @@ struct node_options {
     struct members_profile profile; /* Empty unless the node has a name. */
     bool is_reserved;               /* Joins only in the place of an unstarted member (membership/reservations.h). */
     uint32_t founding_delay_ms;     /* A blank node waits this long for a call from a cluster before it founds one. */
+    uint64_t backup_version;        /* Of the backup that this process has restored: higher is newer. 0: unknown. */
     enum node_founding founding;    /* Whether the list is still to be taken in. */
     const struct machine *machine;
     bool sole_voter;         /* Of the newest configuration in its log, all of which is committed, then. */
@@ -409,7 +410,8 @@ struct node_brief {
     raft_node_id leader;
     raft_term term;
     raft_index applied_index;
-    bool removed; /* From its cluster. */
+    bool removed;        /* From its cluster. */
+    bool awaits_members; /* The cluster was restored, and rejects commands until all members have joined. */
 };
 void node_brief(const struct node *node, struct node_brief *out_brief);
 

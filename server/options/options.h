@@ -58,6 +58,7 @@ struct options_member {
     char *initial_cluster; /* NAME=URL, separated by commas. NULL: not given, so this member founds a cluster alone. */
     char *cluster_token;   /* NULL: "etcd-cluster". */
     bool existing;         /* The cluster runs already, and this member was added to it. */
+    bool keeps_list;       /* A restore uses `initial_cluster`, whichever members the backup has. */
     uint64_t learners_max; /* Learners that MemberAdd allows at a time; 0: one. */
 
     struct members_member self; /* Derived: this member, with the ID that it has as a founder. */
@@ -81,6 +82,7 @@ struct options {
     bool learner;
     bool replace;
     char *restore_file;            /* Owned; NULL: not given. */
+    uint64_t backup_version;       /* Derived: see struct node_options. */
     const struct machine *machine; /* NULL: the library at machine_path has it. */
     char *machine_path;            /* Owned; NULL: a built-in machine. Without a slash, a library that ships. */
     uint32_t heartbeat_ms;

@@ -107,6 +107,8 @@ struct message_request {
     bool state_full;    /* APPEND_ENTRIES: the leader's state has reached its quota. */
     size_t full_count;  /* APPEND_ENTRIES: the number of members whose disks have no space for commands. */
     raft_node_id full_members[RAFT_MEMBERS_MAX];
+    /* APPEND_ENTRIES: why the leader of a restored cluster still rejects commands; otherwise empty. */
+    char awaiting[PROBLEM_DETAIL_SIZE];
     /* Which of its entries (APPEND_ENTRIES: by index) or commands (PROPOSE: by place, from 1 on) are traced. */
     size_t traced_count;
     raft_index traced[MESSAGE_TRACED_MAX];
@@ -151,6 +153,8 @@ struct message_probe_answer {
     uint64_t level;          /* The newest that it knows, told only to who asks; an older program says nothing: 0. */
     uint64_t founding_level; /* HOLDING: the level that the cluster begins with; 0: none (founding_log.h). */
     const char *machine;     /* Owned after decoding. */
+
+    uint64_t backup_version; /* If `restored`: see struct node_options. */
 };
 
 struct message_answer {

@@ -7,7 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum { FIELDS_MAX = 4 + 12, HASH_DIGITS = 16, PROMISE_MS_MAX = 90 * 1000 };
+enum { FIELDS_MAX = 4 + 13, HASH_DIGITS = 16, PROMISE_MS_MAX = 90 * 1000 };
 
 static const struct message_place top = {NULL, 0};
 
@@ -100,6 +100,9 @@ static void write_probe(const struct message_probe_answer *probe, struct json_wr
     }
     if (probe->restored) {
         json_write_member_bool(writer, "restored", true);
+    }
+    if (probe->restored && probe->backup_version != 0) {
+        json_write_member_uint64(writer, "backup_version", probe->backup_version);
     }
     if (probe->joins) {
         json_write_member_bool(writer, "joins", true);
@@ -303,12 +306,13 @@ static bool read_probe(struct json_span value, struct head *head, struct message
     add_field(head, "machine", MESSAGE_FIELD_STRING, false, &machine);
     add_field(head, "list", MESSAGE_FIELD_OBJECT, false, &list);
     add_field(head, "members", MESSAGE_FIELD_OBJECT, true, &members);
-    probe->members_index = probe->leader = probe->level = probe->founding_level = 0;
+    probe->members_index = probe->leader = probe->level = probe->founding_level = probe->backup_version = 0;
     probe->members_committed = probe->restored = probe->joins = false;
     add_field(head, "members_index", MESSAGE_FIELD_NUMBER, true, &probe->members_index);
     add_field(head, "members_committed", MESSAGE_FIELD_BOOL, true, &probe->members_committed);
     add_field(head, "leader_id", MESSAGE_FIELD_NUMBER, true, &probe->leader);
     add_field(head, "restored", MESSAGE_FIELD_BOOL, true, &probe->restored);
+    add_field(head, "backup_version", MESSAGE_FIELD_NUMBER, true, &probe->backup_version);
     add_field(head, "joins", MESSAGE_FIELD_BOOL, true, &probe->joins);
     add_field(head, "level", MESSAGE_FIELD_NUMBER, true, &probe->level);
     add_field(head, "founding_level", MESSAGE_FIELD_NUMBER, true, &probe->founding_level);

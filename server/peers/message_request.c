@@ -8,7 +8,7 @@
 
 enum {
     HEAD_FIELDS = 6,
-    FIELDS_MAX = HEAD_FIELDS + 11, /* Of AppendEntries. */
+    FIELDS_MAX = HEAD_FIELDS + 12, /* Of AppendEntries. */
     ENTRY_FRAME_BYTES = 128        /* Of an entry around its command, about. */
 };
 
@@ -79,6 +79,9 @@ static void write_append_entries(const struct message_request *request, struct j
         json_write_member_bool(writer, "state_full", true);
     }
     write_full_members(request, writer);
+    if (request->awaiting[0] != '\0') {
+        json_write_member_text(writer, "awaiting", request->awaiting);
+    }
     size_t size = 0;
     for (size_t i = 0; i < append->entry_count; i++) {
         size += append->entries[i].size + append->entries[i].key_size + ENTRY_FRAME_BYTES;
@@ -265,6 +268,8 @@ static bool read_append_entries(struct json_span value, struct head *head, struc
     struct json_span full_members = {0};
     add_field(head, "full_members", MESSAGE_FIELD_ARRAY, true, &full_members);
     add_field(head, "state_full", MESSAGE_FIELD_BOOL, true, &request->state_full);
+    struct json_span awaiting = {0};
+    add_field(head, "awaiting", MESSAGE_FIELD_STRING, true, &awaiting);
     if (!read_fields(value, head, out_problem) || !check_sender(head, leader, "leader_id", out_problem) ||
         !check_entry_id(append->prev, raft->term, "prev_log_term", out_problem) ||
         !read_full_members(full_members, request, out_problem)) {
@@ -275,6 +280,9 @@ static bool read_append_entries(struct json_span value, struct head *head, struc
         return false;
     }
     append->entries = entries;
+    if (awaiting.size > 0) {
+        (void)json_member_text(value, "awaiting", request->awaiting, sizeof request->awaiting);
+    }
     if (head->fields[state].found) {
         request->state = diverged ? STATE_VOTES_DIFFERS : STATE_VOTES_AGREES;
     }
@@ -411,6 +419,7 @@ bool message_request_read(enum message_kind kind, struct json_span value, struct
     request.majority_full = false;
     request.full_count = 0;
     request.state_full = false;
+    request.awaiting[0] = '\0';
     request.traced_count = 0;
     add_head(&head, kind);
     bool good = false;

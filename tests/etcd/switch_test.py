@@ -5,7 +5,9 @@ import gzip
 import hashlib
 import json
 import os
+import shutil
 import signal
+import socket
 import struct
 import subprocess
 import tempfile
@@ -156,6 +158,37 @@ class SwitchTest(unittest.TestCase):
         etcd.switch_to_etcd(empty, bump=False)
         self.assertEqual(read_contents(etcd.nodes[0]), (1, {"keys": [], "leases": {}}))
 
+    def test_files_of_etcd_stop_the_start(self):
+        installation = self.install()
+        node, wal = installation.nodes[0], os.path.join(self.directory, "wal")
+        for options in installation.identities[0], installation.options[0]:
+            options += ["--wal-dir", wal]
+        put(installation.start_etcd().nodes[0], "key", "old")
+        path = installation.save()
+        installation.remove_data()
+        node.program, node.arguments = RAFTD, ["etcd", *installation.options[0], "--restore", path]
+        self.assertEqual(node.start().wait_exit(), 1)
+        self.assertIn(f"{wal} holds a log of etcd", node.log())
+        shutil.rmtree(wal)
+        installation.switch_to_raftd(path)
+        put(node, "key", "new")
+        path = installation.save()
+
+        node.kill()
+        os.makedirs(os.path.join(node.directory, "member/snap"))
+        self.assertEqual(node.start().wait_exit(), 1)
+        self.assertIn("etcd has run on raftd's data directory", node.log())
+        installation.switch_to_etcd(path)
+        self.assertEqual(read_contents(node)[1]["keys"][0]["value"], encode("new"))
+
+    def test_restore_extends_the_start_timeout_of_systemd(self):
+        manager = self.enterContext(socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM))
+        manager.bind(os.path.join(self.directory, "notify"))
+        manager.setblocking(False)
+        node = self.create_raftd("--restore", self.write(bytes(3 << 20)))
+        subprocess.run([RAFTD, *node.arguments], env={"NOTIFY_SOCKET": manager.getsockname()}, capture_output=True, timeout=60, check=False)
+        self.assertEqual(manager.recv(100), b"EXTEND_TIMEOUT_USEC=603000000")
+
     def test_sessions_come_back_unless_etcd_has_changed_the_file(self):
         def retry(node):
             command = json.dumps({"put": {"key": encode("once"), "value": encode("v")}})
@@ -225,6 +258,9 @@ class SwitchTest(unittest.TestCase):
         delete(node, "\n" + "K" * 4080)
         call(node, "/auth/user/add", {"name": "root", "password": "secret"})
         call(node, "/auth/user/grant", {"user": "root", "role": "root"})
+        path = etcd.save()
+        self.assertIn("a restore drops etcd's users (1)", run(RAFTCTL, "snapshot", "verify", path))
+        self.assertIn("warning restore etcd's users (1) and roles are dropped", self.start_raftd("--restore", path).log())
         call(node, "/auth/enable")
         path = os.path.join(self.directory, "users.db")
         etcd.etcdctl("--user", "root:secret", "snapshot", "save", path)

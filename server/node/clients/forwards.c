@@ -1,6 +1,7 @@
 #include "server/node/clients/forwards.h"
 
 #include "server/base/memory.h"
+#include "server/node/membership/admission.h"
 #include "server/node/node_state.h"
 #include "server/node/requests_in_flight.h"
 #include "server/node/traces.h"
@@ -274,7 +275,7 @@ void forwards_ended(struct node *node, uint64_t number, enum transport_end end, 
         }
         served_record_committed(&node->served, answer);
         hand_out(node, forward, answer->propose.outcomes, answer->propose.count);
-    } else if (is_surely_not_taken(&answer->problem)) {
+    } else if (is_surely_not_taken(&answer->problem) && !admission_is_overdue(node, &answer->problem)) {
         requeue(node, forward);
     } else if (answer->problem.code == PROBLEM_BAD_REQUEST && proposal_raises(forward->proposals.head)) {
         problem_set(&problem, PROBLEM_LEVEL_TOO_LOW, false,

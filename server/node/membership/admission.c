@@ -1,6 +1,7 @@
 #include "server/node/membership/admission.h"
 
 #include "server/node/node_state.h"
+#include "server/node/outage.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -36,16 +37,61 @@ bool admission_blocks_commands(const struct node *node) {
     return node->admission->kind == NODE_FOUNDING_RESTORED && node->core != NULL;
 }
 
+static bool leader_blocks_commands(const struct node *node) {
+    return node->admission->leader_reason[0] != '\0' && node->admission->leader_term == raft_current_term(node->core) &&
+           node_leader(node) != 0;
+}
+
+bool admission_awaits_members(const struct node *node) {
+    return admission_blocks_commands(node) || leader_blocks_commands(node);
+}
+
 void admission_problem(const struct node *node, struct problem *out_problem) {
+    if (!admission_blocks_commands(node)) {
+        problem_set(out_problem, PROBLEM_NOT_READY, false, "%s", node->admission->leader_reason);
+        return;
+    }
     const struct members_member *missing = find_missing(node, 0);
     if (missing == NULL) {
         problem_set(out_problem, PROBLEM_NOT_READY, false, "restored from a backup; its membership is still being set up");
+        return;
+    }
+    if (missing->profile.name[0] != '\0') {
+        problem_set(out_problem, PROBLEM_NOT_READY, false,
+                    "restored from a backup; writes are rejected until all members have joined: %s (%.128s) is missing",
+                    strlen(missing->profile.name) <= 64 ? missing->profile.name : "a member", missing->url);
         return;
     }
     problem_set(out_problem, PROBLEM_NOT_READY, false,
                 "restored from a backup; commands are refused until all nodes of --cluster are in the "
                 "cluster: node %" PRIu64 " (%.128s) is missing",
                 missing->id, missing->url);
+}
+
+void admission_announce(const struct node *node, struct message_request *request) {
+    request->awaiting[0] = '\0';
+    if (admission_blocks_commands(node)) {
+        struct problem problem;
+        admission_problem(node, &problem);
+        memcpy(request->awaiting, problem.detail, sizeof request->awaiting);
+    }
+}
+
+void admission_receive(struct node *node, const struct message_request *request) {
+    struct admission *admission = node->admission;
+    if (request->raft.term != raft_current_term(node->core)) {
+        return;
+    }
+    if (admission->leader_reason[0] == '\0') {
+        admission->leader_since_ms = node->now_ms;
+    }
+    admission->leader_term = request->raft.term;
+    memcpy(admission->leader_reason, request->awaiting, strlen(request->awaiting) + 1);
+}
+
+bool admission_is_overdue(const struct node *node, const struct problem *rejection) {
+    return rejection->code == PROBLEM_NOT_READY && leader_blocks_commands(node) &&
+           node->now_ms - node->admission->leader_since_ms >= NODE_OUTAGE_MS;
 }
 
 void admission_list_missing(const struct node *node, struct node_status *status) {

@@ -4,7 +4,9 @@
  *
  * Until all of them vote, a restored node serves queries but rejects commands: an acknowledged write would be on one disk
  * only, while the operator expects several. A recovered node accepts commands, because its operator has accepted a single
- * disk to keep the service running. */
+ * disk to keep the service running.
+ *
+ * The restored leader sends its reason with each AppendEntries, so that the nodes that have joined are not ready either. */
 #ifndef RAFTD_ADMISSION_H
 #define RAFTD_ADMISSION_H
 
@@ -13,6 +15,10 @@
 struct admission {
     enum node_founding kind; /* NODE_FOUNDING_NONE once all listed nodes are voters in a committed configuration. */
     bool must_raise_level;   /* The level of the new cluster still has to be raised (server/node/clients/first_level.h). */
+
+    char leader_reason[PROBLEM_DETAIL_SIZE]; /* Why the leader of `leader_term` rejects commands; otherwise empty. */
+    raft_term leader_term;
+    uint64_t leader_since_ms; /* When this node first received a reason. */
 };
 
 void admission_turn(struct node *node);
@@ -20,7 +26,15 @@ void admission_turn(struct node *node);
 bool admission_is_open(const struct node *node);
 /* Returns true if commands must be rejected. admission_problem gives the reason. */
 bool admission_blocks_commands(const struct node *node);
+/* Returns true if this node or its leader rejects commands. admission_problem gives the reason. */
+bool admission_awaits_members(const struct node *node);
 void admission_problem(const struct node *node, struct problem *out_problem);
+/* Writes the reason into an AppendEntries, and reads it from one. */
+void admission_announce(const struct node *node, struct message_request *request);
+void admission_receive(struct node *node, const struct message_request *request);
+/* Returns true if the leader's `rejection` of a forwarded command should go to the client, because the missing nodes take
+ * longer than joining usually does. Until then the command is forwarded again. */
+bool admission_is_overdue(const struct node *node, const struct problem *rejection);
 /* Adds the missing nodes to `status->waiting`. */
 void admission_list_missing(const struct node *node, struct node_status *status);
 

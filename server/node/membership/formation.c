@@ -355,6 +355,7 @@ void formation_receive_probe(struct node *node, const struct message_request *re
     response.probe.members_committed = formed && members_history_is_committed(&node->members_history, node->core);
     response.probe.leader = node_leader(node);
     response.probe.restored = admission_is_open(node);
+    response.probe.backup_version = node->options.backup_version;
     response.probe.joins = joins;
     response.probe.founding_level = response.probe.state == MESSAGE_HOLDING ? cluster_level_newest(node) : 0;
     response.probe.level = request->probe.level != 0 ? cluster_level_known(node) : 0;

@@ -192,6 +192,7 @@ void node_brief(const struct node *node, struct node_brief *out_brief) {
         .term = node->core == NULL ? 0 : raft_current_term(node->core),
         .applied_index = node->applier.applied.index,
         .removed = removed,
+        .awaits_members = admission_awaits_members(node),
     };
 }
 
@@ -258,7 +259,7 @@ bool node_ready(const struct node *node, char *out_why, size_t why_size) {
         snprintf(out_why, why_size, "%s", problem.detail);
         return false;
     }
-    if (admission_blocks_commands(node)) {
+    if (admission_awaits_members(node)) {
         struct problem problem;
         admission_problem(node, &problem);
         snprintf(out_why, why_size, "%s", problem.detail);

@@ -1,4 +1,5 @@
 #include "server/node/clients/state_quota.h"
+#include "server/node/membership/admission.h"
 #include "server/node/turn/outbox.h"
 
 #include "server/base/memory.h"
@@ -81,6 +82,7 @@ static void send_request(struct node *node, const struct raft_message *message, 
         request.majority_full = disk_space_majority_is_full(node);
         request.full_count = node_full_members(node, request.full_members);
         request.state_full = state_quota_is_full(node);
+        admission_announce(node, &request);
         state_repair_complete_request(node, message->to, &request);
         if (message->append_entries.entry_count > 0) {
             uint64_t bytes = disk_space_bytes(entries, message->append_entries.entry_count);

@@ -6,6 +6,7 @@
 #include "server/node/disk_space.h"
 #include "server/node/failovers.h"
 #include "server/node/events.h"
+#include "server/node/membership/admission.h"
 #include "server/node/membership/formation.h"
 #include "server/node/membership/joining.h"
 #include "server/node/membership/leader_transfer.h"
@@ -132,6 +133,7 @@ static void receive_raft(struct node *node, const struct message_request *reques
         learn_ready_index(node, &message.append_entries);
         disk_space_heard_leader(node, request);
         state_quota_receive(node, request);
+        admission_receive(node, request);
         if (state_differs_told(node, request)) {
             snapshots_distrust(node);
         }

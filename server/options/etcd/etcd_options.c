@@ -1,6 +1,7 @@
 #include "server/options/etcd/etcd_options.h"
 
 #include "server/base/command_line.h"
+#include "server/base/fail.h"
 #include "server/base/memory.h"
 #include "server/machine/registry.h"
 #include "server/options/etcd/counterparts.h"
@@ -129,6 +130,11 @@ static bool translate_member(struct translation *translation) {
     member->existing = strcmp(state, "existing") == 0;
     if (!member->existing && strcmp(state, "new") != 0) {
         return etcd_settings_reject_value(settings, "initial-cluster-state", state, "new or existing");
+    }
+    const char *keep = command_line_environment(translation->environment, "RAFTD_KEEP_INITIAL_CLUSTER");
+    member->keeps_list = keep != NULL && (strcmp(keep, "true") == 0 || strcmp(keep, "1") == 0);
+    if (keep != NULL && !member->keeps_list && strcmp(keep, "false") != 0 && strcmp(keep, "0") != 0) {
+        return fail(&settings->error, "RAFTD_KEEP_INITIAL_CLUSTER: '%.100s' is not true or false", keep);
     }
     member->name = copy_or_null(etcd_settings_text(settings, "name"));
     member->initial_cluster = copy_or_null(etcd_settings_given(settings, "initial-cluster"));

@@ -2,8 +2,10 @@
 
 #include "server/options/etcd/etcd_options.h"
 
+#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <fnmatch.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/utsname.h>
@@ -53,6 +55,25 @@ static bool redirect_log(struct etcd_options *etcd) {
     return redirected;
 }
 
+/* An etcd that is started later would replay such a log over the snapshot from raftd, and so undo raftd's writes. */
+static bool check_wal_directory(struct etcd_settings *settings) {
+    const char *path = etcd_settings_given(settings, "wal-dir");
+    DIR *directory = path != NULL ? opendir(path) : NULL;
+    if (directory == NULL) {
+        return true;
+    }
+    const struct dirent *entry = readdir(directory);
+    while (entry != NULL && fnmatch("*.wal", entry->d_name, 0) != 0) {
+        entry = readdir(directory);
+    }
+    const bool has_log = entry != NULL;
+    closedir(directory);
+    return !has_log || etcd_settings_reject(settings, "wal-dir",
+                                            "%.200s holds a log of etcd, which would undo raftd's writes if you go back to "
+                                            "etcd. Move it away, together with etcd's data directory",
+                                            path);
+}
+
 static void log_notes(const struct etcd_options *etcd) {
     const struct diagnostics log = {
         .descriptor = STDERR_FILENO, .level = etcd->options.log_level, .json = etcd->options.log_json};
@@ -65,7 +86,7 @@ bool etcd_startup_prepare(const char *const *arguments, const char *const *envir
                           struct options *out_options, int *out_exit_code) {
     struct etcd_options etcd;
     const enum etcd_result result = etcd_options_read(arguments, environment, &etcd);
-    const bool runs = result == ETCD_RUN && redirect_log(&etcd);
+    const bool runs = result == ETCD_RUN && check_wal_directory(&etcd.settings) && redirect_log(&etcd);
     *out_exit_code = EXIT_SUCCESS;
     if (runs) {
         log_notes(&etcd);

@@ -1,0 +1,115 @@
+"""A restore with etcd's options forms one cluster, whatever the members' lists say, and looks healthy only once it accepts writes."""
+
+import os
+import shutil
+import subprocess
+import unittest
+
+import members_test
+from comparison import ETCDCTL
+from harness import wait_for
+from members_test import NAMES, PUT
+
+EXISTING = "--initial-cluster-state=existing"
+
+
+class RestoreMembersTest(unittest.TestCase):
+    def setUp(self):
+        self.members = members_test.Members(self, is_etcd=True)
+
+    def save(self, at, name):
+        path = os.path.join(self.members.directory, name)
+        self.members.etcdctl(at, "snapshot", "save", path)
+        return path
+
+    def run_etcd(self, names):
+        for name in names:
+            self.members.start(name, names)
+        for name in names:
+            self.members.wait_started(names[0], name)
+        self.members.must(names[0], "Put", PUT)
+
+    def remove_etcd(self):
+        for name in self.members.nodes:
+            self.members.lose_disk(name)
+        self.members.is_etcd = False
+
+    def wait_log(self, name, text):
+        wait_for(lambda: text in self.members.nodes[name].log(), f"{name} logs {text}", 90)
+
+    def etcdctl(self, at, *arguments):
+        return subprocess.run([ETCDCTL, "--endpoints", self.members.url(at, 0), *arguments], capture_output=True, text=True, check=False)
+
+    def assert_one_cluster(self, names):
+        for name in names:
+            wait_for(lambda name=name: self.members.nodes[name].ask("GET", "/health").status == 200, f"{name} is healthy", 90)
+            self.members.wait_voters(name, len(names))
+            self.assertEqual(self.members.must(name, "Range", {"key": PUT["key"]})["kvs"][0]["value"], PUT["value"])
+        self.assertEqual(len({self.members.nodes[name].status()["cluster_id"] for name in names}), 1)
+        self.assertEqual(self.etcdctl(names[0], "endpoint", "health").returncode, 0)
+
+    def assert_waits_for(self, missing, names):
+        text = f"{missing} ({self.members.url(missing)}) is missing"
+        for name in names:
+            node = self.members.nodes[name]
+            wait_for(lambda node=node: text in node.ask("GET", "/health").json()["reason"], f"{name} reports {text}", 90)
+            self.assertEqual(node.ask("GET", "/readyz").status, 503)
+            self.assertIn(b"\netcd_server_has_leader 0\n", node.ask("GET", "/metrics").body)
+            for arguments in (("endpoint", "health"), ("put", "key", "value")):
+                wait_for(lambda name=name, arguments=arguments: text in self.etcdctl(name, *arguments).stderr, f"{arguments} at {name} fails")
+
+    def test_members_in_the_snapshot_replace_outdated_lists(self):
+        members = self.members
+        self.run_etcd(NAMES[:3])
+        members.must("one", "MemberAdd", {"peerURLs": [members.url("four")], "isLearner": True})  # It never starts.
+        path = self.save("one", "etcd.db")
+        self.remove_etcd()
+        members.start("one", ["one"], "--restore", path)
+        members.start("two", ["two", "four"], EXISTING, "--restore", path)
+        self.assert_waits_for("three", NAMES[:2])
+        self.assertIn("--initial-cluster is ignored", members.nodes["one"].log())
+
+        # The members outlive a restart without the file.
+        founder = next(name for name in NAMES[:2] if "creates cluster" in members.nodes[name].log())
+        members.nodes[founder].kill()
+        members.start(founder, [founder])
+        wait_for(lambda: "three (" in members.nodes[founder].ask("GET", "/readyz").json().get("detail", ""), "the founder still waits")
+        members.start("three", NAMES[:3], EXISTING, "--initial-cluster-token=other", "--restore", path)
+        self.assert_one_cluster(NAMES[:3])
+
+        self.remove_etcd()
+        os.environ["RAFTD_KEEP_INITIAL_CLUSTER"] = "true"
+        self.addCleanup(os.environ.pop, "RAFTD_KEEP_INITIAL_CLUSTER")
+        members.start("one", ["one"], "--restore", path)
+        self.assert_one_cluster(["one"])
+
+    def test_member_that_the_snapshot_does_not_list_founds_no_cluster(self):
+        self.run_etcd(["four"])
+        path = self.save("four", "etcd.db")
+        self.remove_etcd()
+        self.members.start("two", NAMES[:2], EXISTING, "--restore", path)
+        self.wait_log("two", "waits for another member to restore the cluster")
+        self.members.start("one", ["one"], "--restore", path)
+        self.assert_one_cluster(NAMES[:2])
+
+    def test_newer_file_is_not_dropped(self):
+        members = self.members
+        self.run_etcd(["four"])
+        paths = []
+        for revision in (2, 3, 4):
+            paths.append(self.save("four", f"{revision}.db"))
+            members.must("four", "Put", PUT)
+        self.remove_etcd()
+        members.start("one", NAMES[:2], "--restore", paths[1])
+        newer = members.start("two", NAMES[:2], EXISTING, "--restore", paths[2])
+        self.wait_log("one", "creates cluster")
+        self.assertEqual(newer.wait_exit(), 1)
+        self.assertIn("has revision 4, but another member has restored an older file, at revision 3", newer.log())
+        shutil.rmtree(newer.directory)
+        members.start("two", NAMES[:2], EXISTING, "--restore", paths[0])
+        self.assert_one_cluster(NAMES[:2])
+        self.assertRegex(members.nodes["two"].log(), "warning .* at revision 2, is ignored: .* a newer file, at revision 3")
+
+
+if __name__ == "__main__":
+    unittest.main()
