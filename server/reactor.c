@@ -125,11 +125,24 @@ static void audit_events(struct reactor *reactor) {
     }
 }
 
+enum { READY_WAIT_MAX_MS = 30000 }; /* A third of systemd's default timeout for a start. */
+
+/* As in etcd, a member with a name has started once it can serve. The wait is limited, because a new cluster needs all of
+ * its members, and an installer may start the next one only after this one. */
+static void report_readiness(struct reactor *reactor, uint64_t now_ms) {
+    char why[PROBLEM_DETAIL_SIZE];
+    if (reactor->ready_by_ms != 0 && (now_ms >= reactor->ready_by_ms || node_ready(reactor->node, why, sizeof why))) {
+        reactor->ready_by_ms = 0;
+        supervisor_ready(reactor->supervisor);
+    }
+}
+
 static void tell_supervisor(struct reactor *reactor, uint64_t now_ms) {
     supervisor_turned(reactor->supervisor, now_ms);
     if (reactor->supervisor == NULL || reactor->shutting_down) {
         return;
     }
+    report_readiness(reactor, now_ms);
     struct node_brief brief;
     node_brief(reactor->node, &brief);
     char line[SUPERVISOR_STATUS_SIZE];
@@ -178,6 +191,9 @@ static int wait_ms(const struct reactor *reactor, uint64_t now_ms) {
     uint64_t api_wait = api_timeout_ms(reactor->api, now_ms);
     wait = api_wait < wait ? api_wait : wait;
     uint64_t supervisor_due_ms = supervisor_next_deadline_ms(reactor->supervisor);
+    if (reactor->ready_by_ms != 0 && reactor->ready_by_ms < supervisor_due_ms && !reactor->shutting_down) {
+        supervisor_due_ms = reactor->ready_by_ms;
+    }
     uint64_t supervisor_wait = supervisor_due_ms > now_ms ? supervisor_due_ms - now_ms : 0;
     wait = supervisor_wait < wait ? supervisor_wait : wait;
     uint64_t backup_due_ms = backups_deadline_ms(reactor->backups);
@@ -367,7 +383,11 @@ static uint64_t gather_fully(struct reactor *reactor, uint64_t now_ms) {
 void reactor_run(struct reactor *reactor, struct supervisor *supervisor) {
     uint64_t now_ms = reactor_clock_ms();
     reactor->supervisor = supervisor;
-    supervisor_ready(supervisor);
+    if (supervisor != NULL && reactor->options->member.name != NULL) {
+        reactor->ready_by_ms = now_ms + READY_WAIT_MAX_MS;
+    } else {
+        supervisor_ready(supervisor);
+    }
     while (!finished(reactor, now_ms)) {
         node_tick(reactor->node, now_ms);
         refresh(reactor, now_ms);

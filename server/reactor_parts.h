@@ -60,6 +60,7 @@ struct reactor {
     uint64_t closing_ms;           /* Then no more connections are taken; 0: leadership is not handed over yet. */
     uint64_t refresh_ms;           /* When what is watched is looked at next. */
     struct supervisor *supervisor; /* Borrowed while running; may be NULL. */
+    uint64_t ready_by_ms;          /* The latest time to report readiness to it; 0: that is done. */
 };
 
 /* Monotonic, and counting while the machine is suspended: a lease must not outlive a nap. */

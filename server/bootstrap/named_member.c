@@ -4,6 +4,7 @@
 #include "server/bootstrap/cluster_probe.h"
 #include "server/bootstrap/initial_cluster.h"
 #include "server/bootstrap/marks.h"
+#include "server/bootstrap/url_aliases.h"
 #include "server/etcd_backup/import.h"
 #include "server/node/membership/rules.h"
 #include "server/options/option_value.h"
@@ -71,9 +72,17 @@ bool named_member_prepare(struct options *options, struct storage_message *out_m
 
 /* -- A blank store -- */
 
-static bool is_loopback(const char *url) {
+/* The advertised URL alone does not show this, because `member update` leaves the options as they are. */
+static bool is_on_loopback_only(const struct options *options) {
+    for (size_t i = 0; i < options->ports.count; i++) {
+        const struct listener *listener = &options->ports.listeners[i];
+        if (listener->kind == LISTENER_PEER && !option_value_loopback(listener->host)) {
+            return false;
+        }
+    }
     struct options_address address;
-    return option_value_address(strstr(url, "://") + strlen("://"), &address) && option_value_loopback(address.host);
+    return option_value_address(strstr(options->advertise_url, "://") + strlen("://"), &address) &&
+           option_value_loopback(address.host);
 }
 
 static bool derive_for_blank_store(struct options *options, struct restore_request *request,
@@ -85,7 +94,7 @@ static bool derive_for_blank_store(struct options *options, struct restore_reque
     /* The first member of a cluster that grew keeps a list of one. If it has lost its disk, only a call from the others can
      * reveal them. Within this time they elect a leader or campaign. */
     bool may_have_grown =
-        options->cluster.count == 1 && (options->member.initial_cluster != NULL || !is_loopback(options->advertise_url));
+        options->cluster.count == 1 && (options->member.initial_cluster != NULL || !is_on_loopback_only(options));
     options->member.founding_delay_ms = may_have_grown ? 2 * options->election_timeout_ms : 0;
     bool needs_others = options->replace || (options->member.existing && options->restore_file == NULL);
     return options->cluster.count > 1 || !needs_others ||
@@ -111,6 +120,7 @@ struct search {
 static bool on_members(void *context, const struct members_member *source, const struct message_answer *response) {
     struct search *search = context;
     const struct members_member *member;
+    url_aliases_adopt_member(&search->self, &response->probe.members);
     search->place = rules_find_place(&search->self, &response->probe.members, &member);
     if (member != NULL) {
         search->id = member->id;

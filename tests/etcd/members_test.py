@@ -230,6 +230,37 @@ class MembersTest(unittest.TestCase):
         members.wait_voters("two", 3)
         self.assertEqual(members.must("one", "Range", {"key": PUT["key"]})["kvs"][0]["value"], PUT["value"])
 
+    def test_host_name_and_its_address_are_one_peer_url(self):
+        members = Members(self)
+        by_name = {name: members.url(name).replace("127.0.0.1", "localhost") for name in NAMES}
+        members.start("one", [], f"--initial-cluster=one={by_name['one']}")
+        members.must("one", "MemberAdd", {"peerURLs": [by_name["two"]]})
+        members.join("two", ["one", "two"])
+        members.wait_voters("one", 2)
+        self.assertEqual(sorted(member["peerURLs"] for member in members.list("two")), sorted([[by_name["one"]], [by_name["two"]]]))
+
+    def test_member_that_listens_for_others_waits_for_their_call_whatever_it_advertises(self):
+        members = Members(self)
+        members.start("one", ["one"])
+        members.must("one", "MemberAdd", {"peerURLs": [members.url("two")]})
+        two = members.join("two", ["one", "two"])
+        members.wait_voters("one", 2)
+        members.lose_disk("one")
+        two.stop()
+        everywhere = members.url("one").replace("127.0.0.1", "0.0.0.0")
+        one = members.start("one", [], "--listen-peer-urls", everywhere, "--election-timeout", "10000")
+        members.join("two", ["one", "two"])
+        self.wait_log(one, "remove this member, add it again")
+
+    def test_removed_member_is_advised_to_empty_its_directory(self):
+        members = Members(self)
+        members.start("one", ["one"])
+        added = members.must("one", "MemberAdd", {"peerURLs": [members.url("two")]})["member"]["ID"]
+        two = members.join("two", ["one", "two"])
+        members.wait_voters("one", 2)
+        members.must("one", "MemberRemove", {"ID": added})
+        self.wait_log(two, "to add it again, empty its data directory")
+
     def test_members_with_stale_lists_restore_one_cluster(self):
         old = Members(self)
         old.start("one", ["one"])

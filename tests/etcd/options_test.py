@@ -234,11 +234,20 @@ class OptionsTest(unittest.TestCase):
         manager.settimeout(DEADLINE)
         variables = {"ETCD_NAME": "host", "ETCD_DATA_DIR": "default", "DAEMON_ARGS": "", "NOTIFY_SOCKET": manager.getsockname()}
         process = self.start(variables=variables, program=[os.path.abspath(RAFTD), "etcd"])
-        self.assertEqual(manager.recv(100), b"READY=1")
+        notices = list(iter(lambda: manager.recv(200), b"READY=1"))
+        self.assertIn(b"STATUS=", b"".join(notices), "the start is complete only once the member serves")
         self.assertEqual(self.expect_service(), [("host", "http://localhost:2380", "http://localhost:2379")])
         self.stop(process)
         self.start(variables=variables)
         wait_for(lambda: self.etcdctl("get color --print-value-only").stdout == "blue\n", "the key survives a restart")
+
+    def test_default_list_with_another_name(self):
+        self.start("--name x --initial-cluster default=http://localhost:2380")
+        self.assertEqual(self.expect_service(), [("x", "http://localhost:2380", "http://localhost:2379")])
+
+    def test_overlapping_listeners_are_named(self):
+        done = self.run_command(self.etcd, "--listen-client-urls=http://0.0.0.0:2379", "--listen-metrics-urls=http://127.0.0.1:2379")
+        self.assertIn("another URL of this member", done.stderr)
 
     def test_milvus(self):
         process = self.start("-advertise-client-urls=http://127.0.0.1:2379 -listen-client-urls http://0.0.0.0:2379 --data-dir data",

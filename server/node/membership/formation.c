@@ -332,7 +332,7 @@ void formation_misdirected(struct node *node, const struct message_address *addr
     }
     char why[PROBLEM_DETAIL_SIZE];
     snprintf(why, sizeof why, "%s: cluster %s knows node %" PRIu64 " with another data directory",
-             rules_lost_disk_remedy(true), address->cluster_id, own.id);
+             rules_lost_disk_remedy(true), address->cluster_id, address->to);
     node->formation->is_disk_lost = true;
     set_why(node, 0, node->formation->own_why, why);
 }

@@ -58,6 +58,7 @@ static enum rules_founder classify_exclusion(const struct rules_own *own, const 
                                              char out_own_why[PROBLEM_DETAIL_SIZE]) {
     bool taken = members_find(&response->members, own->id) != NULL;
     const char *remedy = taken ? rules_lost_disk_remedy(own->is_named) : find_remedy_by_url(own, response);
+    const bool has_url = !taken && remedy != NULL;
     if (remedy == NULL) {
         remedy = own->is_named ? "add this member, and start it with the state existing"
                                : "start this node with --replace to add it";
@@ -71,7 +72,8 @@ static enum rules_founder classify_exclusion(const struct rules_own *own, const 
     snprintf(out_own_why, PROBLEM_DETAIL_SIZE,
              taken ? "%s: cluster %s knows node %" PRIu64
                      " with another data directory; an empty one must not vote in its place"
-                   : "%s: cluster %s does not have node %" PRIu64 " as a member",
+             : has_url ? "%s: cluster %s has the peer URL of node %" PRIu64 " under another ID"
+                       : "%s: cluster %s does not have node %" PRIu64 " as a member",
              remedy, response->cluster_id, own->id);
     if (response->state != MESSAGE_FORMED) {
         return RULES_LOST;

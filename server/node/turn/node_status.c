@@ -250,7 +250,8 @@ bool node_ready(const struct node *node, char *out_why, size_t why_size) {
         return false;
     }
     if (own_membership_is_removed(node)) {
-        snprintf(out_why, why_size, "this node was removed from the cluster");
+        snprintf(out_why, why_size, "this node was removed from the cluster%s",
+                 node->options.profile.name[0] != '\0' ? "; to add it again, empty its data directory" : "");
         return false;
     }
     if (state_differs_differs(node)) {

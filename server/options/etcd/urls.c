@@ -6,6 +6,7 @@
 #include <arpa/inet.h>
 #include <ifaddrs.h>
 #include <net/if.h>
+#include <stdlib.h>
 #include <string.h>
 
 enum { URL_SIZE = LISTENER_HOST_SIZE + 24 };
@@ -139,6 +140,31 @@ static char *copy_text(const struct etcd_settings *settings, const char *name) {
     return memory_text(text, strlen(text));
 }
 
+/* etcd's sample files have the default list. As in etcd, it counts as not given if the member has another name. */
+static void drop_default_cluster(struct etcd_settings *settings, struct options_member *member) {
+    static const char name[] = "initial-cluster";
+    if (member->initial_cluster != NULL && strcmp(member->initial_cluster, "default=http://localhost:2380") == 0 &&
+        strcmp(member->name, "default") != 0) {
+        etcd_settings_unset(settings, etcd_flag_find(name, strlen(name)));
+        free(member->initial_cluster);
+        member->initial_cluster = NULL;
+    }
+}
+
+static void warn_of_unused_peer_urls(struct etcd_settings *settings, const char *name, const char *text) {
+    char **urls = option_value_list(text);
+    const char *first = urls[0];
+    for (char **url = urls; *url != NULL; url++) {
+        first = strcmp(*url, first) < 0 ? *url : first;
+    }
+    if (urls[0] != NULL && urls[1] != NULL) {
+        etcd_settings_note(settings, DIAGNOSTICS_WARNING,
+                           "%s: the others call this member only at %.200s, the first in alphabetical order",
+                           etcd_settings_label(settings, name).text, first);
+    }
+    option_value_free_list(urls);
+}
+
 /* As in etcd, a member that listens on all addresses advertises the machine's. An initial cluster lists the default. */
 static bool translate_peer_urls(struct etcd_settings *settings, struct options *options) {
     static const char name[] = "initial-advertise-peer-urls";
@@ -146,6 +172,7 @@ static bool translate_peer_urls(struct etcd_settings *settings, struct options *
     const bool derived = etcd_settings_given(settings, name) == NULL && listener->port != 0 &&
                          etcd_settings_given(settings, "initial-cluster") == NULL && option_value_wildcard(listener->host);
     options->member.peer_urls = derived ? derive_url(*listener, NULL) : copy_text(settings, name);
+    warn_of_unused_peer_urls(settings, name, options->member.peer_urls);
     return check_advertised(settings, name, options->member.peer_urls, options->advertise_url);
 }
 
@@ -161,6 +188,7 @@ static bool translate_client_urls(struct etcd_settings *settings, struct options
 }
 
 bool etcd_urls_translate(struct etcd_settings *settings, struct options *options) {
+    drop_default_cluster(settings, &options->member);
     return add_listeners(settings, "listen-client-urls", LISTENER_CLIENT, &options->ports) &&
            add_listeners(settings, "listen-client-http-urls", LISTENER_CLIENT, &options->ports) &&
            add_listeners(settings, "listen-peer-urls", LISTENER_PEER, &options->ports) &&
