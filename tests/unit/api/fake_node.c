@@ -511,7 +511,8 @@ void node_brief(const struct node *node, struct node_brief *out_brief) {
                                      node->leader,
                                      node->status.raft.hard_state.term,
                                      node->status.applied_index,
-                                     removed};
+                                     removed,
+                                     false};
 }
 
 bool node_ready(const struct node *node, char *out_why, size_t why_size) {
