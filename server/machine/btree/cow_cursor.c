@@ -40,8 +40,9 @@ struct cow_cursor cow_cursor_seek(const struct cow_tree *tree, const char *key, 
 }
 
 /* Starts to load the pairs of the current leaf, and the next leaf. They are scattered over the heap, and a long walk would
- * otherwise wait for memory once for each pair. */
-static void prefetch_leaf(const struct cow_cursor *cursor) {
+ * otherwise wait for memory once for each pair. GCC sees no effect in such a function, and drops the call unless it is
+ * inlined first. */
+__attribute__((always_inline)) static inline void prefetch_leaf(const struct cow_cursor *cursor) {
     enum { CACHE_LINE = 64 };
     const struct cow_node *leaf = cursor->nodes[cursor->depth - 1];
     const struct cow_node *parent = cursor->nodes[cursor->depth - 2];
