@@ -61,33 +61,65 @@ static const char *decode_number(const char *at, const char *end, char out[ESCAP
     return at;
 }
 
+/* The byte that an escape of two characters stands for; 0 for \u. */
+static const char short_escapes[256] = {
+    ['"'] = '"', ['\\'] = '\\', ['/'] = '/', ['b'] = '\b', ['f'] = '\f', ['n'] = '\n', ['r'] = '\r', ['t'] = '\t'};
+
 /* Decodes the escape whose backslash is at `at`; answers where it ends. */
 static const char *decode_escape(const char *at, const char *end, char out[ESCAPED_MAX], size_t *out_size) {
     assert(end - at >= 2 && *at == '\\');
-    *out_size = 1;
-    switch (at[1]) {
-    case 'b':
-        out[0] = '\b';
-        return at + 2;
-    case 'f':
-        out[0] = '\f';
-        return at + 2;
-    case 'n':
-        out[0] = '\n';
-        return at + 2;
-    case 'r':
-        out[0] = '\r';
-        return at + 2;
-    case 't':
-        out[0] = '\t';
-        return at + 2;
-    case 'u':
+    if (at[1] == 'u') {
         assert(end - at >= 6);
         return decode_number(at, end, out, out_size);
-    default:
-        out[0] = at[1]; /* A quote, a backslash or a slash. */
-        return at + 2;
     }
+    out[0] = short_escapes[(unsigned char)at[1]];
+    *out_size = 1;
+    return at + 2;
+}
+
+enum { BLOCK = 64, COPY_STEP = 16 };
+
+/* Returns a mask with bit N set if byte N of the block is a backslash. */
+static uint64_t find_backslashes(const char block[BLOCK]) {
+    uint64_t mask = 0;
+#pragma GCC unroll 8
+    for (unsigned at = 0; at < BLOCK; at += 8) {
+        uint64_t word = json_word_load(block + at) ^ (JSON_WORD_ONES * '\\');
+        uint64_t zeros = ~(((word & ~JSON_WORD_HIGHS) + ~JSON_WORD_HIGHS) | word) & JSON_WORD_HIGHS;
+        mask |= (zeros * UINT64_C(0x0002040810204081) >> 56) << at; /* Gathers the eight high bits. */
+    }
+    return mask;
+}
+
+/* Decodes the text up to the end of the last escape that starts in the next block, and advances `*io_out`. Returns where it
+ * stopped. Text such as YAML has an escape every few bytes, so a search and an exact copy for each would dominate. Reads
+ * and writes up to COPY_STEP bytes beyond the block. */
+static const char *decode_block(const char *block, const char *end, char **io_out) {
+    const char *at = block;
+    char *out = *io_out;
+    for (uint64_t mask = find_backslashes(block); mask != 0; mask &= mask - 1) {
+        const char *escape = block + __builtin_ctzll(mask);
+        ptrdiff_t run = escape - at;
+        if (run < 0) { /* Part of the previous escape. */
+            continue;
+        }
+        memcpy(out, at, COPY_STEP);
+        for (ptrdiff_t copied = COPY_STEP; copied < run; copied += COPY_STEP) {
+            memcpy(out + copied, at + copied, COPY_STEP);
+        }
+        out += run;
+        char byte = short_escapes[(unsigned char)escape[1]];
+        if (byte != 0) {
+            *out++ = byte;
+            at = escape + 2;
+        } else {
+            size_t size;
+            at = decode_number(escape, end, out, &size);
+            out += size;
+        }
+    }
+    *io_out = out;
+    return at;
 }
 
 size_t json_string_decode(struct json_span string, char *out) {
@@ -102,7 +134,11 @@ size_t json_string_decode(struct json_span string, char *out) {
         memcpy(out + size, at, run);
         size += run;
         at += run;
-        if (at < end) {
+        if (end - at >= BLOCK + COPY_STEP) {
+            char *next = out + size;
+            at = decode_block(at, end, &next);
+            size = (size_t)(next - out);
+        } else if (at < end) {
             char character[ESCAPED_MAX];
             size_t character_size;
             at = decode_escape(at, end, character, &character_size);

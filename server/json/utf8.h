@@ -3,7 +3,12 @@
 #ifndef RAFTD_JSON_UTF8_H
 #define RAFTD_JSON_UTF8_H
 
+#include "server/json/json.h"
+
 #include <stddef.h>
+
+/* Returns true if all bytes are valid UTF-8. */
+bool json_is_utf8(struct json_span text);
 
 struct json_utf8 {
     size_t needed; /* Bytes of the whole sequence; 0 when its first byte begins none. */

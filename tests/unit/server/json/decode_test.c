@@ -2,6 +2,8 @@
 #include "tests/support/check_main.h"
 #include "tests/unit/server/json/text.h"
 
+#include <stdio.h>
+
 static void assert_decodes(const char *literal, const char *expected, size_t size) {
     struct json_span string = value_of(literal);
     char *decoded = malloc(string.size); /* Exactly what is promised to be enough. */
@@ -24,6 +26,29 @@ END_TEST
 START_TEST(every_escape_decodes_to_its_character) {
     DECODES("\"\\\"\\\\\\/\\b\\f\\n\\r\\t\"", "\"\\/\b\f\n\r\t");
     DECODES("\"a\\nb\\u0063d\"", "a\nbcd");
+}
+END_TEST
+
+/* Long strings are decoded in blocks. Each escape must work at each place of a block, however far the next one is. */
+START_TEST(escapes_decode_at_every_offset) {
+    static const char *const pieces[][2] = {{"\\n", "\n"},
+                                            {"\\\\", "\\"},
+                                            {"\\\\\\\"", "\\\""},
+                                            {"\\\\u0041]", "\\u0041]"},
+                                            {"\\u00e4", "\xC3\xA4"},
+                                            {"\\ud83d\\ude00", "\xF0\x9F\x98\x80"},
+                                            {"\\/\xDC\x9C", "/\xDC\x9C"}};
+    static const char plain[] = "abcdefghijklmnopqrstuvwxyz0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZ-+=_.,;:";
+    for (int gap = 0; gap < (int)sizeof plain; gap++) {
+        char literal[2048] = "\"";
+        char expected[2048] = "";
+        for (size_t i = 0; strlen(literal) < 1000; i++) {
+            const char *const *piece = pieces[i % (sizeof pieces / sizeof pieces[0])];
+            (void)snprintf(literal + strlen(literal), 128, "%.*s%s", gap, plain, piece[0]);
+            (void)snprintf(expected + strlen(expected), 128, "%.*s%s", gap, plain, piece[1]);
+        }
+        assert_decodes(strcat(literal, "\""), expected, strlen(expected));
+    }
 }
 END_TEST
 
@@ -91,6 +116,7 @@ END_TEST
 static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, plain_text_decodes_to_itself);
     tcase_add_test(tcase, every_escape_decodes_to_its_character);
+    tcase_add_test(tcase, escapes_decode_at_every_offset);
     tcase_add_test(tcase, nul_is_a_character_like_any_other);
     tcase_add_test(tcase, numbers_at_the_edges_of_each_length_decode_to_utf_8);
     tcase_add_test(tcase, a_pair_of_surrogates_is_one_character);
