@@ -24,6 +24,7 @@ static const char *const member_names[OPERATION_MEMBERS] = {
     [OPERATION_CONTAINS] = "contains",
     [OPERATION_LONGEST] = "longest",
     [OPERATION_BY] = "by",
+    [OPERATION_QUIET] = "quiet",
 };
 
 enum operation_member operation_find_member(struct json_span name) {

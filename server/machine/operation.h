@@ -31,6 +31,7 @@ enum operation_member {
     OPERATION_CONTAINS,
     OPERATION_LONGEST,
     OPERATION_BY,
+    OPERATION_QUIET,
     OPERATION_MEMBERS /* How many there are. */
 };
 

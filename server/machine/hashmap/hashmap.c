@@ -5,6 +5,8 @@
 
 #include <stdlib.h>
 
+enum { COLLECTED_NODES = 16 /* Nodes of garbage that an entry frees, besides those for its puts. */ };
+
 static void *create(void) {
     return memory_zalloc(sizeof(struct hashmap));
 }
@@ -14,6 +16,7 @@ static void destroy(void *state) {
     if (map != NULL) {
         hashmap_expiry_clear(&map->dues);
         cow_tree_clear(&map->now.tree);
+        cow_garbage_clear(&map->garbage);
         free(map);
     }
 }
@@ -23,6 +26,7 @@ static struct hashmap *begin(void *state, uint64_t index) {
     struct hashmap *map = state;
     hashmap_changes_begin(&map->news, index);
     map->index = index;
+    cow_garbage_collect(&map->garbage, COLLECTED_NODES);
     return map;
 }
 
@@ -40,7 +44,8 @@ static enum machine_verdict apply(void *state, uint64_t index, const char *comma
     bool is_txn = hashmap_is_txn(parsed.kind);
     uint32_t needed = is_txn ? command_level(command, size) : parsed.kind->level;
     if (needed > HASHMAP_LEVEL && !map->now.extended) {
-        return operation_refuse(result, "add, and delete with a prefix, need a cluster of level 3");
+        return operation_refuse(result,
+                                "add, delete with a prefix, and an array in \"modified\" need a cluster of level 3");
     }
     if (needed > 0 && !map->now.raised) {
         return operation_refuse(result, "set, touch and txn need a cluster of level 1");

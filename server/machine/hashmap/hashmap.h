@@ -8,7 +8,7 @@
 #ifndef RAFTD_MACHINE_HASHMAP_H
 #define RAFTD_MACHINE_HASHMAP_H
 
-#include "server/machine/btree/cow_tree.h"
+#include "server/machine/btree/cow_garbage.h"
 #include "server/machine/hashmap/hashmap_expiry.h"
 #include "server/machine/hashmap/hashmap_changes.h"
 #include "server/machine/machine.h"
@@ -48,11 +48,12 @@ struct hashmap {
     struct hashmap_view now;
     struct hashmap_expiry dues;
     struct hashmap_changes news;
-    struct hashmap_undo *undo; /* While a transaction runs. */
-    uint64_t index;            /* Of the entry that is being applied. */
-    uint64_t read_bytes;       /* Of values, by all commands: what a transaction may read is limited. */
-    uint64_t bytes;            /* The sum of hashmap_key_bytes over all keys. */
-    uint64_t changes;          /* Counts changes of `now`, for machine_query. Not part of a snapshot. */
+    struct cow_garbage garbage; /* Keys that were deleted by prefix. Later writes free them. */
+    struct hashmap_undo *undo;  /* While a transaction runs. */
+    uint64_t index;             /* Of the entry that is being applied. */
+    uint64_t read_bytes;        /* Of values, by all commands: what a transaction may read is limited. */
+    uint64_t bytes;             /* The sum of hashmap_key_bytes over all keys. */
+    uint64_t changes;           /* Counts changes of `now`, for machine_query. Not part of a snapshot. */
 };
 
 /* -- hashmap_keys.c: what is known of a key, and its changes -- */
@@ -117,6 +118,7 @@ struct hashmap_condition {
     struct json_span absent; /* true or false; the same. */
     bool has_modified;
     uint64_t modified;
+    struct json_span modified_any; /* An array of indexes, which replaces `modified`; `data` is NULL if there is none. */
 };
 
 struct hashmap_command {
@@ -125,6 +127,7 @@ struct hashmap_command {
     struct json_span expected;          /* Of cas; `data` NULL when the key is to be absent. */
     uint64_t ttl_ms;                    /* Of set, touch and add; 0: none. */
     int64_t by;                         /* The amount that add adds. */
+    bool quiet;                         /* A delete omits the previous value. Levels below 3 treat the member as a note. */
     struct hashmap_condition condition; /* Of set. */
     struct json_span conditions;        /* Of txn: arrays; `data` NULL where left out. */
     struct json_span then;
@@ -141,7 +144,7 @@ void hashmap_read_condition(struct json_span element, struct hashmap_condition *
 
 enum machine_verdict hashmap_check(const char *command, size_t size, struct machine_output why);
 /* Returns the feature level that a command needs according to the table `kinds`. A txn needs the highest of its own level
- * and those of its commands. */
+ * and those of its conditions and commands. */
 uint32_t hashmap_level(const struct hashmap_kind *kinds, struct json_span command);
 
 /* -- hashmap_apply.c: commands of one key; hashmap_txn.c: several at once -- */

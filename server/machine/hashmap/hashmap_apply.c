@@ -18,11 +18,25 @@ static bool is_equal(struct hashmap *map, struct json_span expected, const struc
     return json_equal(expected, pair_value(pair));
 }
 
+static bool has_version(const struct hashmap_condition *condition, uint64_t modified) {
+    if (condition->modified_any.data == NULL) {
+        return modified == condition->modified;
+    }
+    uint64_t listed;
+    struct json_cursor cursor = json_open(condition->modified_any);
+    for (struct json_span element; json_next_element(&cursor, &element);) {
+        if (json_number_uint64(element, UINT64_MAX, &listed) && listed == modified) {
+            return true;
+        }
+    }
+    return false;
+}
+
 bool hashmap_holds(struct hashmap *map, const struct hashmap_condition *condition, const struct pair *current) {
     if (condition->absent.data != NULL && (current == NULL) != (json_type(condition->absent) == JSON_TRUE)) {
         return false;
     }
-    if (condition->has_modified && (current == NULL || hashmap_modified(&map->now, current) != condition->modified)) {
+    if (condition->has_modified && (current == NULL || !has_version(condition, hashmap_modified(&map->now, current)))) {
         return false;
     }
     return condition->equals.data == NULL || (current != NULL && is_equal(map, condition->equals, current));
@@ -62,8 +76,11 @@ static void remove_key(struct hashmap *map, const struct hashmap_command *comman
         operation_say(result, "{\"deleted\":false}");
         return;
     }
-    operation_say(result, "{\"deleted\":true,\"previous\":");
-    operation_say_value(result, pair_value(previous));
+    operation_say(result, "{\"deleted\":true");
+    if (!command->quiet || !map->now.extended) {
+        operation_say(result, ",\"previous\":");
+        operation_say_value(result, pair_value(previous));
+    }
     operation_say(result, "}");
     pair_release(previous);
 }

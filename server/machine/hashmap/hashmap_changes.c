@@ -25,7 +25,17 @@ void hashmap_changes_invalidate(struct hashmap_changes *changes, uint64_t index)
     }
 }
 
+void hashmap_changes_expect(struct hashmap_changes *changes, uint64_t index, uint64_t count) {
+    if (count > HASHMAP_CHANGES_BUCKETS) {
+        changes->since = index;
+        changes->untracked = index;
+    }
+}
+
 void hashmap_changes_record(struct hashmap_changes *changes, uint64_t index, const char *key, size_t key_size) {
+    if (index == changes->untracked) {
+        return;
+    }
     changes->buckets[bucket_of(key, key_size)] = index;
     struct hashmap_change *change = &changes->ring[changes->total++ % HASHMAP_CHANGES_RING];
     change->index = index;

@@ -28,6 +28,7 @@ struct hashmap_change {
 struct hashmap_changes {
     uint64_t since;         /* All changes after this log index are tracked. Valid only if `begun`. */
     bool begun;             /* At least one entry was applied. */
+    uint64_t untracked;     /* Log index of the last entry that changed too many keys to record them. */
     uint64_t count_changed; /* Log index of the last entry that added or removed a key. */
     uint64_t buckets[HASHMAP_CHANGES_BUCKETS];
     struct hashmap_change ring[HASHMAP_CHANGES_RING];
@@ -41,6 +42,9 @@ void hashmap_changes_begin(struct hashmap_changes *changes, uint64_t index);
 /* Records that the entry at `index` may change the result of every query. */
 void hashmap_changes_invalidate(struct hashmap_changes *changes, uint64_t index);
 
+/* Announces that the entry at `index` changes `count` keys. If they would fill most buckets and the ring, the entry counts
+ * as a change of all keys, and recording them costs nothing. */
+void hashmap_changes_expect(struct hashmap_changes *changes, uint64_t index, uint64_t count);
 void hashmap_changes_record(struct hashmap_changes *changes, uint64_t index, const char *key, size_t key_size);
 
 /* Each function returns true if its subject may have changed after the entry at `since`: the key, any key with the prefix,

@@ -32,8 +32,23 @@ static enum machine_verdict read_ttl(const struct operation *operation, bool nee
     return MACHINE_DONE;
 }
 
-static enum machine_verdict read_condition(const struct operation *operation, struct hashmap_condition *out_condition,
-                                           struct machine_output why) {
+static bool is_index_array(struct json_span value) {
+    if (value.data == NULL || json_type(value) != JSON_ARRAY) {
+        return false;
+    }
+    uint64_t index;
+    size_t count = 0;
+    struct json_cursor cursor = json_open(value);
+    for (struct json_span element; json_next_element(&cursor, &element); count++) {
+        if (!json_number_uint64(element, UINT64_MAX, &index)) {
+            return false;
+        }
+    }
+    return count > 0;
+}
+
+static enum machine_verdict read_condition(const struct operation *operation, bool in_txn,
+                                           struct hashmap_condition *out_condition, struct machine_output why) {
     struct json_span absent = operation->members[OPERATION_ABSENT];
     struct json_span modified = operation->members[OPERATION_MODIFIED];
     *out_condition = (struct hashmap_condition){
@@ -44,8 +59,10 @@ static enum machine_verdict read_condition(const struct operation *operation, st
     if (absent.data != NULL && json_type(absent) != JSON_TRUE && json_type(absent) != JSON_FALSE) {
         return operation_refuse(why, "\"absent\" must be true or false");
     }
-    if (modified.data != NULL &&
-        (json_type(modified) != JSON_NUMBER || !json_number_uint64(modified, UINT64_MAX, &out_condition->modified))) {
+    if (in_txn && is_index_array(modified)) {
+        out_condition->modified_any = modified;
+    } else if (modified.data != NULL && (json_type(modified) != JSON_NUMBER ||
+                                         !json_number_uint64(modified, UINT64_MAX, &out_condition->modified))) {
         return operation_refuse(why, "\"modified\" must be a log index, written in digits alone");
     }
     return MACHINE_DONE;
@@ -63,7 +80,7 @@ static enum machine_verdict read_if(const struct operation *operation, struct ha
     if (!operation_read(text.data, text.size, &condition)) {
         return operation_refuse(why, "\"if\" of a set must be an object like {\"absent\":true}");
     }
-    return read_condition(&condition, out_condition, why);
+    return read_condition(&condition, false, out_condition, why);
 }
 
 /* -- Transactions -- */
@@ -75,7 +92,7 @@ static enum machine_verdict look_at_condition(struct json_span element, struct m
     if (!operation_read(element.data, element.size, &operation)) {
         return operation_refuse(why, "a condition must be an object like {\"key\":\"k\",\"absent\":true}");
     }
-    return operation_text(&operation, OPERATION_KEY, &key, why) ? read_condition(&operation, &ignored, why)
+    return operation_text(&operation, OPERATION_KEY, &key, why) ? read_condition(&operation, true, &ignored, why)
                                                                 : MACHINE_REFUSED;
 }
 
@@ -167,6 +184,8 @@ static enum machine_verdict read_members(const struct operation *operation, stru
     }
     out_command->value = operation->members[OPERATION_VALUE];
     out_command->expected = operation->members[OPERATION_EXPECTED];
+    out_command->quiet =
+        operation_has(operation, OPERATION_QUIET) && json_type(operation->members[OPERATION_QUIET]) == JSON_TRUE;
     out_command->ttl_ms = 0;
     if ((kind->form.members & FORM_MEMBER(TTL)) != 0 &&
         read_ttl(operation, (kind->required & FORM_MEMBER(TTL)) != 0, &out_command->ttl_ms, why) == MACHINE_REFUSED) {
@@ -208,7 +227,7 @@ void hashmap_read_condition(struct json_span element, struct hashmap_condition *
     struct operation operation;
     operation_read(element.data, element.size, &operation);
     operation_text(&operation, OPERATION_KEY, out_key, nowhere);
-    read_condition(&operation, out_condition, nowhere);
+    read_condition(&operation, true, out_condition, nowhere);
 }
 
 /* -- Before the log: members that would be ignored. What is malformed passes here, and read_arguments rejects it. -- */
@@ -246,9 +265,24 @@ static enum machine_verdict check_txn_condition(struct json_span element, struct
     return operation_read(element.data, element.size, &condition) ? form_check(&form, &condition, why) : MACHINE_DONE;
 }
 
+/* Returns the error for a delete that does not say clearly what to delete, or NULL. */
+static const char *check_deletion(const struct operation *operation) {
+    if (!operation_is(operation, "delete") || !operation_has(operation, OPERATION_PREFIX) ||
+        operation_is_set(operation, OPERATION_KEY) != operation_is_set(operation, OPERATION_PREFIX)) {
+        return NULL;
+    }
+#define DELETE_FORMS "{\"op\":\"delete\",\"key\":\"k\"} or {\"op\":\"delete\",\"prefix\":\"p\"}"
+    return operation_is_set(operation, OPERATION_KEY) ? "delete takes \"key\" or \"prefix\", not both. Use " DELETE_FORMS
+                                                      : "delete needs a string in \"key\" or \"prefix\". Use " DELETE_FORMS;
+}
+
 /* Checks a command that is not a txn. */
 static enum machine_verdict check_single(const struct hashmap_kind *kind, const struct operation *operation,
                                          struct machine_output why) {
+    const char *error = check_deletion(operation);
+    if (error != NULL) {
+        return operation_refuse(why, error);
+    }
     if (form_check(&kind->form, operation, why) == MACHINE_REFUSED) {
         return MACHINE_REFUSED;
     }
@@ -316,12 +350,28 @@ static uint32_t raise_to_branch(const struct hashmap_kind *kinds, struct json_sp
     return level;
 }
 
+static uint32_t raise_to_conditions(struct json_span txn, uint32_t level) {
+    struct json_span conditions;
+    if (level >= MACHINE_LEVEL_EVENTS || !json_member(txn, "if", &conditions) || json_type(conditions) != JSON_ARRAY) {
+        return level;
+    }
+    struct json_cursor cursor = json_open(conditions);
+    for (struct json_span element, modified; json_next_element(&cursor, &element);) {
+        if (json_member(element, "modified", &modified) && is_index_array(modified)) {
+            return MACHINE_LEVEL_EVENTS;
+        }
+    }
+    return level;
+}
+
 uint32_t hashmap_level(const struct hashmap_kind *kinds, struct json_span command) {
     const struct hashmap_kind *kind = find_kind_of(kinds, command);
     if (kind == NULL) {
         return 0;
     }
-    return hashmap_is_txn(kind)
-               ? raise_to_branch(kinds, command, "else", raise_to_branch(kinds, command, "then", kind->level))
-               : kind->level;
+    if (!hashmap_is_txn(kind)) {
+        return kind->level;
+    }
+    return raise_to_conditions(
+        command, raise_to_branch(kinds, command, "else", raise_to_branch(kinds, command, "then", kind->level)));
 }

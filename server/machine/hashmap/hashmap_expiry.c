@@ -70,3 +70,19 @@ void hashmap_expiry_remove(struct hashmap_expiry *queue, const struct pair *pair
         sift_down(queue, at, last);
     }
 }
+
+void hashmap_expiry_mark(struct hashmap_expiry *queue, const struct pair *pair) {
+    size_t at = ttl_head_of(pair)->position;
+    assert(at < queue->count);
+    queue->heap[at].pair = NULL;
+}
+
+void hashmap_expiry_sweep(struct hashmap_expiry *queue) {
+    size_t count = queue->count;
+    queue->count = 0;
+    for (size_t at = 0; at < count; at++) {
+        if (queue->heap[at].pair != NULL) {
+            sift_up(queue, queue->count++, queue->heap[at]);
+        }
+    }
+}

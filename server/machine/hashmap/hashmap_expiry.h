@@ -34,4 +34,8 @@ void hashmap_expiry_clear(struct hashmap_expiry *queue);
 void hashmap_expiry_add(struct hashmap_expiry *queue, struct pair *pair);
 void hashmap_expiry_remove(struct hashmap_expiry *queue, const struct pair *pair);
 
+/* Removes many pairs in linear time: mark each, then sweep once. No other function may be called in between. */
+void hashmap_expiry_mark(struct hashmap_expiry *queue, const struct pair *pair);
+void hashmap_expiry_sweep(struct hashmap_expiry *queue);
+
 #endif

@@ -41,6 +41,12 @@ struct pair *hashmap_pair(const struct hashmap *map, const char *key, size_t key
 
 /* -- Changes -- */
 
+enum {
+    FREED_AT_ONCE_NODES = 256, /* Of a deletion by prefix: a few thousand keys. */
+    PUT_BYTES_PER_NODE = 1024, /* A put frees one node of garbage, and one more for so many bytes. */
+    SWEEP_DIVISOR = 8          /* A deletion of this part of the expiry queue rebuilds it. */
+};
+
 /* One change of a key, for undo. A pair is NULL if the key did not exist at that point. */
 struct hashmap_step {
     struct pair *before; /* The step holds one reference to each pair. */
@@ -54,7 +60,7 @@ static void report_change(const struct hashmap *map, const struct pair *before, 
     const struct pair *pair = after != NULL ? after : before;
     struct key_change change = {.kind = after != NULL ? KEY_CHANGE_PUT : KEY_CHANGE_DELETE,
                                 .key = {pair->bytes, pair->key_size},
-                                .modified = hashmap_modified(&map->now, pair),
+                                .modified = after != NULL ? hashmap_modified(&map->now, after) : 0,
                                 .replaced_bytes = before != NULL ? before->key_size + before->value_size : 0};
     if (before != NULL && after != NULL && hashmap_modified(&map->now, before) == change.modified &&
         before->value_size == after->value_size && memcmp(before->bytes, after->bytes, change.replaced_bytes) == 0) {
@@ -83,6 +89,7 @@ static void record_change(struct hashmap *map, struct pair *before, struct pair 
 }
 
 struct pair *hashmap_put(struct hashmap *map, struct pair *pair_take) {
+    cow_garbage_collect(&map->garbage, 1 + pair_take->value_size / PUT_BYTES_PER_NODE);
     struct pair *before = cow_tree_put(&map->now.tree, pair_take);
     if (before != NULL && has_ttl(before)) {
         hashmap_expiry_remove(&map->dues, before);
@@ -112,15 +119,26 @@ uint64_t hashmap_take_prefix(struct hashmap *map, struct json_span prefix) {
     if (count == 0) {
         return 0;
     }
+    bool sweeps = count > map->dues.count / SWEEP_DIVISOR;
+    bool any_ttl = false;
+    hashmap_changes_expect(&map->news, map->index, count);
     struct cow_cursor cursor = cow_cursor_seek(tree, prefix.data, prefix.size, false);
     for (uint64_t i = 0; i < count; i++) {
         struct pair *pair = (struct pair *)(uintptr_t)cow_cursor_next(&cursor); /* An undo step takes a reference. */
         if (has_ttl(pair)) {
-            hashmap_expiry_remove(&map->dues, pair);
+            (sweeps ? hashmap_expiry_mark : hashmap_expiry_remove)(&map->dues, pair);
+            any_ttl = true;
         }
         record_change(map, pair, NULL);
     }
+    if (sweeps && any_ttl) {
+        hashmap_expiry_sweep(&map->dues);
+    }
+    /* Freeing scattered pairs takes longer than all the rest. The old tree keeps them until later writes free it. */
+    struct cow_tree old = cow_tree_share(tree);
     cow_tree_remove_run(tree, cow_tree_count_below(tree, prefix.data, prefix.size), count);
+    cow_garbage_add(&map->garbage, &old);
+    cow_garbage_collect(&map->garbage, FREED_AT_ONCE_NODES);
     return count;
 }
 

@@ -137,6 +137,55 @@ START_TEST(delete_and_count_cover_exactly_the_prefix) {
 }
 END_TEST
 
+START_TEST(a_large_deletion_leaves_the_freeing_to_later_writes) {
+    enum { KEYS = 20000, KEPT = KEYS / 100 };
+    struct driver map = create_map();
+    const struct hashmap *state = map.state;
+    char command[128];
+    for (int i = 0; i < KEYS; i++) {
+        (void)snprintf(command, sizeof command, "{\"op\":\"set\",\"key\":\"%c%d\",\"value\":1,\"ttl_ms\":%d}",
+                       i % 100 == 0 ? 'q' : 'p', i, 1 + i * 7919 % KEYS);
+        driver_apply(&map, command);
+    }
+    uint64_t before = map.index;
+    ck_assert_str_eq(driver_apply(&map, DELETE("p")), "{\"deleted\":19800}");
+    ck_assert(state->garbage.count > 0 && state->news.total == KEYS);
+    ck_assert(map.machine->may_have_changed(map.state, GET("p1"), strlen(GET("p1")), before));
+    ck_assert(!map.machine->may_have_changed(map.state, GET("p1"), strlen(GET("p1")), map.index));
+    for (uint64_t i = 0; i < KEPT; i++) { /* The other keys expire in their order. */
+        ck_assert_uint_eq(map.machine->due(map.state), 1 + i * 100);
+        driver_advance(&map, 1 + i * 100);
+        driver_expire(&map);
+    }
+    ck_assert(map.machine->size(map.state) == 0 && state->garbage.count == 0);
+    driver_destroy(&map);
+}
+END_TEST
+
+/* Below level 3 the member is a note, as it is for released nodes. */
+START_TEST(a_quiet_delete_omits_the_value_from_level_3_on) {
+    static const char quiet[] = "{\"op\":\"delete\",\"key\":\"k\",\"quiet\":true}";
+    struct driver map = driver_create(machine_hashmap());
+    map.machine->raise(map.state, (uint32_t)_i, ++map.index);
+    driver_apply(&map, PUT("k", "1"));
+    ck_assert_str_eq(driver_apply(&map, quiet), _i == 3 ? "{\"deleted\":true}" : "{\"deleted\":true,\"previous\":1}");
+    ck_assert_uint_eq(find_level(quiet), 0);
+    driver_destroy(&map);
+}
+END_TEST
+
+START_TEST(an_unclear_delete_is_explained) {
+    struct driver map = create_map();
+    const char *text =
+        _i == 0 ? "{\"op\":\"delete\",\"prefix\":\"k\",\"key\":\"a\"}" : "{\"op\":\"delete\",\"prefix\":null}";
+    ck_assert_int_eq(map.machine->check(text, strlen(text), bytes_output(&map.why)), MACHINE_REFUSED);
+    ck_assert_ptr_nonnull(strstr(map.why.data, _i == 0 ? "not both" : "needs a string in \"key\" or \"prefix\""));
+    (void)map.machine->apply(map.state, ++map.index, text, strlen(text), bytes_output(&map.result));
+    ck_assert_str_eq(map.result.data, _i == 0 ? "{\"deleted\":false}" : "\"key\" is missing: it must be a string");
+    driver_destroy(&map);
+}
+END_TEST
+
 /* 0.2.0 ignores "prefix" beside "key", and its logs may have both. */
 START_TEST(a_key_wins_over_a_prefix_in_the_log) {
     static const char both[] = "{\"op\":\"delete\",\"prefix\":\"p\",\"key\":\"p1\"}";
@@ -155,6 +204,8 @@ END_TEST
 START_TEST(the_new_commands_need_level_3) {
     ck_assert_uint_eq(find_level(ADD("n", "1")), 3);
     ck_assert_uint_eq(find_level(DELETE("p")), 3);
+    ck_assert_uint_eq(find_level("{\"op\":\"txn\",\"if\":[{\"key\":\"k\",\"modified\":[1,2]}],\"then\":[]}"), 3);
+    ck_assert_uint_eq(find_level("{\"op\":\"txn\",\"if\":[{\"key\":\"k\",\"modified\":1}],\"then\":[]}"), 1);
     ck_assert_uint_eq(find_level("{\"op\":\"delete\",\"key\":null,\"pr\\u0065fix\":\"p\"}"), 3);
     ck_assert_uint_eq(find_level("{\"op\":\"txn\",\"else\":[" DELETE("p") "]}"), 3);
 }
@@ -167,6 +218,9 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, a_rejected_add_undoes_its_txn);
     tcase_add_test(tcase, only_a_longer_counter_grows_the_state);
     tcase_add_test(tcase, delete_and_count_cover_exactly_the_prefix);
+    tcase_add_test(tcase, a_large_deletion_leaves_the_freeing_to_later_writes);
+    tcase_add_loop_test(tcase, a_quiet_delete_omits_the_value_from_level_3_on, 0, 4);
+    tcase_add_loop_test(tcase, an_unclear_delete_is_explained, 0, 2);
     tcase_add_test(tcase, a_key_wins_over_a_prefix_in_the_log);
     tcase_add_test(tcase, the_new_commands_need_level_3);
 }
