@@ -263,6 +263,7 @@ static bool start_api(struct reactor *reactor, uint64_t now_ms, struct storage_m
         .idle_timeout_ms = options->idle_timeout_ms,
         .machine_name = options->machine->name,
         .machine_keys = options->machine->keys,
+        .key_source = machine_key_source(options->machine),
         .extension_api = options->machine == machine_etcd() ? &gateway_api : NULL,
         .started_ms = now_ms,
     };

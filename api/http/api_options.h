@@ -47,6 +47,7 @@ struct api_options {
     /* The function `keys` of the state machine; NULL: it has none. */
     bool (*machine_keys)(const char *request, size_t size, bool is_query, struct machine_keys_output output);
     bool audit_writes;                         /* --audit-writes. */
+    const struct key_source *key_source;       /* The keys of a built-in state machine; NULL: it has none. */
     const struct extension_api *extension_api; /* The state machine's own routes (api/http/extension_api.h); NULL: none. */
     uint64_t started_ms;
 };

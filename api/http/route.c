@@ -96,7 +96,7 @@ bool route_is_v1(const char *path, size_t size) {
 }
 
 bool route_has_key(const char *path, size_t size) {
-    return has_prefix(path, size, ROUTE_KEY_PREFIX);
+    return has_prefix(path, size, ROUTE_KEY_PREFIX) || equals(path, size, ROUTE_KEY_ROOT);
 }
 
 bool route_is_health(const char *path, size_t size) {

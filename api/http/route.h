@@ -38,8 +38,9 @@ struct route {
     enum message_kind kind; /* Below /raft/v1/. */
 };
 
-/* The path of the routes for keys. It matches every path that starts with ROUTE_KEY_PREFIX. */
-#define ROUTE_KEY_PREFIX "/v1/kv/"
+/* The path of the routes for keys. It matches every path that starts with ROUTE_KEY_PREFIX, and ROUTE_KEY_ROOT. */
+#define ROUTE_KEY_ROOT   "/v1/kv"
+#define ROUTE_KEY_PREFIX ROUTE_KEY_ROOT "/"
 #define ROUTE_KEY        ROUTE_KEY_PREFIX "{key}"
 
 enum { ROUTE_ALLOW_SIZE = 32 };

@@ -95,9 +95,8 @@ static const struct parameter {
     {"watch", FOR(GET), read_watch, FLAG},
     {"meta", FOR(GET), read_meta, FLAG},
     {"ttl", FOR(PUT), read_ttl, "be a duration such as 500ms, 30s, 5m, 12h or 7d, above zero and at most 100 years"},
-    {"after", FOR(GET), read_after, "be a key of at most 4096 bytes, and excludes after_base64"},
-    {"after_base64", FOR(GET), read_after_base64,
-     "be a key of at most 4096 bytes in base64, with %2B for +, and excludes after"},
+    {"after", FOR(GET), read_after, "be a key, and excludes after_base64"},
+    {"after_base64", FOR(GET), read_after_base64, "be a key in base64, with %2B for +, and excludes after"},
 };
 enum { PARAMETER_COUNT = sizeof parameters / sizeof parameters[0] };
 
@@ -176,36 +175,6 @@ static bool read_parameters(enum kv_method method, const struct target *target, 
     return true;
 }
 
-/* -- Conditions -- */
-
-static bool read_if_match(const struct head_value *field, struct kv_call *call) {
-    const struct json_span tag = {field->text, field->size};
-    call->condition = equals(tag, "*") ? KV_IF_PRESENT : KV_IF_MODIFIED;
-    return field->count == 1 &&
-           (call->condition == KV_IF_PRESENT ||
-            (tag.size > 2 && tag.data[0] == '"' && tag.data[tag.size - 1] == '"' &&
-             json_number_uint64((struct json_span){tag.data + 1, tag.size - 2}, INT64_MAX, &call->modified)));
-}
-
-/* Rejects every condition that it does not understand: the client relies on it. */
-static bool read_condition(const struct head *head, struct kv_call *call, struct problem *out_problem) {
-    const struct head_value *none_match = &head->if_none_match;
-    if (head->if_match.count > 0 && none_match->count > 0) {
-        return reject(out_problem, "send either If-Match or If-None-Match, not both");
-    }
-    if (head->if_match.count > 0) {
-        return read_if_match(&head->if_match, call) ||
-               reject(out_problem, "If-Match must be * or one ETag of the key, with its quotes and without W/. In a "
-                                   "shell: -H 'If-Match: \"7\"'");
-    }
-    if (none_match->count > 0) {
-        call->condition = KV_IF_ABSENT;
-        return (none_match->count == 1 && equals((struct json_span){none_match->text, none_match->size}, "*")) ||
-               reject(out_problem, "If-None-Match of a PUT or DELETE must be *; to compare an ETag, use If-Match");
-    }
-    return true;
-}
-
 /* -- The whole request -- */
 
 /* Returns the reason why the parts of the request do not fit together, or NULL. */
@@ -221,8 +190,11 @@ static const char *find_conflict(enum kv_method method, const struct target *tar
     if (call->all && !call->prefix) {
         return "the parameter all needs the parameter prefix";
     }
-    if (call->prefix && call->condition != KV_ALWAYS) {
+    if (method == KV_DELETE && call->prefix && call->condition.kind != KV_ALWAYS) {
         return "If-Match and If-None-Match apply to one key, not to a deletion by prefix";
+    }
+    if (call->condition.kind != KV_ALWAYS && (call->watch || target_has(target, "wait"))) {
+        return "If-Match does not apply to watch or wait; to wait for a change, use If-None-Match";
     }
     if (call->watch && (pages || target_has(target, "wait"))) {
         return "a watch streams all keys and does not end, so it takes no limit, after or wait";
@@ -233,15 +205,19 @@ static const char *find_conflict(enum kv_method method, const struct target *tar
     return pages && !call->prefix ? "the parameters limit and after need the parameter prefix" : NULL;
 }
 
+struct json_span kv_call_key(const struct target *target) {
+    size_t skipped = target->path_size < strlen(ROUTE_KEY_PREFIX) ? target->path_size : strlen(ROUTE_KEY_PREFIX);
+    return (struct json_span){target->path + skipped, target->path_size - skipped};
+}
+
 bool kv_call_parse(enum kv_method method, const struct target *target, unsigned known, const struct head *head,
                    struct kv_call *out_call, struct problem *out_problem) {
-    const size_t skipped = strlen(ROUTE_KEY_PREFIX);
     memset(out_call, 0, offsetof(struct kv_call, after));
-    out_call->key = (struct json_span){target->path + skipped, target->path_size - skipped};
-    if (!read_parameters(method, target, known, out_call, out_problem) ||
-        (method != KV_GET && !read_condition(head, out_call, out_problem))) {
+    out_call->key = kv_call_key(target);
+    if (!read_parameters(method, target, known, out_call, out_problem)) {
         return false;
     }
-    const char *conflict = find_conflict(method, target, out_call);
+    const char *invalid = kv_condition_parse(head, method != KV_GET, &out_call->condition);
+    const char *conflict = invalid != NULL ? invalid : find_conflict(method, target, out_call);
     return conflict == NULL || reject(out_problem, conflict);
 }

@@ -22,6 +22,7 @@ struct kv_scratch {
 struct kv_dialect {
     const char *machine_name;
     bool is_json; /* Keys are text, and values are JSON. Otherwise both are any bytes. */
+    size_t key_size_max;
 
     /* `value` is JSON if `value_is_json` is set, which requires `is_json`. */
     void (*write_put)(const struct kv_call *call, struct json_span value, bool value_is_json, struct json_writer *writer);

@@ -4,40 +4,58 @@
 #include "server/base/memory.h"
 #include "server/machine/etcd/codec/base64.h"
 #include "server/machine/etcd/request.h"
+#include "server/machine/etcd/txn_check.h"
 
 #include <assert.h>
 
 /* -- Commands -- */
 
-/* Returns the comparison for the condition of a call. A missing key has the mod_revision 0. */
-static struct etcd_compare make_compare(const struct kv_call *call) {
+/* The condition of a call. A txn can only require that all comparisons hold, so "one of" becomes "not none of". */
+struct comparisons {
+    struct etcd_compare items[KV_CONDITION_TAGS_MAX];
+    size_t count;
+    bool negate; /* The call takes effect unless all of them hold. */
+};
+
+/* A missing key has the mod_revision 0. */
+static void translate_condition(const struct kv_call *call, struct comparisons *out) {
+    const struct kv_condition *condition = &call->condition;
     struct etcd_compare compare = {.key = call->key, .target = ETCD_MOD, .result = ETCD_EQUAL};
-    if (call->condition == KV_IF_PRESENT) {
-        compare.result = ETCD_GREATER;
-    } else if (call->condition == KV_IF_MODIFIED) {
-        compare.mod_revision = call->modified > 0 ? (int64_t)call->modified : -1; /* No key has the ETag "0". */
+    out->count = 0;
+    out->negate = condition->kind == KV_IF_ONE_OF && condition->count != 1;
+    if (condition->kind == KV_IF_PRESENT || condition->kind == KV_IF_ABSENT) {
+        compare.result = condition->kind == KV_IF_PRESENT ? ETCD_GREATER : ETCD_EQUAL;
+        out->items[out->count++] = compare;
+    } else if (condition->kind == KV_IF_NONE_OF || out->negate) {
+        compare.result = ETCD_NOT_EQUAL;
     }
-    return compare;
+    for (size_t i = 0; i < condition->count; i++) {
+        compare.mod_revision = (int64_t)condition->versions[i];
+        out->items[out->count++] = compare;
+    }
 }
 
 static void write_conditional(const struct kv_call *call, struct etcd_operation operation, struct json_writer *writer) {
-    struct etcd_compare compare = make_compare(call);
-    etcd_request_write(
-        &(struct etcd_request){.call = ETCD_CALL_TXN, .txn = {.compare = {&compare, 1}, .success = {&operation, 1}}},
-        writer);
+    struct comparisons comparisons;
+    translate_condition(call, &comparisons);
+    struct etcd_txn txn = {.compare = {comparisons.items, comparisons.count}};
+    *(comparisons.negate ? &txn.failure : &txn.success) = (struct etcd_list){&operation, 1};
+    etcd_request_write(&(struct etcd_request){.call = ETCD_CALL_TXN, .txn = txn}, writer);
 }
 
 static void write_put(const struct kv_call *call, struct json_span value, bool value_is_json, struct json_writer *writer) {
     (void)value_is_json;
     struct etcd_request request = {.call = ETCD_CALL_PUT, .put = {.key = call->key, .value = value}};
     if (call->ttl_ms > 0) {
-        struct etcd_compare compare = make_compare(call);
+        struct comparisons comparisons;
+        translate_condition(call, &comparisons);
         const struct etcd_expiring_put put = {.key = call->key,
                                               .value = value,
                                               .ttl_ms = (int64_t)call->ttl_ms,
-                                              .compare = {&compare, call->condition != KV_ALWAYS ? 1 : 0}};
+                                              .compare = {comparisons.items, comparisons.count},
+                                              .negate = comparisons.negate};
         etcd_request_write(&(struct etcd_request){.call = ETCD_CALL_PUT_EXPIRING, .expiring_put = put}, writer);
-    } else if (call->condition != KV_ALWAYS) {
+    } else if (call->condition.kind != KV_ALWAYS) {
         write_conditional(call, (struct etcd_operation){.put = &request.put}, writer);
     } else {
         etcd_request_write(&request, writer);
@@ -49,7 +67,7 @@ static void write_delete(const struct kv_call *call, struct json_writer *writer)
     if (call->prefix) {
         etcd_request_write(&(struct etcd_request){.call = ETCD_CALL_DELETE_PREFIX, .prefix_deletion.prefix = call->key},
                            writer);
-    } else if (call->condition != KV_ALWAYS) {
+    } else if (call->condition.kind != KV_ALWAYS) {
         write_conditional(call, (struct etcd_operation){.delete_range = &request.delete_range}, writer);
     } else {
         etcd_request_write(&request, writer);
@@ -82,13 +100,16 @@ static bool find_first(struct json_span object, const char *name, struct json_sp
 static struct kv_change read_change(struct json_span result, uint64_t index, bool conditional) {
     (void)index;
     struct kv_change change = {0};
-    struct json_span member;
+    struct json_span header;
+    struct json_span response;
+    bool in_txn = find_first(result, "responses", &response);                       /* The other branch is empty. */
+    bool has_run = !conditional || in_txn || read_number_member(result, "ID") != 0; /* putexpiring returns its lease. */
     /* None of these commands can return etcd's errors: they name no lease or revision, and request no previous value. */
-    change.succeeded = json_member(result, "header", &member) && (!conditional || json_member_true(result, "succeeded"));
+    change.succeeded = has_run && json_member(result, "header", &header);
     if (change.succeeded) {
-        change.modified = read_number_member(member, "revision");
-        bool in_txn = find_first(result, "responses", &member) && json_member(member, "response_delete_range", &member);
-        change.deleted = read_number_member(in_txn ? member : result, "deleted");
+        change.modified = read_number_member(header, "revision");
+        bool is_nested = in_txn && json_member(response, "response_delete_range", &response);
+        change.deleted = read_number_member(is_nested ? response : result, "deleted");
     }
     return change;
 }
@@ -142,6 +163,7 @@ static bool read_get(struct json_span result, struct kv_scratch *scratch, struct
 
 const struct kv_dialect kv_dialect_etcd = {
     .machine_name = "etcd",
+    .key_size_max = ETCD_KEY_SIZE_MAX,
     .write_put = write_put,
     .write_delete = write_delete,
     .read_change = read_change,

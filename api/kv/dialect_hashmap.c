@@ -13,10 +13,24 @@ static void begin_operation(const char *op, const char *name, struct json_span k
 
 /* -- Commands -- */
 
+static void write_versions(const struct kv_condition *condition, struct json_writer *writer) {
+    json_write_name(writer, "modified");
+    if (condition->count <= 1) { /* An array needs feature level 3. No key has the version 0. */
+        json_write_uint64(writer, condition->count == 1 ? condition->versions[0] : 0);
+        return;
+    }
+    json_write_array_begin(writer);
+    for (size_t i = 0; i < condition->count; i++) {
+        json_write_uint64(writer, condition->versions[i]);
+    }
+    json_write_array_end(writer);
+}
+
 /* Opens a txn if the call has a condition. The "if" of `set` would return the whole value on failure, and a result that
  * large is not kept for retries. */
 static void begin_condition(const struct kv_call *call, struct json_writer *writer) {
-    if (call->condition == KV_ALWAYS) {
+    enum kv_condition_kind kind = call->condition.kind;
+    if (kind == KV_ALWAYS) {
         return;
     }
     json_write_object_begin(writer);
@@ -25,20 +39,20 @@ static void begin_condition(const struct kv_call *call, struct json_writer *writ
     json_write_array_begin(writer);
     json_write_object_begin(writer);
     kv_write_key(writer, call->key, true);
-    if (call->condition == KV_IF_MODIFIED) {
-        json_write_member_uint64(writer, "modified", call->modified);
+    if (kind == KV_IF_ONE_OF || kind == KV_IF_NONE_OF) {
+        write_versions(&call->condition, writer);
     } else {
-        json_write_member_bool(writer, "absent", call->condition == KV_IF_ABSENT);
+        json_write_member_bool(writer, "absent", kind == KV_IF_ABSENT);
     }
     json_write_object_end(writer);
     json_write_array_end(writer);
-    json_write_name(writer, "then");
+    json_write_name(writer, kind == KV_IF_NONE_OF ? "else" : "then");
     json_write_array_begin(writer);
 }
 
 static void end_command(const struct kv_call *call, struct json_writer *writer) {
     json_write_object_end(writer);
-    if (call->condition != KV_ALWAYS) {
+    if (call->condition.kind != KV_ALWAYS) {
         json_write_array_end(writer);
         json_write_object_end(writer);
     }
@@ -62,6 +76,9 @@ static void write_put(const struct kv_call *call, struct json_span value, bool v
 static void write_delete(const struct kv_call *call, struct json_writer *writer) {
     begin_condition(call, writer);
     begin_operation("delete", call->prefix ? "prefix" : "key", call->key, writer);
+    if (!call->prefix) {
+        json_write_member_bool(writer, "quiet", true); /* The old value would be kept for retries. */
+    }
     end_command(call, writer);
 }
 
@@ -70,7 +87,7 @@ static struct kv_change read_change(struct json_span result, uint64_t index, boo
     struct json_span member;
     if (conditional && json_member(result, "results", &member)) {
         struct json_cursor results = json_open(member);
-        change.succeeded = json_next_element(&results, &result); /* The txn has no "else". */
+        change.succeeded = json_next_element(&results, &result); /* The other branch is empty. */
     }
     if (change.succeeded && json_member(result, "deleted", &member) &&
         !json_number_uint64(member, UINT64_MAX, &change.deleted)) {
@@ -122,6 +139,7 @@ static bool read_get(struct json_span result, struct kv_scratch *scratch, struct
 const struct kv_dialect kv_dialect_hashmap = {
     .machine_name = "hashmap",
     .is_json = true,
+    .key_size_max = PAIR_KEY_SIZE_MAX,
     .write_put = write_put,
     .write_delete = write_delete,
     .read_change = read_change,

@@ -12,9 +12,6 @@ struct kv_entry {
     bool is_json;      /* The key and the value are `hashmap`'s: text and JSON. Otherwise both are any bytes. */
 };
 
-/* Returns true if the bytes are valid UTF-8. */
-bool kv_is_utf8(struct json_span bytes);
-
 enum { KV_ETAG_SIZE = sizeof "\"18446744073709551615\"" };
 /* Writes the ETag of a key: the number of its last change, in quotes. */
 void kv_write_etag(uint64_t modified, char out_etag[KV_ETAG_SIZE]);

@@ -4,16 +4,17 @@
 #include "api/kv/read.h"
 #include "api/kv/stream.h"
 #include "api/kv/write.h"
+#include "server/json/utf8.h"
 
 /* Returns false with a problem if the state machine cannot have such a key. */
 static bool check_key(const struct kv_dialect *dialect, struct json_span key, const char *name,
                       struct problem *out_problem) {
-    if (key.size > PAIR_KEY_SIZE_MAX) {
-        problem_set(out_problem, PROBLEM_INVALID_COMMAND, false, "%s must be at most %d bytes long, but has %zu", name,
-                    PAIR_KEY_SIZE_MAX, key.size);
+    if (key.size > dialect->key_size_max) {
+        problem_set(out_problem, PROBLEM_INVALID_COMMAND, false, "%s must be at most %zu bytes long, but has %zu", name,
+                    dialect->key_size_max, key.size);
         return false;
     }
-    if (dialect->is_json && !kv_is_utf8(key)) {
+    if (dialect->is_json && !json_is_utf8(key)) {
         problem_set(out_problem, PROBLEM_BAD_REQUEST, false,
                     "%s is not UTF-8; encode it, for example as base64, or use --machine etcd, which takes any bytes",
                     name);

@@ -2,6 +2,9 @@
 
 #include "api/http/answer.h"
 #include "api/routes/query.h"
+#include "server/json/utf8.h"
+#include "server/machine/btree/cow_tree.h"
+#include "server/machine/key_source.h"
 
 #include <stdlib.h>
 
@@ -13,13 +16,27 @@ struct representation {
     struct json_writer body;
     const char *content_type;
     struct query_version version;
+    bool mismatch; /* If-Match does not hold. The version is then `missing`. */
 };
 
 static const struct kv_dialect *dialect_of(const struct request *request) {
     return kv_dialect_find(request->api->options.machine_name);
 }
 
+static void check_match(const struct request *request, uint64_t version, struct representation *response) {
+    response->mismatch = !kv_condition_allows_read(&request->head, version);
+    response->version.missing = response->mismatch;
+}
+
 static void send_representation(struct request *request, struct representation *response, raft_index index) {
+    if (response->mismatch) {
+        struct problem problem;
+        json_writer_discard(&response->body);
+        problem_set(&problem, PROBLEM_CONDITION_FAILED, false, "the ETag is %s, which does not satisfy If-Match",
+                    response->version.etag);
+        answer_problem_at(request, &problem, index, query_consistency_name(request->parameters.consistency));
+        return;
+    }
     struct answer whole = {.status = MHD_HTTP_OK,
                            .content_type = response->content_type,
                            .index = index,
@@ -35,8 +52,8 @@ static void send_representation(struct request *request, struct representation *
 static bool write_text(struct json_span string, struct json_writer *body) {
     json_writer_reserve(body, string.size);
     const struct json_span text = {body->data, json_string_decode(string, body->data)};
-    bool has_escapes = text.size != string.size - 2;
-    if (has_escapes && !kv_is_utf8(text)) {
+    bool may_have_surrogate = text.size != string.size - 2 && memchr(text.data, 0xED, text.size) != NULL;
+    if (may_have_surrogate && !json_is_utf8(text)) {
         return false;
     }
     body->size = text.size;
@@ -51,14 +68,33 @@ static const char *write_value(const struct request *request, const struct kv_en
         return text;
     }
     json_write_bytes(body, entry->value.data, entry->value.size);
-    return entry->is_json ? ANSWER_JSON : kv_is_utf8(entry->value) ? text : "application/octet-stream";
+    return entry->is_json ? ANSWER_JSON : json_is_utf8(entry->value) ? text : "application/octet-stream";
+}
+
+/* Reads the key from the state or from the result. Returns false if it does not exist. */
+static bool find_entry(const struct request *request, const struct node_query_result *result, struct kv_scratch *scratch,
+                       struct kv_entry *out_entry) {
+    const struct query_format *format = request->format;
+    const struct kv_dialect *dialect = dialect_of(request);
+    if (!format->reads_state) {
+        return result->result.size > 0 && dialect->read_get(result->result, scratch, out_entry);
+    }
+    const struct key_source *source = request->api->options.key_source;
+    const void *state = node_machine_state(request->api->node);
+    const struct json_span key = kv_call_key(&request->target);
+    const struct pair *pair = cow_tree_get(source->tree(state), key.data, key.size);
+    if (pair != NULL) {
+        const struct key_entry entry = source->decode(state, pair);
+        *out_entry = (struct kv_entry){.value = entry.value, .modified = entry.modified, .is_json = dialect->is_json};
+    }
+    return pair != NULL;
 }
 
 static struct representation represent_key(const struct request *request, const struct node_query_result *result) {
     struct representation response = {0};
     struct kv_scratch scratch = {0};
     struct kv_entry entry;
-    if (result->result.size == 0 || !dialect_of(request)->read_get(result->result, &scratch, &entry)) {
+    if (!find_entry(request, result, &scratch, &entry)) {
         response.version.missing = true;
         kv_write_etag(0, response.version.etag); /* So that a client can wait for the key to appear. */
     } else {
@@ -69,6 +105,7 @@ static struct representation represent_key(const struct request *request, const 
         } else { /* Below feature level 1, `hashmap` does not record changes. */
             query_write_etag(entry.value, response.version.etag);
         }
+        check_match(request, entry.modified, &response);
     }
     free(scratch.data);
     return response;
@@ -83,7 +120,7 @@ static struct query_version describe_key(const struct request *request, const st
 static void respond_with_key(struct request *request, const struct node_query_result *result) {
     struct representation response = represent_key(request, result);
     struct problem problem;
-    if (!response.version.missing) {
+    if (!response.version.missing || response.mismatch) {
         send_representation(request, &response, result->index);
         return;
     }
@@ -129,6 +166,7 @@ static struct representation represent_list(const struct request *request, const
     const struct json_span page = {body->data + page_begin, body->size - page_begin};
     query_write_etag(page, response.version.etag);
     response.version.size = strlen("{\"index\":") + page.size;
+    check_match(request, 0, &response);
     return response;
 }
 
@@ -145,6 +183,9 @@ static void respond_with_list(struct request *request, const struct node_query_r
 
 void kv_read(struct request *request, const struct kv_dialect *dialect, const struct kv_call *call) {
     static const struct query_format key_format = {.describe = describe_key, .respond = respond_with_key};
+    /* The result of a query would encode the value, only for this file to decode it again. */
+    static const struct query_format state_format = {
+        .describe = describe_key, .respond = respond_with_key, .reads_state = true};
     static const struct query_format list_format = {.describe = describe_list, .respond = respond_with_list};
     struct json_writer writer = {0};
     if (call->prefix) {
@@ -154,5 +195,7 @@ void kv_read(struct request *request, const struct kv_dialect *dialect, const st
     }
     size_t size;
     char *text = json_writer_take(&writer, &size);
-    query_run(request, buffer_take(text, size), (struct json_span){text, size}, call->prefix ? &list_format : &key_format);
+    bool reads_state = request->api->options.key_source != NULL && !query_waits(request);
+    const struct query_format *format = call->prefix ? &list_format : reads_state ? &state_format : &key_format;
+    query_run(request, buffer_take(text, size), (struct json_span){text, size}, format);
 }

@@ -5,6 +5,7 @@
 #include <string.h>
 
 static const char hex_digits[16] = "0123456789abcdef";
+static const char base64url[64] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
 static const char copy_letters[] = {
     [KEY_COPY_UNKNOWN] = 'u', [KEY_COPY_EMPTY] = 'e', [KEY_COPY_PARTIAL] = 'p', [KEY_COPY_WHOLE] = 'w'};
 
@@ -26,16 +27,32 @@ static void write_number(struct json_writer *writer, uint64_t number) {
     json_write_bytes(writer, first, (size_t)(text + sizeof text - first));
 }
 
+/* Encodes bytes in base64url without padding. Returns the number of letters. */
+static size_t encode_key(const char *bytes, size_t size, char *out) {
+    size_t count = 0;
+    unsigned bits = 0;
+    unsigned pending = 0;
+    for (size_t i = 0; i < size; i++) {
+        bits = (bits & 0xFF) << 8 | (unsigned char)bytes[i];
+        for (pending += 8; pending >= 6; pending -= 6) {
+            out[count++] = base64url[bits >> (pending - 6) & 63];
+        }
+    }
+    if (pending > 0) {
+        out[count++] = base64url[bits << (6 - pending) & 63];
+    }
+    return count;
+}
+
 void kv_stream_id_write(struct json_writer *writer, const struct kv_stream_scope *scope,
                         const struct key_position *position) {
-    char tail[2 + 2 * PAIR_KEY_SIZE_MAX];
+    char tail[2 + (4 * PAIR_KEY_SIZE_MAX + 2) / 3];
     size_t size = 0;
     tail[size++] = '-';
     tail[size++] = copy_letters[position->copy];
-    for (size_t i = scope->key.size; position->copy == KEY_COPY_PARTIAL && i < position->last_key.size; i++) {
-        unsigned char byte = (unsigned char)position->last_key.data[i];
-        tail[size++] = hex_digits[byte >> 4];
-        tail[size++] = hex_digits[byte & 15];
+    if (position->copy == KEY_COPY_PARTIAL && position->last_key.size > scope->key.size) {
+        size +=
+            encode_key(position->last_key.data + scope->key.size, position->last_key.size - scope->key.size, tail + size);
     }
     json_write_bytes(writer, scope->hash, KV_STREAM_SCOPE_DIGITS);
     write_number(writer, position->since);
@@ -59,19 +76,27 @@ static bool take_index(struct json_span *io_rest, raft_index *out_index) {
     return take_field(io_rest, &field) && field.size > 0 && json_number_uint64(field, RAFT_NUMBER_MAX, out_index);
 }
 
-/* Returns the value of a hexadecimal digit, or -1. */
-static int hex_value(char digit) {
-    const char *found = memchr(hex_digits, digit, sizeof hex_digits);
-    return found != NULL ? (int)(found - hex_digits) : -1;
-}
-
-static bool is_hex(struct json_span text) {
+static bool consists_of(struct json_span text, const char *letters, size_t count) {
     for (size_t i = 0; i < text.size; i++) {
-        if (hex_value(text.data[i]) < 0) {
+        if (memchr(letters, text.data[i], count) == NULL) {
             return false;
         }
     }
-    return text.size % 2 == 0;
+    return true;
+}
+
+/* Decodes letters of base64url. */
+static void decode_key(struct json_span text, char *out) {
+    unsigned bits = 0;
+    unsigned pending = 0;
+    for (size_t i = 0; i < text.size; i++) {
+        bits = (bits & 0xFF) << 6 | (unsigned)((const char *)memchr(base64url, text.data[i], sizeof base64url) - base64url);
+        pending += 6;
+        if (pending >= 8) {
+            pending -= 8;
+            *out++ = (char)(bits >> pending);
+        }
+    }
 }
 
 bool kv_stream_id_parse(struct json_span id, const struct kv_stream_scope *scope, struct key_position *out_position,
@@ -82,28 +107,27 @@ bool kv_stream_id_parse(struct json_span id, const struct kv_stream_scope *scope
     }
     struct key_position position = *out_position;
     struct json_span hash;
-    if (!take_field(&id, &hash) || hash.size != KV_STREAM_SCOPE_DIGITS || !is_hex(hash) ||
-        !take_index(&id, &position.since) || !take_index(&id, &position.seen) || position.since > position.seen ||
-        id.size == 0) {
+    if (!take_field(&id, &hash) || hash.size != KV_STREAM_SCOPE_DIGITS ||
+        !consists_of(hash, hex_digits, sizeof hex_digits) || !take_index(&id, &position.since) ||
+        !take_index(&id, &position.seen) || position.since > position.seen || id.size == 0) {
         return false;
     }
     const char *letter = memchr(copy_letters, id.data[0], sizeof copy_letters);
     const struct json_span suffix = {id.data + 1, id.size - 1};
-    if (letter == NULL || !is_hex(suffix) || (suffix.size > 0 && *letter != copy_letters[KEY_COPY_PARTIAL])) {
+    if (letter == NULL || !consists_of(suffix, base64url, sizeof base64url) || suffix.size % 4 == 1 ||
+        (suffix.size > 0 && *letter != copy_letters[KEY_COPY_PARTIAL])) {
         return false;
     }
     if (memcmp(hash.data, scope->hash, hash.size) != 0) {
         return true;
     }
     position.copy = (enum key_copy_state)(letter - copy_letters);
-    position.last_key = (struct json_span){out_key, scope->key.size + suffix.size / 2};
+    position.last_key = (struct json_span){out_key, scope->key.size + suffix.size * 3 / 4};
     if (position.last_key.size > PAIR_KEY_SIZE_MAX) {
         return false;
     }
     memcpy(out_key, scope->key.data, scope->key.size);
-    for (size_t i = 0; i < suffix.size; i += 2) {
-        out_key[scope->key.size + i / 2] = (char)(hex_value(suffix.data[i]) * 16 + hex_value(suffix.data[i + 1]));
-    }
+    decode_key(suffix, out_key + scope->key.size);
     *out_position = position;
     return true;
 }

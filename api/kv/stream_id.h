@@ -3,7 +3,7 @@
  *     SCOPE-SINCE-SEEN-COPY
  *
  * SCOPE is a hash of the cluster id and the watched key or prefix. COPY is "u" (unknown), "e" (empty), "w" (whole), or "p"
- * (partial) followed by the last key, without the prefix and in hexadecimal. */
+ * (partial) followed by the last key, without the prefix and in base64url. */
 #ifndef RAFTD_API_KV_STREAM_ID_H
 #define RAFTD_API_KV_STREAM_ID_H
 

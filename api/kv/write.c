@@ -2,6 +2,7 @@
 
 #include "api/http/answer.h"
 #include "api/routes/propose.h"
+#include "server/json/utf8.h"
 
 #include <inttypes.h>
 
@@ -15,12 +16,16 @@ enum {
 /* -- Responses -- */
 
 static void respond_condition_failed(struct request *request, raft_index index) {
-    const struct head_value *match = &request->head.if_match;
+    static const char *const reasons[] = {
+        [KV_IF_ONE_OF] = "the key does not have the ETag of If-Match: it has changed, or does not exist",
+        [KV_IF_NONE_OF] = "the key has an ETag that If-None-Match excludes",
+        [KV_IF_PRESENT] = "the key does not exist, but If-Match: * requires it",
+        [KV_IF_ABSENT] = "the key exists, but If-None-Match: * requires that it does not"};
+    struct kv_condition condition;
     struct problem problem;
+    (void)kv_condition_parse(&request->head, true, &condition);
     problem_set(&problem, PROBLEM_CONDITION_FAILED, false, "%s",
-                match->count == 0       ? "the key exists, but If-None-Match: * requires that it does not"
-                : match->text[0] == '*' ? "the key does not exist, but If-Match: * requires it"
-                                        : "the key does not have the ETag of If-Match: it has changed, or does not exist");
+                condition.kind != KV_ALWAYS ? reasons[condition.kind] : "the state machine did not run the command");
     answer_problem_at(request, &problem, index, NULL);
 }
 
@@ -112,7 +117,7 @@ static bool read_value(struct request *request, const struct kv_dialect *dialect
         answer_problem_with(request, &problem, "offset", offset);
         return false;
     }
-    if (dialect->is_json && !is_json && !kv_is_utf8(body)) {
+    if (dialect->is_json && !is_json && !json_is_utf8(body)) {
         reject_value(request, PROBLEM_BAD_REQUEST,
                      "the value is not UTF-8, and hashmap stores only text and JSON; encode it as base64, or use "
                      "--machine etcd, which stores any bytes");

@@ -16,11 +16,7 @@ static size_t measure_character(struct json_span key, size_t at) {
 }
 
 void key_text_write(struct json_writer *writer, const char *name, struct json_span key) {
-    size_t at = 0;
-    for (size_t length = 1; at < key.size && length > 0; at += length) {
-        length = measure_character(key, at);
-    }
-    if (at == key.size) {
+    if (json_is_utf8(key)) {
         json_write_name(writer, name);
         json_write_string(writer, key.size > 0 ? key.data : "", key.size);
     } else {

@@ -178,7 +178,9 @@ static void start_query(struct request *request, struct buffer *body, struct jso
         answer_problem(request, &problem);
         return;
     }
-    const struct node_query wanted = make_query(request, body, query);
+    const struct query_format *format = request->format;
+    const struct node_query wanted =
+        format->reads_state ? make_query(request, NULL, (struct json_span){0}) : make_query(request, body, query);
     request_wait(request, on_cancel, NULL);
     request->ticket = node_query(request->api->node, &wanted, on_query_done, request);
     buffer_release(body);
@@ -343,9 +345,13 @@ static void begin_wait(struct request *request, struct buffer *body, struct json
     buffer_release(body);
 }
 
+bool query_waits(const struct request *request) {
+    return request->parameters.poll_ms > 0 && request->head.if_none_match.count > 0;
+}
+
 void query_run(struct request *request, struct buffer *body, struct json_span query, const struct query_format *format) {
     request->format = format;
-    if (request->parameters.poll_ms > 0 && request->head.if_none_match.count > 0) {
+    if (query_waits(request)) {
         begin_wait(request, body, query);
     } else {
         start_query(request, body, query);

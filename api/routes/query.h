@@ -30,7 +30,13 @@ struct query_format {
     /* If the version is `missing`, `result` may have no bytes. */
     void (*respond)(struct request *request, const struct node_query_result *result);
     bool uses_hash; /* The functions read the hash of the result. Otherwise it may be zero. */
+    /* The functions read node_machine_state, and the result has no bytes. The query only serves to check permissions.
+     * Not for a request that waits. */
+    bool reads_state;
 };
+
+/* Returns true if a GET request waits for its result to change. */
+bool query_waits(const struct request *request);
 
 /* Runs the query of a GET request, with its parameters and If-None-Match, and responds to every failure. `query` lies in
  * `body`, of which the caller's reference is released. `format` must outlive the request. */

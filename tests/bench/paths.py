@@ -8,13 +8,15 @@ from servers import Raftd, load
 
 SECONDS = float(os.environ.get("BENCH_SECONDS") or 1)
 ROUNDS = int(os.environ.get("BENCH_ROUNDS") or 9)
+VALUE_BYTES = int(os.environ.get("BENCH_VALUE_BYTES") or 100)
 KEYS = 1000
 BASELINES = {"hashmap": [], "etcd": ["--wrapped"]}
 
 
 def measure_cpu_us(server: Raftd, options: list[str], reads: int, seconds: float) -> float:
     """Returns the CPU time of all nodes for each request."""
-    result = load(server, [server.leader()], *options, "--connections", 64, "--keys", KEYS, "--reads", reads, seconds=seconds)
+    result = load(server, [server.leader()], *options, "--connections", 64, "--keys", KEYS, "--reads", reads,
+                  "--value", VALUE_BYTES, seconds=seconds)
     assert result["failed"] + result["refused"] == 0, result
     return float(result["server_cpu_us_per_operation"])
 
@@ -23,7 +25,8 @@ def compare(machine: str, rounds: int, seconds: float) -> dict[str, list[tuple[f
     """Returns the CPU times of /v1/kv and of the baseline in each round, for PUT and for GET."""
     server = Raftd(flags=["--machine", machine]).start()
     try:
-        load(server, [server.leader()], "--paths", "--connections", 64, "--sequential", "--operations", KEYS, seconds=60)
+        load(server, [server.leader()], "--paths", "--connections", 64, "--sequential", "--operations", KEYS,
+             "--value", VALUE_BYTES, seconds=60)
         return {method: [(measure_cpu_us(server, ["--paths"], reads, seconds), measure_cpu_us(server, BASELINES[machine], reads, seconds))
                          for _ in range(rounds)] for method, reads in (("PUT", 0), ("GET", 100))}
     finally:

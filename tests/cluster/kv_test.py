@@ -45,6 +45,8 @@ class KeysTest(ClusterTest):
         value = b"\x01" * (1 << 20)  # Its command is larger than --max-command-bytes.
         self.assertEqual(self.write(self.first, "PUT", "large", value).status, 200)
         self.assertEqual(self.read(self.second, "large").body, value)
+        for node in (self.first, self.second):  # The result for the retry would be too large with the value.
+            self.assertEqual(self.write(node, "DELETE", "large").json()["deleted"], 1)
 
     def check_wait_and_expiry(self):
         with concurrent.futures.ThreadPoolExecutor() as pool:

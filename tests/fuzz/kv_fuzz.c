@@ -5,6 +5,7 @@
 #include "api/kv/dialect.h"
 
 #include "server/base/memory.h"
+#include "server/json/utf8.h"
 #include "server/machine/operation.h"
 #include "server/machine/registry.h"
 
@@ -59,13 +60,14 @@ static struct json_span run_request(struct subject *subject, bool is_query) {
 
 static struct kv_change run_command(struct subject *subject, const struct kv_call *call) {
     struct json_span result = run_request(subject, false);
-    return subject->dialect->read_change(result, subject->index, call->condition != KV_ALWAYS);
+    return subject->dialect->read_change(result, subject->index, call->condition.kind != KV_ALWAYS);
 }
 
 static void put_and_get(struct subject *subject, const struct kv_call *call, struct json_span value) {
     subject->dialect->write_put(call, value, false, &subject->request);
     const struct kv_change change = run_command(subject, call);
-    require(change.succeeded == (call->condition == KV_ALWAYS), "If-Match holds for a missing key, or a plain PUT fails");
+    require(change.succeeded == (call->condition.kind == KV_ALWAYS),
+            "If-Match holds for a missing key, or a plain PUT fails");
     struct kv_scratch scratch = {0};
     struct kv_entry entry;
     subject->dialect->write_get(call->key, &subject->request);
@@ -93,7 +95,7 @@ static void list_keys(struct subject *subject, const struct kv_call *call) {
 }
 
 static bool can_store(const struct subject *subject, struct json_span bytes) {
-    return !subject->dialect->is_json || kv_is_utf8(bytes);
+    return !subject->dialect->is_json || json_is_utf8(bytes);
 }
 
 static void run_calls(const struct machine *machine, const struct kv_dialect *dialect, const struct target *target,

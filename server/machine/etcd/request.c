@@ -147,6 +147,7 @@ static const struct etcd_field expiring_put_fields[] = {
     ETCD_FIELD(0, etcd_expiring_put, value, ETCD_BYTES),
     ETCD_FIELD(0, etcd_expiring_put, ttl_ms, ETCD_INT64),
     ETCD_PART(0, etcd_expiring_put, compare, ETCD_LIST, "compare", compare_message),
+    ETCD_FIELD(0, etcd_expiring_put, negate, ETCD_BOOL),
 };
 static const struct etcd_message expiring_put_message = ETCD_MESSAGE_OF(etcd_expiring_put, expiring_put_fields);
 

@@ -88,6 +88,7 @@ struct etcd_expiring_put {
     struct json_span value;
     int64_t ttl_ms;
     struct etcd_list compare; /* Conditions, as in a txn. Items: struct etcd_compare. */
+    bool negate;              /* The put takes effect unless all conditions hold. */
 };
 
 /* Deletes any number of keys. etcd has no such request. */

@@ -345,7 +345,8 @@ void etcd_expiring_put_run(struct store *store, uint64_t index, const struct etc
     struct etcd_txn conditions = {.compare = put->compare};
     int64_t id = 0;
     choose_branches(store, &conditions);
-    if (conditions.succeeded) {
+    bool succeeded = conditions.succeeded != put->negate;
+    if (succeeded) {
         int64_t ttl_s = (put->ttl_ms + 999) / 1000; /* For keep-alives. The first expiry is exact. */
         id = choose_own_lease(store, index, put->key);
         leases_set(&store->leases, id, ttl_s < LEASE_TTL_MIN_S ? LEASE_TTL_MIN_S : ttl_s,
@@ -357,7 +358,7 @@ void etcd_expiring_put_run(struct store *store, uint64_t index, const struct etc
     }
     json_write_object_begin(writer);
     reply_header(writer, store->revision);
-    reply_true(writer, "succeeded", conditions.succeeded);
+    reply_true(writer, "succeeded", succeeded);
     reply_int64(writer, "ID", id);
     json_write_object_end(writer);
 }

@@ -17,6 +17,7 @@ static struct harness *begin_at(int kind, uint32_t level) {
     struct harness *harness = harness_create();
     const struct machine *machine = kind == HASHMAP ? machine_hashmap() : machine_etcd();
     harness->options.machine_name = machine->name;
+    harness->options.key_source = machine_key_source(machine);
     harness->options.command_bytes_max = (size_t)2 << 20;
     harness->options.allow_origins = origins;
     harness->node->machine = machine;
@@ -88,7 +89,10 @@ START_TEST(the_key_is_the_path_decoded_once) {
     char *too_long = repeat(longest, 'k', 1);
     put_key(harness, longest, "", "long");
     expect_value(harness, longest, "", TEXT, "long");
-    expect(harness, "PUT", too_long, "", "v", 422, "at most 40");
+    expect(harness, "PUT", too_long, "", "v", 422, _i == ETCD ? "at most 4080" : "at most 4096");
+    char *longer = repeat(too_long, 'k', 100);
+    expect(harness, "PUT", longer, "", "v", 422, _i == ETCD ? "at most 4080" : "at most 4096");
+    free(longer);
     free(longest);
     free(too_long);
     end(harness);
@@ -188,6 +192,87 @@ START_TEST(conditions_decide_puts_and_deletions) {
 }
 END_TEST
 
+/* Headers, with # for the key's present version, and whether they hold. */
+static const struct {
+    const char *form;
+    bool holds;
+} conditions[] = {
+    {"If-Match: \"999\", \"#\"", true},
+    {"If-Match: ,\"a,b\" ,W/\"1\",,\"#\",\"998\"", true},
+    {"If-Match: \"998\", \"999\"", false},
+    {"If-Match: \"abc\"", false},
+    {"If-Match: \"\"", false},
+    {"If-Match: W/\"#\"", false},
+    {"If-Match: \"0#\"", false},
+    {"If-Match: \"#99999999999999999999\"", false},
+    {"If-None-Match: \"999\"", true},
+    {"If-None-Match: \"abc\"", true},
+    {"If-None-Match: \"998\", \"999\"", true},
+    {"If-None-Match: W/\"#\"", false},
+    {"If-None-Match: \"999\", \"#\"", false},
+};
+
+/* Stores "old" in the key k, and writes the header line of a condition for it. */
+static void prepare_condition(struct harness *harness, const char *form, char out_line[128]) {
+    char etag[512];
+    put_key(harness, KV "k", "", "old");
+    struct reply reply = get(harness, KV "k");
+    ck_assert_ptr_nonnull(reply_field(&reply, "ETag", etag));
+    reply_free(&reply);
+    int before = (int)strcspn(form, "#");
+    bool has_version = form[before] != '\0';
+    (void)snprintf(out_line, 128, "%.*s%.*s%s\r\n", before, form, has_version ? (int)strlen(etag) - 2 : 0, etag + 1,
+                   form + before + has_version);
+}
+
+START_TEST(lists_of_etags_follow_http) {
+    char line[128];
+    for (size_t i = 0; i < sizeof conditions / sizeof conditions[0]; i++) {
+        struct harness *harness = begin(_i);
+        bool holds = conditions[i].holds;
+        bool is_match = strstr(conditions[i].form, "If-Match") != NULL;
+        for (int has_ttl = 0; has_ttl < 2; has_ttl++) {
+            prepare_condition(harness, conditions[i].form, line);
+            expect(harness, "PUT", has_ttl ? KV "k?ttl=1h" : KV "k", line, "new", holds ? 200 : 412, "");
+            expect_value(harness, KV "k", "", TEXT, holds ? "new" : "old");
+        }
+        prepare_condition(harness, conditions[i].form, line);
+        if (is_match) {
+            expect(harness, "GET", KV "k", line, NULL, holds ? 200 : 412, holds ? "old" : "condition_failed");
+        }
+        expect(harness, "DELETE", KV "k", line, NULL, holds ? 200 : 412, holds ? "\"deleted\":1}" : "ETag");
+        expect(harness, "GET", KV "k", "", NULL, holds ? 404 : 200, "");
+        expect(harness, "DELETE", KV "missing", line, NULL, is_match ? 412 : 200, "");
+        end(harness);
+    }
+    struct harness *harness = begin(_i);
+    put_key(harness, KV "k", "", "v");
+    expect(harness, "GET", KV "missing", "If-Match: \"1\"\r\n", NULL, 404, "key_not_found");
+    expect(harness, "GET", KV "k", "If-Match: \"999\"\r\nIf-None-Match: *\r\n", NULL, 412, "");
+    expect(harness, "GET", KV "?prefix", "If-Match: \"999\"\r\n", NULL, 412, "");
+    expect(harness, "GET", KV "?prefix", "If-Match: *\r\n", NULL, 200, "entries");
+    char many[1024] = "If-Match: ";
+    for (int i = 1; i <= 101; i++) {
+        (void)snprintf(many + strlen(many), 16, i < 101 ? "\"%d\"," : "\"%d\"\r\n", i);
+    }
+    expect(harness, "PUT", KV "k", many, "v", 400, "at most 100 ETags");
+    end(harness);
+}
+END_TEST
+
+START_TEST(a_get_does_not_encode_the_value) {
+    struct harness *harness = begin(_i);
+    put_key(harness, KV "k", "", "v");
+    expect_value(harness, KV "k", "Accept: */*\r\n", TEXT, "v");
+    const struct fake_call *call = fake_node_last(harness->node);
+    ck_assert(call->kind == FAKE_QUERY && call->sizes[0] == 0 && call->consistency == NODE_LINEARIZABLE);
+    harness->api->options.key_source = NULL; /* The way of a request that waits. */
+    expect_value(harness, KV "k", "", TEXT, "v");
+    ck_assert_uint_gt(fake_node_last(harness->node)->sizes[0], 0);
+    end(harness);
+}
+END_TEST
+
 START_TEST(a_prefix_is_listed_and_deleted) {
     struct harness *harness = begin(_i);
     static const char *const keys[] = {KV "a", KV "a/", KV "a/b+", KV "a/c", KV "a0"};
@@ -195,6 +280,8 @@ START_TEST(a_prefix_is_listed_and_deleted) {
         put_key(harness, keys[i], "", "v");
     }
     expect(harness, "GET", KV "a/?prefix=true&after=a/b%2B", "", NULL, 200, "\"entries\":[{\"key\":\"a/c\"");
+    expect(harness, "GET", "/v1/kv?prefix", "", NULL, 200, "\"entries\":[{\"key\":\"a\"");
+    expect(harness, "GET", "/v1/kvs?prefix", "", NULL, 404, "no such path");
     expect(harness, "DELETE", KV "a/?prefix=false", "", NULL, 200, "\"deleted\":1}");
     expect(harness, "GET", KV "a/", "", NULL, 404, "add ?prefix");
     expect(harness, "DELETE", KV "a/?prefix", "", NULL, 200, "\"deleted\":2}");
@@ -232,11 +319,16 @@ static const struct {
     {"GET", KV "k?prefix&after=a&after_base64=YQ==", "", "excludes after"},
     {"GET", KV "k?watch&wait=1s", "", "takes no limit"},
     {"DELETE", KV "k?prefix", "If-Match: *\r\n", "apply to one key"},
-    {"PUT", KV "k", "If-Match: 7\r\n", "with its quotes"},
-    {"PUT", KV "k", "If-Match: W/\"7\"\r\n", "without W/"},
-    {"PUT", KV "k", "If-Match: \"7\", \"8\"\r\n", "one ETag"},
-    {"PUT", KV "k", "If-Match: \r\n", "one ETag"},
-    {"PUT", KV "k", "If-None-Match: \"7\"\r\n", "must be *"},
+    {"PUT", KV "k", "If-Match: 7\r\n", "with their quotes"},
+    {"GET", KV "k", "If-Match: 7\r\n", "with their quotes"},
+    {"PUT", KV "k", "If-Match: \"7\" \"8\"\r\n", "with their quotes"},
+    {"PUT", KV "k", "If-Match: \"7\", *\r\n", "with their quotes"},
+    {"PUT", KV "k", "If-Match: \r\n", "with their quotes"},
+    {"PUT", KV "k", "If-None-Match: \"7\r\n", "with their quotes"},
+    {"PUT", KV "k", "If-Match: \"7\"\r\nIf-Match: \"8\"\r\n", "once, with commas"},
+    {"GET", KV "k?wait=1s", "If-Match: *\r\n", "use If-None-Match"},
+    {"GET", "/v1/kv", "", "/v1/kv/?prefix"},
+    {"DELETE", "/v1/kv?prefix", "", "?prefix&all"},
     {"PUT", KV "k", "If-Match: *\r\nIf-None-Match: *\r\n", "not both"},
 };
 
@@ -331,6 +423,8 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, etcd_stores_any_bytes);
     tcase_add_loop_test(tcase, escapes_do_not_count_towards_the_limit_and_pages_are_bounded, 0, 2);
     tcase_add_loop_test(tcase, conditions_decide_puts_and_deletions, 0, 4);
+    tcase_add_loop_test(tcase, lists_of_etags_follow_http, 0, 2);
+    tcase_add_loop_test(tcase, a_get_does_not_encode_the_value, 0, 2);
     tcase_add_loop_test(tcase, a_prefix_is_listed_and_deleted, 0, 2);
     tcase_add_test(tcase, invalid_requests_do_not_reach_the_node);
     tcase_add_test(tcase, only_listed_pages_may_write);

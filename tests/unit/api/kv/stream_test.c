@@ -18,7 +18,7 @@ START_TEST(id_of_an_event_is_the_position_of_the_next_request) {
     deliver(&stream, &(struct key_event){.kind = KEY_EVENT_PUT,
                                          .entry = {json_span_of("a/\n"), json_span_of("[1,\n2]"), 9, .ttl_ms = 5},
                                          .position = {KEY_COPY_PARTIAL, 10, 12, json_span_of("a/\n")}});
-    until_text(&stream, "-10-12-p0a\ndata: {\"key\":\"a/\\n\",\"value\":[1, 2],\"modified\":9}\n\n");
+    until_text(&stream, "-10-12-pCg\ndata: {\"key\":\"a/\\n\",\"value\":[1, 2],\"modified\":9}\n\n");
     char head[128];
     const char *id = strstr(stream.bytes, "event: put\nid: ") + strlen("event: put\nid: ");
     snprintf(head, sizeof head, "Last-Event-ID: %.*s\r\n", (int)strcspn(id, "\n"), id);
@@ -51,9 +51,28 @@ START_TEST(keep_alive_carries_the_current_position) {
 }
 END_TEST
 
+START_TEST(an_id_holds_any_key_and_fits_in_a_header_line) {
+    char key[PAIR_KEY_SIZE_MAX];
+    char parsed[PAIR_KEY_SIZE_MAX];
+    for (size_t i = 0; i < sizeof key; i++) {
+        key[i] = (char)(255 - i * 7);
+    }
+    const struct kv_stream_scope scope = kv_stream_scope_of("cluster", json_span_of(""), true);
+    struct key_position position = {KEY_COPY_PARTIAL, 1, 2, {key, sizeof key - (size_t)_i}};
+    struct json_writer id = {0};
+    kv_stream_id_write(&id, &scope, &position);
+    ck_assert_uint_lt(id.size, 5500);
+    ck_assert(kv_stream_id_parse((struct json_span){id.data, id.size}, &scope, &position, parsed));
+    ck_assert_uint_eq(position.last_key.size, sizeof key - (size_t)_i);
+    ck_assert_mem_eq(parsed, key, position.last_key.size);
+    json_writer_discard(&id);
+}
+END_TEST
+
 START_TEST(malformed_ids_are_rejected) {
-    static const char *const tails[] = {"",       "-",       "-1-2",     "-1-2-",     "-2-1-w",   "--2-w",
-                                        "-1-2-x", "-1-2-w0", "-1-2-w00", "-1-2-p000", "-1-2-pzz", "-1-99999999999999999-w"};
+    static const char *const tails[] = {"",         "-",           "-1-2",     "-1-2-",
+                                        "-2-1-w",   "--2-w",       "-1-2-x",   "-1-2-w0",
+                                        "-1-2-w00", "-1-2-p00000", "-1-2-pz+", "-1-99999999999999999-w"};
     static char id[3 * PAIR_KEY_SIZE_MAX];
     char key[PAIR_KEY_SIZE_MAX];
     struct key_position position;
@@ -63,7 +82,7 @@ START_TEST(malformed_ids_are_rejected) {
         ck_assert_msg(!kv_stream_id_parse(json_span_of(id), &scope, &position, key), "%s", id);
     }
     for (int size = PAIR_KEY_SIZE_MAX; size <= PAIR_KEY_SIZE_MAX + 1; size++) {
-        snprintf(id, sizeof id, "%s-1-2-p%0*d", scope.hash, 2 * (size - 2), 0);
+        snprintf(id, sizeof id, "%s-1-2-p%0*d", scope.hash, (4 * (size - 2) + 2) / 3, 0);
         ck_assert(kv_stream_id_parse(json_span_of(id), &scope, &position, key) == (size == PAIR_KEY_SIZE_MAX));
     }
 }
@@ -72,6 +91,7 @@ END_TEST
 static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, id_of_an_event_is_the_position_of_the_next_request);
     tcase_add_test(tcase, keep_alive_carries_the_current_position);
+    tcase_add_loop_test(tcase, an_id_holds_any_key_and_fits_in_a_header_line, 0, 3);
     tcase_add_test(tcase, malformed_ids_are_rejected);
 }
 

@@ -1,0 +1,85 @@
+#include "api/kv/condition.h"
+
+#include "server/json/json.h"
+
+struct entity_tag {
+    struct json_span text; /* Without the quotes. */
+    bool is_weak;
+};
+
+static const char *skip_any(const char *at, const char *end, const char *set) {
+    while (at < end && *at != '\0' && strchr(set, *at) != NULL) {
+        at++;
+    }
+    return at;
+}
+
+/* Parses an element of a list of ETags. Returns the start of the next one, or NULL if it is malformed. */
+static const char *parse_tag(const char *at, const char *end, struct entity_tag *out_tag) {
+    out_tag->is_weak = end - at >= 2 && memcmp(at, "W/", 2) == 0;
+    at += out_tag->is_weak ? 2 : 0;
+    const char *closing = at < end && *at == '"' ? memchr(at + 1, '"', (size_t)(end - at - 1)) : NULL;
+    if (closing == NULL) {
+        return NULL;
+    }
+    out_tag->text = (struct json_span){at + 1, (size_t)(closing - at - 1)};
+    at = skip_any(closing + 1, end, " \t");
+    return at == end || *at == ',' ? skip_any(at, end, ", \t") : NULL;
+}
+
+/* If-Match never matches a weak ETag, but If-None-Match does. Both compare text, so "07" is not "7". */
+static const char *parse_list(const struct head_value *field, struct kv_condition *condition) {
+    _Static_assert(KV_CONDITION_TAGS_MAX == 100, "the sentence below names the limit");
+    const char *end = field->text + field->size;
+    const char *at = skip_any(field->text, end, ", \t");
+    do {
+        struct entity_tag tag;
+        uint64_t version;
+        at = parse_tag(at, end, &tag);
+        if (at == NULL) {
+            return "If-Match and If-None-Match must be * or ETags with their quotes. In a shell: -H 'If-Match: \"7\"'";
+        }
+        if ((tag.is_weak && condition->kind == KV_IF_ONE_OF) || !json_number_uint64(tag.text, INT64_MAX, &version) ||
+            tag.text.data[0] == '0') {
+            continue;
+        }
+        if (condition->count == KV_CONDITION_TAGS_MAX) {
+            return "a condition may list at most 100 ETags";
+        }
+        condition->versions[condition->count++] = version;
+    } while (at < end);
+    return NULL;
+}
+
+const char *kv_condition_parse(const struct head *head, bool is_write, struct kv_condition *out_condition) {
+    bool is_negated = is_write && head->if_none_match.count > 0;
+    const struct head_value *field = is_negated ? &head->if_none_match : &head->if_match;
+    out_condition->kind = KV_ALWAYS;
+    out_condition->count = 0;
+    if (field->count == 0) {
+        return NULL;
+    }
+    if (is_negated && head->if_match.count > 0) {
+        return "send either If-Match or If-None-Match, not both";
+    }
+    if (field->count > 1) {
+        return "send If-Match or If-None-Match once, with commas between the ETags";
+    }
+    if (field->size == 1 && field->text[0] == '*') {
+        out_condition->kind = is_negated ? KV_IF_ABSENT : KV_IF_PRESENT;
+        return NULL;
+    }
+    out_condition->kind = is_negated ? KV_IF_NONE_OF : KV_IF_ONE_OF;
+    return parse_list(field, out_condition);
+}
+
+bool kv_condition_allows_read(const struct head *head, uint64_t version) {
+    struct kv_condition condition;
+    (void)kv_condition_parse(head, false, &condition);
+    for (size_t i = 0; i < condition.count; i++) {
+        if (condition.versions[i] == version) {
+            return true;
+        }
+    }
+    return condition.kind != KV_IF_ONE_OF;
+}
