@@ -9,6 +9,7 @@
 #include "server/common/heap.h"
 #include "server/machine/plugin/machine_exec.h"
 #include "server/machine/plugin/shipped.h"
+#include "server/bootstrap/audit_path.h"
 #include "server/bootstrap/marks.h"
 #include "server/node/node.h"
 #include "server/options/options.h"
@@ -144,7 +145,8 @@ static enum raftd_end open_audit(struct raftd *node) {
         return RAFTD_ENDED;
     }
     audit_close(node->watched.audit);
-    node->watched.audit = audit_open(node->options.audit_log, node->options.id, &message);
+    bool is_separate = audit_path_check(&node->options, &message);
+    node->watched.audit = is_separate ? audit_open(node->options.audit_log, node->options.id, &message) : NULL;
     return node->watched.audit != NULL ? RAFTD_ENDED : fail(node, RAFTD_WRONG_OPTION, "--audit-log: %s", message.text);
 }
 

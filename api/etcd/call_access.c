@@ -24,6 +24,20 @@ bool gateway_check_range(struct gateway_call *call, struct json_span key, struct
     return false;
 }
 
+void gateway_rpc_audit_denial(const struct grpc_call *rpc, const struct problem *problem) {
+    if (rpc->api->options.audit == NULL) {
+        return;
+    }
+    struct audit_request line = {.method = "POST",
+                                 .target = rpc->method->path,
+                                 .status = problem_status(problem->code),
+                                 .code = problem_name(problem->code),
+                                 .detail = problem->detail,
+                                 .who = rpc->principal.name,
+                                 .role = access_role_name(&rpc->principal)};
+    auditing_write(rpc->api, grpc_call_socket(rpc), &line);
+}
+
 struct write_source gateway_rpc_write_source(const struct grpc_call *rpc) {
     int descriptor = rpc->api->options.audit_writes ? grpc_call_socket(rpc) : -1; /* A simulated call has no socket. */
     return (struct write_source){&rpc->principal, descriptor, "POST", "", rpc->method->path};

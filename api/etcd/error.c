@@ -135,6 +135,7 @@ void gateway_json_fail(struct request *request, const struct gateway_error *erro
                    &(struct answer){.status = status_of(error->code),
                                     .content_type = ANSWER_JSON,
                                     .code = error->name,
+                                    .detail = error->text,
                                     .retry = error->code == GRPC_UNAVAILABLE},
                    &writer);
 }

@@ -39,7 +39,7 @@ static bool is_problem(const char *problem, enum problem_code code) {
     return problem != NULL && strcmp(problem, problem_name(code)) == 0;
 }
 
-static void audit_call(const struct grpc_stream *stream, unsigned status, const char *problem) {
+static void audit_call(const struct grpc_stream *stream, unsigned status, const char *problem, const char *detail) {
     const struct grpc_call *call = &stream->call;
     bool denied = is_problem(problem, PROBLEM_UNAUTHORIZED) || is_problem(problem, PROBLEM_FORBIDDEN);
     bool audited = call->method != NULL && (denied || call->method->role == TOKENS_ADMIN);
@@ -51,6 +51,7 @@ static void audit_call(const struct grpc_stream *stream, unsigned status, const 
         .target = call->method->path,
         .status = status,
         .code = problem,
+        .detail = detail,
         .who = call->principal.name,
         .role = access_role_name(&call->principal),
     };
@@ -71,31 +72,32 @@ void grpc_stream_count_end(struct grpc_stream *stream, enum grpc_code code) {
     }
 }
 
-void grpc_stream_record(struct grpc_stream *stream, enum grpc_code code, const char *problem) {
+static void count_response(struct grpc_stream *stream, enum grpc_code code) {
     struct grpc_call *call = &stream->call;
-    if (stream->recorded) {
-        return;
-    }
     stream->recorded = true;
     uint64_t taken_us = call->begun_us != 0 ? propose_latency_now_us() - call->begun_us : 0;
     enum route_class class = call->method != NULL ? call->method->class : ROUTE_CLASS_NONE;
-    unsigned status = grpc_http_status(code);
-    http_metrics_count_response(&call->api->http_metrics, class, status, taken_us);
-    audit_call(stream, status, problem);
+    http_metrics_count_response(&call->api->http_metrics, class, grpc_http_status(code), taken_us);
 }
 
-void grpc_stream_record_rejected(struct grpc_stream *stream, enum grpc_code code, const char *problem) {
-    if (stream->recorded) {
-        audit_call(stream, grpc_http_status(code), problem);
-    } else {
-        grpc_stream_record(stream, code, problem);
+void grpc_stream_record(struct grpc_stream *stream, enum grpc_code code, const char *problem) {
+    if (!stream->recorded) {
+        count_response(stream, code);
+        audit_call(stream, grpc_http_status(code), problem, NULL);
     }
+}
+
+void grpc_stream_record_rejected(struct grpc_stream *stream, enum grpc_code code, const char *problem, const char *detail) {
+    if (!stream->recorded) {
+        count_response(stream, code);
+    }
+    audit_call(stream, grpc_http_status(code), problem, detail);
 }
 
 void grpc_stream_record_abandoned(struct grpc_stream *stream) {
     if (!stream->recorded) {
         stream->recorded = true;
         stream->call.api->http_metrics.abandoned++;
-        audit_call(stream, 0, "client_gone");
+        audit_call(stream, 0, "client_gone", NULL);
     }
 }

@@ -290,8 +290,8 @@ struct allowance *grpc_stream_budget(const struct grpc_stream *stream, struct al
 /* Records the outcome when the response begins, or when the call ends without one. Does nothing if it is already recorded.
  * `problem` is the error code for the audit log, or NULL. */
 void grpc_stream_record(struct grpc_stream *stream, enum grpc_code code, const char *problem);
-/* Audits a call that ends because of its credentials, even if it has sent responses. */
-void grpc_stream_record_rejected(struct grpc_stream *stream, enum grpc_code code, const char *problem);
+/* Audits a call that ends because of its credentials, even if it has sent responses. `detail` may be NULL. */
+void grpc_stream_record_rejected(struct grpc_stream *stream, enum grpc_code code, const char *problem, const char *detail);
 /* Records that the client has abandoned the call, unless an outcome is already recorded. */
 void grpc_stream_record_abandoned(struct grpc_stream *stream);
 /* Count a call as started, and once as ended. A `method` of NULL is not counted. */

@@ -88,7 +88,11 @@ static void end_call(struct grpc_stream *stream, enum grpc_code code, const char
         code = status.code;
         text = status.text;
     }
-    grpc_stream_record(stream, code, stream->call.problem);
+    if (code == GRPC_PERMISSION_DENIED && stream->call.problem != NULL) {
+        grpc_stream_record_rejected(stream, code, stream->call.problem, text);
+    } else {
+        grpc_stream_record(stream, code, stream->call.problem);
+    }
     grpc_stream_count_end(stream, code);
     stream->open = false;
     grpc_anonymous_close(stream);
@@ -129,7 +133,7 @@ void grpc_stream_recheck_access(struct grpc_stream *stream) {
         return;
     }
     if (!stream->call.has_token && grpc_connection_close_if_lapsed(stream->connection)) {
-        grpc_stream_record_rejected(stream, GRPC_UNAUTHENTICATED, problem_name(problem.code));
+        grpc_stream_record_rejected(stream, GRPC_UNAUTHENTICATED, problem_name(problem.code), NULL);
         grpc_stream_fail(stream, GRPC_UNAVAILABLE, GRPC_CERTIFICATE_LAPSED);
     } else {
         deny_call(stream, &problem);

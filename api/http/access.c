@@ -302,16 +302,19 @@ void auditing_write(const struct api *api, int descriptor, struct audit_request 
     char address[NI_MAXHOST];
     access_read_address(descriptor, address, sizeof address);
     line->address = address;
+    /* Other errors may quote the request's body. */
+    line->detail = line->status == 403 && line->detail != NULL ? strstr(line->detail, PREFIXES_DENIED) : NULL;
     audit_request(api->options.audit, line, api->now_ms);
     line->address = NULL;
 }
 
-static void audit_http_request(const struct request *request, unsigned status, const char *code) {
+static void audit_http_request(const struct request *request, unsigned status, const char *code, const char *detail) {
     struct audit_request line = {
         .method = request->method,
         .target = request->text,
         .status = status,
         .code = code,
+        .detail = detail,
         .who = request->who.name,
         .role = access_role_name(&request->who),
     };
@@ -331,19 +334,19 @@ void auditing_count_missing_token(const struct request *request) {
 
 void auditing_record_response(const struct request *request, const struct answer *answer) {
     if (request->api->options.audit != NULL && should_audit(request, answer)) {
-        audit_http_request(request, answer->status, answer->code);
+        audit_http_request(request, answer->status, answer->code, answer->detail);
     }
 }
 
 void auditing_record_revocation(const struct request *request, const struct problem *problem) {
     if (request->api->options.audit != NULL) {
-        audit_http_request(request, problem_status(problem->code), problem_name(problem->code));
+        audit_http_request(request, problem_status(problem->code), problem_name(problem->code), problem->detail);
     }
 }
 
 void auditing_record_disconnect(const struct request *request) {
     static const struct answer none = {0};
     if (request->api->options.audit != NULL && should_audit(request, &none)) {
-        audit_http_request(request, 0, "client_gone");
+        audit_http_request(request, 0, "client_gone", NULL);
     }
 }

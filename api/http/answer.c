@@ -292,6 +292,7 @@ static struct answer describe_problem(const struct request *request, const struc
         .status = problem_status(problem->code),
         .content_type = ANSWER_PROBLEM,
         .code = problem_name(problem->code),
+        .detail = problem->detail,
         .retry = answer_retry(problem->code),
         .allow = request->allow[0] != '\0' && problem->code == PROBLEM_METHOD_NOT_ALLOWED ? request->allow : NULL,
     };

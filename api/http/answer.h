@@ -36,6 +36,7 @@ struct answer {
     const char *disposition;            /* Content-Disposition. */
     const char *fixed_body;             /* Instead of `body`: bytes that outlive the process's answers. */
     const char *code;                   /* Of a problem, for the audit log; NULL: none. */
+    const char *detail;                 /* The text of that problem. */
     raft_index index;                   /* Raft-Index; 0: what this node has applied. */
     const char *consistency;            /* Raft-Consistency. */
     const char *grpc_message;           /* The error for a gRPC client, in the fields of a response without a body. */

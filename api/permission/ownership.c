@@ -21,7 +21,9 @@ static struct derived_key derive_key(const struct access_principal *principal, b
     struct json_writer input = {0};
     json_write_bytes(&input, principal->name, strlen(principal->name) + 1);
     if (with_prefixes) {
-        token_prefixes_write(principal->prefixes, &input);
+        struct prefixes *sorted = prefixes_copy_sorted(principal->prefixes);
+        token_prefixes_write(sorted, &input);
+        prefixes_destroy(sorted);
     }
     json_write_bytes(&input, "", 1);
     json_write_bytes(&input, suffix.data, suffix.size);

@@ -3,6 +3,7 @@
 #include "api/permission/key_text.h"
 #include "server/base/memory.h"
 #include "server/machine/etcd/scope.h"
+#include "server/machine/registry.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -54,6 +55,30 @@ static void check_reported_keys(void *context, const struct machine_keys *keys) 
     check->denied = check->denied || (!deferred && !permission_check_keys(check->principal, keys, check->problem));
 }
 
+static bool append_bytes(void *writer, const void *bytes, size_t size) {
+    json_write_bytes(writer, bytes, size);
+    return true;
+}
+
+/* Returns true, with the state machine's own error, if a built-in state machine rejects the query. It runs on an empty
+ * state, so that the error cannot reveal anything. */
+static bool explain_invalid_query(const struct api *api, struct json_span query, struct problem *out_problem) {
+    const struct machine *machine = can_confine(api) ? machine_etcd() : machine_hashmap();
+    if (machine->keys != api->options.machine_keys) {
+        return false;
+    }
+    struct json_writer why = {0};
+    const struct machine_output output = {.append = append_bytes, .context = &why};
+    void *empty = machine->create();
+    bool is_invalid = machine->query(empty, query.data, query.size, output) == MACHINE_REFUSED;
+    if (is_invalid) {
+        problem_set(out_problem, PROBLEM_INVALID_COMMAND, false, "%.*s", (int)why.size, why.data);
+    }
+    machine->destroy(empty);
+    json_writer_discard(&why);
+    return is_invalid;
+}
+
 bool permission_check_request(const struct api *api, const struct access_principal *principal, struct json_span request,
                               bool is_query, struct problem *out_problem) {
     if (principal->prefixes == NULL) {
@@ -68,9 +93,11 @@ bool permission_check_request(const struct api *api, const struct access_princip
     struct check check = {.api = api, .principal = principal, .problem = out_problem};
     const struct machine_keys_output output = {.add = check_reported_keys, .context = &check};
     if (!api->options.machine_keys(request.data, request.size, is_query, output)) {
-        problem_set(out_problem, PROBLEM_FORBIDDEN, false,
-                    PREFIXES_DENIED "send this %s: it is malformed, or concerns the whole state",
-                    is_query ? "query" : "command");
+        if (!is_query || !explain_invalid_query(api, request, out_problem)) {
+            problem_set(out_problem, PROBLEM_FORBIDDEN, false,
+                        PREFIXES_DENIED "send this %s: the state machine cannot confine it to certain keys",
+                        is_query ? "query" : "command");
+        }
         return false;
     }
     return !check.denied && (is_query || access_check_role(api->options.tokens, principal, TOKENS_WRITE, out_problem));

@@ -11,7 +11,8 @@ bool permission_check_keys(const struct access_principal *principal, const struc
                            struct problem *out_problem);
 
 /* Checks the keys that the state machine reports for a command or query, and the role write for a command. Before the
- * request goes to the node, the caller must also pass it to permission_confine. */
+ * request goes to the node, the caller must also pass it to permission_confine. The problem is `forbidden`, or
+ * `invalid_command` for a malformed query. */
 bool permission_check_request(const struct api *api, const struct access_principal *principal, struct json_span request,
                               bool is_query, struct problem *out_problem);
 

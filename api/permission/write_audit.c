@@ -2,7 +2,9 @@
 
 #include "api/http/connections.h"
 #include "api/permission/key_text.h"
+#include "api/permission/write_outcome.h"
 #include "server/base/memory.h"
+#include "server/machine/etcd/scope.h"
 
 #include <net/if.h>
 #include <netinet/in.h>
@@ -67,14 +69,22 @@ static void add_keys(void *context, const struct machine_keys *keys) {
 
 static void audit_command(const struct record *record, struct json_span command, const struct message_outcome *outcome) {
     const struct api_options *options = &record->api->options;
+    bool is_applied = outcome->problem.code == PROBLEM_NONE;
+    const struct write_outcome effect = is_applied ? write_outcome_read(options->machine_name, command, outcome->result)
+                                                   : (struct write_outcome){.name = "unknown"};
     struct listing listing = {.audit = options->audit,
                               .line = {.request = record->request,
                                        .who = record->principal.name,
                                        .role = access_role_name(&record->principal),
                                        .address = record->address,
-                                       .index = outcome->problem.code == PROBLEM_NONE ? outcome->id.index : 0}};
+                                       .index = is_applied ? outcome->id.index : 0,
+                                       .outcome = effect.name,
+                                       .error = effect.error}};
     const struct machine_keys_output output = {.add = add_keys, .context = &listing};
     bool known = options->machine_keys != NULL && options->machine_keys(command.data, command.size, false, output);
+    if (effect.lease != 0) {
+        etcd_report_lease(effect.lease, true, output);
+    }
     if (!known || listing.keys.size > 0) {
         write_line(&listing);
     }

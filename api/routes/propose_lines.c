@@ -273,7 +273,9 @@ static void propose_batch(struct request *request, struct buffer **io_body, stru
 static void audit_denial(const struct request *request, const struct batch *batch) {
     for (size_t i = 0; request->who.prefixes != NULL && i < batch->count; i++) {
         if (batch->verdicts[i].code == PROBLEM_FORBIDDEN) {
-            auditing_record_revocation(request, &(struct problem){.code = PROBLEM_FORBIDDEN});
+            struct problem problem;
+            problem_set(&problem, PROBLEM_FORBIDDEN, false, "%s", batch->verdicts[i].detail);
+            auditing_record_revocation(request, &problem);
             return;
         }
     }

@@ -217,6 +217,9 @@ void audit_request(struct audit *audit, const struct audit_request *request, uin
     if (request->code != NULL) {
         json_write_member_text(&line, "code", request->code);
     }
+    if (request->detail != NULL) {
+        json_write_member_text(&line, "detail", request->detail);
+    }
     json_write_member_text(&line, "who", request->who);
     json_write_member_text(&line, "role", request->role);
     json_write_member_text(&line, "address", request->address);
@@ -244,8 +247,13 @@ void audit_write(struct audit *audit, const struct audit_write *write) {
     json_write_member_text(line, "address", write->address);
     if (write->index != 0) {
         json_write_member_uint64(line, "index", write->index);
-    } else {
-        json_write_member_text(line, "outcome", "unknown");
+    }
+    if (write->outcome != NULL) {
+        json_write_member_text(line, "outcome", write->outcome);
+    }
+    if (write->error.size > 0) {
+        json_write_name(line, "error");
+        json_write_value(line, write->error);
     }
     if (write->keys.size > 0) {
         json_write_name(line, "keys");

@@ -9,8 +9,7 @@
  * Who hangs up before the answer has status 0 and the code "client_gone": what was asked may go on. Events: what this node
  * saw of leaders, members, snapshots and silent nodes (server/node/events.h, `subject` as there), and that tokens or
  * certificates were read anew, or are wrong ("outcome":"read" or "refused"). Tokens themselves never stand in it, nor
- * bodies, nor what follows the
- * `?` of a target.
+ * bodies, nor what follows the `?` of a target. The denial of a limited token names the key in "detail".
  *
  * With --audit-writes, each command of a client gets a line with "event":"write" (api/permission/write_audit.h). Those of
  * one request are written in chunks of whole lines.
@@ -49,6 +48,7 @@ struct audit_request {
     const char *target; /* As it came; cut at its '?'. */
     unsigned status;
     const char *code;    /* Of a problem; NULL: none. */
+    const char *detail;  /* What a limited token may not do; NULL for all other requests. */
     const char *who;     /* The token's name; "": it has none, or nobody is known. */
     const char *role;    /* The token's; "" likewise. */
     const char *address; /* The client's. */
@@ -59,8 +59,10 @@ struct audit_write {
     const char *who;
     const char *role;
     const char *address;
-    uint64_t index;        /* 0: the outcome is unknown. */
-    struct json_span keys; /* A JSON array; empty if the state machine does not report them. */
+    uint64_t index;         /* 0: the command is not known to be applied. */
+    const char *outcome;    /* NULL: the result does not show it. */
+    struct json_span error; /* A JSON string; may be empty. */
+    struct json_span keys;  /* A JSON array; empty if the state machine does not report them. */
 };
 
 /* "-" is standard output. NULL: it cannot be opened, `out_message` says why. */

@@ -149,6 +149,7 @@ static bool read_prefixes(struct token *token, struct word role, const char *pat
     if (token->prefixes == NULL) {
         return fail(out_message, "%s, line %u: %s", path, token->line, why);
     }
+    token->has_doubtful_prefix = token_prefixes_look_mistyped(role.text, role.size);
     token->role = prefixes_allow_writes(token->prefixes) ? TOKENS_WRITE : TOKENS_READ;
     return true;
 }

@@ -10,6 +10,7 @@ struct token {
     const struct prefixes *interned; /* The copy of `prefixes` that tokens_prefixes returns. */
     uint64_t id;                     /* Set for secrets only; see tokens_find. */
     unsigned line;                   /* Line number in the file, from 1. */
+    bool has_doubtful_prefix;        /* See token_prefixes_look_mistyped. */
     size_t size;
     char text[TOKENS_TOKEN_MAX + 1]; /* The secret, or the certificate's name. Padded with zeros. */
     char name[TOKENS_NAME_MAX + 1];

@@ -83,6 +83,17 @@ bool token_prefixes_may_continue(const char *text, size_t size) {
     return word.size == 0 || skip_label(&word, "read:") || skip_label(&word, "write:");
 }
 
+bool token_prefixes_look_mistyped(const char *text, size_t size) {
+    for (size_t i = 0; i < size; i++) {
+        struct json_span rest = {text + i + 1, size - i - 1};
+        bool precedes_item = skip_label(&rest, "read:") || skip_label(&rest, "write:");
+        if (strchr("*?\"'`$;", text[i]) != NULL || (precedes_item && strchr("/|+&", text[i]) != NULL)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 void token_prefixes_encode(struct json_span bytes, struct json_writer *writer) {
     for (size_t i = 0; i < bytes.size; i++) {
         unsigned char byte = (unsigned char)bytes.data[i];

@@ -12,6 +12,9 @@
 struct prefixes *token_prefixes_parse(const char *text, size_t size, const char **out_why);
 /* Returns true if a word that follows a list resembles a part of that list. */
 bool token_prefixes_may_continue(const char *text, size_t size);
+/* Returns true if a valid list seems to use patterns, quotes, variables or another separator than the comma, all of which
+ * are taken literally. Percent-encoded bytes do not count. */
+bool token_prefixes_look_mistyped(const char *text, size_t size);
 
 /* Appends bytes to `writer` in the encoding of the token file, as printable ASCII that needs no escapes in JSON. */
 void token_prefixes_encode(struct json_span bytes, struct json_writer *writer);

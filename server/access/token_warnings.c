@@ -17,6 +17,9 @@ static const struct {
      "replace it with the output of: openssl rand -hex 16"},
     {"token_name_restriction", "a name that looks like a restriction, but restricts nothing",
      "change the name; to limit a token to prefixes, write them in its role: write:app/,read:shared/"},
+    {"token_prefix_literal", "a prefix with a wildcard, quote, variable or separator, which is taken literally",
+     "write plain prefixes with commas between them: write:app/,read:shared/; if the keys do contain that character, "
+     "percent-encode it"},
 };
 
 const char *token_warning_code(enum token_warning_kind kind) {
@@ -70,20 +73,27 @@ static void add_line(struct token_warning *warning, unsigned line) {
     warning->count++;
 }
 
+static bool is_doubtful(const struct token *token, bool is_certificate, enum token_warning_kind kind) {
+    if (kind == TOKEN_WARNING_SHORT) {
+        return !is_certificate && token->size < TOKEN_WARNING_SHORT_BELOW;
+    }
+    if (kind == TOKEN_WARNING_PREFIX) {
+        return token->has_doubtful_prefix;
+    }
+    /* A certificate's name may begin with a URI or a wildcard, which resembles a key range. */
+    return looks_like_restriction(is_certificate ? token->text + strcspn(token->text, " \t") : token->name, token->role);
+}
+
 struct token_warning token_warning_find(const struct token_lines *lines, enum token_warning_kind kind) {
     struct token_warning warning = {0};
     for (size_t i = 0; i < lines->secrets.count; i++) {
-        const struct token *token = &lines->secrets.tokens[i];
-        if (kind == TOKEN_WARNING_SHORT ? token->size < TOKEN_WARNING_SHORT_BELOW
-                                        : looks_like_restriction(token->name, token->role)) {
-            add_line(&warning, token->line);
+        if (is_doubtful(&lines->secrets.tokens[i], false, kind)) {
+            add_line(&warning, lines->secrets.tokens[i].line);
         }
     }
-    for (size_t i = 0; kind == TOKEN_WARNING_RESTRICTION && i < lines->certificates.count; i++) {
-        const struct token *token = &lines->certificates.tokens[i];
-        /* Skip the first word: a URI or a wildcard is a valid name, but looks like a key range. */
-        if (looks_like_restriction(token->text + strcspn(token->text, " \t"), token->role)) {
-            add_line(&warning, token->line);
+    for (size_t i = 0; i < lines->certificates.count; i++) {
+        if (is_doubtful(&lines->certificates.tokens[i], true, kind)) {
+            add_line(&warning, lines->certificates.tokens[i].line);
         }
     }
     return warning;

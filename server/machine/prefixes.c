@@ -52,6 +52,29 @@ static int compare_keys(struct json_span left, struct json_span right) {
     return order != 0 ? order : (left.size > right.size) - (left.size < right.size);
 }
 
+static int compare_prefixes(const void *left_item, const void *right_item) {
+    const struct prefix *left = left_item;
+    const struct prefix *right = right_item;
+    int order = compare_keys(left->bytes, right->bytes);
+    return order != 0 ? order : (int)left->writable - (int)right->writable;
+}
+
+struct prefixes *prefixes_copy_sorted(const struct prefixes *prefixes) {
+    struct prefixes *sorted = prefixes_create();
+    if (prefixes->count == 0) {
+        return sorted;
+    }
+    struct prefix *items = memory_copy(prefixes->list, prefixes->count * sizeof *items);
+    qsort(items, prefixes->count, sizeof *items, compare_prefixes);
+    for (size_t i = 0; i < prefixes->count; i++) {
+        if (i == 0 || compare_prefixes(&items[i - 1], &items[i]) != 0) {
+            prefixes_add(sorted, items[i].bytes, items[i].writable);
+        }
+    }
+    free(items);
+    return sorted;
+}
+
 bool prefixes_equal(const struct prefixes *left, const struct prefixes *right) {
     bool equal = left->count == right->count;
     for (size_t i = 0; equal && i < left->count; i++) {

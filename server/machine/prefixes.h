@@ -22,6 +22,8 @@ struct prefixes {
 
 struct prefixes *prefixes_create(void);
 struct prefixes *prefixes_copy(const struct prefixes *prefixes);
+/* Returns a copy in byte order, without repetitions. It is the same for all lists with the same items. */
+struct prefixes *prefixes_copy_sorted(const struct prefixes *prefixes);
 /* Accepts NULL. */
 void prefixes_destroy(struct prefixes *prefixes);
 /* Appends a copy of `bytes`, which must not be empty. */

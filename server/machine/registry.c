@@ -53,6 +53,10 @@ const struct key_source *machine_key_source(const struct machine *machine) {
     return is_etcd(machine) ? &etcd_key_source : NULL;
 }
 
+struct json_span machine_skip_scope(const struct machine *machine, struct json_span command) {
+    return is_etcd(machine) ? etcd_skip_scope(command) : command;
+}
+
 enum machine_verdict machine_check_operations(const struct machine *machine, struct json_span request, uint32_t limit,
                                               struct machine_output why) {
     return is_etcd(machine) ? etcd_check_operations(request, limit, why) : MACHINE_DONE;

@@ -20,7 +20,8 @@ extern const struct key_source etcd_key_source;
 /* Returns the access to the state machine's keys (key_source.h), or NULL if it has none. */
 const struct key_source *machine_key_source(const struct machine *machine);
 
-/* The implementations of the functions below for `etcd` (server/machine/etcd/limits.c). */
+/* The implementations of the functions below for `etcd` (limits.c and scope.c in server/machine/etcd). */
+struct json_span etcd_skip_scope(struct json_span command);
 enum machine_verdict etcd_check_operations(struct json_span request, uint32_t limit, struct machine_output why);
 uint64_t etcd_history_bytes(const void *state);
 bool etcd_write_compaction(const void *state, uint64_t keep_bytes, struct json_writer *writer);
@@ -29,6 +30,10 @@ bool etcd_write_compaction(const void *state, uint64_t keep_bytes, struct json_w
  * the state would differ from that of the other nodes. */
 enum machine_verdict machine_query(const struct machine *machine, const void *state, struct json_span query,
                                    struct machine_output result);
+
+/* Returns the bytes of a command that a retry must repeat. They exclude the prefixes that a node adds for a limited token
+ * (etcd/scope.h), which may change between two attempts. */
+struct json_span machine_skip_scope(const struct machine *machine, struct json_span command);
 
 /* -- Limits that only `etcd` has. For other state machines these functions do nothing. -- */
 

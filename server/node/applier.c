@@ -1,5 +1,6 @@
 #include "server/node/applier.h"
 
+#include "server/machine/registry.h"
 #include "server/node/node_state.h"
 
 #include <assert.h>
@@ -45,6 +46,13 @@ static void refuse(const struct raft_entry *entry, enum sessions_verdict verdict
     }
 }
 
+/* Returns the bytes that an idempotency key is bound to. */
+static struct json_span find_compared_bytes(const struct node *node, const struct raft_entry *entry) {
+    const struct json_span command = {entry->data, entry->size};
+    bool may_have_scope = entry->key_size > 0 && node->applier.level >= MACHINE_LEVEL_EVENTS;
+    return may_have_scope ? machine_skip_scope(node->options.machine, command) : command;
+}
+
 static void run_machine(struct node *node, const struct raft_entry *entry, const struct sessions_origin *origin,
                         struct message_outcome *outcome) {
     struct applier *applier = &node->applier;
@@ -53,7 +61,7 @@ static void run_machine(struct node *node, const struct raft_entry *entry, const
                                                                 applier_output(&applier->result));
     struct json_span result = {applier->result.data, applier->result.size};
     bool refused = verdict == MACHINE_REFUSED;
-    sessions_end(applier->sessions, origin, (struct json_span){entry->data, entry->size}, entry->id, refused, result);
+    sessions_end(applier->sessions, origin, find_compared_bytes(node, entry), entry->id, refused, result);
     if (refused) {
         problem_set(&outcome->problem, PROBLEM_INVALID_COMMAND, false, "%.*s", (int)result.size,
                     result.size == 0 ? "" : result.data);
@@ -75,7 +83,7 @@ static void apply_command(struct node *node, const struct raft_entry *entry, str
                                            .key_size = key.size};
     struct sessions_answer first;
     enum sessions_verdict verdict =
-        sessions_begin(node->applier.sessions, &origin, (struct json_span){entry->data, entry->size}, &first);
+        sessions_begin(node->applier.sessions, &origin, find_compared_bytes(node, entry), &first);
     if (verdict == SESSIONS_APPLY) {
         run_machine(node, entry, &origin, outcome);
     } else if (verdict == SESSIONS_DUPLICATE) {

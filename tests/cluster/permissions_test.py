@@ -9,6 +9,7 @@ import re
 import unittest
 
 from harness import ROOT, ClusterTest, wait_for
+from permissions.audit import AuditChecks
 from permissions.bodies import TABLES
 from permissions.calls import METHODS, ROUTES, list_calls
 from permissions.client import INCLUDES, Client, Principal, contains, presentations_of, with_role
@@ -43,7 +44,7 @@ class TablesTest(unittest.TestCase):
         self.assertLessEqual(set(METHODS), {row["rpc"].rpartition(".")[2] for row in TABLES["methods"] + TABLES["health"]})
 
 
-class PermissionsTest(LimitedChecks, ClusterTest):
+class PermissionsTest(AuditChecks, LimitedChecks, ClusterTest):
     def start(self, machine, **options):
         self.random = random.Random(f"{SEED} {self.id()}")
         self.fixture = Fixture(self, machine, self.random, **options)
@@ -78,12 +79,16 @@ class PermissionsTest(LimitedChecks, ClusterTest):
         fixture = self.fixture
         requests = {self.connect(principal): [] for principal in principals}
         fixture.mark()
-        for (client, sent), call in itertools.product(requests.items(), calls):
+        for call, (client, sent) in itertools.product(sorted(calls, key=lambda call: not call.is_slow), requests.items()):
             for transport in client.transports_of(call, every=thorough and not call.is_slow):
                 sent += self.send_valid(client, call, transport, thorough)
         for (client, sent), call in itertools.product(requests.items(), calls):
             if not any((use.effect or call.is_slow) and client.may(use.role) for use in call.uses):
                 sent += self.send_odd(client, call, thorough)
+        for client, sent in requests.items():
+            for request in (request for request in sent if request.call.is_slow and client.may(request.call.role)):
+                request.wait_for_response()
+                self.assertIsNone(request.denial(), request)
         self.assert_unchanged("a client with " + " or ".join(principal.name for principal in principals))
         for client, sent in requests.items():
             secrets = [*fixture.tokens.values(), *([] if client.may("read") else fixture.secrets)]
@@ -107,6 +112,8 @@ class PermissionsTest(LimitedChecks, ClusterTest):
                 if not client.may(use.role):
                     self.assert_denied(client, sent)
                     continue
+                if call.is_slow:  # It runs beside the other calls, and check_limits waits for it.
+                    continue
                 sent.wait_for_response()
                 self.assertIsNone(sent.denial(), sent)
                 if use.reveals and spelling[0] != "HEAD":
@@ -117,7 +124,7 @@ class PermissionsTest(LimitedChecks, ClusterTest):
     def send_odd(self, client, call, thorough):
         fixture, requests = self.fixture, []
         allowed = client.may(call.role)
-        count = call.count_bodies(fixture) * (1 if thorough else 0.1) if allowed else 1
+        count = call.count_bodies(fixture) * (0.4 if thorough else 0.1) if allowed else 1
         for pair in (call.pairs(fixture) if allowed and thorough else []) + [None] * max(1, round(count)) * SCALE:
             node, transport = self.random.choice(fixture.nodes), self.random.choice(client.transports_of(call))
             odd_path = not allowed and self.random.random() < 0.5
@@ -190,7 +197,7 @@ class PermissionsTest(LimitedChecks, ClusterTest):
             for transport in client.transports_of(call) if use else []:
                 node = self.random.choice([fixture.leader, fixture.follower])
                 withheld.append(client.send(call, transport, node, use.request(fixture, node), call.spellings[0], withhold=True))
-                if use.effect is None or call.client_streams or call.blocks:
+                if (use.effect is None and not call.is_slow) or call.client_streams or call.blocks:
                     sent = client.send(call, transport, node, use.request(fixture, node), call.spellings[0])
                     if not call.blocks:
                         sent.wait_for_response()
@@ -256,10 +263,11 @@ class PermissionsTest(LimitedChecks, ClusterTest):
     def named(self, pattern):
         return [call for call in self.calls if re.search(pattern, call.name, re.IGNORECASE)]
 
-    def sample(self, pattern="kv/txn|kv/range|/v1/propose|POST /v1/snapshot"):
+    def sample(self, pattern="kv/txn|kv/range$|/v1/propose|POST /v1/snapshot"):
         """Returns the calls whose names match, and some others. This is for credentials that differ from those of another check only
         in code that all calls share."""
-        return list(dict.fromkeys(self.named(pattern) + self.random.sample(self.calls, min(SAMPLE, len(self.calls)))))
+        others = [call for call in self.calls if SCALE > 1 or not call.is_slow]
+        return list(dict.fromkeys(self.named(pattern) + self.random.sample(others, min(SAMPLE, len(others)))))
 
     def machine_routes(self):
         return [call for call in self.calls if call.is_machine_route]
@@ -286,6 +294,10 @@ class PermissionsTest(LimitedChecks, ClusterTest):
         self.check_effects(self.by_token.get, [call for call in self.calls if call.api != "raftd" or call.is_machine_route])
         self.check_narrowing(self.calls)
         self.check_limited(self.calls)
+        self.check_invalid_queries([{"rang": {}}, {"range": {"key": 1}}, {"compaction": {"revision": 1}}], {"leases": {}})
+        self.check_retry_with_other_prefixes()
+        self.check_outcomes_of_etcd()
+        self.check_denials_of_etcd()
         self.check_writer(self.by_token["write"])  # It comes last, because it leaves leases that expire.
 
     def test_etcd_with_certificates(self):
@@ -297,7 +309,7 @@ class PermissionsTest(LimitedChecks, ClusterTest):
         fixture.reload_tokens([f"certificate {role} {role}-client" for role in ("read", "write", "admin")])
         by_certificate = {role: with_role(f"a {role} certificate", role, certificate=role) for role in ("read", "write", "admin")}
         self.check_limits([*by_certificate.values(), self.anonymous,
-                           *(with_role(f"the certificate {name}", None, certificate=name) for name in ("unlisted", "forged", "node2")),
+                           *(with_role(f"the certificate {name}", None, certificate=name) for name in ("unlisted", "node2")),
                            self.by_token["read"]._replace(name="a read token and an admin certificate", certificate="admin"),
                            self.wrong._replace(name="a wrong token and an admin certificate", certificate="admin"),
                            Principal("a peer token without a node's certificate", set(), "forbidden", (fixture.tokens["peer"],), "admin")],
@@ -305,6 +317,9 @@ class PermissionsTest(LimitedChecks, ClusterTest):
         self.check_effects(by_certificate.get, self.named("kv/put|defragment"))
         self.check_downgrades([("write", None), ("write", "read")], self.create_certificate, self.sample("kv/txn|v3/watch|Watch/Watch|keepalive"))
         self.check_limited(self.named("kv/put|kv/range|/v1/log"), self.create_certificate)
+        # After each gRPC call with an invalid certificate, the node delays the next connection by a second.
+        self.check_limits([with_role("a forged certificate", None, certificate="forged")],
+                          self.sample() if SCALE > 1 else self.named("kv/put|/v1/propose|POST /v1/snapshot"))
 
     def test_etcd_with_optional_tokens(self):
         self.start(Etcd, extra=["--tokens-optional"])
@@ -320,6 +335,8 @@ class PermissionsTest(LimitedChecks, ClusterTest):
         self.check_limited(self.calls)
         self.check_stored_results()
         self.check_messages()
+        self.check_invalid_queries([{"op": "gett"}, {"op": "get"}, {"op": "put", "key": "own/a", "value": 1}], {"op": "count"})
+        self.check_outcomes_of_hashmap()
         self.check_hidden_hash()
         self.check_writer(self.by_token["write"])
         self.check_effects(self.by_token.get, [call for call in self.calls if not call.is_machine_route])

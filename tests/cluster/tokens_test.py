@@ -3,11 +3,12 @@
 import http.client
 import json
 import os
+import subprocess
 import threading
 import time
 import unittest
 
-from harness import Client, ClusterTest, wait_for
+from harness import DEADLINE, RAFTD, Client, ClusterTest, wait_for
 
 TOKENS = "read r-1\nwrite w-1 app\nadmin a-1\npeer p-1\n"
 
@@ -211,6 +212,19 @@ class TokensTest(ClusterTest):
             text = file.read()
         self.assertNotRegex(text, "a-1|w-1|r-1|p-1|guessed")
         self.assertIn("raftd_audit_failures_total 0", node.ask("GET", "/metrics").body.decode())
+
+    def test_audit_log_must_not_be_an_input_file(self):
+        cluster = self.cluster(1)
+        directory, address = cluster.directory, f"127.0.0.1:{cluster.nodes[0].port}"
+        subprocess.run(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-subj", "/CN=node",
+                        "-keyout", "key", "-out", "certificate"], cwd=directory, check=True, capture_output=True)
+        put_tokens(os.path.join(directory, "tokens"), TOKENS)
+        os.symlink("tokens", os.path.join(directory, "link"))
+        for log, name in (("tokens", "token file tokens"), ("link", "token file tokens"), ("./key", "key key"), ("certificate", "certificate")):
+            result = subprocess.run([RAFTD, "--listen", address, "--token-file", "tokens", "--tls-cert", "certificate", "--tls-key", "key",
+                                     "--audit-log", log], cwd=directory, capture_output=True, text=True, check=False, timeout=DEADLINE)
+            self.assertEqual(result.returncode, 2, result.stderr)
+            self.assertIn(f"--audit-log: it is the same file as the {name}", result.stderr)
 
     def test_log_and_doctor_warn_of_doubtful_lines(self):
         cluster = self.guarded()

@@ -11,8 +11,6 @@
 
 enum { NO_WATCH = -1, PROGRESS_CHECK_MS = 1000 };
 
-static const char permission_denied[] = "rpc error: code = PermissionDenied desc = etcdserver: permission denied";
-
 struct gateway_watch {
     struct gateway_watch *next; /* In its stream's list. */
     struct gateway_watch *previous;
@@ -22,15 +20,15 @@ struct gateway_watch {
     struct etcd_watcher watcher;
     struct etcd_watch_create create; /* Its keys point into `bytes`. */
     int64_t id;
-    const char *rejection; /* Why the watch is rejected (a literal), or NULL. */
-    uint64_t from;         /* The next revision to send; 0 to start after the current one. */
-    bool querying;         /* An adoption or a query is pending. */
-    bool begun;            /* The `created` response has been sent. */
-    bool held;             /* The `created` response waits for that of the watch before it. */
-    bool cancelled;        /* The client cancelled the watch before it had begun. */
-    bool caught_up;        /* All history has been sent; each revision now gets its own message. */
-    bool synced;           /* The watch has waited in the index, and its client has not held it back since. */
-    uint64_t sent_ms;      /* When the last response was sent. */
+    char *rejection;  /* Owned; why the watch is rejected, or NULL. */
+    uint64_t from;    /* The next revision to send; 0 to start after the current one. */
+    bool querying;    /* An adoption or a query is pending. */
+    bool begun;       /* The `created` response has been sent. */
+    bool held;        /* The `created` response waits for that of the watch before it. */
+    bool cancelled;   /* The client cancelled the watch before it had begun. */
+    bool caught_up;   /* All history has been sent; each revision now gets its own message. */
+    bool synced;      /* The watch has waited in the index, and its client has not held it back since. */
+    uint64_t sent_ms; /* When the last response was sent. */
     char bytes[];
 };
 
@@ -103,6 +101,7 @@ static void free_watch(struct gateway_watch *watch) {
     LIST_UNLINK(stream->watches, watch);
     stream->count--;
     api_of(watch)->watches--;
+    free(watch->rejection);
     free(watch);
 }
 
@@ -362,7 +361,10 @@ void gateway_stream_create_watch(struct gateway_stream *stream, const struct etc
         gateway_stream_deny(stream, &problem);
         return;
     }
-    const char *rejection = allowed ? check_create_request(stream, create) : permission_denied;
+    const char *invalid = allowed ? check_create_request(stream, create) : NULL;
+    char *rejection = !allowed          ? gateway_stream_deny_watch(stream, &problem)
+                      : invalid != NULL ? memory_text(invalid, strlen(invalid))
+                                        : NULL;
     struct gateway_watch *watch = memory_zalloc(sizeof *watch + create->key.size + create->range_end.size + 1);
     watch->stream = stream;
     watch->rejection = rejection;

@@ -28,6 +28,8 @@ struct gateway_stream_transport {
     bool (*has_space)(const struct gateway_stream *stream);
     /* Ends the stream and frees it. `error` is NULL for a normal end, which happens only with `single_watch`. */
     void (*end)(struct gateway_stream *stream, const struct gateway_error *error);
+    /* Audits the denial of one watch of a stream that continues. NULL with `single_watch`. */
+    void (*audit_denial)(const struct gateway_stream *stream, const struct problem *problem);
     bool single_watch; /* The stream has one watch, and ends with it. */
 };
 

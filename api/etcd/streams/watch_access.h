@@ -9,5 +9,7 @@ bool gateway_stream_check_access(const struct gateway_stream *stream, const stru
                                  struct problem *out_problem);
 /* Ends the stream with the problem of gateway_stream_check_access, and frees it. */
 void gateway_stream_deny(struct gateway_stream *stream, const struct problem *problem);
+/* Audits that problem for a stream that has other watches. Returns the watch's cancel_reason, which the caller frees. */
+char *gateway_stream_deny_watch(const struct gateway_stream *stream, const struct problem *problem);
 
 #endif

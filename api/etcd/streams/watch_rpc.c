@@ -1,6 +1,7 @@
 /* Watch/Watch over gRPC: many watches on one stream. */
 #include "api/etcd/streams/watch.h"
 
+#include "api/etcd/call_access.h"
 #include "server/base/memory.h"
 #include "server/machine/etcd/codec/protobuf.h"
 
@@ -211,8 +212,15 @@ static void end_stream(struct gateway_stream *stream, const struct gateway_error
     }
 }
 
-static const struct gateway_stream_transport rpc_transport = {
-    .send = send_protobuf, .send_large = send_large, .has_space = has_space, .end = end_stream};
+static void audit_denial(const struct gateway_stream *stream, const struct problem *problem) {
+    gateway_rpc_audit_denial(((const struct rpc_stream *)(const void *)stream)->rpc, problem);
+}
+
+static const struct gateway_stream_transport rpc_transport = {.send = send_protobuf,
+                                                              .send_large = send_large,
+                                                              .has_space = has_space,
+                                                              .end = end_stream,
+                                                              .audit_denial = audit_denial};
 
 /* -- The call -- */
 

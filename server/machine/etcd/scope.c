@@ -3,6 +3,7 @@
 #include "server/machine/btree/cow_cursor.h"
 #include "server/machine/etcd/codec/base64.h"
 #include "server/machine/etcd/store.h"
+#include "server/machine/registry.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -145,11 +146,15 @@ static void report_keys(void *context, const struct machine_keys *keys) {
     output->add(output->context, keys);
 }
 
-static void report_lease(void *context, int64_t id, bool written) {
+void etcd_report_lease(int64_t id, bool written, struct machine_keys_output output) {
     char name[sizeof "lease -9223372036854775808"];
     int size = snprintf(name, sizeof name, "lease %" PRId64, id);
-    report_keys(context,
-                &(struct machine_keys){.extent = MACHINE_GROUP, .written = written, .key = name, .key_size = (size_t)size});
+    output.add(output.context,
+               &(struct machine_keys){.extent = MACHINE_GROUP, .written = written, .key = name, .key_size = (size_t)size});
+}
+
+static void report_lease(void *context, int64_t id, bool written) {
+    etcd_report_lease(id, written, *(const struct machine_keys_output *)context);
 }
 
 bool etcd_keys(const char *text, size_t size, bool is_query, struct machine_keys_output output) {
@@ -192,10 +197,25 @@ void etcd_write_with_scope(struct json_span text, const struct prefixes *prefixe
     json_write_bytes(writer, text.data + 1, text.size - 1);
 }
 
+static bool has_scope(struct json_span text) {
+    return text.size > strlen(scope_begin) && memcmp(text.data, scope_begin, strlen(scope_begin)) == 0;
+}
+
+struct json_span etcd_skip_scope(struct json_span command) {
+    if (!has_scope(command)) {
+        return command;
+    }
+    struct json_cursor cursor = json_open(command);
+    struct json_span name;
+    struct json_span scope;
+    (void)json_next_member(&cursor, &name, &scope);
+    const char *rest = scope.data + scope.size;
+    return (struct json_span){rest, command.size - (size_t)(rest - command.data)};
+}
+
 uint32_t etcd_level(const char *command, size_t size) {
-    bool has_scope = size > strlen(scope_begin) && memcmp(command, scope_begin, strlen(scope_begin)) == 0;
-    return has_scope || etcd_request_has_late_call((struct json_span){command, size}) ? MACHINE_LEVEL_EVENTS
-                                                                                      : MACHINE_LEVEL_TIME;
+    const struct json_span text = {command, size};
+    return has_scope(text) || etcd_request_has_late_call(text) ? MACHINE_LEVEL_EVENTS : MACHINE_LEVEL_TIME;
 }
 
 /* -- Checking a scope -- */

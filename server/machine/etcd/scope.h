@@ -18,6 +18,8 @@ struct store;
 /* The functions `keys` and `level` of machine.h. A lease is a MACHINE_GROUP. */
 bool etcd_keys(const char *text, size_t size, bool is_query, struct machine_keys_output output);
 uint32_t etcd_level(const char *command, size_t size);
+/* Reports the keys of a lease, as etcd_keys does. */
+void etcd_report_lease(int64_t id, bool written, struct machine_keys_output output);
 
 /* Returns the keys that etcd's `key` and `range_end` select. They borrow both. */
 struct machine_keys etcd_keys_of_range(struct json_span key, struct json_span range_end, bool written);

@@ -3,12 +3,13 @@
 import base64
 import copy
 import json
+import os
 
 from harness import wait_for
 from permissions.bodies import to_json
 from permissions.calls import ANYBODY
 from permissions.client import contains, with_role
-from permissions.machines import LEASE, Etcd
+from permissions.machines import LEASE, TTL_S, Etcd
 from permissions.transports import HTTP1
 
 ELSEWHERE = "write:own/,read:shared/"  # No planted key has these prefixes.
@@ -35,6 +36,7 @@ def is_about_all_keys(message):
 class LimitedChecks:
     def create_limited(self, *roles, create=None):
         """Returns a principal for each list of prefixes, and puts them into the token file."""
+        self.audit_offset = os.path.getsize(self.fixture.audit_log)
         made = [(create or self.create_token)(f"team{number}") for number in range(len(roles))]
         self.fixture.reload_tokens([line.format(role) for (_, line), role in zip(made, roles)])
         return [with_role(f"{principal.name} for {role}", "write", principal.tokens, principal.certificate)
@@ -70,8 +72,10 @@ class LimitedChecks:
                 for transport in client.transports_of(call, every=call.key in KEYED and use is call.uses[0]):
                     sent = self.send_use(client, call, transport, use)
                     sent.wait_for_response()
-                    allowed = use.role == ANYBODY or call.key in OPEN | OWN or (call.body in ("query", "q") and "grant" in message)
-                    if not (use.role == "peer" and principal.certificate):
+                    allowed = use.role == ANYBODY or call.key in OPEN | OWN
+                    if call.body in ("query", "q") and message in self.fixture.machine.commands():
+                        self.assertIn(sent.exchange.status(), (403, 422), sent)
+                    elif not (use.role == "peer" and principal.certificate):
                         self.assertEqual(sent.denial(), None if allowed else "forbidden", sent)
                     self.assertFalse(sent.reveals([*self.fixture.secrets, *self.fixture.tokens.values()]), sent)
         self.assert_unchanged(f"a client with {principal.name}", {"log"})  # The state machine rejects a command for its lease.
@@ -101,15 +105,14 @@ class LimitedChecks:
                 message = use.request(fixture, fixture.leader)
                 if is_about_all_keys(message) or "grant" in message:
                     continue
-                before = len(self.read_audited_writes())
+                self.audit_offset = os.path.getsize(fixture.audit_log)
                 sent = self.send_use(client, call, *client.transports_of(call, every=False), use)
                 if call.blocks:
                     self.wait_for_candidates(1)
                 else:
                     sent.wait_for_response()
                     self.assertTrue(sent.succeeded(), sent)
-                wait_for(lambda: len(self.read_audited_writes()) > before, f"a line in the audit log for {sent}")
-                line = self.read_audited_writes()[-1]
+                line = wait_for(lambda: self.read_audit_log(event="write", who="team2"), f"a line in the audit log for {sent}")[-1]
                 self.assertGreater(line["index"], fixture.index, sent)
                 self.assertTrue(self.planted_prefix() in str(line["keys"]) or line["keys"] == [{"group": f"lease {LEASE}"}], line)
                 client.connections.close()
@@ -118,10 +121,6 @@ class LimitedChecks:
                 fixture.plant()
         with open(fixture.audit_log, "rb") as file:
             self.assertFalse(contains(file.read(), fixture.value_prefix), "the audit log has a value")
-
-    def read_audited_writes(self):
-        with open(self.fixture.audit_log, encoding="utf-8") as file:
-            return [json.loads(line) for line in file if '"event":"write"' in line and '"who":"team2"' in line and line.endswith("\n")]
 
     # -- Odd requests, which mix the client's keys with others --
 
@@ -190,7 +189,7 @@ class LimitedChecks:
             self.assert_reveals(sent, fixture.machine.value)
         self.assertTrue(lost and kept)
 
-    # -- Stored results, batches and messages, with hashmap --
+    # -- Stored results, batches and messages --
 
     def call_as(self, principal, method, path, message=None, headers=(), node=None):
         """Sends a request, by default to the follower. Returns the status and the lines of the response."""
@@ -224,6 +223,27 @@ class LimitedChecks:
             for principal, command in ((intruder, own), (victim, secret)):
                 first, second = (self.call_as(principal, "POST", "/v1/propose", command, key, node)[1] for node in fixture.nodes[:2])
                 self.assertEqual({**first, "duplicate": True}, second)
+
+    def check_retry_with_other_prefixes(self):
+        """A command with a lease carries the token's prefixes, but they are no part of what a retry must repeat."""
+        team, = self.create_limited(ELSEWHERE)
+        lease = self.call_as(team, "POST", "/v1/propose", {"grant": {"TTL": TTL_S}})[1]["result"]["ID"]
+        session = self.call_as(team, "POST", "/v1/sessions")[1]["session"]
+        put, key = {"key": b"own/a", "lease": lease}, [("idempotency-key", "leased")]
+        _, first = self.call_as(team, "POST", "/v1/propose", {"put": put}, key)
+        for role, session_status in (("read:shared/,write:own/,read:shared/", 200), (ELSEWHERE + ",read:more/", 403)):
+            self.fixture.reload_tokens([f"{role} {team.tokens[0]} team0"])
+            self.assertEqual(self.call_as(team, "POST", "/v1/propose", {"put": put}, key), (200, {**first, "duplicate": True}))
+            self.assertEqual(self.call_as(team, "GET", f"/v1/sessions/{session}")[0], session_status)
+        self.assertEqual(self.call_as(team, "POST", "/v1/propose", {"put": {**put, "value": b"1"}}, key)[1]["code"], "key_reused")
+
+    def check_invalid_queries(self, invalid, about_all_keys):
+        """A limited token gets the same error for a malformed query as any other."""
+        team, = self.create_limited(ELSEWHERE)
+        for query in invalid:
+            limited, other = (self.call_as(principal, "POST", "/v1/query", query) for principal in (team, self.by_token["read"]))
+            self.assertEqual((limited[0], limited[1]["detail"]), (422, other[1]["detail"]))
+        self.assertEqual(self.call_as(team, "POST", "/v1/query", about_all_keys)[0], 403)
 
     def check_messages(self):
         fixture = self.fixture

@@ -40,7 +40,7 @@ class ListenersTest(KubeadmTest):
                     self.assertEqual(serving, ports_of(call, path), f"{method} {path} by {transport.name}")
 
     def test_each_port_serves_only_its_own_calls(self):
-        member, = self.start_cluster([self.create_member(1)])
+        member, = self.start_cluster([self.create_member(1)], heartbeat_interval="20", election_timeout="200")
         self.check_ports(member, {"client": lambda alpn: self.authority.context(self.client_certificate, alpn),
                                   "peer": lambda alpn: self.authority.context(member.peer_certificate, alpn),
                                   "metrics": lambda alpn: None})

@@ -292,6 +292,19 @@ START_TEST(name_like_restriction_gets_warning) {
 }
 END_TEST
 
+START_TEST(prefix_like_pattern_gets_warning) {
+    static const char *const doubtful[] = {"write:a/* t",   "write:\"a/\" t",     "write:a/;read:b/ t",
+                                           "read:$TEAM/ t", "write:a/|read:b/ t", "certificate read:a/,write:'b/' shop"};
+    static const char *const plain[] = {"write:a/,read:b/ t", "write:a/%2A t", "write:app:thread:,read:{7}/ t", "write t*"};
+    for (size_t i = 0; i < sizeof doubtful / sizeof doubtful[0]; i++) {
+        check_warning(doubtful[i], TOKEN_WARNING_PREFIX, "line 1");
+    }
+    for (size_t i = 0; i < sizeof plain / sizeof plain[0]; i++) {
+        check_warning(plain[i], TOKEN_WARNING_PREFIX, "");
+    }
+}
+END_TEST
+
 static void check_prefixes(const struct prefixes *prefixes, const char *expected) {
     struct json_writer text = {0};
     ck_assert_ptr_nonnull(prefixes);
@@ -354,6 +367,7 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, keyword_is_rejected_as_token);
     tcase_add_test(tcase, short_token_gets_warning);
     tcase_add_test(tcase, name_like_restriction_gets_warning);
+    tcase_add_test(tcase, prefix_like_pattern_gets_warning);
     tcase_add_test(tcase, limits_hold_at_their_edges);
     tcase_add_test(tcase, a_file_that_cannot_be_read_is_told);
     tcase_add_test(tcase, a_changed_file_is_read_again_and_a_wrong_one_changes_nothing);
