@@ -7,7 +7,7 @@
 #include <stdbool.h>
 #include <stddef.h>
 
-enum { SSE_NAME_SIZE = 32, SSE_ID_SIZE = 5632 /* The id of a stream of keys may hold a key in base64. */ };
+enum { SSE_NAME_SIZE = 32, SSE_ID_SIZE = 8448 /* The id of a stream of keys may hold a whole key. */ };
 
 struct sse {
     size_t limit; /* Bytes of one event's data. */

@@ -110,7 +110,7 @@ static const struct {
     {"a cluster has at most", PROBLEM_BAD_REQUEST, LIMIT_MEMBERS},
     {"during the change there would be more than", PROBLEM_CONFLICT, LIMIT_MEMBERS},
     {"must be at most 4096 bytes long", PROBLEM_INVALID_COMMAND, LIMIT_KEY_BYTES},
-    {"must be at most 4080 bytes long", PROBLEM_INVALID_COMMAND, LIMIT_KEY_BYTES},
+    {"bytes long, but has", PROBLEM_INVALID_COMMAND, LIMIT_KEY_BYTES},
     {"the txn would read or answer more than", PROBLEM_INVALID_COMMAND, LIMIT_RESULT_BYTES},
     {"with more than 16777216 bytes", PROBLEM_INVALID_COMMAND, LIMIT_RESULT_BYTES},
     {"milliseconds from 1 to 3153600000000", PROBLEM_INVALID_COMMAND, LIMIT_TTL},

@@ -265,7 +265,7 @@ static enum machine_verdict check_txn_condition(struct json_span element, struct
     return operation_read(element.data, element.size, &condition) ? form_check(&form, &condition, why) : MACHINE_DONE;
 }
 
-/* Returns the error for a delete that does not say clearly what to delete, or NULL. */
+/* Returns the error for a delete with both a key and a prefix, or with a null prefix alone; otherwise NULL. */
 static const char *check_deletion(const struct operation *operation) {
     if (!operation_is(operation, "delete") || !operation_has(operation, OPERATION_PREFIX) ||
         operation_is_set(operation, OPERATION_KEY) != operation_is_set(operation, OPERATION_PREFIX)) {
