@@ -167,21 +167,21 @@ static const struct {
     const struct etcd_message *message;
     bool is_late; /* The call is unknown below MACHINE_LEVEL_EVENTS. */
 } calls[ETCD_CALLS] = {
-    [ETCD_CALL_PUT] = {"put", &put_message},
-    [ETCD_CALL_DELETE] = {"deleterange", &delete_message},
-    [ETCD_CALL_TXN] = {"txn", &txn_message},
-    [ETCD_CALL_COMPACT] = {"compaction", &compaction_message},
-    [ETCD_CALL_GRANT] = {"grant", &grant_message},
-    [ETCD_CALL_REVOKE] = {"revoke", &lease_message},
-    [ETCD_CALL_KEEPALIVE] = {"keepalive", &lease_message},
-    [ETCD_CALL_TIMETOLIVE] = {"timetolive", &lease_message},
-    [ETCD_CALL_ADOPT] = {"adopt", &adoption_message},
+    [ETCD_CALL_PUT] = {"put", &put_message, false},
+    [ETCD_CALL_DELETE] = {"deleterange", &delete_message, false},
+    [ETCD_CALL_TXN] = {"txn", &txn_message, false},
+    [ETCD_CALL_COMPACT] = {"compaction", &compaction_message, false},
+    [ETCD_CALL_GRANT] = {"grant", &grant_message, false},
+    [ETCD_CALL_REVOKE] = {"revoke", &lease_message, false},
+    [ETCD_CALL_KEEPALIVE] = {"keepalive", &lease_message, false},
+    [ETCD_CALL_TIMETOLIVE] = {"timetolive", &lease_message, false},
+    [ETCD_CALL_ADOPT] = {"adopt", &adoption_message, false},
     [ETCD_CALL_PUT_EXPIRING] = {"putexpiring", &expiring_put_message, true},
     [ETCD_CALL_DELETE_PREFIX] = {"deleteprefix", &prefix_deletion_message, true},
-    [ETCD_CALL_RANGE] = {"range", &range_message},
-    [ETCD_CALL_LEASES] = {"leases", &lease_message},
-    [ETCD_CALL_WATCH] = {"watch", &watch_message},
-    [ETCD_CALL_BROWSE] = {"browse", &browse_message},
+    [ETCD_CALL_RANGE] = {"range", &range_message, false},
+    [ETCD_CALL_LEASES] = {"leases", &lease_message, false},
+    [ETCD_CALL_WATCH] = {"watch", &watch_message, false},
+    [ETCD_CALL_BROWSE] = {"browse", &browse_message, false},
 };
 
 static bool find_call(struct json_span name, enum etcd_call *out_call) {
