@@ -49,7 +49,8 @@ static size_t write_with_counter(const struct simulation *simulation, const stru
         return 0;
     }
     if (linear->value == LINEAR_ABSENT) {
-        return (size_t)snprintf(text, size, "{\"op\":\"delete\",\"prefix\":\"k%" PRIu32 "\",\"number\":%" PRIu64 "}\n",
+        const char *member = operation->number % 2 == 0 ? "\"prefix\"" : "\"quiet\":true,\"key\"";
+        return (size_t)snprintf(text, size, "{\"op\":\"delete\",%s:\"k%" PRIu32 "\",\"number\":%" PRIu64 "}\n", member,
                                 linear->key, operation->number);
     }
     return (size_t)snprintf(text, size,
@@ -212,8 +213,9 @@ static void note_result(struct operation *operation) {
         struct json_cursor results = json_open(member);
         ck_assert(json_next_element(&results, &result));
     }
-    if (json_member(result, "deleted", &member) && json_type(member) == JSON_NUMBER) {
-        linear->seen_known = false; /* A deletion by prefix returns no value. */
+    if (json_member(result, "deleted", &member) && json_type(member) != JSON_FALSE && operation->number % 3 == 0 &&
+        !json_member(result, "previous", &member)) {
+        linear->seen_known = false; /* The deletions of write_with_counter return no value. */
     } else if (linear->kind == LINEAR_READ) {
         linear->seen = value_in(result, "value");
         linear->seen_known = true;

@@ -589,12 +589,12 @@ static int64_t hash_key(struct bytes key, uint64_t salt) {
     return (int64_t)(hash / 2 | 1);
 }
 
-int64_t model_put_expiring(struct model *model, struct bytes conditions, struct bytes key, struct bytes value,
+int64_t model_put_expiring(struct model *model, struct bytes conditions, bool negate, struct bytes key, struct bytes value,
                            uint64_t ttl_ms) {
     size_t index = model->state_count - 1;
     struct model_state *state = &model->states[index];
     struct run run = {.model = model, .writable = model, .before = state, .state = *state};
-    if (!txn_succeeds(&run, conditions)) {
+    if (txn_succeeds(&run, conditions) == negate) {
         return 0;
     }
     int64_t id = hash_key(key, 0);

@@ -80,8 +80,8 @@ void model_begin_entry(struct model *model, uint64_t time_ms);
 /* Applies a write. `request` must live as long as the model. `generated_id` is the ID for a grant that names none. */
 struct model_result model_apply(struct model *model, enum method method, struct bytes request, int64_t generated_id);
 /* Applies raftd's putexpiring, given as a txn with its comparisons and without operations. Returns the ID of the key's
- * lease, or 0 if a comparison fails. */
-int64_t model_put_expiring(struct model *model, struct bytes conditions, struct bytes key, struct bytes value,
+ * lease, or 0 if a comparison fails; with `negate`, if none fails. */
+int64_t model_put_expiring(struct model *model, struct bytes conditions, bool negate, struct bytes key, struct bytes value,
                            uint64_t ttl_ms);
 /* Revokes the lease with the earliest deadline. Returns false if that deadline has not passed. */
 bool model_expire(struct model *model, struct model_lease *out_lease);

@@ -21,7 +21,7 @@ static int64_t apply_expiring_put(struct world *world, const struct etcd_expirin
     size_t size;
     protobuf_write(etcd_request_schema(ETCD_CALL_TXN), &(struct etcd_txn){.compare = put->compare}, &writer);
     char *conditions = protobuf_take(&writer, &size);
-    int64_t id = model_put_expiring(&world->model, (struct bytes){conditions, size}, bytes_of_span(put->key),
+    int64_t id = model_put_expiring(&world->model, (struct bytes){conditions, size}, put->negate, bytes_of_span(put->key),
                                     bytes_of_span(put->value), (uint64_t)put->ttl_ms);
     free(conditions);
     return id;
@@ -102,6 +102,7 @@ static void send_command(struct world *world, size_t at) {
             (struct etcd_expiring_put){.key = key, .value = json_span_of("path"), .compare.items = &compare};
         request.expiring_put.ttl_ms = 1 + (int64_t)world_pick(world, (uint64_t)world_pick_ttl(world) * 1000);
         request.expiring_put.compare.count = world_pick(world, 2);
+        request.expiring_put.negate = request.expiring_put.compare.count > 0 && request.expiring_put.ttl_ms % 3 == 0;
     }
     struct json_writer writer = {0};
     size_t size;

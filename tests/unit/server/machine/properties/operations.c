@@ -8,7 +8,7 @@ enum { WIDE_TXN_COMMANDS = 120 };
 
 static const char *const member_names[] = {"op",     "key",     "value",    "expected", "prefix", "after",  "limit",
                                            "ttl_ms", "if",      "then",     "else",     "equals", "absent", "modified",
-                                           "meta",   "folders", "contains", "longest",  "by"};
+                                           "meta",   "folders", "contains", "longest",  "by",     "quiet"};
 _Static_assert(COUNT_OF(member_names) == OPERATION_MEMBERS, "every member has a name, in the order of the enum");
 
 /* The schema of an object. The members are sets of FORM_MEMBER. */
@@ -94,6 +94,20 @@ static void write_conditions(struct generator *generator, bool is_txn, unsigned 
     json_write_array_end(writer);
 }
 
+/* Writes a recent index, or a list of two. */
+static void write_modified(struct generator *generator, struct json_writer *writer) {
+    bool is_list = random_chance(generator, 20);
+    if (is_list) {
+        json_write_array_begin(writer);
+    }
+    for (int i = is_list ? 2 : 1; i > 0; i--) {
+        json_write_uint64(writer, generator->index - random_below(generator, generator->index < 5 ? 1 : 5));
+    }
+    if (is_list) {
+        json_write_array_end(writer);
+    }
+}
+
 static void write_member(struct generator *generator, struct schema schema, enum operation_member member, unsigned depth,
                          struct json_writer *writer) {
     static const char *const fragments[] = {"", "a", "b/", "/", "1"};
@@ -128,10 +142,11 @@ static void write_member(struct generator *generator, struct schema schema, enum
         write_literal(writer, RANDOM_ITEM(generator, amounts));
         break;
     case OPERATION_MODIFIED:
-        json_write_uint64(writer, generator->index - random_below(generator, generator->index < 5 ? 1 : 5));
+        write_modified(generator, writer);
         break;
     case OPERATION_ABSENT:
     case OPERATION_META:
+    case OPERATION_QUIET:
         json_write_bool(writer, random_chance(generator, 70));
         break;
     case OPERATION_IF:
