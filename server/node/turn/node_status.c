@@ -211,7 +211,7 @@ static bool not_ready_waiting(const struct node *node, char *out_why, size_t why
         }
         int more = snprintf(out_why + written, why_size - (size_t)written, "; %s(%s): %s", who, status.waiting[i].url,
                             status.waiting[i].why);
-        if (i > 0 && (size_t)(written + more) >= why_size) { /* After the first, whole or not at all. */
+        if (i > 0 && (size_t)written + (size_t)more >= why_size) { /* After the first, whole or not at all. */
             out_why[written] = '\0';
             break;
         }

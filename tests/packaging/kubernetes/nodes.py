@@ -8,8 +8,9 @@ import tempfile
 import unittest
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "cluster"))
+import manual  # noqa: E402  pylint: disable=wrong-import-position
 import network  # noqa: E402  pylint: disable=wrong-import-position
-from harness import ROOT, ClusterTest, Node, wait_for  # noqa: E402  pylint: disable=wrong-import-position
+from harness import ClusterTest, Node, wait_for  # noqa: E402  pylint: disable=wrong-import-position
 
 COUNT = 3
 
@@ -45,8 +46,7 @@ def probe(address, path):
 
 class KubernetesTest(ClusterTest):
     def test_its_limit_of_memory_is_no_less_than_what_a_node_may_take(self):
-        with open(os.path.join(ROOT, "docs", "limits.md"), encoding="utf-8") as limits:
-            most = float(re.search(r"The sum is ([\d.]+) GiB by default", limits.read())[1])
+        most = sum(manual.memory_mib().values()) / 1024
         self.assertGreater(int(re.search(r"limits: \{memory: (\d+)Gi\}", manifest())[1]), most)
 
     def test_its_command_makes_a_cluster_that_its_probes_find_ready(self):
