@@ -34,7 +34,8 @@ class KeysTest(ClusterTest):
 
     def spawn(self, *arguments, **options):
         options = {"stdout": subprocess.PIPE, "stderr": subprocess.PIPE, **options}
-        process = self.enterContext(subprocess.Popen([RAFTCTL, *arguments], **options, bufsize=0, env=self.environment))
+        process = self.enterContext(subprocess.Popen([RAFTCTL, *arguments], **options, bufsize=0, env=self.environment,
+                                                     preexec_fn=lambda: signal.signal(signal.SIGINT, signal.SIG_DFL)))  # As in a terminal.
         self.addCleanup(process.kill)
         return process
 

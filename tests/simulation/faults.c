@@ -255,8 +255,8 @@ void faults_restart(struct simulation *simulation, size_t at) {
     faults_start(simulation, at);
 }
 
-/* Forgets the founding log if it has reached no disk. The next one belongs to another cluster ID, and has a higher level if
- * the founders are upgraded meanwhile. */
+/* Forgets the founding log if it has reached no disk. The next one belongs to another cluster ID, and has a higher level
+ * and the members' profiles if the founders are upgraded meanwhile. */
 static void forget_lost_founding(struct simulation *simulation) {
     const struct cluster *cluster = simulation->cluster;
     for (size_t i = 0; i < cluster->count; i++) {
@@ -264,9 +264,11 @@ static void forget_lost_founding(struct simulation *simulation) {
             return;
         }
     }
-    struct truth_index *level = truth_at(simulation->truth, CLUSTER_LEVEL_FOUNDING_INDEX);
-    if (level->count > 0) {
-        free((void *)(uintptr_t)level->entries[--level->count].entry.data);
+    for (raft_index index = 1; index <= CLUSTER_LEVEL_FOUNDING_INDEX; index++) {
+        struct truth_index *known = truth_at(simulation->truth, index);
+        if (known->count > 0) {
+            free((void *)(uintptr_t)known->entries[--known->count].entry.data);
+        }
     }
 }
 

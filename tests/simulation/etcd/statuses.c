@@ -29,6 +29,9 @@ static const struct known_error {
     {CODE_UNAVAILABLE, "etcdserver: this member cannot serve now", ANY, OUTCOME_REJECTED},
     {CODE_UNAVAILABLE, "etcdserver: too many requests", ANY, OUTCOME_REJECTED},
     {CODE_RESOURCE_EXHAUSTED, "etcdserver: mvcc: database space exceeded", ANY, OUTCOME_REJECTED},
+    /* A state that only /v1 has written must be adopted first, which needs the disk. Clients reopen a stream on this code.
+     */
+    {CODE_UNAVAILABLE, "etcdserver: mvcc: database space exceeded", ONLY(METHOD_WATCH), OUTCOME_REJECTED},
     {CODE_INVALID_ARGUMENT, "etcdserver: duplicate key given in txn request", ONLY(METHOD_TXN), OUTCOME_REJECTED},
     /* lock_clients.c checks the reasons for these. */
     {CODE_UNKNOWN, "mutex: session is expired", ACQUIRING, OUTCOME_OPEN},

@@ -325,7 +325,8 @@ END_TEST
 
 START_TEST(new_member_gets_no_id_of_a_removed_one) {
     struct members members = read_members("1a");
-    members_add_removed(&members, 2, "b");
+    const char incarnation[STORAGE_INCARNATION_SIZE + 1] = "b";
+    members_add_removed(&members, 2, incarnation);
     ck_assert(!rules_is_new_id(&members, 1) && !rules_is_new_id(&members, 2) && rules_is_new_id(&members, 3));
 }
 END_TEST
