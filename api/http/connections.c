@@ -174,10 +174,21 @@ void connections_expect(struct connections *connections, int descriptor, enum li
     connections->expected[descriptor] = listener;
 }
 
+static void begin_draining(struct connection *connection) {
+    if (!connection->draining) {
+        connection->draining = true;
+        connection->all->draining++;
+        connections_set_deadline(connection, CONNECTIONS_DRAIN_MS);
+    }
+}
+
 struct connection *connections_add(struct connections *connections, struct MHD_Connection *mhd, int descriptor) {
     struct connection *connection = add_slot(connections, descriptor);
     connection->mhd = mhd;
     connection->listener = connections->expected[descriptor];
+    if (connections->api->stopping) { /* libmicrohttpd 1.0 adds a connection only in its next run. */
+        begin_draining(connection);
+    }
     gnutls_session_t session = connections_session(connection);
     connection->may_be_rejected = session != NULL && connection->listener != LISTENER_ALL;
     if (session != NULL && !tls_policy_prepare_session(api_tls(connections->api, connection->listener), session)) {
@@ -433,10 +444,8 @@ void connections_close_idle(struct connections *connections) {
         }
         if (connection->used && !has_bytes(connection)) {
             connections_shut(connection);
-        } else if (!connection->draining) {
-            connection->draining = true;
-            connections->draining++;
-            connections_set_deadline(connection, CONNECTIONS_DRAIN_MS);
+        } else {
+            begin_draining(connection);
         }
     }
 }

@@ -446,7 +446,7 @@ void http_close_idle(struct http *http) {
 }
 
 bool http_is_idle(const struct http *http) {
-    return http->connections.busy == 0 && http->connections.draining == 0;
+    return http->connections.busy == 0 && http->connections.draining == 0 && !http->connections.woken;
 }
 
 void http_recheck_access(struct http *http) {
