@@ -135,7 +135,7 @@ static bool on_members(void *context, const struct members_member *source, const
         search->awaited_id = awaited->id;
     }
     if (search->restores && search->place == RULES_PLACE_NONE && !search->is_source_listed && search->awaited_id == 0) {
-        return false; /* Only the founder reports whom it waits for, and it may not be the leader. */
+        return false; /* Only the founder reports the awaited members, and it may not be the leader. */
     }
     return response->probe.members_committed &&
            (search->place == RULES_PLACE_OWN || response->probe.leader == response->from);
