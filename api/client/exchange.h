@@ -30,7 +30,7 @@ struct exchange_request {
     const char *headers[4];   /* More header lines; NULL or "": none. */
     const char *content_type; /* Header line for the body; NULL: JSON. */
     uint64_t deadline_ms;     /* Of the clock. */
-    uint32_t silence_ms;      /* 0: no limit but the deadline; else the deadline is only for the answer's head. */
+    uint32_t silence_ms;      /* 0: only the deadline applies. Otherwise it covers only the response's head. */
     raftclient_sink sink;     /* Where the body of a 200 goes; NULL: it is kept. */
     void *sink_context;
 };

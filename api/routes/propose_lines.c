@@ -49,7 +49,7 @@ struct verdict {
     enum problem_code code; /* PROBLEM_NONE: it went to the node. */
     size_t offset;          /* Of bad_json, in its line. */
     const char *reason;     /* Of bad_json. */
-    char *detail;           /* Owned; of invalid_command and forbidden. NULL: said by the code. */
+    char *detail;           /* Owned; for invalid_command and forbidden. NULL: the code implies it. */
 };
 
 struct batch {

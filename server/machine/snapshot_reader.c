@@ -8,7 +8,7 @@
 
 struct snapshot_reader {
     struct machine_input input;
-    bool ended;            /* The input has answered 0; it is not asked again. */
+    bool ended;            /* The input has returned 0, and is not read again. */
     size_t at;             /* The next byte of the block. */
     size_t size;           /* Bytes in the block. */
     uint64_t block_offset; /* The offset of the block in the input. */

@@ -90,8 +90,9 @@ bool members_of_configuration(const struct raft_configuration *configuration, co
 
 /* {"voters":[{"id":1,"url":"..","incarnation":".."}],"learners":[],"outgoing":[]}, the payload of a configuration entry.
  * While new voters catch up they are learners with "promote":true, "next":{"voters":[1,4],"learners":[]} says where that
- * leads and "joining":[4] who goes again if it is given up. "removed":[{"id":5,"incarnation":".."}] are members no more.
- * From MEMBERS_PROFILE_LEVEL on, a member may have a profile, and a learner "unstarted":true and "wants_vote":true. */
+ * leads and "joining":[4] lists the members that an abort removes. "removed":[{"id":5,"incarnation":".."}] lists former
+ * members. From MEMBERS_PROFILE_LEVEL on, a member may have a profile, and a learner "unstarted":true and
+ * "wants_vote":true. */
 void members_write(const struct members *members, struct json_writer *writer);
 /* "voters", "learners" and "outgoing" alone, without the object's brackets; clients are not told incarnations. */
 void members_write_lists(const struct members *members, bool incarnations, struct json_writer *writer);

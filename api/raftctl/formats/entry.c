@@ -92,22 +92,9 @@ struct json_span entry_value_bytes(const struct entry *entry, struct entry_bytes
     return is_string ? entry_decode_string(entry->value, storage) : entry->value;
 }
 
-bool entry_is_utf8(struct json_span bytes) {
-    for (size_t at = 0; at < bytes.size; at++) {
-        if ((unsigned char)bytes.data[at] >= 0x80) {
-            struct json_utf8 found = json_utf8_look(bytes.data + at, bytes.data + bytes.size);
-            if (found.needed == 0 || found.good < found.needed) {
-                return false;
-            }
-            at += found.needed - 1;
-        }
-    }
-    return true;
-}
-
 static void write_bytes(struct json_writer *writer, const char *name, const char *base64_name, struct json_span bytes,
                         bool is_text) {
-    if (is_text || entry_is_utf8(bytes)) {
+    if (is_text || json_is_utf8(bytes)) {
         json_write_name(writer, name);
         json_write_string(writer, bytes.data, bytes.size);
     } else {

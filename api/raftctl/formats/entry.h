@@ -43,9 +43,6 @@ const char *entry_parse(struct json_span object, struct entry_buffers *buffers, 
 /* Returns the value as bytes: the text of a JSON string, decoded into `storage`, or else the value as it is. */
 struct json_span entry_value_bytes(const struct entry *entry, struct entry_bytes *storage);
 
-/* Returns true if the bytes are valid UTF-8. */
-bool entry_is_utf8(struct json_span bytes);
-
 /* Writes `key` and `value` into an open object; `key_base64` and `value_base64` for bytes that are not UTF-8. */
 void entry_write_members(struct json_writer *writer, const struct entry *entry);
 /* Writes the line of an export, without the line end. For `hashmap` it is also the command that stores the key. */

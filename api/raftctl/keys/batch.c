@@ -5,6 +5,7 @@
 #include "server/machine/etcd/store.h"
 #include "server/machine/etcd/txn_check.h"
 #include "server/machine/hashmap/hashmap.h"
+#include "server/json/utf8.h"
 
 #include <inttypes.h>
 #include <stdlib.h>
@@ -179,10 +180,10 @@ static const char *check_entry(const struct target *target, const struct entry *
     if (entry->key.size > PAIR_KEY_SIZE_MAX) {
         return "the key is too long: it may have 4096 bytes";
     }
-    if (!entry->is_key_text && !entry_is_utf8(entry->key)) {
+    if (!entry->is_key_text && !json_is_utf8(entry->key)) {
         return "the key is not UTF-8, which hashmap requires; --machine etcd stores any bytes";
     }
-    if (!entry->is_json && !entry_is_utf8(entry->value)) {
+    if (!entry->is_json && !json_is_utf8(entry->value)) {
         return "the value is not UTF-8, which hashmap requires; convert it or encode it as base64, or use --machine etcd";
     }
     if (entry->ttl_ms > 0 && target->level == 0) {
@@ -259,11 +260,11 @@ static void append_entry(struct batcher *batcher, const struct entry *entry, str
 static const char *add_as_put(struct batcher *batcher, const struct entry *entry, size_t command_size) {
     const struct target *target = batcher->target;
     struct json_span bytes = entry_value_bytes(entry, &batcher->value);
-    bool is_text = bytes.data != entry->value.data && entry_is_utf8(bytes);
+    bool is_text = bytes.data != entry->value.data && json_is_utf8(bytes);
     bool is_json = !target->is_etcd && entry->is_json && (entry->value.size <= target->command_max || !is_text);
     struct json_span body = is_json ? entry->value : bytes;
     bool fits_in_path = entry->key.size > 0 && memchr(entry->key.data, '\0', entry->key.size) == NULL &&
-                        (target->is_etcd || entry_is_utf8(entry->key));
+                        (target->is_etcd || json_is_utf8(entry->key));
     if (body.size > target->command_max || command_size > PUT_COMMAND_MAX || !fits_in_path) {
         snprintf(batcher->cause, sizeof batcher->cause,
                  "the value is too large: it takes %zu bytes, and the cluster accepts %" PRIu64 " (--max-command-bytes)",

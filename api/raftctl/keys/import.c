@@ -7,6 +7,7 @@
 #include "api/raftctl/keys/output.h"
 #include "api/raftctl/keys/spool.h"
 #include "api/raftctl/progress.h"
+#include "server/json/utf8.h"
 
 #include <errno.h>
 #include <inttypes.h>
@@ -154,7 +155,7 @@ static int import_file(struct import *import, FILE *file) {
     if (code != CTL_DONE) {
         return code;
     }
-    if (!import->target.is_etcd && options->key_prefix != NULL && !entry_is_utf8(json_span_of(options->key_prefix))) {
+    if (!import->target.is_etcd && options->key_prefix != NULL && !json_is_utf8(json_span_of(options->key_prefix))) {
         return ctl_wrong("--prefix is not UTF-8, which hashmap requires");
     }
     import->spool = options->dry_run ? NULL : spool_open();

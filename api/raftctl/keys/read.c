@@ -2,6 +2,7 @@
 #include "api/raftctl/keys/follow.h"
 #include "api/raftctl/keys/output.h"
 #include "api/raftctl/keys/request.h"
+#include "server/json/utf8.h"
 
 #include <stdlib.h>
 
@@ -16,7 +17,7 @@ static int reject_response(const struct raftclient_answer *response) {
  * gets one. */
 static void print_bytes(struct json_span value, bool is_raw) {
     fwrite(value.data, 1, value.size, stdout);
-    bool is_text = entry_is_utf8(value) && memchr(value.data, '\0', value.size) == NULL;
+    bool is_text = json_is_utf8(value) && memchr(value.data, '\0', value.size) == NULL;
     if (!is_raw && is_text && (value.size == 0 || value.data[value.size - 1] != '\n')) {
         putchar('\n');
     }

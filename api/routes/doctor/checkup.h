@@ -92,7 +92,7 @@ struct checkup_node {
     bool state_nearly_full;
     uint64_t diverged_since;
     bool divergence_alarm;
-    uint64_t certificate_expires_s;        /* 0: there is none, or it does not say. */
+    uint64_t certificate_expires_s;        /* 0 if there is no certificate, or its expiry is unknown. */
     bool tokens_optional;                  /* Requests that have none are let in; */
     uint64_t without_token;                /* so many were. */
     bool tls_optional;                     /* The same of connections */

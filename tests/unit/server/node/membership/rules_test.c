@@ -323,6 +323,18 @@ START_TEST(request_for_another_disk_reveals_a_cluster_whatever_its_id) {
 }
 END_TEST
 
+START_TEST(learner_is_promoted_only_if_it_has_started_responds_and_has_the_configuration) {
+    const struct members_member learner = {.id = 2, .wants_vote = true};
+    const struct rules_progress ready = {.is_responding = true, .match_index = 7, .members_index = 7};
+    ck_assert(rules_must_promote(&learner, &ready));
+    ck_assert(!rules_must_promote(&(struct members_member){.id = 2}, &ready));
+    ck_assert(!rules_must_promote(&(struct members_member){.id = 2, .wants_vote = true, .unstarted = true}, &ready));
+    ck_assert(!rules_must_promote(&learner, &(struct rules_progress){.match_index = 7, .members_index = 7}));
+    ck_assert(!rules_must_promote(&learner,
+                                  &(struct rules_progress){.is_responding = true, .match_index = 6, .members_index = 7}));
+}
+END_TEST
+
 START_TEST(new_member_gets_no_id_of_a_removed_one) {
     struct members members = read_members("1a");
     const char incarnation[STORAGE_INCARNATION_SIZE + 1] = "b";
@@ -354,6 +366,7 @@ static void add_tests(TCase *tcase) {
     tcase_add_loop_test(tcase, blank_node_finds_its_place_by_any_of_its_urls, 0, ROWS(place_cases));
     tcase_add_loop_test(tcase, named_node_gets_the_remedy_for_the_member_at_its_url, 0, 2);
     tcase_add_test(tcase, request_for_another_disk_reveals_a_cluster_whatever_its_id);
+    tcase_add_test(tcase, learner_is_promoted_only_if_it_has_started_responds_and_has_the_configuration);
     tcase_add_test(tcase, new_member_gets_no_id_of_a_removed_one);
     tcase_add_test(tcase, node_reports_its_url_until_the_configuration_has_its_name);
 }
