@@ -1,7 +1,8 @@
 // The token of this tab: in no address and no other tab. A reload forgets it, unless somebody wants it kept until the tab is closed.
 
-import { element, say } from "./dom.js";
+import { element, make, say } from "./dom.js";
 import { markSent } from "./leave.js";
+import { forgetPrincipal, principal, refreshPrincipal } from "./principal.js";
 
 // What a token may be made of (the same rule as in the token file), so that it fits into a header.
 const visibleAscii = /^[\x21-\x7e]{1,256}$/;
@@ -38,6 +39,11 @@ export function authorization() {
     return token === "" ? {} : { "Raft-Token": token };
 }
 
+// Returns the access in a few words: "admin", or "write billing/, read shared/".
+function describeAccess({ role, prefixes }) {
+    return prefixes?.map(({ access, prefix, prefix_base64: base64 }) => `${access} ${prefix ?? `base64:${base64}`}`).join(", ") ?? role;
+}
+
 // The form in the banner, and the button in the top line that opens it again.
 export class TokenForm {
     // onChange is called when there is another token, or none any more.
@@ -52,6 +58,7 @@ export class TokenForm {
         this.change.addEventListener("click", () => this.toggle());
         element("token-forget").addEventListener("click", () => this.set(""));
         document.addEventListener("another-token", () => this.open());
+        document.addEventListener("principal", () => this.showPrincipal());
         element("token-keep").checked = hasToken();
         this.show(false);
     }
@@ -65,6 +72,7 @@ export class TokenForm {
 
     set(text) {
         token = text;
+        forgetPrincipal();
         keep(element("token-keep").checked ? text : "");
         this.input.value = "";
         markSent(this.form, true);
@@ -79,14 +87,32 @@ export class TokenForm {
         say("token-words", words);
     }
 
+    // Labels the button with the name and role of the token or certificate.
+    showPrincipal() {
+        const found = principal();
+        if (!found || found.credential === "none") {
+            this.change.replaceChildren("Token");
+            this.change.removeAttribute("title");
+            return;
+        }
+        const noun = found.credential === "token" ? "Token" : "Certificate";
+        const role = found.prefixes ? `${found.role}, limited` : found.role;
+        this.change.replaceChildren(`${noun} `, make("bdi", { class: "token-name" }, found.name ?? ""), ` (${role})`);
+        this.change.title = `${noun}: ${describeAccess(found)}`;
+        this.wanted = true;
+        this.change.hidden = false;
+    }
+
     // The node has refused what the page asked for.
     ask() {
+        forgetPrincipal();
         if (!this.asked) this.show(true);
         this.asked = true;
     }
 
     // The node has answered: a form that it asked for is done with, one that somebody opened stays.
     answered() {
+        refreshPrincipal(authorization());
         if (this.asked) this.close();
         this.asked = false;
     }

@@ -398,6 +398,7 @@ class StandIn:
         self.last_index = 1_284_017
         self.values = {entry["key"]: json.dumps(entry["value"]).encode() for entry in KEYS}
         self.requests = []  # The path of each; a picture of a stream counts as /v1/cluster.
+        self.principal = {"name": "", "role": "admin", "credential": "none"}  # The response of /v1/whoami.
         self.failover = None  # The answer of GET /v1/failover; None: there was none.
         self.streams = 0  # Open now.
         self.samples = 0  # So many seconds each node tells of its past; 0: as a node that knows nothing of them.
@@ -513,6 +514,10 @@ class _Handler(http.server.BaseHTTPRequestHandler):
         if path == "/v1/query":
             if not self.refuses():
                 self.answer_keys()
+            return
+        if path == "/v1/whoami":
+            if not self.refuses():
+                self.answer(200, "application/json", json.dumps(self.house.principal).encode(), Raft_Node="1")
             return
         if path == "/v1/failover":
             if not self.refuses():
