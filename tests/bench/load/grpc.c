@@ -8,62 +8,11 @@
 enum { DATA = 0, HEADERS = 1, RST_STREAM = 3, SETTINGS = 4, PING = 6, GOAWAY = 7, WINDOW_UPDATE = 8 };
 enum { END_STREAM = 1, ACK = 1, END_HEADERS = 4, PADDED = 8, PRIORITY = 32 };
 enum {
-    PREFIX_BYTES = 5, /* Message prefix: the compression flag and the length. */
     SETTING_BYTES = 6,
     INITIAL_WINDOW_SIZE = 4, /* ID of the setting. */
     WINDOW_MAX = 0x7fffffff,
     WINDOW_BYTES = 65535, /* HTTP/2's default window. */
 };
-
-/* -- Messages -- */
-
-static size_t field_size(size_t content) {
-    size_t size = 2 + content;
-    for (size_t rest = content >> 7; rest; rest >>= 7)
-        size++;
-    return size;
-}
-
-/* Writes the tag and the length of a length-delimited protobuf field. */
-static char *put_field(char *out, int number, size_t content) {
-    *out++ = (char)(number << 3 | 2);
-    for (; content > 127; content >>= 7)
-        *out++ = (char)(content | 128);
-    *out++ = (char)content;
-    return out;
-}
-
-static char *put_value(char *out, const struct options *options, uint64_t *random) {
-    out = put_field(out, 2, options->value_bytes);
-    for (size_t i = 0; i < options->value_bytes; i++)
-        *out++ = random_letter(random);
-    return out;
-}
-
-void grpc_build(struct request *request, const struct options *options, enum kind kind, uint64_t *random) {
-    size_t put = field_size(KEY_BYTES) + field_size(options->value_bytes);
-    request->keys = kind == KIND_READ ? 1 : options->batch;
-    request->bytes = malloc(PREFIX_BYTES + request->keys * field_size(field_size(put)));
-    if (!request->bytes)
-        abort();
-    char *out = request->bytes + PREFIX_BYTES;
-    for (size_t i = 0; i < request->keys; i++) {
-        if (request->keys > 1) /* Wraps the Put as the next operation of the Txn's success list. */
-            out = put_field(put_field(out, 2, field_size(put)), 2, put);
-        out = put_field(out, 1, KEY_BYTES);
-        if (i == 0)
-            request->first_key = (size_t)(out - request->bytes);
-        out += KEY_BYTES;
-        if (kind == KIND_WRITE)
-            out = put_value(out, options, random);
-    }
-    request->stride = field_size(field_size(put));
-    if (kind == KIND_READ && strcmp(options->consistency, "stale") == 0)
-        out = mempcpy(out, "\x38\x01", 2); /* "serializable" */
-    request->length = (size_t)(out - request->bytes);
-    request->bytes[0] = 0;
-    put_number(request->bytes + 1, (int32_t)(request->length - PREFIX_BYTES));
-}
 
 /* -- Sending frames -- */
 
@@ -112,18 +61,19 @@ static char *put_text(char *out, char name, const char *text) {
     return stpcpy(out, text);
 }
 
-void grpc_begin(struct grpc *grpc, const struct request *request, const struct options *options, const char *host) {
+void grpc_begin(struct grpc *grpc, size_t size, const struct options *options, const char *host) {
     /* POST and http are in HPACK's static table. The first call adds the other fields to the dynamic table. */
     char fields[256] = "\x83\x86\xc2\xc1\xc0\xbf\xbe", *end = fields + 7;
     if (grpc->stream == 0) {
         static const char *const paths[] = {"/etcdserverpb.KV/Put", "/etcdserverpb.KV/Txn", "/etcdserverpb.KV/Range"};
-        end = put_text(fields + 2, 0x44, paths[options->reads ? 2 : options->batch > 1]);
+        end = put_text(fields + 2, 0x44, paths[options->reads ? 2 : options->batch > 1 || options->compare]);
         end = put_text(put_text(end, 0x41, host), 0x5f, "application/grpc");
         end = stpcpy(put_text(end, 0x7a, "load"), "\x40\x02te\x08trailers");
     }
     grpc->stream += grpc->stream ? 2 : 1;
     grpc->stream_window = grpc->first_window;
-    grpc->left = request->length;
+    grpc->left = size;
+    grpc->response_size = 0;
     grpc->answered = grpc->good = false;
     put_frame(grpc, HEADERS, END_HEADERS, grpc->stream, fields, (size_t)(end - fields));
 }
@@ -174,7 +124,10 @@ static void read_settings(struct grpc *grpc, const char *bytes, size_t size) {
     put_frame(grpc, SETTINGS, ACK, 0, "", 0);
 }
 
-static void handle_data(struct grpc *grpc, size_t size) {
+static void handle_data(struct grpc *grpc, const char *bytes, size_t size) {
+    size_t room = sizeof grpc->response - grpc->response_size, kept = size < room ? size : room;
+    memcpy(grpc->response + grpc->response_size, bytes, kept);
+    grpc->response_size += kept;
     grpc->answered = grpc->answered || size > 0;
     grpc->taken += size;
     if (grpc->taken > WINDOW_MAX / 2) {
@@ -189,7 +142,7 @@ static void handle_frame(struct grpc *grpc, struct answer *answer) {
     int type = (unsigned char)frame[3], flags = (unsigned char)frame[4];
     uint32_t stream = (uint32_t)number_at(frame + 5);
     if (type == DATA)
-        handle_data(grpc, size);
+        handle_data(grpc, bytes, size);
     else if (type == HEADERS && (flags & (END_HEADERS | PADDED | PRIORITY)) != END_HEADERS)
         answer->state = ANSWER_BROKEN; /* No measured server sends such frames. */
     else if (type == HEADERS && !read_fields(grpc, bytes, size))

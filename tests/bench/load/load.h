@@ -28,6 +28,8 @@ struct options {
     bool paths;              /* /v1/kv, not /v1/propose and /v1/query. */
     bool wrapped;            /* With `etcd`: its requests as commands and queries of /v1/propose and /v1/query. */
     bool grpc;               /* etcd's calls. */
+    bool compare;            /* With `grpc`: each write is a Txn that compares the key's mod_revision. */
+    bool binary;             /* With `grpc`: values are random bytes instead of letters. */
     bool zookeeper;          /* Its own protocol. */
     unsigned reads;          /* Percent of all operations. */
     const char *consistency; /* linearizable, lease or stale. */
@@ -106,6 +108,10 @@ static inline int32_t number_at(const char *bytes) {
 /* -- gRPC: one call after the other on a connection of HTTP/2. An answer is told as 200 or 500. -- */
 
 enum { FRAME_HEAD = 9, FRAME_MAX = 16384 /* Of what follows, as long as nobody allows more. */ };
+enum {
+    PREFIX_BYTES = 5,    /* Message prefix: the compression flag and the length. */
+    RESPONSE_KEPT = 256, /* Enough for the revisions in the response to a Txn. */
+};
 
 struct grpc {
     struct request out;                          /* Frames that are to be sent, */
@@ -118,13 +124,20 @@ struct grpc {
     size_t taken;        /* Of messages, since the server was told so. */
     size_t frame_size;   /* Of what has come of the next frame. */
     char frame[FRAME_HEAD + FRAME_MAX];
+    size_t response_size;
+    char response[RESPONSE_KEPT]; /* The first bytes of the response message, with its prefix. */
 };
 
 void grpc_build(struct request *request, const struct options *options, enum kind kind, uint64_t *random);
+/* Completes a Txn of `options.compare` whose put already has its key. Returns the size of the message, which ends where
+ * the request's bytes end. */
+size_t grpc_complete_txn(struct request *request, uint64_t mod_revision);
+/* Reads the key's current mod_revision from the response to such a Txn. Returns true if the comparison succeeded. */
+bool grpc_read_txn(const struct grpc *grpc, uint64_t *mod_revision);
 /* Begins a connection: says hello. */
 void grpc_open(struct grpc *grpc);
-/* Begins a call. */
-void grpc_begin(struct grpc *grpc, const struct request *request, const struct options *options, const char *host);
+/* Begins a call whose message has `size` bytes. */
+void grpc_begin(struct grpc *grpc, size_t size, const struct options *options, const char *host);
 /* What is to be sent, with as much of the call as the server takes now. `sent`: of what it was before. */
 const struct request *grpc_frames(struct grpc *grpc, const struct request *request, size_t *sent);
 /* Takes all bytes; whatever answers them is to be sent, too. */

@@ -30,6 +30,7 @@ struct connection {
     bool greeted;  /* Or no greeting is needed. */
     uint64_t retry_at;
     enum kind kind;
+    uint64_t key; /* The first key of the current request. */
     size_t sent;
     uint64_t began;
     struct request requests[KIND_COUNT];
@@ -49,6 +50,8 @@ struct load {
     size_t waiting, asking;
     bool ending;                                    /* Nothing new is asked. */
     uint64_t requests, failed, refused, reconnects; /* Failed: requests without a 2xx; refused: lines of batches. */
+    uint64_t *mod_revisions;                        /* With --compare: the last known revision of each key. */
+    uint64_t conflicts;                             /* Comparisons that failed. They do not count as operations. */
     struct histogram latencies[KIND_COUNT];
     uint32_t *timeline;
     size_t milliseconds;
@@ -141,6 +144,20 @@ static bool is_over(const struct load *load) {
     return load->ending || (load->options.operations && load->started >= load->options.operations);
 }
 
+/* Returns the first key of the next request. With --compare, connections share no keys, so comparisons succeed. */
+static uint64_t choose_key(struct load *load, const struct connection *connection, size_t count) {
+    const struct options *options = &load->options;
+    if (options->sequential) {
+        load->next_key += count;
+        return load->next_key - count;
+    }
+    uint64_t drawn = random_next(&load->random) >> 16;
+    if (!options->compare)
+        return drawn % options->keys;
+    return drawn % (options->keys / options->connections) * options->connections +
+           (uint64_t)(connection - load->connections);
+}
+
 static void begin_request(struct load *load, struct connection *connection) {
     const struct options *options = &load->options;
     if (is_over(load))
@@ -149,16 +166,13 @@ static void begin_request(struct load *load, struct connection *connection) {
     if (!connection->greeted)
         connection->kind = KIND_GREETING;
     struct request *request = &connection->requests[connection->kind];
-    uint64_t first = load->next_key;
-    if (options->sequential)
-        load->next_key += request->keys;
-    else
-        first = (random_next(&load->random) >> 16) % options->keys;
-    request_set_keys(request, options, first);
+    connection->key = choose_key(load, connection, request->keys);
+    request_set_keys(request, options, connection->key);
+    size_t size = options->compare ? grpc_complete_txn(request, load->mod_revisions[connection->key]) : request->length;
     asked(load, connection, true);
     load->started += request->keys;
     if (options->grpc)
-        grpc_begin(&connection->grpc, request, options, options->targets[connection->target]);
+        grpc_begin(&connection->grpc, size, options, options->targets[connection->target]);
     else
         connection->sent = 0;
     answer_begin(&connection->answer);
@@ -200,7 +214,9 @@ static void finish(struct load *load, struct connection *connection) {
         return;
     }
     load->requests++;
-    if (good) {
+    if (good && load->options.compare && !grpc_read_txn(&connection->grpc, &load->mod_revisions[connection->key])) {
+        load->conflicts++;
+    } else if (good) {
         size_t done = connection->requests[connection->kind].keys;
         done -= answer->refused < done ? answer->refused : done;
         load->finished += done;
@@ -311,7 +327,8 @@ static void prepare(struct load *load) {
         load->milliseconds = (size_t)(options->seconds * 1000) + 1;
         load->timeline = calloc(load->milliseconds, sizeof *load->timeline);
     }
-    if (load->epoll < 0 || !load->connections || (options->timeline && !load->timeline))
+    load->mod_revisions = calloc(options->compare ? options->keys : 1, sizeof *load->mod_revisions);
+    if (load->epoll < 0 || !load->connections || !load->mod_revisions || (options->timeline && !load->timeline))
         fatal("starting");
     for (size_t i = 0; i < options->connections; i++) {
         struct connection *connection = &load->connections[i];
@@ -355,6 +372,8 @@ static void print_result(struct load *load, uint64_t in_time, double seconds, do
            own / requests * 1e6);
     if (load->options.pid_count && load->finished)
         printf(",\"server_cpu_us_per_operation\":%.2f", servers / operations * 1e6);
+    if (load->options.compare)
+        printf(",\"conflicts\":%llu", (unsigned long long)load->conflicts);
     print_latencies("all", &all);
     if (load->options.reads > 0 && load->options.reads < 100) {
         print_latencies("writes", &load->latencies[KIND_WRITE]);

@@ -8,6 +8,8 @@
 static const char USAGE[] = "load [options] HOST:PORT...: a closed loop of requests; prints one line of JSON\n"
                             "  --etcd               the JSON gateway of etcd (default: raftd)\n"
                             "  --grpc               the same by gRPC; only reads, or only writes\n"
+                            "  --compare            with --grpc: Kubernetes' write, a Txn that compares mod_revision\n"
+                            "  --binary             with --grpc: values are random bytes (default: letters)\n"
                             "  --paths              /v1/kv; without --batch, and reads need keys that are there\n"
                             "  --wrapped            etcd's requests at /v1/propose and /v1/query; without --batch\n"
                             "  --zookeeper          the protocol of ZooKeeper; writes only, of keys that are there\n"
@@ -58,6 +60,12 @@ static void read_option(struct options *options, int letter, char *value) {
         break;
     case 'g':
         options->grpc = true;
+        break;
+    case 'C':
+        options->compare = true;
+        break;
+    case 'B':
+        options->binary = true;
         break;
     case 'z':
         options->zookeeper = true;
@@ -113,7 +121,8 @@ void options_read(struct options *options, int argc, char **argv) {
         {"reads", 1, NULL, 'r'},    {"consistency", 1, NULL, 'y'}, {"value", 1, NULL, 'v'},   {"batch", 1, NULL, 'b'},
         {"keys", 1, NULL, 'k'},     {"first", 1, NULL, 'f'},       {"pids", 1, NULL, 'p'},    {"sequential", 0, NULL, 'q'},
         {"timeline", 0, NULL, 't'}, {"zookeeper", 0, NULL, 'z'},   {"grpc", 0, NULL, 'g'},    {"help", 0, NULL, 'h'},
-        {"paths", 0, NULL, 'P'},    {"wrapped", 0, NULL, 'W'},     {NULL, 0, NULL, 0},
+        {"paths", 0, NULL, 'P'},    {"wrapped", 0, NULL, 'W'},     {"compare", 0, NULL, 'C'}, {"binary", 0, NULL, 'B'},
+        {NULL, 0, NULL, 0},
     };
     *options = (struct options){
         .connections = 1, .seconds = 5, .value_bytes = 100, .batch = 1, .keys = 1000, .consistency = "linearizable"};
@@ -135,6 +144,12 @@ void options_read(struct options *options, int argc, char **argv) {
         usage("--reads", "not of ZooKeeper");
     if (options->grpc && options->reads % 100)
         usage("--reads", "0 or 100 by gRPC");
+    if ((options->compare || options->binary) && !options->grpc)
+        usage(options->compare ? "--compare" : "--binary", "needs --grpc");
+    if (options->compare && (options->reads || options->batch > 1 || options->sequential))
+        usage("--compare", "not with --reads, --batch or --sequential");
+    if (options->compare && options->keys < options->connections)
+        usage("--compare", "needs a key for each connection");
     if (options->batch > options->keys)
         usage("--batch", "more than there are keys");
 }
