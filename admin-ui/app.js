@@ -8,7 +8,6 @@ import { DoctorPanel } from "./doctor.js";
 import { element, isWebAddress, make, say, setAttribute, setList, setNumber } from "./dom.js";
 import { EntryBox } from "./entry.js";
 import { FailoverPanel } from "./failover.js";
-import { foldPanels, unfold } from "./fold.js";
 import { duration, rate } from "./format.js";
 import { LogLanes } from "./lanes.js";
 import { Leaving } from "./leave.js";
@@ -69,15 +68,12 @@ class Page {
         this.leaving = new Leaving(() => performance.now() - this.heardMs);
         this.token = new TokenForm(() => this.onToken());
         makeTables();
-        foldPanels();
         new Places((found) => this.goTo(found));
         document.addEventListener("visibilitychange", () => this.onVisibility());
         this.onVisibility();
     }
 
-    // Whoever goes to a place wants to see what is there, on a phone as well.
     goTo({ place, rest }) {
-        if (place !== "overview" && place !== "all") unfold(place);
         if (place === "data") this.data.choose(rest);
     }
 

@@ -45,7 +45,7 @@ export function setAttribute(target, name, value) {
     if (target.getAttribute(name) !== value) target.setAttribute(name, value);
 }
 
-// Digits in groups of three, set apart by a margin and not by a character: what is copied is the plain number.
+// Digits in groups of three, set apart by a comma of the stylesheet: what is copied is the plain number.
 export function setNumber(target, value) {
     if (typeof value !== "number") return setText(target, "–");
     const digits = String(value);

@@ -1,9 +1,27 @@
 // Values as words and figures. Pure functions; nothing here knows the document.
 
 const longestWord = 40000;
+const grouped = new Intl.NumberFormat("en-US", { maximumFractionDigits: 0 });
 
-export function plural(count, word) {
-    return `${count} ${word}${count === 1 ? "" : "s"}`;
+// Formats a count or an index: "109,888". Takes a number or a BigInt. IDs and ports are names, and are not grouped.
+export function number(value) {
+    return typeof value === "number" || typeof value === "bigint" ? grouped.format(value) : "–";
+}
+
+// Groups the digits of the counts and indexes in a sentence of the server. Leaves IDs, ports, addresses, dates, hashes and quoted
+// text as they are. Not for commands or users' text.
+export function prose(text) {
+    const names = /"[^"]*"|\b(?:nodes?|members?|voters?|learners?|cluster|hash|id|port|lease) \d+\b(?:(?:, | and )\d+\b(?! [a-z]+s\b))*/;
+    const count = /(?<![\w.,:/=#…-])([1-9]\d{3,})(?![\w/-]|[.,:]\d)/;
+    return text.replace(new RegExp(`${names.source}|${count.source}`, "gi"), (all, digits) => (digits ? number(BigInt(digits)) : all));
+}
+
+export function plural(count, word, words = `${word}s`) {
+    return `${number(count)} ${count === 1 ? word : words}`;
+}
+
+export function percent(share) {
+    return share > 0 && share < 0.001 ? "< 0.1%" : `${(100 * share).toFixed(share > 0 && share < 0.0995 ? 1 : 0)}%`;
 }
 
 export function listWords(words) {
@@ -25,7 +43,7 @@ export function bytes(count) {
         value /= 1024;
         unit += 1;
     }
-    return `${unit === 0 || value >= 99.95 ? Math.round(value) : value.toFixed(1)} ${units[unit]}`;
+    return `${unit === 0 || value >= 99.95 ? number(value) : value.toFixed(1)} ${units[unit]}`;
 }
 
 // The two largest units say enough: "3 d 4 h", "12 min 5 s".
@@ -35,7 +53,7 @@ export function duration(seconds) {
     if (whole < 60) return `${whole} s`;
     if (whole < 3600) return `${Math.floor(whole / 60)} min ${whole % 60} s`;
     if (whole < 86400) return `${Math.floor(whole / 3600)} h ${Math.floor((whole % 3600) / 60)} min`;
-    return `${Math.floor(whole / 86400)} d ${Math.floor((whole % 86400) / 3600)} h`;
+    return `${number(Math.floor(whole / 86400))} d ${Math.floor((whole % 86400) / 3600)} h`;
 }
 
 // Without the smaller unit where there is none of it: "5 min".
@@ -46,18 +64,18 @@ export function roundDuration(seconds) {
 export function milliseconds(value) {
     if (typeof value !== "number") return "–";
     if (value >= 9999.5) return `${(value / 1000).toFixed(1)} s`;
-    if (value >= 99.95) return `${Math.round(value)} ms`;
+    if (value >= 99.95) return `${number(value)} ms`;
     return `${value.toFixed(value < 9.995 ? 2 : 1)} ms`;
 }
 
 export function wholeMilliseconds(value) {
     if (typeof value !== "number") return "–";
-    return value >= 9999.5 ? duration(value / 1000) : `${Math.round(value)} ms`;
+    return value >= 9999.5 ? duration(value / 1000) : `${number(value)} ms`;
 }
 
 export function rate(value) {
     if (typeof value !== "number") return "–";
-    return value > 0 && value < 9.95 ? value.toFixed(1) : String(Math.round(value));
+    return value > 0 && value < 9.95 ? value.toFixed(1) : number(value);
 }
 
 // One word for a POSIX shell. Inside single quotes nothing is special but the quote itself.
@@ -78,5 +96,5 @@ export function curlLine(address, text, withToken, headers = {}, options = "") {
 
 // What is left out is told, and where it is.
 export function shorten(text, most, where) {
-    return text.length <= most ? text : `${text.slice(0, most)}\n… ${text.length - most} more characters: ${where}`;
+    return text.length <= most ? text : `${text.slice(0, most)}\n… ${number(text.length - most)} more characters: ${where}`;
 }

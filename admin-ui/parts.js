@@ -1,9 +1,89 @@
-// Elements that several panels use.
+// The components that all tabs share. Their look is in style.css. A string is always inserted as text.
 
-import { make } from "./dom.js";
+import { copyText, make } from "./dom.js";
 
-export function makeButton(words, act) {
-    const button = make("button", { type: "button" }, words);
+// kind: classes of style.css, such as "primary", "danger", "quiet" and "small".
+export function makeButton(words, act, kind = "") {
+    const button = make("button", { type: "button", class: kind }, words);
     button.addEventListener("click", act);
     return button;
+}
+
+// tone: "accent", "fine", "warn", "bad" or "idle".
+export function makeTag(words, tone = "idle") {
+    return make("span", { class: "tag", "data-tone": tone }, words);
+}
+
+// Returns a command with a button that copies it. Its first child is the <code>.
+export function makeCommand(text, label = "Command") {
+    const code = make("code", { tabindex: "0", role: "group", "aria-label": label }, text);
+    const button = makeButton("Copy", () => copyText(code, button), "copy");
+    button.setAttribute("aria-live", "polite");
+    return make("div", { class: "curl" }, code, button);
+}
+
+// Returns the content of a list that has no items: what is missing, and the next step.
+export function makeEmpty(title, words, ...actions) {
+    return make("div", { class: "nothing" }, make("b", {}, title), make("p", {}, words), ...(actions.length > 0 ? [make("p", { class: "send" }, ...actions)] : []));
+}
+
+// Returns a button that opens a menu. listItems() is called at each opening, and returns [{words, act, danger}].
+export function makeMenu(words, label, listItems) {
+    const button = make("button", { type: "button", class: "small", "aria-label": label, "aria-haspopup": "menu", "aria-expanded": "false" }, words);
+    const menu = make("div", { class: "menu", role: "menu", popover: "", "aria-label": label });
+    const close = () => {
+        menu.hidePopover();
+        button.focus();
+    };
+    button.popoverTargetElement = menu;
+    menu.addEventListener("beforetoggle", ({ newState }) => {
+        button.setAttribute("aria-expanded", String(newState === "open"));
+        if (newState !== "open") return;
+        menu.replaceChildren(...listItems().map((item) => makeMenuItem(item, close)));
+        menu.firstChild?.setAttribute("autofocus", "");
+        placeMenu(menu, button.getBoundingClientRect());
+    });
+    menu.addEventListener("keydown", (event) => {
+        const items = [...menu.children];
+        const at = items.indexOf(document.activeElement);
+        const next = { ArrowDown: at + 1, ArrowUp: at - 1, Home: 0, End: -1 }[event.key];
+        if (event.key === "Tab") close();
+        if (next === undefined) return;
+        event.preventDefault();
+        items.at(next % items.length).focus();
+    });
+    return make("span", {}, button, menu);
+}
+
+function makeMenuItem({ words, act, danger }, close) {
+    const item = make("button", { type: "button", role: "menuitem", tabindex: "-1", class: danger ? "danger" : "" }, words);
+    item.addEventListener("click", () => {
+        close();
+        act();
+    });
+    return item;
+}
+
+// Opens the menu towards the middle of the window. It scrolls with the page.
+function placeMenu(menu, { left, right, top, bottom }) {
+    const [isLeft, isHigh] = [left < innerWidth / 2, top < (2 * innerHeight) / 3];
+    menu.style.left = `${scrollX + (isLeft ? left : right)}px`;
+    menu.style.top = `${scrollY + (isHigh ? bottom + 4 : top - 4)}px`;
+    menu.style.translate = `${isLeft ? 0 : "-100%"} ${isHigh ? 0 : "-100%"}`;
+}
+
+// Shows a modal dialog. Resolves to true if the user confirms. Without `confirm`, it has only a button "Close".
+export function showDialog({ title, body = [], confirm = "", danger = false, wide = false }) {
+    const cancel = makeButton(confirm ? "Cancel" : "Close", () => dialog.close());
+    const buttons = confirm ? [cancel, makeButton(confirm, () => dialog.close("yes"), danger ? "primary danger" : "primary")] : [cancel];
+    const dialog = make("dialog", { class: wide ? "wide" : "", "aria-label": title }, make("h2", {}, title), ...body, make("p", { class: "send" }, ...buttons));
+    cancel.autofocus = true;
+    document.querySelector("main").append(dialog);
+    dialog.showModal();
+    return new Promise((resolve) =>
+        dialog.addEventListener("close", () => {
+            dialog.remove();
+            resolve(dialog.returnValue === "yes");
+        }),
+    );
 }

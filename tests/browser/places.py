@@ -7,12 +7,13 @@ from webdriver import PATIENCE, wait_for
 TAB, ENTER = "\ue004", "\ue007"
 VIEWS = {
     "#/": ["Cluster", "Logs", "Nodes", "Replication"],
-    "#/data": ["Data", "Propose", "Query"],
+    "#/data": ["Data"],
+    "#/console": ["Propose", "Query"],
     "#/history": ["Timeline", "Load"],
     "#/operate": ["Operate"],
 }
 PANEL_TITLES = ("return [...document.querySelectorAll('.panel')].filter((one) => one.checkVisibility())"
-                ".map((one) => (one.querySelector('h2 button') ?? one.querySelector('h2')).textContent)")
+                ".map((one) => one.querySelector('h2').textContent)")
 # Returns whether the element is entirely inside the viewport.
 IS_IN_VIEWPORT = ("const box = document.getElementById(arguments[0]).getBoundingClientRect();"
                   "return box.height > 0 && box.top >= 0 && box.bottom <= innerHeight")
@@ -46,7 +47,7 @@ class Places(PageCase):
                 self.assertTrue(self.browser.run(IS_IN_VIEWPORT, element_id))
                 self.assertIn(text, self.browser.text(f"#{element_id}"))
 
-    def test_on_a_phone_the_last_event_is_shown_though_the_timeline_is_folded(self):
+    def test_on_a_phone_the_last_event_is_shown(self):
         self.open_page(place="", width=390, height=844)
         self.wait_for_words("#last-event", "Last event: node 1 leads in term 3")
         self.assertTrue(self.browser.run(IS_IN_VIEWPORT, "last-event"))
@@ -72,10 +73,6 @@ class Places(PageCase):
                     self.assertTrue(self.browser.run(IS_IN_VIEWPORT, "places"))
                     self.browser.run("scrollTo(0, 0)")
         self.assert_quiet_console()
-
-    def test_data_view_starts_expanded_on_a_phone(self):
-        self.open_page(place="#/data", width=390)
-        self.assertTrue(self.browser.run("return document.querySelector('#data input').checkVisibility()"))
 
     def test_key_has_its_own_url(self):
         self.open_page(place="#/data/services/api/1")

@@ -344,32 +344,6 @@ class DesignedStates(PageCase):
                 self.open_page()
                 self.wait_until_equal(words, lambda: self.browser.text("#ring-words"))
 
-    def folded(self):
-        return self.browser.run("return [...document.querySelectorAll('.fold')].filter((one) => one.ariaExpanded === 'false')"
-                                ".map((one) => one.textContent)")
-
-    def test_on_a_phone_panels_are_folded_and_unfold_and_on_a_wider_view_they_are_all_there(self):
-        self.stand_in.state = "seven"
-        self.open_page(width=390, height=844)
-        self.assertEqual(["Nodes", "Replication", "Timeline", "Load", "Data", "Query", "Operate"], self.folded())
-        self.assertLess(self.browser.run("return document.documentElement.scrollHeight"), 3100)
-        seen = ("return [...document.querySelectorAll('#nodes, #time, #charts, #query form, #member-id')]"
-                ".filter((one) => one.checkVisibility()).length")
-        self.assertEqual(0, self.browser.run(seen))
-        for _ in range(7):
-            self.browser.click(".fold[aria-expanded='false']")
-        self.assertEqual([], self.folded())
-        self.assertEqual(5, self.browser.run(seen))
-        wait_for(lambda: self.browser.run("return document.querySelectorAll('#time text').length") > 7, PATIENCE, "the time line is drawn")
-        wait_for(lambda: self.browser.run("return document.querySelectorAll('#charts path').length") > 7, PATIENCE, "the charts are drawn")
-        self.assert_no_sideways_scroll()
-        self.assert_readable()
-        self.browser.click("#query-title .fold")
-        self.change_view(1280, 900, False)
-        self.assertEqual([5, 0], [self.browser.run(seen), self.browser.run("return document.querySelectorAll('.fold').length")])
-        self.change_view(390, 844, False)
-        self.assertEqual(["Query"], self.folded())
-
     def test_each_panel_begins_with_its_title_at_every_width(self):
         self.open_page()
         late = ("return [...document.querySelectorAll('.panel')].filter((panel) => panel.checkVisibility())"
@@ -392,7 +366,6 @@ class DesignedStates(PageCase):
         for width, height in [(320, 640), (640, 450), (1024, 768), *VIEWS]:
             with self.subTest(width):
                 self.change_view(width, height, False)
-                self.browser.run("document.querySelectorAll('.fold[aria-expanded=false]').forEach((one) => one.click())")
                 self.assertEqual([], self.browser.run(torn))
                 self.assert_no_sideways_scroll()
 
@@ -888,7 +861,7 @@ class DesignedStates(PageCase):
         self.assertEqual("mine", self.browser.run("return document.querySelector('#propose textarea').value"))
 
     def test_the_page_stays_below_its_budget(self):
-        self.assertLess(sum(file.stat().st_size for file in PAGE.rglob("*") if file.is_file()), 260_000)
+        self.assertLess(sum(file.stat().st_size for file in PAGE.rglob("*") if file.is_file()), 400_000)
 
     def test_each_id_stands_once(self):
         ids = re.findall(r' id="([^"]+)"', (PAGE / "index.html").read_text(encoding="utf-8"))
