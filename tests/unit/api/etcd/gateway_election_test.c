@@ -86,9 +86,7 @@ START_TEST(late_cleanup_spares_a_newer_key_of_the_same_lease) {
     post_ok(harness, "/v3/lock/lock", NAME(",\"lease\":1"));
     struct caller *caller = caller_open(harness);
     (void)begin_call(caller, "/v3lockpb.Lock/Lock", &etcd_lock_request_schema, NAME(",\"lease\":2"), true);
-    for (int i = 0; i < 20; i++) {
-        caller_turn(caller);
-    }
+    caller_settle(caller);
     node->hold = true;
     caller_close(caller);
     run_turns(harness);
@@ -113,9 +111,7 @@ START_TEST(late_cleanup_deletes_the_holder_only_without_a_retry) {
     post_ok(harness, "/v3/lock/lock", NAME(",\"lease\":1"));
     struct caller *caller = caller_open(harness);
     (void)begin_call(caller, "/v3lockpb.Lock/Lock", &etcd_lock_request_schema, NAME(",\"lease\":2"), true);
-    for (int i = 0; i < 20; i++) {
-        caller_turn(caller);
-    }
+    caller_settle(caller);
     node->hold = true;
     caller_close(caller);
     run_turns(harness);
@@ -210,12 +206,6 @@ START_TEST(leader_without_a_key_is_rejected) {
 }
 END_TEST
 
-static void run_caller(struct caller *caller) {
-    for (int i = 0; i < 20; i++) {
-        caller_turn(caller);
-    }
-}
-
 /* A waiter that wakes in vain is inserted into the index again. */
 static uint64_t count_insertions(const struct harness *harness) {
     return ((const struct gateway *)harness->api->extension_state)->elections.waiters.insertions;
@@ -232,7 +222,7 @@ START_TEST(changes_of_a_lock_wake_no_call_that_keeps_waiting) {
         post_ok(harness, "/v3/lease/grant", text);
         (void)snprintf(text, sizeof text, NAME(",\"lease\":%d"), lease);
         replies[lease] = begin_call(caller, "/v3lockpb.Lock/Lock", &etcd_lock_request_schema, text, true);
-        run_caller(caller);
+        caller_settle(caller);
     }
     ck_assert_uint_eq(count_insertions(harness), CALLS - 1);
     post_ok(harness, "/v3/lock/unlock", "{\"key\":\"YS8x\"}");
@@ -242,7 +232,7 @@ START_TEST(changes_of_a_lock_wake_no_call_that_keeps_waiting) {
     caller_await(caller, replies[5]);
     ck_assert_str_eq(replies[5]->status, "2");
     nghttp2_submit_rst_stream(caller->session, NGHTTP2_FLAG_NONE, replies[3]->id, NGHTTP2_CANCEL);
-    run_caller(caller);
+    caller_settle(caller);
     ck_assert_ptr_null(find_key(harness, "a/3"));
     ck_assert(!replies[4]->closed);
     post_ok(harness, "/v3/lease/revoke", "{\"ID\":2}");

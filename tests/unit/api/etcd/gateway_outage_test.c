@@ -4,8 +4,6 @@
 #include "api/grpc/outcome.h"
 #include "server/machine/etcd/service_request.h"
 
-#include <netinet/in.h>
-#include <netinet/tcp.h>
 #include <stdio.h>
 
 #define PUT         "/etcdserverpb.KV/Put"
@@ -63,8 +61,6 @@ static bool has_no_connection(void *context) {
 
 static struct caller *connect_client(void) {
     struct caller *caller = caller_open(harness);
-    const int on = 1;
-    ck_assert_int_eq(setsockopt(caller->client, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on), 0);
     caller_turn(caller);
     harness_until(harness, has_connection, harness->api);
     return caller;

@@ -283,9 +283,7 @@ START_TEST(progress_waits_for_all_watches) {
     put(other, "{\"key\":\"Yg==\"}");
     harness->node->hold = true; /* The watch's query for events stays pending. */
     send_request(caller, reply, &etcd_watch_message_schema, "{\"progress_request\":{}}");
-    for (int i = 0; i < 20; i++) {
-        caller_turn(caller);
-    }
+    caller_settle(caller);
     harness->node->hold = false;
     next_message(caller, reply, &at, response, "{" HEADER("3") ",\"events\":[{" KV("Yg==", "3") "}]}");
     next_message(caller, reply, &at, response, "{" HEADER("3") ",\"watch_id\":\"-1\"}");

@@ -97,9 +97,7 @@ START_TEST(a_progress_request_waits_for_the_acknowledged_revision) {
     next_message(caller, reply, &at, &etcd_watch_response_schema, "{" HEADER("2") ",\"created\":true}");
     put_unapplied(harness);
     send_request(caller, reply, &etcd_watch_message_schema, "{\"progress_request\":{}}");
-    for (int i = 0; i < 20; i++) {
-        caller_turn(caller);
-    }
+    caller_settle(caller);
     check_post(harness, "/v3/kv/put", PUT, 200, "{" HEADER("3") "}");
     next_message(caller, reply, &at, &etcd_watch_response_schema, "{" HEADER("3") ",\"watch_id\":\"-1\"}");
     caller_close(caller);

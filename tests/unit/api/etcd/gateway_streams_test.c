@@ -203,9 +203,7 @@ START_TEST(observer_receives_each_leader_value) {
     size_t at = 0;
     struct call_reply *reply =
         begin_call(caller, "/v3electionpb.Election/Observe", &etcd_lock_request_schema, "{\"name\":\"YQ==\"}", true);
-    for (int i = 0; i < 20; i++) {
-        caller_turn(caller);
-    }
+    caller_settle(caller);
     ck_assert_uint_eq(reply->size, 0);
     post_and_apply(harness, "/v3/lease/grant", "{\"ID\":9,\"TTL\":60}");
     post_and_apply(harness, "/v3/election/campaign", "{\"name\":\"YQ==\",\"lease\":9,\"value\":\"MQ==\"}");

@@ -17,12 +17,6 @@ struct watching {
     size_t at; /* Offset of the first response that the test has not checked. */
 };
 
-static void run_turns(struct watching *stream) {
-    for (int i = 0; i < 20; i++) {
-        caller_turn(stream->caller);
-    }
-}
-
 static void put_other_key(struct harness *harness) {
     struct reply reply = post(harness, "/v3/kv/put", "{\"key\":\"Yg==\"}");
     ck_assert_uint_eq(reply.status, 200);
@@ -36,13 +30,13 @@ static struct watching open_stream(const char *first, bool hold) {
     stream.harness->node->hold = hold;
     stream.caller = caller_open(stream.harness);
     stream.reply = begin_call(stream.caller, "/etcdserverpb.Watch/Watch", &etcd_watch_message_schema, first, false);
-    run_turns(&stream);
+    caller_settle(stream.caller);
     return stream;
 }
 
 static void send_message(struct watching *stream, const char *text) {
     send_request(stream->caller, stream->reply, &etcd_watch_message_schema, text);
-    run_turns(stream);
+    caller_settle(stream->caller);
 }
 
 static void expect(struct watching *stream, const char *text) {
@@ -50,7 +44,7 @@ static void expect(struct watching *stream, const char *text) {
 }
 
 static void expect_nothing(struct watching *stream) {
-    run_turns(stream);
+    caller_settle(stream->caller);
     ck_assert_uint_eq(stream->reply->size, stream->at);
 }
 

@@ -4,6 +4,8 @@
 
 #include <check.h>
 #include <errno.h>
+#include <netinet/in.h>
+#include <netinet/tcp.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -226,7 +228,11 @@ struct caller *caller_on(struct harness *harness, int client) {
 }
 
 struct caller *caller_open(struct harness *harness) {
-    return caller_on(harness, client_open(harness));
+    int client = client_open(harness);
+    /* Nagle's algorithm would hold a frame back for a time that no number of turns is sure to cover. */
+    const int on = 1;
+    ck_assert_int_eq(setsockopt(client, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on), 0);
+    return caller_on(harness, client);
 }
 
 static ssize_t push(gnutls_transport_ptr_t context, const void *bytes, size_t size) {
@@ -445,6 +451,19 @@ void caller_until(struct caller *caller, bool (*done)(const struct caller *calle
         caller_turn(caller);
     }
     ck_assert(done(caller));
+}
+
+static bool is_served(void *context) {
+    struct caller *caller = context;
+    caller_turn(caller);
+    return caller->got_settings || caller->ended;
+}
+
+void caller_settle(struct caller *caller) {
+    harness_until(caller->harness, is_served, caller);
+    for (int i = 0; i < 20; i++) {
+        caller_turn(caller);
+    }
 }
 
 void caller_await(struct caller *caller, struct call_reply *reply) {

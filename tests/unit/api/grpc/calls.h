@@ -103,6 +103,9 @@ void caller_await(struct caller *caller, struct call_reply *reply);
 void caller_await_bytes(struct caller *caller, struct call_reply *reply, size_t size);
 /* Runs turns until `done` returns true. Fails the test after too many. */
 void caller_until(struct caller *caller, bool (*done)(const struct caller *caller));
+/* Waits until the acceptor's thread has handed the connection over. Then runs enough turns for the server to handle all
+ * that the client has sent. */
+void caller_settle(struct caller *caller);
 /* Sends pending frames, runs one turn of the server, and receives its output. */
 void caller_turn(struct caller *caller);
 /* Makes a unary call, and checks its status and response message. `response` is NULL if no message is expected. */

@@ -3,8 +3,6 @@
 #include "tests/unit/api/etcd/gateway.h"
 #include "tests/unit/api/grpc/calls.h"
 
-#include <netinet/in.h>
-#include <netinet/tcp.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -217,8 +215,6 @@ START_TEST(closing_connection_ends_although_its_client_keeps_sending) {
     api_drain(harness->api);
     caller_until(caller, has_ended); /* The server has closed its side. */
     ck_assert_uint_eq(harness->api->grpc_connections, 1);
-    const int on = 1;
-    ck_assert_int_eq(setsockopt(caller->client, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on), 0);
     for (int i = 0; i < 30 && harness->api->grpc_connections > 0; i++) {
         (void)caller_send(caller, "more", 4);
         harness_turn(harness);
