@@ -91,13 +91,60 @@ static uint32_t extend_by_1(uint32_t crc, uint8_t byte) {
 #endif
 
 #if defined(WITH_INSTRUCTIONS)
+/* The instruction has a latency of three cycles, but can start in every cycle. Long input is therefore processed as three
+ * independent streams of STREAM bytes. The checksum is linear, so the results can be combined afterwards. */
+enum { STREAM = 256, STREAMS_SIZE = 3 * STREAM };
+
+/* Entry i of table k is the remainder that `i << 8 * k` becomes after STREAM zero bytes. */
+static uint32_t shifted[4][256];
+static pthread_once_t shift_tables_made = PTHREAD_ONCE_INIT;
+
+WITH_INSTRUCTIONS static void make_shift_tables(void) {
+    for (unsigned k = 0; k < 4; k++) {
+        for (uint32_t i = 0; i < 256; i++) {
+            uint64_t remainder = i << 8 * k;
+            for (size_t at = 0; at < STREAM; at += sizeof(uint64_t)) {
+                remainder = extend_by_8(remainder, 0);
+            }
+            shifted[k][i] = (uint32_t)remainder;
+        }
+    }
+}
+
+static uint64_t shift_by_stream(uint64_t crc) {
+    return shifted[0][crc & 0xff] ^ shifted[1][crc >> 8 & 0xff] ^ shifted[2][crc >> 16 & 0xff] ^ shifted[3][crc >> 24];
+}
+
+static uint64_t load_word(const uint8_t *at) {
+    uint64_t word;
+    memcpy(&word, at, sizeof word);
+    return word;
+}
+
+/* Returns the remainder `crc` extended by STREAMS_SIZE bytes. */
+WITH_INSTRUCTIONS static uint64_t extend_by_streams(uint64_t crc, const uint8_t *at) {
+    uint64_t second = 0;
+    uint64_t third = 0;
+#pragma GCC unroll 4
+    for (size_t i = 0; i < STREAM; i += sizeof(uint64_t)) {
+        crc = extend_by_8(crc, load_word(at + i));
+        second = extend_by_8(second, load_word(at + STREAM + i));
+        third = extend_by_8(third, load_word(at + STREAM + STREAM + i));
+    }
+    return shift_by_stream(shift_by_stream(crc) ^ second) ^ third;
+}
+
 WITH_INSTRUCTIONS static uint32_t extend_by_instruction(uint32_t crc, const void *bytes, size_t size) {
     const uint8_t *at = bytes;
     uint64_t wide = ~crc; /* Its upper half stays zero. */
+    if (size >= STREAMS_SIZE) {
+        pthread_once(&shift_tables_made, make_shift_tables);
+        for (; size >= STREAMS_SIZE; at += STREAMS_SIZE, size -= STREAMS_SIZE) {
+            wide = extend_by_streams(wide, at);
+        }
+    }
     for (; size >= sizeof(uint64_t); at += sizeof(uint64_t), size -= sizeof(uint64_t)) {
-        uint64_t word;
-        memcpy(&word, at, sizeof word);
-        wide = extend_by_8(wide, word);
+        wide = extend_by_8(wide, load_word(at));
     }
     crc = (uint32_t)wide;
     for (; size > 0; at++, size--) {

@@ -113,7 +113,7 @@ $(BUILD)/simulate: $(simulation_objects) $(LIB)/liblinear.a $(uses_api:%=$(LIB)/
 $(BUILD)/tests/support/client/hammer: $(BUILD)/tests/support/client/hammer.o $(uses_client:%=$(LIB)/lib%.a)
 	$(call say,link)$(CC) $(ALL_LDFLAGS) -o $@ $^ -lcurl
 
-include tests/fuzz/fuzz.mk tests/bench/bench.mk tests/cluster/permissions/permissions.mk
+include tests/fuzz/fuzz.mk tests/vector/vector.mk tests/bench/bench.mk tests/cluster/permissions/permissions.mk
 
 # The unit tests that start threads, and therefore run under ThreadSanitizer.
 THREAD_TESTS := $(foreach test,$(foreach r,$(ARCHIVES),$(call unit_sources,$(r),*_test.c)),$(if $(or $(findstring thread,$(notdir $(test))), \

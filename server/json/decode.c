@@ -7,10 +7,10 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "server/json/escape.h"
 #include "server/json/span.h"
+#include "server/json/vector.h"
 #include "server/json/word.h"
-
-enum { ESCAPED_MAX = 4 /* Bytes of UTF-8 that one escape, or a pair of surrogates, can stand for. */ };
 
 static uint32_t hex_value(const char *digits) {
     uint32_t value = 0;
@@ -23,7 +23,7 @@ static uint32_t hex_value(const char *digits) {
 }
 
 /* Surrogates are written like any other number of three bytes: only lone ones come here. */
-static size_t put_utf8(uint32_t code, char out[ESCAPED_MAX]) {
+static size_t put_utf8(uint32_t code, char out[JSON_ESCAPED_MAX]) {
     if (code < 0x80) {
         out[0] = (char)code;
         return 1;
@@ -46,8 +46,8 @@ static size_t put_utf8(uint32_t code, char out[ESCAPED_MAX]) {
     return 4;
 }
 
-/* Decodes \uXXXX, and the \uXXXX behind it when the two are a pair of surrogates. */
-static const char *decode_number(const char *at, const char *end, char out[ESCAPED_MAX], size_t *out_size) {
+const char *json_decode_number_escape(const char *at, const char *end, char out[JSON_ESCAPED_MAX], size_t *out_size) {
+    assert(end - at >= 6);
     uint32_t code = hex_value(at + 2);
     at += 6;
     if (code >= 0xD800 && code <= 0xDBFF && end - at >= 6 && at[0] == '\\' && at[1] == 'u') {
@@ -61,88 +61,24 @@ static const char *decode_number(const char *at, const char *end, char out[ESCAP
     return at;
 }
 
-/* The byte that an escape of two characters stands for; 0 for \u. */
-static const char short_escapes[256] = {
-    ['"'] = '"', ['\\'] = '\\', ['/'] = '/', ['b'] = '\b', ['f'] = '\f', ['n'] = '\n', ['r'] = '\r', ['t'] = '\t'};
-
-/* Decodes the escape whose backslash is at `at`; answers where it ends. */
-static const char *decode_escape(const char *at, const char *end, char out[ESCAPED_MAX], size_t *out_size) {
-    assert(end - at >= 2 && *at == '\\');
-    if (at[1] == 'u') {
-        assert(end - at >= 6);
-        return decode_number(at, end, out, out_size);
-    }
-    out[0] = short_escapes[(unsigned char)at[1]];
-    *out_size = 1;
-    return at + 2;
-}
-
-enum { BLOCK = 64, COPY_STEP = 16 };
-
-/* Returns a mask with bit N set if byte N of the block is a backslash. */
-static uint64_t find_backslashes(const char block[BLOCK]) {
-    uint64_t mask = 0;
-#pragma GCC unroll 8
-    for (unsigned at = 0; at < BLOCK; at += 8) {
-        uint64_t word = json_word_load(block + at) ^ (JSON_WORD_ONES * '\\');
-        uint64_t zeros = ~(((word & ~JSON_WORD_HIGHS) + ~JSON_WORD_HIGHS) | word) & JSON_WORD_HIGHS;
-        mask |= (zeros * UINT64_C(0x0002040810204081) >> 56) << at; /* Gathers the eight high bits. */
-    }
-    return mask;
-}
-
-/* Decodes the text up to the end of the last escape that starts in the next block, and advances `*io_out`. Returns where it
- * stopped. Text such as YAML has an escape every few bytes, so a search and an exact copy for each would dominate. Reads
- * and writes up to COPY_STEP bytes beyond the block. */
-static const char *decode_block(const char *block, const char *end, char **io_out) {
-    const char *at = block;
-    char *out = *io_out;
-    for (uint64_t mask = find_backslashes(block); mask != 0; mask &= mask - 1) {
-        const char *escape = block + __builtin_ctzll(mask);
-        ptrdiff_t run = escape - at;
-        if (run < 0) { /* Part of the previous escape. */
-            continue;
-        }
-        memcpy(out, at, COPY_STEP);
-        for (ptrdiff_t copied = COPY_STEP; copied < run; copied += COPY_STEP) {
-            memcpy(out + copied, at + copied, COPY_STEP);
-        }
-        out += run;
-        char byte = short_escapes[(unsigned char)escape[1]];
-        if (byte != 0) {
-            *out++ = byte;
-            at = escape + 2;
-        } else {
-            size_t size;
-            at = decode_number(escape, end, out, &size);
-            out += size;
-        }
-    }
-    *io_out = out;
-    return at;
-}
-
 size_t json_string_decode(struct json_span string, char *out) {
     assert(json_type(string) == JSON_STRING);
     struct json_span inside = json_string_inside(string);
     const char *at = inside.data;
     const char *end = inside.data + inside.size;
-    size_t size = 0;
+    char *next = out;
+    if (VECTOR_ENABLED && inside.size >= VECTOR_COPY_MIN)
+        at = vector_decode_string(at, end, &next);
+    size_t size = (size_t)(next - out);
     while (at < end) {
         const char *escape = memchr(at, '\\', (size_t)(end - at));
         size_t run = (size_t)((escape != NULL ? escape : end) - at);
         memcpy(out + size, at, run);
         size += run;
         at += run;
-        if (end - at >= BLOCK + COPY_STEP) {
-            char *next = out + size;
-            at = decode_block(at, end, &next);
-            size = (size_t)(next - out);
-        } else if (at < end) {
-            char character[ESCAPED_MAX];
+        if (at < end) {
             size_t character_size;
-            at = decode_escape(at, end, character, &character_size);
-            memcpy(out + size, character, character_size);
+            at = json_decode_escape(at, end, out + size, &character_size);
             size += character_size;
         }
     }
@@ -173,9 +109,9 @@ bool json_string_is(struct json_span string, const char *text) {
             return false;
         at += run;
         if (at < end) {
-            char character[ESCAPED_MAX];
+            char character[JSON_ESCAPED_MAX];
             size_t character_size;
-            at = decode_escape(at, end, character, &character_size);
+            at = json_decode_escape(at, end, character, &character_size);
             if (!take_bytes(&text, &left, character, character_size))
                 return false;
         }

@@ -3,6 +3,7 @@
 #include "server/json/json.h"
 
 #include "server/json/utf8.h"
+#include "server/json/vector.h"
 #include "server/json/word.h"
 
 struct scanner {
@@ -77,6 +78,12 @@ static bool scan_wide_characters(struct scanner *scanner) {
 
 /* Goes past a string; `at` is behind its opening quote. */
 static bool scan_string(struct scanner *scanner) {
+    if (VECTOR_ENABLED && scanner->end - scanner->at >= VECTOR_BLOCK) {
+        scanner->at = json_skip_plain(scanner->at, scanner->at + VECTOR_SHORT_STRING);
+        if (take_byte(scanner, '"'))
+            return true;
+        scanner->at = vector_scan_string(scanner->at, scanner->end);
+    }
     for (;;) {
         scanner->at = json_skip_plain(scanner->at, scanner->end);
         if (scanner->at == scanner->end)

@@ -3,6 +3,7 @@
 
 #include <assert.h>
 
+#include "server/json/vector.h"
 #include "server/json/word.h"
 
 enum json_type json_type(struct json_span value) {
@@ -30,6 +31,13 @@ enum json_type json_type(struct json_span value) {
 static const char *skip_string(const char *at, const char *end) {
     assert(at < end && *at == '"');
     at++;
+    if (VECTOR_ENABLED && end - at >= VECTOR_BLOCK) {
+        at = json_find_quote_or_backslash(at, at + VECTOR_SHORT_STRING);
+        if (*at != '"')
+            at = vector_skip_string(at, end);
+        if (*at == '"')
+            return at + 1;
+    }
     for (;;) {
         at = json_find_quote_or_backslash(at, end);
         assert(at < end);

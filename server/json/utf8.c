@@ -1,11 +1,13 @@
 #include "server/json/utf8.h"
 
+#include "server/json/vector.h"
 #include "server/json/word.h"
 
 bool json_is_utf8(struct json_span text) {
     const char *bytes = text.data;
     size_t size = text.size;
-    for (size_t at = 0; at < size;) {
+    size_t at = VECTOR_ENABLED && size >= VECTOR_BLOCK ? (size_t)(vector_skip_utf8(bytes, bytes + size) - bytes) : 0;
+    while (at < size) {
         if (size - at >= sizeof(uint64_t) && (json_word_load(bytes + at) & JSON_WORD_HIGHS) == 0) {
             at += sizeof(uint64_t);
         } else if ((unsigned char)bytes[at] < 0x80) {

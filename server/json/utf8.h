@@ -10,6 +10,17 @@
 /* Returns true if all bytes are valid UTF-8. */
 bool json_is_utf8(struct json_span text);
 
+static inline bool json_utf8_is_continuation(char byte) {
+    return ((unsigned char)byte & 0xC0) == 0x80;
+}
+
+/* Returns the first byte of the character that contains `at`. The text up to `at` must be valid. */
+static inline const char *json_utf8_find_start(const char *at) {
+    while (json_utf8_is_continuation(*at))
+        at--;
+    return at;
+}
+
 struct json_utf8 {
     size_t needed; /* Bytes of the whole sequence; 0 when its first byte begins none. */
     size_t good;   /* How many of them can stand there: the sequence is whole when this is `needed`. */

@@ -137,14 +137,17 @@ void json_write_value(struct json_writer *writer, struct json_span value) {
     json_write_bytes(writer, value.data, value.size);
 }
 
+static void replace_with_spaces(char *text, size_t size, char byte) {
+    for (char *at = memchr(text, byte, size); at != NULL; at = memchr(at, byte, size - (size_t)(at - text)))
+        *at++ = ' ';
+}
+
 void json_write_value_one_line(struct json_writer *writer, struct json_span value) {
     json_write_value(writer, value);
     /* Strings have no raw control bytes: every CR and LF stands between tokens, where a space means the same. */
     char *copy = writer->data + writer->size - value.size;
-    for (size_t i = 0; i < value.size; i++) {
-        if (copy[i] == '\n' || copy[i] == '\r')
-            copy[i] = ' ';
-    }
+    replace_with_spaces(copy, value.size, '\n');
+    replace_with_spaces(copy, value.size, '\r');
 }
 
 void json_write_member_uint64(struct json_writer *writer, const char *name, uint64_t number) {

@@ -4,50 +4,32 @@
 #include <assert.h>
 #include <string.h>
 
+#include "server/json/escape.h"
 #include "server/json/utf8.h"
+#include "server/json/vector.h"
 #include "server/json/word.h"
 #include "server/json/write.h"
 
 static const char hex_digits[] = "0123456789abcdef";
 
-static void write_number_escape(struct json_writer *writer, unsigned code) {
+char *json_encode_number_escape(unsigned code, char out[JSON_ESCAPE_MAX]) {
     assert(code <= 0xFFFF);
-    char escape[6] = {'\\',
-                      'u',
-                      hex_digits[code >> 12],
-                      hex_digits[code >> 8 & 0xF],
-                      hex_digits[code >> 4 & 0xF],
-                      hex_digits[code & 0xF]};
-    json_write_bytes(writer, escape, sizeof escape);
+    *out++ = '\\';
+    *out++ = 'u';
+    for (int shift = 12; shift >= 0; shift -= 4)
+        *out++ = hex_digits[code >> shift & 0xF];
+    return out;
+}
+
+static void write_number_escape(struct json_writer *writer, unsigned code) {
+    char *end = json_encode_number_escape(code, json_write_room(writer, JSON_ESCAPE_MAX));
+    writer->size = (size_t)(end - writer->data);
 }
 
 /* A quote, a backslash or a control character. */
 static void write_escape(struct json_writer *writer, char byte) {
-    char escape[2] = {'\\', byte};
-    switch (byte) {
-    case '"':
-    case '\\':
-        break;
-    case '\b':
-        escape[1] = 'b';
-        break;
-    case '\f':
-        escape[1] = 'f';
-        break;
-    case '\n':
-        escape[1] = 'n';
-        break;
-    case '\r':
-        escape[1] = 'r';
-        break;
-    case '\t':
-        escape[1] = 't';
-        break;
-    default:
-        write_number_escape(writer, (unsigned char)byte);
-        return;
-    }
-    json_write_bytes(writer, escape, sizeof escape);
+    char *end = json_encode_escape(byte, json_write_room(writer, JSON_ESCAPE_MAX));
+    writer->size = (size_t)(end - writer->data);
 }
 
 /* The three bytes that json_string_decode writes for U+D800 to U+DFFF. */
@@ -72,11 +54,26 @@ static const char *write_wide(struct json_writer *writer, const char *at, const 
     return at + (found.good > 0 ? found.good : 1);
 }
 
+/* Writes most of the leading valid UTF-8 with vector instructions. Returns the first character that is left. */
+static const char *write_blocks(struct json_writer *writer, const char *at, const char *end) {
+    const char *valid_end = vector_skip_utf8(at, end);
+    while (valid_end - at >= VECTOR_COPY_MIN) {
+        char *out = json_write_room(writer, (size_t)(end - at) + VECTOR_ESCAPE_SPACE);
+        at = vector_escape_string(at, valid_end, &out, writer->data + writer->capacity);
+        writer->size = (size_t)(out - writer->data);
+    }
+    while (at < valid_end && json_utf8_is_continuation(*at))
+        json_write_bytes(writer, at++, 1);
+    return at;
+}
+
 void json_write_string(struct json_writer *writer, const char *bytes, size_t size) {
     json_write_comma(writer);
     json_write_bytes(writer, "\"", 1);
     const char *at = bytes;
     const char *end = size > 0 ? bytes + size : bytes;
+    if (VECTOR_ENABLED && size >= VECTOR_COPY_MIN + VECTOR_BLOCK)
+        at = write_blocks(writer, at, end);
     while (at < end) {
         const char *plain = at;
         at = json_skip_plain(at, end);

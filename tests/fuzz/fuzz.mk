@@ -21,6 +21,7 @@ fuzz_uses_recovery := $(uses_storage)
 fuzz_uses_stream_id := $(uses_api)
 fuzz_uses_query := $(uses_api)
 fuzz_uses_kv := $(uses_api)
+fuzz_uses_vector := machine storage json base
 fuzz_uses_ndjson := $(uses_api)
 # The json target compares raftd's parser with cJSON on the same input.
 fuzz_libs_json := -lm

@@ -1,5 +1,6 @@
 #include "server/machine/etcd/codec/base64.h"
 
+#include "server/json/vector.h"
 #include "server/json/write.h"
 
 #include <assert.h>
@@ -51,7 +52,8 @@ static bool is_padding(struct json_span text, size_t at, size_t letters, size_t 
 
 /* Decodes the leading groups of four plain letters, usually all groups but the last. Returns their number. */
 static size_t decode_groups(struct json_span text, char *out) {
-    size_t count = 0;
+    size_t count = VECTOR_ENABLED && text.size >= VECTOR_BASE64_MIN ? vector_decode_base64(text.data, text.size, out) : 0;
+    out += count * 3;
     for (; (count + 1) * GROUP <= text.size; count++) {
         const char *at = text.data + count * GROUP;
         unsigned first = value_of(at[0]);
@@ -118,7 +120,10 @@ void base64_write(struct json_writer *writer, struct json_span bytes) {
     json_write_comma(writer);
     char *at = json_write_room(writer, size);
     *at++ = '"';
-    size_t i = 0;
+    size_t groups =
+        VECTOR_ENABLED && bytes.size >= VECTOR_BASE64_MIN ? vector_encode_base64(bytes.data, bytes.size, at) : 0;
+    at += groups * GROUP;
+    size_t i = groups * 3;
     for (; i + 3 <= bytes.size; i += 3) {
         uint32_t group = (uint32_t)from[i] << 16 | (uint32_t)from[i + 1] << 8 | from[i + 2];
         *at++ = alphabet[group >> 18];
