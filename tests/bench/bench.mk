@@ -12,8 +12,8 @@ $(BUILD)/libraft-map: $(peer_objects)
 .PHONY: bench bench-smoke profile
 bench: all $(BUILD)/load ## measure raftd beside etcd: BENCH=writes,reads,... BENCH_SECONDS=5 BENCH_ROUNDS=3 (tests/bench/README.md)
 	@.ci/setup bench || true
-ifneq ($(findstring peers,$(BENCH)),)
-	@for peer in $(filter libraft zookeeper,$(subst $(comma), ,$(or $(BENCH_PEERS),libraft zookeeper))); do .ci/setup $$peer; done; true
+ifneq ($(findstring peers,$(or $(BENCH),peers)),)
+	@for peer in $(filter libraft zookeeper,$(subst $(comma), ,$(or $(BENCH_PEERS),libraft $(if $(BENCH),zookeeper)))); do .ci/setup $$peer; done; true
 	@if [ -f /usr/include/raft/uv.h ]; then $(MAKE) --no-print-directory $(BUILD)/libraft-map; fi
 endif
 	@tests/bench/run $(or $(RAFTD),$(BUILD)/raftd) $(BUILD)/load

@@ -14,12 +14,13 @@ os.makedirs(OUTPUT, exist_ok=True)
 tempfile.tempdir = OUTPUT  # The nodes' disks.
 
 import cells  # noqa: E402 (the harness reads RAFTD when it is loaded)
+import goals  # noqa: E402
 import machine  # noqa: E402
 import outages  # noqa: E402
 import plot  # noqa: E402
 import scale  # noqa: E402
 import servers  # noqa: E402
-from peers import compare  # noqa: E402
+from peers import compare, systems  # noqa: E402
 
 SECONDS = float(os.environ.get("BENCH_SECONDS", "5"))
 ROUNDS = int(os.environ.get("BENCH_ROUNDS", "3"))
@@ -28,8 +29,9 @@ DELAY_MS = 50
 RESTARTS = [int(number) for number in os.environ.get("BENCH_ENTRIES", "200000,1000000").split(",")]
 RESTART_KEYS = 1000  # As in the other measurements, and one for each entry.
 STEADY = list(cells.PARTS)
-DEFAULT = [*STEADY, "failover", "restart", "delay"]
-PARTS = [*DEFAULT, "scale", "peers"]
+LARGE = ["put", "txn", "state"]
+DEFAULT = [*STEADY, *LARGE, "peers", "failover", "restart", "delay"]
+PARTS = [*DEFAULT, "scale"]
 
 
 class Results:
@@ -38,6 +40,7 @@ class Results:
     def __init__(self):
         self.parts = {}
         self.machine = machine.describe(OUTPUT)
+        self.etcd = None  # Its version.
 
     def add(self, part, what, system, values):
         rounds = self.parts.setdefault(part, {}).setdefault(what, {}).setdefault(system, {})
@@ -53,7 +56,7 @@ class Results:
 
     def save(self):
         with open(os.path.join(OUTPUT, "results.json"), "w", encoding="utf-8") as file:
-            json.dump({"machine": self.machine, "seconds": SECONDS, "rounds": ROUNDS, "parts": self.parts}, file, indent=1)
+            json.dump({"machine": self.machine, "etcd": self.etcd, "seconds": SECONDS, "rounds": ROUNDS, "parts": self.parts}, file, indent=1)
             file.write("\n")
 
 
@@ -66,8 +69,8 @@ def shown(value):
 def print_part(results, part):
     """For each measurement and figure: raftd, etcd, and how many times etcd's raftd's is. Medians of all rounds."""
     print(f"\n== {part}\n{'':<38} {'figure':<17} {'raftd':>9} {'etcd':>9} {'ratio':>8}")
-    for what, systems in results.parts[part].items():
-        for number, name in enumerate(systems["raftd"]):
+    for what, measured in results.parts[part].items():
+        for number, name in enumerate(measured["raftd"]):
             mine, theirs = (results.median(part, what, system, name) for system in ("raftd", "etcd"))
             ratio = f"{mine / theirs:.3g}" if mine is not None and theirs else "-"
             print(f"{what if number == 0 else '':<38} {name:<17} {shown(mine):>9} {shown(theirs):>9} {ratio:>8}")
@@ -130,11 +133,15 @@ def wanted_parts():
 
 def main():
     parts = wanted_parts()
-    kinds = servers.available()
     results = Results()
+    uses_etcd = set(parts) - {"scale", "peers"} or ("peers" in parts and any("etcd" in name for name in systems.wanted()))
+    kinds = servers.available() if uses_etcd else []
+    results.etcd = servers.etcd_version() if uses_etcd else None
     for part in parts:
         if part in STEADY:
             measure_steady(results, part, kinds)
+        elif part in LARGE:
+            goals.measure(results, say, part, ROUNDS)
         elif part == "scale":
             scale.measure(results, say, SECONDS)
         elif part == "peers":
@@ -143,6 +150,8 @@ def main():
             {"failover": measure_failover, "restart": measure_restart, "delay": measure_delay}[part](results, kinds)
         if part == "peers":
             print(compare.table(results.parts[part]), flush=True)
+        elif part in LARGE:
+            print(goals.format_tables(results, part), flush=True)
         else:
             print_part(results, part)
         results.save()

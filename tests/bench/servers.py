@@ -1,5 +1,6 @@
 """Clusters of raftd and of etcd with the same face, so that the same measurements are made on both."""
 
+import functools
 import http.client
 import json
 import os
@@ -11,8 +12,27 @@ import time
 from bench import Cluster, free_ports, wait_for
 
 # Entries of etcd's transactions: a batch of 1,000 must fit. Elections and heartbeats are as they are by default, for both.
-ETCD_OPTIONS = ["--max-txn-ops", "1000", "--max-request-bytes", "67108864", "--quota-backend-bytes", "8589934592", "--logger", "zap"]
+ETCD_OPTIONS = ["--max-txn-ops", "1000", "--max-request-bytes", "67108864", "--quota-backend-bytes", "8589934592"]
 NO_SNAPSHOTS = "100000000"  # So many entries later than any run ends.
+
+
+@functools.lru_cache(maxsize=None)
+def etcd_program():
+    """Returns the path of Debian 13's etcd, or None if it can be neither found nor downloaded."""
+    reference = os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "etcd", "reference")
+    found = subprocess.run([reference], stdout=subprocess.PIPE, text=True, check=False)
+    return os.path.join(found.stdout.strip(), "etcd") if found.returncode == 0 else None
+
+
+@functools.lru_cache(maxsize=None)
+def etcd_version():
+    """Returns the version of that etcd, or None. The first call prints it."""
+    if not etcd_program():
+        print("etcd is left out: tests/etcd/reference could not provide it", flush=True)
+        return None
+    version = subprocess.check_output([etcd_program(), "--version"], text=True).split()[2]
+    print(f"etcd {version}: {etcd_program()}", flush=True)
+    return version
 
 
 def get(port, path, body=None, timeout=2.0):
@@ -119,6 +139,7 @@ class Processes:
 class Etcd(Processes):
     name = "etcd"
     flags = ["--etcd"]
+    options = ETCD_OPTIONS
 
     def __init__(self, count=3, keep_log=False, urls=None):
         super().__init__(count)
@@ -126,10 +147,10 @@ class Etcd(Processes):
         advertised = urls(peers) if urls else [f"http://127.0.0.1:{port}" for port in peers]
         self.cluster = ",".join(f"n{i}={url}" for i, url in enumerate(advertised))
         self.commands = [
-            ["etcd", "--name", f"n{i}", "--data-dir", os.path.join(self.directory, f"data{i}"),
+            [etcd_program(), "--name", f"n{i}", "--data-dir", os.path.join(self.directory, f"data{i}"),
              "--listen-client-urls", f"http://127.0.0.1:{self.clients[i]}", "--advertise-client-urls", f"http://127.0.0.1:{self.clients[i]}",
              "--listen-peer-urls", f"http://127.0.0.1:{peers[i]}", "--initial-advertise-peer-urls", advertised[i],
-             "--initial-cluster", self.cluster, *ETCD_OPTIONS, *(["--snapshot-count", NO_SNAPSHOTS] if keep_log else [])]
+             "--initial-cluster", self.cluster, *self.options, *(["--snapshot-count", NO_SNAPSHOTS] if keep_log else [])]
             for i in range(count)]
 
     def status(self, number):
@@ -157,10 +178,7 @@ class Etcd(Processes):
 
 def available():
     """What can be measured here."""
-    if shutil.which("etcd"):
-        return [Raftd, Etcd]
-    print("etcd is left out: it is not installed (Debian package etcd-server: .ci/setup bench)", flush=True)
-    return [Raftd]
+    return [Raftd, Etcd] if etcd_version() else [Raftd]
 
 
 def load(server, targets, *options, seconds, background=False):

@@ -9,16 +9,19 @@ import tempfile
 import threading
 import unittest
 import xml.dom.minidom
+from unittest import mock
 
 import cells
 import flame
 import gateway
+import goals
 import grpc
+import large
 import machine
 import outages
 import paths
 import plot
-from servers import Raftd, fill
+from servers import Raftd, fill, get
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 LIBRAFT = os.path.join(os.path.dirname(os.environ["LOAD"]), "libraft-map")
@@ -256,6 +259,48 @@ class Cells(unittest.TestCase):
                 self.assertEqual(found["failed"], 0, cell.name)
         finally:
             server.stop()
+
+
+class LargeValues(unittest.TestCase):
+    """Uses a single node, which is ready without an election timeout."""
+
+    def test_writes_and_a_restart_are_measured(self):
+        with large.running(lambda: large.RaftdGrpc(1)) as server:
+            for call, size, conflicts in (("Txn", 4096, 0), ("Put", 65536, 0), ("Txn", 65536, large.CLIENTS)):
+                # The last run starts without the revisions of the existing keys, so each client's first comparison fails.
+                found = large.measure_writes(server, call, size, 3 * large.CLIENTS * size, "--keys", large.CLIENTS)
+                self.assertEqual(found["rejected"], conflicts, call)
+                self.assertEqual(found["megabytes"], (3 * large.CLIENTS - conflicts) * size / 1e6, call)
+            port = server.ports()[0]
+            self.assertEqual(large.read_revision(port), 1 + 8 * large.CLIENTS)
+            stored = json.loads(get(port, "/v3/kv/range", json.dumps({"key": large.encode_key(0)})))["kvs"][0]
+            self.assertEqual(len(set(base64.b64decode(stored["value"]))), 256)
+
+            process = mock.Mock(**{"wait.side_effect": [subprocess.TimeoutExpired("load", 0)] * 2 + [0]})
+            large.compact_during(process, port, large.CLIENTS)
+            self.assertIn(b"compacted", get(port, "/v3/kv/range", json.dumps({"key": large.encode_key(0), "revision": 2})))
+
+            keys = large.fill_state(server, 1 << 20)
+            self.assertEqual((large.has_key(port, keys - 1), large.has_key(port, keys)), (True, False))
+            before = server.pids()
+            self.assertGreater(large.measure_restart(server, keys)["ready_s"], 0)
+            self.assertNotEqual(server.pids(), before)
+
+    def test_text_is_written_by_http(self):
+        with large.running(lambda: Raftd(1)) as server:
+            found = large.measure_writes(server, "HTTP", 65536, 1 << 22)
+        self.assertEqual((found["rejected"], found["megabytes"]), (0, (1 << 22) / 1e6))
+
+    def test_tables_have_ratios_and_goals(self):
+        def median(_part, measurement, system, _figure):
+            return 100 if system == "etcd" else 600 if measurement.startswith("HTTP") else 300
+
+        results = mock.Mock(median=median, etcd="3.5.16")
+        lines = [line for part in ("put", "txn", "state") for line in goals.format_tables(results, part).splitlines()]
+        for line in ("| | raftd | etcd 3.5.16 | ratio | goal |", "| `Put` of 4 KB, calls/s | 300 | 100 | 3.00 | at least 2.5 |",
+                     "| `Txn` of 64 KB, calls/s | 300 | 100 | 3.00 | |", "| writes/s of 64 KB | 600 | 300 | 2.00 | at least 1 |",
+                     "| restart of all nodes with 1,000 MB of state, s | 300.0 | 100.0 | 3.00 | at most 0.33 |"):
+            self.assertIn(line, lines)
 
 
 class Peers(unittest.TestCase):

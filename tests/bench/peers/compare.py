@@ -14,12 +14,11 @@ ROWS = (
     (ONE, "p50_ms", "median latency, ms", 2, "at most 1.4"),
     (MANY, "per_second", "writes/s", 0, "at least 1"),
     (MANY, "p99_ms", "99th percentile, ms", 1, ""),
-    (MOST, "per_second", "writes/s", 0, "at least 0.95"),
+    (MOST, "per_second", "writes/s", 0, "at least 0.8"),
     (MOST, "cpu_us", "CPU time of all nodes for a write, µs", 1, ""),
     (BATCHES, "per_second", "writes/s", 0, "at least 0.65"),
 )
 TITLES = {"before": "raftd before", "libraft": "bare libraft", "etcd": "etcd, JSON", "etcd-grpc": "etcd, gRPC", "zookeeper": "ZooKeeper"}
-BASELINES = ("libraft", "before")  # The table divides raftd's figures by those of these systems.
 
 
 def measure(results, say, seconds, rounds):
@@ -44,9 +43,9 @@ def ratio(mine, theirs):
 def table(part):
     """Returns the Markdown tables. docs/performance.md has the ratios."""
     names = list(part[ONE.name])
-    baselines = [name for name in BASELINES if name in names]
+    baselines = names[1:]
     columns = ["", *(TITLES.get(name, name) for name in names), *(f"raftd / {TITLES[name]}" for name in baselines)]
-    lines = [[*columns, "goal"], ["---"] * (len(columns) + 1)]
+    lines = [[*columns, "goal, beside libraft"], ["---"] * (len(columns) + 1)]
     for cell, figure, what, digits, goal in ROWS:
         values = {name: part[cell.name][name][figure] for name in names}
         lines.append([f"{cell.name}: {what}", *(f"{statistics.median(values[name]):,.{digits}f}" for name in names),

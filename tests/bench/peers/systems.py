@@ -7,7 +7,7 @@ import socket
 import struct
 import sys
 
-from servers import Etcd, Processes, Raftd, free_ports, get, load, wait_for
+from servers import Etcd, Processes, Raftd, etcd_version, free_ports, get, load, wait_for
 
 KEYS, KEY = 1000, b"k%011d"  # The keys that the load generator uses.
 WARM_SECONDS = 10  # Time for Java to compile the hot code.
@@ -108,22 +108,27 @@ def jute(kinds, *values):
 
 PACKAGES = {  # For each system: its Debian packages, and a check that they are installed.
     Libraft: ("libraft-dev", lambda: os.path.exists(Libraft.program)),
-    Etcd: ("etcd-server", lambda: shutil.which("etcd")),
-    EtcdGrpc: ("etcd-server", lambda: shutil.which("etcd")),
+    Etcd: ("etcd-server of Debian 13", etcd_version),
+    EtcdGrpc: ("etcd-server of Debian 13", etcd_version),
     ZooKeeper: ("libzookeeper-java and default-jre-headless", lambda: shutil.which("java") and all(map(os.path.exists, ZooKeeper.jars))),
 }
 
 
-def available():
-    """Returns the systems that can be measured here, raftd first. BENCH_PEERS selects among them."""
+def wanted():
+    """Returns the names in BENCH_PEERS. The default is all systems if BENCH names the part, and otherwise only libraft."""
     names = [kind.name for kind in PACKAGES]
-    wanted = os.environ.get("BENCH_PEERS", "").replace(",", " ").split() or names
-    if unknown := set(wanted) - set(names):
+    chosen = os.environ.get("BENCH_PEERS", "").replace(",", " ").split() or (names if os.environ.get("BENCH") else [Libraft.name])
+    if unknown := set(chosen) - set(names):
         sys.exit(f"BENCH_PEERS: unknown: {', '.join(sorted(unknown))}; there are {', '.join(names)}")
+    return chosen
+
+
+def available():
+    """Returns the wanted systems that can be measured here, raftd first."""
     kinds = [Raftd, Before] if os.environ.get("RAFTD_BEFORE") else [Raftd]
     for kind, (packages, is_installed) in PACKAGES.items():
-        if kind.name in wanted and is_installed():
+        if kind.name in wanted() and is_installed():
             kinds.append(kind)
-        elif kind.name in wanted:
+        elif kind.name in wanted():
             print(f"{kind.name} is left out: it is not installed (Debian packages {packages})", flush=True)
     return kinds
