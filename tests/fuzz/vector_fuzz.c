@@ -4,6 +4,7 @@
  * The scalar code takes over wherever the vector code stops, which would hide a valid block that is rejected. So valid
  * input must also be consumed almost to its end. tests/vector runs the same checks on generated input. */
 #include "server/base/memory.h"
+#include "server/json/base64_groups.h"
 #include "server/json/span.h"
 #include "server/json/utf8.h"
 #include "server/json/vector.h"
@@ -67,6 +68,7 @@ static void record_base64(struct json_writer *results, struct json_span text) {
     bool valid = base64_decode(text, bytes, &size, &offset);
     record_number(results, valid ? SIZE_MAX : offset);
     record_bytes(results, bytes, valid ? size : 0);
+    require(base64_decode_groups(text, NULL) == base64_decode_groups(text, bytes), "validating and decoding disagree");
     free(bytes);
 
     struct json_writer writer = {0};
