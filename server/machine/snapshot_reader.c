@@ -81,6 +81,12 @@ bool snapshot_read_number(struct snapshot_reader *reader, unsigned width, uint64
 }
 
 bool snapshot_read_span(struct snapshot_reader *reader, uint64_t size, struct json_span *out_span) {
+    /* The block's last byte stays unread, so snapshot_reader_is_at_end does not overwrite the span. */
+    if (size < reader->size - reader->at) {
+        *out_span = (struct json_span){.data = reader->block + reader->at, .size = (size_t)size};
+        reader->at += (size_t)size;
+        return true;
+    }
     size_t gathered = 0;
     while (gathered < size) {
         if (snapshot_reader_is_at_end(reader)) {

@@ -116,19 +116,27 @@ static bool next_frame(struct snapshot_file *file, struct cursor *cursor) {
     return size > 0;
 }
 
+static void buffer_frame(struct snapshot_file *file, const struct cursor *cursor) {
+    if (file->buffered != cursor->frame) {
+        read_or_end(file, cursor->frame, file->buffer, cursor->size);
+        file->buffered = cursor->frame;
+    }
+}
+
 size_t snapshot_file_read(struct snapshot_file *file, enum snapshot_section section, void *bytes, size_t capacity) {
     assert(section < SNAPSHOT_SECTION_COUNT);
     struct cursor *cursor = &file->cursors[section];
     char *to = bytes;
     size_t filled = 0;
     while (filled < capacity && (cursor->at < cursor->size || next_frame(file, cursor))) {
-        if (file->buffered != cursor->frame) {
-            read_or_end(file, cursor->frame, file->buffer, cursor->size);
-            file->buffered = cursor->frame;
-        }
         size_t here = cursor->size - cursor->at;
         here = capacity - filled < here ? capacity - filled : here;
-        memcpy(to + filled, file->buffer + cursor->at, here);
+        if (here == cursor->size) { /* A whole frame needs no buffer. */
+            read_or_end(file, cursor->frame, to + filled, here);
+        } else {
+            buffer_frame(file, cursor);
+            memcpy(to + filled, file->buffer + cursor->at, here);
+        }
         cursor->at += (uint32_t)here;
         filled += here;
     }

@@ -222,10 +222,14 @@ static bool start_from_snapshot(struct node *node, const struct storage_state *s
     return true;
 }
 
-/* A start applies what is known to be committed while it reads the log, so that the log is read once; but a node that has
- * much to apply, or does it slowly, is not deaf to its peers for longer than this. It applies the rest beside its service.
- */
-enum { REPLAY_MS_MAX = 2000, REPLAY_LOOK_ENTRIES = 256 /* Between two looks at the clock. */ };
+/* A start applies the committed entries while it verifies the log, so that it reads the log only once. The node does not
+ * respond to its peers meanwhile. So if the state machine is slow, the node stops applying, and reads the remaining entries
+ * again once it serves. */
+enum {
+    REPLAY_MS_MAX = 2000,     /* The time for any log, in addition to that for its bytes. */
+    REPLAY_BYTES_PER_US = 64, /* The lowest rate at which a large log is applied to its end. */
+    REPLAY_LOOK_ENTRIES = 256 /* Between two looks at the clock. */
+};
 
 struct log_reading {
     struct node *node;
@@ -233,13 +237,13 @@ struct log_reading {
     bool ok;
     raft_index newer;          /* An entry that a newer raftd wrote; 0: none. */
     raft_index replay_through; /* 0: nothing (more) is applied. */
-    uint64_t begun_us;
+    uint64_t deadline_us;      /* When applying stops. Each entry postpones it. */
 };
 
 static void replay(struct log_reading *reading, const struct raft_entry *entry) {
     struct node *node = reading->node;
-    if (entry->id.index % REPLAY_LOOK_ENTRIES == 0 &&
-        node_metrics_now_us(node) - reading->begun_us >= REPLAY_MS_MAX * UINT64_C(1000)) {
+    reading->deadline_us += entry->size / REPLAY_BYTES_PER_US;
+    if (entry->id.index % REPLAY_LOOK_ENTRIES == 0 && node_metrics_now_us(node) >= reading->deadline_us) {
         reading->replay_through = 0;
     }
     if (entry->id.index <= reading->replay_through && entry->id.index > node->applier.applied.index) {
@@ -278,13 +282,11 @@ static bool restore_entry(void *context, const struct raft_entry *entry) {
 struct raft *restoring_start(struct node *node, struct storage *storage, const struct storage_state *state,
                              struct storage_message *out_message) {
     const raft_index committed = node->options.sole_voter ? state->last.index : state->commit_index;
-    struct log_reading reading = {.node = node,
-                                  .core = node_make_core(node, state->hard_state),
-                                  .ok = true,
-                                  .replay_through = committed,
-                                  .begun_us = node_metrics_now_us(node)};
+    struct log_reading reading = {
+        .node = node, .core = node_make_core(node, state->hard_state), .ok = true, .replay_through = committed};
     bool well = state->snapshot.length == 0 || start_from_snapshot(node, state, reading.core, out_message);
     if (well) {
+        reading.deadline_us = node_metrics_now_us(node) + REPLAY_MS_MAX * UINT64_C(1000);
         well = storage_visit(storage, state->base.index + 1, restore_entry, &reading, out_message) == STORAGE_OK;
     }
     if (well && !reading.ok) {

@@ -205,11 +205,11 @@ START_TEST(what_is_known_to_be_committed_is_applied_before_anybody_is_heard) {
 }
 END_TEST
 
-/* A second passes between two looks. */
+/* Just over a second passes between two looks. */
 static uint64_t slow_clock_us(void *context) {
     static uint64_t now_us = 1;
     (void)context;
-    return now_us += 1000000;
+    return now_us += 1000100;
 }
 
 START_TEST(a_start_that_takes_long_leaves_the_rest_for_later) {
@@ -226,6 +226,23 @@ START_TEST(a_start_that_takes_long_leaves_the_rest_for_later) {
     ck_assert_str_eq(before, after);
     free(before);
     free(after);
+    cluster_destroy(cluster);
+}
+END_TEST
+
+/* The second look at the clock comes after two seconds, and the third after three. */
+START_TEST(a_start_has_more_time_for_more_bytes) {
+    struct cluster *cluster = cluster_create(1, 1);
+    cluster_form(cluster);
+    char command[300];
+    snprintf(command, sizeof command, "{\"op\":\"put\",\"key\":\"key\",\"value\":\"%0200d\"}", 0);
+    for (int i = 0; i < 800; i++) {
+        client_await(cluster_propose(cluster, 0, command));
+    }
+    cluster_kill(cluster, 0);
+    cluster->members[0].clock_us = slow_clock_us;
+    cluster_start(cluster, 0);
+    ck_assert_uint_eq(cluster_status(cluster, 0).applied_index, 767);
     cluster_destroy(cluster);
 }
 END_TEST
@@ -266,6 +283,7 @@ END_TEST
 static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, what_is_known_to_be_committed_is_applied_before_anybody_is_heard);
     tcase_add_test(tcase, a_start_that_takes_long_leaves_the_rest_for_later);
+    tcase_add_test(tcase, a_start_has_more_time_for_more_bytes);
     tcase_add_test(tcase, all_that_was_written_is_there);
     tcase_add_test(tcase, what_is_not_ours_is_refused);
     tcase_add_test(tcase, what_makes_no_sense_is_refused_and_nothing_of_it_stays);
