@@ -3,6 +3,7 @@
 import itertools
 import json
 import os
+import re
 import statistics
 import sys
 import tempfile
@@ -25,6 +26,7 @@ from peers import compare, systems  # noqa: E402
 SECONDS = float(os.environ.get("BENCH_SECONDS", "5"))
 ROUNDS = int(os.environ.get("BENCH_ROUNDS", "3"))
 TRIALS = int(os.environ.get("BENCH_TRIALS", "20"))
+ONLY = re.compile(os.environ.get("BENCH_ONLY", ""))
 DELAY_MS = 50
 RESTARTS = [int(number) for number in os.environ.get("BENCH_ENTRIES", "200000,1000000").split(",")]
 RESTART_KEYS = 1000  # As in the other measurements, and one for each entry.
@@ -88,7 +90,7 @@ def measure_steady(results, part, kinds):
             server = kind().start()
             try:
                 for cell in cells.PARTS[part]():
-                    if cell.fits(server):
+                    if cell.fits(server) and ONLY.search(cell.name):
                         results.add(part, cell.name, kind.name, cell.measure(server, SECONDS))
             finally:
                 server.stop()
@@ -111,7 +113,7 @@ def measure_failover(results, kinds):
 def measure_restart(results, kinds):
     for entries, keys in itertools.product(RESTARTS, (None, RESTART_KEYS)):
         what = f"{entries} entries, {keys or 'as many'} keys"
-        for kind in kinds:
+        for kind in kinds if ONLY.search(f"restart, {what}") else []:
             say(f"restart with {what}, {kind.name}")
             results.add("restart", f"restart, {what}", kind.name, outages.restart(kind, entries, keys))
 
@@ -148,6 +150,8 @@ def main():
             compare.measure(results, say, SECONDS, ROUNDS)
         else:
             {"failover": measure_failover, "restart": measure_restart, "delay": measure_delay}[part](results, kinds)
+        if part not in results.parts:
+            sys.exit(f"BENCH_ONLY matches no row of {part}")
         if part == "peers":
             print(compare.table(results.parts[part]), flush=True)
         elif part in LARGE:

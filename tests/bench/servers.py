@@ -142,6 +142,7 @@ class Etcd(Processes):
     options = ETCD_OPTIONS
 
     def __init__(self, count=3, keep_log=False, urls=None):
+        assert etcd_version(), "etcd is not available"
         super().__init__(count)
         peers = free_ports(count)
         advertised = urls(peers) if urls else [f"http://127.0.0.1:{port}" for port in peers]
