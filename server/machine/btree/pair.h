@@ -24,6 +24,8 @@ struct pair {
 
 /* A pair with one reference around copies of both. `key_size` is at most PAIR_KEY_SIZE_MAX. */
 struct pair *pair_create(const char *key, size_t key_size, struct json_span value);
+/* The same for a value that consists of `first` and then `second`, which may be empty. */
+struct pair *pair_create_joined(const char *key, size_t key_size, struct json_span first, struct json_span second);
 /* The same, with room in front of it that is the caller's: `head_size` bytes, a multiple of 8, copied from `head`. */
 struct pair *pair_create_headed(const char *key, size_t key_size, struct json_span value, const void *head,
                                 size_t head_size);

@@ -1,6 +1,7 @@
 #include "server/machine/etcd/codec/message.h"
 
 #include "server/base/memory.h"
+#include "server/json/span.h"
 #include "server/machine/etcd/codec/base64.h"
 
 #include <assert.h>
@@ -181,9 +182,10 @@ static bool read_bytes(struct json_span value, struct json_span *out_bytes, stru
         return reject_type(value, "[]uint8", out_why);
     }
     char *text = etcd_arena_alloc(arena, value.size);
-    struct json_span letters = {text, json_string_decode(value, text)};
     size_t error_offset;
-    if (!base64_decode(letters, text, &out_bytes->size, &error_offset)) { /* In place: the output is shorter. */
+    /* The first attempt fails if the string has an escape. The second decodes in place: the output is shorter. */
+    if (!base64_decode(json_string_inside(value), text, &out_bytes->size, &error_offset) &&
+        !base64_decode((struct json_span){text, json_string_decode(value, text)}, text, &out_bytes->size, &error_offset)) {
         snprintf(out_why->text, sizeof out_why->text, "illegal base64 data at input byte %zu", error_offset);
         return false;
     }
