@@ -72,11 +72,19 @@ bool checkup_takes_part(const struct checkup *checkup, const struct checkup_node
            strcmp(node->role, "removed") != 0;
 }
 
+const char *checkup_client_url(const struct checkup_node *node) {
+    return node->client_url[0] != '\0' ? node->client_url : node->url;
+}
+
 const char *checkup_join_url(const struct checkup *checkup, raft_node_id id) {
-    const char *url = "http://MEMBER:PORT";
+    const char *url = NULL;
     for (size_t i = 0; i < checkup->count; i++) {
         const struct checkup_node *node = &checkup->nodes[i];
-        if (node->id == id || !node->member || !checkup_takes_part(checkup, node)) {
+        if (node->id == id || !node->member) {
+            continue;
+        }
+        if (!checkup_takes_part(checkup, node)) {
+            url = url != NULL ? url : node->url; /* It may be back when the command is run. */
             continue;
         }
         url = node->url;
@@ -84,7 +92,7 @@ const char *checkup_join_url(const struct checkup *checkup, raft_node_id id) {
             break;
         }
     }
-    return url;
+    return url != NULL ? url : "http://MEMBER:PORT";
 }
 
 bool checkup_has_no_name(const char *why) {

@@ -61,6 +61,7 @@ struct checkup_limit {
 struct checkup_node {
     raft_node_id id;
     char url[MEMBERS_URL_SIZE];
+    char client_url[MEMBERS_URL_SIZE]; /* For the caller of the doctor; empty if unknown. */
     bool member;
     bool voter;
     bool promote;                                   /* A learner that is to vote. */
@@ -208,6 +209,8 @@ bool checkup_is_heard(const struct checkup *checkup, raft_node_id id);
 bool checkup_has_lost_disk(const struct checkup *checkup, const struct checkup_node *node);
 /* It answers as the member that it is: not as one that waits, was removed or has lost its disk. */
 bool checkup_takes_part(const struct checkup *checkup, const struct checkup_node *node);
+/* Returns the URL at which the caller of the doctor reaches the node, or its peer URL if that is unknown. */
+const char *checkup_client_url(const struct checkup_node *node);
 /* Where --join of node `id` finds a member, best the leader. */
 const char *checkup_join_url(const struct checkup *checkup, raft_node_id id);
 struct checkup_voters {

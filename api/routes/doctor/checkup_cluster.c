@@ -6,19 +6,36 @@
 #include <stdio.h>
 #include <string.h>
 
+/* Returns the client URL of a voter that may be in the majority that this node lacks. Prefers one that does not respond. */
+static const char *find_missing_voter_url(const struct checkup *checkup) {
+    const char *url = checkup->client_url;
+    for (size_t i = 0; i < checkup->count; i++) {
+        const struct checkup_node *node = &checkup->nodes[i];
+        if (node->voter && node->id != checkup->self && !checkup_takes_part(checkup, node)) {
+            url = checkup_client_url(node);
+            if (!node->answered) {
+                break;
+            }
+        }
+    }
+    return url;
+}
+
 /* Who is not found, or not reached, may run: whoever recovers a survivor then has two clusters. */
-static void say_whom_to_start(const struct checkup_voters *voters, struct checkup_finding *found) {
+static void say_whom_to_start(const struct checkup_voters *voters, const char *url, struct checkup_finding *found) {
     if (voters->without_name > 0) {
-        checkup_say(found->command, "raftd doctor URL-OF-ANOTHER   # other voters are probably stopped; start them: a "
-                                    "stopped container has no host name; if they are running, fix DNS or /etc/hosts "
-                                    "here; until then, do not recover anything");
+        checkup_say(found->command,
+                    "raftd doctor %s   # other voters are probably stopped; start them: a "
+                    "stopped container has no host name; if they are running, fix DNS or /etc/hosts "
+                    "here; until then, do not recover anything",
+                    url);
         return;
     }
     checkup_say(found->command,
-                "raftd doctor URL-OF-ANOTHER   # if there is no leader there either, %sstart %zu more of "
+                "raftd doctor %s   # if there is no leader there either, %sstart %zu more of "
                 "the voters with their data; if that is lost for good: docs/troubleshooting.md, \"When a "
                 "majority is lost\"",
-                voters->without_way > 0 ? "look for a firewall or a route that cuts them off; otherwise " : "",
+                url, voters->without_way > 0 ? "look for a firewall or a route that cuts them off; otherwise " : "",
                 voters->majority - voters->here - voters->refusing);
 }
 
@@ -50,7 +67,7 @@ static void look_at_leader(const struct checkup *checkup, struct checkup_finding
     } else if (voters.all - voters.lost >= voters.majority) {
         checkup_say(found->problem, "node %" PRIu64 " knows no leader; perhaps it is cut off from the others",
                     checkup->self);
-        say_whom_to_start(&voters, found);
+        say_whom_to_start(&voters, find_missing_voter_url(checkup), found);
     } else {
         checkup_say(found->command, "bring the lost data directories back; only if they are lost for good: raftd recover "
                                     "--data-dir DIR   # on a survivor");

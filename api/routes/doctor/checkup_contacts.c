@@ -85,7 +85,7 @@ static void tell_elsewhere(const struct checkup *checkup, const struct checkup_n
         checkup_say(found->command,
                     "raftd doctor %s   # decide which one is in use before you move any data away: both may "
                     "have newer writes",
-                    node->url);
+                    checkup_client_url(node));
         return;
     }
     checkup_say(found->problem, "node %" PRIu64 " has the data of another cluster", node->id);
@@ -96,11 +96,11 @@ static void tell_elsewhere(const struct checkup *checkup, const struct checkup_n
                     "mv DIR DIR.old; raftd --id %" PRIu64
                     " --replace ...   # if that data is old; otherwise correct the host name or port of %s",
                     node->id, node->url);
-    } else if (checkup->has_etcd_options) {
+    } else if (checkup->has_etcd_options && node->client_url[0] == '\0') {
         checkup_say(found->command, "raftd doctor CLIENT-URL   # of the node at %s: is that cluster the one in use?",
                     node->url);
     } else {
-        checkup_say(found->command, "raftd doctor %s   # is that cluster the one in use?", node->url);
+        checkup_say(found->command, "raftd doctor %s   # is that cluster the one in use?", checkup_client_url(node));
     }
 }
 

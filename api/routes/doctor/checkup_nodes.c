@@ -2,6 +2,8 @@
 
 #include "storage/space.h"
 
+#include "server/options/option_value.h"
+
 #include <inttypes.h>
 #include <string.h>
 
@@ -284,10 +286,13 @@ static void look_at_progress(const struct checkup *checkup, const struct checkup
                 node->promote ? ", so it is not promoted to voter" : "");
     checkup_say(found->evidence, "it has the log up to %" PRIu64 " of %" PRIu64 ", and made no progress in %d ms",
                 after->match_index, last, CHECKUP_APART_MS);
+    const char *leader = strstr(checkup_join_url(checkup, node->id), "://");
+    struct options_address address;
+    const bool has_host = leader != NULL && option_value_address(leader + 3, &address);
     checkup_say(found->command,
                 "journalctl -u raftd   # on its machine; if small messages arrive but large ones do not, "
-                "check the MTU: ping -M do -s 1472 HOST; to remove it: curl -X DELETE %s/v1/members/%" PRIu64,
-                checkup->client_url, node->id);
+                "check the MTU: ping -M do -s 1472 %s; to remove it: curl -X DELETE %s/v1/members/%" PRIu64,
+                has_host ? address.host : "HOST", checkup->client_url, node->id);
 }
 
 void checkup_nodes(const struct checkup *checkup, struct checkup_findings *findings) {

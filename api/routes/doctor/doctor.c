@@ -233,6 +233,13 @@ static struct checkup_node *include(struct checkup *checkup, raft_node_id id, co
     return node;
 }
 
+/* Accepts a cached URL of any age, because the advice is mostly about nodes that do not respond. */
+static const char *find_client_url(const struct request *request, const struct members_member *member,
+                                   char listed[MEMBERS_URL_SIZE]) {
+    const char *url = client_urls_find(&request->api->client_urls, member->id, member->url, 0);
+    return request_member_url(request, member->url, url == NULL && client_urls_find_listed(member, listed) ? listed : url);
+}
+
 static void list(struct checkup *checkup, const struct request *request, const struct node_status *status) {
     const struct api *api = request->api;
     checkup->self = status->id;
@@ -254,6 +261,9 @@ static void list(struct checkup *checkup, const struct request *request, const s
             continue;
         }
         struct checkup_node *node = include(checkup, member->id, self ? api->options.advertise_url : member->url);
+        char listed[MEMBERS_URL_SIZE];
+        snprintf(node->client_url, sizeof node->client_url, "%s",
+                 self ? checkup->client_url : find_client_url(request, member, listed));
         node->member = true;
         node->voter = member->voter;
         node->promote = members_is_learner(member) && (member->next == MEMBERS_NEXT_VOTER || member->wants_vote);

@@ -149,10 +149,15 @@ START_TEST(nobody_who_leads_is_a_problem_with_its_reason) {
     ck_assert_str_eq(findings->list[0].code, "no_leader");
     says(findings->list[0].evidence, "1 of 3 voters answer");
     says(findings->list[0].problem, "perhaps it is cut off");
-    ck_assert_ptr_eq(strstr(findings->list[0].command, "raftd doctor URL-OF-ANOTHER"), findings->list[0].command);
+    ck_assert_ptr_eq(strstr(findings->list[0].command, "raftd doctor http://node2.test:8001 "), findings->list[0].command);
     says(findings->list[0].command, "start 1 more");
     ck_assert_str_eq(findings->list[1].code, "member_silent");
     ck_assert_str_eq(findings->list[2].code, "member_silent");
+    strcpy(checkup->nodes[1].client_url, "http://client2.test:2379");
+    strcpy(checkup->nodes[1].why, "name not resolved");
+    checkup_judge(checkup, findings);
+    says(findings->list[0].command, "raftd doctor http://client2.test:2379 ");
+    ck_assert_str_eq(checkup_join_url(checkup, 1), "http://node2.test:8001");
     end();
 }
 END_TEST
@@ -677,7 +682,7 @@ START_TEST(who_lags_and_does_not_move_is_stuck) {
     says(findings->list[1].problem, "not promoted to voter");
     given_a_healthy_cluster();
     checkup->peers[0][1].match_index = checkup->peers[1][1].match_index = 39;
-    says(found("voter_stuck", CHECKUP_WARNING, 3)->command, "ping -M do -s 1472 HOST; to remove it: curl -X DELETE");
+    says(found("voter_stuck", CHECKUP_WARNING, 3)->command, "ping -M do -s 1472 node1.test; to remove it: curl -X DELETE");
     checkup->nodes[2].full = true; /* That is why. */
     found("disk_full", CHECKUP_PROBLEM, 3);
     checkup->nodes[2].full = false;
