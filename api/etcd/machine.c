@@ -69,7 +69,7 @@ void gateway_count_commands(struct api *api, uint64_t begun_us, const struct mes
     if (outcomes[0].problem.code == PROBLEM_NONE) {
         uint64_t elapsed_us = propose_latency_now_us() - begun_us;
         propose_latency_add(&api->propose_latency, api->now_ms, elapsed_us);
-        histogram_add(&api->http_metrics.propose, elapsed_us);
+        http_metrics_count_write(&api->http_metrics, elapsed_us);
     }
 }
 
@@ -104,7 +104,7 @@ static void on_query_done(void *context, const struct node_query_answer *respons
         gateway_fail_problem(call, &response->problem);
         return;
     }
-    histogram_add(&call->api->http_metrics.query[encoded->consistency], propose_latency_now_us() - call->begun_us);
+    http_metrics_count_read(&call->api->http_metrics, encoded->consistency, propose_latency_now_us() - call->begun_us);
     respond_result(call, response->result);
 }
 

@@ -30,7 +30,7 @@ static void on_readable(void *context, const struct node_query_answer *response)
         gateway_fail_problem(call, &response->problem);
         return;
     }
-    histogram_add(&call->api->http_metrics.query[consistency_of(saved)], propose_latency_now_us() - call->begun_us);
+    http_metrics_count_read(&call->api->http_metrics, consistency_of(saved), propose_latency_now_us() - call->begun_us);
     struct etcd_listing *listing;
     struct etcd_listing_head head;
     const struct etcd_error *error = etcd_listing_open(node_machine_state(call->api->node), &saved->range, &listing, &head);

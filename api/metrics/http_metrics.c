@@ -21,6 +21,24 @@ void http_metrics_count_response(struct http_metrics *metrics, enum route_class 
     metrics->overloaded += status == 429 ? 1 : 0;
 }
 
+void http_metrics_count_write(struct http_metrics *metrics, uint64_t taken_us) {
+    histogram_add(&metrics->propose, taken_us);
+    latency_window_add(&metrics->recent_writes, taken_us);
+}
+
+void http_metrics_count_read(struct http_metrics *metrics, enum node_consistency consistency, uint64_t taken_us) {
+    histogram_add(&metrics->query[consistency], taken_us);
+    latency_window_add(&metrics->recent_reads, taken_us);
+}
+
+uint64_t http_metrics_sum_reads(const struct http_metrics *metrics) {
+    uint64_t sum = 0;
+    for (size_t i = 0; i < HTTP_METRICS_CONSISTENCY_COUNT; i++) {
+        sum += histogram_count(&metrics->query[i]);
+    }
+    return sum;
+}
+
 enum http_metrics_outcome http_metrics_outcome(const struct problem *problem, bool duplicate) {
     if (problem->code == PROBLEM_NONE) {
         return duplicate ? HTTP_METRICS_DUPLICATE : HTTP_METRICS_DONE;

@@ -3,6 +3,7 @@
 #ifndef RAFTD_API_HTTP_METRICS_H
 #define RAFTD_API_HTTP_METRICS_H
 
+#include "api/metrics/latency_window.h"
 #include "server/base/histogram.h"
 #include "server/node/node.h"
 
@@ -44,10 +45,19 @@ struct http_metrics {
     uint64_t queries[HTTP_METRICS_OUTCOME_COUNT];
     uint64_t abandoned;  /* Requests whose client disconnected before the response. */
     uint64_t overloaded; /* Requests that got status 429, as a whole or for one line. */
+
+    struct latency_window recent_writes; /* Successful commands and batches since the last sample. */
+    struct latency_window recent_reads;  /* Successful queries since the last sample. */
 };
 
 /* Counts a response with this status, when it is handed to the HTTP library. */
 void http_metrics_count_response(struct http_metrics *metrics, enum route_class class, unsigned status, uint64_t taken_us);
+/* Records the latency of a successful single command. */
+void http_metrics_count_write(struct http_metrics *metrics, uint64_t taken_us);
+/* Records the latency of a successful query. */
+void http_metrics_count_read(struct http_metrics *metrics, enum node_consistency consistency, uint64_t taken_us);
+/* Returns the number of successful queries so far. */
+uint64_t http_metrics_sum_reads(const struct http_metrics *metrics);
 /* Returns the outcome of a command or query that ended with `problem`. PROBLEM_NONE means success. */
 enum http_metrics_outcome http_metrics_outcome(const struct problem *problem, bool duplicate);
 const char *http_metrics_outcome_name(enum http_metrics_outcome outcome);

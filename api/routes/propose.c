@@ -43,7 +43,7 @@ static void on_proposed(void *context, const struct message_outcome *outcomes, s
     }
     uint64_t latency_us = propose_latency_now_us() - request->begun_us;
     propose_latency_add(&request->api->propose_latency, request->api->now_ms, latency_us);
-    histogram_add(&request->api->http_metrics.propose, latency_us);
+    http_metrics_count_write(&request->api->http_metrics, latency_us);
     api_record_limit_of_result(request->api, &outcomes[0]);
     const struct propose_format *format = request->format;
     format->respond(request, &outcomes[0]);

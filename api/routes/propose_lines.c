@@ -200,6 +200,9 @@ static void done(void *context, const struct message_outcome *outcomes, size_t c
     }
     request->api->http_metrics.overloaded += overloaded ? 1 : 0;
     enum problem_code first = outcomes[0].problem.code;
+    if (first == PROBLEM_NONE) {
+        latency_window_add(&request->api->http_metrics.recent_writes, propose_latency_now_us() - request->begun_us);
+    }
     if (!request->parameters.wait.forward && (first == PROBLEM_NOT_LEADER || first == PROBLEM_NO_LEADER)) {
         /* This node passes nothing on: the body goes elsewhere as a whole. */
         redirect_or_problem(request, &outcomes[0].problem);

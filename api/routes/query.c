@@ -126,8 +126,8 @@ static void on_query_done(void *context, const struct node_query_answer *respons
         redirect_or_problem(request, &response->problem);
         return;
     }
-    histogram_add(&request->api->http_metrics.query[request->parameters.consistency],
-                  propose_latency_now_us() - request->begun_us);
+    http_metrics_count_read(&request->api->http_metrics, request->parameters.consistency,
+                            propose_latency_now_us() - request->begun_us);
     const struct query_format *format = request->format;
     const struct node_query_result result = {response->index, response->term, response->result,
                                              format->uses_hash ? sessions_hash_of_result(response->result)

@@ -38,6 +38,8 @@ struct node_quota_status {
     bool known;             /* The state machine reports its size. Otherwise the sizes are 0. */
     bool full;              /* `bytes` has reached `max_bytes`. */
     bool leader_full;       /* The leader, which may be this node, rejects commands that would grow the state. */
+    bool has_keys;          /* The state machine is a key-value store. */
+    uint64_t keys;          /* The number of its keys. */
     uint64_t bytes;         /* Without the history. */
     uint64_t history_bytes; /* History that the leader drops to stay within the quota. */
     uint64_t max_bytes;     /* 0: no quota. */

@@ -1,5 +1,7 @@
 #include "server/node/clients/state_quota.h"
 
+#include "server/machine/btree/cow_tree.h"
+#include "server/machine/key_source.h"
 #include "server/machine/registry.h"
 #include "server/node/clients/cluster_time.h"
 #include "server/node/disk_space.h"
@@ -27,12 +29,15 @@ bool state_quota_is_full(const struct node *node) {
 struct node_quota_status state_quota_status(const struct node *node) {
     const struct machine *machine = node->options.machine;
     const struct state_quota *quota = node->state_quota;
+    const struct key_source *source = machine_key_source(machine);
     bool full = state_quota_is_full(node);
     bool reported = quota->leader_full_term != 0 && quota->leader_full_term == raft_current_term(node->core);
     return (struct node_quota_status){
         .known = machine->size != NULL,
         .full = full,
         .leader_full = node_is_leader(node) ? full : reported,
+        .has_keys = source != NULL,
+        .keys = source != NULL ? cow_tree_count(source->tree(node->applier.state)) : 0,
         .bytes = machine->size != NULL ? machine->size(node->applier.state) : 0,
         .history_bytes = machine_history_bytes(machine, node->applier.state),
         .max_bytes = node->options.state_bytes_max,
