@@ -199,6 +199,9 @@ static int wait_ms(const struct reactor *reactor, uint64_t now_ms) {
     uint64_t backup_due_ms = backups_deadline_ms(reactor->backups);
     uint64_t backup_wait = backup_due_ms > now_ms ? backup_due_ms - now_ms : 0;
     wait = backup_wait < wait ? backup_wait : wait;
+    uint64_t touch_due_ms = downtimes_deadline_ms(&reactor->downtimes);
+    uint64_t touch_wait = touch_due_ms > now_ms ? touch_due_ms - now_ms : 0;
+    wait = touch_wait < wait ? touch_wait : wait;
     if (has_watched(reactor)) {
         uint64_t left = reactor->refresh_ms > now_ms ? reactor->refresh_ms - now_ms : 0;
         wait = left < wait ? left : wait;
@@ -399,6 +402,7 @@ void reactor_run(struct reactor *reactor, struct supervisor *supervisor) {
             backups_turn(reactor->backups, reactor->node, now_ms);
             disk_use_turn(&reactor->disk_use, now_ms);
         }
+        downtimes_turn(&reactor->downtimes, disk_threads_interface(reactor->disk), now_ms);
         audit_events(reactor);
         tell_supervisor(reactor, now_ms);
         end_founding(reactor);

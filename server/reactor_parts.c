@@ -231,6 +231,8 @@ static void start_backups(struct reactor *reactor) {
 static bool start_api(struct reactor *reactor, uint64_t now_ms, struct storage_message *out_message) {
     const struct options *options = reactor->options;
     start_backups(reactor); /* The API tells of them. */
+    downtimes_open(&reactor->downtimes, storage_directory(reactor->storage), now_us(CLOCK_REALTIME) / 1000,
+                   reactor_clock_ms());
     const struct api_options api_options = {
         .listen_host = options->listen.host,
         .listen_port = options->listen.port,
@@ -250,6 +252,7 @@ static bool start_api(struct reactor *reactor, uint64_t now_ms, struct storage_m
         .audit_writes = options->audit_writes,
         .diagnostics = reactor->diagnostics,
         .backups = reactor->backups,
+        .downtimes = &reactor->downtimes,
         .command_bytes_max = options->command_bytes_max,
         .rpc_write_bytes_max = options->rpc_write_bytes_max,
         .txn_operations_max = (uint32_t)options->txn_operations_max,
@@ -341,6 +344,7 @@ void reactor_destroy(struct reactor *reactor) {
     }
     lookup_destroy(reactor->lookup);
     disk_threads_destroy(reactor->disk);
+    downtimes_close(&reactor->downtimes);
     if (reactor->node != NULL) {
         node_disk_ended(reactor->node);
     }

@@ -8,6 +8,7 @@
 #include "server/backup/backups.h"
 #include "server/disk/disk.h"
 #include "server/disk/disk_use.h"
+#include "server/disk/downtimes.h"
 #include "server/bootstrap/lookup.h"
 #include "server/node/node.h"
 #include "server/peers/peers.h"
@@ -38,6 +39,7 @@ struct reactor {
     struct peers *peers;
     struct disk_threads *disk;
     struct disk_use disk_use;
+    struct downtimes downtimes;
     struct node *node;
     struct backups *backups; /* NULL: no --backup-dir. */
     struct lookup *lookup;   /* NULL: no --discover. */

@@ -3,6 +3,7 @@
 #include "api/http/answer.h"
 
 #include "server/base/memory.h"
+#include "server/disk/downtimes.h"
 
 #include <stdlib.h>
 
@@ -13,6 +14,22 @@ static void write_event(const struct event *event, uint64_t now_ms, struct json_
     json_write_member_uint64(writer, "term", event->term);
     json_write_member_uint64(writer, "subject", event->subject);
     json_write_object_end(writer);
+}
+
+static void write_downtimes(const struct downtimes *downtimes, uint64_t now_ms, struct json_writer *writer) {
+    json_write_name(writer, "downtimes");
+    json_write_array_begin(writer);
+    for (size_t i = 0; downtimes != NULL && i < downtimes->count; i++) {
+        const struct downtime *downtime = &downtimes->list[i];
+        uint64_t age_ms = downtimes_age_ms(downtimes, downtime, now_ms);
+        if (age_ms < EVENT_KEPT_MS) {
+            json_write_object_begin(writer);
+            json_write_member_uint64(writer, "age_ms", age_ms);
+            json_write_member_uint64(writer, "duration_ms", downtime->to_ms - downtime->from_ms);
+            json_write_object_end(writer);
+        }
+    }
+    json_write_array_end(writer);
 }
 
 void events_write(const struct api *api, struct json_writer *writer) {
@@ -34,6 +51,7 @@ void events_write(const struct api *api, struct json_writer *writer) {
         json_write_name(writer, spans[i]);
         samples_write(&api->samples, i, api->now_ms, writer);
     }
+    write_downtimes(api->options.downtimes, now_ms, writer);
     json_write_object_end(writer);
     free(events);
 }
