@@ -3,6 +3,7 @@
 #include "api/routes/cluster/cluster.h"
 #include "api/routes/cluster/cluster_watch.h"
 #include "api/routes/cluster/failover.h"
+#include "api/routes/cluster/member_snapshot.h"
 #include "api/routes/cluster/trace.h"
 #include "api/routes/doctor/doctor.h"
 #include "api/http/parameters.h"
@@ -75,6 +76,7 @@ const struct route route_table[] = {
     GET("/raft/v1/reach", peers_reached_handle, PEER, PEER, 0),
     GET("/raft/v1/trace/{id}", trace_handle_own, PEER, PEER, 0),
     GET("/raft/v1/failover", failover_handle_own, PEER, PEER, 0),
+    ROW("POST", "/raft/v1/snapshot", snapshot_handle_post, PEER, PEER, PARAMETER_TIMEOUT, UNUSED, false),
     CHANGE("POST", "/v1/leader/transfer", transfer_handle, ADMIN, ADMIN, PATIENT, WISH),
     CHANGE("POST", "/v1/upgrade", upgrade_handle, ADMIN, ADMIN, WAITING, UNUSED),
     CHANGE("POST", "/v1/sessions", session_handle_open, SESSION, LIMITED_WRITE, WAITING, UNUSED),
@@ -94,6 +96,8 @@ const struct route route_table[] = {
     CHANGE("POST", "/v1/members", member_change_handle_add, ADMIN, ADMIN, PATIENT, WISH),
     CHANGE("PUT", "/v1/members", member_change_handle_put, ADMIN, ADMIN, PATIENT, WISH),
     CHANGE("POST", "/v1/members/{id}/promote", member_change_handle_promote, ADMIN, ADMIN, PATIENT, UNUSED),
+    CHANGE("POST", "/v1/members/{id}/snapshot", member_snapshot_handle, ADMIN, ADMIN, PARAMETER_TIMEOUT | PARAMETER_PATIENT,
+           UNUSED),
     CHANGE("DELETE", "/v1/members/{id}", member_change_handle_remove, ADMIN, ADMIN, PATIENT, NO_BODY),
     GET("/v1/log", log_page_handle, STATUS, READ, PARAMETER_FROM | PARAMETER_LIMIT),
     GET("/v1/watch", watch_handle, WATCH, READ, PARAMETER_FROM),

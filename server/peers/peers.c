@@ -247,6 +247,17 @@ uint64_t peers_get(struct peers *peers, const char *url, uint32_t timeout_ms, pe
     return exchange->ticket;
 }
 
+uint64_t peers_post_empty(struct peers *peers, const char *url, uint32_t timeout_ms, peers_got got, void *context) {
+    struct peers_exchange *exchange = take_exchange(peers);
+    struct buffer *body = buffer_copy("{}", 2);
+    exchange->ticket = ++peers->last_ticket;
+    exchange->got = got;
+    exchange->got_context = context;
+    peers_exchange_post(exchange, url, peers->json_headers, body, body->data, body->size, true, timeout_ms);
+    start(peers, exchange);
+    return exchange->ticket;
+}
+
 void peers_cancel(struct peers *peers, uint64_t ticket) {
     assert(ticket != 0);
     for (struct peers_exchange *exchange = peers->under_way; exchange != NULL; exchange = exchange->next) {

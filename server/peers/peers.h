@@ -53,6 +53,8 @@ struct peer_traffic *peers_traffic(struct peers *peers);
 /* GET of `url` (whole), for what a node shows of others (/v1/cluster). `got` is called exactly once, in peers_run, unless
  * cancelled. */
 uint64_t peers_get(struct peers *peers, const char *url, uint32_t timeout_ms, peers_got got, void *context);
+/* Like peers_get, but sends a POST with an empty object. */
+uint64_t peers_post_empty(struct peers *peers, const char *url, uint32_t timeout_ms, peers_got got, void *context);
 void peers_cancel(struct peers *peers, uint64_t ticket);
 
 /* Waits until one of the peers' sockets, timers or `extra` descriptors is ready, or `timeout_ms` is over (curl_multi_poll).

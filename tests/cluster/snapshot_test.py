@@ -113,6 +113,19 @@ class SnapshotTest(ClusterTest):
         self.assertIn(b"event: end", seen)
         self.assertIn(b'"code":"compacted"', seen)
 
+    def test_any_node_takes_a_snapshot_on_another_member(self):
+        cluster = self.cluster().start()
+        leader = cluster.leader()
+        target, other = [node for node in cluster.nodes if node is not leader]
+        path = f"/v1/members/{target.status()['id']}/snapshot"
+        response = other.ask("POST", path)
+        self.assertEqual((200, response.json(), None), (response.status, target.status()["snapshot"], other.status()["snapshot"]))
+        self.assertEqual(200, target.ask("POST", path).status)
+        self.assertEqual("not_found", other.ask("POST", "/v1/members/9/snapshot").json()["code"])
+        target.kill()
+        problem = other.ask("POST", path).json()
+        self.assertEqual((504, "unknown"), (problem["status"], problem["outcome"]))
+
     def test_taking_one_and_downloading_it(self):
         cluster = self.cluster().start()
         put_many(cluster.leader(), 0, 300)

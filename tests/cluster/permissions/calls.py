@@ -61,6 +61,7 @@ ROUTES = {
     "POST /v1/members": [Use("admin", "members", lambda f, node: {"id": f.follower.number, "url": f.url(f.follower), "role": "learner"})],
     "PUT /v1/members": [Use("admin", "members", lambda f, node: f.members([1, 2, 3], []))],
     "POST /v1/members/{id}/promote": [Use("admin", "members", lambda f, node: {"{id}": 3})],
+    "POST /v1/members/{id}/snapshot": [Use("admin", "snapshot", lambda f, node: {"{id}": f.follower.number})],
     "DELETE /v1/members/{id}": [Use("admin", "members", lambda f, node: {"{id}": 3})],
 
     "POST /raft/v1/propose": [Use("peer", "state", forwarded_command, at="leader")],
@@ -73,6 +74,7 @@ ROUTES = {
     "POST /raft/v1/append_entries": [Use("peer", "term", lambda f, node: peer_message(
         f, node, term=f.term + 1, leader_id="sender", prev_log_index=0, prev_log_term=0, leader_commit=0, entries=[]))],
     "POST /raft/v1/install_snapshot": [Use("peer", "term", snapshot_chunk)],
+    "POST /raft/v1/snapshot": [Use("peer", "snapshot")],
     "POST /raft/v1/read_index": [Use("peer", None, peer_message)],
     "POST /raft/v1/probe": [Use("peer", None, lambda f, node: peer_message(f, node, machine="any", list=f.members([1], [])))],
     **{f"GET /raft/v1/{name}": [Use("peer")] for name in ("status", "events", "reach", "trace/{id}", "failover")},

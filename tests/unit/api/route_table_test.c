@@ -240,7 +240,7 @@ END_TEST
 START_TEST(peers_routes_are_named_as_their_messages) {
     size_t count = 0;
     for (size_t i = 0; i < route_count; i++) {
-        if (strncmp(route_table[i].path, "/raft/v1/", 9) == 0 && strcmp(route_table[i].method, "POST") == 0) {
+        if (route_table[i].body == ROUTE_PEER || route_table[i].body == ROUTE_CHUNK) {
             ck_assert_str_eq(route_table[i].path + 9, message_kind_name(route_table[i].kind));
             count++;
         }

@@ -1,0 +1,80 @@
+#include "api/routes/cluster/member_snapshot.h"
+
+#include "api/http/answer.h"
+#include "api/http/internal.h"
+#include "api/routes/snapshot.h"
+
+#include "server/base/memory.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+/* Converts the member's error. Only a failure of the snapshot itself keeps its code: a 401 or 404 would seem to be about
+ * the client's request. */
+static void read_problem(raft_node_id id, unsigned status, struct json_span body, struct problem *out_problem) {
+    char code[32] = "";
+    char detail[PROBLEM_DETAIL_SIZE] = "";
+    if (body.size > 0 && (json_member_text(body, "code", code, sizeof code) >= sizeof code ||
+                          json_member_text(body, "detail", detail, sizeof detail) >= sizeof detail)) {
+        code[0] = detail[0] = '\0';
+    }
+    enum problem_code known = problem_by_name(code, strlen(code));
+    if (status > 500 && known != PROBLEM_NONE) {
+        problem_set(out_problem, known, true, "node %" PRIu64 ": %s", id, detail);
+    } else if (status == 404) {
+        problem_set(out_problem, PROBLEM_CONFLICT, false,
+                    "node %" PRIu64 " runs an older raftd; send POST /v1/snapshot to that node", id);
+    } else {
+        problem_set(out_problem, PROBLEM_CONFLICT, true, "node %" PRIu64 " responded with status %u: %s", id, status,
+                    detail);
+    }
+}
+
+static void on_response(void *context, unsigned status, const char *body, size_t size, const char *why) {
+    struct request *request = context;
+    struct json_span object = {0};
+    struct problem problem;
+    size_t offset;
+    if (status == 0 || !json_scan(body, size, &object, &offset) || json_type(object) != JSON_OBJECT) {
+        object.size = 0;
+    }
+    if (status == 200 && object.size > 0) {
+        struct json_writer writer = {0};
+        json_write_value(&writer, object);
+        answer_written(request, &(struct answer){.status = 200, .content_type = ANSWER_JSON}, &writer);
+        return;
+    }
+    if (status == 0) {
+        problem_set(&problem, PROBLEM_TIMEOUT, true, "node %" PRIu64 " did not respond: %s", request->path_id, why);
+    } else {
+        read_problem(request->path_id, status, object, &problem);
+    }
+    answer_problem(request, &problem);
+}
+
+static void on_cancel(struct request *request) {
+    peers_cancel(request->api->peers, request->ticket);
+}
+
+void member_snapshot_handle(struct request *request) {
+    struct node_status *status = memory_alloc(sizeof *status);
+    node_status(request->api->node, status);
+    const struct members_member *member = members_find(&status->members, request->path_id);
+    if (request->path_id == status->id) {
+        snapshot_handle_post(request);
+    } else if (member == NULL) {
+        struct problem problem;
+        problem_set(&problem, PROBLEM_NOT_FOUND, false, "node %" PRIu64 " is not a member", request->path_id);
+        answer_problem(request, &problem);
+    } else {
+        uint32_t timeout_ms = request->parameters.wait.timeout_ms;
+        char url[PEERS_URL_SIZE];
+        snprintf(url, sizeof url, "%s/raft/v1/snapshot?timeout=%" PRIu32 "ms", member->url, timeout_ms);
+        request_wait(request, on_cancel, NULL);
+        request->ticket =
+            peers_post_empty(request->api->peers, url, timeout_ms + API_NODE_REQUEST_TIMEOUT_MS, on_response, request);
+    }
+    free(status);
+}
