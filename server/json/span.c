@@ -60,8 +60,7 @@ const char *json_skip_scalar(const char *at, const char *end) {
     return at;
 }
 
-/* The end of any value. Linear in its size; no stack per level. */
-static const char *skip_value(const char *at, const char *end) {
+const char *json_skip_value(const char *at, const char *end) {
     assert(at < end);
     if (*at != '[' && *at != '{')
         return json_skip_scalar(at, end);
@@ -96,32 +95,24 @@ struct json_cursor json_open(struct json_span array_or_object) {
     return (struct json_cursor){array_or_object.data + 1, array_or_object.data + array_or_object.size - 1};
 }
 
-/* Goes past one byte that a scan has proved to be there, and the white space around it. */
-static const char *skip_mark(const char *at, const char *end, char mark) {
-    at = json_skip_white(at, end);
-    if (at < end && *at == mark)
-        at = json_skip_white(at + 1, end);
-    return at;
-}
-
 bool json_next_element(struct json_cursor *cursor, struct json_span *out_value) {
-    const char *at = skip_mark(cursor->at, cursor->end, ',');
+    const char *at = json_skip_mark(cursor->at, cursor->end, ',');
     cursor->at = at;
     if (at == cursor->end)
         return false;
-    cursor->at = skip_value(at, cursor->end);
+    cursor->at = json_skip_value(at, cursor->end);
     *out_value = (struct json_span){at, (size_t)(cursor->at - at)};
     return true;
 }
 
 bool json_next_member(struct json_cursor *cursor, struct json_span *out_name, struct json_span *out_value) {
-    const char *name = skip_mark(cursor->at, cursor->end, ',');
+    const char *name = json_skip_mark(cursor->at, cursor->end, ',');
     cursor->at = name;
     if (name == cursor->end)
         return false;
     const char *behind_name = skip_string(name, cursor->end);
-    const char *value = skip_mark(behind_name, cursor->end, ':');
-    cursor->at = skip_value(value, cursor->end);
+    const char *value = json_skip_mark(behind_name, cursor->end, ':');
+    cursor->at = json_skip_value(value, cursor->end);
     *out_name = (struct json_span){name, (size_t)(behind_name - name)};
     *out_value = (struct json_span){value, (size_t)(cursor->at - value)};
     return true;

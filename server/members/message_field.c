@@ -133,6 +133,11 @@ static bool is_left_out(const struct message_field *field) {
 
 bool message_field_read(struct json_span object, struct message_field *fields, size_t count, struct message_place place,
                         struct problem *out_problem) {
+    return message_field_read_indexed(NULL, object, fields, count, place, out_problem);
+}
+
+bool message_field_read_indexed(const struct json_index *index, struct json_span object, struct message_field *fields,
+                                size_t count, struct message_place place, struct problem *out_problem) {
     assert(count > 0);
     if (json_type(object) != JSON_OBJECT) {
         if (place.array == NULL && out_problem != NULL) {
@@ -144,7 +149,7 @@ bool message_field_read(struct json_span object, struct message_field *fields, s
     struct json_cursor cursor = json_open(object);
     struct json_span name;
     struct json_span value;
-    while (json_next_member(&cursor, &name, &value)) {
+    while (json_index_next_member(index, &cursor, &name, &value)) {
         struct message_field *field = find(fields, count, &next, name);
         if (field != NULL) {
             field->found = true;

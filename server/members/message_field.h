@@ -4,6 +4,7 @@
 #ifndef RAFTD_MESSAGE_FIELD_H
 #define RAFTD_MESSAGE_FIELD_H
 
+#include "server/json/index.h"
 #include "server/json/json.h"
 #include "server/common/problem.h"
 #include "storage/storage.h"
@@ -48,6 +49,9 @@ struct message_place {
  * range: then `out_problem` (unless NULL) is a bad_request that names it, and some of the `out`s may be filled in. */
 bool message_field_read(struct json_span object, struct message_field *fields, size_t count, struct message_place place,
                         struct problem *out_problem);
+/* Same as message_field_read, with the index of the text that contains `object`, or NULL. */
+bool message_field_read_indexed(const struct json_index *index, struct json_span object, struct message_field *fields,
+                                size_t count, struct message_place place, struct problem *out_problem);
 
 /* Fills in a bad_request that names a field: `"entries[3].term" <what>`. Answers false, for the caller to return. */
 bool message_field_refuse(struct problem *out_problem, struct message_place place, const char *name, const char *what);

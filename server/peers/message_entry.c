@@ -131,8 +131,9 @@ static const char *read_origin(const struct origin *read, uint64_t time_ms, stru
 }
 
 /* Reads the entry behind `previous`. */
-static bool read_entry(struct json_span object, struct message_place place, struct raft_entry_id previous, raft_term term,
-                       struct buffer *body, struct raft_entry *entry, struct problem *out_problem) {
+static bool read_entry(const struct json_index *index, struct json_span object, struct message_place place,
+                       struct raft_entry_id previous, raft_term term, struct buffer *body, struct raft_entry *entry,
+                       struct problem *out_problem) {
     struct raft_entry_id id = {.index = previous.index + 1};
     struct json_span type = {0};
     struct json_span payload;
@@ -149,7 +150,7 @@ static bool read_entry(struct json_span object, struct message_place place, stru
         {.name = "command", .type = MESSAGE_FIELD_VALUE, .optional = true, .out = &payload},
         {.name = "configuration", .type = MESSAGE_FIELD_VALUE, .optional = true, .out = &payload},
     };
-    if (!message_field_read(object, fields, MESSAGE_FIELD_COUNT(fields), place, out_problem)) {
+    if (!message_field_read_indexed(index, object, fields, MESSAGE_FIELD_COUNT(fields), place, out_problem)) {
         return false;
     }
     if (id.index != previous.index + 1 || id.index > RAFT_NUMBER_MAX) {
@@ -181,18 +182,19 @@ void message_entries_free(const struct raft_entry *entries, size_t count) {
     free((void *)entries);
 }
 
-bool message_entries_read(struct json_span array, struct raft_entry_id prev, raft_term term, struct buffer *body,
-                          struct raft_entry **out_entries, size_t *out_count, struct problem *out_problem) {
+bool message_entries_read(const struct json_index *index, struct json_span array, struct raft_entry_id prev, raft_term term,
+                          struct buffer *body, struct raft_entry **out_entries, size_t *out_count,
+                          struct problem *out_problem) {
     struct raft_entry *entries = NULL;
     size_t count = 0;
     size_t capacity = 0;
     struct json_cursor cursor = json_open(array);
     struct json_span value;
-    while (json_next_element(&cursor, &value)) {
+    while (json_index_next_element(index, &cursor, &value)) {
         entries = memory_grow(entries, &capacity, count + 1, sizeof *entries);
         entries[count] = (struct raft_entry){0};
         struct message_place place = {"entries", count};
-        if (!read_entry(value, place, prev, term, body, &entries[count], out_problem)) {
+        if (!read_entry(index, value, place, prev, term, body, &entries[count], out_problem)) {
             message_entries_free(entries, count); /* The one that failed owes nothing. */
             return false;
         }

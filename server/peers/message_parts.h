@@ -17,9 +17,10 @@ void message_write_text(struct json_writer *writer, const char *name, const char
 
 /* Reads the entries of an append_entries: contiguous behind `prev`, terms neither falling nor above `term`. The array is
  * the caller's to free with message_entries_free, NULL when there are none. Their data lie in `body`, which is not
- * counted. */
-bool message_entries_read(struct json_span array, struct raft_entry_id prev, raft_term term, struct buffer *body,
-                          struct raft_entry **out_entries, size_t *out_count, struct problem *out_problem);
+ * counted. `index` is that of the body's text, or NULL. */
+bool message_entries_read(const struct json_index *index, struct json_span array, struct raft_entry_id prev, raft_term term,
+                          struct buffer *body, struct raft_entry **out_entries, size_t *out_count,
+                          struct problem *out_problem);
 
 /* `"origins":[...]`; nothing when all are plain. */
 void message_origins_write(const struct message_propose *propose, struct json_writer *writer);

@@ -18,6 +18,7 @@ struct head {
     raft_round round;
     struct message_field fields[FIELDS_MAX];
     size_t field_count;
+    struct json_index index; /* Empty except for AppendEntries. */
 };
 
 static const struct message_place top = {NULL, 0};
@@ -191,7 +192,7 @@ static void add_head(struct head *head, enum message_kind kind) {
 }
 
 static bool read_fields(struct json_span value, struct head *head, struct problem *out_problem) {
-    return message_field_read(value, head->fields, head->field_count, top, out_problem);
+    return message_field_read_indexed(&head->index, value, head->fields, head->field_count, top, out_problem);
 }
 
 /* The entry before the first has index and term 0, every other has neither; and nobody's log is ahead of its term. */
@@ -276,7 +277,8 @@ static bool read_append_entries(struct json_span value, struct head *head, struc
         return false;
     }
     struct raft_entry *entries = NULL;
-    if (!message_entries_read(array, append->prev, raft->term, body, &entries, &append->entry_count, out_problem)) {
+    if (!message_entries_read(&head->index, array, append->prev, raft->term, body, &entries, &append->entry_count,
+                              out_problem)) {
         return false;
     }
     append->entries = entries;
@@ -398,7 +400,9 @@ static bool read_raft(struct json_span value, struct head *head, struct buffer *
     } else if (out_request->kind == MESSAGE_TIMEOUT_NOW) {
         good = read_timeout_now(value, head, raft, out_problem);
     } else {
+        head->index = json_index_build(value, 3); /* The array, its entries, and their commands. */
         good = read_append_entries(value, head, body, out_request, out_problem);
+        json_index_clear(&head->index);
     }
     raft->from = head->address.from;
     raft->to = head->address.to;

@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "server/base/memory.h"
+#include "server/json/index.h"
 #include "server/json/json.h"
 #include "tests/fuzz/cjson_beside.h"
 
@@ -21,6 +22,7 @@ struct walk {
     size_t count;
     size_t capacity;
     size_t seen;
+    struct json_index index; /* The walk uses it, and check_alone scans each value that it yields. */
 };
 
 static void require(bool truth, const char *what) {
@@ -146,12 +148,12 @@ static void look_at(struct walk *walk, struct json_span value) {
         check_number(value);
         break;
     case JSON_ARRAY:
-        for (struct json_cursor cursor = json_open(value); json_next_element(&cursor, &inside);)
+        for (struct json_cursor cursor = json_open(value); json_index_next_element(&walk->index, &cursor, &inside);)
             walk_add(walk, inside);
         break;
     case JSON_OBJECT:
         check_turned_round(value);
-        for (struct json_cursor cursor = json_open(value); json_next_member(&cursor, &name, &inside);) {
+        for (struct json_cursor cursor = json_open(value); json_index_next_member(&walk->index, &cursor, &name, &inside);) {
             check_string(name);
             walk_add(walk, inside);
         }
@@ -176,10 +178,11 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
     }
     require(json_equal(value, value), "a value is not itself");
     check_written(value);
-    struct walk walk = {0};
+    struct walk walk = {.index = json_index_build(value, size % (JSON_INDEX_LEVELS_MAX + 1))};
     walk_add(&walk, value);
     while (walk.count > 0 && walk.seen++ < VALUES_MAX)
         look_at(&walk, walk.waiting[--walk.count]);
     free(walk.waiting);
+    json_index_clear(&walk.index);
     return 0;
 }

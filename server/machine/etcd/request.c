@@ -301,7 +301,7 @@ static bool read_scope(struct json_cursor *cursor, struct etcd_request *out_requ
     struct json_cursor rest = *cursor;
     struct json_span name;
     struct json_span body;
-    if (!json_next_member(&rest, &name, &body) || !json_string_is(name, "within")) {
+    if (!json_index_next_member(arena->index, &rest, &name, &body) || !json_string_is(name, "within")) {
         return true;
     }
     *cursor = rest;
@@ -322,8 +322,8 @@ static bool read_request(const char *text, size_t size, bool lenient, struct etc
     if (cursor.at != NULL && !lenient && !read_scope(&cursor, out_request, arena, out_why)) {
         return false;
     }
-    if (cursor.at == NULL || !json_next_member(&cursor, &name, &body) || !find_call(name, &out_request->call) ||
-        (lenient && calls[out_request->call].is_late)) {
+    if (cursor.at == NULL || !json_index_next_member(arena->index, &cursor, &name, &body) ||
+        !find_call(name, &out_request->call) || (lenient && calls[out_request->call].is_late)) {
         snprintf(out_why->text, sizeof out_why->text, ETCD_REQUEST_USAGE);
         return false;
     }
@@ -343,14 +343,24 @@ static bool read_request(const char *text, size_t size, bool lenient, struct etc
     return error == NULL;
 }
 
+static bool index_and_read_request(const char *text, size_t size, bool lenient, struct etcd_request *out_request,
+                                   struct etcd_arena *arena, struct etcd_why *out_why) {
+    struct json_index index = json_index_build((struct json_span){text, size}, JSON_INDEX_LEVELS_MAX);
+    arena->index = &index;
+    bool read = read_request(text, size, lenient, out_request, arena, out_why);
+    arena->index = NULL;
+    json_index_clear(&index);
+    return read;
+}
+
 bool etcd_request_read(const char *text, size_t size, struct etcd_request *out_request, struct etcd_arena *arena,
                        struct etcd_why *out_why) {
-    return read_request(text, size, false, out_request, arena, out_why);
+    return index_and_read_request(text, size, false, out_request, arena, out_why);
 }
 
 bool etcd_request_read_lenient(const char *text, size_t size, struct etcd_request *out_request, struct etcd_arena *arena,
                                struct etcd_why *out_why) {
-    return read_request(text, size, true, out_request, arena, out_why);
+    return index_and_read_request(text, size, true, out_request, arena, out_why);
 }
 
 const char *etcd_call_name(enum etcd_call call) {

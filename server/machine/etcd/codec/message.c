@@ -167,10 +167,10 @@ static bool read_enum(const struct etcd_enum *names, struct json_span value, int
     return true;
 }
 
-static size_t count_elements(struct json_span array) {
+static size_t count_elements(const struct json_index *index, struct json_span array) {
     struct json_span item;
     size_t count = 0;
-    for (struct json_cursor cursor = json_open(array); json_next_element(&cursor, &item);) {
+    for (struct json_cursor cursor = json_open(array); json_index_next_element(index, &cursor, &item);) {
         count++;
     }
     return count;
@@ -209,7 +209,7 @@ static bool read_spans(bool as_text, struct json_span value, struct etcd_list *o
     if (json_type(value) != JSON_ARRAY) {
         return reject_type(value, "[]json.RawMessage", out_why);
     }
-    struct json_span *items = etcd_arena_alloc(arena, count_elements(value) * sizeof *items);
+    struct json_span *items = etcd_arena_alloc(arena, count_elements(arena->index, value) * sizeof *items);
     *out_list = (struct etcd_list){.items = items};
     struct json_span item;
     for (struct json_cursor cursor = json_open(value); json_next_element(&cursor, &item); out_list->count++) {
@@ -227,10 +227,11 @@ static bool read_list(const struct etcd_message *schema, struct json_span value,
         return reject_type(value, "[]json.RawMessage", out_why);
     }
     struct json_span item;
-    size_t count = count_elements(value);
+    size_t count = count_elements(arena->index, value);
     char *items = etcd_arena_alloc(arena, count * schema->size);
     *out_list = (struct etcd_list){.items = items, .count = count};
-    for (struct json_cursor cursor = json_open(value); json_next_element(&cursor, &item); items += schema->size) {
+    for (struct json_cursor cursor = json_open(value); json_index_next_element(arena->index, &cursor, &item);
+         items += schema->size) {
         if (!etcd_message_read_lenient(schema, item, items, arena, out_why)) {
             return false;
         }
@@ -330,7 +331,7 @@ bool etcd_message_read_lenient(const struct etcd_message *message, struct json_s
     struct json_cursor cursor = json_open(value);
     struct json_span name;
     struct json_span member;
-    while (json_next_member(&cursor, &name, &member)) {
+    while (json_index_next_member(arena->index, &cursor, &name, &member)) {
         bool camel;
         const struct etcd_field *field = find_field(message, name, &camel);
         size_t i = field != NULL ? (size_t)(field - message->fields) : 0;

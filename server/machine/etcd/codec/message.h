@@ -12,6 +12,7 @@
 #ifndef RAFTD_MACHINE_ETCD_MESSAGE_H
 #define RAFTD_MACHINE_ETCD_MESSAGE_H
 
+#include "server/json/index.h"
 #include "server/json/json.h"
 
 #include <stdbool.h>
@@ -65,6 +66,7 @@ struct etcd_message {
 /* Zero-initialise before use. */
 struct etcd_arena {
     struct etcd_block *newest;
+    const struct json_index *index; /* The index of the JSON text that is being decoded, or NULL. Borrowed. */
 };
 void etcd_arena_free(struct etcd_arena *arena);
 /* Returns uninitialised memory that is valid until the arena is freed. */

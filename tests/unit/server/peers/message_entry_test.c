@@ -5,7 +5,7 @@
 
 static bool read_entries(const char *text, struct raft_entry_id prev, raft_term term, struct raft_entry **out_entries,
                          size_t *out_count, struct problem *problem) {
-    return message_entries_read(value_of(text), prev, term, NULL, out_entries, out_count, problem);
+    return message_entries_read(NULL, value_of(text), prev, term, NULL, out_entries, out_count, problem);
 }
 
 /* Read behind (40, 5) in term 7. */

@@ -81,12 +81,22 @@ START_TEST(old_revisions_can_be_read_until_they_are_compacted) {
 }
 END_TEST
 
+START_TEST(base64_may_have_escapes_and_line_breaks) {
+    struct driver etcd = etcd_driver();
+    driver_apply(&etcd, PUT("\\u0059Q==", "AAAA\\/\\/\\/\\/\\r\\nYQ=="));
+    ck_assert_str_eq(driver_query(&etcd, RANGE(KEY("YQ=="))),
+                     "{" HEADER("2") ",\"kvs\":[" KV("YQ==", "2", "2", "1", "AAAA////YQ==") "],\"count\":\"1\"}");
+    driver_destroy(&etcd);
+}
+END_TEST
+
 static const struct {
     const char *query;
     const char *sentence;
 } refusals[] = {
     {RANGE(""), "etcdserver: key is not provided"},
     {RANGE("\"key\":\"***\""), "illegal base64 data at input byte 0"},
+    {RANGE(KEY("\\/\\/*")), "illegal base64 data at input byte 2"},
     {RANGE("\"key\":1"), "json: cannot unmarshal number into Go value of type []uint8"},
     {RANGE(KEY("YQ==") ",\"limit\":1.5"), "json: cannot unmarshal number 1.5 into Go value of type int64"},
     {RANGE(KEY("YQ==") ",\"limit\":9223372036854775808"),
@@ -118,6 +128,7 @@ static void add_tests(TCase *tcase) {
     tcase_add_loop_test(tcase, range_responses_match_etcd, 0, (int)(sizeof ranges / sizeof ranges[0]));
     tcase_add_test(tcase, limit_without_sort_order_applies_before_sorting);
     tcase_add_test(tcase, old_revisions_can_be_read_until_they_are_compacted);
+    tcase_add_test(tcase, base64_may_have_escapes_and_line_breaks);
     tcase_add_loop_test(tcase, malformed_request_is_rejected_with_the_message_of_go, 0,
                         (int)(sizeof refusals / sizeof refusals[0]));
 }

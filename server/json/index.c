@@ -1,0 +1,99 @@
+#include "server/json/index.h"
+
+#include "server/base/memory.h"
+#include "server/json/span.h"
+
+#include <assert.h>
+#include <stdlib.h>
+
+static void add_value(struct json_index *index, const char *begin, const char *end) {
+    if (index->count == index->capacity) {
+        index->values = memory_grow(index->values, &index->capacity, index->count + 1, sizeof *index->values);
+    }
+    index->values[index->count++] = (struct json_span){begin, (size_t)(end - begin)};
+}
+
+/* Sets the end of the array or object at `position`. Removes it if it is short; it then has no values in the index. */
+static void end_value(struct json_index *index, size_t position, const char *end) {
+    assert(position < index->count);
+    struct json_span *value = &index->values[position];
+    value->size = (size_t)(end - value->data);
+    if (value->size < JSON_INDEX_VALUE_MIN) {
+        index->count = position;
+    }
+}
+
+struct json_index json_index_build(struct json_span text, unsigned levels) {
+    assert(levels <= JSON_INDEX_LEVELS_MAX);
+    struct json_index index = {0};
+    if (text.size < JSON_INDEX_TEXT_MIN) {
+        return index;
+    }
+    size_t open[JSON_INDEX_LEVELS_MAX]; /* Positions in the index of the arrays and objects around `at`. */
+    unsigned depth = 0;
+    const char *end = text.data + text.size;
+    for (const char *at = text.data; at < end;) {
+        const char *begin = at++;
+        bool opens = *begin == '[' || *begin == '{';
+        if (opens && depth < levels) {
+            open[depth++] = index.count;
+            add_value(&index, begin, begin);
+        } else if (opens || *begin == '"') {
+            at = json_skip_value(begin, end);
+            if (at - begin >= JSON_INDEX_VALUE_MIN) {
+                add_value(&index, begin, at);
+            }
+        } else if (*begin == ']' || *begin == '}') {
+            assert(depth > 0);
+            end_value(&index, open[--depth], at);
+        }
+    }
+    return index;
+}
+
+void json_index_clear(struct json_index *index) {
+    free(index->values);
+    *index = (struct json_index){0};
+}
+
+/* Returns the value that begins at `at`, and moves the cursor behind it. */
+static struct json_span take_value(const struct json_index *index, struct json_cursor *cursor, const char *at) {
+    size_t low = 0;
+    size_t high = *at == '"' || *at == '[' || *at == '{' ? index->count : 0;
+    while (low < high) {
+        size_t middle = low + ((high - low) / 2);
+        const struct json_span *value = &index->values[middle];
+        if (value->data == at) {
+            cursor->at = at + value->size;
+            return *value;
+        }
+        low = value->data < at ? middle + 1 : low;
+        high = value->data < at ? high : middle;
+    }
+    cursor->at = json_skip_value(at, cursor->end);
+    return (struct json_span){at, (size_t)(cursor->at - at)};
+}
+
+bool json_index_next_member(const struct json_index *index, struct json_cursor *cursor, struct json_span *out_name,
+                            struct json_span *out_value) {
+    if (index == NULL || index->count == 0) {
+        return json_next_member(cursor, out_name, out_value);
+    }
+    if (!json_next_element(cursor, out_name)) {
+        return false;
+    }
+    *out_value = take_value(index, cursor, json_skip_mark(cursor->at, cursor->end, ':'));
+    return true;
+}
+
+bool json_index_next_element(const struct json_index *index, struct json_cursor *cursor, struct json_span *out_value) {
+    if (index == NULL || index->count == 0) {
+        return json_next_element(cursor, out_value);
+    }
+    cursor->at = json_skip_mark(cursor->at, cursor->end, ',');
+    if (cursor->at == cursor->end) {
+        return false;
+    }
+    *out_value = take_value(index, cursor, cursor->at);
+    return true;
+}
