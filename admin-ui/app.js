@@ -2,13 +2,14 @@
 // When the node falls silent the last picture stays, greyed and with its age, and the asking goes on.
 
 import { RequestBox } from "./box.js";
-import { ChartPanel } from "./charts.js";
+import { ChartPanel } from "./charts/panel.js";
 import { DataPanel } from "./data/panel.js";
 import { DoctorPanel } from "./doctor.js";
 import { element, isWebAddress, make, say, setAttribute, setList, setNumber } from "./dom.js";
 import { EntryBox } from "./entry.js";
 import { FailoverPanel } from "./failover.js";
-import { duration, rate } from "./format.js";
+import { duration } from "./format.js";
+import { Invitation } from "./invitation.js";
 import { LogLanes } from "./lanes.js";
 import { Leaving } from "./leave.js";
 import { atOneMoment, isTorn, termAt } from "./logs.js";
@@ -26,8 +27,6 @@ import { conclude, judge } from "./verdict.js";
 
 const lookMs = 250;
 const sleptMs = 5000;
-const rateSpanMs = 5000;
-const shortestRateMs = 500;
 // Whoever led so lately and answers has handed over. One that died is not heard of for longer before anybody else stands.
 const movingMs = 1000;
 // The past moves slowly: a pixel or two in a second.
@@ -44,7 +43,6 @@ class Page {
         this.pastMs = -Infinity; // When the past was drawn last.
         this.led = { id: 0, atMs: 0 }; // The newest leader that had a majority.
         this.aheadMs = Date.now() - performance.now();
-        this.samples = []; // {atMs, commit, told} of the last seconds
         this.data = new DataPanel();
         this.boxes = [...["propose", "query"].map((kind) => new RequestBox(element(kind), kind)), this.data];
         this.operate = new OperateBox(element("operate"));
@@ -57,6 +55,7 @@ class Page {
         this.time = new TimeLine();
         this.charts = new ChartPanel();
         this.doctor = new DoctorPanel();
+        this.invitation = new Invitation();
         this.failover = new FailoverPanel();
         this.stream = new LiveStream("v1/cluster/watch", {
             event: (name, data, selfId) => this.onEvent(name, JSON.parse(data), selfId),
@@ -74,6 +73,7 @@ class Page {
     }
 
     goTo({ place, rest }) {
+        if (place === "overview") this.doctor.reveal(rest);
         if (place === "data") this.data.choose(rest);
     }
 
@@ -99,8 +99,7 @@ class Page {
         this.aheadMs = Date.now() - performance.now();
         if (Math.abs(this.aheadMs - beforeMs) < sleptMs) return;
         this.time.forget();
-        this.charts.forget();
-        this.samples = [];
+        this.charts.series.forget();
         this.onVisibility();
     }
 
@@ -123,12 +122,13 @@ class Page {
         if (name === "events") {
             this.pastMs = -Infinity;
             this.time.take(value);
-            this.charts.takePast(value);
+            this.charts.series.takePast(value);
             this.drawSoon();
         }
         if (name !== "cluster") return;
         if (performance.now() - this.last?.atMs < tornMs && isTorn(value, this.last.cluster.term)) return;
         learnNames(value.nodes);
+        this.charts.series.take(value.nodes);
         this.last = { cluster: atOneMoment(value, this.last?.cluster), selfId, atMs: performance.now(), verdict: null, told: value.leader };
         this.drawSoon();
     }
@@ -163,7 +163,7 @@ class Page {
         this.setPulse("silent", "no response");
         this.setPast(this.last !== null);
         this.time.age();
-        this.doctor.forget("This node is not responding. Try another.");
+        this.doctor.forget();
         this.drawOthers();
         const next = this.leaving.check([...element("other-links").querySelectorAll("a")]);
         this.setBanner({
@@ -189,6 +189,7 @@ class Page {
         this.setPulse("silent", "no access");
         element("others").hidden = true;
         this.token.ask();
+        this.doctor.forget();
         setAttribute(document.body, "data-locked", String(this.last === null));
         this.setPast(this.last !== null);
         const denied =
@@ -222,9 +223,10 @@ class Page {
         this.setPast(false);
         this.setPulse("live", "live");
         const away = cluster.nodes.filter((node) => !node.reachable).map((node) => node.id);
-        this.doctor.see([state, cluster.leader, own?.configuration?.index, ...away].join(), this.last.told, tone === "fine");
+        this.doctor.see([state, cluster.leader, own?.configuration?.index, ...away].join(), this.last.told, tone);
         this.setBanner(conclude(this.last.verdict, this.doctor.findings));
         this.drawFigures(cluster);
+        this.invitation.update(cluster.leader > 0 ? own : null);
         say("machine", own?.machine ?? "–");
         say("cluster-id", own?.cluster_id ? own.cluster_id.slice(0, 8) : "none yet");
         setAttribute(element("cluster-id"), "title", own?.cluster_id ?? "");
@@ -246,26 +248,13 @@ class Page {
         yield;
         this.pastMs = performance.now();
         this.time.update();
-        this.charts.take(cluster, this.time.span());
+        this.charts.update(cluster, this.time.span());
     }
 
     drawFigures({ nodes, leader, term }) {
-        const found = findCommit(nodes);
         say("figure-leader", leader > 0 ? `node ${shortId(leader)}` : "none");
         setNumber(element("figure-term"), term);
-        setNumber(element("figure-commit"), found.commit);
-        say("figure-rate", rate(this.commitRate(found)));
-    }
-
-    // Over a few seconds, because the difference between two polls jumps with every batch.
-    commitRate({ commit, told }) {
-        const now = performance.now();
-        const before = this.samples.at(-1);
-        if (before?.told !== told || commit < before.commit) this.samples = [];
-        this.samples.push({ atMs: now, commit, told });
-        this.samples = this.samples.filter((sample) => now - sample.atMs <= rateSpanMs);
-        const first = this.samples[0];
-        return told === 0 || now - first.atMs < shortestRateMs ? null : (1000 * (commit - first.commit)) / (now - first.atMs);
+        setNumber(element("figure-commit"), findCommit(nodes).commit);
     }
 
     setBanner({ tone, state, headline, sentence, mark = marks[tone], notes = [] }) {
@@ -282,7 +271,7 @@ class Page {
 
     // Data is of the past, too, while this node follows nobody.
     setPast(past) {
-        for (const part of ["picture", "figures", "data", "history", "last-minutes"])
+        for (const part of ["picture", "figures", "glance-charts", "data", "history", "events", "last-minutes"])
             element(part).classList.toggle("past", past || (part === "data" && this.last?.told === 0));
     }
 

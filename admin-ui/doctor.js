@@ -2,16 +2,20 @@
 // member, so it is asked for seldom: at once when something has changed, then now and then. What it found before the change
 // is gone with it: nobody is advised to remove a member of a cluster that has just lost its majority.
 
-import { copyText, element, make, say, setText } from "./dom.js";
-import { duration } from "./format.js";
-import { authorization } from "./token.js";
+import { element, make, say, setAttribute, setText } from "./dom.js";
+import { duration, plural, prose } from "./format.js";
+import { withNames } from "./names.js";
+import { makeCommand, makeTag } from "./parts.js";
+import { authorization, hasToken } from "./token.js";
 
 const soonestMs = 1000;
 const wrongMs = 10000;
 const fineMs = 60000;
+const linksShown = 5;
+const tones = { problem: "bad", warning: "warn", hint: "idle" };
 
 // Where a command begins in a sentence of the doctor's.
-const command = /^(?:(.*?): )?((?:cat|curl|df|dmesg|du|iostat|journalctl|mv|ping|pidstat|raftctl|systemctl|timedatectl|raftd (?=--|doctor|recover))\b.*?)(?: {3}# (.*))?$/;
+const command = /^(?:(.*?): )?((?:cat|curl|df|dmesg|du|etcdctl|iostat|journalctl|mv|ping|pidstat|raftctl|systemctl|timedatectl|raftd (?=--|doctor|recover))\b.*?)(?: {3}# (.*))?$/;
 
 export class DoctorPanel {
     constructor() {
@@ -20,30 +24,32 @@ export class DoctorPanel {
         this.seen = ""; // What the newest picture tells.
         this.findings = null; // Of what is seen; null: not known yet.
         this.told = "";
+        this.wanted = ""; // The finding that the address names, until it has been shown.
+        this.hints = element("hints");
+        this.hints.addEventListener("click", () => setAttribute(this.hints, "aria-expanded", String(this.hints.getAttribute("aria-expanded") !== "true")));
     }
 
     // Called with each drawing, so never while the tab is hidden. seen: changes with all that advice may depend on.
-    see(seen, leader, fine) {
+    see(seen, leader, tone) {
         const now = performance.now();
         this.leader = leader;
-        const nothing = fine ? "Nothing. Members, disks, clocks, versions and certificates are healthy." : "No cause found yet. Still checking.";
+        const fine = tone === "fine";
         if (seen !== this.seen) {
             this.seen = seen;
             this.forget();
         }
-        if (this.findings) this.show(this.findings, nothing); // With the headline that they lead to.
+        this.show(this.findings ?? [], tone); // With the headline that they lead to.
         const pauseMs = this.findings === null && !this.failed ? soonestMs : fine && this.findings?.length === 0 ? fineMs : wrongMs;
         if (!this.asking && now - this.askedMs >= pauseMs) this.ask(now);
         const ago = (now - this.answeredMs) / 1000;
-        const count = this.findings?.length > 1 ? `${this.findings.length} findings, ` : ""; // Some are scrolled away.
-        say("doctor-age", this.findings === null ? "" : `${count}checked ${ago < 2 ? "just now" : `${duration(ago)} ago`}`);
+        say("doctor-age", this.findings === null ? "" : `checked ${ago < 2 ? "just now" : `${duration(ago)} ago`}`);
     }
 
-    forget(words = "Checking all nodes …") {
+    forget() {
         this.findings = null;
         this.stop?.abort();
         say("doctor-age", "");
-        this.show([], words);
+        this.show([], "idle");
     }
 
     async ask(now) {
@@ -68,30 +74,61 @@ export class DoctorPanel {
     }
 
     // Whoever reads or copies a finding keeps it while only its evidence changes.
-    show(findings, nothing) {
+    show(findings, tone) {
         const list = element("findings");
-        const told = findings.map((one) => one.code + one.node + one.command).join() || nothing;
-        if (told !== this.told) list.replaceChildren(...(findings.length > 0 ? findings.map(makeFinding) : [make("p", {}, nothing)]));
+        const nothing = this.findings ? "No cause found yet. Still checking." : "Checking all nodes …";
+        const told = findings.map((one) => one.severity + nameFinding(one) + one.command).join() || nothing;
+        const serious = findings.filter(({ severity }) => severity !== "hint");
+        if (told !== this.told) {
+            list.replaceChildren(...(findings.length > 0 ? findings.map(makeFinding) : [make("p", {}, nothing)]));
+            element("finding-links").replaceChildren(...serious.slice(0, linksShown + 1).map(makeLink));
+        }
         this.told = told;
         for (const [at, { problem, evidence }] of findings.entries()) {
-            const [summary, why] = list.children[at].children;
-            setText(summary.lastChild, problem);
-            setText(why, evidence);
+            setText(list.children[at].firstChild.lastChild, formatSentence(problem));
+            setText(list.children[at].children[1], prose(withNames(evidence)));
         }
+        for (const [at, item] of [...element("finding-links").children].entries())
+            setText(item.firstChild, at === linksShown && serious.length > at + 1 ? `${serious.length - at} more` : formatSentence(serious[at].problem));
+        element("finding-links").hidden = serious.length === 0;
+        // Hints alone leave the verdict one line, until the user opens them.
+        const isAlarm = serious.length > 0 || tone === "warn" || tone === "bad";
+        this.hints.hidden = isAlarm || findings.length === 0;
+        setText(this.hints, plural(findings.length, "hint"));
+        element("doctor").hidden = !isAlarm && (this.hints.hidden || this.hints.getAttribute("aria-expanded") !== "true");
+        if (this.findings) this.reveal(this.wanted);
+    }
+
+    // Moves the focus to the finding with this name, as soon as the findings are known.
+    reveal(name) {
+        this.wanted = this.findings ? "" : name;
+        if (name) [...element("findings").children].find((one) => one.dataset.name === name)?.focus();
     }
 }
 
-// What can wait is one line, unfolded by whoever wants to know.
-function makeFinding({ severity, command: text }) {
-    const summary = make("summary", {}, make("b", { class: severity }, severity), make("span"));
-    return make("details", severity === "problem" ? { open: "" } : {}, summary, make("p"), ...readSteps(text).map(makeStep));
+const nameFinding = ({ code, node }) => (node ? `${code}/${node}` : code);
+
+function formatSentence(text) {
+    return prose(withNames(text)).replace(/^(?!raft|etcd)./, (letter) => letter.toUpperCase());
 }
 
+function makeLink(finding) {
+    return make("li", { "data-tone": tones[finding.severity] }, make("a", { href: `#/advice/${nameFinding(finding)}` }));
+}
+
+function makeFinding(finding) {
+    const title = make("h3", {}, makeTag(finding.severity, tones[finding.severity]), make("span"));
+    const steps = make("div", { class: "steps" }, ...readSteps(finding.command).map(makeStep));
+    return make("div", { class: "finding", tabindex: "-1", "data-name": nameFinding(finding) }, title, make("p", { class: "hint" }), steps);
+}
+
+// A short "on its machine" goes before its command, like a condition. Other comments describe what follows it.
 function makeStep({ words, line, after }) {
-    if (line === "") return make("p", { class: "step" }, after);
-    const [code, button] = [make("code", {}, line), make("button", { type: "button", class: "copy" }, "Copy")];
-    button.addEventListener("click", () => copyText(code, button));
-    return make("div", { class: "step" }, words, make("div", { class: "curl" }, code, button), after);
+    const isPlace = line && !words && /^on [^:;]{1,24}$/.test(after);
+    const makeWords = (kind, text) => (text ? [make("p", { class: kind }, prose(withNames(text)))] : []);
+    const needsToken = hasToken() && /^curl .*\/v1\//.test(line) && !line.includes("Authorization");
+    const code = line ? [makeCommand(needsToken ? line.replace("curl ", () => 'curl -H "Authorization: Bearer $TOKEN" ') : line)] : [];
+    return make("div", { class: "step" }, ...makeWords("when", isPlace ? after : words), ...code, ...makeWords("after", isPlace ? "" : after));
 }
 
 // "COMMAND   # AFTER; WORDS: COMMAND; WORDS", one by one: {words, line, after}, where line may be "".

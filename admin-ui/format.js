@@ -13,7 +13,7 @@ export function number(value) {
 export function prose(text) {
     const names = /"[^"]*"|\b(?:nodes?|members?|voters?|learners?|cluster|hash|id|port|lease) \d+\b(?:(?:, | and )\d+\b(?! [a-z]+s\b))*/;
     const count = /(?<![\w.,:/=#…-])([1-9]\d{3,})(?![\w/-]|[.,:]\d)/;
-    return text.replace(new RegExp(`${names.source}|${count.source}`, "gi"), (all, digits) => (digits ? number(BigInt(digits)) : all));
+    return text.replace(new RegExp(`${names.source}|${count.source}`, "gi"), (all, digits) => (digits ? number(BigInt(digits)) : all)).replace(/(?<=\d) %/g, "%");
 }
 
 export function plural(count, word, words = `${word}s`) {

@@ -3,7 +3,7 @@
 
 import { element, setAttribute } from "./dom.js";
 
-const homes = new Map([["", "overview"], ["data", "data"], ["console", "console"], ["history", "history"], ["failover", "history"], ["operate", "operate"], ["all", "all"]]);
+const homes = new Map([["", "overview"], ["advice", "overview"], ["data", "data"], ["console", "console"], ["history", "history"], ["failover", "history"], ["operate", "operate"], ["all", "all"]]);
 
 // Returns {place, rest}, where rest is the decoded remainder, or null if the hash names no tab.
 export function readAddress(hash) {

@@ -1,7 +1,6 @@
 // The time range and the pointer position that History's time line and charts share.
 
 import { element } from "./dom.js";
-import { roundDuration } from "./format.js";
 import { path, scale } from "./svg.js";
 
 const minuteMs = 60000;
@@ -27,7 +26,7 @@ export function spanMs(oldestMs) {
 export class Axis {
     constructor(svg, span) {
         this.width = Math.max(200, svg.clientWidth / scale());
-        this.left = this.width < 480 ? 46 : 64;
+        this.left = Number(svg.dataset.left ?? 64);
         this.span = span;
         this.now = performance.now();
     }
@@ -39,19 +38,24 @@ export class Axis {
     // Returns the ticks, labelled with age and time.
     marks(height) {
         const isNarrow = this.width < 480;
-        const parts = isNarrow && this.span <= 5 * minuteMs ? 2 : spans.get(this.span / minuteMs);
+        const parts = isNarrow && (this.span <= 5 * minuteMs || this.width < 320) ? 2 : spans.get(this.span / minuteMs);
         const digits = this.span > (isNarrow ? 5 : 15) * minuteMs ? 5 : 8;
         return Array.from({ length: parts + 1 }, (_, at) => {
             const atMs = this.now - this.span * (1 - at / parts);
             const [x, anchor] = [this.x(atMs), at === parts ? "end" : at === 0 ? "start" : "middle"];
             const seconds = Math.round((this.now - atMs) / 1000);
-            const words = at === parts ? "now" : `−${seconds < 7200 ? roundDuration(seconds) : `${seconds / 3600} h`}`;
+            const words = at === parts ? "now" : `−${seconds < 60 ? `${seconds} s` : seconds < 3600 ? `${seconds / 60} min` : `${seconds / 3600} h`}`;
             return [
                 path("rule", `M${x} 0V${height}`),
                 ["text", { class: at === parts ? "when current" : "when", x, y: height + 14, "text-anchor": anchor }, words],
                 ["text", { class: "when", x, y: height + 28, "text-anchor": anchor }, clockTime(atMs, digits)],
             ];
         }).flat();
+    }
+
+    // Returns the ticks in one row, with ages only.
+    ages(height) {
+        return this.marks(height).filter(([tag, { y }]) => tag === "path" || y === height + 14);
     }
 
     // Returns the time under the pointer, or null.

@@ -4,7 +4,7 @@
 // state: which of the designed states of the page this is
 // The headline changes only with the state, because a screen reader speaks it; figures stand in sentence and notes.
 
-import { bytes, listWords, nameNodes, plural, wholeMilliseconds } from "./format.js";
+import { bytes, listWords, nameNodes, number, plural, wholeMilliseconds } from "./format.js";
 import { canVote, findLeader, leaderWords, listsOf, needed } from "./majority.js";
 
 // led: the node that led until a moment ago; 0: none did.
@@ -44,7 +44,7 @@ function findState({ nodes, leader, term }, configuration, own, led) {
     if (differing !== "") return ["bad", "diverged", "Replicas differ", `${differing} ${safety}`];
     if (leader === 0 && nodes.some((node) => node.id === led && node.reachable))
         return ["idle", "moving", "Leader is changing", `Node ${led} led until a moment ago, and the next leader is being elected. Proposals wait until then.`];
-    if (leader === 0) return ["warn", "no-leader", "No leader", `${counted}: term ${term} has no leader, and an election may be in progress.`];
+    if (leader === 0) return ["warn", "no-leader", "No leader", `${counted}: term ${number(term)} has no leader, and an election may be in progress.`];
     // All that answer this node need not answer the leader.
     const deaf = leaderWords(configuration, nodes.find((node) => node.id === leader && node.status?.role === "leader"));
     if (deaf !== "")
@@ -127,7 +127,7 @@ function findDivergence(nodes) {
     const hashed = nodes.flatMap(({ id, status }) => (status?.state_hash ? { id, ...status.state_hash } : []));
     for (const { index, hash } of hashed) {
         const same = hashed.filter((one) => one.index === index);
-        if (same.some((one) => one.hash !== hash)) return `${nameNodes(same.map((one) => one.id))} report different state hashes at index ${index}.`;
+        if (same.some((one) => one.hash !== hash)) return `${nameNodes(same.map((one) => one.id))} report different state hashes at index ${number(index)}.`;
     }
     return "";
 }

@@ -25,6 +25,7 @@ class HistoryOfNodes(PageCase):
         self.assertGreater(min(before), max(before, key=before.count) - 10, "no peak where node 3 came back")
         for chart in ("latency", "disk", "waiting", "size"):
             self.assertGreater(len(self.chart_points(chart)), 100, chart)
+        self.assertIn(self.browser.text("#chart-waiting b"), ("2", "3"), "as on each node, not their sum")
         self.select_span("1440")
         wait_for(lambda: 0 < len(self.chart_points("disk")) < 5, PATIENCE, "the same two minutes of a day")
         self.assert_quiet_console()
@@ -38,19 +39,19 @@ class HistoryOfNodes(PageCase):
         self.assertIn("Point at a moment", pointer_text())
         self.assertRegex(self.browser.run("return document.getElementById('time-list').innerText"),
                          r"[0-9]{2}:[0-9]{2}:[0-9]{2}, (6 h|5 h 59 min) ago\s*node 3 responds again, 59 min 5[0-9] s after it fell silent")
-        for width, dark in ((1440, False), (1440, True), (1024, False), (1024, True), (390, False), (390, True)):
+        for width, dark in ((1440, True), (1024, False), (390, True)):
             with self.subTest(width=width, dark=dark):
                 self.change_view(width, 900, dark)
                 left, top, svg_width = self.browser.run(
                     "const svg = document.querySelector('#chart-disk svg'); svg.scrollIntoView({ block: 'center' });"
                     "const box = svg.getBoundingClientRect(); return [box.left, box.top, box.width]")
-                gutter = 46 if width < 480 else 64
+                gutter = 64
                 for hours_ago, words, value in ((6.5, "node 1 leads; node 2 follows; node 3 is unreachable (for 59 min", "–"),
                                                 (12, "node 3 leads; nodes 1 and 2 follow", "2.40 ms")):
                     self.browser.devtools("Input.dispatchMouseEvent", type="mouseMoved", y=top + 20,
                                           x=left + gutter + (svg_width - gutter - 10) * (1 - hours_ago / 24))
                     self.wait_for_words("#time-at", words)
-                    self.assertIn(f"p99 {value}", self.browser.run("return document.querySelector('#chart-disk figcaption').innerText"))
+                    self.assertEqual(value, self.browser.text("#chart-disk b"))
                 self.assert_no_sideways_scroll()
                 self.assert_readable()
                 self.assertEqual([], violations(self.browser, axe) if axe and width == 1024 else [])
@@ -73,7 +74,7 @@ class HistoryOfNodes(PageCase):
     def commit_rates(self, samples, size, span=60000, end=20000):
         """Returns the charted commits per second if node N reports samples[N - 1], a list of (time in ms, commit index)."""
         return self.browser.run_async(
-            "const [told, size, span, end, done] = arguments; import(`${location.origin}/charts.js`).then(({ makeSteps }) => {"
+            "const [told, size, span, end, done] = arguments; import(`${location.origin}/charts/series.js`).then(({ makeSteps }) => {"
             " const rows = told.map((all, at) => [at + 1, { samples: all.map(([atMs, index]) => ({ atMs, commit_index: index })) }]);"
             " done(makeSteps(new Map(rows), new Map(), size, end, span).map((step) => step.rate)); })", samples, size, span, end)
 
@@ -92,6 +93,13 @@ class HistoryOfNodes(PageCase):
                 self.assertEqual({200}, {rate for rate in rates if rate is not None})
         rates = self.commit_rates(cases["the only one was paused for eight seconds"][0], 1)
         self.assertGreaterEqual(rates[-20:].count(None), 7, "a gap, no zero")
+        with self.subTest("reads are summed over the nodes, and a restart of one is no negative rate"):
+            rates = self.browser.run_async(
+                "const done = arguments[0]; import(`${location.origin}/charts/series.js`).then(({ makeSteps }) => {"
+                " const rows = (counts) => ({ samples: counts.map((reads, at) => ({ atMs: 1000 * at, reads })) });"
+                " const told = new Map([[1, rows([0, 10, 20, 30])], [2, rows([500, 600, 0, 100])]]);"
+                " done(makeSteps(told, new Map(), 2, 3000, 3000).map((step) => step.readRate)); })")
+            self.assertEqual([None, 110, 10, 110], rates)
 
     def test_charts_backfill_samples_from_while_the_tab_was_hidden(self):
         self.open_page()

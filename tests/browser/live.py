@@ -31,7 +31,7 @@ class LivePage(PageCase):
 
     def test_the_page_loads_without_a_word_in_the_console_or_a_request_to_another_host(self):
         self.open_page()
-        wait_for(lambda: self.browser.text("#figure-rate") != "–", PATIENCE, "a few polls")
+        wait_for(lambda: self.browser.text("#glance-rate b") != "–", PATIENCE, "a few polls")
         self.assert_quiet_console()
         self.assert_no_foreign_request()
 

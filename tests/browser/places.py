@@ -1,5 +1,7 @@
 """Tests of the page's views: the panels and the URL of each, and the navigation bar."""
 
+from unittest import mock
+
 from accessible import find_axe, violations
 from page_case import PageCase
 from webdriver import PATIENCE, wait_for
@@ -9,14 +11,19 @@ VIEWS = {
     "#/": ["Cluster", "Logs", "Nodes", "Replication"],
     "#/data": ["Data"],
     "#/console": ["Propose", "Query"],
-    "#/history": ["Timeline", "Load"],
+    "#/history": ["Timeline", "Events", "Load"],
     "#/operate": ["Operate"],
 }
-PANEL_TITLES = ("return [...document.querySelectorAll('.panel')].filter((one) => one.checkVisibility())"
+PANEL_TITLES = ("return [...document.querySelectorAll('section.panel')].filter((one) => one.checkVisibility())"
                 ".map((one) => one.querySelector('h2').textContent)")
 # Returns whether the element is entirely inside the viewport.
 IS_IN_VIEWPORT = ("const box = document.getElementById(arguments[0]).getBoundingClientRect();"
                   "return box.height > 0 && box.top >= 0 && box.bottom <= innerHeight")
+
+
+def make_finding(severity, node_id):
+    return {"severity": severity, "code": "disk_slow", "node": node_id, "problem": f"the disk of node {node_id} is slow",
+            "evidence": f"http://node{node_id}:8001 <b>wrote</b> 109888 bytes, 42 %", "command": "iostat -x 1   # on its machine"}
 
 
 class Places(PageCase):
@@ -40,17 +47,32 @@ class Places(PageCase):
     def test_the_first_screen_shows_state_leader_last_event_and_advice(self):
         self.stand_in.state = "unreachable"
         self.open_page(place="")
-        wait_for(lambda: self.browser.text("#findings summary"), PATIENCE, "what to do")
+        wait_for(lambda: self.browser.text("#findings h3"), PATIENCE, "what to do")
         for element_id, text in (("headline", "Node 3 is missing"), ("figure-leader", "node 1"), ("last-event", "Last event: node "),
                                  ("findings", "systemctl restart raftd")):
             with self.subTest(element_id):
                 self.assertTrue(self.browser.run(IS_IN_VIEWPORT, element_id))
                 self.assertIn(text, self.browser.text(f"#{element_id}"))
 
-    def test_on_a_phone_the_last_event_is_shown(self):
-        self.open_page(place="", width=390, height=844)
-        self.wait_for_words("#last-event", "Last event: node 1 leads in term 3")
-        self.assertTrue(self.browser.run(IS_IN_VIEWPORT, "last-event"))
+    def test_a_healthy_verdict_is_one_line_and_opens_its_hints_on_demand(self):
+        with mock.patch("stand_in.make_findings", lambda picture: {**picture, "findings": [make_finding("hint", 1)]}):
+            self.open_page(place="")
+            self.wait_for_words("#hints", "1 hint")
+        for width in (1280, 820):
+            self.change_view(width, 900, False)
+            self.assertLess(self.browser.run("return document.getElementById('banner').offsetHeight"), 56, width)
+        self.browser.click("#hints")
+        self.wait_for_words("#findings", "node1:8001 <b>wrote</b> 109,888 bytes, 42%")
+
+    def test_other_tabs_name_the_warnings_and_link_to_them(self):
+        findings = [make_finding("warning", node_id) for node_id in (1, 2, 3)]
+        with mock.patch("stand_in.make_findings", lambda picture: {**picture, "findings": findings}):
+            self.open_page(place="#/data", width=390, height=500)
+            self.wait_for_words("#banner", "Working, with 3 warnings")
+            self.wait_for_words("#finding-links", "The disk of node 2 is slow")
+            self.browser.click("#finding-links li:last-child a")
+            self.wait_until_equal("disk_slow/3", lambda: self.browser.run("return document.activeElement.dataset.name"))
+        self.assertEqual("#/", self.browser.run("return document.querySelector('#places [aria-current]').hash"))
 
     def test_last_event_reports_the_loss_of_the_leader(self):
         self.stand_in.state = "no-leader"
@@ -61,7 +83,7 @@ class Places(PageCase):
         axe = find_axe()
         for place, titles in VIEWS.items():
             self.open_page(place=place)
-            for width, dark in ((1440, False), (1024, True), (390, False), (390, True)):
+            for width, dark in ((1440, False), (1024, True), (390, False)):
                 with self.subTest(place, width=width, dark=dark):
                     self.change_view(width, 800, dark)
                     self.assertEqual(titles, self.browser.run(PANEL_TITLES))

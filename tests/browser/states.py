@@ -59,7 +59,7 @@ STATES = {
     "empty": ("fine", "All fine", "3 of 3 voters reachable: the cluster survives the loss of 1 more node."),
     "diverged": (
         "diverged", "Replicas differ",
-        "Nodes 1, 2 and 3 report different state hashes at index 1284000. "
+        "Nodes 1, 2 and 3 report different state hashes at index 1,284,000. "
         "3 of 3 voters reachable: the cluster survives the loss of 1 more node.",
     ),
     "out-of-service": (
@@ -112,7 +112,7 @@ class DesignedStates(PageCase):
         self.assertEqual(["All fine", "Leader is changing", "No leader"], self.browser.run("return window.headlines"))
 
     def findings(self):
-        return self.browser.run("return [...document.querySelectorAll('#findings details')].map((one) => ({ open: one.open, text: one.textContent,"
+        return self.browser.run("return [...document.querySelectorAll('.finding')].map((one) => ({ text: one.textContent,"
                                 " commands: [...one.querySelectorAll('code')].map((line) => line.textContent) }))")
 
     def doctor_requests(self):
@@ -123,16 +123,11 @@ class DesignedStates(PageCase):
         self.assertEqual([], self.findings())
         self.stand_in.state = "unreachable"
         found = wait_for(self.findings, PATIENCE, "what is wrong")
-        self.assertEqual([True], [one["open"] for one in found])
-        for words in ("problem", "node 3 does not answer", "connection refused", "systemctl status raftdCopyon its machine",
+        for words in ("problem", "Node 3 does not answer", "connection refused", "on its machinesystemctl status raftd",
                       "if it does not run, or hangssystemctl restart raftd"):
             self.assertIn(words, found[0]["text"])
         self.assertEqual(["systemctl status raftd", "systemctl restart raftd", "curl -X DELETE http://localhost:8001/v1/members/3"],
                          found[0]["commands"])
-        for width in (1024, 1280):
-            self.change_view(width, 900, False)
-            whole, seen = self.browser.run("const box = document.getElementById('findings'); return [box.scrollHeight, box.clientHeight]")
-            self.assertLessEqual(whole, seen, f"all three commands are in sight at {width} px")
         self.browser.run("navigator.clipboard.writeText = (text) => { window.copied = text; }")
         self.browser.click("#findings .step:nth-of-type(2) .copy")
         wait_for(lambda: self.browser.run("return window.copied") == "systemctl restart raftd", PATIENCE, "the second command")
@@ -141,40 +136,21 @@ class DesignedStates(PageCase):
         wait_for(lambda: not self.findings(), PATIENCE, "that nothing is wrong")
         self.assert_quiet_console()
 
-    def test_advice_comes_into_its_room_and_is_gone_with_the_state_it_speaks_of(self):
-        self.open_page()
-        self.wait_for_state("fine")
-        places = "return [...document.querySelectorAll('.panel, .figures')].map((one) => one.getBoundingClientRect().top)"
-        for width in (1280, 1024):  # Narrower, it is whole.
-            with self.subTest(width):
-                self.change_view(width, 900, False)
-                before = self.browser.run(places)
-                self.stand_in.state = "unreachable"
-                wait_for(self.findings, PATIENCE, "what is wrong")
-                self.assertEqual(before, self.browser.run(places))
-                self.stand_in.doctor_gate.clear()
-                try:
-                    self.stand_in.state = "majority-lost"
-                    self.wait_for_state("majority-lost")
-                    self.assertEqual([], self.findings())
-                finally:
-                    self.stand_in.doctor_gate.set()
-                wait_for(lambda: len(self.findings()) == 2, PATIENCE, "what is wrong with both")
-                self.stand_in.state = "fine"
-                self.wait_for_state("fine")
-
-    def test_on_a_phone_the_advice_is_whole_and_comes_before_the_figures(self):
-        self.stand_in.state = "unreachable"
-        for width in (390, 768):
-            self.open_page(width=width, place="#/")
-            wait_for(self.findings, PATIENCE, "what is wrong")
-            advice, figures, hidden = self.browser.run(
-                "const [advice, figures] = ['findings', 'figures'].map((id) => document.getElementById(id));"
-                "const seen = [...advice.querySelectorAll('p, .step')].filter((one) => one.checkVisibility()).at(-1).getBoundingClientRect();"
-                "return [seen.bottom, figures.getBoundingClientRect().top, advice.scrollHeight - advice.clientHeight]")
-            self.assertLessEqual(advice, figures)
-            self.assertLessEqual(hidden, 0)
-            self.assertIn("systemctl restart raftd", self.browser.run("return document.getElementById('findings').innerText"))
+    def test_all_advice_is_visible_and_is_gone_with_the_state_it_speaks_of(self):
+        self.stand_in.state = "partition"
+        self.open_page(place="#/")
+        wait_for(lambda: len(self.findings()) == 3, PATIENCE, "what is wrong")
+        clipped = ("return [...document.querySelectorAll('#banner, #doctor, #doctor *')]"
+                   ".filter((one) => !one.checkVisibility() || one.scrollHeight > one.clientHeight + 1 && one.clientHeight > 0).map((one) => one.outerHTML)")
+        for width in (1280, 768, 390):
+            self.change_view(width, 900, False)
+            self.assertEqual([], self.browser.run(clipped), width)
+        self.stand_in.doctor_gate.clear()
+        self.stand_in.state = "majority-lost"
+        self.wait_for_words("#sentence", "1 of 3 voters")
+        self.assertEqual([], self.findings())
+        self.stand_in.doctor_gate.set()
+        wait_for(lambda: len(self.findings()) == 2, PATIENCE, "what is wrong with both")
 
     def test_on_a_view_of_1024_px_tables_are_tables(self):
         self.stand_in.state = "extremes"
@@ -215,22 +191,17 @@ class DesignedStates(PageCase):
         self.stand_in.doctor_gate.clear()
         self.open_page(still=True)
         self.browser.run("const age = document.getElementById('doctor-age'); window.ages = [];"
-                         "new MutationObserver(() => window.ages.push(age.innerText)).observe(age, { childList: true })")
+                         "new MutationObserver(() => window.ages.push(age.textContent)).observe(age, { childList: true })")
         wait_for(self.doctor_requests, PATIENCE, "the question")
         self.pass_time(3000)
         self.stand_in.doctor_gate.set()
         self.assertEqual("checked just now", wait_for(lambda: self.browser.run("return window.ages"), PATIENCE, "the answer")[0])
 
-    def test_advice_is_counted_because_not_all_is_seen_at_once(self):
-        self.stand_in.state = "partition"
-        self.open_page(place="#/")
-        wait_for(lambda: self.browser.text("#doctor-age").startswith("3 findings, checked"), PATIENCE, "the number")
-
     def test_nodes_with_long_ids_are_told_apart_and_found(self):
         self.stand_in.state = "discovered"
         self.open_page()
         self.assertEqual("Node …8206 (172.18.0.4) is missing", self.browser.text("#headline"))
-        wait_for(lambda: [one for one in self.findings() if "node …8206 (172.18.0.4) does not answer" in one["text"]], PATIENCE, "the finding")
+        wait_for(lambda: [one for one in self.findings() if "Node …8206 (172.18.0.4) does not answer" in one["text"]], PATIENCE, "the finding")
         self.assertIn("curl -X DELETE http://localhost:8001/v1/members/935518206", self.findings()[0]["commands"])
         ring = self.browser.run("return [...document.querySelectorAll('#ring text')].map((one) => one.textContent)")
         for words in ("3789", "0789", "8206", "172.18.0.3", "172.18.0.4"):
@@ -285,11 +256,6 @@ class DesignedStates(PageCase):
         self.browser.run("const field = document.getElementById('action'); field.value = 'remove';"
                          "field.dispatchEvent(new Event('input', { bubbles: true }))")
         self.assertFalse(self.browser.run("return document.getElementById('join-line').checkVisibility()"))
-
-    def test_what_can_wait_is_folded(self):
-        self.stand_in.state = "alone"
-        self.open_page()
-        self.assertEqual([False], [one["open"] for one in wait_for(self.findings, PATIENCE, "the warning")])
 
     def test_a_finding_about_the_members_goes_when_they_change(self):
         self.open_page(still=True)
@@ -688,15 +654,15 @@ class DesignedStates(PageCase):
         self.open_page()
         grown = self.browser.run_async(  # More updates than are kept of anything, without the time that they take.
             "const done = arguments[arguments.length - 1];"
-            "Promise.all(['charts.js', 'timeline.js', 'stream.js'].map((file) => import(`${location.origin}/${file}`))).then(async"
+            "Promise.all(['charts/series.js', 'timeline.js', 'stream.js'].map((file) => import(`${location.origin}/${file}`))).then(async"
             " ([charts, lines, streams]) => { const status = { id: 1, commit_index: 1, disk_write_ms: {}, storage_bytes: 1 };"
             " const real = performance.now.bind(performance); let past = 0; performance.now = () => real() + past;"
-            " const panel = new charts.ChartPanel(); panel.draw = () => {}; const line = new lines.TimeLine(); let told = 0;"
+            " const series = new charts.Series(); const line = new lines.TimeLine(); let told = 0;"
             " const reader = new streams.EventReader(() => { told += 1; });"
             " for (let second = 0; second < 320; second += 1) { past += 1000;"
-            "  panel.take({ nodes: [{ id: 1, status }] }, 300000); line.see([{ id: 1, reachable: second % 2 === 0 }]);"
+            "  series.take([{ id: 1, status }]); line.see([{ id: 1, reachable: second % 2 === 0 }]);"
             "  reader.take('event: x\\ndata: {}\\n\\n'); }"
-            " performance.now = real; done([panel.seen.get(1).length, line.own.get(1).length, reader.rest.length, told]); })",
+            " performance.now = real; done([series.received.get(1).length, line.own.get(1).length, reader.rest.length, told]); })",
         )
         self.assertEqual([300, 64, 0, 320], grown)
 
@@ -851,7 +817,7 @@ class DesignedStates(PageCase):
                   " const box = cell.getBoundingClientRect(); return [box.x, box.y, box.width, box.height]; })")
         before, commit = self.browser.run(places), self.browser.text("#figure-commit")
         wait_for(lambda: self.browser.text("#figure-commit") != commit, PATIENCE, "a newer picture")
-        wait_for(lambda: self.browser.text("#figure-rate") != "–", PATIENCE, "a rate")
+        wait_for(lambda: self.browser.text("#glance-rate b") != "–", PATIENCE, "a rate")
         self.assertEqual(before, self.browser.run(places))
 
     def test_a_text_that_somebody_wrote_is_never_replaced(self):

@@ -1,0 +1,28 @@
+// Invites the user of an empty cluster to a first write in slow motion.
+
+import { element } from "./dom.js";
+import { authorization } from "./token.js";
+
+// A longer log is taken to have a command.
+const entriesChecked = 32;
+
+export class Invitation {
+    // status: that of the page's node, or null if the cluster has no leader.
+    update(status) {
+        const keys = status?.sample?.keys;
+        const hasShortLog = typeof keys !== "number" && status?.first_index <= 1 && status.commit_index <= entriesChecked;
+        if (hasShortLog && status.commit_index !== this.checkedIndex) this.checkLog(status.commit_index);
+        element("invitation").hidden = !(keys === 0 || (hasShortLog && this.hasNoCommand));
+    }
+
+    // A state machine without keys is empty until its first command.
+    async checkLog(index) {
+        this.checkedIndex = index;
+        try {
+            const { entries } = await (await fetch(`v1/log?limit=${entriesChecked}`, { headers: authorization(), cache: "no-store" })).json();
+            if (index === this.checkedIndex) this.hasNoCommand = entries.every(({ type }) => type !== "command");
+        } catch {
+            this.hasNoCommand = false;
+        }
+    }
+}
