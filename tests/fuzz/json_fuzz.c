@@ -178,7 +178,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
     }
     require(json_equal(value, value), "a value is not itself");
     check_written(value);
-    struct walk walk = {.index = json_index_build(value, size % (JSON_INDEX_LEVELS_MAX + 1))};
+    struct walk walk = {.index = json_index_build(value, (unsigned)(size % (JSON_INDEX_LEVELS_MAX + 1)))};
     walk_add(&walk, value);
     while (walk.count > 0 && walk.seen++ < VALUES_MAX)
         look_at(&walk, walk.waiting[--walk.count]);
