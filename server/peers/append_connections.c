@@ -17,6 +17,7 @@ enum {
     CONNECTIONS_PER_NODE = 8,                /* One for each AppendEntries with entries that may be in flight. */
     IDLE_MS_MAX = 30000,                     /* Below the peer's idle timeout, CONNECTIONS_PEER_IDLE_MS. */
     READ_BYTES_MIN = 2048,                   /* Minimum free buffer space for each read. */
+    PARTS_MAX = 512,                         /* Parts of a request in one system call. */
     HEAD_SIZE = 1024 + PEERS_URL_SIZE + 4096 /* Size of a request's head, including a token. */
 };
 
@@ -63,7 +64,7 @@ static void close_connection(struct append_connection *connection) {
 
 static void free_connection(struct append_connection *connection) {
     if (connection->busy) {
-        buffer_release(connection->post.body);
+        message_body_clear(&connection->post.body);
     }
     close_connection(connection);
     free(connection->response);
@@ -119,15 +120,19 @@ void append_connections_add(struct append_connections *connections, const char *
 
 /* -- Sending -- */
 
+static bool has_unsent(const struct append_connection *connection) {
+    return connection->sent < connection->head_size + message_body_size(&connection->post.body);
+}
+
 /* Sends as much of the remaining request as the socket accepts. Returns false if the connection is broken. */
 static bool send_rest(struct append_connection *connection) {
-    size_t total = connection->head_size + connection->post.body->size;
-    while (connection->sent < total) {
+    while (has_unsent(connection)) {
         size_t head_left = connection->sent < connection->head_size ? connection->head_size - connection->sent : 0;
         size_t body_sent = connection->sent > connection->head_size ? connection->sent - connection->head_size : 0;
-        struct iovec parts[] = {{connection->head + connection->head_size - head_left, head_left},
-                                {connection->post.body->data + body_sent, connection->post.body->size - body_sent}};
-        const struct msghdr message = {.msg_iov = parts, .msg_iovlen = 2};
+        struct iovec parts[PARTS_MAX];
+        parts[0] = (struct iovec){connection->head + connection->head_size - head_left, head_left};
+        size_t count = 1 + message_body_list_parts(&connection->post.body, body_sent, parts + 1, PARTS_MAX - 1);
+        const struct msghdr message = {.msg_iov = parts, .msg_iovlen = count};
         ssize_t sent = sendmsg(connection->descriptor, &message, MSG_DONTWAIT | MSG_NOSIGNAL);
         if (sent < 0) {
             return errno == EAGAIN || errno == EINTR;
@@ -150,8 +155,8 @@ bool append_connections_send(struct append_connections *connections, const struc
     int head_size =
         snprintf(connection->head, sizeof connection->head,
                  "POST %s HTTP/1.1\r\nHost: %s\r\nContent-Type: application/json\r\nContent-Length: %zu\r\n%s%s%s\r\n",
-                 post->url + size, connection->origin + 7, post->body->size, token != NULL ? "Authorization: Bearer " : "",
-                 token != NULL ? token : "", token != NULL ? "\r\n" : "");
+                 post->url + size, connection->origin + 7, message_body_size(&post->body),
+                 token != NULL ? "Authorization: Bearer " : "", token != NULL ? token : "", token != NULL ? "\r\n" : "");
     if (head_size < 0 || (size_t)head_size >= sizeof connection->head) {
         return false;
     }
@@ -204,16 +209,16 @@ static void run_connection(const struct append_connections *connections, struct 
         result =
             send_rest(connection) ? receive_response(connection, connections->response_bytes_max, &head) : RECEIVE_CLOSED;
     }
-    const struct peers_post post = connection->post;
+    struct peers_post post = connection->post;
     if (result == RECEIVE_COMPLETE) {
         char *response = memory_copy(connection->response + head.size, head.body_size);
         connection->busy = false;
         connection->due_ms = now_ms + IDLE_MS_MAX;
-        if (head.closes || connection->sent < connection->head_size + post.body->size) {
+        if (head.closes || has_unsent(connection)) {
             close_connection(connection);
         }
         callbacks->on_response(callbacks->context, &post, head.status, response, head.body_size);
-        buffer_release(post.body);
+        message_body_clear(&post.body);
     } else if (result != RECEIVE_PARTIAL) {
         connection->unsupported = result == RECEIVE_UNSUPPORTED;
         close_connection(connection);
@@ -221,7 +226,7 @@ static void run_connection(const struct append_connections *connections, struct 
     } else if (connection->due_ms <= now_ms) {
         close_connection(connection);
         callbacks->on_timeout(callbacks->context, &post);
-        buffer_release(post.body);
+        message_body_clear(&post.body);
     }
 }
 
@@ -253,7 +258,7 @@ unsigned append_connections_prepare(const struct append_connections *connections
         if (connection->ready) { /* The connection broke during a send. */
             *timeout_ms = 0;
         }
-        bool sends = connection->busy && connection->sent < connection->head_size + connection->post.body->size;
+        bool sends = connection->busy && has_unsent(connection);
         out_waits[count++] = (struct curl_waitfd){.fd = connection->busy ? connection->descriptor : -1,
                                                   .events = (short)(CURL_WAIT_POLLIN | (sends ? CURL_WAIT_POLLOUT : 0))};
     }

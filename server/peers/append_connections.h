@@ -9,6 +9,7 @@
 #ifndef RAFTD_APPEND_CONNECTIONS_H
 #define RAFTD_APPEND_CONNECTIONS_H
 
+#include "server/peers/message_body.h"
 #include "server/peers/peers.h"
 
 /* A JSON message to be sent by POST. */
@@ -18,7 +19,7 @@ struct peers_post {
     uint64_t to;
     uint64_t token; /* The sender's ID for the request; not the bearer token. */
     uint32_t timeout_ms;
-    struct buffer *body; /* One reference. */
+    struct message_body body; /* Owned. */
 };
 
 struct append_connection;
@@ -35,7 +36,7 @@ struct append_connections_callbacks {
     void (*on_response)(void *context, const struct peers_post *post, unsigned status, char *response,
                         size_t size); /* Takes ownership of `response`. */
     void (*on_timeout)(void *context, const struct peers_post *post);
-    void (*on_broken)(void *context, const struct peers_post *post); /* Must resend; takes ownership of the body. */
+    void (*on_broken)(void *context, struct peers_post *post); /* Must resend; takes ownership of the body. */
 };
 
 void append_connections_clear(struct append_connections *connections);

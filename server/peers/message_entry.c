@@ -8,6 +8,8 @@
 #include <assert.h>
 #include <stdlib.h>
 
+enum { ENTRY_FRAME_BYTES = 128 }; /* The usual size of an entry's object without its command. */
+
 /* The type of entries of the cluster's own. To the consensus module they are sessions (server/sessions/cluster_entry.h). */
 static const char cluster_type[] = "cluster";
 
@@ -26,7 +28,8 @@ const char *message_entry_type_name(enum raft_entry_type type) {
     return "";
 }
 
-void message_entry_write(const struct raft_entry *entry, struct json_writer *writer) {
+/* Writes the entry's object up to the name of the member "command". */
+static void write_entry_head(const struct raft_entry *entry, struct json_writer *writer) {
     json_write_object_begin(writer);
     json_write_member_uint64(writer, "index", entry->id.index);
     json_write_member_uint64(writer, "term", entry->id.term);
@@ -38,7 +41,11 @@ void message_entry_write(const struct raft_entry *entry, struct json_writer *wri
     struct origin origin = origin_of_entry(entry);
     origin_write_members(&origin, writer);
     json_write_name(writer, "command");
-    if (entry->type == RAFT_COMMAND || own) {
+}
+
+void message_entry_write(const struct raft_entry *entry, struct json_writer *writer) {
+    write_entry_head(entry, writer);
+    if (entry->type == RAFT_COMMAND || cluster_entry_is(entry)) {
         json_write_value(writer, (struct json_span){entry->data, entry->size});
     } else {
         json_write_null(writer);
@@ -48,6 +55,26 @@ void message_entry_write(const struct raft_entry *entry, struct json_writer *wri
         json_write_value(writer, (struct json_span){entry->data, entry->size});
     }
     json_write_object_end(writer);
+}
+
+void message_entries_write(const struct raft_entry *entries, size_t count, struct message_body *body) {
+    struct json_writer *writer = &body->frame;
+    size_t size = 0;
+    for (size_t i = 0; i < count; i++) {
+        size += (message_body_shares(&entries[i]) ? 0 : entries[i].size) + entries[i].key_size + ENTRY_FRAME_BYTES;
+    }
+    json_writer_reserve(writer, size);
+    json_write_array_begin(writer);
+    for (size_t i = 0; i < count; i++) {
+        if (message_body_shares(&entries[i])) {
+            write_entry_head(&entries[i], writer);
+            message_body_insert_command(body, &entries[i]);
+            json_write_object_end(writer);
+        } else {
+            message_entry_write(&entries[i], writer);
+        }
+    }
+    json_write_array_end(writer);
 }
 
 static bool read_type(struct json_span name, enum raft_entry_type *out_type) {

@@ -3,6 +3,7 @@
 #define RAFTD_MESSAGE_PARTS_H
 
 #include "server/peers/message.h"
+#include "server/peers/message_body.h"
 #include "server/members/message_field.h"
 
 #include <stddef.h>
@@ -14,6 +15,9 @@ enum { MESSAGE_MACHINE_SIZE_MAX = 255 }; /* Bytes of a machine's name. */
 
 /* `"name":"text"`; nothing when the text is empty. */
 void message_write_text(struct json_writer *writer, const char *name, const char *text);
+
+/* Writes the entries of an append_entries as an array. */
+void message_entries_write(const struct raft_entry *entries, size_t count, struct message_body *body);
 
 /* Reads the entries of an append_entries: contiguous behind `prev`, terms neither falling nor above `term`. The array is
  * the caller's to free with message_entries_free, NULL when there are none. Their data lie in `body`, which is not

@@ -8,8 +8,7 @@
 
 enum {
     HEAD_FIELDS = 6,
-    FIELDS_MAX = HEAD_FIELDS + 12, /* Of AppendEntries. */
-    ENTRY_FRAME_BYTES = 128        /* Of an entry around its command, about. */
+    FIELDS_MAX = HEAD_FIELDS + 12 /* Of AppendEntries. */
 };
 
 /* What all requests begin with, and the table that is being made for one object. */
@@ -59,7 +58,8 @@ static void write_full_members(const struct message_request *request, struct jso
     json_write_array_end(writer);
 }
 
-static void write_append_entries(const struct message_request *request, struct json_writer *writer) {
+static void write_append_entries(const struct message_request *request, struct message_body *body) {
+    struct json_writer *writer = &body->frame;
     const struct raft_append_entries *append = &request->raft.append_entries;
     assert(request->raft.type == RAFT_APPEND_ENTRIES);
     assert(append->entry_count == 0 || append->entries != NULL);
@@ -83,17 +83,8 @@ static void write_append_entries(const struct message_request *request, struct j
     if (request->awaiting[0] != '\0') {
         json_write_member_text(writer, "awaiting", request->awaiting);
     }
-    size_t size = 0;
-    for (size_t i = 0; i < append->entry_count; i++) {
-        size += append->entries[i].size + append->entries[i].key_size + ENTRY_FRAME_BYTES;
-    }
-    json_writer_reserve(writer, size);
     json_write_name(writer, "entries");
-    json_write_array_begin(writer);
-    for (size_t i = 0; i < append->entry_count; i++) {
-        message_entry_write(&append->entries[i], writer);
-    }
-    json_write_array_end(writer);
+    message_entries_write(append->entries, append->entry_count, body);
 }
 
 static void write_propose(const struct message_propose *propose, struct json_writer *writer) {
@@ -101,6 +92,11 @@ static void write_propose(const struct message_propose *propose, struct json_wri
     json_write_member_uint64(writer, "run", propose->run);
     json_write_member_uint64(writer, "sequence", propose->sequence);
     json_write_member_uint64(writer, "timeout_ms", propose->timeout_ms);
+    size_t size = 0;
+    for (size_t i = 0; i < propose->count; i++) {
+        size += propose->commands[i].size;
+    }
+    json_writer_reserve(writer, size);
     json_write_name(writer, "commands");
     json_write_array_begin(writer);
     for (size_t i = 0; i < propose->count; i++) {
@@ -122,7 +118,8 @@ static void write_whose(enum message_kind kind, const char *name, const char *id
     }
 }
 
-void message_request_write(const struct message_request *request, struct json_writer *writer) {
+void message_request_write_body(const struct message_request *request, struct message_body *out_body) {
+    struct json_writer *writer = &out_body->frame;
     json_write_object_begin(writer);
     write_whose(request->kind, "cluster_id", request->address.cluster_id, writer);
     json_write_member_uint64(writer, "from", request->address.from);
@@ -135,7 +132,7 @@ void message_request_write(const struct message_request *request, struct json_wr
         write_request_vote(request, writer);
         break;
     case MESSAGE_APPEND_ENTRIES:
-        write_append_entries(request, writer);
+        write_append_entries(request, out_body);
         break;
     case MESSAGE_READ_INDEX:
         json_write_member_bool(writer, "lease", request->lease);
@@ -169,6 +166,14 @@ void message_request_write(const struct message_request *request, struct json_wr
         assert(false);
     }
     json_write_object_end(writer);
+}
+
+void message_request_write(const struct message_request *request, struct json_writer *writer) {
+    struct message_body body = {0};
+    message_request_write_body(request, &body);
+    struct buffer *text = message_body_join(&body);
+    json_write_value(writer, (struct json_span){text->data, text->size});
+    buffer_release(text);
 }
 
 /* -- Reading -- */

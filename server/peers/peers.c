@@ -170,15 +170,16 @@ void peers_set_token(struct peers *peers, const char *token) {
 }
 
 /* Takes over the body. */
-static void post_by_exchange(struct peers *peers, const struct peers_post *post) {
+static void post_by_exchange(struct peers *peers, struct peers_post *post) {
     struct peers_exchange *exchange = take_exchange(peers);
     exchange->token = post->token;
     exchange->kind = post->kind;
     exchange->to = post->to;
     /* What the consensus module must expect twice anyway may be sent twice. */
     bool repeatable = post->kind == MESSAGE_APPEND_ENTRIES;
-    peers_exchange_post(exchange, post->url, peers->json_headers, post->body, post->body->data, post->body->size,
-                        repeatable, post->timeout_ms);
+    struct buffer *body = message_body_join(&post->body);
+    peers_exchange_post(exchange, post->url, peers->json_headers, body, body->data, body->size, repeatable,
+                        post->timeout_ms);
     start(peers, exchange);
 }
 
@@ -189,12 +190,8 @@ static void post_json(struct peers *peers, const char *url, const struct message
     message_traced_write(request, traced);
     int url_size = snprintf(post.url, sizeof post.url, "%s/raft/v1/%s%s", url, message_kind_name(request->kind), traced);
     assert(url_size > 0 && (size_t)url_size < sizeof post.url);
-    struct json_writer writer = {0};
-    message_request_write(request, &writer);
-    size_t size;
-    char *text = json_writer_take(&writer, &size);
-    post.body = buffer_take(text, size);
-    peer_traffic_add(&peers->traffic, post.to, size, 0);
+    message_request_write_body(request, &post.body);
+    peer_traffic_add(&peers->traffic, post.to, message_body_size(&post.body), 0);
     if (request->kind != MESSAGE_APPEND_ENTRIES || !append_connections_send(&peers->appends, &post, peers->token)) {
         post_by_exchange(peers, &post);
     }
@@ -336,7 +333,7 @@ static void append_timed_out(void *context, const struct peers_post *post) {
     peers->answered(peers->answered_context, post->token, TRANSPORT_BROKEN, NULL, "timed out");
 }
 
-static void append_broke(void *context, const struct peers_post *post) {
+static void append_broke(void *context, struct peers_post *post) {
     post_by_exchange(context, post);
 }
 

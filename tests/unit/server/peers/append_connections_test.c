@@ -38,11 +38,11 @@ static void on_timeout(void *context, const struct peers_post *post) {
     wire->token = post->token;
 }
 
-static void on_broken(void *context, const struct peers_post *post) {
+static void on_broken(void *context, struct peers_post *post) {
     struct wire *wire = context;
     wire->broke++;
     wire->token = post->token;
-    buffer_release(post->body);
+    message_body_clear(&post->body);
 }
 
 static void start(struct wire *wire) {
@@ -59,14 +59,20 @@ static void stop(struct wire *wire) {
     close(wire->peer_socket);
 }
 
-static bool post(struct wire *wire, const char *url, const char *body, size_t size, uint32_t timeout_ms) {
-    struct peers_post message = {.token = 5, .timeout_ms = timeout_ms, .body = buffer_copy(body, size)};
+static bool post_body(struct wire *wire, const char *url, struct message_body body, uint32_t timeout_ms) {
+    struct peers_post message = {.token = 5, .timeout_ms = timeout_ms, .body = body};
     snprintf(message.url, sizeof message.url, "%s", url);
     bool sent = append_connections_send(&wire->connections, &message, "secret");
     if (!sent) {
-        buffer_release(message.body);
+        message_body_clear(&message.body);
     }
     return sent;
+}
+
+static bool post(struct wire *wire, const char *url, const char *text, size_t size, uint32_t timeout_ms) {
+    struct message_body body = {0};
+    json_write_bytes(&body.frame, text, size);
+    return post_body(wire, url, body, timeout_ms);
 }
 
 /* Runs one turn of the event loop, waiting at most `wait_ms`. */
@@ -125,7 +131,7 @@ START_TEST(a_connection_serves_one_node) {
 END_TEST
 
 START_TEST(partial_send_is_continued) {
-    enum { SIZE = 3000000 };
+    enum { FRAME_SIZE = 100, COMMAND_SIZE = 2900, SIZE = 1000 * (FRAME_SIZE + COMMAND_SIZE) };
     struct wire wire;
     start(&wire);
     char *body = malloc(SIZE);
@@ -134,7 +140,17 @@ START_TEST(partial_send_is_continued) {
     for (size_t i = 0; i < SIZE; i++) {
         body[i] = (char)('a' + i % 23);
     }
-    ck_assert(post(&wire, ORIGIN "/", body, SIZE, 30000));
+    /* Every other chunk is a shared command, so the body has more parts than one system call takes. */
+    struct message_body message = {0};
+    struct buffer *buffer = buffer_copy(body, SIZE);
+    for (size_t at = 0; at < SIZE; at += FRAME_SIZE + COMMAND_SIZE) {
+        const struct raft_entry entry = {
+            .type = RAFT_COMMAND, .data = buffer->data + at + FRAME_SIZE, .size = COMMAND_SIZE, .buffer = buffer};
+        json_write_bytes(&message.frame, body + at, FRAME_SIZE);
+        message_body_insert_command(&message, &entry);
+    }
+    buffer_release(buffer);
+    ck_assert(post_body(&wire, ORIGIN "/", message, 30000));
     size_t size = 0;
     while (size < SIZE + 1 || memcmp(read + size - SIZE, body, SIZE) != 0) {
         ssize_t got = recv(wire.peer_socket, read + size, SIZE + 1000 - size, 0);

@@ -287,6 +287,46 @@ START_TEST(ten_thousand_entries_come_through_unchanged) {
 }
 END_TEST
 
+/* The commands are numbers around the size from which they are shared. */
+START_TEST(shared_commands_give_the_same_text) {
+    enum { COUNT = 4, LARGE = MESSAGE_BODY_COPIED_MAX + 1 };
+    static const uint32_t sizes[COUNT] = {LARGE, LARGE - 1, LARGE + 1, LARGE};
+    char digits[LARGE + COUNT];
+    for (size_t i = 0; i < sizeof digits; i++) {
+        digits[i] = (char)('1' + i % 7);
+    }
+    struct buffer *buffer = buffer_copy(digits, sizeof digits);
+    struct raft_entry entries[COUNT];
+    struct json_writer expected = {0};
+    json_write_array_begin(&expected);
+    for (size_t i = 0; i < COUNT; i++) {
+        entries[i] = (struct raft_entry){
+            .id = {i + 1, 1}, .type = RAFT_COMMAND, .size = sizes[i], .data = buffer->data + i, .buffer = buffer};
+        message_entry_write(&entries[i], &expected);
+    }
+    json_write_array_end(&expected);
+
+    struct message_body body = {0};
+    message_entries_write(entries, COUNT, &body);
+    ck_assert_uint_eq(buffer->references, 1 + 3);
+    ck_assert_uint_eq(message_body_size(&body), expected.size);
+    for (size_t offset = 0; offset < expected.size; offset++) {
+        struct iovec part;
+        if (message_body_list_parts(&body, offset, &part, 1) != 1 || part.iov_len == 0 ||
+            memcmp(part.iov_base, expected.data + offset, part.iov_len) != 0) {
+            ck_abort_msg("the part at offset %zu differs", offset);
+        }
+    }
+    struct buffer *text = message_body_join(&body);
+    ck_assert_uint_eq(buffer->references, 1);
+    ck_assert_uint_eq(text->size, expected.size);
+    ck_assert_int_eq(memcmp(text->data, expected.data, expected.size), 0);
+    buffer_release(text);
+    buffer_release(buffer);
+    json_writer_discard(&expected);
+}
+END_TEST
+
 static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, types_have_names);
     tcase_add_test(tcase, an_entry_is_written_by_its_type);
@@ -303,6 +343,7 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, an_origin_that_makes_no_sense_is_refused);
     tcase_add_test(tcase, a_configuration_must_be_one);
     tcase_add_test(tcase, ten_thousand_entries_come_through_unchanged);
+    tcase_add_test(tcase, shared_commands_give_the_same_text);
 }
 
 CHECK_MAIN(add_tests)
