@@ -1,8 +1,10 @@
 #include "server/node/snapshots/snapshots.h"
 
 #include "server/base/memory.h"
+#include "server/machine/registry.h"
 #include "server/node/disk_space.h"
 #include "server/node/node_state.h"
+#include "server/node/snapshots/snapshot_delay.h"
 #include "server/node/snapshots/snapshot_receipt.h"
 #include "server/node/state_differs.h"
 
@@ -84,6 +86,26 @@ static bool log_is_long(const struct node *node) {
            snapshots->bytes >= in_turn(node, log_bytes_max(node, state_bytes));
 }
 
+/* Returns `amount`, scaled down as in_turn scales a limit up. */
+static uint64_t discount_turn(const struct node *node, uint64_t amount) {
+    return amount * SNAPSHOTS_SHIFT_DIVISOR / in_turn(node, SNAPSHOTS_SHIFT_DIVISOR);
+}
+
+/* Returns true if a long log should grow further. It does not if the options request a short one. */
+static bool is_delayed(const struct node *node) {
+    const struct snapshots *snapshots = node->snapshots;
+    const struct machine *machine = node->options.machine;
+    if (node->options.snapshot_entries < SNAPSHOT_DELAY_ENTRIES_MIN || node->options.snapshot_log_bytes != 0) {
+        return false;
+    }
+    uint64_t state_bytes = machine->size == NULL ? snapshots->current.length : machine->size(node->applier.state);
+    const struct snapshot_cost cost = {.state_bytes = state_bytes + machine_history_bytes(machine, node->applier.state),
+                                       .entries = discount_turn(node, node->applier.applied.index - covered(snapshots)),
+                                       .log_bytes = discount_turn(node, snapshots->bytes),
+                                       .free_bytes = node->disk_space->room.for_commands};
+    return snapshot_delay_applies(&cost);
+}
+
 /* Before the next file, of at most the last one's size and all that was written since, would not fit any more; and on a
  * full disk. Not for a log whose end would give nothing back: others may have filled the disk. */
 static bool disk_wants_one(const struct node *node) {
@@ -109,7 +131,7 @@ static bool is_due(const struct node *node) {
         return true;
     }
     return node->now_ms >= snapshots->retry_ms &&
-           (snapshots->wanted > covered(snapshots) || log_is_long(node) || disk_wants_one(node));
+           (snapshots->wanted > covered(snapshots) || (log_is_long(node) && !is_delayed(node)) || disk_wants_one(node));
 }
 
 static void fail(struct node *node, const struct snapshot_taken *taken) {
@@ -306,6 +328,7 @@ struct cleaning {
     struct storage_snapshot keep;
     struct storage *storage; /* NULL: no space to be given back. */
     bool compacted;
+    uint64_t begin_ms; /* The delay of a retry counts from here, so a job that ran out of time continues at once. */
 };
 
 static void clean(void *context) {
@@ -323,7 +346,7 @@ static void cleaned(void *context, bool ran) {
     struct snapshots *snapshots = cleaning->node->snapshots;
     snapshots->cleaning = false;
     if (ran && cleaning->storage != NULL && !cleaning->compacted) { /* Not ran: another process will. */
-        snapshots->compact_ms = cleaning->node->now_ms + SNAPSHOTS_RETRY_MS;
+        snapshots->compact_ms = cleaning->begin_ms + SNAPSHOTS_RETRY_MS;
     }
     cleaning->node->work = true;
     free(cleaning);
@@ -363,6 +386,7 @@ static void begin_cleaning(struct node *node) {
         .directory = snapshots->clean_due ? node->io.snapshots : NULL,
         .keep = snapshots->current,
         .storage = snapshots->compact_due ? snapshots->storage : NULL,
+        .begin_ms = node->now_ms,
     };
     snapshots->drop_due = cleaning->directory != NULL;
     snapshots->cleaning = true;

@@ -1,3 +1,4 @@
+#include "server/node/snapshots/snapshot_delay.h"
 #include "tests/unit/server/cluster.h"
 #include "tests/support/check_main.h"
 
@@ -473,6 +474,39 @@ START_TEST(whoever_wants_a_long_log_has_one_of_large_entries_too) {
 }
 END_TEST
 
+START_TEST(large_entries_delay_a_snapshot_until_it_is_cheap) {
+    enum { KEYS = SNAPSHOTS_LOG_BYTES / SNAPSHOT_DELAY_LOG_DIVISOR / PIECE + 1 };
+    struct cluster *cluster;
+    form(&cluster, 1, 30, SNAPSHOT_DELAY_ENTRIES_MIN);
+    write_to(cluster, 0, SNAPSHOTS_LOG_BYTES, KEYS);
+    ck_assert_uint_eq(cluster_status(cluster, 0).snapshots_taken, 0);
+    write_to(cluster, 0, 2 * SNAPSHOT_DELAY_LOG_DIVISOR * PIECE, KEYS);
+    ck_assert_uint_eq(cluster_status(cluster, 0).snapshots_taken, 1);
+    cluster_destroy(cluster);
+}
+END_TEST
+
+START_TEST(the_delay_is_bounded) {
+    const struct {
+        uint64_t state_mib, entries, log_mib, free_mib;
+        bool applies;
+    } rows[] = {
+        {100, 1000, 1599, 99999, true},  {100, 1000, 1600, 99999, false},  /* A sixteenth of the log. */
+        {100, 102399, 400, 99999, true}, {100, 102400, 400, 99999, false}, /* 1 KiB for each entry. */
+        {512, 1000, 4095, 99999, true},  {512, 1000, 4096, 99999, false},  /* The largest log. */
+        {513, 1000, 600, 99999, false},                                    /* The largest state. */
+        {100, 1000, 199, 1600, true},    {100, 1000, 200, 1600, false},    /* An eighth of the free space. */
+    };
+    for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
+        const struct snapshot_cost cost = {.state_bytes = rows[i].state_mib << 20,
+                                           .entries = rows[i].entries,
+                                           .log_bytes = rows[i].log_mib << 20,
+                                           .free_bytes = rows[i].free_mib << 20};
+        ck_assert_msg(snapshot_delay_applies(&cost) == rows[i].applies, "row %zu", i);
+    }
+}
+END_TEST
+
 START_TEST(a_large_state_is_written_anew_only_after_as_much_of_the_log) {
     struct cluster *cluster;
     form_by_bytes(&cluster, 1, 26, 8 * PIECE);
@@ -568,6 +602,8 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, few_large_entries_make_a_long_log_of_which_a_quarter_stays);
     tcase_add_test(tcase, whoever_wants_a_long_log_has_one_of_large_entries_too);
     tcase_add_test(tcase, a_large_state_is_written_anew_only_after_as_much_of_the_log);
+    tcase_add_test(tcase, large_entries_delay_a_snapshot_until_it_is_cheap);
+    tcase_add_test(tcase, the_delay_is_bounded);
     tcase_add_test(tcase, by_bytes_too_the_nodes_take_turns);
     tcase_add_test(tcase, what_a_slow_follower_lacks_of_large_entries_is_kept_up_to_a_bound);
     tcase_add_test(tcase, of_a_log_that_names_no_members_none_is_taken);
