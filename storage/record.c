@@ -14,14 +14,19 @@ enum {
     IDENTITY_SIZE = 1 + 8 + STORAGE_INCARNATION_SIZE + 1 + STORAGE_CLUSTER_ID_SIZE
 };
 
-/* In the order in which they sort; see record.h on why entries come first. */
+/* The version of the newest write in a store with the sequential layout. An older raftd reads this record first, and so
+ * reports a newer format instead of unknown keys. */
+enum { SEQUENTIAL_VERSION = 2 };
+
+/* In the order in which they sort. */
 enum {
     KEY_ENTRY = 'e',
     KEY_HARD_STATE = 'h',
     KEY_IDENTITY = 'i',
     KEY_BASE = 'l', /* Of the log. */
     KEY_SNAPSHOT = 's',
-    KEY_NEWEST_WRITE = 'w'
+    KEY_NEWEST_WRITE = 'w',
+    KEY_SEQUENTIAL_ENTRY = 'x'
 };
 
 const char *record_error_text(enum record_error error) {
@@ -41,6 +46,16 @@ struct record_key record_entry_key(raft_index index) {
     return key;
 }
 
+struct record_key record_sequential_key(raft_index index) {
+    struct record_key key = record_entry_key(index);
+    key.bytes[0] = KEY_SEQUENTIAL_ENTRY;
+    return key;
+}
+
+bool record_key_is_sequential(const char *key, size_t size) {
+    return size == 9 && key[0] == KEY_SEQUENTIAL_ENTRY;
+}
+
 struct record_key record_key(enum record_kind kind) {
     static const char letters[] = {[RECORD_HARD_STATE] = KEY_HARD_STATE,
                                    [RECORD_IDENTITY] = KEY_IDENTITY,
@@ -52,7 +67,7 @@ struct record_key record_key(enum record_kind kind) {
 }
 
 enum record_kind record_key_kind(const char *key, size_t size, raft_index *out_index) {
-    if (size == 9 && key[0] == KEY_ENTRY) {
+    if (size == 9 && (key[0] == KEY_ENTRY || key[0] == KEY_SEQUENTIAL_ENTRY)) {
         *out_index = bytes_get_u64(key + 1);
         return RECORD_ENTRY;
     }
@@ -155,8 +170,14 @@ enum record_error record_decode_identity(const char *bytes, size_t size, struct 
     return RECORD_OK;
 }
 
+struct record_newest_write record_after_appends(struct record_newest_write before, struct raft_entry_id last) {
+    assert(before.sequential && last.index > before.last.index);
+    return (struct record_newest_write){
+        .number = before.number + (last.index - before.last.index), .last = last, .sequential = true};
+}
+
 size_t record_encode_newest_write(struct record_newest_write newest, char *out_bytes) {
-    out_bytes[0] = RECORD_VERSION_1;
+    out_bytes[0] = newest.sequential ? SEQUENTIAL_VERSION : RECORD_VERSION_1;
     bytes_put_u64(out_bytes + 1, newest.number);
     bytes_put_u64(out_bytes + 9, newest.last.index);
     bytes_put_u64(out_bytes + 17, newest.last.term);
@@ -164,13 +185,15 @@ size_t record_encode_newest_write(struct record_newest_write newest, char *out_b
 }
 
 enum record_error record_decode_newest_write(const char *bytes, size_t size, struct record_newest_write *out_newest) {
-    enum record_error error = unseal(record_key(RECORD_NEWEST_WRITE), bytes, size, NEWEST_WRITE_SIZE);
+    enum record_error error =
+        record_unseal(record_key(RECORD_NEWEST_WRITE), bytes, size, SEQUENTIAL_VERSION, NEWEST_WRITE_SIZE, true);
     if (error != RECORD_OK) {
         return error;
     }
     *out_newest = (struct record_newest_write){
         .number = bytes_get_u64(bytes + 1),
         .last = {.index = bytes_get_u64(bytes + 9), .term = bytes_get_u64(bytes + 17)},
+        .sequential = bytes[0] == SEQUENTIAL_VERSION,
     };
     return RECORD_OK;
 }

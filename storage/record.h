@@ -41,17 +41,26 @@ enum record_kind {
     RECORD_UNKNOWN
 };
 
-/* Entries sort first and by index, so that a table of new entries overlaps no older one. */
+/* Returns an entry's key in the first layout: before all other records, in the order of the indexes. An entry's checksum
+ * covers this key in both layouts. */
 struct record_key record_entry_key(raft_index index);
+/* Returns an entry's key in the sequential layout: after all other records. */
+struct record_key record_sequential_key(raft_index index);
+bool record_key_is_sequential(const char *key, size_t size);
 struct record_key record_key(enum record_kind kind); /* Of the kinds of which there is one record. */
 /* What a key says; `out_index` is set for an entry. */
 enum record_kind record_key_kind(const char *key, size_t size, raft_index *out_index);
 
 /* What the newest batch was: how the parts of the store are held against each other and against the floor. */
 struct record_newest_write {
-    uint64_t number;           /* 1 for the batch that made the store; each batch one more. */
+    uint64_t number;           /* 1 for the batch that made the store; each batch at least one more. */
     struct raft_entry_id last; /* The log's end after it. */
+    bool sequential;           /* The store has the sequential layout. */
 };
+
+/* Returns the newest write after batches that only appended entries, up to `last`. In the sequential layout such batches
+ * store no number, and each of their entries counts as one write. */
+struct record_newest_write record_after_appends(struct record_newest_write before, struct raft_entry_id last);
 
 /* The size of an entry's value. */
 size_t record_entry_size(const struct raft_entry *entry);
@@ -81,16 +90,23 @@ size_t record_run_room(const struct raft_entry *entry);
 size_t record_run_add(char *bytes, size_t size, const struct raft_entry *entry);
 size_t record_run_end(char *bytes, size_t size, raft_index last);
 
-/* The entries of any entry record, one or several, in order. Its bytes are borrowed. */
+/* Like record_run_end, but writes the record to `out_bytes` with its base64 packed (packing.h). That needs as much space as
+ * record_run_end. Returns 0 if packing does not pay. */
+size_t record_run_pack(const char *bytes, size_t size, raft_index last, char *out_bytes);
+
+/* The entries of any entry record, one or several, in order. Its bytes are borrowed. After RECORD_OK from
+ * record_decode_entries, the caller calls record_entries_free, which invalidates the entries. */
 struct record_entries {
     raft_index next; /* Above `last`: none is left. */
     raft_index last;
     const char *at;
     size_t size;
     bool is_run;
+    char *unpacked; /* Owned. Holds the entries of a packed record; otherwise NULL. */
 };
 enum record_error record_decode_entries(raft_index last, const char *bytes, size_t size,
                                         struct record_entries *out_entries);
 enum record_error record_next_entry(struct record_entries *entries, struct raft_entry *out_entry);
+void record_entries_free(struct record_entries *entries);
 
 #endif

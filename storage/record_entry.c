@@ -1,8 +1,10 @@
 #include "storage/record_parts.h"
 
 #include "storage/bytes.h"
+#include "storage/packing.h"
 
 #include <assert.h>
+#include <stdlib.h>
 #include <string.h>
 
 enum {
@@ -10,11 +12,12 @@ enum {
     CLUSTER_VERSION = 3, /* A cluster entry; otherwise like 2. With its own version, older programs report a newer format.
                             An unknown type would look like corruption to them. */
     CLUSTER_TYPE = 5,
-    RUN_VERSION = 4,   /* Several entries, each in version 2 or 3. */
-    ENTRY_HEAD_1 = 10, /* Version, type, term. */
-    ENTRY_HEAD = 11,   /* Version, type, flags, term. */
-    RUN_HEAD = 5,      /* Version, count. */
-    RUN_SIZE_WIDTH = 4 /* Width of the size that precedes each entry. */
+    RUN_VERSION = 4,    /* Several entries, each in version 2 or 3. */
+    PACKED_VERSION = 5, /* Like 4, but the bytes after the count are packed. */
+    ENTRY_HEAD_1 = 10,  /* Version, type, term. */
+    ENTRY_HEAD = 11,    /* Version, type, flags, term. */
+    RUN_HEAD = 5,       /* Version, count. */
+    RUN_SIZE_WIDTH = 4  /* Width of the size that precedes each entry. */
 };
 
 /* Flags for the optional fields between an entry's head and its data, in this order. A field that is 0 is omitted. */
@@ -191,14 +194,24 @@ size_t record_run_end(char *bytes, size_t size, raft_index last) {
     return record_seal(record_entry_key(last), bytes, size);
 }
 
+size_t record_run_pack(const char *bytes, size_t size, raft_index last, char *out_bytes) {
+    size_t packed = packing_pack(bytes + RUN_HEAD, size - RUN_HEAD, out_bytes + RUN_HEAD);
+    if (packed == 0) {
+        return 0;
+    }
+    memcpy(out_bytes, bytes, RUN_HEAD);
+    out_bytes[0] = PACKED_VERSION;
+    return record_run_end(out_bytes, RUN_HEAD + packed, last);
+}
+
 enum record_error record_decode_entries(raft_index last, const char *bytes, size_t size,
                                         struct record_entries *out_entries) {
-    enum record_error error = record_unseal(record_entry_key(last), bytes, size, RUN_VERSION, RUN_HEAD, false);
+    enum record_error error = record_unseal(record_entry_key(last), bytes, size, PACKED_VERSION, RUN_HEAD, false);
     if (error != RECORD_OK) {
         return error;
     }
     struct record_entries found = {
-        .next = last, .last = last, .at = bytes, .size = size - RECORD_CHECKSUM_SIZE, .is_run = bytes[0] == RUN_VERSION};
+        .next = last, .last = last, .at = bytes, .size = size - RECORD_CHECKSUM_SIZE, .is_run = bytes[0] >= RUN_VERSION};
     if (found.is_run) {
         uint32_t count = bytes_get_u32(bytes + 1);
         if (count < 1 || count > last) {
@@ -208,8 +221,20 @@ enum record_error record_decode_entries(raft_index last, const char *bytes, size
         found.at += RUN_HEAD;
         found.size -= RUN_HEAD;
     }
+    if (bytes[0] == PACKED_VERSION) {
+        found.unpacked = packing_unpack(found.at, found.size, &found.size);
+        if (found.unpacked == NULL) {
+            return RECORD_VALUE;
+        }
+        found.at = found.unpacked;
+    }
     *out_entries = found;
     return RECORD_OK;
+}
+
+void record_entries_free(struct record_entries *entries) {
+    free(entries->unpacked);
+    entries->unpacked = NULL;
 }
 
 enum record_error record_next_entry(struct record_entries *entries, struct raft_entry *out_entry) {

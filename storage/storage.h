@@ -66,6 +66,7 @@ struct storage_state {
     struct storage_snapshot snapshot; /* The one that counts. Its id.index is not below the base's, nor above last's. */
     raft_index commit_index; /* Up to here the log was known to be committed. Not below the snapshot's id.index. After a
                                 loss of power it may be an older one; a custom log store keeps it only when closed. */
+    bool sequential;         /* A write has had `sequential` set. */
 };
 
 /* One synced batch. Performed in this order: replacement or truncation and compaction, entries, snapshot, hard state,
@@ -80,6 +81,7 @@ struct storage_write {
                                          go back, nor past the hard state's, this write's included. */
     size_t entry_count;
     bool share_records; /* Several entries may go into one record, which programs from before level 1 cannot read. */
+    bool sequential;    /* Switches the store to the sequential layout for good (storage/README.md). Needs level 3. */
     bool hard_state_changed;
     struct raft_hard_state hard_state; /* Its term does not go back. */
     bool cluster_changed;              /* cluster_id and formed are taken from these: */

@@ -100,6 +100,7 @@ enum storage_error store_state_after(struct storage *storage, const struct stora
         memcpy(after.identity.cluster_id, write->cluster_id, sizeof write->cluster_id);
         after.identity.formed = write->formed;
     }
+    after.sequential = state->sequential || write->sequential;
     *out_after = after;
     return STORAGE_OK;
 }

@@ -1,6 +1,7 @@
 #include "storage/leveldb/batch.h"
 
 #include "server/base/memory.h"
+#include "storage/packing.h"
 
 #include <stdlib.h>
 
@@ -60,24 +61,66 @@ static size_t run_length(const struct storage_write *write, size_t first, size_t
     return length;
 }
 
-static void put_entries(struct batch *batch, const struct storage_write *write) {
+static bool has_packable_entry(const struct raft_entry *entries, size_t length) {
+    for (size_t i = 0; i < length; i++) {
+        if (entries[i].size > PACKING_RUN_MIN) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Puts `length` entries, which need `room` bytes, into one record. */
+static void put_run(struct batch *batch, const struct raft_entry *entries, size_t length, size_t room, bool sequential) {
+    raft_index last = entries[length - 1].id.index;
+    struct record_key key = sequential ? record_sequential_key(last) : record_entry_key(last);
+    bool may_pack = sequential && has_packable_entry(entries, length);
+    batch->value = memory_grow(batch->value, &batch->value_capacity, may_pack ? 2 * room : room, 1);
+    if (length == 1 && !may_pack) {
+        put(batch, key, batch->value, record_encode_entry(entries, batch->value));
+        return;
+    }
+    size_t size = 0;
+    for (size_t i = 0; i < length; i++) {
+        size = record_run_add(batch->value, size, &entries[i]);
+    }
+    size_t packed = may_pack ? record_run_pack(batch->value, size, last, batch->value + room) : 0;
+    if (packed > 0) {
+        put(batch, key, batch->value + room, packed);
+    } else {
+        put(batch, key, batch->value, record_run_end(batch->value, size, last));
+    }
+}
+
+static void put_entries(struct batch *batch, const struct storage_write *write, bool sequential) {
     size_t room = 0;
     for (size_t i = 0, length = 0; i < write->entry_count; i += length) {
-        const struct raft_entry *entries = &write->entries[i];
         length = run_length(write, i, &room);
-        batch->value = memory_grow(batch->value, &batch->value_capacity, room, 1);
-        raft_index last = entries[length - 1].id.index;
-        size_t size = 0;
-        if (length == 1) {
-            size = record_encode_entry(entries, batch->value);
-        } else {
-            for (size_t k = 0; k < length; k++) {
-                size = record_run_add(batch->value, size, &entries[k]);
-            }
-            size = record_run_end(batch->value, size, last);
-        }
-        put(batch, record_entry_key(last), batch->value, size);
+        put_run(batch, &write->entries[i], length, room, sequential);
     }
+}
+
+static void delete_key(struct batch *batch, struct record_key key) {
+    leveldb_writebatch_delete(batch->batch, key.bytes, key.size);
+    batch->batch_bytes += key.size;
+}
+
+/* Returns true if the batch needs no record but its entries. Its keys then follow all older keys, so the table that it
+ * ends up in overlaps no other, and LevelDB never rewrites it. */
+static bool only_appends(const struct storage_write *write, const struct storage_state *before,
+                         const struct storage_state *after) {
+    return before->sequential && write->entry_count > 0 && write->entries[0].id.index == before->last.index + 1 &&
+           after->base.index == before->base.index && !write->snapshot_changed && !write->hard_state_changed &&
+           !write->cluster_changed;
+}
+
+struct record_newest_write batch_next_write(uint64_t number, const struct storage_write *write,
+                                            const struct storage_state *before, const struct storage_state *after) {
+    if (only_appends(write, before, after)) {
+        const struct record_newest_write previous = {.number = number, .last = before->last, .sequential = true};
+        return record_after_appends(previous, after->last);
+    }
+    return (struct record_newest_write){.number = number + 1, .last = after->last, .sequential = after->sequential};
 }
 
 void batch_fill(struct batch *batch, const struct storage_write *write, const struct storage_state *before,
@@ -85,11 +128,12 @@ void batch_fill(struct batch *batch, const struct storage_write *write, const st
     begin(batch);
     /* What the truncation or replacement removes; new entries come under some of these keys again. */
     for (raft_index index = after->last.index - write->entry_count + 1; index <= before->last.index; index++) {
-        struct record_key key = record_entry_key(index);
-        leveldb_writebatch_delete(batch->batch, key.bytes, key.size);
-        batch->batch_bytes += key.size;
+        delete_key(batch, record_entry_key(index));
+        if (before->sequential) {
+            delete_key(batch, record_sequential_key(index));
+        }
     }
-    put_entries(batch, write);
+    put_entries(batch, write, after->sequential);
     char small[RECORD_SMALL_MAX];
     if (after->base.index > before->base.index) {
         put(batch, record_key(RECORD_BASE), small, record_encode_base(after->base, small));
@@ -103,5 +147,7 @@ void batch_fill(struct batch *batch, const struct storage_write *write, const st
     if (write->cluster_changed) {
         put(batch, record_key(RECORD_IDENTITY), small, record_encode_identity(&after->identity, small));
     }
-    put(batch, record_key(RECORD_NEWEST_WRITE), small, record_encode_newest_write(newest, small));
+    if (!only_appends(write, before, after)) {
+        put(batch, record_key(RECORD_NEWEST_WRITE), small, record_encode_newest_write(newest, small));
+    }
 }

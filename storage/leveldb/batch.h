@@ -18,6 +18,10 @@ struct batch {
 struct batch *batch_create(void);
 void batch_destroy(struct batch *batch); /* NULL is a no-op. */
 
+/* Returns the newest write once `write` is on disk. `number` is that of the write before. */
+struct record_newest_write batch_next_write(uint64_t number, const struct storage_write *write,
+                                            const struct storage_state *before, const struct storage_state *after);
+
 /* Fills `batch->batch` with what turns the state `before` into `after`, as `write` says, and with `newest`.
  * Entries at or below a new base are left where they are: they are of no account from then on, and removed later
  * (removal.h). */

@@ -3,6 +3,7 @@
 #include "storage/failure.h"
 
 #include "server/base/memory.h"
+#include "server/base/now.h"
 
 #include <errno.h>
 #include <inttypes.h>
@@ -21,7 +22,9 @@ enum {
     OPEN_FILES = 74,                     /* LevelDB's least: ten of its own and 64 tables. */
     BLOCK_BYTES = 16 << 10,  /* Entries are read in order, so large blocks cost nothing and keep the index small. */
     CACHE_BYTES = 256 << 10, /* Tables are mapped; the cache only serves what could not be. */
-    AMPLE_MEMORY_BYTES = 128 << 20
+    AMPLE_MEMORY_BYTES = 128 << 20,
+    PAUSE_BATCH_BYTES = 64 << 10, /* Smaller batches cannot keep LevelDB's thread busy. */
+    PAUSE_US_MAX = 50000
 };
 
 static bool is_memory_short;
@@ -199,6 +202,21 @@ char *database_write(struct database *database, leveldb_writebatch_t *batch) {
         text = memory_text(database->failure, strlen(database->failure));
     }
     pthread_mutex_unlock(&database->writing);
+    return text;
+}
+
+char *database_append(struct database *database, leveldb_writebatch_t *batch, size_t bytes) {
+    if (bytes <= PAUSE_BATCH_BYTES || !atomic_load(&database->reclaiming)) {
+        return database_write(database, batch);
+    }
+    uint64_t now = now_us(CLOCK_MONOTONIC);
+    if (now < database->resume_us) {
+        usleep((useconds_t)(database->resume_us - now));
+    }
+    uint64_t begin_us = now_us(CLOCK_MONOTONIC);
+    char *text = database_write(database, batch);
+    now = now_us(CLOCK_MONOTONIC);
+    database->resume_us = now + (now - begin_us < PAUSE_US_MAX ? now - begin_us : PAUSE_US_MAX);
     return text;
 }
 

@@ -8,6 +8,7 @@
 
 #include <leveldb/c.h>
 #include <pthread.h>
+#include <stdatomic.h>
 
 struct database {
     leveldb_t *handle;
@@ -15,7 +16,10 @@ struct database {
     leveldb_cache_t *cache;
     leveldb_readoptions_t *verified; /* Every block's checksum is looked at; nothing is put into the cache. */
     leveldb_writeoptions_t *synced;
-    size_t buffer_bytes; /* LevelDB writes a table when it holds more in memory. */
+    size_t buffer_bytes;    /* LevelDB writes a table when it holds more in memory. */
+    raft_index removed;     /* removal_run has deleted the entries up to this index. Only its thread uses it. */
+    atomic_bool reclaiming; /* reclaim_space is waiting for LevelDB's thread. */
+    uint64_t resume_us;     /* The time before which database_append waits, by the monotonic clock. */
     pthread_mutex_t writing;
     bool flushing;              /* database_flush is running; under `writing`. */
     struct zeros_ahead reserve; /* In the log, under `writing`. */
@@ -34,6 +38,10 @@ void database_close(struct database *database); /* NULL is a no-op. */
  * LevelDB would put the next one behind it, where no start finds it. Later writes say what the first one said, until the
  * database is opened anew, which cuts that part off. */
 char *database_write(struct database *database, leveldb_writebatch_t *batch);
+
+/* Same as database_write, for the log's own batches of `bytes`, on one thread. While space is being reclaimed, it pauses
+ * between large batches: LevelDB's thread writes tables first, and would otherwise never get to its merges. */
+char *database_append(struct database *database, leveldb_writebatch_t *batch, size_t bytes);
 
 /* Before a write, when the file system has plenty of room: it, and those that follow, are cheaper then (zeros_ahead.h). */
 void database_reserve(struct database *database);

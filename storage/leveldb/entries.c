@@ -35,6 +35,55 @@ static enum storage_error find_base(leveldb_iterator_t *iterator, struct raft_en
     return error == RECORD_OK ? STORAGE_OK : entries_bad_record("the base of the log", error, out_message);
 }
 
+/* Returns true if the iterator is at a record that sorts between the entries of the two layouts. */
+static bool is_between_layouts(const leveldb_iterator_t *iterator) {
+    size_t size = 0;
+    raft_index index = 0;
+    const char *key = leveldb_iter_key(iterator, &size);
+    enum record_kind kind = record_key_kind(key, size, &index);
+    return kind != RECORD_ENTRY && kind != RECORD_UNKNOWN;
+}
+
+static void skip_to_sequential(leveldb_iterator_t *iterator, raft_index index) {
+    if (leveldb_iter_valid(iterator) && is_between_layouts(iterator)) {
+        struct record_key key = record_sequential_key(index);
+        leveldb_iter_seek(iterator, key.bytes, key.size);
+    }
+}
+
+/* A store never returns to the first layout, so its entries there precede those in the sequential one. */
+void entries_seek(leveldb_iterator_t *iterator, raft_index index) {
+    struct record_key key = record_entry_key(index);
+    leveldb_iter_seek(iterator, key.bytes, key.size);
+    skip_to_sequential(iterator, index);
+}
+
+void entries_next(leveldb_iterator_t *iterator, raft_index index) {
+    leveldb_iter_next(iterator);
+    skip_to_sequential(iterator, index);
+}
+
+static enum storage_error report_bad_entry(raft_index index, enum record_error error, struct storage_message *out_message) {
+    char name[32];
+    snprintf(name, sizeof name, "entry %" PRIu64, index);
+    return entries_bad_record(name, error, out_message);
+}
+
+enum storage_error entries_last_id(const leveldb_iterator_t *iterator, raft_index last, struct raft_entry_id *out_id,
+                                   struct storage_message *out_message) {
+    struct record_entries entries = {.unpacked = NULL};
+    struct raft_entry entry = {.size = 0};
+    size_t size = 0;
+    const char *value = leveldb_iter_value(iterator, &size);
+    enum record_error record = record_decode_entries(last, value, size, &entries);
+    while (record == RECORD_OK && entries.next <= last) {
+        record = record_next_entry(&entries, &entry);
+    }
+    record_entries_free(&entries);
+    *out_id = entry.id;
+    return record == RECORD_OK ? STORAGE_OK : report_bad_entry(last, record, out_message);
+}
+
 /* A loop over records. */
 struct passing {
     raft_index first; /* Entries before it are passed over. */
@@ -52,10 +101,11 @@ static bool is_next(const struct passing *passing, raft_index begin) {
 
 /* One record, of one entry or of several. */
 static enum storage_error pass(struct passing *passing, raft_index last, const char *value, size_t size) {
-    struct record_entries entries;
+    struct record_entries entries = {.unpacked = NULL};
     struct raft_entry entry = {.size = 0};
     enum record_error record = record_decode_entries(last, value, size, &entries);
     if (record == RECORD_OK && !is_next(passing, entries.next)) {
+        record_entries_free(&entries);
         return failure_tell(passing->message, STORAGE_DAMAGED,
                             "entry %" PRIu64 " is missing from the log (%" PRIu64 " comes next)" FAILURE_CURE,
                             passing->expected, entries.next);
@@ -67,31 +117,26 @@ static enum storage_error pass(struct passing *passing, raft_index last, const c
             passing->goes_on = passing->each(passing->context, &entry);
         }
     }
-    if (record != RECORD_OK) {
-        char name[32];
-        snprintf(name, sizeof name, "entry %" PRIu64, last);
-        return entries_bad_record(name, record, passing->message);
-    }
-    return STORAGE_OK;
+    record_entries_free(&entries);
+    return record == RECORD_OK ? STORAGE_OK : report_bad_entry(last, record, passing->message);
 }
 
 /* The loop of entries_visit; what the iterator itself says is looked at by the caller. */
 static enum storage_error visit(leveldb_iterator_t *iterator, struct passing *passing) {
-    struct record_key from = record_entry_key(passing->first);
-    enum storage_error error = STORAGE_OK;
-    for (leveldb_iter_seek(iterator, from.bytes, from.size);
-         error == STORAGE_OK && passing->goes_on && leveldb_iter_valid(iterator); leveldb_iter_next(iterator)) {
+    for (entries_seek(iterator, passing->first); leveldb_iter_valid(iterator); entries_next(iterator, passing->expected)) {
         size_t size = 0;
         raft_index last = 0;
         const char *key = leveldb_iter_key(iterator, &size);
-        enum record_kind kind = record_key_kind(key, size, &last);
-        if (kind != RECORD_ENTRY) {
-            return kind == RECORD_UNKNOWN ? entries_unknown_key(passing->message) : STORAGE_OK;
+        if (record_key_kind(key, size, &last) != RECORD_ENTRY) {
+            return entries_unknown_key(passing->message);
         }
         const char *value = leveldb_iter_value(iterator, &size);
-        error = pass(passing, last, value, size);
+        enum storage_error error = pass(passing, last, value, size);
+        if (error != STORAGE_OK || !passing->goes_on) {
+            return error;
+        }
     }
-    return error;
+    return STORAGE_OK;
 }
 
 enum storage_error entries_visit(const struct database *database, raft_index first,
@@ -119,19 +164,19 @@ enum storage_error entries_visit(const struct database *database, raft_index fir
 
 enum storage_error entries_shared(const struct database *database, raft_index index, raft_index *out_first,
                                   struct storage_message *out_message) {
-    struct record_key key = record_entry_key(index);
     leveldb_iterator_t *iterator = leveldb_create_iterator(database->handle, database->verified);
-    leveldb_iter_seek(iterator, key.bytes, key.size);
+    entries_seek(iterator, index);
     *out_first = 0;
     size_t size = 0;
     raft_index last = 0;
     const char *found = leveldb_iter_valid(iterator) ? leveldb_iter_key(iterator, &size) : NULL;
     enum record_error record = RECORD_OK;
     if (found != NULL && record_key_kind(found, size, &last) == RECORD_ENTRY && last > index) {
-        struct record_entries entries;
+        struct record_entries entries = {.unpacked = NULL};
         const char *value = leveldb_iter_value(iterator, &size);
         record = record_decode_entries(last, value, size, &entries);
         *out_first = record == RECORD_OK && entries.next <= index ? entries.next : 0;
+        record_entries_free(&entries);
     }
     enum storage_error end = database_end_of_loop(iterator, out_message);
     leveldb_iter_destroy(iterator);

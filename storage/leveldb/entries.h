@@ -16,6 +16,16 @@ enum storage_error entries_visit(const struct database *database, raft_index fir
 enum storage_error entries_shared(const struct database *database, raft_index index, raft_index *out_first,
                                   struct storage_message *out_message);
 
+/* Moves the iterator to the first record of entries whose key has at least `index`, in either layout. If there is none,
+ * the iterator is invalid or at an unknown key. */
+void entries_seek(leveldb_iterator_t *iterator, raft_index index);
+/* Like entries_seek, but faster. The iterator must be at the record that ends just before `index`. */
+void entries_next(leveldb_iterator_t *iterator, raft_index index);
+
+/* Finds the last entry of the record at the iterator, whose key has the index `last`. */
+enum storage_error entries_last_id(const leveldb_iterator_t *iterator, raft_index last, struct raft_entry_id *out_id,
+                                   struct storage_message *out_message);
+
 /* Verdicts on records: `name` of one that is not as it was written, and on a key that none has. */
 enum storage_error entries_bad_record(const char *name, enum record_error error, struct storage_message *out_message);
 enum storage_error entries_unknown_key(struct storage_message *out_message);

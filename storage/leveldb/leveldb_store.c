@@ -141,7 +141,7 @@ static bool lacks_room(enum storage_error error, const struct storage_message *m
 /* Batch, names, floor: in this order, because each says that the one before is on disk. */
 static enum storage_error put_on_disk(struct leveldb_store *store, const struct floor *floor,
                                       struct storage_message *out_message) {
-    char *text = database_write(store->database, store->batch->batch);
+    char *text = database_append(store->database, store->batch->batch, store->batch->batch_bytes);
     if (text != NULL) {
         enum storage_error error = failure_tell(out_message, STORAGE_FAILED, "writing the log failed: %.450s", text);
         leveldb_free(text);
@@ -244,18 +244,18 @@ static enum storage_error write_all(struct leveldb_store *store, const struct st
     if (error != STORAGE_OK) {
         return error;
     }
-    struct floor floor = {.newest = {.number = store->number + 1, .last = after.last},
+    struct floor floor = {.newest = batch_next_write(store->number, &cut.write, &storage->state, &after),
                           .hard_state = after.hard_state,
                           .commit_index = after.commit_index};
     batch_fill(store->batch, &cut.write, &storage->state, &after, floor.newest);
     cut_record_end(&cut);
-    if (space_is_ample(&store->space)) {
+    if (space_is_ample(&store->space) && store->batch->batch_bytes <= ZEROS_AHEAD_BATCH_BYTES) {
         database_reserve(store->database);
     }
     error = put_with_reserve(store, &floor, out_message);
     if (error == STORAGE_OK) {
         storage->state = after;
-        store->number++;
+        store->number = floor.newest.number;
         atomic_store(&store->base_on_disk, after.base.index);
     }
     return error;

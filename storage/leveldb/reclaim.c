@@ -39,22 +39,22 @@ static bool poll_tables(struct reclaim *reclaim) {
     return changed;
 }
 
-/* Returns enough lookups to start the merge of any table that spans `index`. */
-static uint64_t count_lookups(const struct table_list *list, raft_index index) {
+/* Returns enough lookups to start the merge of any table that spans `position`. */
+static uint64_t count_lookups(const struct table_list *list, uint64_t position) {
     uint64_t count = LOOKUPS_MIN;
     for (size_t i = 0; i < list->count; i++) {
         const struct table_span *table = &list->tables[i];
-        if (table->first <= index && index < table->last && table->bytes / BYTES_PER_LOOKUP > count) {
+        if (table->first <= position && position < table->last && table->bytes / BYTES_PER_LOOKUP > count) {
             count = table->bytes / BYTES_PER_LOOKUP;
         }
     }
     return count;
 }
 
-/* Looks up a key just after that of `index`. No record has it, so LevelDB reads every table that spans it. Returns false
+/* Looks up a key just after `position`. No record has it, so LevelDB reads every table that spans it. Returns false
  * if a table cannot be read. */
-static bool look_up_gap(const struct database *database, raft_index index, uint64_t count) {
-    struct record_key entry = record_entry_key(index);
+static bool look_up_gap(const struct database *database, uint64_t position, uint64_t count) {
+    struct record_key entry = table_key_at(position);
     char key[sizeof entry.bytes + 1] = {0};
     memcpy(key, entry.bytes, entry.size);
     leveldb_readoptions_t *options = leveldb_readoptions_create(); /* No checksums: the result is not used. */
@@ -70,11 +70,21 @@ static bool look_up_gap(const struct database *database, raft_index index, uint6
     return ok;
 }
 
+/* Returns the base's key, in the sequential layout if a table has such keys up to the base. */
+static struct record_key find_last_key(const struct reclaim *reclaim) {
+    for (size_t i = 0; i < reclaim->list.count; i++) {
+        if (reclaim->list.tables[i].last > TABLE_SEQUENTIAL) {
+            return record_sequential_key(reclaim->base);
+        }
+    }
+    return record_entry_key(reclaim->base);
+}
+
 /* Deletes the keys at both ends of the range, so that the next table spans all of it. Returns false if the write fails,
  * as it does after any error of LevelDB's background thread. */
 static bool delete_bounds(const struct reclaim *reclaim) {
     const struct record_key first = record_entry_key(0);
-    const struct record_key last = record_entry_key(reclaim->base);
+    const struct record_key last = find_last_key(reclaim);
     leveldb_writebatch_t *batch = leveldb_writebatch_create();
     leveldb_writebatch_delete(batch, first.bytes, first.size);
     leveldb_writebatch_delete(batch, last.bytes, last.size);
@@ -107,11 +117,11 @@ static bool merge_tables(struct reclaim *reclaim) {
     }
     unsigned polls = 0; /* Since the last change. */
     while (may_continue(reclaim)) {
-        raft_index index = 0;
-        if (!table_list_find_overlap(&reclaim->list, &index)) {
+        uint64_t position = 0;
+        if (!table_list_find_overlap(&reclaim->list, &position)) {
             return true;
         }
-        if (!look_up_gap(reclaim->database, index, polls == 0 ? count_lookups(&reclaim->list, index) : 1) ||
+        if (!look_up_gap(reclaim->database, position, polls == 0 ? count_lookups(&reclaim->list, position) : 1) ||
             (polls > 0 && polls % POLLS_PER_PROBE == 0 && !delete_bounds(reclaim))) {
             return false;
         }
@@ -125,11 +135,13 @@ static bool merge_tables(struct reclaim *reclaim) {
 
 bool reclaim_space(struct database *database, int directory, raft_index base) {
     struct reclaim reclaim = {.database = database, .directory = directory, .base = base};
+    atomic_store(&database->reclaiming, true);
     bool done = merge_tables(&reclaim);
     /* A flush writes both an entry and its deletion. LevelDB merges such a table only if another one lies above it. */
     if (done && reclaim.list.count > 0) {
         done = merge_tables(&reclaim);
     }
+    atomic_store(&database->reclaiming, false);
     /* LevelDB keeps the old tables of a merge that ends during a lookup. The next flush deletes them. */
     if (reclaim.waited_ms > 0 && space_has_slack(directory, space_measure_directory)) {
         database_flush(database);

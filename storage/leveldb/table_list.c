@@ -27,15 +27,20 @@ static const char *parse_index(const char *text, size_t count, raft_index prefix
     return *text == '\0' ? NULL : parse_index(text + 1, count - 1, prefix << 8 | (unsigned char)*text, out_index);
 }
 
-/* Parses the key after the next `opening` in `text`. Returns a position behind the opening, or NULL. */
-static const char *parse_key(const char *text, const char *opening, raft_index *out_index) {
+/* Parses the key after the next `opening` in `text`. Leaves `*inout_position` unchanged if it is not an entry's. Returns a
+ * pointer behind the opening, or NULL. */
+static const char *parse_key(const char *text, const char *opening, uint64_t *inout_position) {
     const char *key = text == NULL ? NULL : strstr(text, opening);
     if (key == NULL) {
         return NULL;
     }
     key += strlen(opening);
-    *out_index = TABLE_AFTER_ENTRIES;
-    return *key == 'e' ? parse_index(key + 1, sizeof *out_index, 0, out_index) : key;
+    if (*key != 'e' && *key != 'x') {
+        return key;
+    }
+    const char *end = parse_index(key + 1, sizeof(raft_index), 0, inout_position);
+    *inout_position += *key == 'x' ? TABLE_SEQUENTIAL : 0;
+    return end;
 }
 
 /* A table's line is: NUMBER:BYTES['KEY' @ SEQUENCE : TYPE .. 'KEY' @ SEQUENCE : TYPE] */
@@ -44,8 +49,13 @@ static bool parse_table(const char *line, struct table_span *out_table) {
     if (colon == NULL) {
         return false;
     }
-    out_table->bytes = strtoull(colon + 1, NULL, 10);
+    *out_table =
+        (struct table_span){.bytes = strtoull(colon + 1, NULL, 10), .first = TABLE_SEQUENTIAL, .last = TABLE_AFTER_ENTRIES};
     return parse_key(parse_key(colon, "['", &out_table->first), " .. '", &out_table->last) != NULL;
+}
+
+struct record_key table_key_at(uint64_t position) {
+    return position < TABLE_SEQUENTIAL ? record_entry_key(position) : record_sequential_key(position - TABLE_SEQUENTIAL);
 }
 
 struct table_list table_list_parse(const char *text, raft_index base) {
@@ -55,7 +65,7 @@ struct table_list table_list_parse(const char *text, raft_index base) {
     char *rest = NULL;
     for (char *line = strtok_r(lines, "\n", &rest); line != NULL; line = strtok_r(NULL, "\n", &rest)) {
         struct table_span table;
-        if (parse_table(line, &table) && table.first <= base) {
+        if (parse_table(line, &table) && table.first <= table.last && table.first % TABLE_SEQUENTIAL <= base) {
             list.tables = memory_grow(list.tables, &capacity, list.count + 1, sizeof *list.tables);
             list.tables[list.count++] = table;
         }
@@ -64,14 +74,14 @@ struct table_list table_list_parse(const char *text, raft_index base) {
     return list;
 }
 
-bool table_list_find_overlap(const struct table_list *list, raft_index *out_index) {
+bool table_list_find_overlap(const struct table_list *list, uint64_t *out_position) {
     for (size_t i = 0; i < list->count; i++) {
         const struct table_span *upper = &list->tables[i];
         for (size_t j = i + 1; j < list->count; j++) {
             const struct table_span *lower = &list->tables[j];
-            raft_index first = upper->first > lower->first ? upper->first : lower->first;
+            uint64_t first = upper->first > lower->first ? upper->first : lower->first;
             if (first < upper->last && first < lower->last) {
-                *out_index = first;
+                *out_position = first;
                 return true;
             }
         }

@@ -2,15 +2,19 @@
 #ifndef RAFTD_TABLE_LIST_H
 #define RAFTD_TABLE_LIST_H
 
-#include "storage/storage.h"
+#include "storage/record.h"
 
-/* The other records sort after all entries, and count as this index. */
-#define TABLE_AFTER_ENTRIES UINT64_MAX
+/* A position orders keys as LevelDB does. In the first layout, an entry's position is its index. */
+#define TABLE_AFTER_ENTRIES (UINT64_C(1) << 62) /* The other records, as the end of a table. */
+#define TABLE_SEQUENTIAL    (UINT64_C(1) << 63) /* The same as its start. Plus an index: a sequential entry. */
+
+/* Returns the key of the entry at `position`. */
+struct record_key table_key_at(uint64_t position);
 
 struct table_span {
-    uint64_t bytes;   /* Size of the file. */
-    raft_index first; /* Index of the smallest key, which may be a deletion. */
-    raft_index last;  /* Index of the largest key. */
+    uint64_t bytes; /* Size of the file. */
+    uint64_t first; /* Position of the smallest key, which may be a deletion. */
+    uint64_t last;  /* Position of the largest key. */
 };
 
 struct table_list {
@@ -18,11 +22,12 @@ struct table_list {
     size_t count;
 };
 
-/* Returns the tables in `text` that begin at or below `base`. Skips lines that describe no table. */
+/* Returns the tables in `text` that begin at or below the index `base`, in either layout. Skips lines that describe no
+ * table. */
 struct table_list table_list_parse(const char *text, raft_index base);
 
-/* Finds two tables that both span the gap between the keys of `*out_index` and of the next index. Prefers upper levels.
- * Returns false if there are none. */
-bool table_list_find_overlap(const struct table_list *list, raft_index *out_index);
+/* Finds two tables that both span the gap between the keys at `*out_position` and at the next one. Prefers upper
+ * levels. Returns false if there are none. */
+bool table_list_find_overlap(const struct table_list *list, uint64_t *out_position);
 
 #endif

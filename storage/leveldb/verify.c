@@ -111,6 +111,35 @@ static bool is_entry(const leveldb_iterator_t *iterator) {
     return record_key_kind(key, size, &index) == RECORD_ENTRY;
 }
 
+static bool is_sequential_entry(const leveldb_iterator_t *iterator) {
+    size_t size = 0;
+    const char *key = leveldb_iter_key(iterator, &size);
+    return record_key_is_sequential(key, size);
+}
+
+/* Advances the newest write over the batches that only appended entries, and so stored no number. */
+static enum storage_error find_appended(struct verification *verification, leveldb_iterator_t *iterator) {
+    struct record_key behind = record_sequential_key(verification->newest.last.index + 1);
+    leveldb_iter_seek(iterator, behind.bytes, behind.size);
+    if (leveldb_iter_valid(iterator)) {
+        leveldb_iter_seek_to_last(iterator);
+    }
+    if (!leveldb_iter_valid(iterator)) {
+        return STORAGE_OK;
+    }
+    size_t size = 0;
+    struct raft_entry_id last = {.index = 0};
+    const char *key = leveldb_iter_key(iterator, &size);
+    if (record_key_kind(key, size, &last.index) != RECORD_ENTRY || last.index <= verification->newest.last.index) {
+        return entries_unknown_key(verification->message);
+    }
+    enum storage_error error = entries_last_id(iterator, last.index, &last, verification->message);
+    if (error == STORAGE_OK) {
+        verification->newest = record_after_appends(verification->newest, last);
+    }
+    return error;
+}
+
 /* All that is neither an entry nor between entries: before the first and behind the last. */
 static enum storage_error verify_around(struct verification *verification, leveldb_iterator_t *iterator) {
     enum storage_error error = STORAGE_OK;
@@ -125,6 +154,9 @@ static enum storage_error verify_around(struct verification *verification, level
     struct record_key behind = record_entry_key(verification->newest.last.index + 1);
     for (leveldb_iter_seek(iterator, behind.bytes, behind.size); error == STORAGE_OK && leveldb_iter_valid(iterator);
          leveldb_iter_next(iterator)) {
+        if (verification->newest.sequential && is_sequential_entry(iterator)) {
+            return find_appended(verification, iterator);
+        }
         error = verify_record(verification, iterator);
     }
     return error;
@@ -148,6 +180,7 @@ enum storage_error verify_facts(const struct database *database, struct storage_
                              "the log lacks its hard state, identity or newest write" FAILURE_CURE);
     }
     verification.state.last = verification.newest.last;
+    verification.state.sequential = verification.newest.sequential;
     if (error == STORAGE_OK) {
         error = verify_agreement(&verification);
     }

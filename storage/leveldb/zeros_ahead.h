@@ -14,6 +14,7 @@ enum {
     ZEROS_AHEAD_BYTES = 128 << 10,      /* Zeros written at a time. */
     ZEROS_AHEAD_LEFT_BYTES = 32 << 10,  /* More zeros are written when fewer than this remain. */
     ZEROS_AHEAD_WRITE_BYTES = 16 << 10, /* Above this average write size, zeros cost more than they save. */
+    ZEROS_AHEAD_BATCH_BYTES = 64 << 10, /* A larger batch gets no zeros, whatever the average. */
 };
 
 struct zeros_ahead {

@@ -22,6 +22,7 @@ struct work {
     struct storage_snapshot sent; /* What a leader has begun to send. */
     char *sent_bytes;             /* Owned; NULL: nothing. */
     struct contents promised;     /* What the newest write that was promised left. */
+    bool sequential;              /* Appends switch the store to the sequential layout. */
 };
 
 static uint64_t draw(struct work *work, uint64_t count) {
@@ -240,6 +241,7 @@ static void append(struct work *work, struct storage_write write, struct raft_en
     struct raft_entry entries[ENTRIES_MAX];
     write.entry_count = 1 + draw(work, ENTRIES_MAX);
     write.share_records = draw(work, 2) == 1;
+    write.sequential = work->sequential;
     bool is_large = draw(work, 8) == 0;
     for (size_t i = 0; i < write.entry_count; i++) {
         char *text = make_text(work, draw(work, is_large ? LARGE_ENTRY_MAX : 300));
@@ -491,6 +493,7 @@ struct workload_report workload_run(const struct fixture *fixture, const struct 
     inject_space(SPACE_TOTAL, SPACE_MUCH);
     make(&work);
     for (size_t i = 0; i < settings->steps; i++) {
+        work.sequential = 3 * i >= settings->seed % 4 * settings->steps; /* At once, after 1/3 or 2/3, or never. */
         step(&work);
     }
     inject_end();

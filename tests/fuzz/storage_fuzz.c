@@ -21,6 +21,7 @@
 #include "storage/identity.h"
 #include "storage/leveldb/log_file.h"
 #include "storage/leveldb/manifest.h"
+#include "storage/packing.h"
 #include "storage/record.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
@@ -101,14 +102,32 @@ static void check_run(raft_index last, const char *bytes, size_t size) {
     if (record_decode_entries(last, bytes, size, &entries) != RECORD_OK) {
         return;
     }
+    if (entries.unpacked != NULL) {
+        bytes = entries.unpacked;
+        size = entries.size;
+    }
     while (entries.next <= last) {
         raft_index expected = entries.next;
         if (record_next_entry(&entries, &entry) != RECORD_OK) {
-            return;
+            break;
         }
         require(entry.id.index == expected && entries.next == expected + 1, "entries of a record do not follow");
         require(entry.size == 0 || (entry.data >= bytes && entry.data + entry.size <= bytes + size), "bytes outside");
     }
+    record_entries_free(&entries);
+}
+
+static void check_packing(const char *bytes, size_t size) {
+    size_t unpacked_size = 0;
+    free(packing_unpack(bytes, size, &unpacked_size));
+    char *packed = memory_alloc(size);
+    size_t packed_size = packing_pack(bytes, size, packed);
+    if (packed_size > 0) {
+        char *unpacked = packing_unpack(packed, packed_size, &unpacked_size);
+        require(unpacked != NULL && unpacked_size == size && memcmp(unpacked, bytes, size) == 0, "packing loses bytes");
+        free(unpacked);
+    }
+    free(packed);
 }
 
 static void check_record(struct record_key key, const char *bytes, size_t size) {
@@ -124,6 +143,7 @@ static void check_record(struct record_key key, const char *bytes, size_t size) 
     switch (record_key_kind(key.bytes, key.size, &index)) {
     case RECORD_ENTRY:
         check_run(index, bytes, size);
+        check_packing(bytes, size);
         if (record_decode_entry(index, bytes, size, &entry) == RECORD_OK) {
             char *again = memory_alloc(record_entry_size(&entry));
             size_t again_size = record_encode_entry(&entry, again);

@@ -88,6 +88,7 @@ static void put(void *context, const char *key, size_t key_size, const char *val
         ck_assert_int_eq(record_next_entry(&entries, &entry), RECORD_OK);
         put_entry(disk, &entry);
     }
+    record_entries_free(&entries);
 }
 
 static void removed(void *context, const char *key, size_t key_size) {
@@ -125,7 +126,8 @@ static enum storage_error disk_write(struct storage *storage, const struct stora
     struct storage_state after;
     enum storage_error error = store_state_after(storage, write, &after, out_message);
     ck_assert_int_eq(error, STORAGE_OK);
-    const struct record_newest_write newest = {.number = ++disk->number, .last = after.last};
+    const struct record_newest_write newest = batch_next_write(disk->number, write, &storage->state, &after);
+    disk->number = newest.number;
     batch_fill(disk->batch, write, &storage->state, &after, newest);
     if (write->replaced_by.index != 0) {
         cut_end(disk, 0); /* Left where it is by the batch, and of no account. */
@@ -258,6 +260,11 @@ void disk_reopen(struct storage *storage) {
         ck_assert_uint_ge(entry.id.term, state.last.term);
         state.last = entry.id;
     }
+    state.sequential = newest.sequential;
+    if (newest.sequential && state.last.index > newest.last.index) {
+        newest = record_after_appends(newest, state.last);
+    }
+    ck_assert_uint_eq(newest.number, disk->number);
     ck_assert_uint_eq(newest.last.index, state.last.index);
     ck_assert_uint_eq(newest.last.term, state.last.term);
     ck_assert_uint_ge(state.hard_state.term, state.last.term);

@@ -110,6 +110,7 @@ static void write_batch(struct node *node, const struct raft_actions *actions) {
         .truncate_from = actions->truncate_from,
         .entries = actions->entries,
         .entry_count = actions->entry_count,
+        .sequential = node->applier.level >= CLUSTER_LEVEL_SEQUENTIAL,
         .share_records = node->applier.level >= CLUSTER_LEVEL_RECORDS,
         .hard_state_changed = actions->hard_state_changed,
         .hard_state = actions->hard_state,

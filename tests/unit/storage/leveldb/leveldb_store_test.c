@@ -40,13 +40,14 @@ static raft_term term_at(struct storage *storage, const struct storage_write *wr
     return term;
 }
 
-static void random_write(struct storage *disk, struct storage *memory, uint64_t *seed) {
+static void random_write(struct storage *disk, struct storage *memory, uint64_t *seed, bool sequential) {
     char bytes[5000];
     struct raft_entry entries[20];
     struct storage_state state;
-    struct storage_write write = {.entries = entries};
+    struct storage_write write = {.entries = entries, .sequential = sequential};
     storage_state(memory, &state);
     memset(bytes, (int)random_below(seed, 256), sizeof bytes);
+    bytes[*seed % 100] = '"'; /* If the other bytes are letters, they are packed. */
     raft_index next = state.last.index + 1;
     write.hard_state = state.hard_state;
     if (random_below(seed, 3) == 0) {
@@ -141,7 +142,7 @@ START_TEST(random_writes_leave_what_they_leave_in_memory_also_after_reopening) {
     storage_state(disk, &state);
     struct storage *memory = storage_memory_create(FIXTURE_NODE, state.identity.incarnation);
     for (size_t step = 0; step < STEPS; step++) {
-        random_write(disk, memory, &seed);
+        random_write(disk, memory, &seed, step >= (size_t)_i * STEPS / (SEEDS - 1));
         expect_same_reading(disk, memory, &seed);
         if (random_below(&seed, 20) == 0) {
             storage_compact(disk);

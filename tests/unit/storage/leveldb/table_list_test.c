@@ -27,6 +27,20 @@ START_TEST(parses_tables_that_begin_at_or_below_the_base) {
 }
 END_TEST
 
+START_TEST(sequential_keys_follow_the_other_records) {
+    static const char text[] = " 9:1['l' @ 3 : 1 .. 'x00000007' @ 9 : 1]\n"
+                               " 8:1['x00000005' @ 3 : 1 .. 'x00000006' @ 9 : 1]\n"
+                               " 7:1['x00000006' @ 3 : 1 .. 'x00000008' @ 9 : 1]\n";
+    const raft_index base = UINT64_C(0x3030303030303035);
+    struct table_list list = table_list_parse(text, base);
+    uint64_t position = 0;
+    ck_assert_uint_eq(list.count, 2);
+    ck_assert(table_list_find_overlap(&list, &position));
+    ck_assert_mem_eq(table_key_at(position).bytes, "x00000005", 9);
+    free(list.tables);
+}
+END_TEST
+
 START_TEST(tables_overlap_only_if_they_share_a_gap) {
     struct table_span tables[] = {
         {.first = 5, .last = 9}, {.first = 1, .last = 5}, {.first = 7, .last = 7}, {.first = 8, .last = 20}};
@@ -39,6 +53,7 @@ END_TEST
 
 static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, parses_tables_that_begin_at_or_below_the_base);
+    tcase_add_test(tcase, sequential_keys_follow_the_other_records);
     tcase_add_test(tcase, tables_overlap_only_if_they_share_a_gap);
 }
 

@@ -1,0 +1,145 @@
+/* The sequential layout: LevelDB writes each entry to one table, and the store still detects a lost end. */
+#include "storage/leveldb/database.h"
+#include "tests/support/check_main.h"
+#include "tests/unit/storage/fixture.h"
+
+#include <glob.h>
+
+enum { VALUE_LETTERS = 64 << 10, VALUE_BYTES = VALUE_LETTERS / 4 * 3 };
+
+static struct storage *open_sequential(const struct fixture *fixture) {
+    struct storage *storage = fixture_open(fixture);
+    fixture_append(storage, 1, 2, 10);
+    ck_assert_int_eq(storage_write(storage, &(struct storage_write){.sequential = true}, NULL), STORAGE_OK);
+    return storage;
+}
+
+/* Appends JSON strings of random letters, one in each batch. */
+static void append_values(struct storage *storage, size_t count) {
+    char *text = memory_alloc(VALUE_LETTERS + 2);
+    for (size_t i = 0; i < count; i++) {
+        struct storage_state state;
+        storage_state(storage, &state);
+        fixture_letters(text, VALUE_LETTERS + 2, state.last.index);
+        text[0] = text[VALUE_LETTERS + 1] = '"';
+        const struct raft_entry entry = {
+            .id = {state.last.index + 1, 1}, .type = RAFT_COMMAND, .size = VALUE_LETTERS + 2, .data = text};
+        const struct storage_write write = {.entries = &entry, .entry_count = 1};
+        ck_assert_int_eq(storage_write(storage, &write, NULL), STORAGE_OK);
+    }
+    free(text);
+}
+
+/* Returns the bytes that LevelDB's merges have written since it was opened, according to its own log. */
+static uint64_t sum_merged_bytes(const struct fixture *fixture) {
+    char line[1000];
+    fixture_path(line, fixture, "log.db/LOG");
+    FILE *file = fopen(line, "r");
+    ck_assert_ptr_nonnull(file);
+    uint64_t bytes = 0;
+    while (fgets(line, sizeof line, file) != NULL) {
+        const char *result = strstr(line, " files => ");
+        bytes += result == NULL ? 0 : strtoull(result + strlen(" files => "), NULL, 10);
+    }
+    fclose(file);
+    return bytes;
+}
+
+static uint64_t sum_file_bytes(const struct fixture *fixture, const char *pattern) {
+    char path[FIXTURE_PATH];
+    glob_t found;
+    fixture_path(path, fixture, pattern);
+    ck_assert_int_eq(glob(path, 0, NULL, &found), 0);
+    uint64_t bytes = 0;
+    for (size_t i = 0; i < found.gl_pathc; i++) {
+        struct stat status;
+        bytes += stat(found.gl_pathv[i], &status) == 0 ? (uint64_t)status.st_size : 0;
+    }
+    globfree(&found);
+    return bytes;
+}
+
+START_TEST(values_are_packed_never_merged_and_finally_freed) {
+    enum { COUNT = 600, KEPT = 10 };
+    struct fixture fixture = fixture_create();
+    struct storage *storage = open_sequential(&fixture);
+    append_values(storage, COUNT);
+    storage_close(storage);
+    ck_assert_uint_eq(sum_merged_bytes(&fixture), 0);
+    storage = fixture_open(&fixture);
+    ck_assert_uint_lt(sum_file_bytes(&fixture, "log.db/*.ldb"), (COUNT + 5) * (uint64_t)VALUE_BYTES);
+    fixture_compact(storage, 2 + COUNT - KEPT, (struct raft_entry_id){2 + COUNT, 1});
+    struct contents before = contents_of(storage);
+    for (size_t tries = 1; !storage_compact(storage); tries++) { /* On a busy machine, one call may not suffice. */
+        ck_assert_uint_lt(tries, 10);
+    }
+    ck_assert_uint_lt(sum_file_bytes(&fixture, "log.db/*.ldb"), (KEPT + 1) * (uint64_t)VALUE_BYTES);
+    ck_assert_uint_gt(sum_merged_bytes(&fixture), 0);
+    struct contents after = contents_of(storage);
+    ck_assert(contents_equal(&before, &after));
+    free(before.text);
+    free(after.text);
+    storage_close(storage);
+    fixture_destroy(&fixture);
+}
+END_TEST
+
+START_TEST(large_batches_get_no_zeros) {
+    struct fixture fixture = fixture_create();
+    struct storage *storage = open_sequential(&fixture);
+    storage_close(storage);
+    storage = fixture_open(&fixture);
+    struct storage_room room;
+    storage_room(storage, &room);
+    fixture_append(storage, 1, 1, ZEROS_AHEAD_BATCH_BYTES + 1);
+    ck_assert_uint_lt(sum_file_bytes(&fixture, "log.db/*.log"), ZEROS_AHEAD_BATCH_BYTES + 1000);
+    storage_close(storage);
+    fixture_destroy(&fixture);
+}
+END_TEST
+
+/* Entries 1 and 2 have the first layout, and 3 to 5 were only appended. Sets `key` to `value`, or deletes it. */
+static void expect_damage(struct record_key key, const char *value, const char *reason) {
+    struct fixture fixture = fixture_create();
+    struct storage *storage = open_sequential(&fixture);
+    append_values(storage, 3);
+    storage_close(storage);
+    char path[FIXTURE_PATH];
+    char *error = NULL;
+    struct database *database = NULL;
+    struct storage_message message = {""};
+    fixture_path(path, &fixture, "log.db");
+    ck_assert_int_eq(database_open(path, false, 1, &database, &message), STORAGE_OK);
+    if (value == NULL) {
+        leveldb_delete(database->handle, database->synced, key.bytes, key.size, &error);
+    } else {
+        leveldb_put(database->handle, database->synced, key.bytes, key.size, value, strlen(value), &error);
+    }
+    ck_assert_ptr_null(error);
+    database_close(database);
+    ck_assert_int_eq(fixture_try_open(&fixture, &storage, &message), STORAGE_DAMAGED);
+    ck_assert_msg(strstr(message.text, reason) != NULL, "%s", message.text);
+    fixture_destroy(&fixture);
+}
+
+START_TEST(damage_is_detected) {
+    expect_damage(record_sequential_key(5), NULL, "the store ends with write 5 (entry 4, term 1) but write 6");
+    expect_damage(record_sequential_key(4), NULL, "entry 4 is missing");
+    expect_damage(record_sequential_key(3), NULL, "entry 3 is missing");
+    expect_damage(record_entry_key(2), NULL, "entry 2 is missing");
+    expect_damage(record_sequential_key(5), "rubbish", "entry 5 fails its checksum");
+    expect_damage(record_sequential_key(4), "rubbish", "entry 4 fails its checksum");
+    expect_damage(record_entry_key(3), "rubbish", "the log goes on with entry 3");
+    expect_damage((struct record_key){"z", 1}, "", "a key that raftd does not write");
+    expect_damage((struct record_key){"x", 1}, "", "a key that raftd does not write");
+}
+END_TEST
+
+static void add_tests(TCase *tcase) {
+    tcase_add_test(tcase, values_are_packed_never_merged_and_finally_freed);
+    tcase_add_test(tcase, large_batches_get_no_zeros);
+    tcase_add_test(tcase, damage_is_detected);
+    tcase_set_timeout(tcase, 120);
+}
+
+CHECK_MAIN(add_tests)
