@@ -15,7 +15,7 @@ const linksShown = 5;
 const tones = { problem: "bad", warning: "warn", hint: "idle" };
 
 // Where a command begins in a sentence of the doctor's.
-const command = /^(?:(.*?): )?((?:cat|curl|df|dmesg|du|etcdctl|iostat|journalctl|mv|ping|pidstat|raftctl|systemctl|timedatectl|raftd (?=--|doctor|recover))\b.*?)(?: {3}# (.*))?$/;
+const command = /^(?:(.*?): )?((?:cat|curl|df|dmesg|docker|du|etcdctl|iostat|journalctl|mv|ping|pidstat|raftctl|systemctl|timedatectl|raftd(?= (?:--|doctor|recover)))(?: .*?)?)(?: {3}# (.*))?$/;
 
 export class DoctorPanel {
     constructor() {
@@ -125,19 +125,21 @@ function makeFinding(finding) {
 // A short "on its machine" goes before its command, like a condition. Other comments describe what follows it.
 function makeStep({ words, line, after }) {
     const isPlace = line && !words && /^on [^:;]{1,24}$/.test(after);
-    const makeWords = (kind, text) => (text ? [make("p", { class: kind }, prose(withNames(text)))] : []);
+    const makeWords = (kind, text) => (text ? [make("p", { class: kind }, formatSentence(text))] : []);
     const needsToken = hasToken() && /^curl .*\/v1\//.test(line) && !line.includes("Authorization");
     const code = line ? [makeCommand(needsToken ? line.replace("curl ", () => 'curl -H "Authorization: Bearer $TOKEN" ') : line)] : [];
     return make("div", { class: "step" }, ...makeWords("when", isPlace ? after : words), ...code, ...makeWords("after", isPlace ? "" : after));
 }
 
-// "COMMAND   # AFTER; WORDS: COMMAND; WORDS", one by one: {words, line, after}, where line may be "".
+// "COMMAND   # AFTER; WORDS: COMMAND; WORDS", one by one: {words, line, after}, where line may be "". Commands without words
+// between them are one step of several lines.
 function readSteps(text) {
     const steps = [];
     for (const part of text.split("; ")) {
         const [, words = "", line, after = ""] = command.exec(part) ?? [];
         const last = steps.at(-1);
-        if (line) steps.push({ words, line, after });
+        if (line && !words && last?.line && !last.after) Object.assign(last, { line: `${last.line}\n${line}`, after });
+        else if (line) steps.push({ words, line, after });
         else if (last) last.after += `${last.after && "; "}${part}`;
         else steps.push({ words, line: "", after: part });
     }

@@ -23,7 +23,8 @@ IS_IN_VIEWPORT = ("const box = document.getElementById(arguments[0]).getBounding
 
 def make_finding(severity, node_id):
     return {"severity": severity, "code": "disk_slow", "node": node_id, "problem": f"the disk of node {node_id} is slow",
-            "evidence": f"http://node{node_id}:8001 <b>wrote</b> 109888 bytes, 42 %", "command": "iostat -x 1   # on its machine"}
+            "evidence": f"http://node{node_id}:8001 <b>wrote</b> 109888 bytes, 42 %",
+            "command": "mv DIR DIR.old; raftd --id 4 --replace   # on its machine"}
 
 
 class Places(PageCase):
@@ -63,6 +64,7 @@ class Places(PageCase):
             self.assertLess(self.browser.run("return document.getElementById('banner').offsetHeight"), 56, width)
         self.browser.click("#hints")
         self.wait_for_words("#findings", "node1:8001 <b>wrote</b> 109,888 bytes, 42%")
+        self.assertEqual("mv DIR DIR.old\nraftd --id 4 --replace", self.browser.text("#findings code"))
 
     def test_other_tabs_name_the_warnings_and_link_to_them(self):
         findings = [make_finding("warning", node_id) for node_id in (1, 2, 3)]
@@ -73,6 +75,7 @@ class Places(PageCase):
             self.browser.click("#finding-links li:last-child a")
             self.wait_until_equal("disk_slow/3", lambda: self.browser.run("return document.activeElement.dataset.name"))
         self.assertEqual("#/", self.browser.run("return document.querySelector('#places [aria-current]').hash"))
+        self.assertFalse(self.browser.run("return document.getElementById('finding-links').checkVisibility()"))
 
     def test_last_event_reports_the_loss_of_the_leader(self):
         self.stand_in.state = "no-leader"

@@ -123,8 +123,8 @@ class DesignedStates(PageCase):
         self.assertEqual([], self.findings())
         self.stand_in.state = "unreachable"
         found = wait_for(self.findings, PATIENCE, "what is wrong")
-        for words in ("problem", "Node 3 does not answer", "connection refused", "on its machinesystemctl status raftd",
-                      "if it does not run, or hangssystemctl restart raftd"):
+        for words in ("problem", "Node 3 does not answer", "connection refused", "On its machinesystemctl status raftd",
+                      "If it does not run, or hangssystemctl restart raftd"):
             self.assertIn(words, found[0]["text"])
         self.assertEqual(["systemctl status raftd", "systemctl restart raftd", "curl -X DELETE http://localhost:8001/v1/members/3"],
                          found[0]["commands"])
