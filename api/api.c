@@ -140,7 +140,8 @@ struct api *api_create(const struct api_options *options, const struct api_host 
         .allow_origins = options->allow_origins,
     };
     api->bodies.max = limit_of(options->unread_bytes_max, API_BODIES_MAX);
-    api->arriving.max = SIZE_MAX;
+    api->throttle = (struct throttle){
+        .node = node, .bodies = &api->bodies, .capacity = node_queued_bytes_max(node) / THROTTLE_QUEUE_PART};
     api->responses.max = limit_of(options->unread_bytes_max, API_RESPONSES_MAX);
     api->now_ms = options->started_ms;
     api->started_wall_ms = now_us(CLOCK_REALTIME) / 1000;
@@ -201,7 +202,9 @@ uint64_t api_timeout_ms(const struct api *api, uint64_t now_ms) {
     uint64_t http = http_timeout_ms(api->http, now_ms);
     uint64_t door = acceptor_timeout_ms(api->acceptor, now_ms);
     uint64_t grpc = grpc_timeout_ms(api->grpc, now_ms);
+    uint64_t throttle = throttle_timeout_ms(&api->throttle, now_ms);
     uint64_t least = http < door ? http : door;
+    least = least < throttle ? least : throttle;
     return least < grpc ? least : grpc;
 }
 
@@ -252,6 +255,7 @@ void api_run(struct api *api, uint64_t now_ms, unsigned ready) {
     if (api->extension_state != NULL) {
         api->options.extension_api->turn(api->extension_state);
     }
+    throttle_run(&api->throttle, now_ms);
     if ((ready & READY_DOOR) != 0 || acceptor_timeout_ms(api->acceptor, now_ms) == 0) {
         acceptor_run(api->acceptor, now_ms);
     }
@@ -275,6 +279,7 @@ void api_close_idle_clients(const struct api *api) {
 
 void api_drain(struct api *api) {
     api->draining = true;
+    api->throttle.draining = true;
     grpc_drain(api->grpc);
 }
 

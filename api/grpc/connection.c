@@ -139,7 +139,8 @@ static bool read_input(struct grpc_connection *connection) {
         return true;
     }
     size_t size;
-    if (!grpc_channel_receive(&connection->channel, grpc->input, sizeof grpc->input, &size)) {
+    size_t capacity = sizeof grpc->input / (connection->authenticated ? 1 : 2); /* Each frame may queue a response. */
+    if (!grpc_channel_receive(&connection->channel, grpc->input, capacity, &size)) {
         return false;
     }
     if (size == 0 || connection->closing) { /* Input must not keep a closing connection open. */
@@ -284,7 +285,7 @@ struct grpc_connection *grpc_connection_create(struct grpc *grpc, int descriptor
     struct grpc_connection *connection = memory_zalloc(sizeof *connection);
     static const nghttp2_settings_entry settings[] = {
         {NGHTTP2_SETTINGS_MAX_CONCURRENT_STREAMS, GRPC_STREAMS_MAX},
-        {NGHTTP2_SETTINGS_INITIAL_WINDOW_SIZE, GRPC_WINDOW_BYTES},
+        {NGHTTP2_SETTINGS_INITIAL_WINDOW_SIZE, GRPC_FIRST_WINDOW_BYTES},
     };
     if (nghttp2_session_server_new2(&connection->session, grpc->callbacks, connection, grpc->options) != 0 ||
         nghttp2_submit_settings(connection->session, NGHTTP2_FLAG_NONE, settings, 2) != 0 ||

@@ -33,6 +33,7 @@ struct grpc *grpc_create(struct api *api, grpc_find_method find) {
     }
     /* nghttp2's HTTP validation rejects an :authority with a scheme, which clients send. */
     nghttp2_option_set_no_http_messaging(grpc->options, 1);
+    nghttp2_option_set_no_auto_window_update(grpc->options, 1);
     nghttp2_option_set_no_closed_streams(grpc->options, 1);
     nghttp2_option_set_max_outbound_ack(grpc->options, ACKS_MAX);
     return grpc;

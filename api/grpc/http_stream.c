@@ -111,6 +111,9 @@ static void on_respond(void *context, const struct request *request, const struc
 
 static void on_resume(void *context) {
     struct grpc_stream *stream = context;
+    if (stream->http->request != NULL && stream->http->request->stage == REQUEST_BODY) { /* The throttle has admitted it. */
+        grpc_stream_open_window(stream, true);
+    }
     if (stream->deferred && !stream->http->reset) {
         stream->deferred = false;
         nghttp2_session_resume_data(stream->connection->session, stream->id);
@@ -196,8 +199,12 @@ void grpc_http_stream_begin(struct grpc_stream *stream, bool has_body) {
     }
 }
 
-void grpc_http_stream_receive(const struct grpc_stream *stream, const char *bytes, size_t size) {
-    multiplexed_receive(stream->http->request, bytes, size);
+void grpc_http_stream_receive(struct grpc_stream *stream, const char *bytes, size_t size) {
+    struct request *request = stream->http->request;
+    multiplexed_receive(request, bytes, size);
+    if (request->throttled.state != THROTTLE_WAITING) {
+        grpc_stream_open_window(stream, request->throttled.state == THROTTLE_ARRIVING);
+    }
 }
 
 void grpc_http_stream_half_close(const struct grpc_stream *stream) {

@@ -1,11 +1,10 @@
 #include "api/grpc/incoming.h"
 
+#include "api/limits/throttle.h"
 #include "server/base/memory.h"
 
 #include <stdlib.h>
 #include <string.h>
-
-enum { FIRST_BYTES = 4096 };
 
 size_t grpc_incoming_length(const struct grpc_incoming *incoming) {
     const unsigned char *at = incoming->prefix;
@@ -33,13 +32,12 @@ static bool read_prefix(struct grpc_incoming *incoming, const char **inout_bytes
     return taken == missing;
 }
 
-/* Grows the buffer to twice `needed`, but not beyond the message's `length`. Returns false if the budget is used up. */
+/* Makes space for `needed` bytes of a message of that `length`. Returns false if the budget is used up. */
 static bool grow_buffer(struct grpc_incoming *incoming, struct allowance *allowance, size_t needed, size_t length) {
     if (needed <= incoming->capacity) {
         return true;
     }
-    size_t doubled = 2 * needed > FIRST_BYTES ? 2 * needed : FIRST_BYTES;
-    size_t capacity = doubled < length ? doubled : length;
+    size_t capacity = throttle_buffer_size(incoming->paused, needed, length);
     if (!allowance_grow(allowance, &incoming->held, capacity)) {
         return false;
     }
@@ -84,4 +82,18 @@ enum grpc_incoming_result grpc_incoming_next(struct grpc_incoming *incoming, str
     }
     *out_message = incoming->bytes;
     return incoming->size == length ? GRPC_INCOMING_MESSAGE : GRPC_INCOMING_PARTIAL;
+}
+
+bool grpc_incoming_keep(struct grpc_incoming *incoming, struct allowance *allowance, const char *message) {
+    size_t length = grpc_incoming_length(incoming);
+    if (message == incoming->bytes) {
+        return true;
+    }
+    if (!grow_buffer(incoming, allowance, length, length)) {
+        return false;
+    }
+    memcpy(incoming->bytes, message, length);
+    incoming->size = length;
+    incoming->prefix_size = sizeof incoming->prefix;
+    return true;
 }

@@ -4,7 +4,7 @@
 #ifndef RAFTD_API_GRPC_INCOMING_H
 #define RAFTD_API_GRPC_INCOMING_H
 
-#include "api/http/allowance.h"
+#include "api/limits/allowance.h"
 
 #include <stdint.h>
 
@@ -19,6 +19,7 @@ struct grpc_incoming {
     size_t size;
     size_t capacity;
     size_t held; /* Bytes reserved in the budget. */
+    bool paused; /* The message waits, so its buffer must not grow ahead of its bytes. */
 };
 
 enum grpc_incoming_result {
@@ -34,6 +35,9 @@ enum grpc_incoming_result {
 enum grpc_incoming_result grpc_incoming_next(struct grpc_incoming *incoming, struct allowance *allowance, size_t limit,
                                              const char **inout_bytes, size_t *inout_size, const char **out_message,
                                              size_t *out_size);
+/* Keeps the message that grpc_incoming_next has just returned in `bytes`. It must not be empty. Returns false if the budget
+ * is used up. */
+bool grpc_incoming_keep(struct grpc_incoming *incoming, struct allowance *allowance, const char *message);
 /* Returns the length that the current message's prefix declares, as needed after GRPC_INCOMING_TOO_LARGE. */
 size_t grpc_incoming_length(const struct grpc_incoming *incoming);
 /* Returns true if no message is partly received. */

@@ -11,11 +11,12 @@
 #include <nghttp2/nghttp2.h>
 
 enum {
-    GRPC_INPUT_BYTES = 64 * 1024,  /* Maximum size of one read. */
+    GRPC_INPUT_BYTES = 128 * 1024, /* Maximum size of one read. */
     GRPC_OUTPUT_BYTES = 64 * 1024, /* Size of one write; the last frame may extend beyond it. */
     GRPC_FRAME_BYTES = 16 * 1024 + 9,
-    GRPC_WINDOW_BYTES = 1024 * 1024, /* Flow control window of each stream and each connection. */
-    GRPC_REFUSALS_MAX = 1024         /* Refused calls that the server remembers. */
+    GRPC_FIRST_WINDOW_BYTES = THROTTLE_MEDIUM_BYTES, /* Flow control window of a new stream. */
+    GRPC_WINDOW_BYTES = 2 * 1024 * 1024, /* The window of a stream with a large request, and of each connection. */
+    GRPC_REFUSALS_MAX = 1024             /* Refused calls that the server remembers. */
 };
 
 /* A queued response message. */
@@ -53,6 +54,8 @@ struct grpc_stream {
     enum grpc_code code;
     char *text; /* Owned; NULL: none. */
     struct grpc_incoming incoming;
+    struct throttle_entry throttled; /* Only for a call; a request by HTTP has its own. */
+    bool widened;                    /* The window has grown to GRPC_WINDOW_BYTES. */
     struct grpc_outgoing *first;
     struct grpc_outgoing *last;
     struct grpc_outgoing inline_message; /* Holds a message that finds the queue empty, as most do. */
@@ -160,6 +163,7 @@ struct grpc {
     size_t output_size;
 };
 
+#define GRPC_TOO_MANY_REQUESTS  "etcdserver: too many requests"
 #define GRPC_TOO_MANY_ANONYMOUS "etcdserver: too many requests without a token"
 
 #define GRPC_CERTIFICATE_LAPSED "etcdserver: the certificate of this connection is no longer valid; connect again"
@@ -167,6 +171,11 @@ struct grpc {
 /* Returns true if a call of the method has no end of its own. */
 static inline bool grpc_method_is_stream(const struct grpc_method *method) {
     return method->streams || method->endless;
+}
+
+/* Returns `code` for a unary call. Clients reopen a stream only after UNAVAILABLE, and take most other codes as final. */
+static inline enum grpc_code grpc_code_for_retry(const struct grpc_method *method, enum grpc_code code) {
+    return method != NULL && method->streams ? GRPC_UNAVAILABLE : code;
 }
 
 /* -- scheduler.c -- */
@@ -235,8 +244,8 @@ struct grpc_stream *grpc_stream_create(struct grpc_connection *connection, int32
 void grpc_stream_destroy(struct grpc_stream *stream);
 /* Begins the call, or rejects it. connection->headers must hold its complete header block. */
 void grpc_stream_begin(struct grpc_stream *stream, bool has_body);
-void grpc_stream_receive(struct grpc_stream *stream, const char *bytes, size_t size);
-void grpc_stream_half_close(struct grpc_stream *stream);
+/* Sets a deadline for the next message, since an incomplete one holds shared resources. */
+void grpc_stream_await_message(struct grpc_stream *stream);
 /* Cancels the call's method, and ends the call like grpc_end. Does nothing if the call has already ended. */
 void grpc_stream_fail(struct grpc_stream *stream, enum grpc_code code, const char *text);
 /* Ends the call if its credentials no longer allow it. */
@@ -244,11 +253,21 @@ void grpc_stream_recheck_access(struct grpc_stream *stream);
 /* Handles the expired deadlines of the call. Returns the next deadline. */
 uint64_t grpc_stream_sweep(struct grpc_stream *stream, uint64_t now_ms);
 
+/* -- messages.c: request messages and flow control -- */
+
+void grpc_stream_receive(struct grpc_stream *stream, const char *bytes, size_t size);
+void grpc_stream_half_close(struct grpc_stream *stream);
+
+/* -- window.c -- */
+
+/* Lets the client send more on the stream if its window is nearly used up, or if `widen` is set. */
+void grpc_stream_open_window(struct grpc_stream *stream, bool widen);
+
 /* -- http_stream.c: requests that are not gRPC -- */
 
 /* Begins the request, and takes connection->fields. The stream never becomes `open`. */
 void grpc_http_stream_begin(struct grpc_stream *stream, bool has_body);
-void grpc_http_stream_receive(const struct grpc_stream *stream, const char *bytes, size_t size);
+void grpc_http_stream_receive(struct grpc_stream *stream, const char *bytes, size_t size);
 void grpc_http_stream_half_close(const struct grpc_stream *stream);
 void grpc_http_stream_destroy(struct grpc_stream *stream);
 

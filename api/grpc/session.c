@@ -89,6 +89,7 @@ static int on_frame(nghttp2_session *session, const nghttp2_frame *frame, void *
 static int on_data(nghttp2_session *session, uint8_t flags, int32_t id, const uint8_t *bytes, size_t size, void *context) {
     (void)flags;
     (void)context;
+    nghttp2_session_consume_connection(session, size); /* Only the windows of streams hold a client back. */
     struct grpc_stream *stream = find_stream(session, id);
     if (stream != NULL) {
         grpc_stream_receive(stream, (const char *)bytes, size);

@@ -1,4 +1,4 @@
-/* The request side of a call: admission, method lookup, request messages and deadlines. */
+/* The request side of a call: admission, method lookup, deadlines and its end. */
 #include "api/grpc/internal.h"
 
 #include "api/grpc/outcome.h"
@@ -37,6 +37,7 @@ static void cancel_method(struct grpc_stream *stream) {
     if (stream->open) {
         stream->open = false;
         grpc_anonymous_close(stream);
+        throttle_leave(&stream->call.api->throttle, &stream->throttled);
         if (stream->call.method->cancel != NULL) {
             stream->call.method->cancel(&stream->call);
         }
@@ -96,6 +97,7 @@ static void end_call(struct grpc_stream *stream, enum grpc_code code, const char
     grpc_stream_count_end(stream, code);
     stream->open = false;
     grpc_anonymous_close(stream);
+    throttle_leave(&stream->call.api->throttle, &stream->throttled);
     if (grpc_stream_try_refuse(stream)) {
         return;
     }
@@ -163,11 +165,6 @@ static bool admit_call(struct grpc_stream *stream, bool allowed, const struct pr
     return false;
 }
 
-/* Returns `code` for a unary call. Clients reopen a stream only after UNAVAILABLE, and take most other codes as final. */
-static enum grpc_code code_for_retry(const struct grpc_method *method, enum grpc_code code) {
-    return method != NULL && method->streams ? GRPC_UNAVAILABLE : code;
-}
-
 static bool check_preconditions(struct grpc_stream *stream, const struct grpc_method *method) {
     const struct grpc_headers *headers = &stream->connection->headers;
     struct grpc *grpc = stream->connection->grpc;
@@ -177,7 +174,7 @@ static bool check_preconditions(struct grpc_stream *stream, const struct grpc_me
         grpc_stream_fail(stream, GRPC_UNAVAILABLE, "grpc: the connection is closing");
     } else if (!stream->anonymous && grpc->stream_count - grpc->anonymous.streams > grpc_calls_max(grpc->api)) {
         api_record_limit(grpc->api, LIMIT_OPEN_CALLS);
-        grpc_stream_fail(stream, code_for_retry(method, GRPC_RESOURCE_EXHAUSTED), "etcdserver: too many requests");
+        grpc_stream_fail(stream, grpc_code_for_retry(method, GRPC_RESOURCE_EXHAUSTED), GRPC_TOO_MANY_REQUESTS);
     } else if (headers->bad_timeout) {
         grpc_stream_fail(stream, GRPC_INTERNAL, "malformed grpc-timeout");
     } else if (headers->requires_leader && grpc_is_leaderless(grpc)) {
@@ -188,8 +185,7 @@ static bool check_preconditions(struct grpc_stream *stream, const struct grpc_me
     return false;
 }
 
-/* Sets a deadline for the next message, since an incomplete one holds shared resources. */
-static void await_message(struct grpc_stream *stream) {
+void grpc_stream_await_message(struct grpc_stream *stream) {
     if (stream->message_due_ms == UINT64_MAX) {
         stream->message_due_ms = stream->call.api->now_ms + GRPC_MESSAGE_MS;
         grpc_schedule_sweep(stream->connection->grpc, stream->message_due_ms);
@@ -241,94 +237,11 @@ void grpc_stream_begin(struct grpc_stream *stream, bool has_body) {
         grpc_schedule_sweep(stream->connection->grpc, stream->deadline_ms);
     }
     if (!method->streams) {
-        await_message(stream);
+        grpc_stream_await_message(stream);
     }
     stream->open = true;
     if (method->begin != NULL) {
         method->begin(call);
-    }
-}
-
-/* -- Messages -- */
-
-size_t grpc_write_limit(const struct api *api) {
-    return api->options.rpc_write_bytes_max > 0 ? api->options.rpc_write_bytes_max : GRPC_WRITE_DEFAULT;
-}
-
-/* As in etcd, a message may be somewhat larger than a write, so that a write just beyond its limit gets the better error.
- */
-static size_t message_limit(const struct grpc_stream *stream) {
-    size_t limit = grpc_write_limit(stream->call.api);
-    limit = limit > GRPC_WRITE_DEFAULT ? limit + (GRPC_MESSAGE_MAX - GRPC_WRITE_DEFAULT) : GRPC_MESSAGE_MAX;
-    return stream->anonymous ? GRPC_ANONYMOUS_MESSAGE_MAX : limit;
-}
-
-static void reject_message(struct grpc_stream *stream, enum grpc_incoming_result result) {
-    char text[TEXT_SIZE];
-    switch (result) {
-    case GRPC_INCOMING_COMPRESSED:
-        grpc_stream_fail(stream, GRPC_UNIMPLEMENTED, "grpc: messages must not be compressed");
-        break;
-    case GRPC_INCOMING_TOO_LARGE:
-        api_record_limit(stream->call.api, stream->anonymous ? LIMIT_ANONYMOUS_BYTES : LIMIT_COMMAND_BYTES);
-        snprintf(text, sizeof text, "grpc: received message larger than max (%zu vs. %zu)",
-                 grpc_incoming_length(&stream->incoming), message_limit(stream));
-        grpc_stream_fail(stream, GRPC_RESOURCE_EXHAUSTED, text);
-        break;
-    case GRPC_INCOMING_NO_SPACE:
-        api_record_limit(stream->call.api, stream->anonymous ? LIMIT_ANONYMOUS_BYTES : LIMIT_REQUEST_MEMORY);
-        grpc_stream_fail(stream, code_for_retry(stream->call.method, GRPC_RESOURCE_EXHAUSTED),
-                         "etcdserver: too many requests");
-        break;
-    case GRPC_INCOMING_PARTIAL:
-    case GRPC_INCOMING_MESSAGE:
-        break;
-    }
-}
-
-void grpc_stream_receive(struct grpc_stream *stream, const char *bytes, size_t size) {
-    if (stream->http != NULL) {
-        grpc_http_stream_receive(stream, bytes, size);
-        return;
-    }
-    struct allowance *allowance = grpc_stream_budget(stream, &stream->call.api->bodies);
-    enum grpc_incoming_result result = GRPC_INCOMING_MESSAGE;
-    while (stream->open && result == GRPC_INCOMING_MESSAGE) {
-        const char *message;
-        size_t length;
-        result = grpc_incoming_next(&stream->incoming, allowance, message_limit(stream), &bytes, &size, &message, &length);
-        if (result != GRPC_INCOMING_MESSAGE) {
-            reject_message(stream, result);
-        } else if (!stream->call.method->streams && stream->has_message) {
-            api_record_limit(stream->call.api, stream->anonymous ? LIMIT_ANONYMOUS_BYTES : LIMIT_COUNT);
-            grpc_stream_fail(stream, GRPC_INTERNAL, "grpc: this method takes one message");
-        } else {
-            if (!stream->has_message) {
-                grpc_stream_check_repetition(stream, message, length);
-            }
-            stream->connection->grpc->counters.received_bytes += length;
-            stream->has_message = true;
-            stream->message_due_ms = UINT64_MAX;
-            stream->call.method->message(&stream->call, message, length);
-        }
-    }
-    if (stream->open && !grpc_incoming_is_empty(&stream->incoming)) {
-        await_message(stream);
-    }
-}
-
-void grpc_stream_half_close(struct grpc_stream *stream) {
-    stream->half_closed = true;
-    if (stream->http != NULL) {
-        grpc_http_stream_half_close(stream);
-    }
-    if (!stream->open) {
-        return;
-    }
-    if (!grpc_incoming_is_empty(&stream->incoming) || (!stream->call.method->streams && !stream->has_message)) {
-        grpc_stream_fail(stream, GRPC_INTERNAL, "grpc: the request ends before its message does");
-    } else if (stream->call.method->half_closed != NULL) {
-        stream->call.method->half_closed(&stream->call);
     }
 }
 
@@ -363,7 +276,7 @@ static void end_if_late(struct grpc_stream *stream, uint64_t now_ms) {
         grpc_stream_fail(stream, GRPC_DEADLINE_EXCEEDED, "context deadline exceeded");
     } else if (stream->message_due_ms <= now_ms) {
         api_record_limit(stream->call.api, LIMIT_BODY_TIME);
-        grpc_stream_fail(stream, code_for_retry(stream->call.method, GRPC_DEADLINE_EXCEEDED),
+        grpc_stream_fail(stream, grpc_code_for_retry(stream->call.method, GRPC_DEADLINE_EXCEEDED),
                          "grpc: the message did not arrive in time");
     }
 }

@@ -238,6 +238,7 @@ void answer_send(struct request *request, const struct answer *answer) {
         refuse_for_room(request, answer);
         return;
     }
+    throttle_leave(&request->api->throttle, &request->throttled);
     struct fields fields;
     answer_count(request, answer->grpc_message != NULL ? 400 : answer->status);
     auditing_record_response(request, answer);

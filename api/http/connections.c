@@ -332,8 +332,8 @@ static enum limit name_deadline(const struct connection *connection) {
 static void end_time(struct connection *connection) {
     if (connection->hung_up && is_worth_waiting(connection)) {
         connection->all->events->hung_up(&connection->request);
-    } else if (connection->hung_up && is_awaited(connection) && !connection->closing && has_bytes(connection) &&
-               !is_stuck(connection)) {
+    } else if (connection->hung_up && is_awaited(connection) && !connection->closing &&
+               (connection->suspended || (has_bytes(connection) && !is_stuck(connection)))) {
         connections_set_deadline(connection, CONNECTIONS_FAREWELL_MS); /* The library has not read all of it yet. */
     } else if (!connection->all->events->due(&connection->request)) {
         api_record_limit(connection->all->api, name_deadline(connection));
@@ -385,7 +385,7 @@ void connections_end_stuck(struct connections *connections) {
         }
         connections->answered += connection->request.stage == REQUEST_ANSWERED ? 1 : 0;
         connections->suspects += is_shaking_hands(connection) ? 1 : 0;
-        if (connection->request.stage != REQUEST_BODY || !connection->request.head.chunked) {
+        if (connection->request.stage != REQUEST_BODY || !connection->request.head.chunked || connection->suspended) {
             continue;
         }
         connections->suspects++;

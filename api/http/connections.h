@@ -9,7 +9,7 @@
 
 #include "api/http/response_cache.h"
 #include "api/http/header_list.h"
-#include "api/http/lingering.h"
+#include "api/limits/lingering.h"
 #include "api/http/request.h"
 #include "server/access/certificate_identity.h"
 
@@ -39,7 +39,7 @@ struct connection_transport {
     struct certificate_identity *certified; /* Borrowed from the HTTP/2 connection, so that it is verified once. */
     /* Sends the response, and takes ownership of its body or source. */
     void (*respond)(void *context, const struct request *request, const struct answer *answer, const struct fields *fields);
-    void (*resume)(void *context); /* Reads on from a body that had no bytes available. */
+    void (*resume)(void *context); /* Reads on from a body that had no bytes available, or had to wait. */
     void (*reset)(void *context);  /* Ends the stream in whatever state it is. */
 };
 

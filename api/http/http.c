@@ -62,6 +62,9 @@ static void let_go(struct connection *connection) {
 static void complete(struct connection *connection) {
     /* Without a whole head it is the library that has refused it. */
     connection->unread = connection->request.unread || connection->request.stage == REQUEST_TARGET;
+    if (connection->suspended) { /* libmicrohttpd has found an error in the chunks that it had already read. */
+        http_resume(&connection->request);
+    }
     request_end(&connection->request);
     connection->stream = NULL;
     let_go(connection);
@@ -171,6 +174,9 @@ static enum MHD_Result on_end_of_body(struct connection *connection) {
 static enum MHD_Result on_data(struct connection *connection, const char *data, size_t *size) {
     struct request *request = &connection->request;
     size_t before = request->body.size;
+    if (connection->suspended) { /* libmicrohttpd goes on to the next chunk in its buffer. It offers it again later. */
+        return MHD_YES;
+    }
     if (!request_data(request, data, *size)) {
         return MHD_NO;
     }
@@ -180,6 +186,9 @@ static enum MHD_Result on_data(struct connection *connection, const char *data, 
     if (request->head.chunked) {
         /* How much time it has is not known before how much there is. */
         connections_add_time(connection, before, request->body.size);
+    }
+    if (request->throttled.state == THROTTLE_WAITING) {
+        connections_suspend(connection);
     }
     return MHD_YES;
 }

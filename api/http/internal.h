@@ -2,13 +2,14 @@
 #ifndef RAFTD_API_HTTP_INTERNAL_H
 #define RAFTD_API_HTTP_INTERNAL_H
 
-#include "api/http/allowance.h"
+#include "api/limits/allowance.h"
 #include "api/http/api_options.h"
 #include "api/http/client_urls.h"
 #include "api/metrics/http_metrics.h"
 #include "api/http/guard.h"
 #include "api/metrics/limit_hits.h"
 #include "api/http/route.h"
+#include "api/limits/throttle.h"
 #include "api/metrics/samples.h"
 #include "server/access/log_limit.h"
 #include "server/access/ports.h"
@@ -27,7 +28,7 @@ enum {
     API_BODIES_MAX = 256 * 1024 * 1024,    /* All bodies being read, except small ones and peers'. */
     API_RESPONSES_MAX = 256 * 1024 * 1024, /* All unread responses, except small ones and peers'. */
     API_SMALL_BODY = 64 * 1024,            /* Size up to which a body or response is small. */
-    API_ARRIVING_MAX = 1024 * 1024,        /* Most that one arriving body counts toward --max-queued-bytes. */
+    API_BODY_STEP = 2 * 1024 * 1024,       /* Size up to which a peer's body is allocated at once. */
     API_LINE_BYTES = 512,                  /* Maximum size of the response to one line, without its result. */
     API_DOCTORS_MAX = 4,                   /* Concurrent GET /v1/doctor: each queries all members, and they each other. */
     API_TRACES_MAX = 4,                    /* Concurrent GET /v1/trace: each queries all members. */
@@ -44,7 +45,7 @@ struct api {
     struct guard guard;
     struct client_urls client_urls;
     struct allowance bodies;                /* Large bodies being read, up to API_BODIES_MAX. */
-    struct allowance arriving;              /* Large HTTP/1 bodies being read, each up to API_ARRIVING_MAX; no limit. */
+    struct throttle throttle;               /* Large writes that are in progress, or wait. */
     struct allowance responses;             /* Large unread responses, up to API_RESPONSES_MAX. */
     struct propose_latency propose_latency; /* Latency of the proposals that this node received. */
     struct http_metrics http_metrics;

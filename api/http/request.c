@@ -6,6 +6,7 @@
 #include "api/http/http.h"
 #include "api/http/misdirected.h"
 #include "api/http/parameters.h"
+#include "api/http/request_body.h"
 #include "api/http/extension_api.h"
 
 #include "server/base/memory.h"
@@ -198,34 +199,6 @@ static enum limit name_body_limit(const struct request *request) {
                                                        : LIMIT_COUNT;
 }
 
-static size_t least(uint64_t left, uint64_t right) {
-    return (size_t)(left < right ? left : right);
-}
-
-/* All large bodies together are bounded, or a few hundred clients could ask for all memory there is. */
-static bool reserve(struct request *request, size_t size) {
-    if (size <= API_SMALL_BODY || request->route->body == ROUTE_PEER || request->route->body == ROUTE_CHUNK) {
-        return true;
-    }
-    return allowance_grow(&request->api->bodies, &request->body.held, size) &&
-           allowance_grow(&request->api->arriving, &request->body.coming,
-                          size < API_ARRIVING_MAX ? size : API_ARRIVING_MAX);
-}
-
-static void release(struct request *request) {
-    allowance_release(&request->api->bodies, &request->body.held);
-    allowance_release(&request->api->arriving, &request->body.coming);
-}
-
-/* A large body that would be refused afterwards is not read: those who flood a node with them shall not keep it from its
- * peers. What is being read counts as waiting already; of a batch only so much, since a slow client can take many minutes
- * to send it, and would keep all others out. */
-static bool has_room(const struct request *request) {
-    uint64_t size = request->head.body_bytes;
-    bool command = request->route->body == ROUTE_COMMAND || request->route->body == ROUTE_MESSAGE;
-    return size <= API_SMALL_BODY || !command || node_has_room(request->api->node, size, request->api->arriving.used);
-}
-
 static void judge_body(struct request *request) {
     struct request_body *body = &request->body;
     body->limit = body_limit(request);
@@ -238,10 +211,11 @@ static void judge_body(struct request *request) {
                     "the body has %llu bytes, but at most %zu are allowed here%s",
                     (unsigned long long)request->head.body_bytes, body->limit,
                     is_command && !head_is_ndjson(&request->head) ? ANSWER_BATCH_HINT : "");
-    } else if (!body->drop && !has_room(request)) {
-        refuse(request, PROBLEM_OVERLOADED, "too many commands are queued on this node; try again soon");
-    } else if (!body->drop && !reserve(request, least(request->head.body_bytes, API_ARRIVING_MAX))) {
-        refuse(request, PROBLEM_OVERLOADED, "too many large bodies are being received; try again soon");
+        return;
+    }
+    const char *overload = body->drop ? NULL : request_body_check_capacity(request);
+    if (overload != NULL) {
+        refuse(request, PROBLEM_OVERLOADED, overload);
     }
 }
 
@@ -306,25 +280,8 @@ bool request_data(struct request *request, const char *bytes, size_t size) {
         body->size += size;
         return true;
     }
-    if (body->size + size > body->capacity) {
-        size_t capacity = body->capacity == 0 ? 512 : body->capacity * 2;
-        size_t declared = (size_t)request->head.body_bytes;
-        if (body->size == 0 && declared != 0 && declared <= API_SMALL_BODY) {
-            capacity = declared;
-        }
-        while (capacity < body->size + size) {
-            capacity *= 2;
-        }
-        capacity = capacity > body->limit ? body->limit : capacity;
-        if (!reserve(request, capacity)) {
-            return cut(request, PROBLEM_OVERLOADED, "too many large bodies are being received; try again soon");
-        }
-        body->data = memory_realloc(body->data, capacity);
-        body->capacity = capacity;
-    }
-    memcpy(body->data + body->size, bytes, size);
-    body->size += size;
-    return true;
+    const char *overload = request_body_append(request, bytes, size);
+    return overload == NULL || cut(request, PROBLEM_OVERLOADED, overload);
 }
 
 void request_refuse_framing(struct request *request) {
@@ -389,13 +346,15 @@ void request_handle(struct request *request) {
         answer_bad_json(request, request->body.data, request->body.size, offset);
         return;
     }
-    request->route->handle(request);
+    request_body_dispatch(request);
     assert(request->stage == REQUEST_WAITING || request->stage == REQUEST_ANSWERED || request->stage == REQUEST_STREAMING);
 }
 
 static void forget_body(struct request *request) {
     free(request->body.data);
-    release(request);
+    allowance_release(&request->api->bodies, &request->body.held);
+    throttle_leave(&request->api->throttle, &request->throttled);
+    request->throttled.complete = false;
     allowance_release(&request->api->responses, &request->answer_held);
     request->body = (struct request_body){0};
 }
@@ -432,7 +391,8 @@ void request_end(struct request *request) {
 }
 
 void request_hung_up(struct request *request) {
-    bool open = request->stage == REQUEST_WAITING || request->stage == REQUEST_STREAMING;
+    bool open = request->stage == REQUEST_WAITING || request->stage == REQUEST_STREAMING ||
+                request->throttled.state == THROTTLE_WAITING;
     if (open && !request->gone) {
         cancel(request);
         request->gone = true;
@@ -494,6 +454,6 @@ struct buffer *request_take_body(struct request *request) {
     struct request_body *body = &request->body;
     struct buffer *buffer = buffer_take(body->data != NULL ? body->data : memory_alloc(1), body->size);
     body->data = NULL;
-    release(request);
+    allowance_release(&request->api->bodies, &body->held);
     return buffer;
 }

@@ -34,9 +34,8 @@ struct request_body {
     size_t size;
     size_t capacity;
     size_t limit;
-    size_t held;   /* Of the allowance for large bodies. */
-    size_t coming; /* Of what counts as waiting while it is read. */
-    bool drop;     /* Read and forget. */
+    size_t held; /* Of the allowance for large bodies. */
+    bool drop;   /* Read and forget. */
 };
 
 struct request {
@@ -57,6 +56,7 @@ struct request {
     uint64_t begun_us; /* When it was whole; 0: it never was. */
     uint64_t path_id;  /* The number in the path, where the route has one. */
     struct request_body body;
+    struct throttle_entry throttled;
     size_t answer_held; /* Of the allowance for answers. */
     bool v1;
     bool preflight; /* A browser asks for a page of a listed origin whether it may ask. */

@@ -187,9 +187,10 @@ struct node_proposal {
 uint64_t node_propose(struct node *node, const struct node_proposal *proposal, struct node_wait wait,
                       node_propose_done done, void *context);
 
-/* Would a command of so many bytes find room, when so many more are on their way to node_propose? So that a large body need
- * not be read in vain. */
-bool node_has_room(const struct node *node, uint64_t bytes, uint64_t coming);
+/* Returns true if a large command should be proposed now: the queue has space for it, and is short or moves quickly. */
+bool node_has_room(const struct node *node, uint64_t bytes);
+/* Returns the limit of the queue, --max-queued-bytes. */
+uint64_t node_queued_bytes_max(const struct node *node);
 
 /* Raises the cluster's level to the newest that this program knows, for good: older programs cannot go on from there. The
  * result is {"level":N}, also when the cluster has it already. level_too_low: some member does not know it, or is silent.

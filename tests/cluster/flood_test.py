@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""256 clients flood a cluster with proposals of 1 MiB: it says 429 before anybody waits long, its memory stays below the sum that
+"""256 clients flood a cluster with proposals of 1 MiB: they wait in line or get 429, its memory stays below the sum that
 docs/limits.md gives, its leader leads on, and what others ask is still answered. A long import and ordinary clients keep each
 other from nothing."""
 
@@ -40,14 +40,14 @@ class FloodTest(ClusterTest):
         self.addCleanup(follower.close)
         end = time.monotonic() + SECONDS
         small = collections.Counter()
-        while time.monotonic() < end or not (flood.told[200] and flood.told[429] and small[200]):
+        while time.monotonic() < end or not (flood.told[200] and small[200]):
             self.assertLess(time.monotonic(), end + 60, (flood.told, small))
             self.assertEqual(200, leader.ask("GET", QUERY).status, "a linearizable query")
             small[follower.ask("POST", "/v1/propose?timeout=15s", '{"op":"put","key":"small","value":1}').status] += 1
         flood.stop()
         return flood, small
 
-    def test_a_flood_of_large_proposals_is_refused_in_time_and_harms_nobody(self):
+    def test_a_flood_of_large_proposals_waits_in_line_and_harms_nobody(self):
         cluster = self.cluster(3, heartbeat="100ms", election="1s").start()
         leader = cluster.leader()
         term = leader.status()["term"]

@@ -20,12 +20,11 @@ enum {
     PROPOSALS_QUICK_MS = 250,      /* What takes no longer from log to answer lets more wait at once, */
     PROPOSALS_SLOW_MS = 1000,      /* and what takes longer than this less: */
     PROPOSALS_SLOW_PART = 16,      /* this part of the limits, */
-    PROPOSALS_FIRST_PART = 8,      /* or, to begin with, of the bytes', */
     PROPOSALS_COMMANDS_MIN = 1000, /* but no less than this. */
     PROPOSALS_BYTES_MIN = 1024 * 1024,
     PROPOSALS_PIECE_PART = 32,               /* This part of the limits goes into the log at once of one request, */
     PROPOSALS_PIECE_BYTES_MIN = 256 * 1024,  /* but no less than this, or PROPOSALS_COMMANDS_MIN. */
-    PROPOSALS_SMALL_BYTES = 4096,            /* For whom twice as many bytes may wait. */
+    PROPOSALS_SMALL_BYTES = 4096,            /* Size up to which a long import leaves space for a request. */
     PROPOSALS_RESULTS_MAX = 64 * 1024 * 1024 /* Of one request's results; of all that are not yet told four times that. */
 };
 
@@ -74,7 +73,6 @@ struct proposals {
     uint64_t results_bytes; /* Of all that are not yet told. */
     /* How many may wait now: as many as are answered before anybody waits long. */
     uint64_t commands_window;
-    uint64_t bytes_window;
 };
 
 void proposals_init(struct node *node);
@@ -82,8 +80,8 @@ void proposals_clear(struct proposals *proposals);
 
 /* -- How many may wait (proposals_window.c) -- */
 
-/* May so many more wait, when `coming` bytes are on their way? Who comes alone may always. */
-bool proposals_has_room(const struct node *node, size_t commands, uint64_t bytes, uint64_t coming);
+/* Returns true if the queue has space for a request. An empty queue has space for any. */
+bool proposals_has_room(const struct node *node, size_t commands, uint64_t bytes);
 /* How much of one request may go into the log at once. */
 size_t proposals_piece_commands(const struct node *node);
 uint64_t proposals_piece_bytes(const struct node *node);

@@ -1,8 +1,9 @@
-/* Backpressure: rejects proposals before those in the queue have to wait long.
+/* Backpressure: rejects proposals that exceed the limits of the queue.
  *
- * Throughput depends on disks, network and command size, so the window adapts. A proposal that completes quickly grows the
- * window by its own size, which doubles it per round trip. A slow one shrinks it at once. Small commands cause little
- * delay, so they are still admitted when large ones have filled the window. */
+ * Throughput depends on disks, network and state machine, so the window of commands adapts. A proposal that completes
+ * quickly grows the window by its own size, which doubles it per round trip. A slow one shrinks it at once. The bytes need
+ * no such window, because the API makes large requests wait before they get here (node_has_room). */
+#include "server/node/clients/forwards.h"
 #include "server/node/node_state.h"
 #include "server/node/clients/proposals.h"
 
@@ -22,10 +23,6 @@ static uint64_t min_commands_window(const struct node *node) {
     return fraction_of(node->options.queued_commands_max, PROPOSALS_SLOW_PART, PROPOSALS_COMMANDS_MIN);
 }
 
-static uint64_t min_bytes_window(const struct node *node) {
-    return fraction_of(node->options.queued_bytes_max, PROPOSALS_SLOW_PART, PROPOSALS_BYTES_MIN);
-}
-
 size_t proposals_piece_commands(const struct node *node) {
     return (size_t)fraction_of(node->options.queued_commands_max, PROPOSALS_PIECE_PART, PROPOSALS_COMMANDS_MIN);
 }
@@ -40,7 +37,6 @@ static uint64_t grow_window(uint64_t window, uint64_t more, uint64_t limit) {
 
 void proposals_init(struct node *node) {
     node->proposals->commands_window = node->options.queued_commands_max;
-    node->proposals->bytes_window = fraction_of(node->options.queued_bytes_max, PROPOSALS_FIRST_PART, PROPOSALS_BYTES_MIN);
 }
 
 /* Returns true if the oldest appended proposal is already slow. While nothing is applied, no proposal finishes that could
@@ -62,23 +58,17 @@ static bool fits_limit(uint64_t waiting, uint64_t more, uint64_t chunk, uint64_t
     return waiting <= chunk || waiting + more <= limit;
 }
 
-bool proposals_has_room(const struct node *node, size_t commands, uint64_t bytes, uint64_t coming) {
+bool proposals_has_room(const struct node *node, size_t commands, uint64_t bytes) {
     const struct proposals *proposals = node->proposals;
-    bool stuck = is_stuck(node);
-    uint64_t commands_window = stuck ? min_commands_window(node) : proposals->commands_window;
-    uint64_t bytes_window = stuck ? min_bytes_window(node) : proposals->bytes_window;
-    bool small = bytes <= PROPOSALS_SMALL_BYTES;
-    if (small) {
-        uint64_t twice = 2 * bytes_window;
-        bytes_window = twice < node->options.queued_bytes_max ? twice : node->options.queued_bytes_max;
-    }
+    uint64_t commands_window = is_stuck(node) ? min_commands_window(node) : proposals->commands_window;
     uint64_t chunk_commands = proposals_piece_commands(node);
     uint64_t chunk_bytes = proposals_piece_bytes(node);
     return fits_window(proposals->commands_ahead, commands, chunk_commands, commands_window) &&
-           fits_window(proposals->bytes_ahead + coming, bytes, chunk_bytes, bytes_window) &&
+           fits_window(proposals->bytes_ahead, bytes, chunk_bytes, node->options.queued_bytes_max) &&
            (commands <= chunk_commands ||
             fits_limit(proposals->commands_waiting, commands, chunk_commands, node->options.queued_commands_max)) &&
-           (small || fits_limit(proposals->bytes_waiting + coming, bytes, chunk_bytes, node->options.queued_bytes_max));
+           (bytes <= PROPOSALS_SMALL_BYTES ||
+            fits_limit(proposals->bytes_waiting, bytes, chunk_bytes, node->options.queued_bytes_max));
 }
 
 void proposals_count_in(struct node *node, const struct proposal *proposal) {
@@ -107,14 +97,29 @@ void proposals_learn(struct node *node, const struct proposal *proposal) {
     }
     if (rejected || took_ms > PROPOSALS_SLOW_MS) {
         proposals->commands_window = min_commands_window(node);
-        proposals->bytes_window = min_bytes_window(node);
     } else if (took_ms <= PROPOSALS_QUICK_MS) {
         proposals->commands_window =
             grow_window(proposals->commands_window, proposal->count, node->options.queued_commands_max);
-        proposals->bytes_window = grow_window(proposals->bytes_window, proposal->bytes, node->options.queued_bytes_max);
     }
 }
 
-bool node_has_room(const struct node *node, uint64_t bytes, uint64_t coming) {
-    return proposals_has_room(node, 1, bytes, coming);
+/* Returns true if the current leader is slow to respond to a forwarded request. */
+static bool is_leader_slow(const struct node *node) {
+    for (const struct forward *forward = node->forwards->list; forward != NULL; forward = forward->next) {
+        if (node->now_ms > forward->proposals.head->moved_ms + PROPOSALS_SLOW_MS && forward->to == node_leader(node)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+bool node_has_room(const struct node *node, uint64_t bytes) {
+    uint64_t slow_window = fraction_of(node->options.queued_bytes_max, PROPOSALS_SLOW_PART, PROPOSALS_BYTES_MIN);
+    return proposals_has_room(node, 1, bytes) &&
+           (fits_window(node->proposals->bytes_ahead, bytes, proposals_piece_bytes(node), slow_window) ||
+            !(is_stuck(node) || is_leader_slow(node)));
+}
+
+uint64_t node_queued_bytes_max(const struct node *node) {
+    return node->options.queued_bytes_max;
 }

@@ -273,8 +273,13 @@ uint64_t node_propose(struct node *node, const struct node_proposal *proposal, s
     return call->ticket;
 }
 
-bool node_has_room(const struct node *node, uint64_t bytes, uint64_t coming) {
-    return !node->full && (node->room == 0 || coming + bytes <= node->room);
+bool node_has_room(const struct node *node, uint64_t bytes) {
+    (void)bytes;
+    return !node->full;
+}
+
+uint64_t node_queued_bytes_max(const struct node *node) {
+    return node->queued_bytes_max != 0 ? node->queued_bytes_max : UINT64_C(128) << 20;
 }
 
 uint64_t node_upgrade(struct node *node, struct node_wait wait, node_propose_done done, void *context) {

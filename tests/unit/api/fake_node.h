@@ -77,7 +77,7 @@ struct node {
     bool behind;                      /* The result of node_is_behind. */
     bool forwarded;                   /* Pending commands have left the node, so node_withdraw cannot drop them. */
     bool full;                        /* No command finds room. */
-    uint64_t room;                    /* For so many bytes; 0: for any. */
+    uint64_t queued_bytes_max;        /* 0: the default. */
     bool hold;                        /* Answers nobody until told otherwise. */
     struct problem problem;           /* Unless PROBLEM_NONE: how every call ends. */
     size_t good_lines;                /* With a problem: so many lines of a proposal are done before it. */

@@ -56,6 +56,11 @@ static void ignore_message(struct grpc_call *call, const char *bytes, size_t siz
     calls_seen.messages++;
 }
 
+static void hold_call(struct grpc_call *call, const char *bytes, size_t size) {
+    ck_assert(size > 1 && bytes[0] == '"' && bytes[size - 1] == '"');
+    calls_seen.held[calls_seen.held_count++] = call;
+}
+
 static size_t read_chunk(void *context, char *bytes, size_t capacity) {
     (void)context;
     size_t size = capacity < 1000 ? capacity : 1000;
@@ -96,6 +101,7 @@ static const struct grpc_method methods[] = {
      .drained = on_drained,
      .cancel = on_cancel},
     {.path = "/test.Echo/Silent", .role = TOKENS_READ, .begin = on_begin, .message = ignore_message, .cancel = on_cancel},
+    {.path = "/test.Echo/Write", .role = TOKENS_WRITE, .class = ROUTE_CLASS_PROPOSE, .message = hold_call},
     {.path = "/test.Echo/Big", .role = TOKENS_READ, .begin = on_begin, .message = send_big, .cancel = on_cancel},
     {.path = "/test.Echo/Whole", .role = TOKENS_READ, .begin = on_begin, .message = send_whole, .cancel = on_cancel},
     {.path = "/test.Echo/Fail", .message = fail_call},

@@ -56,6 +56,8 @@ struct calls_seen {
     size_t drained;
     struct grpc_call last; /* Copy of the latest call, taken when it began. */
     struct grpc_call *open;
+    struct grpc_call *held[CALLS_MAX]; /* The calls of /test.Echo/Write that have their message. */
+    size_t held_count;
 };
 extern struct calls_seen calls_seen;
 
@@ -63,6 +65,7 @@ extern struct calls_seen calls_seen;
  *     /test.Echo/One        echoes one message
  *     /test.Echo/Stream     echoes messages until the client half-closes
  *     /test.Echo/Silent     never responds
+ *     /test.Echo/Write      counts as a write, and leaves the response to the test
  *     /test.Echo/Big        sends as many bytes as the number in the request, in chunks
  *     /test.Echo/Whole      like Big, from one buffer
  *     /test.Echo/Fail       fails with code 11, and the request as the text

@@ -2,7 +2,7 @@
 #include "api/http/request.h"
 
 #include "api/http/http.h"
-#include "api/http/lingering.h"
+#include "api/limits/lingering.h"
 #include "tests/support/check_main.h"
 #include "tests/unit/api/harness.h"
 
@@ -732,15 +732,20 @@ START_TEST(other_encodings_are_refused_by_name) {
 }
 END_TEST
 
+static bool is_half_of_memory_used(void *context) {
+    const struct allowance *bodies = context;
+    return bodies->used > bodies->max / 2;
+}
+
 START_TEST(large_bodies_together_are_bounded) {
     struct harness *harness = harness_create();
     harness->options.command_bytes_max = 2 * (size_t)API_SMALL_BODY;
+    harness->options.unread_bytes_max = 2 * (size_t)1024 * 1024;
     harness_start(harness);
-    static char bytes[API_ARRIVING_MAX + 1], command[2 * API_SMALL_BODY + 1];
+    static char bytes[4 * API_SMALL_BODY], command[2 * API_SMALL_BODY + 1];
     memset(bytes, '1', sizeof bytes);
     memset(command, ' ', sizeof command - 2);
     command[0] = '1';
-    harness->api->bodies.max = 3 * (size_t)API_ARRIVING_MAX;
     const char *head = "POST /v1/propose HTTP/1.1\r\nHost: localhost\r\nContent-Type: application/x-ndjson\r\n"
                        "Content-Length: 7000000\r\n\r\n1";
     int first = client_open(harness), idle = client_open(harness);
@@ -748,12 +753,11 @@ START_TEST(large_bodies_together_are_bounded) {
     client_send_text(harness, idle, head);
     harness_turn(harness);
     struct reply reply = post(harness, "/v1/propose", command);
-    ck_assert_uint_eq(reply.status, 200); /* What is only declared keeps nobody out. */
+    ck_assert_uint_eq(reply.status, 200);
+    ck_assert_uint_eq(harness->api->bodies.used, 0); /* What is only declared keeps nobody out. */
     reply_free(&reply);
     client_send(harness, first, bytes, sizeof bytes);
-    for (int i = 0; i < 1000 && harness->api->bodies.used < harness->api->bodies.max; i++) {
-        harness_turn(harness);
-    }
+    harness_until(harness, is_half_of_memory_used, &harness->api->bodies);
     reply = raw(harness, head);
     ck_assert(reply_has(&reply, "Retry-After", "1"));
     check_problem(&reply, 429, "overloaded", "rejected");
@@ -761,7 +765,7 @@ START_TEST(large_bodies_together_are_bounded) {
     ck_assert_uint_eq(reply.status, 200);
     reply_free(&reply);
     close(first);
-    for (int i = 0; i < 100 && harness->api->bodies.used > API_ARRIVING_MAX; i++) {
+    for (int i = 0; i < 100 && harness->api->bodies.used > 0; i++) {
         harness_turn(harness);
     }
     /* The first one's share has come back: as much is read again. */
@@ -778,13 +782,14 @@ END_TEST
 
 START_TEST(a_large_command_that_would_find_no_room_is_refused_before_it_is_sent) {
     struct harness *harness = harness_create();
-    harness->options.command_bytes_max = 2 * (size_t)API_SMALL_BODY;
+    harness->options.command_bytes_max = 2 * (size_t)THROTTLE_MEDIUM_BYTES;
     harness_start(harness);
     harness->node->full = true;
+    harness->api->throttle.large.stalled = true;
     char head[256];
     for (int more = 0; more < 2; more++) {
         snprintf(head, sizeof head, "POST /v1/propose HTTP/1.1\r\nHost: localhost\r\nContent-Length: %d\r\n\r\n",
-                 API_SMALL_BODY + more);
+                 THROTTLE_MEDIUM_BYTES + more);
         int client = client_open(harness);
         client_send_text(harness, client, head);
         for (int i = 0; i < 10; i++) {
@@ -801,50 +806,6 @@ START_TEST(a_large_command_that_would_find_no_room_is_refused_before_it_is_sent)
         }
         close(client);
     }
-    harness_end(harness);
-}
-END_TEST
-
-/* Clients who stop behind the head of a large body: one with a batch, or as many with single commands as there is room for.
- */
-START_TEST(a_slow_batch_keeps_no_command_out_and_a_flood_of_commands_does) {
-    enum { MIB = 1024 * 1024, ROOM = 4 };
-    struct harness *harness = harness_create();
-    harness->options.command_bytes_max = MIB;
-    harness->options.ndjson_bytes_max = 64 * (size_t)MIB;
-    harness_start(harness);
-    harness->node->room = (uint64_t)ROOM * MIB;
-    char *command = calloc(1, API_SMALL_BODY + 2);
-    memset(command, ' ', API_SMALL_BODY + 1);
-    command[0] = '1';
-    int clients[ROOM];
-    for (int i = 0; i < ROOM; i++) {
-        char head[256];
-        snprintf(head, sizeof head, "POST /v1/propose HTTP/1.1\r\nHost: localhost\r\n%sContent-Length: %d\r\n\r\n1",
-                 i == 0 ? "Content-Type: application/x-ndjson\r\n" : "", i == 0 ? ROOM * MIB : MIB);
-        clients[i] = client_open(harness);
-        client_send_text(harness, clients[i], head);
-        ck_assert(client_is_open(harness, clients[i]));
-        struct reply reply = post(harness, "/v1/propose", command);
-        if (i < ROOM - 1) {
-            ck_assert_uint_eq(reply.status, 200);
-            reply_free(&reply);
-        } else {
-            check_problem(&reply, 429, "overloaded", "rejected");
-        }
-    }
-    /* Each gives back what it took. */
-    close(clients[0]);
-    for (int i = 0; i < 10; i++) {
-        harness_turn(harness);
-    }
-    struct reply reply = post(harness, "/v1/propose", command);
-    ck_assert_uint_eq(reply.status, 200);
-    reply_free(&reply);
-    for (int i = 1; i < ROOM; i++) {
-        close(clients[i]);
-    }
-    free(command);
     harness_end(harness);
 }
 END_TEST
@@ -1009,7 +970,6 @@ static void add_tests(TCase *tcase) {
     tcase_add_loop_test(tcase, other_encodings_are_refused_by_name, 0, (int)(sizeof foreign_texts / sizeof *foreign_texts));
     tcase_add_test(tcase, large_bodies_together_are_bounded);
     tcase_add_test(tcase, a_large_command_that_would_find_no_room_is_refused_before_it_is_sent);
-    tcase_add_test(tcase, a_slow_batch_keeps_no_command_out_and_a_flood_of_commands_does);
     tcase_add_test(tcase, heads_of_24_kib_are_answered_by_us);
     tcase_add_test(tcase, what_there_is_no_room_to_answer_is_not_done);
     tcase_add_test(tcase, cookies_take_their_room_too);

@@ -336,7 +336,6 @@ START_TEST(more_than_fits_into_one_request_goes_in_several) {
     struct setting now = begin(12);
     for (size_t i = 0; i < 3; i++) {
         cluster_node(now.cluster, i)->options.queued_bytes_max = UINT64_MAX;
-        cluster_node(now.cluster, i)->proposals->bytes_window = UINT64_MAX;
     }
     /* Given four commands of which two together are just as large as allowed, or one byte larger. */
     size_t size = FORWARDS_BYTES_MAX / 2 + (_i == 0 ? 0 : 1);
@@ -401,18 +400,41 @@ START_TEST(a_command_that_had_to_wait_for_the_others_tells_that_the_leader_is_sl
     now.cluster->fate = answers_take_600_ms;
     struct node *follower = cluster_node(now.cluster, now.follower);
     const struct proposals *proposals = follower->proposals;
-    uint64_t window = 4 * (uint64_t)PROPOSALS_BYTES_MIN;
-    follower->options.queued_bytes_max = follower->proposals->bytes_window = window;
+    uint32_t window = 4 * PROPOSALS_COMMANDS_MIN;
+    follower->proposals->commands_window = follower->options.queued_commands_max = window;
     for (size_t i = 0; i <= FORWARDS_AT_ONCE; i++) {
         struct client *client = cluster_propose(now.cluster, now.follower, PUT("a", "1"));
         cluster_run(now.cluster, 1);
         if (i == FORWARDS_AT_ONCE) {
             cluster_run(now.cluster, 700);
-            ck_assert_uint_eq(proposals->bytes_window, window);
+            ck_assert_uint_eq(proposals->commands_window, window);
             client_await(client);
-            ck_assert_uint_lt(proposals->bytes_window, window);
+            ck_assert_uint_lt(proposals->commands_window, window);
         }
     }
+    cluster_destroy(now.cluster);
+}
+END_TEST
+
+static struct cluster_fate responses_take_5_s(void *context, size_t from, size_t to, enum message_kind kind,
+                                              bool is_answer) {
+    (void)context;
+    (void)from;
+    (void)to;
+    return (struct cluster_fate){.delay_ms = kind == MESSAGE_PROPOSE && is_answer ? 5000 : 0};
+}
+
+START_TEST(large_commands_wait_at_a_follower_while_the_leader_is_slow) {
+    struct setting now = begin(19);
+    struct node *follower = cluster_node(now.cluster, now.follower);
+    follower->options.queued_bytes_max = 8 * (uint64_t)PROPOSALS_BYTES_MIN;
+    now.cluster->fate = responses_take_5_s;
+    cluster_propose_with(now.cluster, now.follower, PUT("a", "1"), 60000, true);
+    follower->proposals->bytes_ahead += PROPOSALS_BYTES_MIN;
+    cluster_run(now.cluster, PROPOSALS_SLOW_MS / 2);
+    ck_assert(node_has_room(follower, 1));
+    cluster_run(now.cluster, PROPOSALS_SLOW_MS);
+    ck_assert(!node_has_room(follower, 1));
     cluster_destroy(now.cluster);
 }
 END_TEST
@@ -476,6 +498,7 @@ static void add_tests(TCase *tcase) {
     tcase_add_loop_test(tcase, more_than_fits_into_one_request_goes_in_several, 0, 2);
     tcase_add_test(tcase, while_the_leader_stalls_only_so_many_are_under_way_and_the_rest_waits);
     tcase_add_test(tcase, a_command_that_had_to_wait_for_the_others_tells_that_the_leader_is_slow);
+    tcase_add_test(tcase, large_commands_wait_at_a_follower_while_the_leader_is_slow);
     tcase_add_test(tcase, what_the_last_leader_does_not_answer_holds_up_nothing_for_the_next);
     tcase_add_test(tcase, a_leader_that_is_full_refuses_forwards);
     tcase_add_test(tcase, a_forward_whose_answer_does_not_come_is_unknown);

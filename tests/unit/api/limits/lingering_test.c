@@ -1,4 +1,4 @@
-#include "api/http/lingering.h"
+#include "api/limits/lingering.h"
 
 #include "tests/support/check_main.h"
 

@@ -1,4 +1,4 @@
-#include "api/http/allowance.h"
+#include "api/limits/allowance.h"
 
 #include <assert.h>
 

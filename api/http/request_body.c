@@ -1,0 +1,140 @@
+#include "api/http/request_body.h"
+
+#include "api/http/answer.h"
+#include "api/http/connections.h"
+#include "api/http/http.h"
+
+#include "server/base/memory.h"
+
+#include <string.h>
+
+enum { UNKNOWN_SIZE = 1024 * 1024 }; /* Assumed size of a large body without Content-Length. */
+
+static const char queue_is_full[] = "too many commands are queued on this node; try again soon";
+static const char memory_is_full[] = "too many large bodies are being received; try again soon";
+
+static size_t smaller_of(uint64_t a, uint64_t b) {
+    return (size_t)(a < b ? a : b);
+}
+
+static bool is_from_peer(const struct request *request) {
+    return request->route->body == ROUTE_PEER || request->route->body == ROUTE_CHUNK;
+}
+
+static bool is_write(const struct request *request) {
+    return request->route->class == ROUTE_CLASS_PROPOSE;
+}
+
+const char *request_body_check_capacity(const struct request *request) {
+    const struct api *api = request->api;
+    size_t size = (size_t)request->head.body_bytes;
+    if (size <= API_SMALL_BODY || is_from_peer(request)) {
+        return NULL;
+    }
+    if (is_write(request) && throttle_rejects(&api->throttle, size, api->now_ms)) {
+        return queue_is_full;
+    }
+    return smaller_of(size, UNKNOWN_SIZE) > api->bodies.max - api->bodies.used ? memory_is_full : NULL;
+}
+
+/* -- The throttle -- */
+
+static void reject_overloaded(struct request *request) {
+    struct problem problem;
+    problem_set(&problem, PROBLEM_OVERLOADED, false, "%s", queue_is_full);
+    request->api->http_metrics.commands[HTTP_METRICS_REJECTED]++;
+    answer_problem(request, &problem);
+}
+
+static void call_handler(struct request *request) {
+    request->route->handle(request);
+    if (request->revoke != NULL) { /* A lock or a campaign may wait for hours. */
+        throttle_leave(&request->api->throttle, &request->throttled);
+    }
+}
+
+static void on_decided(struct throttle_entry *entry) {
+    struct request *request = entry->context;
+    bool rejected = entry->state == THROTTLE_REJECTED;
+    if (!entry->complete && (!rejected || request->connection->transport == NULL)) {
+        http_resume(request); /* libmicrohttpd can reject the request only when it has read more. */
+    } else if (rejected) {
+        reject_overloaded(request);
+    } else {
+        uint32_t *timeout_ms = &request->parameters.wait.timeout_ms;
+        *timeout_ms -= (uint32_t)smaller_of(request->api->now_ms - entry->since_ms, *timeout_ms / 4 * 3);
+        request->stage = REQUEST_WORKING;
+        request->cancel = NULL;
+        call_handler(request);
+        if (request->stage != REQUEST_WAITING) {
+            http_resume(request);
+        }
+    }
+}
+
+static struct throttle_entry *prepare_entry(struct request *request, uint64_t timeout_ms) {
+    request->throttled.on_decided = on_decided;
+    request->throttled.context = request;
+    request->throttled.timeout_ms = timeout_ms;
+    return &request->throttled;
+}
+
+static void leave_throttle(struct request *request) {
+    throttle_leave(&request->api->throttle, &request->throttled);
+}
+
+void request_body_dispatch(struct request *request) {
+    struct api *api = request->api;
+    enum throttle_state state = THROTTLE_NONE;
+    if (is_write(request)) { /* A quarter of the timeout remains for the commit. */
+        struct throttle_entry *entry = prepare_entry(request, request->parameters.wait.timeout_ms / 4 * 3 + 1);
+        state = throttle_complete(&api->throttle, entry, request->body.size, api->now_ms);
+    }
+    if (state == THROTTLE_WAITING) {
+        request->stage = REQUEST_WAITING;
+        request->cancel = leave_throttle;
+        request->due = NULL;
+    } else if (state == THROTTLE_REJECTED) {
+        reject_overloaded(request);
+    } else {
+        call_handler(request);
+    }
+}
+
+/* -- The buffer -- */
+
+/* Returns the capacity for a body of which `needed` bytes have arrived. */
+static size_t choose_capacity(const struct request *request, size_t needed) {
+    size_t declared = (size_t)request->head.body_bytes;
+    if (declared < needed && needed <= API_SMALL_BODY) { /* It needs no budget yet. */
+        return smaller_of(2 * (uint64_t)needed, API_SMALL_BODY);
+    }
+    if (declared >= needed && declared <= (is_from_peer(request) ? API_BODY_STEP : API_SMALL_BODY)) {
+        return declared;
+    }
+    bool waits = request->throttled.state == THROTTLE_WAITING;
+    return throttle_buffer_size(waits, needed, declared >= needed ? declared : request->body.limit);
+}
+
+const char *request_body_append(struct request *request, const char *bytes, size_t size) {
+    struct api *api = request->api;
+    struct request_body *body = &request->body;
+    if (body->size + size > body->capacity) {
+        size_t capacity = choose_capacity(request, body->size + size);
+        if (capacity > API_SMALL_BODY && !is_from_peer(request) && !allowance_grow(&api->bodies, &body->held, capacity)) {
+            return memory_is_full;
+        }
+        body->data = memory_realloc(body->data, capacity);
+        body->capacity = capacity;
+    }
+    memcpy(body->data + body->size, bytes, size);
+    body->size += size;
+    if (!is_write(request)) {
+        return NULL;
+    }
+    const struct parameters *parameters = &request->parameters;
+    struct throttle_entry *entry = prepare_entry(request, parameters->has_timeout ? parameters->wait.timeout_ms : 0);
+    size_t expected = request->head.chunked ? smaller_of(UNKNOWN_SIZE, body->limit) : (size_t)request->head.body_bytes;
+    return throttle_receive(&api->throttle, entry, body->size, expected, api->now_ms) == THROTTLE_REJECTED ? queue_is_full
+                                                                                                           : NULL;
+}
