@@ -100,6 +100,7 @@ struct connections {
     size_t held;
     struct lingering lingering; /* Those that are none any more, but for their clients. */
     bool woken;                 /* Some have more to do since the library ran last: it must run again at once. */
+    bool ending;                /* The server accepts no more requests, not even those that have arrived. */
     uint64_t next_sweep_ms;
     uint64_t next_look_ms; /* For those that are stuck: */
     size_t suspects;       /* at the last look so many may have been, */
