@@ -221,10 +221,13 @@ static void take_sample(struct api *api) {
         .waiting = status->commands_waiting,
         .storage_bytes = api->host.storage_bytes(api->host.context),
         .snapshot_bytes = status->snapshot.length,
-        .latency_ms = {-1, -1},
+        .reads = http_metrics_sum_reads(&api->http_metrics),
+        .state_bytes = status->quota.known ? status->quota.bytes : SAMPLES_UNKNOWN,
+        .keys = status->quota.has_keys ? status->quota.keys : SAMPLES_UNKNOWN,
     };
     free(status);
-    propose_latency_read(&api->propose_latency, api->now_ms, &sample.latency_ms[0], &sample.latency_ms[1]);
+    latency_window_take(&api->http_metrics.recent_writes, sample.latency_ms);
+    latency_window_take(&api->http_metrics.recent_reads, sample.read_ms);
     api->host.disk_latency(api->host.context, &sample.disk_ms[0], &sample.disk_ms[1]);
     samples_add(&api->samples, &sample);
 }

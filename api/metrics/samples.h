@@ -11,6 +11,7 @@ enum {
     SAMPLES_SPANS = 3,  /* The spans are five minutes, an hour and a day. */
     SAMPLES_MS = 1000
 };
+#define SAMPLES_UNKNOWN UINT64_MAX
 
 struct sample {
     uint64_t at_ms;
@@ -18,12 +19,16 @@ struct sample {
     uint64_t waiting; /* Commands proposed on this node that have no response yet. */
     uint64_t storage_bytes;
     uint64_t snapshot_bytes;
-    double latency_ms[2]; /* Proposal latency, p50 and p99; negative: no recent proposals. */
+    uint64_t reads;       /* Successful queries of this node's clients since it started. */
+    uint64_t state_bytes; /* Without the history; SAMPLES_UNKNOWN if the state machine does not report it. */
+    uint64_t keys;        /* SAMPLES_UNKNOWN if the state machine has no keys. */
+    double latency_ms[2]; /* Latency of the writes since the previous sample, p50 and p99; negative if there were none. */
+    double read_ms[2];    /* Latency of the reads since the previous sample, p50 and p99; negative if there were none. */
     double disk_ms[2];    /* Disk write latency, p50 and p99. */
 };
 
-/* A ring of samples. One that covers several seconds has their newest time and commit index, and the maximum of every other
- * figure. */
+/* A ring of samples. One that covers several seconds has their newest time, commit index and number of reads, and the
+ * maximum of every other figure. */
 struct samples_span {
     struct sample kept[SAMPLES_KEPT];
     uint64_t count; /* Samples begun so far; the newest is kept[(count - 1) % SAMPLES_KEPT]. */
@@ -40,5 +45,7 @@ bool samples_are_due(const struct samples *samples, uint64_t now_ms);
 void samples_add(struct samples *samples, const struct sample *sample);
 /* Writes one span as {"age_ms":[],"commit_index":[],...}: an array for each figure, oldest first. */
 void samples_write(const struct samples *samples, unsigned span, uint64_t now_ms, struct json_writer *writer);
+/* Writes the newest sample as {"age_ms":0,"commit_index":0,...}, or null if there is none. */
+void samples_write_newest(const struct samples *samples, uint64_t now_ms, struct json_writer *writer);
 
 #endif

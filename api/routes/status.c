@@ -317,6 +317,8 @@ static void write_members(const struct api *api, const struct node_status *statu
         json_write_member_text(writer, "upgrade_adds", status->upgrade_adds);
     }
     json_write_object_end(writer);
+    json_write_name(writer, "sample");
+    samples_write_newest(&api->samples, api->now_ms, writer);
     write_times(api, writer);
     write_open_urls(api, writer);
     write_token_warnings(api->options.tokens, writer);

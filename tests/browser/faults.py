@@ -77,16 +77,23 @@ class FaultyCluster(ClusterPage):
 
     def test_the_charts_of_a_page_that_is_opened_later_show_what_was_before(self):
         own = next(node_id for node_id in self.cluster.ports if node_id != self.cluster.leader())
+        self.open_page(self.cluster.url(own), place="")
+        self.wait_for_words("#invitation a[href='#/console']", "In slow motion")
         self.browser.go("about:blank")
         looks = lambda: self.cluster.ask(own, "/v1/events")["samples"]["commit_index"]  # noqa: E731
         wait_for(lambda: looks()[-1:] > [0], PATIENCE, "a look before")
         self.cluster.propose(self.cluster.leader(), 200, 10)
+        self.cluster.ask(own, "/v1/query", b'{"op":"count"}')
         told = self.cluster.ask(self.cluster.leader(), "/v1/status")["commit_index"]
         wait_for(lambda: min(looks()[-2:]) >= told, PATIENCE, "two looks at all of it")
-        self.open_page(self.cluster.url(own))
-        highest = ("return Math.min(99, ...(document.querySelector('#chart-rate .line-0')?.getAttribute('d')?.split(/[ML]/).slice(1)"
+        self.open_page(self.cluster.url(own), place="")
+        highest = ("return Math.min(99, ...(document.querySelector(arguments[0])?.getAttribute('d')?.split(/[ML]/).slice(1)"
                    ".map((at) => parseFloat(at.split(' ')[1])) ?? []))")
-        wait_for(lambda: self.browser.run(highest) < 40, PATIENCE, "the commits of before are drawn")
+        for line in ("rate .line-0", "latency .line-0", "latency .line-1", "keys .line-0", "state .line-0"):
+            wait_for(lambda: self.browser.run(highest, f"#glance-{line}") < 92, PATIENCE, f"{line} above its axis")  # noqa: B023
+        self.assertEqual("50", self.browser.text("#glance-keys b"))
+        self.wait_for_words("#glance-state .quota", "quota")
+        self.assertFalse(self.browser.run("return document.getElementById('invitation').checkVisibility()"))
 
     def test_a_follower_that_pauses_lags_and_is_repaired_when_it_goes_on(self):
         paused = self.followers[1]

@@ -39,14 +39,22 @@ START_TEST(one_is_taken_each_second) {
     harness->node->status.snapshot.length = 812;
     run(harness, SAMPLES_MS - 1);
     ck_assert_uint_eq(harness->api->samples.spans[0].count, 1);
-    propose_latency_add(&harness->api->propose_latency, harness->now_ms, 1500);
+    harness->node->status.quota = (struct node_quota_status){.known = true, .bytes = 900, .has_keys = true, .keys = 4};
+    http_metrics_count_write(&harness->api->http_metrics, 1504);
+    http_metrics_count_read(&harness->api->http_metrics, NODE_STALE, 20);
+    http_metrics_count_read(&harness->api->http_metrics, NODE_LINEARIZABLE, 200);
     run(harness, 1);
     ck_assert_uint_eq(harness->api->samples.spans[0].count, 2);
     run(harness, 30);
     check_has(harness, "\"age_ms\":[1030,30],");
     check_has(harness, ",50],\"waiting\":[0,7],\"storage_bytes\":[102400,102400],\"snapshot_bytes\":[");
-    check_has(harness, ",812],\"latency_p50_ms\":[null,1.500],\"latency_p99_ms\":[null,1.500],"
+    check_has(harness, ",812],\"reads\":[0,2],\"state_bytes\":[null,900],\"keys\":[null,4],"
+                       "\"latency_p50_ms\":[null,1.504],\"latency_p99_ms\":[null,1.504],"
+                       "\"read_latency_p50_ms\":[null,0.020],\"read_latency_p99_ms\":[null,0.204],"
                        "\"disk_write_p50_ms\":[0.250,0.250],\"disk_write_p99_ms\":[2.125,2.125]}");
+    run(harness, SAMPLES_MS);
+    check_has(harness, "\"reads\":[0,2,2],");
+    check_has(harness, "\"latency_p99_ms\":[null,1.504,null],\"read_latency_p50_ms\":[null,0.020,null],");
     harness_end(harness);
 }
 END_TEST
@@ -111,9 +119,34 @@ START_TEST(while_the_node_was_away_there_is_none_of_any_span) {
 }
 END_TEST
 
+START_TEST(percentiles_are_close_at_every_magnitude) {
+    struct latency_window window = {0};
+    for (uint64_t taken_us = 0; taken_us <= UINT32_MAX; taken_us += 1 + (taken_us / 50)) {
+        double ms[2];
+        latency_window_add(&window, taken_us);
+        latency_window_take(&window, ms);
+        ck_assert_double_eq_tol(ms[1] * 1000, (double)taken_us, 0.001 + ((double)taken_us / 32));
+    }
+}
+END_TEST
+
+START_TEST(a_stall_shows_although_many_fast_requests_follow) {
+    struct latency_window window = {0};
+    double ms[2];
+    for (unsigned i = 0; i < 5000; i++) {
+        latency_window_add(&window, i < 64 ? UINT64_MAX : 10);
+    }
+    latency_window_take(&window, ms);
+    ck_assert_double_eq(ms[0], 0.01);
+    ck_assert_double_gt(ms[1], 4e6);
+}
+END_TEST
+
 static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, one_is_taken_each_second);
     tcase_add_test(tcase, a_late_one_does_not_shift_the_next_and_none_are_made_up);
+    tcase_add_test(tcase, percentiles_are_close_at_every_magnitude);
+    tcase_add_test(tcase, a_stall_shows_although_many_fast_requests_follow);
     tcase_add_test(tcase, only_the_newest_are_kept);
     tcase_add_test(tcase, an_hour_and_a_day_are_kept_in_longer_steps_with_the_largest_of_each);
     tcase_add_test(tcase, while_the_node_was_away_there_is_none_of_any_span);

@@ -8,11 +8,13 @@
 
 #define SELF "{\"id\":1,\"url\":\"http://node1.test:8001\",\"client_url\":\"http://client1.test:8001\","
 
-/* Takes the clocks out of a status, which are never the same twice; they must be there. */
+/* Takes the sample and the clocks out of a status, which are never the same twice; they must be there. */
 static void cut_clocks(struct reply *reply) {
-    char *begin = strstr(reply->body, "\"clock\":{\"elapsed_us\":");
+    char *begin = strstr(reply->body, "\"sample\":{\"age_ms\":");
     ck_assert_ptr_nonnull(begin);
-    char *end = strchr(begin, '}');
+    char *clock = strstr(begin, "\"disk_write_p99_ms\":2.125},\"clock\":{\"elapsed_us\":");
+    ck_assert_ptr_nonnull(clock);
+    char *end = strchr(strchr(clock, '{'), '}');
     ck_assert_ptr_nonnull(strstr(begin, ",\"wall_ms\":"));
     memmove(begin, end + 2, strlen(end + 2) + 1);
     reply->size = strlen(reply->body);
