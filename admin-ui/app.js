@@ -44,7 +44,7 @@ class Page {
         this.led = { id: 0, atMs: 0 }; // The newest leader that had a majority.
         this.aheadMs = Date.now() - performance.now();
         this.data = new DataPanel();
-        this.boxes = [...["propose", "query"].map((kind) => new RequestBox(element(kind), kind)), this.data];
+        this.boxes = ["propose", "query"].map((kind) => new RequestBox(element(kind), kind));
         this.operate = new OperateBox(element("operate"));
         this.entry = new EntryBox();
         new SlowMotion();
@@ -74,7 +74,7 @@ class Page {
 
     goTo({ place, rest }) {
         if (place === "overview") this.doctor.reveal(rest);
-        if (place === "data") this.data.choose(rest);
+        if (place === "data") this.data.choose();
     }
 
     onVisibility() {
@@ -234,6 +234,7 @@ class Page {
         say("seen-from", selfId > 0 ? `node ${selfId}` : "–");
         this.operate.see(cluster);
         this.data.update(cluster.leader > 0, own?.first_index, this.time.lostMs(selfId));
+        if (own?.machine) this.data.useMachine(own.machine);
         if (own?.machine) for (const box of this.boxes) box.useMachine(own.machine);
         this.failover.update(cluster.leader, cluster.term);
         yield;

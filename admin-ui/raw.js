@@ -60,11 +60,6 @@ export function readable(json) {
     return reveal(json.replace(literal, (one) => (one.includes("\\u") ? JSON.stringify(JSON.parse(one)) : one)));
 }
 
-// Removes whitespace between tokens.
-export function squeeze(json) {
-    return json.replace(/("[^"\\]*(?:\\.[^"\\]*)*")|\s+/g, "$1");
-}
-
 // Returns the text, or a JSON string if it would be ambiguous.
 export function textWords(text) {
     const json = reveal(JSON.stringify(text));

@@ -2,7 +2,9 @@
 
 import { offerFile } from "../download.js";
 import { setText } from "../dom.js";
+import { number } from "../format.js";
 import { items, members } from "../raw.js";
+import { runQuery } from "./client.js";
 
 const pageKeys = 1000;
 
@@ -10,7 +12,7 @@ const pageKeys = 1000;
 const oneLine = (json) => json.replace(/[\r\n]/g, " ");
 
 // An expiring key keeps its remaining TTL.
-async function* readMap({ prefix, contains }, runQuery) {
+async function* readMap({ prefix, contains }) {
     for (let after, more = "true"; more === "true"; ) {
         const result = members(await runQuery(JSON.stringify({ op: "list", prefix, after, folders: "", ...(contains && { contains }), limit: pageKeys, meta: true })));
         const entries = items(result.entries).map(members);
@@ -22,10 +24,10 @@ async function* readMap({ prefix, contains }, runQuery) {
 }
 
 // Each lease precedes its first key.
-async function* readEtcd({ prefix, contains }, runQuery, toBase64) {
+async function* readEtcd({ prefix, contains }, store) {
     const leases = new Set();
     for (let after, more = true; more; ) {
-        const result = JSON.parse(await runQuery(JSON.stringify({ browse: { prefix, after, contains: toBase64(contains), limit: pageKeys } })));
+        const result = JSON.parse(await runQuery(JSON.stringify({ browse: { prefix: btoa(prefix), after, contains: btoa(store.toId(contains)), limit: pageKeys } })));
         const lines = [];
         for (const { key, value = "", lease } of result.entries) {
             if (lease && !leases.has(lease)) {
@@ -42,26 +44,26 @@ async function* readEtcd({ prefix, contains }, runQuery, toBase64) {
 
 export class KeyExport {
     // getFilter() returns {prefix, contains}.
-    constructor(button, dialect, runQuery, getFilter) {
+    constructor(button, store, getFilter) {
         this.button = button;
         button.addEventListener("click", () => {
             if (this.isRunning) this.isRunning = false;
-            else this.run(dialect, runQuery, getFilter());
+            else this.run(store, getFilter());
         });
     }
 
-    async run(dialect, runQuery, filter) {
+    async run(store, filter) {
         this.isRunning = true;
         const chunks = [];
         let words = "Export";
         let count = 0;
         try {
             setText(this.button, "Stop");
-            for await (const lines of dialect.isJson ? readMap(filter, runQuery) : readEtcd(filter, runQuery, dialect.toId)) {
+            for await (const lines of store.isEtcd ? readEtcd(filter, store) : readMap(filter)) {
                 if (!this.isRunning) return;
                 chunks.push(new Blob(lines));
                 count += lines.length;
-                setText(this.button, `Stop, ${count.toLocaleString("en")} so far`);
+                setText(this.button, `Stop, ${number(count)} so far`);
             }
             offerFile(new Blob(chunks, { type: "application/x-ndjson" }), "raftd-keys.ndjson");
         } catch {

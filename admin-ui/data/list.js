@@ -3,6 +3,7 @@
 import { make, setPlain } from "../dom.js";
 
 const margin = "400px 0px";
+const pageRows = 10;
 
 function makeRow(columns, id) {
     const cells = columns.map(({ name, label }, at) => make("span", { role: at === 0 ? "rowheader" : "cell", class: `cell-${name}`, "data-label": label }));
@@ -10,8 +11,10 @@ function makeRow(columns, id) {
 }
 
 export class KeyList {
-    // columns: [{name, label, fill(cell, entry)}]. changed() is called when the queries change.
-    constructor(frame, columns, changed) {
+    // columns: [{name, label, fill(cell, entry)}]. changed() is called when the queries change, and onMove(entry) when an arrow key
+    // has moved the focus.
+    constructor(frame, columns, changed, onMove) {
+        this.onMove = onMove;
         this.frame = frame;
         this.columns = columns;
         this.changed = changed;
@@ -19,18 +22,27 @@ export class KeyList {
         this.table = make("div", { role: "table", "aria-label": "Keys" });
         const heads = columns.map(({ name, label }) => make("span", { role: "columnheader", class: `cell-${name}` }, label));
         this.table.append(make("div", { role: "rowgroup", class: "head" }, make("div", { role: "row" }, ...heads)));
-        frame.append(this.table);
+        this.empty = make("div");
+        frame.append(this.table, this.empty);
+        frame.addEventListener("keydown", (event) => this.onKey(event));
         this.sight = new IntersectionObserver((changes) => this.onIntersect(changes), { root: frame, rootMargin: margin });
     }
 
-    // makeQuery(after) returns the query for the keys after that one; null means from the start.
-    show(makeQuery, emptyWords) {
+    // makeQuery(after) returns the query for the keys after that one; undefined means from the start.
+    show(makeQuery, makeEmpty) {
+        if (this.frame.contains(document.activeElement)) this.frame.focus({ preventScroll: true });
         this.makeQuery = makeQuery;
-        this.emptyWords = emptyWords;
+        this.makeEmpty = makeEmpty;
         this.drop(0);
-        this.add(null);
+        this.add(undefined);
+        this.showEmpty(false);
         this.frame.scrollTop = 0;
         this.changed();
+    }
+
+    showEmpty(isEmpty) {
+        if (isEmpty !== this.table.firstChild.hidden) this.empty.replaceChildren(...(isEmpty ? [this.makeEmpty()] : []));
+        this.table.firstChild.hidden = isEmpty;
     }
 
     add(after) {
@@ -65,6 +77,10 @@ export class KeyList {
         return this.chunks.filter(({ isSeen, entries }, at) => isSeen && (entries?.length !== 0 || at === this.chunks.length - 1)).map(({ query }) => query);
     }
 
+    get isComplete() {
+        return this.chunks.every(({ entries }) => entries);
+    }
+
     get entries() {
         return this.chunks.flatMap(({ entries }) => entries ?? []);
     }
@@ -79,6 +95,7 @@ export class KeyList {
         if (!more) this.drop(at + 1);
         else if (!next) this.add(after);
         else if (next.after !== after) Object.assign(next, { after, query: this.makeQuery(after) });
+        this.showEmpty(this.chunks.every(({ entries }) => entries?.length === 0));
         this.changed();
     }
 
@@ -88,15 +105,15 @@ export class KeyList {
         const old = new Map([...chunk.node.children].map((row) => [row.dataset.key, row]));
         const rows = chunk.entries.map((entry) => {
             const row = old.get(entry.id) ?? makeRow(this.columns, entry.id);
+            row.entry = entry;
             row.classList.toggle("folder", entry.isFolder);
             for (const [at, { fill }] of this.columns.entries()) fill(row.children[at], entry);
             return row;
         });
-        if (rows.length === 0 && this.chunks.length === 1) rows.push(make("div", { role: "row" }, make("span", { role: "cell" }, this.emptyWords)));
         if (rows.length === chunk.node.children.length && rows.every((row, at) => row === chunk.node.children[at])) return;
         const focused = document.activeElement;
         chunk.node.replaceChildren(...rows);
-        if (focused !== document.activeElement) focused.focus({ preventScroll: true }); // Its row moved.
+        if (focused !== document.activeElement) (focused.isConnected ? focused : this.frame).focus({ preventScroll: true }); // Its row moved.
     }
 
     fold({ node }) {
@@ -105,17 +122,47 @@ export class KeyList {
         node.replaceChildren();
     }
 
+    get rows() {
+        return [...this.table.querySelectorAll("[data-key]")];
+    }
+
+    // Returns the entries whose rows are within the frame.
+    get visibleEntries() {
+        const { top, bottom } = this.frame.getBoundingClientRect();
+        const isVisible = (box) => box.bottom > top && box.top < bottom;
+        return this.rows.filter((row) => isVisible(row.getBoundingClientRect())).map(({ entry }) => entry);
+    }
+
+    onKey(event) {
+        const step = { ArrowDown: 1, ArrowUp: -1, PageDown: pageRows, PageUp: -pageRows, Home: -Infinity, End: Infinity }[event.key];
+        if (step === undefined || event.altKey || event.ctrlKey || event.metaKey) return;
+        event.preventDefault();
+        this.moveFocus(step);
+    }
+
+    // Moves the focus by `step` rows, from the focused row or else from the chosen one.
+    moveFocus(step) {
+        const { rows } = this;
+        const focused = rows.findIndex((row) => row.contains(document.activeElement));
+        const from = focused >= 0 ? focused : rows.findIndex((row) => row.classList.contains("chosen"));
+        const row = rows[Math.max(0, Math.min(rows.length - 1, from + step))];
+        if (!row) return;
+        row.firstChild.firstChild.focus({ preventScroll: true });
+        row.scrollIntoView({ block: "nearest" });
+        this.onMove(row.entry);
+    }
+
     // Updates the remaining times.
     tick() {
         for (const chunk of this.chunks) if (chunk.isSeen) this.fill(chunk);
     }
 }
 
-// Fills in a link, or a button if there is no address.
+// Fills in a link, or a button if there is no address. The list is one tab stop; arrow keys reach its rows.
 export function fillLink(cell, words, address, act) {
     const before = cell.firstChild;
     if (!before || before.getAttribute("href") !== address) {
-        const made = address ? make("a", { href: address }) : make("button", { type: "button" });
+        const made = address ? make("a", { href: address, tabindex: "-1" }) : make("button", { type: "button", tabindex: "-1" });
         if (!address) made.addEventListener("click", act);
         cell.replaceChildren(made);
     }

@@ -1,15 +1,17 @@
 // Shows the state machine's data live. Polls the queries of the current view, only while it is visible.
 
 import { problemWords } from "../answer.js";
-import { element, say, setAttribute } from "../dom.js";
+import { element, say, setAttribute, setPlain } from "../dom.js";
 import { roundDuration } from "../format.js";
-import { makeButton } from "../parts.js";
+import { makeButton, makeEmpty } from "../parts.js";
+import { may, principal } from "../principal.js";
 import { members } from "../raw.js";
-import { authorization } from "../token.js";
-import { dialects } from "./dialects.js";
+import { allowStaleReads, readPath } from "./client.js";
 import { KeysView } from "./keys.js";
 import { Poll } from "./poll.js";
 import { PromptView } from "./prompt.js";
+import { TablesView } from "./sql.js";
+import { stores } from "./store.js";
 
 const tickMs = 1000;
 
@@ -23,39 +25,55 @@ export class DataPanel {
         };
         new IntersectionObserver(onIntersect).observe(element("data-view"));
         document.addEventListener("visibilitychange", () => this.follow());
+        document.addEventListener("principal", () => this.onPrincipal());
         setInterval(() => this.polls.size > 0 && this.view.tick?.(), tickMs);
     }
 
     useMachine(machine) {
         if (machine === this.machine) return;
         this.machine = machine;
-        const follow = () => this.follow();
-        const views = {};
-        if (dialects.has(machine)) views.Keys = new KeysView(dialects.get(machine), follow, (query) => this.runQuery(query));
-        if (machine.startsWith("sqlite")) views.SQL = new PromptView(machine, follow, true);
-        views["Any query"] = new PromptView(machine, follow, false);
-        const buttons = Object.keys(views).map((name) => makeButton(name, (event) => this.show(views[name], event.target)));
-        element("data-views").replaceChildren(...buttons);
-        buttons[0].click();
-        if (this.chosen) this.view.choose?.(this.chosen);
+        this.views = null;
+        this.onPrincipal();
     }
 
-    // Opens the key or folder from the URL.
-    choose(path) {
-        this.chosen = path;
-        this.view?.choose?.(path);
+    // Shows the views that the token may use. A new token may have other permissions.
+    onPrincipal() {
+        if (!this.machine) return;
+        if (!principal()) return this.restart();
+        this.views ??= this.makeViews();
+        const names = Object.keys(this.views).filter((name) => may("all") || name === "Keys");
+        const buttons = names.map((name) => makeButton(name, (event) => this.show(this.views[name], event.target)));
+        element("data-views").replaceChildren(...buttons);
+        element("data-views").hidden = buttons.length < 2;
+        this.views.Keys?.onPrincipal();
+        if (buttons.length > 0) buttons[0].click();
+        else this.show({ node: makeEmpty("This token cannot read the data", `It is limited to prefixes, and the state machine ${this.machine} has no keys to browse.`) });
+        this.view.choose?.();
+    }
+
+    makeViews() {
+        const { machine } = this;
+        const panel = { follow: () => this.follow(), restart: () => this.restart() };
+        const isSql = machine.startsWith("sqlite");
+        return {
+            ...(stores.has(machine) && { Keys: new KeysView(stores.get(machine), panel) }),
+            ...(isSql && { Tables: new TablesView(panel) }),
+            "Live query": new PromptView(machine, panel, isSql),
+        };
+    }
+
+    // Opens the key, folder or table of the URL.
+    choose() {
+        if (!principal()) return;
+        if (!this.view?.choose && location.hash.length > "#/data/".length) element("data-views").firstChild?.click();
+        this.view?.choose?.();
     }
 
     show(view, button) {
         this.view = view;
-        for (const one of button.parentNode.children) setAttribute(one, "aria-pressed", String(one === button));
+        for (const one of element("data-views").children) setAttribute(one, "aria-pressed", String(one === button));
         element("data-view").replaceChildren(view.node);
-        this.restart();
-    }
-
-    // A new token may have other permissions.
-    updateCurl() {
-        this.view?.box?.updateCurl();
+        say("data-words", "");
         this.restart();
     }
 
@@ -65,6 +83,7 @@ export class DataPanel {
         this.firstIndex = firstIndex;
         if (hasLeader === (this.lostMs === null)) return this.showAge();
         this.lostMs = hasLeader ? null : performance.now();
+        allowStaleReads(!hasLeader);
         this.restart();
     }
 
@@ -74,18 +93,6 @@ export class DataPanel {
         say("data-words", `This node has had no leader for ${roundDuration(ago)}. These are its own data: newer writes may be missing.`);
     }
 
-    get path() {
-        return `v1/query?consistency=${this.lostMs === null ? "linearizable" : "stale"}`;
-    }
-
-    // Runs one query and returns its result.
-    async runQuery(query) {
-        const response = await fetch(this.path, { method: "POST", body: query, headers: authorization(), cache: "no-store" });
-        const text = await response.text();
-        if (!response.ok) throw new Error(problemWords(text, false));
-        return members(text).result;
-    }
-
     restart() {
         for (const poll of this.polls.values()) poll.close();
         this.polls.clear();
@@ -93,7 +100,7 @@ export class DataPanel {
     }
 
     follow() {
-        const queries = new Set(this.isSeen && !document.hidden ? this.view?.queries : []);
+        const queries = new Set(this.isSeen && !document.hidden && principal() ? this.view?.queries : []);
         for (const [query, poll] of this.polls) {
             if (queries.has(query)) continue;
             poll.close();
@@ -103,19 +110,18 @@ export class DataPanel {
             if (this.polls.has(query)) continue;
             const poll = new Poll((text) => this.take(text, query), (text) => this.onError(text, query));
             this.polls.set(query, poll);
-            poll.open(`${this.path}&q=${encodeURIComponent(query)}`);
+            poll.open(`${readPath("v1/query")}&q=${encodeURIComponent(query)}`);
         }
     }
 
     take(text, query) {
-        this.answered = query;
         this.view.firstIndex = this.firstIndex;
-        say("data-words", this.view.take(members(text).result, query) ?? "");
+        const words = this.view.take(members(text).result, query);
+        if (words !== undefined) say("data-words", words);
         this.showAge();
     }
 
     onError(text, query) {
-        say("data-words", problemWords(text, false));
-        if (this.answered !== query) this.view.clear?.();
+        setPlain(element("data-words"), problemWords(text, false));
     }
 }

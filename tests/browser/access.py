@@ -115,7 +115,7 @@ class TokenCluster(PageCase):
             self.assertEqual("200", told.stdout, line)
         self.browser.take_log("browser")
 
-    def test_who_may_only_read_sees_the_data_and_is_told_that_a_change_needs_more(self):
+    def test_who_may_only_read_sees_the_data_and_is_offered_no_change(self):
         self.assertFalse(self.browser.run("return document.getElementById('data').checkVisibility()"))
         self.enter(TOKENS["write"])
         self.wait_for_state("findings")
@@ -126,13 +126,9 @@ class TokenCluster(PageCase):
         self.browser.run("document.getElementById('data').scrollIntoView()")
         wait_for(lambda: self.browser.run("return document.querySelector('#data .piece a') !== null"), PATIENCE, "the key")
         self.browser.click("#data .piece a")
-        wait_for(lambda: self.browser.text("#data .editor .hint") != "", PATIENCE, "its value")
-        self.browser.type_into("#data textarea", "2")
-        self.assertIn('-H "Authorization: Bearer $TOKEN"', self.browser.text("#data .curl code"))
-        self.browser.click("#data .primary")
-        wait_for(lambda: self.browser.text("#data .outcome").startswith("403 · "), PATIENCE, "the refusal")
-        self.assertIn("this request needs write. It was not applied. Enter a token with this permission", self.browser.text("#data .problem"))
-        self.assertTrue(self.browser.run("return document.querySelector('#data .another').checkVisibility()"))
+        self.wait_for_words("#data .editor .pairs", "read only")
+        offered = "return [...document.querySelectorAll('#data .keys button')].filter((one) => one.checkVisibility()).map((one) => one.textContent)"
+        self.assertEqual(["Export", "✕"], self.browser.run(offered))
         self.browser.take_log("browser")
 
     def test_a_reload_forgets_the_token_and_so_does_the_button(self):

@@ -1,41 +1,61 @@
-"""Tests of the Data panel, which displays and edits the contents of a node's state machine."""
+"""Tests of the Data tab, which displays and edits the contents of a node's state machine."""
 
 import base64
 import json
 import pathlib
-import shlex
 import subprocess
 import tempfile
-import time
 import urllib.parse
 import urllib.request
 
 from accessible import find_axe, violations
 from cluster import Cluster
 from page_case import PageCase
-from webdriver import ELEMENT, PATIENCE, BrowserError, wait_for
+from webdriver import ELEMENT, PATIENCE, wait_for
 
 UNSAFE_TEXTS = ['<script>window.harmed = 1</script>', '<img src=x onerror="window.harmed = 1">', 'a"b\'c\\', "two\nlines", "\u202ereversed\u202c",
                 "\0", " ends with a space ", "\ud800", "עברית", "__proto__", "constructor"]
 
-# Sets feature level 0, as after an upgrade, until the next render. Then clicks Delete and returns the warning's display style and text.
-CLICK_DELETE_AT_LEVEL_0 = """
-document.body.dataset.level = "0";
-[...document.querySelectorAll("#data button")].find((one) => one.textContent === "Delete").click();
-const shown = document.querySelector("#data .result");
-return [getComputedStyle(shown).display, shown.textContent];
+LEFT, UP, RIGHT, DOWN = "\ue012", "\ue013", "\ue014", "\ue015"
+
+# Replaces the first argument in the editor's text with the second, or all of the text if the first is null.
+EDIT_TEXT = """
+const area = document.querySelector("#data textarea");
+area.value = arguments[0] === null ? arguments[1] : area.value.replace(arguments[0], arguments[1]);
+area.dispatchEvent(new Event("input", { bubbles: true }));
 """
 
-# Delays the response to the page's next read of a key until the test calls `release()`.
-HOLD_NEXT_READ = """
+# Clicks the visible button with that text, in the dialog if one is open. Returns false while there is none, or a request runs.
+PRESS_BUTTON = """
+const buttons = (document.querySelector("dialog[open]") ?? document.getElementById("data")).querySelectorAll("button, summary");
+const button = [...buttons].find((one) => one.checkVisibility() && one.textContent.startsWith(arguments[0]));
+if (!button || document.querySelector("#data [aria-busy], dialog[aria-busy]")) return false;
+button.click();
+return true;
+"""
+
+# Sends the page's next write, but drops its response.
+LOSE_NEXT_RESPONSE = """
 const real = fetch;
 window.fetch = async (path, how) => {
-    if (!path.startsWith("v1/query") || how.method !== "POST") return real(path, how);
+    const response = await real(path, how);
+    if (!how.headers["Idempotency-Key"]) return response;
     window.fetch = real;
-    const text = await (await real(path, how)).text();
-    return new Promise((done) => { window.release = () => done({ ok: true, text: async () => text }); });
+    throw new TypeError();
 };
 """
+
+
+def encode_field(number, content):
+    """Returns a length-delimited field of protobuf, of up to 16,383 bytes."""
+    size = len(content)
+    return bytes([number << 3 | 2, *([size] if size < 128 else [size & 127 | 128, size >> 7])]) + content
+
+
+def encode_object(kind, name, rest):
+    """Returns an object in the namespace `shop`, as kube-apiserver stores it."""
+    metadata = encode_field(1, name) + encode_field(3, b"shop") + b"\x38\x01"
+    return b"k8s\0" + encode_field(1, encode_field(1, b"v1") + encode_field(2, kind)) + encode_field(2, encode_field(1, metadata) + rest)
 
 
 class DataCase(PageCase):
@@ -43,11 +63,12 @@ class DataCase(PageCase):
 
     machine = "hashmap"
     flags = ()
+    token = None
 
     def setUp(self):
         if self.raftd is None:
             self.skipTest("needs --raftd to start nodes of its own")
-        self.cluster = Cluster(self.raftd, 1, "--machine", self.machine_argument(), *self.flags).__enter__()
+        self.cluster = Cluster(self.raftd, 1, "--machine", self.machine_argument(), *self.flags, token=self.token).__enter__()
         self.addCleanup(self.cluster.__exit__)
         self.url = self.cluster.url(1)
 
@@ -67,15 +88,22 @@ class DataCase(PageCase):
     def query(self, query):
         return self.post("/v1/query", query)
 
-    def open_data(self, **view):
-        self.open_page(self.url, **view)
-        if self.browser.run("return document.querySelector('#data .fold') !== null"):
-            self.browser.click("#data .fold")
-        self.browser.run("document.getElementById('data').scrollIntoView()")
+    def read(self, key):
+        with urllib.request.urlopen(f"{self.url}/v1/kv/{urllib.parse.quote(key, safe='')}", timeout=PATIENCE) as response:
+            return response.read()
+
+    def open_data(self, path="", **view):
+        self.open_page(self.url, place="#/data" + path, **view)
+
+    def go_to(self, path):
+        self.browser.run("location.hash = arguments[0]", "#/data/" + path)
+
+    def address(self):
+        return self.browser.run("return location.hash")
 
     def cells(self):
         """Returns the table's rows, each as a list of cell texts."""
-        return self.browser.run("return [...document.querySelectorAll('#data .rows [data-key]')]"
+        return self.browser.run("return [...document.querySelectorAll('#data .rows :is([data-key], tbody tr)')]"
                                 ".map((row) => [...row.children].map((cell) => cell.textContent))")
 
     def names(self):
@@ -91,277 +119,222 @@ class DataCase(PageCase):
             return name in self.names()
         wait_for(scroll_and_find, PATIENCE, name)
 
-    def choose_option(self, name, value):
-        self.browser.run("const one = document.querySelector(`#data [name=${arguments[0]}]`);"
-                         "one.value = arguments[1]; one.dispatchEvent(new Event('change'))", name, value)
+    def set_field(self, name, value):
+        self.browser.run("const one = document.querySelector(`[name=${arguments[0]}]`);"
+                         "one.value = arguments[1]; for (const kind of ['input', 'change']) one.dispatchEvent(new Event(kind, { bubbles: true }))",
+                         name, value)
 
     def editor_title(self):
-        return self.browser.text("#data .editor h3")
+        return self.browser.run("const title = document.querySelector('#data .editor h3'); return title.checkVisibility() && title.textContent")
+
+    def editor_text(self):
+        return self.browser.run("return document.querySelector('#data textarea').value")
 
     def click_link(self, name):
         """Clicks a link in the key list or the breadcrumbs. Uses a real click: when its history is full, Chromium drops
         entries that were added without user input."""
-        link = self.browser.run("return [...document.querySelectorAll('#data .keys a')].find((one) => one.textContent === arguments[0])", name)
+        link = self.browser.run("return [...document.querySelectorAll('#data a')].find((one) => one.textContent === arguments[0])", name)
         self.browser.call("POST", f"/element/{link[ELEMENT]}/click", {})
 
     def wait_for_cells(self, expected):
-        try:
-            wait_for(lambda: [row[:len(expected[0])] for row in self.cells()] == expected, PATIENCE, "the rows")
-        except BrowserError:
-            self.assertEqual(expected, self.cells())
+        self.wait_until_equal(expected, lambda: [row[:len(expected[0])] for row in self.cells()])
 
     def wait_until_idle(self):
-        """Waits until no command or read of a key is in progress."""
-        wait_for(lambda: self.browser.run("return !document.querySelector('#data :is(.busy, [aria-busy])')"), PATIENCE, "the answer")
+        """Waits until no dialog is open, and no key is being read."""
+        wait_for(lambda: self.browser.run("return !document.querySelector('#data [aria-busy], dialog.review')"), PATIENCE, "the response")
 
     def choose_key(self, i):
         """Clicks the key in the given row, and waits until the editor has loaded it."""
+        row = "const row = document.querySelectorAll('#data [data-key]')[arguments[0]];"
         self.wait_until_idle()
-        self.browser.run("document.querySelector('#data .editor .hint').textContent = 'asked'")
-        self.browser.run("document.querySelectorAll('#data .piece .cell-key > *')[arguments[0]].click()", i)
-        wait_for(lambda: self.browser.text("#data .editor .hint") != "asked", PATIENCE, "the key")
-
-    def fill_in(self, label, text):
-        """Sets the text of the field with that label and fires one input event, like a paste."""
+        wait_for(lambda: self.browser.run(row + "row.click(); return row.matches('.chosen')", i), PATIENCE, "the key")
         self.wait_until_idle()
-        self.browser.run(
-            "const label = [...document.querySelectorAll('#data label')]"
-            ".find((one) => one.checkVisibility() && one.textContent.startsWith(arguments[0]));"
-            "label.control.value = arguments[1]; label.control.dispatchEvent(new Event('input', { bubbles: true }))", label, text)
 
-    def press_button(self, text):
+    def open_key(self, path):
+        self.go_to(path)
+        self.wait_until_equal(path, self.editor_title)
         self.wait_until_idle()
-        self.browser.run("[...document.querySelectorAll('#data button')]"
-                         ".find((one) => one.checkVisibility() && one.textContent === arguments[0]).click()", text)
 
-    def outcome(self):
-        return self.browser.text("#data .outcome")
+    def edit_text(self, new, old=None):
+        self.browser.run(EDIT_TEXT, old, new)
 
-    def wait_for_outcome(self, text):
-        wait_for(lambda: text in self.outcome(), PATIENCE, lambda: f"{text}, not {self.outcome()}")
+    def press(self, *texts):
+        for text in texts:
+            wait_for(lambda: self.browser.run(PRESS_BUTTON, text), PATIENCE, f"the button {text}")  # noqa: B023
+
+    def confirm(self, *texts):
+        """Presses the buttons, the last of which closes a dialog."""
+        self.press(*texts)
         self.wait_until_idle()
+
+    def changed_lines(self, parent="dialog[open]"):
+        return self.browser.run("return [...document.querySelectorAll(`${arguments[0]} :is(del, ins)`)]"
+                                ".map((one) => (one.localName === 'del' ? '-' : '+') + one.textContent)", parent)
+
+    def is_in_page(self, text):
+        return text in self.browser.run("return document.body.textContent") + self.editor_text()
 
     def export(self, count):
         """Clicks Export and returns the lines of the exported file. Asserts that there are `count` of them."""
-        self.open_data(place="#/data")
-        wait_for(self.cells, PATIENCE, "the keys")
         self.browser.run("URL.createObjectURL = (file) => { window.file = file; return '#/data' }")
-        self.press_button("Export")
+        self.press("Export")
         wait_for(lambda: self.browser.run("return window.file !== undefined"), 60, "the file")
         lines = self.browser.run_async("window.file.text().then(arguments[0])").splitlines(keepends=True)
         self.assertEqual(count, len(lines))
         return lines
 
-    def import_into(self, cluster, lines):
-        with tempfile.NamedTemporaryFile("w", suffix=".ndjson", encoding="utf-8") as file:
-            file.writelines(lines)
-            file.flush()
-            raftctl = pathlib.Path(self.raftd).resolve().parent / "raftctl"
-            subprocess.run([raftctl, "--endpoints", cluster.url(1), "propose", "--file", file.name], check=True, stdout=subprocess.DEVNULL)
+    def choose_file(self, content):
+        file = pathlib.Path(tempfile.mkdtemp(dir=self.cluster.folder)) / "keys"
+        file.write_bytes(content)
+        self.browser.call("POST", f"/element/{self.browser.find('dialog [type=file]')}/value", {"text": str(file)})
 
-    def check_all_viewports(self, name):
-        """Checks the panel's layout, readability and accessibility at three widths, in the light and the dark theme."""
+    def check_viewports(self, name):
+        """Checks the layout, contrast and accessibility on a phone in the dark theme, and on a desktop in the light one."""
         axe = find_axe()
-        for width in (390, 1024, 1440):
-            for dark in (False, True):
-                with self.subTest(name, width=width, dark=dark):
-                    self.change_view(width, 900, dark)
-                    self.browser.run("document.getElementById('data').scrollIntoView()")  # Keeps the sticky bar from covering the button.
-                    if self.browser.run("return document.querySelector('#data .fold[aria-expanded=\"false\"]') !== null"):
-                        self.browser.click("#data .fold")
-                    self.browser.run("document.getElementById('data').scrollIntoView()")
-                    self.assert_no_sideways_scroll()
-                    self.assert_readable()
-                    self.assertEqual([], violations(self.browser, axe) if axe else [])
-                    if self.pictures:
-                        self.browser.save_screenshot(self.pictures / f"data-{name}-{width}-{'dark' if dark else 'light'}.png", whole_page=False)
+        for width, dark in ((390, True), (1280, False)):
+            with self.subTest(name, width=width):
+                self.change_view(width, 900, dark)
+                self.assert_no_sideways_scroll()
+                self.assert_readable()
+                self.assertEqual([], violations(self.browser, axe) if axe else [])
+                self.keep_picture(f"data-{name}-{width}")
 
     def take_requests(self, path):
         sent = [json.loads(entry["message"])["message"] for entry in self.browser.take_log("performance")]
-        urls = [event["params"]["request"]["url"] for event in sent if event["method"] == "Network.requestWillBeSent"]
-        return [url for url in urls if path in url]
+        requests = [event["params"]["request"] for event in sent if event["method"] == "Network.requestWillBeSent"]
+        return [request for request in requests if path in request["url"]]
 
 
 class HashmapData(DataCase):
-    def test_keys_update_live_and_can_be_edited_deleted_and_restored(self):
-        self.open_data()
-        wait_for(lambda: "No keys." in self.browser.text("#data .rows"), PATIENCE, "that there are none")
-        self.propose({"op": "put", "key": "a", "value": {"b": 1}})
-        self.wait_for_cells([["a", '{"b":1}', str(self.query({"op": "get", "key": "a", "meta": True})["modified"]), ""]])
-        self.propose({"op": "set", "key": "b", "value": "x", "ttl_ms": 600_000})
-        wait_for(lambda: len(self.cells()) == 2 and self.cells()[1][3].startswith("9 min "), PATIENCE, "the time left")
-        self.assertEqual(str(self.query({"op": "get", "key": "a", "meta": True})["modified"]), self.cells()[0][2])
-        self.assertEqual("", self.browser.text("#data-words"))
-        self.choose_key(0)
-        self.fill_in("Value", "10000000000000000001")
-        self.press_button("Save")
-        self.wait_for_outcome("200 OK")
-        self.wait_for_cells([["a", "10000000000000000001"], ["b", '"x"']])
-        self.press_button("Delete")
-        self.assertIn('"op":"delete"', self.browser.text("#data .curl code"))
-        self.assertNotEqual("not sent yet", self.outcome())
-        self.assertEqual(2, len(self.cells()), "the first click only asks")
-        self.press_button("Confirm delete")
-        self.wait_for_cells([["b", '"x"']])
-        wait_for(lambda: "Save as new" in self.browser.text("#data form"), PATIENCE, "that it can be brought back")
-        self.press_button("Save as new")
-        self.wait_for_cells([["a", "10000000000000000001"], ["b", '"x"']])
-        self.choose_key(1)
-        self.fill_in("Value", '"y"')
-        self.press_button("Save")
-        self.wait_for_cells([["a", "10000000000000000001"], ["b", '"y"']])
-        self.assertIn("expires_ms", self.query({"op": "get", "key": "b", "meta": True}), "what expires still does")
-        self.assert_quiet_console()
+    def put(self, key, value):
+        self.propose({"op": "put", "key": key, "value": value})
 
-    def test_a_cluster_from_an_earlier_version_warns_before_a_command_prevents_a_downgrade(self):
-        self.propose({"op": "put", "key": "a", "value": 1})
+    def meta(self, key):
+        return self.query({"op": "get", "key": key, "meta": True})
+
+    def test_keys_update_live_and_can_be_created_edited_deleted_and_restored(self):
         self.open_data()
-        self.wait_for_cells([["a", "1"]])
+        self.wait_for_words("#data .rows", "No keys.")
+        self.press("New key")
+        self.set_field("key", "b")
+        self.edit_text("x")
+        self.set_field("expiry", "after")
+        self.set_field("seconds", "600")
+        self.confirm("Create", "Create")
+        self.assertEqual("#/data/b", self.address())
+        self.put("a", {"b": 1})
+        self.wait_for_cells([["a", '{"b":1}', str(self.meta("a")["modified"])], ["b", "x", str(self.meta("b")["modified"])]])
+        self.assertRegex(self.cells()[1][3], "^(9|10) min ")
+        self.edit_text("y")
         self.choose_key(0)
-        shown = self.browser.run(CLICK_DELETE_AT_LEVEL_0)
-        self.assertNotEqual("none", shown[0])
-        self.assertIn("no node can go back", shown[1])
+        self.put("a", {"b": 2})
+        self.wait_until_equal('{"b":2}', self.editor_text)
+        self.edit_text("10000000000000000001")
+        self.press("Save")
+        self.assertEqual(['-{"b":2}', "+10000000000000000001"], self.changed_lines())
+        version = self.meta("a")["modified"]
+        self.confirm("Save")
+        request = [one for one in self.take_requests("/v1/kv/a") if one["method"] == "PUT"][-1]
+        self.assertEqual(f'"{version}"', request["headers"]["If-Match"])
+        self.assertEqual(b"10000000000000000001", self.read("a"))
+        self.confirm("Delete", "Delete")
+        self.wait_for_names(["b"])
+        self.confirm("Undo", "Restore")
+        self.wait_for_cells([["a", "10000000000000000001"], ["b", "x"]])
+        self.choose_key(1)
+        self.assertEqual("y", self.editor_text(), "the unsaved text")
+        self.browser.run(LOSE_NEXT_RESPONSE)
+        self.press("Save", "Save")
+        self.wait_for_words("dialog[open]", "may have been applied")
+        self.confirm("Save")
+        self.assertEqual(("y", True), (self.meta("b")["value"], "expires_ms" in self.meta("b")))
+        self.browser.run("document.body.dataset.level = '0'; document.querySelector('#data .remove').click()")
+        self.wait_for_words("dialog[open]", "no node can go back")
+        self.assert_quiet_console()
 
     def test_a_concurrent_change_is_shown_before_it_can_be_overwritten(self):
-        for again in (False, True):
-            with self.subTest(again=again):
-                self.propose({"op": "put", "key": "a", "value": "first"})
-                self.open_data()
-                wait_for(self.cells, PATIENCE, "the key")
-                self.choose_key(0)
-                self.fill_in("Value", '"mine"')
-                self.propose({"op": "put", "key": "a", "value": "theirs"})
-                wait_for(lambda: self.cells()[0][1] == '"theirs"', PATIENCE, "theirs in the table")
-                self.assertEqual('"mine"', self.browser.run("return document.querySelector('#data textarea').value"))
-                self.press_button("Save")
-                self.wait_for_outcome("not applied")
-                wait_for(lambda: self.browser.text("#data .result pre") == '"theirs"', PATIENCE, "what there is")
-                self.assertEqual("theirs", self.query({"op": "get", "key": "a"})["value"])
-                self.press_button("Save")
-                self.wait_for_outcome("200 OK")
-                self.assertEqual("mine", self.query({"op": "get", "key": "a"})["value"])
-        self.press_button("Delete")
-        self.propose({"op": "put", "key": "a", "value": "again theirs"})
-        self.press_button("Confirm delete")
-        self.wait_for_outcome("not applied")
-        self.assertEqual("again theirs", self.query({"op": "get", "key": "a"})["value"])
-        wait_for(lambda: "again theirs" in self.browser.text("#data .result pre"), PATIENCE, "what there is")
-        self.propose({"op": "delete", "key": "a"})
-        self.press_button("Save")
-        wait_for(lambda: "There is no such key." in self.browser.text("#data .result pre"), PATIENCE, "that it is gone")
-        self.assert_quiet_console()
+        self.propose({"op": "put", "key": "a", "value": "first"}, {"op": "put", "key": "k" * 300, "value": "v" * 3000})
+        self.open_data("/a")
+        self.wait_until_equal("first", self.editor_text)
+        self.edit_text("mine")
+        self.browser.run("const text = document.querySelector('#data textarea'); text.focus(); text.setSelectionRange(0, 1)")
+        self.put("a", "theirs")
+        self.wait_for_words("#data .notice", "Another client has changed this key")
+        self.assertEqual(["mine", 0, 1], self.browser.run("const { value, selectionStart, selectionEnd } = document.activeElement;"
+                                                          "return [value, selectionStart, selectionEnd]"))
+        self.press("Save", "Save")
+        self.wait_until_equal(["-first", "+theirs", "-theirs", "+mine"], self.changed_lines)
+        self.check_viewports("conflict")
+        self.put("a", "third")
+        self.press("Overwrite")
+        self.wait_until_equal(["-first", "+third", "-third", "+mine"], self.changed_lines)
+        self.assertEqual(b"third", self.read("a"))
+        self.confirm("Overwrite")
+        self.assertEqual(b"mine", self.read("a"))
+        self.press("Delete")
+        self.put("a", "again")
+        self.press("Delete")
+        self.wait_for_words("dialog[open]", "Nothing was changed")
+        self.confirm("Cancel")
+        self.press("New key")
+        self.set_field("key", "a")
+        self.press("Create", "Create")
+        self.wait_for_words("dialog[open]", "Another client has created this key")
+        self.assertEqual(b"again", self.read("a"))
+        self.browser.take_log("browser")
 
-    def test_key_list_and_conflict_are_readable_in_all_viewports(self):
-        self.propose({"op": "set", "key": "services/api/10.0.0.17:8080", "value": {"since": "2026-01-01", "weight": 10}, "ttl_ms": 900_000},
-                     {"op": "put", "key": "configuration", "value": {"limit": 100, "names": ["a", "b"]}},
-                     {"op": "put", "key": "k" * 300, "value": "v" * 3000}, {"op": "put", "key": UNSAFE_TEXTS[0], "value": UNSAFE_TEXTS[1]})
-        self.open_data(width=1440)
-        wait_for(self.cells, PATIENCE, "the keys")
-        self.check_all_viewports("keys")
-        self.choose_key(1)
-        self.fill_in("Value", "7")
-        self.propose({"op": "put", "key": self.cells()[1][0], "value": {"limit": 200}})
-        self.press_button("Save")
-        self.wait_for_outcome("not applied")
-        self.check_all_viewports("conflict")
-
-    def test_new_key_does_not_overwrite_and_invalid_json_is_not_sent(self):
-        self.propose({"op": "put", "key": "there", "value": 1})
+    def test_an_edit_keeps_line_ends_and_the_layout_of_json_and_invalid_json_is_not_sent(self):
+        value = {"names": [f"name {i}" for i in range(12)], "limit": 10}
+        large = "".join(f"line {i:06} of a long text\r\n" for i in range(30_000))
+        self.propose({"op": "put", "key": "json", "value": value}, {"op": "put", "key": "large", "value": large},
+                     {"op": "put", "key": "mixed", "value": "\ufeffone\r\ntwo\nthree\rfour"})
         self.open_data()
-        self.press_button("New key")
-        self.fill_in("Key ", "there")
-        self.fill_in("Value", "hello")
-        self.press_button("Save as new")
-        self.assertIn("double quotes", self.browser.run("return document.querySelector('#data textarea').validationMessage"))
-        self.fill_in("Value", '"hello"')
-        self.press_button("Save as new")
-        self.wait_for_outcome("not applied")
-        self.assertEqual(1, self.query({"op": "get", "key": "there"})["value"])
-        self.press_button("New key")
-        self.fill_in("Key ", "new")
-        self.fill_in("Value", '"hello"')
-        self.fill_in("Expires after", "600")
-        self.press_button("Save as new")
-        self.wait_for_outcome("200 OK")
-        self.assertIn("expires_ms", self.query({"op": "get", "key": "new", "meta": True}))
-        self.assert_quiet_console()
+        self.wait_for_cells([["json", json.dumps(value, separators=(",", ":"))], ["large", "879 KiB"], ["mixed", "\\ufeffone\r\ntwo\nthree\rfour"]])
+        for key, old, new, expected in (("mixed", "three", "3", "\ufeffone\r\ntwo\n3\rfour"), ("large", "020000", "x", large.replace("020000", "x"))):
+            self.open_key(key)
+            self.edit_text(new, old)
+            self.press("Save", "The request as a command")
+            self.assertEqual(2, len(self.changed_lines()))
+            command = wait_for(lambda: self.browser.text("dialog[open] .curl code"), PATIENCE, "the command")
+            subprocess.run(["bash"], input=command.encode(), check=True, capture_output=True)
+            self.assertEqual(expected.encode(), self.read(key))
+            self.confirm("Save")  # It has the command's idempotency key, so it is no conflict.
+        self.open_key("json")
+        self.edit_text('"limit" 11', '"limit": 10')
+        self.wait_for_words("#data-json-error", "Line 16, column 11: expected a colon")
+        self.assertEqual(["11", '"names"'], [self.browser.text(f"#data .code {part}") for part in ("mark", ".json-name")])
+        self.press("Save")
+        self.assertEqual([], self.changed_lines())
+        self.check_viewports("json")
+        self.edit_text('"limit": 11', '"limit" 11')
+        self.confirm("Save", "Save")
+        self.assertEqual(json.dumps({**value, "limit": 11}, separators=(",", ":")).encode(), self.read("json"))
 
     def test_unsafe_texts_are_escaped_and_round_trip(self):
-        self.propose(*({"op": "put", "key": text, "value": text} for text in UNSAFE_TEXTS))
+        family, persian = "\U0001f468\u200d\U0001f469\u200d\U0001f467", "\u0645\u06cc\u200c\u062e\u0648\u0627\u0647\u0645"
+        texts = [*UNSAFE_TEXTS, family, persian, "a\u200db", "..", "a/../b", "?search=%41#+"]
+        self.propose(*({"op": "put", "key": text, "value": [text]} for text in texts))
         self.open_data()
-        self.choose_option("separator", "")
-        wait_for(lambda: len(self.cells()) == len(UNSAFE_TEXTS), PATIENCE, "all of them")
-        shown = [row[0] for row in self.cells()]
+        wait_for(self.cells, PATIENCE, "the keys")
+        self.set_field("separator", "")
+        wait_for(lambda: "a/../b" in self.names(), PATIENCE, "all of them")
         for name in ("<script>window.harmed = 1</script>", '"two\\nlines"', '"\\u202ereversed\\u202c"', '"\\u0000"', '" ends with a space "',
-                     '"\\ud800"', "עברית", "__proto__"):
-            self.assertIn(name, shown)
-        for i in range(len(UNSAFE_TEXTS)):
+                     '"\\ud800"', "עברית", "__proto__", '"a\\u200db"', family, persian):
+            self.assertIn(name, self.names())
+        self.assertIn([family, f'["{family}"]'], [row[:2] for row in self.cells()])
+        for i in range(len(texts)):
             self.choose_key(i)
-            self.fill_in("Value", str(i))
-            line = self.browser.text("#data .curl code")
-            self.press_button("Save")
-            wait_for(lambda: self.cells()[i][1] == str(i), PATIENCE, f"the change of key {i}: {line}")  # noqa: B023
-        self.assertEqual(len(UNSAFE_TEXTS), self.query({"op": "count"})["count"])
+            self.edit_text(str(i))
+            self.confirm("Save", "Save")
+        self.assertEqual(list(range(len(texts))), [entry["value"] for entry in self.query({"op": "list"})["entries"]])
         self.assertIsNone(self.browser.run("return window.harmed"))
         self.assert_quiet_console()
 
-    def test_an_open_key_shows_changes_by_other_clients(self):
-        self.propose({"op": "put", "key": "a", "value": "before"})
-        self.open_data(place="#/data/a")
-        text = "return document.querySelector('#data textarea').value"
-        wait_for(lambda: self.browser.run(text) == '"before"', PATIENCE, "the key")
-        self.propose({"op": "put", "key": "a", "value": "after"})
-        wait_for(lambda: self.browser.run(text) == '"after"', PATIENCE, "the news")
-
-    def test_reload_after_save_does_not_overwrite_later_user_actions(self):
-        self.propose({"op": "put", "key": "a", "value": 1}, {"op": "put", "key": "b", "value": "other"})
-        text = "return document.querySelector('#data textarea').value"
-        for user_action, expected in (("document.querySelector('#data textarea').value = '3'", ["a", "3"]),
-                                      ("location.hash = '#/data/b'", ["b", '"other"'])):
-            with self.subTest(user_action):
-                self.open_data(place="#/data/a")
-                self.wait_until_equal("a", self.editor_title)
-                self.fill_in("Value", "2")
-                self.browser.run(HOLD_NEXT_READ)
-                self.press_button("Save")
-                wait_for(lambda: self.browser.run("return 'release' in window"), PATIENCE, "that the key is read again")
-                self.browser.run(user_action)
-                self.wait_until_equal(expected, lambda: [self.editor_title(), self.browser.run(text)])
-                self.browser.run_async("release(); setTimeout(arguments[0])")
-                self.wait_until_idle()
-                self.assertEqual(expected, [self.editor_title(), self.browser.run(text)])
-
-    def test_polling_does_not_resend_unchanged_results(self):
-        self.propose(*({"op": "put", "key": f"{i:03}", "value": i} for i in range(200)))
-        self.open_data(place="#/data")
-        wait_for(lambda: len(self.cells()) >= 100, PATIENCE, "the keys")
-        statuses = []
-
-        def has_polled_enough():
-            log = [json.loads(entry["message"])["message"] for entry in self.browser.take_log("performance")]
-            statuses.extend(event["params"]["response"]["status"] for event in log
-                            if event["method"] == "Network.responseReceived" and "/v1/query" in event["params"]["response"]["url"])
-            return len(statuses) >= 5
-        wait_for(has_polled_enough, PATIENCE, "some questions")
-        self.assertLessEqual(statuses.count(200), 2, statuses)
-
-    def test_a_large_value_is_fetched_when_its_key_is_chosen(self):
-        self.propose(*({"op": "put", "key": f"{i:02}", "value": "x" * 100_000} for i in range(60)))
-        self.open_data()
-        wait_for(lambda: len(self.cells()) == 60, PATIENCE, "the keys")
-        self.assertEqual("100,002 bytes", self.cells()[0][1])
-        self.choose_key(1)
-        self.assertEqual(100_002, self.browser.run("return document.querySelector('#data textarea').value.length"))
-        self.fill_in("Value", '"' + "y" * 100_000 + '"')
-        self.press_button("Save")
-        self.wait_for_outcome("200 OK")
-        self.assertEqual("y" * 100_000, self.query({"op": "get", "key": "01"})["value"])
-
-    def test_large_key_list_fetches_only_visible_rows(self):
+    def test_large_key_list_fetches_only_visible_rows_and_a_folder_is_deleted_with_its_count(self):
         for begin in range(0, 100_000, 10_000):
             self.propose(*({"op": "put", "key": f"users/{i:05}", "value": {"number": i}} for i in range(begin, begin + 10_000)))
         self.propose({"op": "put", "key": "users", "value": 1})
-        self.open_data(place="#/data")
+        self.open_data()
         self.wait_for_cells([["users", "1"], ["users/", "100,000 keys"]])
         self.assertEqual("100,001 keys", self.browser.text("#data .count"))
         self.click_link("users/")
@@ -369,7 +342,7 @@ class HashmapData(DataCase):
         for reached in (100, 200, 300, 400):
             self.scroll_down_to(f"{reached:05}")
         wait_for(lambda: len(self.names()) < 400, PATIENCE, "that what is out of sight has no rows")
-        urls = {urllib.parse.unquote(url) for url in self.take_requests("/v1/query")}
+        urls = {urllib.parse.unquote(request["url"]) for request in self.take_requests("/v1/query")}
         self.assertTrue(all('"limit":100,' in url for url in urls), urls)
         self.browser.run("document.querySelector('#data .rows').scrollTop = 0")
         wait_for(lambda: self.names()[:1] == ["00000"], PATIENCE, "the first again")
@@ -379,148 +352,106 @@ class HashmapData(DataCase):
         self.assertTrue(self.browser.run("return document.activeElement.type === 'search'"))
         self.browser.type_into("#data [name=search]", "no such")
         wait_for(lambda: "No key matches." in self.browser.text("#data .rows"), PATIENCE, "that there is none")
+        self.go_to("users/")
+        self.press("Delete folder")
+        self.wait_for_words("dialog[open]", "This deletes 100,000 keys")
+        self.confirm("Delete 100,000 keys")
+        self.assertEqual(1, self.query({"op": "count"})["count"])
         self.assert_quiet_console()
 
-    def test_folders_and_keys_have_urls_and_support_back_and_forward(self):
+    def test_folders_keys_and_searches_have_urls_and_follow_the_keyboard(self):
         self.propose(*({"op": "put", "key": key, "value": key} for key in ("users/7", "users/7/name", "users/8", "greeting", "a:b")))
-        self.open_data(place="#/data")
+        self.open_data()
         self.wait_for_names(["a:b", "greeting", "users/"])
         self.click_link("users/")
         self.wait_for_names(["7", "7/", "8"])
         self.click_link("7")
-        wait_for(lambda: self.editor_title() == "users/7", PATIENCE, "the key")
-        self.assertEqual("#/data/users/7", self.browser.run("return location.hash"))
-        self.assertEqual(["7"], self.browser.run("return [...document.querySelectorAll('#data .chosen .cell-key')].map((one) => one.textContent)"))
+        self.wait_until_equal(["users/7", "#/data/users/7"], lambda: [self.editor_title(), self.address()])
         self.browser.run("history.back()")
-        wait_for(lambda: self.editor_title() == "New key", PATIENCE, "the folder")
+        self.wait_until_equal(False, self.editor_title)
         self.browser.run("history.back()")
         self.wait_for_names(["a:b", "greeting", "users/"])
         self.browser.run("history.go(2)")
-        wait_for(lambda: self.editor_title() == "users/7" and self.names() == ["7", "7/", "8"], PATIENCE, "the key again")
-        self.open_data(place="#/data/users/7/name")
-        wait_for(lambda: self.editor_title() == "users/7/name" and self.names() == ["name"], PATIENCE, "the key of the address")
-        breadcrumbs = "return [...document.querySelectorAll('#data .trail a')].map((one) => one.textContent)"
-        self.assertEqual(["All keys", "users/", "7/"], self.browser.run(breadcrumbs))
-        self.open_data(place="#/data/users/9")
-        wait_for(lambda: self.browser.text("#data .editor .hint") == "There is no such key.", PATIENCE, "that there is none")
-        self.propose({"op": "put", "key": "users/9/name", "value": 1})
-        self.open_data(place="#/data/users/9")
-        wait_for(lambda: self.names() == ["name"] and self.editor_title() == "New key", PATIENCE, "the folder of that name")
-        self.assertEqual("#/data/users/9/", self.browser.run("return location.hash"))
+        self.wait_until_equal(["users/7", ["7", "7/", "8"]], lambda: [self.editor_title(), self.names()])
+        self.browser.run("document.querySelector('#data .rows').focus()")
+        for key in (DOWN, DOWN):
+            self.browser.press(key)
+        self.wait_until_equal(["users/8", "#/data/users/8"], lambda: [self.editor_text(), self.address()])
+        self.put("users/6", 0)
+        self.wait_for_names(["6", "7", "7/", "8"])
+        for keys, names in (((UP, RIGHT), ["name"]), ((LEFT,), ["6", "7", "7/", "8"]), ("/NA", ["7/name"])):
+            for key in keys:
+                self.browser.press(key)
+            self.wait_for_names(names)
+        self.wait_until_equal("#/data/users/?search=NA", self.address)
+        self.browser.press(DOWN)
+        self.wait_until_equal("#/data/users/7/name?search=NA&in=users/", self.address)
+        self.open_data("/users/7/name?search=NA&in=users/")
+        self.wait_until_equal(["users/7/name", ["7/name"]], lambda: [self.editor_title(), self.names()])
+        self.go_to("users/9")
+        self.wait_for_words("#data .notice", "There is no such key.")
+        self.put("old/9/name", 1)
+        self.go_to("old/9")
+        self.wait_until_equal(["#/data/old/9/", ["name"]], lambda: [self.address(), self.names()])
+        self.assertEqual("All keysold/9/", self.browser.text("#data .trail"))
         self.assert_quiet_console()
 
-    def test_colon_is_detected_as_folder_separator(self):
+    def test_colon_is_detected_as_separator_and_only_a_visible_list_is_polled(self):
         self.propose(*({"op": "put", "key": f"user:{i}:name", "value": i} for i in range(3)))
-        self.open_data(place="#/data")
+        self.open_page(self.url, place="#/history")
+        self.assertEqual([], self.take_requests("/v1/query"))
+        self.go_to("")
         self.wait_for_cells([["user:", "3 keys"]])
         self.click_link("user:")
         self.wait_for_names(["0:", "1:", "2:"])
-        self.choose_option("separator", "")
+        wait_for(lambda: any("If-None-Match" in one["headers"] for one in self.take_requests("/v1/query")), PATIENCE, "a conditional poll")
+        self.set_field("separator", "")
         self.wait_for_names(["user:0:name", "user:1:name", "user:2:name"])
 
     def test_sort_options_apply_to_at_most_1000_keys(self):
         self.propose({"op": "put", "key": "b", "value": 1}, {"op": "put", "key": "a/1", "value": 1}, {"op": "put", "key": "c", "value": 1},
                      {"op": "set", "key": "d", "value": 1, "ttl_ms": 600_000}, {"op": "put", "key": "b", "value": 2})
-        self.open_data(place="#/data")
+        self.open_data()
         self.wait_for_names(["a/", "b", "c", "d"])
         for name, expected in (("down", ["a/", "d", "c", "b"]), ("new", ["a/", "b", "d", "c"]), ("ends", ["a/", "d", "b", "c"])):
-            self.choose_option("order", name)
+            self.set_field("order", name)
             self.wait_for_names(expected)
         self.propose(*({"op": "put", "key": f"key-{i:04}", "value": i} for i in range(1000)))
-        wait_for(lambda: "Only up to 1000 keys" in self.browser.text("#data-words"), PATIENCE, "that there are too many")
+        wait_for(lambda: "Only up to 1,000 keys" in self.browser.text("#data-words"), PATIENCE, "that there are too many")
         self.assertTrue(self.browser.run("return document.getElementById('data-words').checkVisibility()"))
         wait_for(lambda: self.names()[:4] == ["a/", "b", "c", "d"], PATIENCE, "the order of names")
 
-    def test_emoji_and_non_latin_scripts_are_not_escaped(self):
-        family, persian = "\U0001f468\u200d\U0001f469\u200d\U0001f467", "\u0645\u06cc\u200c\u062e\u0648\u0627\u0647\u0645"
-        flag = "\U0001f3f4\U000e0067\U000e0062\U000e0065\U000e006e\U000e0067\U000e007f"
-        names = sorted((family, flag, persian), key=str.encode)
-        self.propose(*({"op": "put", "key": name, "value": name} for name in names))  # json.dumps escapes all of them as \\u.
-        self.open_data(place="#/data")
-        self.wait_for_cells([[name, f'"{name}"'] for name in names])
-        self.choose_key(0)
-        self.assertEqual(f'"{names[0]}"', self.browser.run("return document.querySelector('#data textarea').value"))
-        self.propose({"op": "put", "key": "a\u200db", "value": 1})
-        wait_for(lambda: '"a\\u200db"' in self.names(), PATIENCE, "what nobody would see, as an escape")
-
-    def test_long_value_is_pretty_printed_and_saved_compactly(self):
-        value = {"names": [f"name {i}" for i in range(12)], "limit": 10}
-        self.propose({"op": "put", "key": "a", "value": value})
-        self.open_data(place="#/data/a")
-        text = "return document.querySelector('#data textarea').value"
-        wait_for(lambda: self.browser.run(text).startswith('{\n  "names":['), PATIENCE, "the value on several lines")
-        self.fill_in("Value", self.browser.run(text).replace('"limit":10', '"limit":11'))
-        self.press_button("Save")
-        self.wait_for_outcome("200 OK")
-        self.assertIn('"limit":11', json.dumps(self.query({"op": "get", "key": "a"})["value"], separators=(",", ":")))
-        self.assertEqual(len(json.dumps(value, separators=(",", ":"))), self.query({"op": "list", "longest": 1})["entries"][0]["bytes"])
-
-    def test_export_recreates_the_keys_in_a_new_cluster(self):
+    def test_an_import_has_a_preview_and_recreates_an_export(self):
         self.propose(*({"op": "put", "key": text, "value": text} for text in UNSAFE_TEXTS),
                      *({"op": "put", "key": f"many/{i}", "value": {"at": i}} for i in range(2500)),
                      {"op": "set", "key": "ends", "value": 1, "ttl_ms": 600_000})
-        body = b'{"op":"put","key":"laid out","value":{\n "a": 10000000000000000001\n}}'
-        urllib.request.urlopen(urllib.request.Request(self.url + "/v1/propose", body), timeout=60).close()
+        self.cluster.ask(1, "/v1/propose", b'{"op":"put","key":"laid out","value":{\n "a": 10000000000000000001\n}}')
+        pages = [{"op": "list", "limit": 1000, **after} for after in ({}, {"after": "many/18"}, {"after": "many/4"})]
+
+        def read_pages():
+            return [self.cluster.ask(1, "/v1/query", json.dumps(page).encode())["result"] for page in pages]
+        before = read_pages()
+        self.open_data()
         lines = self.export(2500 + len(UNSAFE_TEXTS) + 2)
-        self.assertIn('"ttl_ms":', next(line for line in lines if '"ends"' in line))
-        with Cluster(self.raftd, 1) as other:
-            self.import_into(other, lines)
-            after = ""
-            for _ in range(3):
-                page = json.dumps({"op": "list", "limit": 1000, "after": after}).encode()
-                results = [cluster.ask(1, "/v1/query", page)["result"] for cluster in (self.cluster, other)]
-                self.assertEqual(*results)
-                after = results[0]["entries"][-1]["key"]
-            self.assertFalse(results[0]["more"])
-            expiring = other.ask(1, "/v1/query", b'{"op":"get","key":"ends","meta":true}')["result"]
-            self.assertLess(0, expiring["expires_ms"] - expiring["now_ms"])
-            self.assertLessEqual(expiring["expires_ms"] - expiring["now_ms"], 600_000)
-
-    def test_no_query_is_sent_while_the_panel_is_not_visible(self):
-        self.open_page(self.url, width=390, height=740)
-        self.browser.run("document.getElementById('data').scrollIntoView()")
-        self.let_draw()
-        self.assertEqual([], self.take_requests("/v1/query"), "folded")
-        self.browser.click("#data .fold")
-        wait_for(lambda: "No keys." in self.browser.text("#data .rows"), PATIENCE, "the keys")
-        self.browser.click("#data .fold")
-        self.let_draw()
-        self.take_requests("/v1/query")
-        time.sleep(1.6)  # Wait longer than one polling interval to show that no query is sent.
-        self.assertEqual([], self.take_requests("/v1/query"), "folded again")
-        self.propose({"op": "put", "key": "a", "value": 1})
-        self.browser.click("#data .fold")
-        self.wait_for_cells([["a", "1"]])
-
-    def test_slow_save_is_shown_as_in_progress(self):
-        self.propose({"op": "put", "key": "a", "value": 1})
-        self.open_data()
-        self.wait_for_cells([["a", "1"]])
-        self.choose_key(0)
-        self.fill_in("Value", "2")
-        self.cluster.pause(1)
-        self.press_button("Save")
-        is_visible = "return document.querySelector('#data .outcome').checkVisibility()"
-        wait_for(lambda: self.outcome() == "in progress" and self.browser.run(is_visible), PATIENCE, "that it runs")
-        self.cluster.go_on(1)
-        self.wait_for_outcome("200 OK")
-        self.browser.take_log("browser")
-
-    def test_live_updates_preserve_input_and_focus(self):
-        self.propose(*({"op": "put", "key": f"{i:02}", "value": 0} for i in range(20)))
-        self.open_data()
-        wait_for(self.cells, PATIENCE, "the keys")
-        self.choose_key(3)
-        self.browser.run("const text = document.querySelector('#data textarea'); text.focus(); text.setSelectionRange(0, 1)")
-        self.propose({"op": "put", "key": "00a", "value": 0}, {"op": "put", "key": "03", "value": 1}, {"op": "delete", "key": "05"})
-        wait_for(lambda: self.cells()[1][0] == "00a", PATIENCE, "the news")
-        self.assertEqual(["0", 0, 1, True], self.browser.run(
-            "const text = document.querySelector('#data textarea');"
-            "return [text.value, text.selectionStart, text.selectionEnd, text === document.activeElement]"))
-        self.browser.run("document.querySelectorAll('#data .piece a')[7].focus()")
-        self.propose({"op": "delete", "key": "00"})
-        wait_for(lambda: self.cells()[0][0] == "00a", PATIENCE, "the news")
-        self.assertEqual("07", self.browser.run("return document.activeElement.textContent"))
+        self.propose({"op": "delete", "prefix": ""})
+        self.press("Import")
+        self.choose_file("".join([*lines, '{"key":}']).encode())
+        self.wait_for_words("dialog[open]", "Line 2,514: expected a value")
+        self.choose_file("".join(lines).encode())
+        self.wait_for_words("dialog[open]", "2,513 keys")
+        self.assertEqual(0, self.query({"op": "count"})["count"])
+        self.browser.run(LOSE_NEXT_RESPONSE)
+        self.confirm("Import 2,513 keys", "Continue")
+        self.wait_for_words("#data .result-words", "Imported 2,513 keys.")
+        self.assertEqual(before, read_pages())
+        self.assertIn("expires_ms", self.meta("ends"))
+        self.go_to("many/")
+        self.wait_for_words("#data .count", "2,500 keys")
+        self.press("Import")
+        self.choose_file("1=één\r\nNEW='x'\r\n".encode("utf-16"))
+        self.wait_for_words("dialog[open]", "2 keys: 1 new, 1 overwritten")
+        self.confirm("Import 2 keys")
+        self.assertEqual(["één".encode(), b"x"], [self.read("many/1"), self.read("many/NEW")])
 
 
 class EtcdData(DataCase):
@@ -534,88 +465,137 @@ class EtcdData(DataCase):
         kv = self.query({"range": {"key": base64.b64encode(key).decode()}})["kvs"][0]
         return base64.b64decode(kv.get("value", "")), kv.get("lease")
 
-    def test_keys_are_shown_as_text_and_binary_data_as_base64(self):
-        self.put(b"/service/main/leader", b'{"name":"pg1"}')
-        self.put(b"/service/main/sync", b"\x00\xff")
-        self.put(b"\xff\xfe", "é\u202e".encode())
+    def test_binary_keys_and_values_are_shown_in_hexadecimal_and_keep_their_bytes(self):
+        self.put(b"/service/main/sync", b"\x00\xffa string\x01")
         self.put(b"empty", b"")
+        self.put(b"\xff\xfe", b"\x00\xff")
+        self.propose(*({"put": {"key": base64.b64encode(b"\xff\xff/\xf0%03d" % i).decode()}} for i in range(120)))
         self.open_data()
-        self.wait_for_cells([["/", "2 keys", ""], ["empty", "", "5"], ["binary, in base64: //4=", "é\\u202e", "4"]])
-        self.browser.type_into("#data input[type=search]", "MAIN")
-        self.wait_for_cells([["/service/main/leader", '{"name":"pg1"}', "2"], ["/service/main/sync", "binary, in base64: AP8=", "3"]])
-        self.check_all_viewports("etcd")
-        self.put(b"/service/main/x", b"live")
-        wait_for(lambda: len(self.cells()) == 3, PATIENCE, "the news")
-        self.choose_key(1)
-        self.assertIn("cannot be edited", self.browser.text("#data .editor .hint"))
-        self.assertFalse(self.browser.run("return document.querySelector('#data .editor .primary').checkVisibility()"))
+        self.wait_for_cells([["/", "1 key", ""], ["empty", "empty", "3"], ["\\xFF\\xFE", "binary 00 ff", "4"], ["\\xFF\\xFF/", "120 keys", ""]])
+        self.choose_key(2)
+        self.confirm("Delete", "Delete")
+        self.confirm("Undo", "Restore")
+        self.assertEqual(b"\x00\xff", self.get(b"\xff\xfe")[0])
+        wait_for(lambda: len(self.cells()) == 4, PATIENCE, "the key")
+        self.press("\\xFF\\xFF/")
+        self.scroll_down_to("\\xF0119")
+        self.open_key("/service/main/sync")
+        self.assertEqual("a string", self.browser.text("#data [aria-label=Strings]"))
+        self.assertIn("000000  00 ff 61 20 73", self.browser.text("#data .dump"))
         self.assert_quiet_console()
 
-    def test_the_copied_command_and_an_undone_delete_keep_the_bytes(self):
-        for key, value in ((b"a\xff'", b"\x00\xff"), (b"b\n\"", b"one\r\n'two'\r")):
-            with self.subTest(value):
-                self.put(key, value)
-                self.open_data(place="#/data")
-                wait_for(self.cells, PATIENCE, "the key")
-                self.choose_key(0)
-                line = self.browser.text("#data .editor .curl code")
-                put = json.loads(shlex.split(line)[-1])["txn"]["success"][0]["request_put"]
-                self.assertEqual((key, value), (base64.b64decode(put["key"]), base64.b64decode(put["value"])))
-                self.press_button("Delete")
-                self.press_button("Confirm delete")
-                self.wait_for_names([])
-                self.press_button("Save as new")
-                wait_for(self.cells, PATIENCE, "the key")
-                self.assertEqual(value, self.get(key)[0])
-                self.propose({"deleterange": {"key": put["key"]}})
-                self.browser.call("POST", "/url", {"url": "about:blank"})
-
-    def test_text_value_can_be_edited_with_its_lease_kept_and_deleted(self):
-        lease = self.propose({"grant": {"TTL": 600}})["ID"]
-        self.put(b"config/a", b"one\ntwo", lease=lease)
-        self.open_data(place="#/data/config/a")
-        wait_for(lambda: self.editor_title() == "config/a" and lease in self.browser.text("#data .editor .hint"), PATIENCE, "the key")
-        self.fill_in("Value", 'é "three"\n')
-        self.press_button("Save")
-        self.wait_for_outcome("200 OK")
-        self.assertEqual(('é "three"\n'.encode(), lease), self.get(b"config/a"))
-        self.fill_in("Value", "mine")
-        self.put(b"config/a", b"theirs")
-        self.press_button("Save")
-        self.wait_for_outcome("not applied")
-        wait_for(lambda: self.browser.text("#data .result pre") == "theirs", PATIENCE, "what there is")
-        self.press_button("Save")
-        self.wait_for_outcome("200 OK")
-        self.assertEqual(b"mine", self.get(b"config/a")[0])
-        self.press_button("New key")
-        self.fill_in("Key ", "config/b")
-        self.fill_in("Value", "new")
-        self.press_button("Save as new")
-        self.wait_for_names(["a", "b"])
-        self.assertEqual(b"new", self.get(b"config/b")[0])
-        self.press_button("Delete")
-        self.press_button("Confirm delete")
-        self.wait_for_names(["a"])
+    def test_a_key_keeps_its_lease_and_earlier_values_can_be_restored(self):
+        lease = self.propose({"grant": {"ID": "7587869125434634753", "TTL": 600}})["ID"]
+        self.put(b"config/a", b"compacted")
+        self.put(b"config/a", b"former life")
+        self.propose({"compaction": {"revision": 3}}, {"deleterange": {"key": base64.b64encode(b"config/a").decode()}})
+        self.put(b"config/a", b"one\r\ntwo", lease=lease)
+        self.open_data("/config/a")
+        self.wait_for_words("#data .editor .pairs", f"{int(lease):016x}")
+        self.wait_for_words("#data .editor .pairs", " min ")
+        self.edit_text("é", "two")
+        self.press("Save")
+        self.put(b"config/a", b"theirs", lease=lease)
+        self.confirm("Save", "Overwrite")
+        self.assertEqual(("one\r\né".encode(), lease), self.get(b"config/a"))
+        self.press("History")
+        self.wait_for_words("#data .past-values", "older revisions are compacted")
+        self.assertEqual(["Revision 6 theirs", "Revision 5 one\r\ntwo", "Deleted in revision 4", "Revision 3 former life"],
+                         self.browser.run("return [...document.querySelectorAll('#data .history li')].map((one) => one.textContent)"))
+        self.press("Revision 5")
+        self.wait_until_equal(["-two", "+é"], lambda: self.changed_lines("#data"))
+        self.check_viewports("history")
+        self.confirm("Restore this value", "Restore")
+        self.assertEqual((b"one\r\ntwo", lease), self.get(b"config/a"))
         self.assert_quiet_console()
 
-    def test_paging_continues_after_a_binary_key(self):
-        self.propose(*({"put": {"key": base64.b64encode(b"\xf0%03d" % i).decode()}} for i in range(220)))
-        self.open_data()
-        for i in (100, 200):
-            self.scroll_down_to("binary, in base64: " + base64.b64encode(b"\xf0%03d" % i).decode())
+    def test_kubernetes_objects_are_named_and_a_secret_is_hidden_until_requested(self):
+        for password in (b"old-password", b"new-password"):
+            self.put(b"/own/secrets/shop/db", encode_object(b"Secret", b"db", encode_field(2, encode_field(1, b"key") + encode_field(2, password))))
+        self.put(b"/own/secrets/shop/json", b'{"apiVersion":"v1","kind":"Secret","metadata":{"name":"json"},"data":"json-password"}')
+        self.put(b"/registry/example.com/widgets/w", b'{"apiVersion":"example.com/v1","kind":"Widget","metadata":{"name":"w"}}')
+        self.put(b"/registry/pods/shop/web", encode_object(b"Pod", b"web", encode_field(2, bytes(2000))))
+        self.put(b"/registry/secrets/shop/cut", b"k8s\0\x0a\xffcut-password")
+        self.put(b"/registry/secrets/shop/tls", b"k8s:enc:aescbc:v1:key1:\xff")
+        self.open_data("/?search=/")
+        self.wait_until_equal(["Secret shop/db · 55 B", "Secret json · 85 B", "Widget w · 71 B", "Pod shop/web · 2.0 KiB", "Secret 18 B",
+                               "Secret shop/tls · 24 B · encrypted"], lambda: [row[1] for row in self.cells()])
+        for row in (1, 4, 0):
+            self.choose_key(row)
+            self.press("Delete")
+            self.assertFalse(self.is_in_page("-password"))
+            self.confirm("Cancel")
+        self.press("History", "Revision 2", "Restore this value")
+        self.wait_for_words("dialog[open]", "The value of a Secret is hidden.")
+        self.assertFalse(self.is_in_page("-password"))
+        self.press("Show value")
+        self.assertEqual(["-new-password", "+old-password"], self.changed_lines())
+        self.confirm("Cancel")
+        self.press("Value", "Show value")
+        self.assertTrue(self.is_in_page("new-password"))
+        self.choose_key(3)
+        self.choose_key(0)
+        self.assertFalse(self.is_in_page("-password"))
 
-    def test_export_recreates_the_keys_in_a_new_cluster(self):
+    def test_an_export_is_recreated_by_the_page_and_by_raftctl(self):
         lease = self.propose({"grant": {"TTL": 600}})["ID"]
-        self.put(b"a\xff", b"1", lease=lease)
+        self.put(b"a\xff", b"\x00\xff", lease=lease)
         self.put(b"b", b"", lease=lease)
         self.put(b"c", "é".encode())
-        lines = self.export(4)
-        all_keys = b'{"range":{"key":"AA==","range_end":"AA=="}}'
-        with Cluster(self.raftd, 1, "--machine", "etcd") as other:
-            self.import_into(other, lines)
-            results = [cluster.ask(1, "/v1/query", all_keys)["result"]["kvs"] for cluster in (self.cluster, other)]
-            self.assertEqual(*([(kv["key"], kv.get("value"), kv.get("lease")) for kv in kvs] for kvs in results))
-            self.assertGreater(int(other.ask(1, "/v1/query", json.dumps({"timetolive": {"ID": lease}}).encode())["result"]["TTL"]), 0)
+        self.open_data()
+        content = "".join(self.export(4)).encode()
+        for by_page in (True, False):
+            self.propose({"deleteprefix": {"prefix": ""}})
+            if by_page:
+                self.press("Import")
+                self.choose_file(content)
+                self.confirm("Import 3 keys")
+            else:
+                raftctl = pathlib.Path(self.raftd).resolve().parent / "raftctl"
+                subprocess.run([raftctl, "--endpoints", self.url, "import", "-"], input=content, check=True, capture_output=True)
+            values, leases = zip(*(self.get(key) for key in (b"a\xff", b"b", b"c")))
+            self.assertEqual(((b"\x00\xff", b"", "é".encode()), (leases[0], leases[0], None)), (values, leases))
+            self.assertGreater(int(self.query({"timetolive": {"ID": leases[0]}})["TTL"]), 0)
+
+
+class LimitedData(DataCase):
+    def setUp(self):
+        tokens = tempfile.NamedTemporaryFile("w")
+        self.addCleanup(tokens.close)
+        tokens.write("peer peer-token\nadmin admin-token\nwrite:billing/,read:shared/ billing-token billing\nread:bill one-token auditor\n")
+        tokens.flush()
+        self.flags, self.token = ("--token-file", tokens.name), "admin-token"
+        super().setUp()
+
+    def offered(self):
+        return self.browser.run("return [...document.querySelectorAll('#data button')].filter((one) => one.checkVisibility())"
+                                ".map((one) => one.textContent)")
+
+    def enter_token(self, token):
+        self.browser.type_into("#token", token)
+        self.browser.click("#token-form button.primary")
+
+    def test_the_page_opens_at_the_prefixes_and_offers_only_what_the_token_may_do(self):
+        for key in ("billing/a", "shared/b", "other/c"):
+            self.cluster.ask(1, f"/v1/kv/{key}", b"1", "PUT")
+        self.open_data()
+        self.enter_token("billing-token")
+        self.wait_for_cells([["billing/", "read and write"], ["shared/", "read only"]])
+        self.assertIn("billing (write, limited)", self.browser.text("#token-change"))
+        self.open_key("shared/b")
+        self.wait_until_equal(["Export", "✕"], self.offered)
+        self.open_key("billing/a")
+        self.wait_until_equal(["Delete folder", "Export", "Import", "New key", "✕", "Text", "JSON", "Save", "Delete"], self.offered)
+        self.edit_text("2")
+        self.confirm("Save", "Save")
+        self.wait_for_cells([["a", "2"]])
+        self.open_key("other/c")
+        self.wait_for_words("#data .notice", "The token may not read this key.")
+        self.go_to("")
+        self.browser.click("#token-change")
+        self.enter_token("one-token")
+        self.wait_until_equal(["#/data/bill", ["ing/"], ["Export"]], lambda: [self.address(), self.names(), self.offered()])
+        self.assertEqual([], [entry for entry in self.browser.take_log("browser") if "403" in entry["message"] and "/v1/query" in entry["message"]])
 
 
 class SqlData(DataCase):
@@ -625,30 +605,28 @@ class SqlData(DataCase):
             self.skipTest("needs `make machines`")
         return str(library)
 
-    def test_query_rows_update_live_and_statements_can_be_proposed(self):
-        self.propose({"sql": "CREATE TABLE people (id INTEGER PRIMARY KEY, name TEXT, photo BLOB)"})
+    def test_tables_open_on_a_click_and_a_query_is_live(self):
+        numbers = "WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 650) SELECT i FROM n"
+        self.propose({"sql": 'CREATE TABLE "odd ""people" (id INTEGER PRIMARY KEY, name TEXT, photo BLOB)'},
+                     {"sql": f"CREATE TABLE numbers AS {numbers}"})
         self.open_data()
-        wait_for(lambda: [row[0] for row in self.cells()] == ["people"], PATIENCE, "the tables")
-        self.fill_in("SQL", "SELECT * FROM people")
-        self.press_button("Query")
-        wait_for(lambda: "No rows." in self.browser.text("#data .rows"), PATIENCE, "that it is empty")
-        self.fill_in("SQL", "INSERT INTO people VALUES (9007199254740993, '<b>Ada</b>\u202e', x'00ff'), (2, NULL, NULL)")
-        self.assertIn("INSERT INTO people", self.browser.text("#data .curl code"))
-        self.press_button("Propose")
-        self.wait_for_outcome("200 OK")
-        self.wait_for_cells([["2", "null", "null"], ["9007199254740993", "<b>Ada</b>\\u202e", '{"blob":"00ff"}']])
-        self.check_all_viewports("sql")
-        self.press_button("Query")
-        wait_for(lambda: "propose this" in self.browser.text("#data-words"), PATIENCE, "that a query does not write")
-        self.assertEqual([], self.cells(), "what stood there answered another query")
+        self.wait_for_words("#data .count", "Rows 1 to 100 of 650")
+        self.press("Next")
+        self.wait_until_equal(["101"], lambda: self.names()[:1])
+        self.click_link(json.dumps('odd "people'))
+        self.wait_for_words("#data .rows", "No rows.")
+        self.propose({"sql": """INSERT INTO "odd ""people" VALUES (9007199254740993, '<b>Ada</b>\u202e', x'00ff'), (2, NULL, zeroblob(900000))"""})
+        self.wait_for_cells([["2", "NULL", "blob of 900000 bytes"], ["9007199254740993", "<b>Ada</b>\\u202e", "x'00ff'"]])
+        self.check_viewports("sql")
+        self.press("Live query")
+        self.edit_text(numbers)
+        self.press("Query")
+        self.wait_for_words("#data-words", "first 500 rows")
+        self.edit_text("DELETE FROM numbers")
+        self.press("Query")
+        self.wait_for_words("#data-words", "propose this")
+        self.assertEqual([], self.cells())
         self.browser.take_log("browser")
-
-    def test_large_result_is_truncated_to_500_rows(self):
-        self.open_data()
-        self.fill_in("SQL", "WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 9000) SELECT i, i AS i FROM n")
-        self.press_button("Query")
-        wait_for(lambda: "first 500 rows" in self.browser.text("#data-words"), PATIENCE, "that there are more")
-        self.assertEqual(["500", "500"], self.cells()[-1])
 
 
 class GenericData(DataCase):
@@ -660,11 +638,11 @@ class GenericData(DataCase):
         wait_for(lambda: self.browser.text("#data pre") == '{"value":1}', PATIENCE, "the value")
         self.propose({"op": "write", "value": "</pre><script>window.harmed = 1</script>"})
         wait_for(lambda: "<script>" in self.browser.text("#data pre"), PATIENCE, "the next")
-        self.fill_in("Query", '{"op":"nothing"}')
-        self.press_button("Query")
+        self.edit_text('{"op":"nothing"}')
+        self.press("Query")
         wait_for(lambda: "(invalid_command)" in self.browser.text("#data-words"), PATIENCE, "why it is refused")
         self.assertIsNone(self.browser.run("return window.harmed"))
         self.browser.take_log("browser")
 
 
-CASES = [HashmapData, EtcdData, SqlData, GenericData]
+CASES = [HashmapData, EtcdData, LimitedData, SqlData, GenericData]

@@ -79,7 +79,7 @@ class FailoverOfCluster(ClusterPage):
         self.wait_for_words("#data-words", "This node has had no leader for ")
         self.keep_picture("majority-lost-data")
         self.open_page(place="#/data/key-1")
-        self.wait_for_words("#data .editor .hint", "Changed by entry")
+        self.wait_for_words("#data .editor .pairs", "Changed at index")
         self.assert_quiet_console()
 
     def test_failover_is_still_shown_after_the_majority_is_lost(self):

@@ -21,6 +21,7 @@ import access  # noqa: E402
 import accessible  # noqa: E402
 import busy  # noqa: E402
 import data  # noqa: E402
+import data_parts  # noqa: E402
 import drawing  # noqa: E402
 import endurance  # noqa: E402
 import failover  # noqa: E402
@@ -37,7 +38,7 @@ from cluster import Cluster  # noqa: E402
 from webdriver import Browser  # noqa: E402
 
 STATES = [states.DesignedStates, states.PureParts, accessible.AccessibleStates, places.Places, history.HistoryOfNodes, ring.Ring,
-          endurance.HourOfUpdates]
+          endurance.HourOfUpdates, data_parts.DataParts]
 CLUSTERS = [drawing.Drawing, faults.FaultyCluster, past.PastOfCluster, failover.FailoverOfCluster, motion.SlowMotionOfCluster,
             access.TokenCluster, foreign.ForeignPages, busy.BusyCluster]
 CLUSTERS += data.CASES

@@ -451,10 +451,16 @@ class StandIn:
     def query(self, body):
         question = json.loads(body)
         with self.lock:
+            if "longest" in question:
+                return self.last_index, json.dumps(list_keys(question)).encode()
             if question["op"] == "count":
                 return self.last_index, b'{"count":%d}' % len(self.values)
             value = self.values.get(question["key"])
             return self.last_index, b'{"found":true,"value":%s}' % value if value else b'{"found":false}'
+
+
+def list_keys(query):
+    return {"entries": [entry for entry in KEYS if entry["key"].startswith(query.get("prefix", ""))], "more": False, "now_ms": 5000}
 
 
 def value_bytes(body):
@@ -515,6 +521,10 @@ class _Handler(http.server.BaseHTTPRequestHandler):
             if not self.refuses():
                 self.answer_keys()
             return
+        for entry in KEYS:
+            if path == f"/v1/kv/{entry['key']}":
+                self.answer(200, "application/json", json.dumps(entry["value"]).encode(), ETag=f'"{entry["modified"]}"')
+                return
         if path == "/v1/whoami":
             if not self.refuses():
                 self.answer(200, "application/json", json.dumps(self.house.principal).encode(), Raft_Node="1")
@@ -624,8 +634,7 @@ class _Handler(http.server.BaseHTTPRequestHandler):
             self.answer(304, "application/json", b"", ETag='"keys"')
             return
         query = json.loads(urllib.parse.parse_qs(self.path.partition("?")[2])["q"][0])
-        entries = [entry for entry in KEYS if entry["key"].startswith(query.get("prefix", ""))]
-        told = {"index": 1_284_000, "term": 3, "result": {"entries": entries, "more": False, "now_ms": 5000}}
+        told = {"index": 1_284_000, "term": 3, "result": list_keys(query)}
         self.answer(200, "application/json", json.dumps(told).encode(), Raft_Node="1", ETag='"keys"')
 
     def answer_failover(self):

@@ -230,7 +230,7 @@ class DesignedStates(PageCase):
         self.open_page(place="#/data")
         cells = ("return [...document.querySelectorAll('#data .piece .cell-version')].filter((one) => one.checkVisibility())"
                  ".map((one) => one.textContent)")
-        wait_for(lambda: self.browser.run(cells) == ["before 1283000", "1284000"], PATIENCE, "the indexes")
+        wait_for(lambda: self.browser.run(cells) == ["before 1,283,000", "1,284,000"], PATIENCE, "the indexes")
 
     def test_only_members_that_there_are_can_be_chosen(self):
         self.stand_in.state = "learner"

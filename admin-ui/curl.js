@@ -1,0 +1,40 @@
+// Builds the shell command that sends the same request as the page. The token is never part of it: it is read from $TOKEN.
+
+import { shellQuote } from "./format.js";
+import { principal } from "./principal.js";
+import { authorization } from "./token.js";
+
+// Linux limits an argument to 128 KiB, and a character can have three bytes. The shell's own printf has no limit.
+const longestArgument = 40000;
+// A terminal would act on these characters, and no argument can hold a NUL.
+const controls = /[\0-\t\v-\x1f\x7f]/;
+
+// request is {method, path, headers, body}, as for fetch but without the token. `options` are further arguments of curl.
+export function curlCommand({ method = "GET", path, headers = {}, body = null }, options = []) {
+    const isImplied = method === (body === null ? "GET" : "POST");
+    const words = [
+        "curl", ...options, ...(isImplied ? [] : ["-X", method]), shellQuote(new URL(path, document.baseURI).href), ...listCredentials(),
+        ...Object.entries(headers).map(([name, value]) => `-H ${shellQuote(`${name}: ${value}`)}`),
+    ].join(" ");
+    if (body === null) return words;
+    if (controls.test(body)) return `printf %b ${shellQuote(escapeControls(body))} | ${words} --data-binary @-`;
+    if (body.length > longestArgument) return `printf %s ${shellQuote(body)} | ${words} --data-binary @-`;
+    // -d reads a file if its text begins with @.
+    return `${words} ${body.startsWith("@") ? "--data-raw" : "-d"} ${shellQuote(body)}`;
+}
+
+function escapeControls(text) {
+    const escape = (one) => `\\0${one.charCodeAt(0).toString(8).padStart(3, "0")}`;
+    return text.replaceAll("\\", "\\\\").replace(new RegExp(controls, "g"), escape);
+}
+
+function listCredentials() {
+    const tokens = Object.keys(authorization()).map((name) => `-H "${name}: $TOKEN"`);
+    return principal()?.credential === "certificate" ? ['--cert "$CERT" --key "$KEY"', ...tokens] : tokens;
+}
+
+// Returns what the user must set before running a command, or "".
+export function describeVariables() {
+    if (principal()?.credential === "certificate") return "Set CERT and KEY to the files of your certificate first.";
+    return listCredentials().length > 0 ? "Set TOKEN first; in bash and zsh, read -rs TOKEN does not show it." : "";
+}

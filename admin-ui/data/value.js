@@ -1,0 +1,47 @@
+// Bytes, and the values of keys. A value is {text, isJson, bytes}: text is null unless the value is UTF-8, isJson is true if
+// `hashmap` stores it as JSON other than a string, and bytes is set only if the value was read as bytes.
+
+const utf8 = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
+const control = /[\0-\x08\x0b\x0e-\x1a\x1c-\x1f]/;
+
+export const encodeUtf8 = (text) => new TextEncoder().encode(text);
+
+// Returns null unless the bytes are UTF-8.
+export function decodeUtf8(bytes) {
+    try {
+        return utf8.decode(bytes);
+    } catch {
+        return null;
+    }
+}
+
+// Returns a string with one character for each byte.
+export function toByteString(bytes) {
+    let text = "";
+    for (let at = 0; at < bytes.length; at += 4096) text += String.fromCharCode.apply(null, bytes.subarray(at, at + 4096));
+    return text;
+}
+
+export function fromByteString(text) {
+    const bytes = new Uint8Array(text.length);
+    for (let at = 0; at < text.length; at += 1) bytes[at] = text.charCodeAt(at);
+    return bytes;
+}
+
+export const toHex = (bytes) => Array.from(bytes, (byte) => byte.toString(16).padStart(2, "0")).join(" ");
+
+export const fromBytes = (bytes) => ({ text: decodeUtf8(bytes), isJson: false, bytes });
+export const fromBase64 = (base64 = "") => fromBytes(fromByteString(atob(base64)));
+
+// A string with a lone surrogate stays JSON, because it has no UTF-8 form.
+export function fromJson(json) {
+    const text = json.startsWith('"') ? JSON.parse(json) : null;
+    return text?.isWellFormed() ? { text, isJson: false } : { text: json, isJson: true };
+}
+
+export const toBytes = (value) => value.bytes ?? encodeUtf8(value.text);
+export const toBase64 = (value) => btoa(toByteString(toBytes(value)));
+export const toJson = (value) => (value.isJson ? value.text : JSON.stringify(value.text));
+
+// Protobuf can be valid UTF-8, so control characters count too.
+export const isBinary = (value) => value.text === null || (value.bytes !== undefined && control.test(value.text));
