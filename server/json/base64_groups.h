@@ -7,9 +7,13 @@
 enum { BASE64_NO_LETTER = 127 };
 
 extern const char base64_alphabet[];
+/* The value of each letter, plus one; 0 for a byte that is not in the alphabet. */
+extern const unsigned char base64_values[256];
 
 /* Returns the six bits that a letter stands for, or BASE64_NO_LETTER. */
-unsigned base64_decode_letter(char letter);
+static inline unsigned base64_decode_letter(char letter) {
+    return (base64_values[(unsigned char)letter] - 1U) & BASE64_NO_LETTER;
+}
 
 /* Encodes all whole groups of three bytes. Returns their number. */
 size_t base64_encode_groups(struct json_span bytes, char *out);

@@ -66,17 +66,18 @@ size_t json_string_decode(struct json_span string, char *out) {
     struct json_span inside = json_string_inside(string);
     const char *at = inside.data;
     const char *end = inside.data + inside.size;
-    char *next = out;
-    if (VECTOR_ENABLED && inside.size >= VECTOR_COPY_MIN)
-        at = vector_decode_string(at, end, &next);
-    size_t size = (size_t)(next - out);
+    size_t size = 0;
     while (at < end) {
         const char *escape = memchr(at, '\\', (size_t)(end - at));
         size_t run = (size_t)((escape != NULL ? escape : end) - at);
         memcpy(out + size, at, run);
         size += run;
         at += run;
-        if (at < end) {
+        if (VECTOR_ENABLED && end - at >= VECTOR_COPY_MIN) {
+            char *next = out + size;
+            at = vector_decode_string(at, end, &next);
+            size = (size_t)(next - out);
+        } else if (at < end) {
             size_t character_size;
             at = json_decode_escape(at, end, out + size, &character_size);
             size += character_size;
@@ -99,9 +100,17 @@ bool json_string_is(struct json_span string, const char *text) {
     if (json_type(string) != JSON_STRING)
         return false;
     struct json_span inside = json_string_inside(string);
-    size_t left = strlen(text);
     const char *at = inside.data;
     const char *end = inside.data + inside.size;
+    /* Most strings are short names that differ in their first byte. A string has no raw NUL, so this stops at the text's.
+     */
+    for (; at < end && *at != '\\'; at++, text++) {
+        if (*at != *text)
+            return false;
+    }
+    if (at == end)
+        return *text == '\0';
+    size_t left = strlen(text);
     while (at < end) {
         const char *escape = memchr(at, '\\', (size_t)(end - at));
         size_t run = (size_t)((escape != NULL ? escape : end) - at);

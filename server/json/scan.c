@@ -76,14 +76,10 @@ static bool scan_wide_characters(struct scanner *scanner) {
     return true;
 }
 
-/* Goes past a string; `at` is behind its opening quote. */
-static bool scan_string(struct scanner *scanner) {
-    if (VECTOR_ENABLED && scanner->end - scanner->at >= VECTOR_BLOCK) {
-        scanner->at = json_skip_plain(scanner->at, scanner->at + VECTOR_SHORT_STRING);
-        if (take_byte(scanner, '"'))
-            return true;
+/* Advances past the rest of a string; `at` is on a character or escape. */
+__attribute__((noinline)) static bool scan_characters(struct scanner *scanner) {
+    if (VECTOR_ENABLED && scanner->end - scanner->at >= VECTOR_BLOCK)
         scanner->at = vector_scan_string(scanner->at, scanner->end);
-    }
     for (;;) {
         scanner->at = json_skip_plain(scanner->at, scanner->end);
         if (scanner->at == scanner->end)
@@ -100,6 +96,13 @@ static bool scan_string(struct scanner *scanner) {
             return false; /* A raw control byte, or no UTF-8. */
         }
     }
+}
+
+/* Goes past a string; `at` is behind its opening quote. */
+static inline bool scan_string(struct scanner *scanner) {
+    if (scanner->end - scanner->at >= VECTOR_SHORT_STRING)
+        scanner->at = json_skip_plain(scanner->at, scanner->at + VECTOR_SHORT_STRING);
+    return take_byte(scanner, '"') || scan_characters(scanner);
 }
 
 static bool scan_digits(struct scanner *scanner) {

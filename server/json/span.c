@@ -27,17 +27,8 @@ enum json_type json_type(struct json_span value) {
     }
 }
 
-/* The end of the string whose opening quote is at `at`. */
-static const char *skip_string(const char *at, const char *end) {
-    assert(at < end && *at == '"');
-    at++;
-    if (VECTOR_ENABLED && end - at >= VECTOR_BLOCK) {
-        at = json_find_quote_or_backslash(at, at + VECTOR_SHORT_STRING);
-        if (*at != '"')
-            at = vector_skip_string(at, end);
-        if (*at == '"')
-            return at + 1;
-    }
+/* Returns the end of a string. `at` is not inside of an escape. */
+static const char *skip_characters(const char *at, const char *end) {
     for (;;) {
         at = json_find_quote_or_backslash(at, end);
         assert(at < end);
@@ -45,6 +36,27 @@ static const char *skip_string(const char *at, const char *end) {
             return at + 1;
         at += 2; /* Whatever the backslash escapes is no end of the string; of \u the digits are plain characters. */
     }
+}
+
+/* Same as skip_characters, but faster for a long string. Usually the first quote ends it. */
+__attribute__((noinline)) static const char *skip_long_string(const char *at, const char *end) {
+    const char *quote = memchr(at, '"', (size_t)(end - at));
+    assert(quote != NULL);
+    const char *backslashes = quote;
+    while (backslashes > at && backslashes[-1] == '\\')
+        backslashes--;
+    if (backslashes == quote)
+        return quote + 1;
+    return skip_characters(VECTOR_ENABLED ? vector_skip_string(backslashes, end) : backslashes, end);
+}
+
+/* The end of the string whose opening quote is at `at`. */
+static inline const char *skip_string(const char *at, const char *end) {
+    assert(at < end && *at == '"');
+    at++;
+    at = json_find_quote_or_backslash(at, end - at > VECTOR_SHORT_STRING ? at + VECTOR_SHORT_STRING : end);
+    assert(at < end);
+    return *at == '"' ? at + 1 : skip_long_string(at, end);
 }
 
 static bool ends_scalar(char byte) {
