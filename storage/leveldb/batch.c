@@ -70,12 +70,13 @@ static bool has_packable_entry(const struct raft_entry *entries, size_t length) 
     return false;
 }
 
-/* Puts `length` entries, which need `room` bytes, into one record. */
-static void put_run(struct batch *batch, const struct raft_entry *entries, size_t length, size_t room, bool sequential) {
+/* Puts `length` entries, which need `capacity` bytes, into one record. */
+static void put_run(struct batch *batch, const struct raft_entry *entries, size_t length, size_t capacity,
+                    bool sequential) {
     raft_index last = entries[length - 1].id.index;
     struct record_key key = sequential ? record_sequential_key(last) : record_entry_key(last);
     bool may_pack = sequential && has_packable_entry(entries, length);
-    batch->value = memory_grow(batch->value, &batch->value_capacity, may_pack ? 2 * room : room, 1);
+    batch->value = memory_grow(batch->value, &batch->value_capacity, may_pack ? 2 * capacity : capacity, 1);
     if (length == 1 && !may_pack) {
         put(batch, key, batch->value, record_encode_entry(entries, batch->value));
         return;
@@ -84,9 +85,9 @@ static void put_run(struct batch *batch, const struct raft_entry *entries, size_
     for (size_t i = 0; i < length; i++) {
         size = record_run_add(batch->value, size, &entries[i]);
     }
-    size_t packed = may_pack ? record_run_pack(batch->value, size, last, batch->value + room) : 0;
+    size_t packed = may_pack ? record_run_pack(batch->value, size, last, batch->value + capacity) : 0;
     if (packed > 0) {
-        put(batch, key, batch->value + room, packed);
+        put(batch, key, batch->value + capacity, packed);
     } else {
         put(batch, key, batch->value, record_run_end(batch->value, size, last));
     }

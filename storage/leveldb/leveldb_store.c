@@ -32,6 +32,7 @@
 
 enum {
     RELEASE_AFTER_BYTES = 16 << 20, /* Of reading for followers; giving memory back costs a tenth of a millisecond. */
+    VISIT_RELEASE_BYTES = 64 << 20, /* The same for a visit of the whole log: 64 mapped tables may have 500 MB. */
     TRIES = 3                       /* Of a write that has no room, with LevelDB opened anew between them. */
 };
 
@@ -93,11 +94,29 @@ static enum storage_error visit_entries(struct leveldb_store *store, raft_index 
     return error;
 }
 
+struct long_visit {
+    const struct leveldb_store *store;
+    bool (*visit)(void *context, const struct raft_entry *entry);
+    void *context;
+    size_t bytes; /* Read since the last release. */
+};
+
+static bool visit_and_release(void *context, const struct raft_entry *entry) {
+    struct long_visit *visit = context;
+    visit->bytes += entry->size;
+    if (visit->bytes >= VISIT_RELEASE_BYTES) {
+        visit->bytes = 0;
+        release_memory(visit->store);
+    }
+    return visit->visit(visit->context, entry);
+}
+
 static enum storage_error leveldb_store_visit(struct storage *storage, raft_index first,
                                               bool (*visit)(void *context, const struct raft_entry *entry), void *context,
                                               struct storage_message *out_message) {
     struct leveldb_store *store = self(storage);
-    enum storage_error error = visit_entries(store, first, visit, context, out_message);
+    struct long_visit whole = {.store = store, .visit = visit, .context = context};
+    enum storage_error error = visit_entries(store, first, visit_and_release, &whole, out_message);
     release_memory(store);
     return error;
 }

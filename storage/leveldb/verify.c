@@ -111,10 +111,13 @@ static bool is_entry(const leveldb_iterator_t *iterator) {
     return record_key_kind(key, size, &index) == RECORD_ENTRY;
 }
 
-static bool is_sequential_entry(const leveldb_iterator_t *iterator) {
+/* Returns true if only sequential entries follow. A step to the first of them would read all that were deleted but still
+ * take space, which may be gigabytes. */
+static bool precedes_sequential(const struct verification *verification, const leveldb_iterator_t *iterator) {
     size_t size = 0;
+    raft_index index = 0;
     const char *key = leveldb_iter_key(iterator, &size);
-    return record_key_is_sequential(key, size);
+    return verification->newest.sequential && record_key_kind(key, size, &index) == RECORD_NEWEST_WRITE;
 }
 
 /* Advances the newest write over the batches that only appended entries, and so stored no number. */
@@ -145,6 +148,9 @@ static enum storage_error verify_around(struct verification *verification, level
     enum storage_error error = STORAGE_OK;
     leveldb_iter_seek_to_first(iterator);
     while (error == STORAGE_OK && leveldb_iter_valid(iterator) && !is_entry(iterator)) {
+        if (precedes_sequential(verification, iterator)) {
+            return find_appended(verification, iterator);
+        }
         error = verify_record(verification, iterator);
         leveldb_iter_next(iterator);
     }
@@ -154,7 +160,7 @@ static enum storage_error verify_around(struct verification *verification, level
     struct record_key behind = record_entry_key(verification->newest.last.index + 1);
     for (leveldb_iter_seek(iterator, behind.bytes, behind.size); error == STORAGE_OK && leveldb_iter_valid(iterator);
          leveldb_iter_next(iterator)) {
-        if (verification->newest.sequential && is_sequential_entry(iterator)) {
+        if (precedes_sequential(verification, iterator)) {
             return find_appended(verification, iterator);
         }
         error = verify_record(verification, iterator);

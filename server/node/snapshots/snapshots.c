@@ -14,6 +14,7 @@
 
 void snapshots_init(struct node *node, struct storage *storage, const struct storage_snapshot *current) {
     *node->snapshots = (struct snapshots){.storage = storage, .current = *current, .fitting = UINT64_MAX};
+    node->snapshots->compact_due = current->length > 0 && storage_size_bytes(storage) > SNAPSHOTS_RESUME_BYTES;
 }
 
 const struct storage_snapshot *snapshots_current(const struct node *node) {

@@ -37,7 +37,9 @@ enum {
     SNAPSHOTS_EARLY_LOG_BYTES = 1 << 20, /* on a full disk too, once there is so much of the log to be cut. */
     SNAPSHOTS_EARLY_TAIL = 100,          /* Then no more than so many entries before it stay. Of a full disk: none. */
     SNAPSHOTS_RETRY_MS = 5000,           /* After a failure, twice as long after each further one, up to */
-    SNAPSHOTS_RETRY_MAX_MS = 300000
+    SNAPSHOTS_RETRY_MAX_MS = 300000,
+    /* A node that starts with a larger store frees the space of any entries that the last process compacted. */
+    SNAPSHOTS_RESUME_BYTES = 256 << 20
 };
 
 struct snapshots {

@@ -131,7 +131,7 @@ START_TEST(damage_is_detected) {
     expect_damage(record_sequential_key(4), "rubbish", "entry 4 fails its checksum");
     expect_damage(record_entry_key(3), "rubbish", "the log goes on with entry 3");
     expect_damage((struct record_key){"z", 1}, "", "a key that raftd does not write");
-    expect_damage((struct record_key){"x", 1}, "", "a key that raftd does not write");
+    expect_damage((struct record_key){"t", 1}, "", "a key that raftd does not write");
 }
 END_TEST
 
