@@ -13,7 +13,7 @@ from servers import Etcd, Raftd, get, load, now, written_bytes
 CLIENTS = 128
 KEYS = 1024
 SIZES = {"4 KB": 4096, "64 KB": 65536}
-CALLS = {"Put": ["--binary"], "Txn": ["--binary", "--compare"], "HTTP": []}
+CALLS = {"Put": ["--binary"], "Txn": ["--binary", "--compare"], "HTTP": ["--text"]}
 # Kubernetes compacts every five minutes, to the revision that it saw the time before. At these rates, five minutes would exceed
 # etcd's quota, so the interval is a number of bytes written. The history then stays within raftd's own limit of 256 MiB.
 COMPACTION_BYTES = 128 << 20

@@ -67,6 +67,12 @@ static size_t feed_head(struct answer *answer, const char *bytes, size_t count) 
 
 static void look_for_problems(struct answer *answer, const char *bytes, size_t count) {
     for (size_t i = 0; i < count; i++) {
+        if (answer->matched == 0) { /* Byte by byte, a large result would cost the client more than the server. */
+            const char *start = memchr(bytes + i, PROBLEM[0], count - i);
+            if (!start)
+                return;
+            i = (size_t)(start - bytes);
+        }
         answer->matched = bytes[i] == PROBLEM[answer->matched] ? answer->matched + 1 : bytes[i] == PROBLEM[0];
         if (answer->matched == sizeof PROBLEM - 1) {
             answer->refused++;

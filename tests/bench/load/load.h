@@ -30,6 +30,7 @@ struct options {
     bool grpc;               /* etcd's calls. */
     bool compare;            /* With `grpc`: each write is a Txn that compares the key's mod_revision. */
     bool binary;             /* With `grpc`: values are random bytes instead of letters. */
+    bool text;               /* Values for `hashmap` also have spaces, line ends, quotes and non-ASCII characters. */
     bool zookeeper;          /* Its own protocol. */
     unsigned reads;          /* Percent of all operations. */
     const char *consistency; /* linearizable, lease or stale. */

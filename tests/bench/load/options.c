@@ -5,26 +5,28 @@
 #include <stdlib.h>
 #include <string.h>
 
-static const char USAGE[] = "load [options] HOST:PORT...: a closed loop of requests; prints one line of JSON\n"
-                            "  --etcd               the JSON gateway of etcd (default: raftd)\n"
-                            "  --grpc               the same by gRPC; only reads, or only writes\n"
-                            "  --compare            with --grpc: Kubernetes' write, a Txn that compares mod_revision\n"
-                            "  --binary             with --grpc: values are random bytes (default: letters)\n"
-                            "  --paths              /v1/kv; without --batch, and reads need keys that are there\n"
-                            "  --wrapped            etcd's requests at /v1/propose and /v1/query; without --batch\n"
-                            "  --zookeeper          the protocol of ZooKeeper; writes only, of keys that are there\n"
-                            "  --connections N      1; spread over the servers, one request under way on each\n"
-                            "  --seconds S          5\n"
-                            "  --operations N       end after so many, if that is sooner\n"
-                            "  --reads PERCENT      0; the others are writes\n"
-                            "  --consistency C      linearizable, lease or stale\n"
-                            "  --value BYTES        100\n"
-                            "  --batch N            1; writes in a request (NDJSON; etcd: one transaction)\n"
-                            "  --keys N             1000; drawn from so many\n"
-                            "  --first N            0; the first of these keys\n"
-                            "  --sequential         one key after the other instead, each once\n"
-                            "  --pids P,P,P         processes whose CPU time per operation is told\n"
-                            "  --timeline           how many requests succeeded in each millisecond\n";
+static const char USAGE[] =
+    "load [options] HOST:PORT...: a closed loop of requests; prints one line of JSON\n"
+    "  --etcd               the JSON gateway of etcd (default: raftd)\n"
+    "  --grpc               the same by gRPC; only reads, or only writes\n"
+    "  --compare            with --grpc: Kubernetes' write, a Txn that compares mod_revision\n"
+    "  --binary             with --grpc: values are random bytes (default: letters)\n"
+    "  --text               values for raftd have spaces, line ends, quotes and non-ASCII characters\n"
+    "  --paths              /v1/kv; without --batch, and reads need keys that are there\n"
+    "  --wrapped            etcd's requests at /v1/propose and /v1/query; without --batch\n"
+    "  --zookeeper          the protocol of ZooKeeper; writes only, of keys that are there\n"
+    "  --connections N      1; spread over the servers, one request under way on each\n"
+    "  --seconds S          5\n"
+    "  --operations N       end after so many, if that is sooner\n"
+    "  --reads PERCENT      0; the others are writes\n"
+    "  --consistency C      linearizable, lease or stale\n"
+    "  --value BYTES        100\n"
+    "  --batch N            1; writes in a request (NDJSON; etcd: one transaction)\n"
+    "  --keys N             1000; drawn from so many\n"
+    "  --first N            0; the first of these keys\n"
+    "  --sequential         one key after the other instead, each once\n"
+    "  --pids P,P,P         processes whose CPU time per operation is told\n"
+    "  --timeline           how many requests succeeded in each millisecond\n";
 
 static void usage(const char *what, const char *value) {
     fprintf(stderr, "load: %s: %s\n%s", what, value, USAGE);
@@ -66,6 +68,9 @@ static void read_option(struct options *options, int letter, char *value) {
         break;
     case 'B':
         options->binary = true;
+        break;
+    case 'T':
+        options->text = true;
         break;
     case 'z':
         options->zookeeper = true;
@@ -117,11 +122,13 @@ static void read_option(struct options *options, int letter, char *value) {
 
 void options_read(struct options *options, int argc, char **argv) {
     static const struct option known[] = {
-        {"etcd", 0, NULL, 'e'},     {"connections", 1, NULL, 'c'}, {"seconds", 1, NULL, 's'}, {"operations", 1, NULL, 'o'},
-        {"reads", 1, NULL, 'r'},    {"consistency", 1, NULL, 'y'}, {"value", 1, NULL, 'v'},   {"batch", 1, NULL, 'b'},
-        {"keys", 1, NULL, 'k'},     {"first", 1, NULL, 'f'},       {"pids", 1, NULL, 'p'},    {"sequential", 0, NULL, 'q'},
-        {"timeline", 0, NULL, 't'}, {"zookeeper", 0, NULL, 'z'},   {"grpc", 0, NULL, 'g'},    {"help", 0, NULL, 'h'},
-        {"paths", 0, NULL, 'P'},    {"wrapped", 0, NULL, 'W'},     {"compare", 0, NULL, 'C'}, {"binary", 0, NULL, 'B'},
+        {"etcd", 0, NULL, 'e'},       {"connections", 1, NULL, 'c'}, {"seconds", 1, NULL, 's'},
+        {"operations", 1, NULL, 'o'}, {"reads", 1, NULL, 'r'},       {"consistency", 1, NULL, 'y'},
+        {"value", 1, NULL, 'v'},      {"batch", 1, NULL, 'b'},       {"keys", 1, NULL, 'k'},
+        {"first", 1, NULL, 'f'},      {"pids", 1, NULL, 'p'},        {"sequential", 0, NULL, 'q'},
+        {"timeline", 0, NULL, 't'},   {"zookeeper", 0, NULL, 'z'},   {"grpc", 0, NULL, 'g'},
+        {"help", 0, NULL, 'h'},       {"paths", 0, NULL, 'P'},       {"wrapped", 0, NULL, 'W'},
+        {"compare", 0, NULL, 'C'},    {"binary", 0, NULL, 'B'},      {"text", 0, NULL, 'T'},
         {NULL, 0, NULL, 0},
     };
     *options = (struct options){
@@ -146,6 +153,8 @@ void options_read(struct options *options, int argc, char **argv) {
         usage("--reads", "0 or 100 by gRPC");
     if ((options->compare || options->binary) && !options->grpc)
         usage(options->compare ? "--compare" : "--binary", "needs --grpc");
+    if (options->text && (options->etcd || options->zookeeper))
+        usage("--text", "not with --etcd, --grpc, --wrapped or --zookeeper");
     if (options->compare && (options->reads || options->batch > 1 || options->sequential))
         usage("--compare", "not with --reads, --batch or --sequential");
     if (options->compare && options->keys < options->connections)

@@ -49,8 +49,28 @@ void request_set_keys(struct request *request, const struct options *options, ui
     }
 }
 
+/* Writes `size` bytes of text like that of a configuration file, with JSON's escapes if `escaped`. Returns the end. */
+static char *put_text(char *out, size_t size, bool escaped, uint64_t *random) {
+    for (size_t i = 0; i < size; i++) {
+        uint64_t percentile = (random_next(random) >> 20) % 100;
+        if (percentile < 2) {
+            out = stpcpy(out, escaped ? "\\n" : "\n");
+        } else if (percentile < 4) {
+            out = stpcpy(out, escaped ? "\\\"" : "\"");
+        } else if (percentile < 5 && i + 1 < size) {
+            out = stpcpy(out, "\xc3\xa9");
+            i++;
+        } else {
+            *out++ = percentile < 20 ? ' ' : random_letter(random);
+        }
+    }
+    return out;
+}
+
 /* For etcd base64 of as many bytes as wanted, of which the last are zeros. */
 static char *put_value(char *out, const struct options *options, uint64_t *random) {
+    if (options->text)
+        return put_text(out, options->value_bytes, !options->paths, random);
     size_t length = options->etcd ? (options->value_bytes + 2) / 3 * 4 : options->value_bytes;
     for (size_t i = 0; i < length; i++)
         out[i] = random_letter(random);
@@ -102,7 +122,7 @@ static char *build_writes(char *out, struct request *request, const struct optio
 }
 
 static void build_write(struct request *request, const struct options *options, const char *host, uint64_t *random) {
-    size_t most = options->batch * (options->value_bytes / 3 * 4 + 128) + 64;
+    size_t most = options->batch * (options->value_bytes * 2 + 128) + 64;
     char *body = malloc(most);
     if (!body)
         abort();
