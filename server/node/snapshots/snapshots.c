@@ -101,6 +101,7 @@ static bool is_delayed(const struct node *node) {
     }
     uint64_t state_bytes = machine->size == NULL ? snapshots->current.length : machine->size(node->applier.state);
     const struct snapshot_cost cost = {.state_bytes = state_bytes + machine_history_bytes(machine, node->applier.state),
+                                       .state_bytes_max = discount_turn(node, SNAPSHOT_DELAY_STATE_BYTES),
                                        .entries = discount_turn(node, node->applier.applied.index - covered(snapshots)),
                                        .log_bytes = discount_turn(node, snapshots->bytes),
                                        .free_bytes = node->disk_space->room.for_commands};

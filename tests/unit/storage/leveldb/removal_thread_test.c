@@ -11,6 +11,7 @@ enum { ROUNDS = 60, PER_ROUND = 100, KEPT = 50 };
 
 struct scene {
     struct storage *storage;
+    bool is_sequential;           /* The store switches to the sequential layout and to large batches early on. */
     atomic_uint_fast64_t base;    /* No reading at or below it needs an answer. */
     atomic_uint_fast64_t written; /* The last index known to be on disk. */
     atomic_bool is_done;
@@ -19,7 +20,11 @@ struct scene {
 static void *write_and_compact(void *context) {
     struct scene *scene = context;
     for (raft_index round = 1; round <= ROUNDS; round++) {
-        fixture_append(scene->storage, 1, PER_ROUND, 300);
+        const struct storage_write layout = {.sequential = scene->is_sequential && round > 5};
+        if (layout.sequential) {
+            ck_assert_int_eq(storage_write(scene->storage, &layout, NULL), STORAGE_OK);
+        }
+        fixture_append(scene->storage, 1, PER_ROUND, layout.sequential ? 1100 : 300);
         raft_index last = round * PER_ROUND;
         atomic_store(&scene->written, last);
         atomic_store(&scene->base, last - KEPT);
@@ -56,10 +61,11 @@ static void *remove_and_read(void *context) {
 }
 
 START_TEST(readings_and_removals_beside_writes_disturb_nothing) {
-    for (int implementation = 0; implementation < 2; implementation++) {
+    for (int implementation = 0; implementation < 3; implementation++) {
         struct fixture fixture = fixture_create();
         struct scene scene = {.storage =
-                                  implementation == 0 ? fixture_open(&fixture) : storage_memory_create(FIXTURE_NODE, "")};
+                                  implementation < 2 ? fixture_open(&fixture) : storage_memory_create(FIXTURE_NODE, ""),
+                              .is_sequential = implementation == 1};
         pthread_t threads[2];
         ck_assert_int_eq(pthread_create(&threads[0], NULL, write_and_compact, &scene), 0);
         ck_assert_int_eq(pthread_create(&threads[1], NULL, remove_and_read, &scene), 0);
@@ -71,7 +77,7 @@ START_TEST(readings_and_removals_beside_writes_disturb_nothing) {
         ck_assert(contents_equal(&before, &after));
         free(after.text);
         storage_close(scene.storage);
-        if (implementation == 0) {
+        if (implementation < 2) {
             scene.storage = fixture_open(&fixture);
             after = contents_of(scene.storage);
             ck_assert(contents_equal(&before, &after));

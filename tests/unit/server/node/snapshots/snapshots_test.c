@@ -499,6 +499,7 @@ START_TEST(the_delay_is_bounded) {
     };
     for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
         const struct snapshot_cost cost = {.state_bytes = rows[i].state_mib << 20,
+                                           .state_bytes_max = SNAPSHOT_DELAY_STATE_BYTES,
                                            .entries = rows[i].entries,
                                            .log_bytes = rows[i].log_mib << 20,
                                            .free_bytes = rows[i].free_mib << 20};
