@@ -71,7 +71,7 @@ export class TextField {
         this.isColoured = isChecked && this.lines.every((line) => line.length <= longestColouredLine);
         this.frame.classList.toggle("coloured", this.isColoured);
         this.frame.style.setProperty("--digits", Math.max(2, String(this.lines.length).length));
-        this.area.rows = Math.min(Math.max(this.lines.length + 1, this.isColoured ? 0 : Math.ceil(text.length / 60), 6), 20);
+        this.area.rows = Math.min(Math.max(this.lines.length + 1, this.isColoured ? 0 : Math.ceil(text.length / 60), 6), 30);
         this.area.ariaInvalid = String(this.isJson && this.error !== null);
         this.message.hidden = !this.error;
         if (this.error) setPlain(this.message, `Line ${number(this.place.line)}, column ${number(this.place.column)}: ${this.error.message}`);
