@@ -5,7 +5,7 @@
 
 #include "storage/leveldb/database.h"
 
-enum { REMOVAL_CHUNK = 1000 /* Entries in one batch: a write beside it waits for one such batch at most. */ };
+enum { REMOVAL_CHUNK = 1000 /* Records that are read for one batch: a write beside it waits for one batch at most. */ };
 
 /* Removes every entry up to `base`, which is on disk, and has LevelDB rewrite what is left around them. Runs beside writes,
  * which never touch these keys. When it fails all later writes are refused (database_write), which tell (or, for want of
