@@ -26,6 +26,11 @@ static size_t finish_segment(char *segment, size_t groups, const char *literal, 
  * is tried, because only there do the groups line up with the encoded bytes, which Snappy may then compress. */
 static const char *find_run(const char *at, const char *end) {
     while ((at = memchr(at, '"', (size_t)(end - at))) != NULL && end - ++at >= PACKING_RUN_MIN) {
+        const char *later = memrchr(at, '"', PACKING_RUN_MIN);
+        if (later != NULL) { /* No run fits before it. Text has many quotes, and trying each would be slow. */
+            at = later;
+            continue;
+        }
         const struct json_span text = {.data = at, .size = PACKING_RUN_MIN};
         if (base64_decode_groups(text, NULL) == PACKING_RUN_MIN / GROUP_LETTERS) {
             return at;
