@@ -24,7 +24,7 @@ struct kv_dialect {
     bool is_json; /* Keys are text, and values are JSON. Otherwise both are any bytes. */
     size_t key_size_max;
 
-    /* `value` is JSON if `value_is_json` is set, which requires `is_json`. */
+    /* `value` is JSON if `value_is_json` is set, which requires `is_json`. Otherwise, with `is_json`, it is UTF-8. */
     void (*write_put)(const struct kv_call *call, struct json_span value, bool value_is_json, struct json_writer *writer);
     void (*write_delete)(const struct kv_call *call, struct json_writer *writer);
     /* Reads the result of either command, which was applied at `index`. */

@@ -2,6 +2,7 @@
 #include "api/kv/dialect.h"
 
 #include "server/base/memory.h"
+#include "server/json/utf8.h"
 
 /* Opens a command or query, and writes its key or prefix. */
 static void begin_operation(const char *op, const char *name, struct json_span key, struct json_writer *writer) {
@@ -65,7 +66,7 @@ static void write_put(const struct kv_call *call, struct json_span value, bool v
     if (value_is_json) {
         json_write_value(writer, value);
     } else {
-        json_write_string(writer, value.data, value.size);
+        json_write_utf8(writer, value);
     }
     if (call->ttl_ms > 0) {
         json_write_member_uint64(writer, "ttl_ms", call->ttl_ms);

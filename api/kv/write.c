@@ -2,6 +2,7 @@
 
 #include "api/http/answer.h"
 #include "api/routes/propose.h"
+#include "server/base/memory.h"
 #include "server/json/utf8.h"
 
 #include <inttypes.h>
@@ -10,6 +11,7 @@ enum {
     /* --max-command-bytes limits the value as it was sent. Escapes or base64 may enlarge its command up to this size, which
      * covers the default limit at six bytes for each, and always fits in a message between nodes. */
     ENCODED_BYTES_MAX = 8 * 1024 * 1024,
+    TRIMMED_BYTES_MIN = 1024,
     COMMAND_OVERHEAD_BYTES = 64 /* The usual size of a command without its key and value. */
 };
 
@@ -87,6 +89,9 @@ static void respond_to_delete(struct request *request, const struct message_outc
 static void propose_written(struct request *request, struct json_writer *writer, const struct propose_format *format) {
     size_t size;
     char *text = json_writer_take(writer, &size);
+    if (size >= TRIMMED_BYTES_MIN) { /* The log keeps the buffer, of which the writer has left up to half unused. */
+        text = memory_realloc(text, size + 1);
+    }
     struct buffer *body = buffer_take(text, size);
     propose_command(request, body, (struct json_span){text, size}, format);
     buffer_release(body);

@@ -10,6 +10,9 @@
 /* Returns true if all bytes are valid UTF-8. */
 bool json_is_utf8(struct json_span text);
 
+/* Same as json_write_string for text that json_is_utf8 has accepted. Saves the second check. */
+void json_write_utf8(struct json_writer *writer, struct json_span text);
+
 static inline bool json_utf8_is_continuation(char byte) {
     return ((unsigned char)byte & 0xC0) == 0x80;
 }

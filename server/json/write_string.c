@@ -54,9 +54,8 @@ static const char *write_wide(struct json_writer *writer, const char *at, const 
     return at + (found.good > 0 ? found.good : 1);
 }
 
-/* Writes most of the leading valid UTF-8 with vector instructions. Returns the first character that is left. */
-static const char *write_blocks(struct json_writer *writer, const char *at, const char *end) {
-    const char *valid_end = vector_skip_utf8(at, end);
+/* Writes most of the valid UTF-8 before `valid_end` with vector instructions. Returns the first character that is left. */
+static const char *write_blocks(struct json_writer *writer, const char *at, const char *valid_end, const char *end) {
     while (valid_end - at >= VECTOR_COPY_MIN) {
         char *out = json_write_room(writer, (size_t)(end - at) + VECTOR_ESCAPE_SPACE);
         at = vector_escape_string(at, valid_end, &out, writer->data + writer->capacity);
@@ -67,13 +66,13 @@ static const char *write_blocks(struct json_writer *writer, const char *at, cons
     return at;
 }
 
-void json_write_string(struct json_writer *writer, const char *bytes, size_t size) {
+static void write_string(struct json_writer *writer, const char *bytes, size_t size, bool is_utf8) {
     json_write_comma(writer);
     json_write_bytes(writer, "\"", 1);
     const char *at = bytes;
     const char *end = size > 0 ? bytes + size : bytes;
     if (VECTOR_ENABLED && size >= VECTOR_COPY_MIN + VECTOR_BLOCK)
-        at = write_blocks(writer, at, end);
+        at = write_blocks(writer, at, is_utf8 ? end : vector_skip_utf8(at, end), end);
     while (at < end) {
         const char *plain = at;
         at = json_skip_plain(at, end);
@@ -86,6 +85,14 @@ void json_write_string(struct json_writer *writer, const char *bytes, size_t siz
             write_escape(writer, *at++);
     }
     json_write_bytes(writer, "\"", 1);
+}
+
+void json_write_string(struct json_writer *writer, const char *bytes, size_t size) {
+    write_string(writer, bytes, size, false);
+}
+
+void json_write_utf8(struct json_writer *writer, struct json_span text) {
+    write_string(writer, text.data, text.size, true);
 }
 
 void json_write_text(struct json_writer *writer, const char *text) {

@@ -57,6 +57,9 @@ static void record_text(struct json_writer *results, struct json_span text) {
     require(!VECTOR_ENABLED || !valid || end - vector_skip_utf8(text.data, end) <= SCALAR_REST_MAX, "UTF-8 is rejected");
     struct json_writer writer = {0};
     json_write_string(&writer, text.data, text.size);
+    if (valid) {
+        json_write_utf8(&writer, text);
+    }
     record_bytes(results, writer.data, writer.size);
     json_writer_discard(&writer);
 }

@@ -42,7 +42,8 @@ static enum machine_verdict apply(void *state, uint64_t index, const char *comma
         return MACHINE_REFUSED;
     }
     bool is_txn = hashmap_is_txn(parsed.kind);
-    uint32_t needed = is_txn ? command_level(command, size) : parsed.kind->level;
+    /* The level of a txn takes several passes over its values, and no longer matters at the highest level. */
+    uint32_t needed = is_txn && !map->now.extended ? command_level(command, size) : parsed.kind->level;
     if (needed > HASHMAP_LEVEL && !map->now.extended) {
         return operation_refuse(result,
                                 "add, delete with a prefix, and an array in \"modified\" need a cluster of level 3");

@@ -83,6 +83,48 @@ static enum machine_verdict read_if(const struct operation *operation, struct ha
     return read_condition(&condition, false, out_condition, why);
 }
 
+static enum machine_verdict read_members(const struct operation *operation, struct hashmap_command *out_command,
+                                         struct machine_output why) {
+    const struct hashmap_kind *kind = out_command->kind;
+    if (!operation_text(operation, kind->by_prefix ? OPERATION_PREFIX : OPERATION_KEY, &out_command->key, why)) {
+        return MACHINE_REFUSED;
+    }
+    if ((kind->required & FORM_MEMBER(BY)) != 0 &&
+        !(operation_has(operation, OPERATION_BY) &&
+          hashmap_read_counter(operation->members[OPERATION_BY], &out_command->by))) {
+        return operation_refuse(why, "\"by\" must be a whole number of 64 bits, written in digits alone: "
+                                     "{\"op\":\"add\",\"key\":\"k\",\"by\":-1}");
+    }
+    if ((kind->required & FORM_MEMBER(VALUE)) != 0 && !operation_has(operation, OPERATION_VALUE)) {
+        return operation_refuse(why, operation_is(operation, "set")
+                                         ? "\"value\" is missing: set needs one (it may be null)"
+                                         : "\"value\" is missing: put and cas need one (it may be null)");
+    }
+    out_command->value = operation->members[OPERATION_VALUE];
+    out_command->expected = operation->members[OPERATION_EXPECTED];
+    out_command->quiet =
+        operation_has(operation, OPERATION_QUIET) && json_type(operation->members[OPERATION_QUIET]) == JSON_TRUE;
+    out_command->ttl_ms = 0;
+    if ((kind->form.members & FORM_MEMBER(TTL)) != 0 &&
+        read_ttl(operation, (kind->required & FORM_MEMBER(TTL)) != 0, &out_command->ttl_ms, why) == MACHINE_REFUSED) {
+        return MACHINE_REFUSED;
+    }
+    return (kind->form.members & FORM_MEMBER(IF)) != 0 ? read_if(operation, &out_command->condition, why) : MACHINE_DONE;
+}
+
+static enum machine_verdict read_kind(const char *text, size_t size, struct operation *out_operation,
+                                      struct hashmap_command *out_command, struct machine_output why) {
+    if (!operation_read(text, size, out_operation)) {
+        return operation_refuse(why, "a command must be an object like {\"op\":\"put\",\"key\":\"k\",\"value\":1}");
+    }
+    out_command->kind = find_kind(hashmap_kinds, out_operation);
+    if (out_command->kind == NULL) { /* The text is a result of `apply`, so it lists no later command. */
+        return operation_refuse(why,
+                                "\"op\" of a command must be \"put\", \"cas\", \"delete\", \"set\", \"touch\" or \"txn\"");
+    }
+    return MACHINE_DONE;
+}
+
 /* -- Transactions -- */
 
 static enum machine_verdict look_at_condition(struct json_span element, struct machine_output why) {
@@ -101,10 +143,11 @@ static enum machine_verdict look_at_condition(struct json_span element, struct m
 static enum machine_verdict look_at_command(struct json_span element, struct machine_output why) {
     struct hashmap_command ignored;
     struct operation operation;
-    if (operation_read(element.data, element.size, &operation) && operation_is(&operation, "txn")) {
-        return operation_refuse(why, "a txn cannot hold another one");
+    if (read_kind(element.data, element.size, &operation, &ignored, why) == MACHINE_REFUSED) {
+        return MACHINE_REFUSED;
     }
-    return hashmap_read(element.data, element.size, &ignored, why);
+    return hashmap_is_txn(ignored.kind) ? operation_refuse(why, "a txn cannot hold another one")
+                                        : read_members(&operation, &ignored, why);
 }
 
 /* Where in a transaction the sentence belongs is said before its first bytes. */
@@ -164,48 +207,6 @@ static enum machine_verdict read_txn(const struct operation *operation, struct h
 }
 
 /* -- Commands -- */
-
-static enum machine_verdict read_members(const struct operation *operation, struct hashmap_command *out_command,
-                                         struct machine_output why) {
-    const struct hashmap_kind *kind = out_command->kind;
-    if (!operation_text(operation, kind->by_prefix ? OPERATION_PREFIX : OPERATION_KEY, &out_command->key, why)) {
-        return MACHINE_REFUSED;
-    }
-    if ((kind->required & FORM_MEMBER(BY)) != 0 &&
-        !(operation_has(operation, OPERATION_BY) &&
-          hashmap_read_counter(operation->members[OPERATION_BY], &out_command->by))) {
-        return operation_refuse(why, "\"by\" must be a whole number of 64 bits, written in digits alone: "
-                                     "{\"op\":\"add\",\"key\":\"k\",\"by\":-1}");
-    }
-    if ((kind->required & FORM_MEMBER(VALUE)) != 0 && !operation_has(operation, OPERATION_VALUE)) {
-        return operation_refuse(why, operation_is(operation, "set")
-                                         ? "\"value\" is missing: set needs one (it may be null)"
-                                         : "\"value\" is missing: put and cas need one (it may be null)");
-    }
-    out_command->value = operation->members[OPERATION_VALUE];
-    out_command->expected = operation->members[OPERATION_EXPECTED];
-    out_command->quiet =
-        operation_has(operation, OPERATION_QUIET) && json_type(operation->members[OPERATION_QUIET]) == JSON_TRUE;
-    out_command->ttl_ms = 0;
-    if ((kind->form.members & FORM_MEMBER(TTL)) != 0 &&
-        read_ttl(operation, (kind->required & FORM_MEMBER(TTL)) != 0, &out_command->ttl_ms, why) == MACHINE_REFUSED) {
-        return MACHINE_REFUSED;
-    }
-    return (kind->form.members & FORM_MEMBER(IF)) != 0 ? read_if(operation, &out_command->condition, why) : MACHINE_DONE;
-}
-
-static enum machine_verdict read_kind(const char *text, size_t size, struct operation *out_operation,
-                                      struct hashmap_command *out_command, struct machine_output why) {
-    if (!operation_read(text, size, out_operation)) {
-        return operation_refuse(why, "a command must be an object like {\"op\":\"put\",\"key\":\"k\",\"value\":1}");
-    }
-    out_command->kind = find_kind(hashmap_kinds, out_operation);
-    if (out_command->kind == NULL) { /* The text is a result of `apply`, so it lists no later command. */
-        return operation_refuse(why,
-                                "\"op\" of a command must be \"put\", \"cas\", \"delete\", \"set\", \"touch\" or \"txn\"");
-    }
-    return MACHINE_DONE;
-}
 
 static enum machine_verdict read_arguments(const struct operation *operation, struct hashmap_command *out_command,
                                            struct machine_output why) {
