@@ -61,10 +61,10 @@ bool entry_cache_is_full(const struct entry_cache *cache) {
     return cache->bytes > cache->bytes_max;
 }
 
-void entry_cache_evict(struct entry_cache *cache, raft_index index, raft_index wanted) {
+void entry_cache_evict(struct entry_cache *cache, raft_index index, raft_index wanted, uint64_t wanted_bytes_max) {
     while (entry_cache_is_full(cache) && cache->begin < cache->end && cache->entries[cache->begin].id.index <= index) {
         struct raft_entry *entry = &cache->entries[cache->begin];
-        if (entry->id.index >= wanted && cache->bytes <= ENTRY_CACHE_WANTED * cache->bytes_max) {
+        if (entry->id.index >= wanted && cache->bytes <= wanted_bytes_max) {
             break;
         }
         cache->begin++;
@@ -74,6 +74,15 @@ void entry_cache_evict(struct entry_cache *cache, raft_index index, raft_index w
     if (cache->begin == cache->end) {
         cache->begin = cache->end = 0;
     }
+}
+
+/* A hundred clients with values of 64 KB commit 8 MiB at once, and a follower whose disk pauses is soon several such rounds
+ * behind. Reading those entries back costs more than writing them did. The extra space is borrowed from the queue of
+ * commands, so the node's bound on memory stays the same. */
+uint64_t entry_cache_wanted_bytes_max(const struct entry_cache *cache, uint64_t unused_bytes) {
+    uint64_t useful = 32 * cache->bytes_max;
+    uint64_t affordable = (4 * cache->bytes_max) + (unused_bytes / 4);
+    return useful < affordable ? useful : affordable;
 }
 
 raft_index entry_cache_first(const struct entry_cache *cache) {

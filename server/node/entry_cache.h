@@ -6,8 +6,6 @@
 
 #include "server/raft/raft.h"
 
-enum { ENTRY_CACHE_WANTED = 4 };
-
 struct entry_cache {
     uint64_t bytes_max;
     uint64_t bytes;             /* Of what is kept, overhead included. */
@@ -30,8 +28,10 @@ void entry_cache_restart(struct entry_cache *cache, raft_index next);
 /* Larger than its limit. */
 bool entry_cache_is_full(const struct entry_cache *cache);
 /* Drops the oldest entries, up to `index`, while the cache is full. Those from `wanted` on, which somebody asks for soon,
- * only while it is larger than ENTRY_CACHE_WANTED times that. */
-void entry_cache_evict(struct entry_cache *cache, raft_index index, raft_index wanted);
+ * only while it is larger than `wanted_bytes_max` too. */
+void entry_cache_evict(struct entry_cache *cache, raft_index index, raft_index wanted, uint64_t wanted_bytes_max);
+/* Returns the `wanted_bytes_max` for a node whose queue of commands has `unused_bytes` of capacity left. */
+uint64_t entry_cache_wanted_bytes_max(const struct entry_cache *cache, uint64_t unused_bytes);
 
 /* The first index that is here; one past the end of the log when there is none. */
 raft_index entry_cache_first(const struct entry_cache *cache);

@@ -92,7 +92,7 @@ const struct option options_table[] = {
     {"max-queued-commands", "N", "100000", OPTION_NUMBER, FIELD(queued_commands_max), 1, 10000000,
      "maximum number of commands awaiting a response; more are rejected with 429"},
     {"cache-bytes", "SIZE", "1MiB", OPTION_SIZE, FIELD(cache_bytes), 0, 64 * GIB,
-     "recent log entries kept in memory; four times this while a follower is slightly behind"},
+     "recent log entries kept in memory; up to 32 times this while a follower is behind"},
 };
 
 const size_t options_count = sizeof options_table / sizeof *options_table;

@@ -153,8 +153,10 @@ static void evict(struct node *node) {
     if (entry_cache_is_full(&node->cache)) {
         raft_index unapplied = node->applier.applied.index + 1;
         raft_index wanted = first_wanted(node);
+        uint64_t queued = node->proposals->bytes_waiting;
+        uint64_t unused = queued < node->options.queued_bytes_max ? node->options.queued_bytes_max - queued : 0;
         entry_cache_evict(&node->cache, persisted < committed ? persisted : committed,
-                          wanted < unapplied ? wanted : unapplied);
+                          wanted < unapplied ? wanted : unapplied, entry_cache_wanted_bytes_max(&node->cache, unused));
     }
 }
 
