@@ -1,10 +1,11 @@
 // One request and its answer as it came: the lower half of every box, with the curl line and its button.
 
+import { curlCommand, describeVariables } from "./curl.js";
 import { copyText, element, setText } from "./dom.js";
-import { milliseconds, shorten } from "./format.js";
+import { milliseconds, number, shorten } from "./format.js";
 import { markSent } from "./leave.js";
 import { layOut } from "./raw.js";
-import { hasToken } from "./token.js";
+import { authorization, hasToken } from "./token.js";
 
 const longestShown = 256 * 1024;
 
@@ -16,11 +17,13 @@ const outcomeWords = {
 const tokenCure = " Enter a token with this permission, or ask the cluster's operator for one.";
 
 export class AnswerView {
-    constructor(section, giveUpMs) {
-        section.append(element("box-end").content.cloneNode(true));
+    // The command and the response are appended to `parent`. The primary button of `section`, if any, sends the request.
+    constructor(section, giveUpMs, parent = section) {
+        parent.append(element("box-end").content.cloneNode(true));
         this.giveUpMs = giveUpMs;
         this.button = section.querySelector("button.primary");
         this.curl = section.querySelector(".curl code");
+        this.hint = section.querySelector(".curl + .hint");
         this.copyButton = section.querySelector(".copy");
         this.result = section.querySelector(".result");
         this.busy = false;
@@ -29,12 +32,23 @@ export class AnswerView {
         this.copyButton.addEventListener("click", () => copyText(this.curl, this.copyButton));
     }
 
+    // request is {method, path, headers, body}, without the token. `options` are further arguments of curl.
+    showRequest(request, hint = "", options = []) {
+        setText(this.curl, curlCommand(request, options));
+        setText(this.hint, `${describeVariables()} ${hint}`.trim());
+    }
+
+    // Like run, for a request as showRequest takes it. Adds the token.
+    send({ path, ...request }, ...more) {
+        return this.run(path, { ...request, headers: { ...request.headers, ...authorization() } }, ...more);
+    }
+
     // The response or null when there was none. A request that changes something tells its outcome.
     // read takes the answer's body; what comes in pieces calls its second argument with each, so that it is not given up.
     // ended is called before the answer is shown, so that whoever shows progress stops.
     async run(path, request, changes, read = (response) => response.text(), ended = () => {}) {
         this.setBusy(true);
-        markSent(this.button.form, false);
+        if (this.button) markSent(this.button.form, false);
         const started = performance.now();
         const stop = new AbortController();
         let timer = 0;
@@ -48,7 +62,7 @@ export class AnswerView {
             const text = response.ok ? await read(response, guard) : await response.text();
             ended();
             this.showAnswer(response, text, performance.now() - started, changes);
-            markSent(this.button.form, response.ok);
+            if (this.button) markSent(this.button.form, response.ok);
             return response;
         } catch (error) {
             ended();
@@ -63,7 +77,7 @@ export class AnswerView {
     // Not the attribute disabled: that would take the focus away from the button.
     setBusy(busy) {
         this.busy = busy;
-        this.button.setAttribute("aria-disabled", String(busy));
+        this.button?.setAttribute("aria-disabled", String(busy));
         this.result.classList.toggle("busy", busy);
     }
 
@@ -71,8 +85,8 @@ export class AnswerView {
         const told = (name) => response.headers.get(name);
         const facts = [`${response.status}${response.ok ? " OK" : ""}`, milliseconds(tookMs)];
         if (told("Raft-Node")) facts.push(`from node ${told("Raft-Node")}`);
-        if (response.ok && told("Raft-Index")) facts.push(`index ${told("Raft-Index")}`);
-        if (response.ok && told("Raft-Term")) facts.push(`term ${told("Raft-Term")}`);
+        if (response.ok && told("Raft-Index")) facts.push(`index ${number(Number(told("Raft-Index")))}`);
+        if (response.ok && told("Raft-Term")) facts.push(`term ${number(Number(told("Raft-Term")))}`);
         if (told("Raft-Consistency")) facts.push(told("Raft-Consistency"));
         const words = response.ok ? duplicateWords(text) : problemWords(text, changes);
         this.show(response.ok ? "fine" : "bad", facts.join(" · "), words, text);
@@ -85,6 +99,11 @@ export class AnswerView {
         this.show("bad", `no response · ${milliseconds(tookMs)}`, `${why}${outcome}`, "");
     }
 
+    // Hides the response.
+    clear() {
+        delete this.result.dataset.used;
+    }
+
     show(tone, outcome, problem, text) {
         const [line, words, , answer] = this.result.children;
         this.another.hidden = true;
@@ -94,7 +113,7 @@ export class AnswerView {
         setText(words, problem);
         words.hidden = problem === "";
         answer.hidden = text === "";
-        setText(answer, shorten(layOut(text), longestShown, "use the curl line"));
+        setText(answer, shorten(layOut(text), longestShown, "use the curl command"));
     }
 }
 

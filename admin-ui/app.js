@@ -1,8 +1,8 @@
 // The page: one stream from the node it came from (stream.js), drawn as it comes. Nothing is asked while the tab is hidden.
 // When the node falls silent the last picture stays, greyed and with its age, and the asking goes on.
 
-import { RequestBox } from "./box.js";
 import { ChartPanel } from "./charts/panel.js";
+import { Console } from "./console/console.js";
 import { DataPanel } from "./data/panel.js";
 import { DoctorPanel } from "./doctor.js";
 import { element, isWebAddress, make, say, setAttribute, setList, setNumber } from "./dom.js";
@@ -14,13 +14,13 @@ import { LogLanes } from "./lanes.js";
 import { Leaving } from "./leave.js";
 import { atOneMoment, isTorn, termAt } from "./logs.js";
 import { findCommit } from "./majority.js";
-import { SlowMotion } from "./motion.js";
+import { NodeMenus } from "./menus.js";
 import { learnNames, shortId, withNames } from "./names.js";
 import { OperateBox } from "./operate.js";
 import { Places } from "./places.js";
 import { drawRing } from "./ring.js";
 import { LiveStream, silentAfterMs } from "./stream.js";
-import { makeTables, updateTables } from "./tables.js";
+import { NodeTable } from "./tables.js";
 import { hasToken, TokenForm } from "./token.js";
 import { TimeLine } from "./timeline.js";
 import { conclude, judge } from "./verdict.js";
@@ -44,10 +44,11 @@ class Page {
         this.led = { id: 0, atMs: 0 }; // The newest leader that had a majority.
         this.aheadMs = Date.now() - performance.now();
         this.data = new DataPanel();
-        this.boxes = ["propose", "query"].map((kind) => new RequestBox(element(kind), kind));
+        this.console = new Console();
         this.operate = new OperateBox(element("operate"));
         this.entry = new EntryBox();
-        new SlowMotion();
+        this.menus = new NodeMenus();
+        this.table = new NodeTable((id) => this.menus.listItems(id));
         this.lanes = new LogLanes(
             (index) => this.entry.show(index, this.last?.cluster),
             (index) => this.entry.known.get(index),
@@ -66,7 +67,6 @@ class Page {
         });
         this.leaving = new Leaving(() => performance.now() - this.heardMs);
         this.token = new TokenForm(() => this.onToken());
-        makeTables();
         new Places((found) => this.goTo(found));
         document.addEventListener("visibilitychange", () => this.onVisibility());
         this.onVisibility();
@@ -75,6 +75,7 @@ class Page {
     goTo({ place, rest }) {
         if (place === "overview") this.doctor.reveal(rest);
         if (place === "data") this.data.choose();
+        if (place === "console") this.console.choose(rest);
     }
 
     onVisibility() {
@@ -87,7 +88,6 @@ class Page {
     }
 
     onToken() {
-        for (const box of this.boxes) box.updateCurl();
         this.operate.update();
         this.onVisibility();
     }
@@ -232,19 +232,19 @@ class Page {
         setAttribute(element("cluster-id"), "title", own?.cluster_id ?? "");
         say("version", own?.version ?? "–");
         say("seen-from", selfId > 0 ? `node ${selfId}` : "–");
-        this.operate.see(cluster);
+        this.operate.see(cluster, selfId);
+        this.menus.see(cluster, selfId);
         this.data.update(cluster.leader > 0, own?.first_index, this.time.lostMs(selfId));
-        if (own?.machine) this.data.useMachine(own.machine);
-        if (own?.machine) for (const box of this.boxes) box.useMachine(own.machine);
+        if (own?.machine) for (const tab of [this.console, this.data]) tab.useMachine(own.machine);
         this.failover.update(cluster.leader, cluster.term);
         yield;
-        drawRing(cluster, selfId);
+        drawRing(cluster, selfId, (id) => [{ words: "Show details", act: () => this.table.showDetails(id, true) }, ...this.menus.listItems(id)]);
         yield;
         this.lanes.update(cluster);
         this.entry.refresh(cluster);
         this.entry.look(this.lanes.shown, own, (index) => termAt(own, index));
         yield;
-        updateTables(cluster, selfId);
+        this.table.update(cluster, selfId);
         if (!this.time.see(cluster.nodes) && performance.now() - this.pastMs < pastMs) return;
         yield;
         this.pastMs = performance.now();

@@ -12,15 +12,15 @@ const controls = /[\0-\t\v-\x1f\x7f]/;
 // request is {method, path, headers, body}, as for fetch but without the token. `options` are further arguments of curl.
 export function curlCommand({ method = "GET", path, headers = {}, body = null }, options = []) {
     const isImplied = method === (body === null ? "GET" : "POST");
-    const words = [
-        "curl", ...options, ...(isImplied ? [] : ["-X", method]), shellQuote(new URL(path, document.baseURI).href), ...listCredentials(),
-        ...Object.entries(headers).map(([name, value]) => `-H ${shellQuote(`${name}: ${value}`)}`),
-    ].join(" ");
+    const start = ["curl", ...options, ...(isImplied ? [] : ["-X", method]), shellQuote(new URL(path, document.baseURI).href)].join(" ");
+    const more = [...listCredentials(), ...Object.entries(headers).map(([name, value]) => `-H ${shellQuote(`${name}: ${value}`)}`)];
+    const gap = more.length > 0 ? " \\\n  " : " ";
+    const words = [start, ...more].join(gap);
     if (body === null) return words;
-    if (controls.test(body)) return `printf %b ${shellQuote(escapeControls(body))} | ${words} --data-binary @-`;
-    if (body.length > longestArgument) return `printf %s ${shellQuote(body)} | ${words} --data-binary @-`;
+    if (controls.test(body)) return `printf %b ${shellQuote(escapeControls(body))} | ${words}${gap}--data-binary @-`;
+    if (body.length > longestArgument) return `printf %s ${shellQuote(body)} | ${words}${gap}--data-binary @-`;
     // -d reads a file if its text begins with @.
-    return `${words} ${body.startsWith("@") ? "--data-raw" : "-d"} ${shellQuote(body)}`;
+    return `${words}${gap}${body.startsWith("@") ? "--data-raw" : "-d"} ${shellQuote(body)}`;
 }
 
 function escapeControls(text) {

@@ -1,9 +1,10 @@
 // The entry that was chosen in the log view, and what kinds of entries stand in the part that is seen: read by /v1/log.
 
 import { element, say } from "./dom.js";
-import { shorten } from "./format.js";
+import { number, shorten } from "./format.js";
 import { holdersWords } from "./lanes.js";
 import { termAt } from "./logs.js";
+import { may } from "./principal.js";
 import { items, layOut, members } from "./raw.js";
 import { authorization } from "./token.js";
 
@@ -15,6 +16,10 @@ export class EntryBox {
         this.known = new Map(); // index -> {term, type}, of this node's log.
         this.asking = false;
         this.index = 0;
+        element("entry-close").addEventListener("click", () => {
+            element("entry").hidden = true;
+            element("lanes-slider").focus();
+        });
     }
 
     async fetchLog(from, limit) {
@@ -23,7 +28,7 @@ export class EntryBox {
 
     // Kinds of what is seen. A log that was cut and written anew has another term at the index, which is asked again.
     async look({ low, high, each, cells }, status, terms) {
-        if (this.asking || each !== 1 || !status || status.first_index < 1) return;
+        if (this.asking || !may("all") || each !== 1 || !status || status.first_index < 1) return;
         const last = Math.min(high, status.last_index);
         let from = Math.max(low + 1, status.first_index);
         // Of old entries a status tells no term (0); they are committed, and change no more.
@@ -56,10 +61,14 @@ export class EntryBox {
 
     async show(index, cluster) {
         this.index = index;
-        element("entry-title").hidden = false;
-        say("entry-title", `Entry ${index}`);
+        element("entry").hidden = false;
+        say("entry-title", `Entry ${number(index)}`);
         say("entry-facts", "…");
         this.shown = null;
+        if (!may("all")) {
+            element("entry-text").hidden = true;
+            return say("entry-facts", `It is ${holdersWords(cluster?.nodes ?? [], index)}. This token may not read its content.`);
+        }
         let facts = "It could not be read: this node did not respond.";
         let text = "";
         try {
@@ -80,11 +89,11 @@ export class EntryBox {
 // [what is said, the content, what is said while it is looked at or null, its term]
 function describe(response, body, index) {
     const answer = JSON.parse(body);
-    if (response.status === 410) return [`It is in the snapshot: this node's log begins at ${answer.first_index}.`, "", null];
+    if (response.status === 410) return [`It is in the snapshot: this node's log begins at ${number(answer.first_index)}.`, "", null];
     if (!response.ok) return [answer.detail ?? `Status ${response.status}.`, "", null];
     const entry = answer.entries[0];
-    if (!entry || entry.index !== index) return [`This node has no entry ${index}.`, "", null];
-    const facts = `${entry.type}, term ${entry.term}`;
+    if (!entry || entry.index !== index) return [`This node has no entry ${number(index)}.`, "", null];
+    const facts = `${entry.type}, term ${number(entry.term)}`;
     const { command, configuration = command } = members(items(members(body).entries)[0]); // Numbers keep all their digits.
     return [facts, configuration === "null" ? "" : layOut(configuration), facts, entry.term];
 }

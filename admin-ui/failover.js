@@ -1,14 +1,16 @@
-// The last failover (GET /v1/failover): a sentence in the banner, and on demand each step that the nodes recorded.
+// The last failover (GET /v1/failover): a sentence below the verdict, and in History the steps of each node on a linear time axis.
 
 import { element, makeHead, say, setText, updateRows } from "./dom.js";
-import { wholeMilliseconds } from "./format.js";
+import { number, wholeMilliseconds } from "./format.js";
 import { withNames } from "./names.js";
 import { circle, draw, label, makeSvg, path, rect, scale, setSize } from "./svg.js";
 import { authorization } from "./token.js";
 
-const laneHeight = 42;
-// The least distance between steps: it keeps their numbers legible on a phone. A tenfold wait adds 3.3.
-const minGap = 12;
+const rowHeight = 16;
+const mostRows = 6;
+const letterWidth = 6.6;
+// If the election takes less than this part of the axis, a second drawing magnifies it.
+const magnifiedBelow = 0.3;
 // A new leader's first commit and response follow shortly after its election.
 const settleMs = 3000;
 const why = { silent: "no response", unsupported: "older version", refused: "rejected the request", unrecorded: "no record" };
@@ -19,53 +21,87 @@ const acts = {
     last_contact: "receives the last message from ", led: "stops leading", asks_for_votes: "requests votes", votes: "votes for ", leads: "leads",
     follows: "follows ", commits: "commits its first entry", answers: "responds to its first command",
 };
+const shortActs = { last_contact: "last message", commits: "first commit", answers: "first response" };
+const roles = { leads: "leader", commits: "leader", answers: "leader", follows: "follower" };
 
 function stepText({ step, node, by }) {
     const words = acts[step] ?? step.replaceAll("_", " ");
-    return words.endsWith(" ") ? `${words}${node === by ? "itself" : `node ${node}`}` : words;
+    return named(words.endsWith(" ") ? `${words}${node === by ? "itself" : `node ${node}`}` : words);
 }
 
 const columns = [
-    { name: "number", label: "No.", fill: (cell, { number }) => setText(cell, String(number)) },
-    { name: "node", label: "Node", fill: (cell, { id }) => setText(cell, named(`node ${id.split(" ")[0]}`)) },
-    { name: "state", label: "Step", fill: (cell, moment) => setText(cell, named(stepText(moment))) },
     { name: "at", label: "After", fill: (cell, { after }) => setText(cell, wholeMilliseconds(after)) },
+    { name: "node", label: "Node", fill: (cell, { by }) => setText(cell, named(`node ${by}`)) },
+    { name: "state", label: "Step", fill: (cell, moment) => setText(cell, stepText(moment)) },
 ];
 
-// Returns all steps in order, each with x from 0 to 1. Spreads close steps, and compresses long waits.
-export function placeSteps(nodes) {
+// Returns all steps in order, each with the node that recorded it (`by`) and the milliseconds since the first one (`after`).
+function orderSteps(nodes) {
     const found = nodes.flatMap(({ id, steps = [] }) => steps.map((one, at) => ({ ...one, by: id, id: `${id} ${at}` })));
     found.sort((a, b) => b.ago_ms - a.ago_ms);
-    let x = 0;
-    for (const [at, moment] of found.entries()) {
-        moment.number = at + 1; // In the drawing and in the table.
-        moment.after = found[0].ago_ms - moment.ago_ms;
-        if (at > 0) x += minGap + Math.log2(1 + (moment.after - found[at - 1].after) / 5);
-        moment.x = x;
-    }
-    for (const moment of found) moment.x /= x || 1;
-    return found;
+    return found.map((moment) => ({ ...moment, after: found[0].ago_ms - moment.ago_ms }));
 }
+
+function formatTime(time) {
+    const at = new Date(time);
+    return `${Date.now() - at < 12 * 3600000 ? "" : `${at.toLocaleDateString()} `}${at.toLocaleTimeString("en-GB")}`;
+}
+
+const formatGap = (ms) => (ms < 1000 || ms >= 10000 ? wholeMilliseconds(ms) : `${(ms / 1000).toFixed(2)} s`);
 
 export function failoverWords({ before, leader, time, without_leader_ms: lostMs }) {
     if (time === undefined) return `Node ${leader} took over from node ${before}.`;
-    const at = new Date(time);
-    const day = Date.now() - at < 12 * 3600000 ? "" : `${at.toLocaleDateString()} `;
-    return `Node ${before} fell silent at ${day}${at.toLocaleTimeString("en-GB")}. Node ${leader} led ${before === leader ? "again " : ""}${(lostMs / 1000).toFixed(2)} s later.`;
+    return `Node ${before} fell silent at ${formatTime(time)}. Node ${leader} led ${before === leader ? "again " : ""}${formatGap(lostMs)} later.`;
+}
+
+// Returns the times that the drawings need. A step long before or after the failover would squeeze the others, and is only in the table.
+function measure({ leader }, moments) {
+    const find = (step, by) => moments.find((one) => one.step === step && (!by || one.by === by))?.after;
+    const ledMs = find("leads") ?? find("follows") ?? moments.at(-1).after;
+    const lostMs = Math.min(ledMs, find("last_contact", leader) ?? find("last_contact") ?? 0);
+    const reachMs = Math.max(50, (ledMs - lostMs) / 4);
+    const near = moments.filter(({ after, step }) => after >= lostMs - reachMs && after <= ledMs + (step === "answers" ? 20 : reachMs));
+    const election = near.filter(({ step }) => step !== "last_contact" && step !== "led");
+    return { lostMs, ledMs, near, election };
+}
+
+// Returns round times between `from` and `to`, at least 80 units of the drawing apart.
+function listTicks(from, to, width) {
+    const least = Math.max(1, ((to - from) * 80) / width);
+    const step = [1, 2, 5, 10].map((digit) => digit * 10 ** Math.floor(Math.log10(least))).find((one) => one >= least);
+    const first = Math.ceil(Math.max(0, from) / step);
+    return Array.from({ length: Math.floor(to / step) - first + 1 }, (_, at) => [(first + at) * step, step]);
+}
+
+// Puts each label {x, words} into the lowest row above its lane in which it covers no other. Sets `row`, `left` and `right`.
+function stackLabels(labels, width) {
+    for (const one of labels) {
+        const length = letterWidth * one.words.length + 4;
+        one.isFlipped = one.x + length > width;
+        one.left = one.isFlipped ? Math.max(0, one.x - length) : one.x;
+        one.right = one.left + length;
+    }
+    // In this order, the stem of a label passes beside the lower ones.
+    const ordered = [...labels.filter((one) => one.isFlipped), ...labels.filter((one) => !one.isFlipped).reverse()];
+    for (const [at, one] of ordered.entries()) {
+        const covered = ordered.slice(0, at).filter((other) => other.left < one.right + 6 && one.left < other.right + 6);
+        one.row = Math.max(-1, ...covered.map(({ row }) => row)) + 1;
+    }
+    return ordered.filter(({ row }) => row < mostRows);
 }
 
 export class FailoverPanel {
     constructor() {
-        this.svg = makeSvg("svg", { role: "img", class: "time", "aria-label": "Diagram of the table below" });
-        element("failover-picture").append(this.svg);
+        [this.whole, this.magnified] = ["failover-picture", "failover-election"].map((id) =>
+            element(id).appendChild(makeSvg("svg", { role: "img", class: "time", "aria-label": "Diagram of the steps; the table below has them all" })));
         makeHead(element("failover-table"), columns);
         this.found = null;
         this.seen = "";
         addEventListener("hashchange", () => {
-            this.show(true);
-            if (location.hash === "#/failover") this.load(); // Nodes may have returned, or recorded more.
+            if (["#/failover", "#/history"].includes(location.hash)) this.load(); // Nodes may have returned, or recorded more.
+            this.scrollIfWanted();
         });
-        new ResizeObserver(() => this.draw()).observe(this.svg);
+        new ResizeObserver(() => this.draw()).observe(this.whole);
     }
 
     // Called with each cluster update.
@@ -80,55 +116,86 @@ export class FailoverPanel {
 
     async load() {
         const response = await fetch("v1/failover", { headers: authorization(), cache: "no-store" }).catch(() => null);
-        if (!response?.ok) {
+        const found = response?.ok && (await response.json().catch(() => null));
+        if (!found) {
             if (response?.status !== 404) this.seen = "failed"; // The next update retries.
             return;
         }
-        this.found = await response.json();
-        element("failover-line").hidden = false;
-        say("failover-words", named(failoverWords(this.found)));
-        this.show(false);
+        const isFirst = this.found === null;
+        const away = found.nodes.filter(({ state }) => why[state]).map(({ id, state }) => `; node ${id}: ${why[state]}`);
+        this.found = found;
+        this.moments = orderSteps(found.nodes);
+        element("failover-line").hidden = element("failover").hidden = false;
+        say("failover-words", named(failoverWords(found)));
+        say("failover-more", named(`${failoverWords(found)} Term ${number(found.term)}${away.join("")}.`));
+        updateRows(element("failover-table"), columns, this.moments, "No steps were recorded.");
+        this.draw();
+        if (isFirst) this.scrollIfWanted();
     }
 
-    // The URL decides whether the panel is open, so it can be shared.
-    show(byUser) {
-        const panel = element("failover");
-        panel.hidden = this.found === null || location.hash !== "#/failover";
-        if (panel.hidden) return;
-        this.moments = placeSteps(this.found.nodes);
-        const away = this.found.nodes.filter(({ state }) => why[state]).map(({ id, state }) => named(`node ${id}: ${why[state]}`));
-        say("failover-more", [`Term ${this.found.term}`, ...away].join("; "));
-        updateRows(element("failover-table"), columns, this.moments, "nothing");
-        this.draw();
-        if (byUser) panel.scrollIntoView({ block: "nearest" });
+    // The frame is needed because the tab is switched by another listener of the same event.
+    scrollIfWanted() {
+        if (location.hash === "#/failover") requestAnimationFrame(() => element("failover").scrollIntoView());
     }
 
     draw() {
-        if (!this.moments) return;
-        const { nodes } = this.found;
-        const width = Math.max(200, this.svg.clientWidth / scale());
-        const left = width < 480 ? 78 : 100;
-        const x = (at) => left + 12 + at * (width - left - 40);
-        const y = (id) => 16 + laneHeight * nodes.findIndex((node) => node.id === id);
-        const votes = this.moments.filter(({ step, by, node }) => step === "votes" && by !== node && nodes.some(({ id }) => id === node));
-        setSize(this.svg, width, laneHeight * nodes.length);
-        draw(this.svg, [
-            ...votes.map((vote) => path("way vote", `M${x(vote.x)} ${y(vote.by)}L${x(vote.x) + 10} ${y(vote.node)}`)),
-            ...nodes.flatMap((node) => [label("who", 0, y(node.id) + 4, named(`node ${node.id}`)), path("rule", `M${left} ${y(node.id)}H${width}`), ...this.lane(node, x, y(node.id), width)]),
-        ]);
+        if (!this.moments?.length) return;
+        const times = measure(this.found, this.moments);
+        const { near, election } = times;
+        const length = (steps) => steps.at(-1).after - steps[0].after;
+        const isMagnified = election.length > 1 && length(election) < magnifiedBelow * length(near);
+        element("failover-election").hidden = !isMagnified;
+        const isLabelled = ({ step }) => !isMagnified || ["last_contact", "led", "leads", "follows"].includes(step);
+        this.drawSteps(this.whole, near, isLabelled, times, true);
+        if (isMagnified) this.drawSteps(this.magnified, election, () => true, times, false);
     }
 
-    // Draws a node's role over time, and its steps.
-    lane({ id }, x, y, width) {
+    drawSteps(svg, steps, isLabelled, { lostMs, ledMs }, isWhole) {
+        const { before, nodes, time } = this.found;
+        const width = Math.max(200, this.whole.clientWidth / scale());
+        const left = 14 + letterWidth * Math.max(...nodes.map(({ id }) => named(`node ${id}`).length));
+        const margin = Math.max(0.5, (steps.at(-1).after - steps[0].after) * 0.08);
+        const [from, to] = [steps[0].after - margin, steps.at(-1).after + margin];
+        const x = (ms) => left + (width - left) * Math.min(1, Math.max(0, (ms - from) / (to - from)));
+        // The old leader's last contact is the newest message that any node received from it.
+        const contactMs = steps.findLast(({ step }) => step === "last_contact")?.after ?? lostMs;
+        const ids = [...new Set([...(isWhole ? [before] : []), ...nodes.map(({ id }) => id)])].filter((id) => isWhole || steps.some(({ by }) => by === id));
+        const hasRounds = new Set(steps.filter(({ step }) => step === "votes").map(({ term }) => term)).size > 1;
+        const nameTerm = ({ step, term }) => (hasRounds && step === "votes" ? `, term ${number(term)}` : "");
         const shapes = [];
-        const own = this.moments.filter(({ by }) => by === id);
-        for (const [at, { step, x: from }] of own.entries()) {
-            const kind = { leads: "leader", commits: "leader", answers: "leader", follows: "follower" }[step] ?? "lost";
-            const to = own[at + 1] ? x(own[at + 1].x) : kind === "lost" ? x(from) : width;
-            const height = { leader: 16, follower: 4 }[kind] ?? 1.5;
-            shapes.push(rect(`spell ${kind}`, x(from), y - height / 2, Math.max(1, to - x(from)), height));
+        let y = isWhole ? 14 : -6;
+        for (const id of ids) {
+            const own = steps.filter(({ by }) => by === id);
+            const labels = own.filter(isLabelled).map((one) => ({ x: x(one.after), words: (shortActs[one.step] ?? stepText(one)) + nameTerm(one) }));
+            if (id === before && isWhole) labels.unshift({ x: x(contactMs), words: `last contact${time ? `, ${formatTime(time)}` : ""}`, kind: "outage" });
+            const stacked = stackLabels(labels, width);
+            y += 20 + rowHeight * Math.max(1, ...stacked.map(({ row }) => row + 1));
+            shapes.push(label("who", 0, y + 4, named(`node ${id}`)), ...this.drawRoles(id, contactMs, x, y));
+            for (const { x: at, row, left: begin, right, words, isFlipped, kind = "" } of stacked) {
+                const top = y - 13 - rowHeight * row;
+                shapes.push(path("stem", `M${at} ${y}V${top - 9}`), label(`${kind}${isFlipped ? " flipped" : ""}`, isFlipped ? right - 4 : begin + 4, top, words));
+            }
+            shapes.push(...own.map(({ after }) => circle("moment", x(after), y, 3.5)));
+            if (id === before && isWhole) shapes.push(path("cross", `M${x(contactMs) - 4} ${y - 4}l8 8m0 -8l-8 8`));
         }
-        const before = own[0] ? rect(`spell ${own[0].step === "led" ? "leader" : "follower"}`, x(0) - 10, y - 2, Math.max(1, x(own[0].x) - x(0) + 10), 4) : path("gone", "");
-        return [before, ...shapes, ...own.flatMap(({ x: at, number }) => [circle("chip", x(at), y, 8.5), label("sign", x(at), y + 4, String(number))])];
+        const bottom = y + 14;
+        const ticks = listTicks(from, to, width - left).filter(([ms]) => x(ms) < width - 26).flatMap(([ms, step]) => [path("rule", `M${x(ms)} ${bottom}v5`),
+            label("when middle", x(ms), bottom + 18, step >= 1000 ? `${number(ms / 1000)} s` : `${number(ms)} ms`)]);
+        const gap = isWhole ? [label("gap-words middle", (x(lostMs) + x(ledMs)) / 2, 15, `no leader for ${formatGap(this.found.without_leader_ms ?? ledMs - lostMs)}`)] : [];
+        setSize(svg, width, bottom + 22);
+        draw(svg, [rect("gap", x(lostMs), 0, x(ledMs) - x(lostMs), bottom), ...gap, path("rule", `M${left} ${bottom}H${width}`), ...ticks, ...shapes]);
+    }
+
+    // Draws a node's role over time. Nothing is drawn for a node that recorded no steps, unless it is the old leader.
+    drawRoles(id, contactMs, x, y) {
+        const isOld = id === this.found.before;
+        const changes = this.moments.filter(({ by }) => by === id).map(({ after, step }) => [after, roles[step] ?? "lost"]);
+        if (!isOld && changes.length === 0) return [path("rule", `M${x(-Infinity)} ${y}H${x(Infinity)}`)];
+        const spells = [[-Infinity, isOld ? "leader" : "follower"], ...(isOld ? [[contactMs, "silent"]] : []), ...changes];
+        return spells.flatMap(([begin, kind], at) => {
+            const height = { leader: 12, follower: 4 }[kind] ?? 1.5;
+            const length = x(spells[at + 1]?.[0] ?? Infinity) - x(begin);
+            return length > 0 ? [rect(`spell ${kind}`, x(begin), y - height / 2, length, height)] : [];
+        });
     }
 }

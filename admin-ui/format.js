@@ -1,6 +1,5 @@
 // Values as words and figures. Pure functions; nothing here knows the document.
 
-const longestWord = 40000;
 const grouped = new Intl.NumberFormat("en-US", { maximumFractionDigits: 0 });
 
 // Formats a count or an index: "109,888". Takes a number or a BigInt. IDs and ports are names, and are not grouped.
@@ -82,16 +81,6 @@ export function rate(value) {
 export function shellQuote(text) {
     if (/^[A-Za-z0-9_./:@%+=,-]+$/.test(text)) return text;
     return `'${text.replaceAll("'", "'\\''")}'`;
-}
-
-// The curl line that sends the same bytes, or none for null. `-d` reads a file when its text begins with @, `--data-raw` never does.
-// Linux takes no word of more than 128 KiB, and a character can have three bytes.
-export function curlLine(address, text, withToken, headers = {}, options = "") {
-    const token = withToken ? ' -H "Authorization: Bearer $TOKEN"' : "";
-    const more = Object.entries(headers).map(([name, value]) => ` -H ${shellQuote(`${name}: ${value}`)}`);
-    const short = () => ` ${text.startsWith("@") ? "--data-raw" : "-d"} ${shellQuote(text)}`;
-    const data = text === null ? "" : text.length < longestWord ? short() : " --data-binary @FILE   # save the body as FILE";
-    return `curl${options} ${shellQuote(address)}${token}${more.join("")}${data}`;
 }
 
 // What is left out is told, and where it is.

@@ -2,6 +2,7 @@
 // somebody scrolls back.
 
 import { element, make, say, setAttribute, setText } from "./dom.js";
+import { number } from "./format.js";
 import { conflictFrom, findReference, fit, pieces, termAt } from "./logs.js";
 import { hostOf, shortId } from "./names.js";
 import { circle, draw, label, makeSvg, path, rect, scale, setSize } from "./svg.js";
@@ -66,7 +67,7 @@ export class LogLanes {
         this.tellSlider();
         setAttribute(element("log-follow"), "aria-pressed", String(this.view === null));
         const { each } = window;
-        say("log-scale", each === 1 ? "one cell is one entry" : `one cell is ${each} entries`);
+        say("log-scale", each === 1 ? "one cell is one entry" : `one cell is ${number(each)} entries`);
     }
 
     // Under load the logs differ by one entry or by many from one picture to the next: the wider scale stays for a while.
@@ -145,7 +146,7 @@ export class LogLanes {
         setAttribute(this.slider, "aria-valuemin", "1");
         setAttribute(this.slider, "aria-valuemax", String(Math.max(1, this.last())));
         setAttribute(this.slider, "aria-valuenow", String(at));
-        setAttribute(this.slider, "aria-valuetext", `index ${at}, ${holdersWords(this.cluster.nodes, at)}`);
+        setAttribute(this.slider, "aria-valuetext", `index ${number(at)}, ${holdersWords(this.cluster.nodes, at)}`);
     }
 
     // -- Drawing
@@ -174,7 +175,7 @@ export class LogLanes {
         setText(parts.note, this.note(node, status, conflict, parts));
         setSize(parts.svg, this.width, this.lane.height);
         setAttribute(parts.row, "data-state", this.stateOf(node, status, conflict));
-        draw(parts.svg, status ? this.shapes(node, status, conflict) : []);
+        draw(parts.svg, status ? this.shapes(node, status, conflict) : [path("unknown", `M0 ${this.lane.top + this.lane.cell / 2}H${this.width}`)]);
     }
 
     stateOf(node, status, conflict) {
@@ -184,14 +185,14 @@ export class LogLanes {
     }
 
     note(node, status, conflict, parts) {
-        if (!status) return "log unknown";
-        if (conflict > 0) return `✕ ${status.last_index - conflict + 1} in conflict`;
+        if (!status) return "unknown";
+        if (conflict > 0) return `✕ ${number(status.last_index - conflict + 1)} in conflict`;
         if (performance.now() - (parts.repairedMs ?? -repairedForMs) < repairedForMs) return "✓ repaired";
         const peer = this.reference?.peers?.find((one) => one.id === node.id);
         if (node.reachable && peer?.state === "snapshot") return "gets snapshot";
         const lag = (this.reference?.last_index ?? 0) - status.last_index;
         if (status.last_index === 0) return "empty";
-        return lag > 0 ? `${lag} behind` : `last ${status.last_index}`;
+        return lag > 0 ? `${number(lag)} behind` : `last ${number(status.last_index)}`;
     }
 
     shapes(node, status, conflict) {
@@ -201,7 +202,8 @@ export class LogLanes {
         const gone = status.first_index - 1;
         if (gone > low) {
             shapes.push(rect("gone", 0, top, this.x(gone), cell));
-            if (this.x(gone) > 70) shapes.push(label("in", 6, text, `snapshot to ${status.snapshot?.index ?? gone}`));
+            const words = [`snapshot to ${number(status.snapshot?.index ?? gone)}`, "snapshot"].find((one) => 12 + 6.6 * one.length < this.x(gone));
+            if (words) shapes.push(label("in", 6, text, words));
             shapes.push(rect("edge", this.x(gone) - 1.5, top - 3, 3, cell + 6));
         }
         const found = pieces(status, low, high);
@@ -235,7 +237,7 @@ export class LogLanes {
             const x = this.x(piece.from - 1);
             const wide = this.x(piece.to) - x > 22;
             if (piece.term !== term && term !== 0) shapes.push(rect("turn", x - 1, this.lane.top - 2, 2, this.lane.cell + 4));
-            if (piece.term !== term && wide) shapes.push(label("in", x + 4, this.lane.text, `${this.px >= 20 || this.x(piece.to) - x < 60 ? "" : "term "}${piece.term}`));
+            if (piece.term !== term && wide) shapes.push(label("in", x + 4, this.lane.text, `${this.px >= 20 || this.x(piece.to) - x < 60 ? "" : "term "}${number(piece.term)}`));
             term = piece.term;
         }
         if (this.px < 18) return shapes;
@@ -272,12 +274,12 @@ export class LogLanes {
 
     drawAxis() {
         const { low, cells, each } = this.shown;
-        const step = Math.ceil(Math.max(90, 12 * String(low).length) / (this.px * each)) * each;
+        const step = Math.ceil(Math.max(90, 12 * number(low).length) / (this.px * each)) * each;
         const shapes = [];
         for (let at = Math.ceil((low + 1) / step) * step; at <= low + cells * each; at += step) {
-            const half = Math.max(18, 4 * String(at).length);
+            const half = Math.max(18, 4 * number(at).length);
             const middle = Math.min(Math.max((at - 0.5 - low) * this.px, half), this.width - half);
-            shapes.push(["text", { x: middle, y: 11 }, String(at)]);
+            shapes.push(["text", { x: middle, y: 11 }, number(at)]);
         }
         setSize(element("lanes-axis"), this.width, axisHeight);
         draw(element("lanes-axis"), shapes);
@@ -301,6 +303,6 @@ export function holdersWords(nodes, index) {
         const term = status ? termAt(status, index) : 0;
         if (term > 0) byTerm.set(term, [...(byTerm.get(term) ?? []), id]);
     }
-    const words = [...byTerm].map(([term, ids]) => `of term ${term} on ${ids.length === 1 ? "node" : "nodes"} ${ids.map(shortId).join(", ")}`);
+    const words = [...byTerm].map(([term, ids]) => `of term ${number(term)} on ${ids.length === 1 ? "node" : "nodes"} ${ids.map(shortId).join(", ")}`);
     return words.length > 0 ? words.join("; ") : "in no reachable log";
 }

@@ -1,7 +1,7 @@
 // Replays one traced write in slow motion: a lane for each node, and the messages between them.
 
 import { element, make, makeHead, say, setText, updateRows } from "./dom.js";
-import { milliseconds } from "./format.js";
+import { milliseconds, number } from "./format.js";
 import { stepText, place } from "./moments.js";
 import { withNames } from "./names.js";
 import { circle, draw, label, makeSvg, path, rect, scale, setSize } from "./svg.js";
@@ -41,7 +41,6 @@ export class SlowMotion {
         makeHead(element("motion-table"), columns);
         this.nodes = this.moments = [];
         this.at = 1;
-        document.addEventListener("traced", ({ detail }) => this.follow(detail));
         element("motion-again").addEventListener("click", () => this.play());
         new ResizeObserver(() => this.layOut()).observe(this.svg);
     }
@@ -58,7 +57,10 @@ export class SlowMotion {
         this.nodes = nodes;
         this.moments = place(nodes);
         this.leader = this.moments.find(({ step }) => step === "appended")?.id;
-        element("motion").hidden = false;
+        const hadFocus = element("motion-intro").contains(document.activeElement);
+        element("motion-intro").hidden = true;
+        element("motion-replay").hidden = false;
+        if (hadFocus) element("motion").focus({ preventScroll: true });
         this.describe();
         this.layOut();
         this.play();
@@ -73,13 +75,13 @@ export class SlowMotion {
         const answered = this.moments.find(({ step, node }) => step === "answered" && !node);
         const words = this.nodes.filter(({ state }) => why[state]).map(({ id, state }) => named(`node ${id}: ${why[state]}`));
         if (answered) words.unshift(`${clock(answered)} from request to response`);
-        say("motion-words", `Entry ${this.index}: ${words.join("; ")}.`);
-        updateRows(element("motion-table"), columns, this.moments.map((moment, id) => ({ id, moment })), "nothing");
+        say("motion-words", `Entry ${number(this.index)}: ${words.join("; ") || "its trace could not be loaded"}.`);
+        updateRows(element("motion-table"), columns, this.moments.map((moment, id) => ({ id, moment })), "No steps were recorded.");
     }
 
     layOut() {
         const width = Math.max(200, this.svg.clientWidth / scale());
-        const left = width < 480 ? 78 : 100;
+        const left = width < 480 ? 58 : 84;
         this.size = [width, laneHeight * (this.nodes.length + 1)];
         this.x = (x) => left + 18 + x * (width - left - 36);
         this.y = (id) => 12 + laneHeight * (1 + this.nodes.findIndex((node) => node.id === id)); // The first lane is the client's.

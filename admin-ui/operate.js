@@ -1,63 +1,34 @@
-// The box that changes the cluster: one action at a time, asked about before it is sent, followed while it runs, and
-// shown as the curl line that does the same. The outcome is the node's own answer.
+// The tab Operate: a form for every action that changes the cluster, one at a time. The outcome is the node's own response.
 
+import { actions, confirmAction, describeMember, describeProgress, makeStartCommand } from "./actions.js";
 import { AnswerView } from "./answer.js";
-import { copyText, element, make, say, setText } from "./dom.js";
+import { copyText, element, make, setText } from "./dom.js";
 import { saveFile } from "./download.js";
-import { curlLine, shellQuote } from "./format.js";
-import { findLeader } from "./majority.js";
+import { shellQuote } from "./format.js";
 import { hostOf, shortId } from "./names.js";
-import { authorization, hasToken } from "./token.js";
+import { may, principal } from "./principal.js";
 import { newestConfiguration } from "./verdict.js";
 
 // A little longer than the longest time-out of the API, so that the node's answer comes first.
 const giveUpMs = 63000;
 const tickMs = 1000;
 
-// fields: what the action needs; members: whom it can be about; ask: the question before it is sent; request: [method, path, body or null].
-const actions = {
-    add: {
-        fields: ["id", "url", "role"],
-        ask: ({ id, url, role }) => `Add node ${id} at ${url} as a ${role}? It must run with --join.`,
-        request: ({ id, url, role }) => ["POST", "v1/members", { id, url, ...(role === "learner" && { role }) }],
-    },
-    promote: {
-        fields: ["member"],
-        members: ({ learners }) => learners,
-        ask: ({ id }) => `Make node ${id} a voter?`,
-        request: ({ id }) => ["POST", `v1/members/${id || "ID"}/promote`, null],
-    },
-    remove: {
-        fields: ["member"],
-        members: ({ learners, voters }) => [...voters, ...learners],
-        ask: ({ id }) => `Remove node ${id} from the cluster? It will no longer count towards a majority.`,
-        request: ({ id }) => ["DELETE", `v1/members/${id || "ID"}`, null],
-    },
-    transfer: {
-        fields: ["member"],
-        members: ({ voters }, leader) => voters.filter((one) => one.id !== leader),
-        ask: ({ id }) => `Transfer leadership to node ${id}?`,
-        request: ({ id }) => ["POST", "v1/leader/transfer", { to: id }],
-    },
-    snapshot: {
-        fields: [],
-        ask: () => "Take a snapshot on this node now? The log is compacted up to it.",
-        request: () => ["POST", "v1/snapshot", null],
-    },
-    download: {
-        fields: [],
-        ask: () => "Download a backup of the whole state from this node?",
-        request: () => ["GET", "v1/snapshot", null],
-    },
+// The fields that each action needs, and the members that it can apply to.
+const forms = {
+    add: { fields: ["id", "url", "role"] },
+    promote: { fields: ["member"], members: ({ learners }) => learners },
+    remove: { fields: ["member"], members: ({ learners, voters }) => [...voters, ...learners] },
+    transfer: { fields: ["member"], members: ({ voters }, leader) => voters.filter((one) => one.id !== leader) },
+    snapshot: { fields: [] },
+    download: { fields: [] },
 };
 
 export class OperateBox {
     constructor(section) {
-        this.view = new AnswerView(section, giveUpMs);
+        this.view = new AnswerView(section, giveUpMs, element("operate-exchange"));
         this.form = section.querySelector("form");
         this.action = element("action");
         this.inputs = { id: element("member-id"), member: element("member"), url: element("member-url"), role: element("member-role") };
-        this.dialog = element("sure");
         this.cluster = null;
         this.form.addEventListener("submit", (event) => {
             event.preventDefault();
@@ -66,14 +37,11 @@ export class OperateBox {
         this.inputs.id.addEventListener("input", () => {
             this.typed = true;
         });
-        this.form.addEventListener("input", () => this.update());
-        element("sure-no").addEventListener("click", () => this.dialog.close());
-        element("sure-yes").addEventListener("click", (event) => {
-            // The question may come up under the pointer: the second half of a double click is no answer to it.
-            if (event.detail > 1) return;
-            this.dialog.close();
-            this.send();
+        this.form.addEventListener("input", () => {
+            if (!this.view.busy) this.view.clear();
+            this.update();
         });
+        document.addEventListener("principal", () => this.update());
         element("join-copy").addEventListener("click", () => copyText(element("join-line"), element("join-copy")));
         this.update();
     }
@@ -86,13 +54,15 @@ export class OperateBox {
         };
     }
 
-    request() {
-        return actions[this.action.value].request(this.values());
+    // Returns the argument of the action's functions. An action without fields applies to this page's node.
+    describeTarget() {
+        const values = forms[this.action.value].fields.length > 0 ? this.values() : { id: this.selfId };
+        return { ...describeMember(this.cluster ?? {}, values.id, this.selfId), ...values };
     }
 
     // The next free id is offered until somebody writes another; identical nodes choose theirs themselves.
-    see(cluster) {
-        this.cluster = cluster;
+    see(cluster, selfId) {
+        [this.cluster, this.selfId] = [cluster, selfId];
         if (cluster.nodes.some((node) => node.status?.open_urls)) setText(element("join").firstElementChild, "Add the member with this command, and start it with the settings that it prints:");
         setText(element("join-line"), this.joinLine());
         const next = Math.max(...cluster.nodes.map((node) => node.id)) + 1;
@@ -104,7 +74,7 @@ export class OperateBox {
 
     // Nobody is chosen before somebody chooses.
     offerMembers() {
-        const { members = () => [] } = actions[this.action.value];
+        const { members = () => [] } = forms[this.action.value];
         const configuration = newestConfiguration(this.cluster?.nodes ?? []);
         const ids = configuration ? members(configuration, this.cluster.leader).map((one) => String(one.id)) : [];
         const list = this.inputs.member;
@@ -115,78 +85,54 @@ export class OperateBox {
         list.value = ids.includes(chosen) ? chosen : "";
     }
 
-    // What starts a node that adds itself. The URL is only known once somebody has written it. A port that others reach needs tokens,
-    // or the word that it needs none.
+    // Returns the command that starts a node which adds itself.
     joinLine() {
         const { id, url, role } = this.values();
-        const address = url || "http://NEW-NODE:8001";
-        const port = address.match(/:(\d+)\/?$/)?.[1] ?? (address.startsWith("https:") ? 443 : 80);
-        const isLocal = /^https?:\/\/127\.0\.0\.1[:/]/.test(address);
         const { nodes = [], leader } = this.cluster ?? {};
         const member = nodes.find((node) => node.id === leader) ?? nodes.find((node) => node.reachable);
         // Only a node with etcd's options reports open_urls. Its members are added before they start.
         if (member?.status?.open_urls) return `etcdctl member add NAME --peer-urls ${shellQuote(url || "http://NEW-NODE:2380")}${role === "learner" ? " --learner" : ""}`;
-        const machine = member?.status?.machine.split("-")[0];
-        const options = ["--id", id || "ID", "--listen", `${isLocal ? "127.0.0.1" : "0.0.0.0"}:${port}`, "--advertise", address, "--data-dir", "/var/lib/raftd", "--join", member?.url ?? "URL-OF-A-MEMBER"];
-        if (["etcd", "register"].includes(machine)) options.push("--machine", machine);
-        if (hasToken()) options.push("--token-file", "/etc/raftd/tokens");
-        else if (!isLocal) options.push("--insecure");
-        if (role === "learner") options.push("--learner");
-        return ["raftd", ...options.map((one) => shellQuote(String(one)))].join(" ");
+        return makeStartCommand(id || "ID", url || "http://NEW-NODE:8001", member, ...(role === "learner" ? ["--learner"] : []));
     }
 
     // A field that the action does not need keeps its place, so that nothing moves; it is only disabled.
     update() {
-        const { fields } = actions[this.action.value];
+        const { fields } = forms[this.action.value];
         this.offerMembers();
         this.inputs.id.parentElement.hidden = fields.includes("member");
         this.inputs.member.parentElement.hidden = !fields.includes("member");
         for (const [name, input] of Object.entries(this.inputs)) input.disabled = !fields.includes(name);
         element("join").hidden = this.action.value !== "add";
         setText(element("join-line"), this.joinLine());
-        const [method, path, body] = this.request();
-        const verb = method === "GET" ? " -f -OJ" : ` -X ${method}`;
-        setText(this.view.curl, curlLine(new URL(path, document.baseURI).href, body && JSON.stringify(body), hasToken(), {}, verb));
+        element("operate-barred").hidden = !principal() || may("admin");
+        // The command of a response that is shown stays the one that was sent.
+        const action = actions[this.action.value];
+        if (!("used" in this.view.result.dataset)) this.view.showRequest(action.request(this.describeTarget()), "", action.options);
     }
 
-    ask() {
+    async ask() {
         if (this.view.busy) return;
-        say("sure-question", actions[this.action.value].ask(this.values()));
-        say("sure-curl", this.view.curl.textContent);
-        this.dialog.showModal();
+        const [action, target] = [actions[this.action.value], this.describeTarget()];
+        if (await confirmAction(action, target)) this.send(action, target);
     }
 
-    async send() {
-        if (this.view.busy) return;
-        const [method, path, body] = this.request();
-        const { id } = this.values();
+    async send(action, target) {
+        const request = action.request(target);
         const started = performance.now();
-        // Nobody waits for the log of who is removed.
-        const follows = this.action.value !== "remove" && actions[this.action.value].fields.length > 0;
         let loaded = "";
         const follow = () => {
             const seconds = Math.round((performance.now() - started) / 1000);
-            this.view.show("idle", "in progress", `${seconds} s so far.${follows ? progressWords(this.cluster, id) : loaded}`, "");
+            this.view.show("idle", "in progress", `${seconds} s so far. ${action.follows ? describeProgress(this.cluster, target.id) : loaded}`.trim(), "");
         };
+        this.view.showRequest(request, "", action.options);
         follow();
         const timer = setInterval(follow, tickMs);
         const save = (response, guard) =>
             saveFile(response, (words) => {
                 guard();
-                loaded = ` ${words}`;
+                loaded = words;
             });
-        const read = method === "GET" ? save : undefined;
-        const sent = { method, headers: authorization(), body: body && JSON.stringify(body) };
-        await this.view.run(path, sent, method !== "GET", read, () => clearInterval(timer));
+        const isDownload = request.method === "GET";
+        await this.view.send(request, !isDownload, isDownload ? save : undefined, () => clearInterval(timer));
     }
-}
-
-// How far a member is on its way, as the leader of the last picture sees it.
-function progressWords(cluster, id) {
-    const status = findLeader(cluster?.nodes ?? [])?.status;
-    const peer = status?.peers.find((one) => one.id === id);
-    if (!peer) return "";
-    if (peer.state === "snapshot") return ` Node ${id} is receiving a snapshot: ${Math.floor(peer.snapshot_percent ?? 0)} %.`;
-    const lag = Math.max(0, status.last_index - peer.match_index);
-    return lag > 0 ? ` Node ${id} is ${lag} entries behind.` : ` Node ${id} has the whole log.`;
 }

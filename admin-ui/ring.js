@@ -2,9 +2,10 @@
 // as text in the tables; this is for the eye.
 
 import { element, say, setAttribute } from "./dom.js";
-import { listWords } from "./format.js";
+import { listWords, number } from "./format.js";
 import { findLeader, majorityWords } from "./majority.js";
 import { hostOf, shortId, withNames } from "./names.js";
+import { makeMenu } from "./parts.js";
 import { circle, draw, label, path } from "./svg.js";
 import { newestConfiguration, standingWords } from "./verdict.js";
 
@@ -46,8 +47,7 @@ function placeNodes(nodes, { wide, high }) {
     const placed = nodes.map((node, at) => ({ ...node, x: wide * Math.cos(angle(at)), y: high * Math.sin(angle(at)) }));
     if (nodes.length === 1) placed[0].y = 0;
     const heights = placed.map((node) => node.y);
-    const down = high + margin - (Math.min(...heights) + Math.max(...heights)) / 2;
-    return placed.map((node) => ({ ...node, x: node.x + width / 2, y: node.y + down }));
+    return placed.map((node) => ({ ...node, x: node.x + width / 2, y: margin + (node.y - Math.min(...heights)), isHigh: node.y < -high / 5 }));
 }
 
 function kindOf(node, configuration) {
@@ -62,7 +62,8 @@ function wayKind(leader, node) {
     return peer.state;
 }
 
-export function drawRing(cluster, selfId) {
+// listItems(id) returns the items of the menu that a click on a node opens.
+export function drawRing(cluster, selfId, listItems) {
     const configuration = newestConfiguration(cluster.nodes);
     const ring = rings.find(({ most }) => cluster.nodes.length <= most);
     const placed = placeNodes(cluster.nodes, ring);
@@ -77,20 +78,33 @@ export function drawRing(cluster, selfId) {
         }
     for (const node of placed) shapes.push(...drawNode(node, ring, kindOf(node, configuration), node.id === selfId));
     const svg = element("ring");
-    setAttribute(svg, "viewBox", `0 0 ${width} ${2 * (ring.high + margin)}`);
+    const height = Math.round(Math.max(margin, ...placed.map(({ y }) => y))) + margin;
+    setAttribute(svg, "viewBox", `0 0 ${width} ${height}`);
+    placeMenus(placed, radius, height, listItems);
     draw(svg, shapes);
     setAttribute(svg, "aria-label", tell(placed, leader, configuration));
     const voted = !leader && shapes.some(([, attributes]) => attributes.class === "way vote");
     say("ring-words", `${voted ? "Arrows show votes. " : ""}${withNames(majorityWords(configuration, cluster.nodes, leader), false)}`);
 }
 
+// Lays a transparent menu button over each node.
+function placeMenus(nodes, radius, height, listItems) {
+    const layer = element("ring-menus");
+    for (const menu of [...layer.children]) if (!nodes.some(({ id }) => String(id) === menu.dataset.key)) menu.remove();
+    for (const { id, x, y } of nodes) {
+        const menu = layer.querySelector(`[data-key="${id}"]`) ?? layer.appendChild(makeMenu("", `Menu of node ${id}`, () => listItems(id)));
+        setAttribute(menu, "data-key", String(id));
+        Object.assign(menu.firstChild.style, { left: `${(100 * x) / width}%`, top: `${(100 * y) / height}%`, width: `${(200 * (radius + 3)) / width}%` });
+    }
+}
+
 // Among many, a plain follower needs no word.
-function drawNode({ id, x, y }, { most, high, radius, room }, kind, self) {
+function drawNode({ id, x, y, isHigh }, { most, radius, room }, kind, self) {
     const shapes = [];
-    const number = shortId(id);
+    const digits = shortId(id);
     if (kind === "leader") shapes.push(circle("halo", x, y, radius + 5));
     shapes.push(circle(`node ${kind}`, x, y, radius));
-    shapes.push(label(`number ${kind}${number.length > 2 || room === 0 ? " long" : ""}`, x, y + 6, number.replace("…", "")));
+    shapes.push(label(`number ${kind}${digits.length > 2 || room === 0 ? " long" : ""}`, x, y + 6, digits.replace("…", "")));
     // On the side away from the middle, where no arrow ends.
     if (kind === "unreachable") shapes.push(path("cross", `M${x < width / 2 ? x - radius + 1 : x + radius - 10} ${y - radius + 1}l9 9m0 -9l-9 9`));
     const role = kind === "unreachable" ? "no response" : (roleWords[kind] ?? kind);
@@ -98,13 +112,13 @@ function drawNode({ id, x, y }, { most, high, radius, room }, kind, self) {
     if (self) words.push(["word place", "this page"]);
     else if (hostOf(id).length <= room) words.push(["word place", hostOf(id)]);
     // Outside of the ring, where no arrow runs.
-    const above = y < high + margin - (most > 5 ? 30 : 60);
+    const above = isHigh && (most > 5 || y === margin);
     const first = above ? y - radius - 11 - lineHeight * (words.length - 1) : y + radius + 19;
     return [...shapes, ...words.map(([shape, word], at) => label(shape, x, first + lineHeight * at, word))];
 }
 
 function tell(nodes, leader, configuration) {
-    const words = [leader ? `node ${leader.id} leads in term ${leader.status.term}` : "no leader"];
+    const words = [leader ? `node ${leader.id} leads in term ${number(leader.status.term)}` : "no leader"];
     for (const [kind, told] of [["follower", "followers"], ["learner", "learners"], ["candidate", "candidates"], ["unreachable", "not responding"]]) {
         const ids = nodes.filter((node) => kindOf(node, configuration) === kind).map((node) => node.id);
         if (ids.length > 0) words.push(`${told}: ${listWords(ids.map(shortId))}`);

@@ -12,6 +12,8 @@ from webdriver import PATIENCE, wait_for
 
 TOKENS = {role: f"t0ken-of-{role}" for role in ("read", "write", "admin", "peer")}
 PUT = '{"op":"put","key":"a","value":1}'
+OFFERED_CHANGES = ("return [...document.querySelectorAll('#motion-start, #propose, #operate button, #nodes [aria-haspopup]')]"
+                   ".filter((one) => one.checkVisibility()).map((one) => one.textContent)")
 
 
 class TokenCluster(PageCase):
@@ -35,13 +37,6 @@ class TokenCluster(PageCase):
         self.browser.type_into("#token", token)
         self.browser.click("#token-form button.primary")
 
-    def enter_another(self, token):
-        """By the button beside a refusal; the new token counts when the form is gone."""
-        self.browser.click("#propose .another")
-        self.assertEqual("token", self.browser.run("return document.activeElement.id"))
-        self.enter(token)
-        wait_for(lambda: not self.shows_form(), PATIENCE, "that the token is taken")
-
     def shows_form(self):
         return self.browser.run("return !document.getElementById('token-form').hidden")
 
@@ -64,13 +59,14 @@ class TokenCluster(PageCase):
         self.assertFalse(self.shows_form())
         self.assertEqual("banner", self.browser.run("return document.activeElement.id"))
         self.assertEqual([1, 2], sorted(row["key"] for row in self.rows()))
-        refused = self.send("propose", PUT)
-        self.assertTrue(refused["outcome"].startswith("403 · "), refused)
-        self.assertIn("the token has the role read, but this request needs write.", refused["problem"])
-        self.assertIn("It was not applied. Enter a token with this permission", refused["problem"])
-        self.enter_another(TOKENS["write"])
+        self.wait_for_words("#motion", "use a token that may propose")
+        self.wait_for_words("#console-send", "Query")
+        self.assertEqual([], self.browser.run(OFFERED_CHANGES))
+        self.browser.click("#token-change")
+        self.enter(TOKENS["write"])
+        self.wait_for_words("#console-send", "Propose")
         self.assertTrue(self.send("propose", PUT)["outcome"].startswith("200 OK"))
-        self.assertFalse(self.browser.run("return document.querySelector('#propose .another').checkVisibility()"))
+        self.assertEqual(["Watch a write", "Propose"], self.browser.run(OFFERED_CHANGES))
         self.assert_kept_nowhere()
         self.browser.take_log("browser")
 
@@ -78,16 +74,15 @@ class TokenCluster(PageCase):
         self.enter(TOKENS["write"])
         self.wait_for_state("findings")
         self.send("propose", PUT)
-        self.choose("snapshot")
-        self.browser.click("#sure-yes")
-        self.assertTrue(self.take_outcome().startswith("403 · "))
-        self.assertIn("this request needs admin", self.browser.text("#operate .problem"))
+        self.wait_for_words("#operate", "need a token with the role admin")
+        self.assertEqual(["Show details"], self.open_menu(2, "ring-menus"))
         self.browser.click("#token-change")
         self.enter(TOKENS["admin"])
         wait_for(lambda: not self.shows_form(), PATIENCE, "that the token is taken")
-        self.choose("snapshot")
+        self.choose_on_node(2, "Take snapshot …")
         self.browser.click("#sure-yes")
-        self.assertTrue(self.take_outcome().startswith("200 OK"), self.browser.text("#operate .problem"))
+        self.wait_for_words("#action-outcome", "Node 2 has a new snapshot.")
+        self.assertEqual([False, True], [self.cluster.ask(node_id, "/v1/status")["snapshot"] is not None for node_id in (1, 2)])
         with tempfile.TemporaryDirectory() as folder:
             self.browser.devtools("Browser.setDownloadBehavior", behavior="allow", downloadPath=folder)
             self.choose("download")
@@ -105,10 +100,10 @@ class TokenCluster(PageCase):
         self.wait_for_state("findings")
         self.send("propose", PUT)
         self.choose("snapshot")
-        lines = [self.browser.text(place) for place in ("#propose .curl code", "#query .curl code", "#operate .curl code", "#sure-curl")]
+        lines = [self.browser.text(place) for place in ("#console .curl code", "#operate .curl code", "#sure-curl")]
         self.browser.click("#sure-no")
         for line in lines:
-            self.assertIn('-H "Authorization: Bearer $TOKEN"', line)
+            self.assertIn('-H "Raft-Token: $TOKEN"', line)
             self.assertNotIn(TOKENS["admin"], line)
             told = subprocess.run(["sh", "-c", line + " -sS -o /dev/null -w '%{http_code}'"], capture_output=True, text=True, check=True,
                                   env={**os.environ, "TOKEN": TOKENS["admin"]})
@@ -142,7 +137,7 @@ class TokenCluster(PageCase):
         self.browser.go(self.url + "/")
         self.wait_for_state("token")
         self.assertTrue(self.shows_form())
-        self.assertNotIn('Authorization', self.browser.text("#query .curl code"))
+        self.assertNotIn('$TOKEN', self.browser.text("#console .curl code"))
         self.assert_kept_nowhere()
         self.browser.take_log("browser")
 

@@ -32,7 +32,7 @@ class FailoverOfCluster(ClusterPage):
         self.cluster.kill(old_leader)
         summary = wait_for(self.banner_text, PATIENCE, "the sentence on the page that was open")
         new_leader = self.wait_for_new_leader()
-        self.assertRegex(summary, rf"^Node {old_leader} fell silent at [0-9:]{{8}}\. Node {new_leader} led [0-9.]+ s later\.$")
+        self.assertRegex(summary, rf"^Node {old_leader} fell silent at [0-9:]{{8}}\. Node {new_leader} led [0-9.,]+ m?s later\.$")
         self.browser.click("#failover-line a")
         wait_for(lambda: self.browser.run(IS_VISIBLE, "#failover-picture svg"), PATIENCE, "the drawing")
         link = self.browser.run("return location.href")
@@ -50,8 +50,7 @@ class FailoverOfCluster(ClusterPage):
                      (f"node {new_leader}", "commits its first entry")):
             self.assertIn(step, steps)
         self.assertEqual("0 ms", self.rows("failover-table")[0]["After"], "nodes record whole milliseconds")
-        self.assertEqual("way vote", self.browser.run("return document.querySelector('#failover-picture svg > *').getAttribute('class')"),
-                         "a vote is drawn under the numbers")
+        self.wait_for_words("#failover", "last contact, ")
         self.assertIn(f"node {old_leader}: no response", self.browser.text("#failover-more"))
         axe = find_axe()
         for width, dark in ((1440, False), (1440, True), (1024, False), (1024, True), (390, False), (390, True)):
@@ -89,7 +88,8 @@ class FailoverOfCluster(ClusterPage):
         self.cluster.kill(new_leader)
         wait_for(lambda: not self.cluster.ask(other, "/v1/status")["leader"], PATIENCE, "that there is no leader")
         self.open_page(self.cluster.url(other), place="#/failover")
-        self.wait_for_words("#failover-line", f"Last failover: Node {self.leader} fell silent")
+        self.wait_for_words("#failover-more", f"Node {self.leader} fell silent")
+        self.browser.click("#failover summary")
         self.wait_for_words("#failover-table", f"votes for node {new_leader}")
 
     def test_failover_steps_are_fetched_again_when_opened(self):
@@ -97,6 +97,7 @@ class FailoverOfCluster(ClusterPage):
         wait_for(self.banner_text, PATIENCE, "the sentence")
         self.cluster.propose(self.wait_for_new_leader(), 1)
         self.browser.click("#failover-line a")
+        self.browser.click("#failover summary")
         self.wait_for_words("#failover-table", "responds to its first command")
 
     def test_timeline_keeps_the_leadership_of_a_restarted_node(self):

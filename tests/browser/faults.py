@@ -181,17 +181,17 @@ class FaultyCluster(ClusterPage):
         self.browser.take_log("browser")
 
     def test_the_page_of_a_dead_node_stays_while_something_is_written_and_not_sent(self):
-        self.browser.type_into("#propose textarea", PUT)
+        self.browser.type_into("#console textarea", PUT)
         self.browser.run("document.activeElement.blur()")
         self.cluster.kill(self.followers[0])
         self.be_silent_for_long()
         self.assertIn("This page stays open", self.browser.text("#sentence"))
-        self.browser.click("#propose .primary")  # Nor is it left while nobody knows what became of it.
-        wait_for(lambda: self.browser.text("#propose .outcome").startswith("no response"), PATIENCE, "that there is no answer")
+        self.browser.click("#console .primary")  # Nor is it left while nobody knows what became of it.
+        wait_for(lambda: self.browser.text("#console .outcome").startswith("no response"), PATIENCE, "that there is no answer")
         said = self.browser.text("#sentence")
         wait_for(lambda: self.browser.text("#sentence") != said, PATIENCE, "that the page has looked again")
         self.assertIn("This page stays open", self.browser.text("#sentence"))
-        self.assertEqual([f"{self.url}/#/all", PUT], [self.href(), self.browser.run("return document.querySelector('#propose textarea').value")])
+        self.assertEqual([f"{self.url}/#/all", PUT], [self.href(), self.browser.run("return document.querySelector('#console textarea').value")])
         self.browser.take_log("browser")
 
     def test_the_page_of_a_dead_node_stays_if_nobody_answers(self):
@@ -223,7 +223,7 @@ class FaultyCluster(ClusterPage):
 
     def test_an_entry_is_chosen_by_keyboard_and_its_content_is_read_back_to_the_last_digit(self):
         self.send("propose", '{"op":"put","key":"a","value":10000000000000000001}')
-        answer = json.loads(self.browser.text("#propose pre"))
+        answer = json.loads(self.browser.text("#console pre"))
         last, term = answer["index"], answer["term"]
         wait_for(lambda: self.browser.run("return Number(document.getElementById('lanes-slider').ariaValueMax)") >= last, PATIENCE, "it")
         self.browser.run("document.getElementById('lanes-slider').focus()")

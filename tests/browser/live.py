@@ -41,15 +41,13 @@ class LivePage(PageCase):
         def told():
             cluster = self.ask_cluster()
             leader, nodes = cluster["leader"], cluster["nodes"]
-            peers = next((node["status"]["peers"] for node in nodes if node["id"] == leader and node["status"]), [])
             return {"nodes": {node["id"]: (node["url"], node["reachable"]) for node in nodes}, "leaders": [leader],
-                    "figure": f"node {leader}", "peers": sorted(peer["id"] for peer in peers)}
+                    "figure": f"node {leader}"}
 
         def shown():
             rows = self.rows()
             return {"nodes": {row["key"]: (row["Node"][row["Node"].index("http"):], row["role"] != "unreachable") for row in rows},
-                    "leaders": self.leaders(), "figure": self.browser.text("#figure-leader"),
-                    "peers": sorted(row["key"] for row in self.rows("peers"))}
+                    "leaders": self.leaders(), "figure": self.browser.text("#figure-leader")}
 
         wait_for(lambda: told() == shown(), PATIENCE, lambda: f"{told()}, not {shown()}")
 
@@ -68,7 +66,7 @@ class LivePage(PageCase):
         self.open_page()
         command, query = self.make_pair(VALUE)
         proposed = self.send("propose", command)
-        self.assertRegex(proposed["outcome"], r"^200 OK · [0-9.]+ ms · from node [0-9]+ · index [0-9]+ · term [0-9]+$")
+        self.assertRegex(proposed["outcome"], r"^200 OK · [0-9.]+ ms · from node [0-9]+ · index [0-9,]+ · term [0-9]+$")
         self.assertEqual("", proposed["problem"])
         for level in ("linearizable", "stale"):
             with self.subTest(level):
@@ -84,38 +82,37 @@ class LivePage(PageCase):
 
     def test_the_keyboard_alone_sends_a_proposal(self):
         self.open_page()
-        wait_for(lambda: self.browser.run("return document.querySelector('#propose textarea').value"), PATIENCE, "the example")
-        self.browser.run("document.querySelector('#propose .outcome').textContent = 'being asked'")
-        self.browser.run("document.querySelector('#propose textarea').focus()")
+        wait_for(lambda: self.browser.run("return document.querySelector('#console textarea').value"), PATIENCE, "the example")
+        self.browser.run("document.querySelector('#console .outcome').textContent = 'being asked'")
+        self.browser.run("document.querySelector('#console textarea').focus()")
         self.browser.press("\ue009", "\ue007")
-        self.assertTrue(self.take_result("propose")["outcome"].startswith("200 OK"))
+        self.assertTrue(self.take_result()["outcome"].startswith("200 OK"))
 
     def test_the_curl_line_does_in_a_shell_what_the_button_does(self):
         self.open_page()
         command, query = self.make_pair(VALUE)
         self.send("propose", command)
-        self.send("query", query)
-        line = self.browser.text("#query .curl code")
-        self.assertEqual(squeeze(VALUE), squeeze(value_in(run_in_shell(line))))
-        first = json.loads(self.browser.text("#propose pre"))
-        answer = json.loads(run_in_shell(self.browser.text("#propose .curl code")))
+        first = json.loads(self.browser.text("#console pre"))
+        answer = json.loads(run_in_shell(self.browser.text("#console .curl code")))
         if self.stand_in is None:  # The line carries the key of the proposal that it ran: a retry is applied once.
             self.assertEqual({**first, "duplicate": True}, answer)
+        self.send("query", query)
+        self.assertEqual(squeeze(VALUE), squeeze(value_in(run_in_shell(self.browser.text("#console .curl code")))))
 
     def test_a_double_click_is_applied_once(self):
         if self.stand_in is not None:
             self.skipTest("a stand-in has no table of keys")
         self.open_page(still=True)
         self.browser.run(  # The second click comes the moment the first is answered, however busy the machine is.
-            "const outcome = document.querySelector('#propose .outcome');"
+            "const outcome = document.querySelector('#console .outcome');"
             "const seen = new MutationObserver(() => { if (!outcome.textContent.startsWith('200 OK')) return; seen.disconnect();"
-            " window.firstAnswer = document.querySelector('#propose pre').textContent;"
-            " setTimeout(() => document.querySelector('#propose button.primary').click()); });"
+            " window.firstAnswer = document.querySelector('#console pre').textContent;"
+            " setTimeout(() => document.querySelector('#console button.primary').click()); });"
             "seen.observe(outcome, { childList: true })",
         )
         self.send("propose", self.make_pair("1")[0])
-        wait_for(lambda: "Applied once" in self.browser.text("#propose .problem"), PATIENCE, "the answer to the second click")
-        second = json.loads(self.browser.text("#propose pre"))
+        wait_for(lambda: "Applied once" in self.browser.text("#console .problem"), PATIENCE, "the answer to the second click")
+        second = json.loads(self.browser.text("#console pre"))
         self.assertEqual({**json.loads(self.browser.run("return window.firstAnswer")), "duplicate": True}, second)
 
     def test_a_snapshot_is_taken_and_downloaded_from_the_page(self):
@@ -174,9 +171,9 @@ class LivePage(PageCase):
         target = next(node["id"] for node in cluster["nodes"] if node["id"] != cluster["leader"])
         self.open_page(still=True)  # However long a busy machine takes for it, it is within the second that the page allows.
         self.record_headlines()
-        self.choose("transfer", id=target)
+        self.choose_on_node(target, "Make leader …")
         self.browser.click("#sure-yes")
-        self.assertTrue(self.take_outcome().startswith("200 OK"))
+        self.wait_for_words("#action-outcome", f"Node {target} leads now.")
         wait_for(lambda: self.browser.text("#figure-leader") == f"node {target}", PATIENCE, "the new leader on the page")
         self.assertNotIn("No leader", self.browser.run("return window.headlines"))
         self.assert_quiet_console()

@@ -12,9 +12,9 @@ COMMITTED_LANE_COUNT = "return new Set([...document.querySelectorAll('#motion .c
 
 class SlowMotionOfCluster(ClusterPage):
     def propose_in_slow_motion(self):
-        self.browser.click("#slowly")
-        response = self.send("propose", '{"op":"put","key":"a","value":1}')
-        self.assertIn("200 OK", response["outcome"])
+        self.wait_for_words("#motion-start", "Watch a write")
+        self.browser.click("#motion-start")
+        self.wait_for_words("#console pre", '"swapped":true')
         wait_for(lambda: self.browser.text("#motion-step") != "", PATIENCE, "the first step")
 
     def steps(self, node_id):

@@ -161,21 +161,32 @@ class PageCase(unittest.TestCase):
             table,
         )
 
-    def send(self, box, text):
-        """Writes into a box, presses its button, and returns what was sent as outcome, problem and answer."""
-        before = f"#{box} .outcome"
-        self.browser.run("document.querySelector(arguments[0]).textContent = 'being asked'", before)
+    def send(self, kind, text):
+        """Sends a command or a query from the Console. Returns its outcome, problem and answer."""
         self.browser.run(
-            "const area = document.querySelector(arguments[0]); area.value = arguments[1];"
-            "area.dispatchEvent(new Event('input'))", f"#{box} textarea", text,
+            "const [kind, text] = arguments; document.getElementById(kind).click();"
+            "document.querySelector('#console .outcome').textContent = 'being asked';"
+            "const area = document.getElementById('console-text'); area.value = text; area.dispatchEvent(new Event('input', { bubbles: true }))",
+            kind, text,
         )
-        self.browser.click(f"#{box} button.primary")
-        return self.take_result(box)
+        self.browser.click("#console-send")
+        return self.take_result()
 
-    def take_result(self, box):
-        wait_for(lambda: self.browser.text(f"#{box} .outcome") not in ("being asked", "in progress"), PATIENCE, f"the answer to {box}")
-        return {part: self.browser.text(f"#{box} {selector}")
+    def take_result(self):
+        wait_for(lambda: self.browser.text("#console .outcome") not in ("being asked", "in progress"), PATIENCE, "the response")
+        return {part: self.browser.text(f"#console {selector}")
                 for part, selector in (("outcome", ".outcome"), ("problem", ".problem"), ("answer", "pre"))}
+
+    def open_menu(self, node_id, place="nodes"):
+        """Opens a node's menu, in the table or in `ring-menus`. Returns its items."""
+        button = f'#{place} [data-key="{node_id}"] [aria-haspopup]'
+        wait_for(lambda: self.browser.run("return document.querySelector(arguments[0]).checkVisibility()", button), PATIENCE, button)
+        self.browser.run("document.querySelector(arguments[0]).scrollIntoView({ block: 'center' })", button)
+        self.browser.click(button)
+        return self.browser.run("return [...document.querySelectorAll(':popover-open button')].map((one) => one.textContent)")
+
+    def choose_on_node(self, node_id, words):
+        self.browser.click(f":popover-open button:nth-child({self.open_menu(node_id).index(words) + 1})")
 
     def choose(self, action, **fields):
         """Fills in the box of actions and goes on to its question."""
@@ -187,6 +198,7 @@ class PageCase(unittest.TestCase):
             script = ("const field = document.getElementById(arguments[0]); field.value = arguments[1];"
                       "field.dispatchEvent(new Event('input', { bubbles: true })); return field.value")
             self.wait_until_equal(str(value), lambda: self.browser.run(script, names[name], str(value)))  # A member may not be offered yet.
+        self.wait_for_words("#operate button.primary", "Continue")  # It is hidden until the token's role is known.
         self.browser.run("document.querySelector('#operate .outcome').textContent = 'in progress'")
         self.browser.click("#operate button.primary")
         wait_for(lambda: self.browser.run("return document.getElementById('sure').open"), PATIENCE, "the question")

@@ -8,7 +8,7 @@ class PastOfCluster(ClusterPage):
     def event_kinds(self, node_id):
         return [event["kind"] for event in self.cluster.ask(node_id, "/v1/events")["events"]]
 
-    def test_earlier_outage_and_recovery_are_each_shown_once(self):
+    def test_earlier_outages_are_shown_once_even_after_all_nodes_restarted(self):
         killed = self.followers[1]
         self.browser.go("about:blank")
         self.cluster.kill(killed)
@@ -25,6 +25,20 @@ class PastOfCluster(ClusterPage):
         self.assertEqual(2, len(events), events)
         self.keep_picture("past-silent")
         self.assert_quiet_console()
+        self.assertFalse(self.browser.run("return document.getElementById('outage-line').checkVisibility()"), "a majority always ran")
+        self.check_restart_of_all_nodes(f"node {self.leader} leads")
+
+    def check_restart_of_all_nodes(self, earlier_event):
+        for node_id in self.cluster.ports:
+            self.cluster.kill(node_id)
+        for node_id in self.cluster.ports:
+            self.cluster.start(node_id)
+        self.wait_for_words("#outage-line", "all 3 voters were down")
+        self.await_event(earlier_event)
+        self.open_page()
+        self.wait_for_words("#outage-line", "all 3 voters were down")
+        self.await_event("Outage ends")
+        self.assertEqual(1, self.browser.run("return document.querySelectorAll('#time .downtime').length"))
 
     def test_leadership_transfer_is_not_shown_as_a_failure(self):
         for node_id in self.cluster.ports:  # The page loads each node's events separately.

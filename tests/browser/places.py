@@ -8,9 +8,9 @@ from webdriver import PATIENCE, wait_for
 
 TAB, ENTER = "\ue004", "\ue007"
 VIEWS = {
-    "#/": ["Cluster", "Logs", "Nodes", "Replication"],
+    "#/": ["Cluster", "Logs", "Nodes"],
     "#/data": ["Data"],
-    "#/console": ["Propose", "Query"],
+    "#/console": ["In slow motion", "Console"],
     "#/history": ["Timeline", "Events", "Load"],
     "#/operate": ["Operate"],
 }

@@ -20,6 +20,7 @@ sys.dont_write_bytecode = True
 import access  # noqa: E402
 import accessible  # noqa: E402
 import busy  # noqa: E402
+import console  # noqa: E402
 import data  # noqa: E402
 import data_parts  # noqa: E402
 import drawing  # noqa: E402
@@ -29,6 +30,7 @@ import faults  # noqa: E402
 import foreign  # noqa: E402
 import history  # noqa: E402
 import live  # noqa: E402
+import members  # noqa: E402
 import motion  # noqa: E402
 import past  # noqa: E402
 import places  # noqa: E402
@@ -39,7 +41,9 @@ from webdriver import Browser  # noqa: E402
 
 STATES = [states.DesignedStates, states.PureParts, accessible.AccessibleStates, places.Places, history.HistoryOfNodes, ring.Ring,
           endurance.HourOfUpdates, data_parts.DataParts]
+STATES += [console.Console, members.Nodes]
 CLUSTERS = [drawing.Drawing, faults.FaultyCluster, past.PastOfCluster, failover.FailoverOfCluster, motion.SlowMotionOfCluster,
+            console.ConsoleOfMachines,
             access.TokenCluster, foreign.ForeignPages, busy.BusyCluster]
 CLUSTERS += data.CASES
 

@@ -155,22 +155,9 @@ class DesignedStates(PageCase):
     def test_on_a_view_of_1024_px_tables_are_tables(self):
         self.stand_in.state = "extremes"
         self.open_page(width=1024, place="#/")
-        rows = "return [...document.querySelectorAll('#nodes tr, #peers tr')].map((one) => getComputedStyle(one).display)"
+        rows = "return [...document.querySelectorAll('#nodes tr:not([hidden])')].map((one) => getComputedStyle(one).display)"
         self.assertEqual({"table-row"}, set(self.browser.run(rows)))
         self.assert_no_sideways_scroll()
-
-    def test_nothing_moves_when_an_answer_and_the_commands_before_it_appear(self):
-        places = ("return [...document.querySelectorAll('.boxes :is(h2, textarea, .curl, .result)')].filter((one) => one.checkVisibility())"
-                  ".map((one) => one.getBoundingClientRect().top + scrollY)")
-        for width in (1440, 1024, 390):
-            with self.subTest(width):
-                self.open_page(width=width, place="#/data")
-                self.wait_for_state("fine")
-                self.wait_for_words("#data .rows", "services/api/1")
-                before = self.browser.run(places)
-                self.assertIn("OK", self.send("propose", '{"op":"put","key":"a","value":1}')["outcome"])
-                self.assertEqual(1, self.browser.run("return document.querySelectorAll('#propose .past-texts option:not([value=\"\"])').length"))
-                self.assertEqual(before, self.browser.run(places))
 
     def test_what_the_doctor_found_before_a_change_is_not_shown_after_it(self):
         self.stand_in.state = "unreachable"
@@ -324,7 +311,7 @@ class DesignedStates(PageCase):
     def test_an_index_of_ten_digits_is_in_one_piece_at_every_width(self):
         self.stand_in.state = "restored"
         self.open_page()
-        torn = ("return [...document.querySelectorAll('#nodes td, #peers td, #figure-commit, .lane-note')]"
+        torn = ("return [...document.querySelectorAll('#nodes td, #figure-commit, .lane-note')]"
                 ".filter((one) => /[0-9]{10}$/.test(one.textContent)"
                 " && one.checkVisibility()).filter((one) => { const range = document.createRange(); range.selectNodeContents(one);"
                 " const lines = [...range.getClientRects()].map((line) => line.top); return one.scrollWidth > one.clientWidth"
@@ -450,12 +437,12 @@ class DesignedStates(PageCase):
         self.assertTrue(self.send("query", '{"op":"count"}')["outcome"].startswith("200 OK"))
         self.stand_in.ask_gate.clear()
         try:
-            self.browser.click("#query button.primary")
-            wait_for(lambda: self.browser.text("#query .outcome") == "in progress", PATIENCE, "that it waits")
-            self.assertEqual("", self.browser.text("#query pre"))
+            self.browser.click("#console button.primary")
+            wait_for(lambda: self.browser.text("#console .outcome") == "in progress", PATIENCE, "that it waits")
+            self.assertEqual("", self.browser.text("#console pre"))
         finally:
             self.stand_in.ask_gate.set()
-        wait_for(lambda: self.browser.text("#query .outcome").startswith("200 OK"), PATIENCE, "the answer")
+        wait_for(lambda: self.browser.text("#console .outcome").startswith("200 OK"), PATIENCE, "the answer")
 
     def test_without_a_leader_a_proposal_is_refused_in_words_and_a_stale_query_is_answered(self):
         self.stand_in.state = "no-leader"
@@ -548,8 +535,8 @@ class DesignedStates(PageCase):
         self.browser.click("#token-form button")
         self.wait_for_state("fine")
         self.assertTrue(self.send("query", '{"op":"count"}')["outcome"].startswith("200 OK"))
-        line = self.browser.text("#query .curl code")
-        self.assertIn('-H "Authorization: Bearer $TOKEN"', line)
+        line = self.browser.text("#console .curl code")
+        self.assertIn('-H "Raft-Token: $TOKEN"', line)
         self.assertNotIn("open-sesame", line)
         self.browser.take_log("browser")
 
@@ -643,12 +630,12 @@ class DesignedStates(PageCase):
             " return Promise.resolve(new Response(JSON.stringify({ entries: [entry] }))); }")
         self.browser.click("#lanes-slider")
         wait_for(lambda: len(self.browser.text("#entry-text")) > 20000, PATIENCE, "the entry")
-        self.assertRegex(self.browser.text("#entry-text"), r"x\n… 10000 more characters: GET /v1/log\?from=[0-9]+&limit=1$")
+        self.assertRegex(self.browser.text("#entry-text"), r"x\n… 10,000 more characters: GET /v1/log\?from=[0-9]+&limit=1$")
 
     def test_what_a_new_leader_does_not_know_is_no_lag(self):
         self.stand_in.state = "unheard"
         self.open_page()
-        self.assertEqual({2: "0", 3: "–"}, {row["key"]: row["Lag"] for row in self.rows("peers")})
+        self.assertEqual(["sends the log", "up to date", "no contact for 48 s"], [row["Replication"] for row in self.rows()])
 
     def test_what_is_kept_does_not_grow_with_the_updates(self):
         self.open_page()
@@ -670,8 +657,8 @@ class DesignedStates(PageCase):
         self.stand_in.state = "catching-up"
         self.open_page()
         self.assertEqual("learnerbecomes a voter", next(row["Role"] for row in self.rows() if row["key"] == 6))
-        self.assertEqual("snapshot, 42 %", next(row["State"] for row in self.rows("peers") if row["key"] == 6))
-        self.assertEqual(42, self.browser.run("return document.querySelector('#peers [data-key=\"6\"] progress').value"))
+        self.assertEqual("gets a snapshot, 42%", next(row["Replication"] for row in self.rows() if row["key"] == 6))
+        self.assertEqual(42, self.browser.run("return document.querySelector('#nodes [data-key=\"6\"] progress').value"))
 
     def test_the_node_that_is_in_trouble_is_marked_in_its_row(self):
         for state, key, words in (("disk-full", 2, "disk full"), ("out-of-service", 3, "out of service")):
@@ -687,29 +674,29 @@ class DesignedStates(PageCase):
         self.stand_in.state = "silent"
         self.send("propose", command)
         self.stand_in.state = "fine"
-        self.browser.click("#propose button.primary")
-        wait_for(lambda: self.browser.text("#propose .outcome").startswith("200 OK"), PATIENCE, "the retry")
+        self.browser.click("#console button.primary")
+        wait_for(lambda: self.browser.text("#console .outcome").startswith("200 OK"), PATIENCE, "the retry")
         self.send("propose", command.replace("1", "2"))
         first, second, third = [key for key in self.stand_in.keys][-3:]
         self.assertEqual(first, second)
         self.assertNotEqual(second, third)
-        self.assertIn(f"-H 'Idempotency-Key: {third}'", self.browser.text("#propose .curl code"))
+        self.assertIn(f"-H 'Idempotency-Key: {third}'", self.browser.text("#console .curl code"))
         self.browser.take_log("browser")
 
     def test_each_action_asks_first_and_sends_what_its_curl_line_says(self):
         member = {"id": 4, "url": "http://node4:8001"}
+        self.open_page(place="#/operate")
         for action, fields, sent in (
             ("add", member, ("POST", "/v1/members", member)),
             ("add", {**member, "role": "learner"}, ("POST", "/v1/members", {**member, "role": "learner"})),
             ("promote", {"id": 6}, ("POST", "/v1/members/6/promote", None)),
             ("remove", {"id": 3}, ("DELETE", "/v1/members/3", None)),
             ("transfer", {"id": 2}, ("POST", "/v1/leader/transfer", {"to": 2})),
-            ("snapshot", {}, ("POST", "/v1/snapshot", None)),
+            ("snapshot", {}, ("POST", "/v1/snapshot?timeout=60s", None)),
         ):
             with self.subTest(action, **fields):
                 self.stand_in.operations.clear()
                 self.stand_in.state = "learner" if action == "promote" else "fine"
-                self.open_page()
                 self.assertTrue(self.choose(action, **fields).endswith(("?", ".")))
                 line = self.browser.text("#sure-curl")
                 self.browser.click("#sure-no")
@@ -759,7 +746,7 @@ class DesignedStates(PageCase):
         try:
             self.choose("promote", id=6)
             self.browser.click("#sure-yes")
-            wait_for(lambda: "Node 6 is receiving a snapshot: 42 %." in self.browser.text("#operate .problem"), PATIENCE, "the progress")
+            wait_for(lambda: "Node 6 is receiving a snapshot: 42%." in self.browser.text("#operate .problem"), PATIENCE, "the progress")
             self.assertEqual("in progress", self.browser.text("#operate .outcome"))
         finally:
             self.stand_in.operate_gate.set()
@@ -822,9 +809,9 @@ class DesignedStates(PageCase):
 
     def test_a_text_that_somebody_wrote_is_never_replaced(self):
         self.open_page()
-        self.browser.type_into("#propose textarea", "mine")
+        self.browser.type_into("#console textarea", "mine")
         self.wait_for_pictures(3)
-        self.assertEqual("mine", self.browser.run("return document.querySelector('#propose textarea').value"))
+        self.assertEqual("mine", self.browser.run("return document.querySelector('#console textarea').value"))
 
     def test_the_page_stays_below_its_budget(self):
         self.assertLess(sum(file.stat().st_size for file in PAGE.rglob("*") if file.is_file()), 400_000)
@@ -852,18 +839,6 @@ class PureParts(PageCase):
                 quoted = self.call("format.js", "shellQuote", text)
                 told = subprocess.run(["sh", "-c", f"printf %s. {quoted}"], capture_output=True, text=True, check=True)
                 self.assertEqual(text + ".", told.stdout)
-
-    def test_a_text_that_begins_with_an_at_sign_is_not_read_as_a_file_name(self):
-        self.assertIn("--data-raw '@\"'", self.call("format.js", "curlLine", "http://a/", '@"', False))
-        self.assertIn("-d '[1]'", self.call("format.js", "curlLine", "http://a/", "[1]", False))
-
-    def test_a_text_too_long_for_a_command_line_goes_as_a_file(self):
-        text = json.dumps("ä" * 39000, ensure_ascii=False)
-        line = self.call("format.js", "curlLine", "http://a/", text, False)
-        subprocess.run(["sh", "-c", line.replace("curl", "/bin/true")], check=True)
-        self.assertIn("ää", line)
-        line = self.call("format.js", "curlLine", "http://a/", text + " " * 1000, False)
-        self.assertEqual("curl http://a/ --data-binary @FILE   # save the body as FILE", line)
 
     def test_laying_out_changes_nothing_but_the_space_between_tokens(self):
         long = '"' + "x" * 80 + '"'

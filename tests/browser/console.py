@@ -1,0 +1,54 @@
+"""Tests of the Console: its commands to copy, its addresses, and its examples for each state machine."""
+
+import subprocess
+
+from cluster import Cluster
+from page_case import PageCase
+
+BUILD_COMMAND = ("const [body, done] = arguments;"
+                 "import(`${location.origin}/curl.js`).then(({ curlCommand }) => done(curlCommand({ method: 'POST', path: 'v1/query', body })))")
+# Replaces curl by a function that prints the body that curl would send.
+PRINT_BODY = 'curl() { case "$2 $3" in "--data-binary @-") cat;; "-d @"*) exit 1;; *) printf %s "$3";; esac; }; '
+
+
+class Console(PageCase):
+    def test_command_has_the_exact_body_for_any_text_and_stays_the_one_that_was_sent(self):
+        self.open_page(place="#/console")
+        for text in ("it's $HOME `id` !x \\n \"ä😀\"\n", "@file", "a\tb\r\n\x00\x1b7 \\c %s \\0101", "ä'" * 70000):
+            for shell in ("sh", "bash"):
+                with self.subTest(text[:20], shell=shell):
+                    command = self.browser.run_async(BUILD_COMMAND, text)
+                    printed = subprocess.run([shell], input=(PRINT_BODY + command).encode(), capture_output=True, check=True).stdout
+                    self.assertEqual(text.encode(), printed)
+        self.send("query", '{"op":"count"}')
+        self.browser.click("#propose")
+        self.browser.type_into("#console-text", "other")
+        self.assertEqual(f"""curl {self.url}/v1/query -d '{{"op":"count"}}'""", self.browser.text("#console .curl code"))
+
+    def test_old_anchors_lead_to_the_console(self):
+        self.open_page(place="#query")
+        self.wait_for_words("#console-send", "Query")
+        self.browser.run("location.hash = '#propose'")
+        self.wait_for_words("#console-send", "Propose")
+        self.assertEqual(f"{self.url}/#/console/propose", self.href())
+
+
+class ConsoleOfMachines(PageCase):
+    def test_invitation_and_every_example_work_with_each_state_machine(self):
+        if self.raftd is None:
+            self.skipTest("needs --raftd to start nodes of its own")
+        for machine in ("etcd", "register", "sqlite"):
+            with self.subTest(machine), Cluster(self.raftd, 1, "--machine", machine) as cluster:
+                self.open_page(cluster.url(1), place="#/console")
+                self.wait_for_words("#motion-offer", "unless")
+                self.browser.click("#motion-start")
+                self.wait_for_words("#motion-words", "from request to response")
+                self.browser.run("document.getElementById('slowly').click()")
+                for kind in ("propose", "query"):
+                    texts = self.browser.run(
+                        "document.getElementById(arguments[0]).click(); return [...document.querySelectorAll('#console-examples button')]"
+                        ".map((one) => { one.click(); return document.getElementById('console-text').value; })", kind)
+                    self.assertEqual({"200 OK"}, {self.send(kind, text)["outcome"][:6] for text in texts})
+                    self.assertIn(f"/v1/{kind}", self.browser.text("#console .curl code"))
+                if machine == "sqlite":
+                    self.assertEqual("1 rownameAda", self.browser.text("#console-rows"))

@@ -1,0 +1,54 @@
+"""Tests of each node's details and menu, and of the failover's time axis, with canned responses."""
+
+from accessible import find_axe, violations
+from page_case import PageCase
+
+VISIBLE_TEXT = "return document.getElementById('picture').innerText"
+CENTRES = ("return [...document.querySelectorAll(`#${arguments[0]} .moment`)].map((one) => Number(one.getAttribute('cx')))"
+           ".sort((a, b) => a - b)")
+
+
+class Nodes(PageCase):
+    def test_details_are_behind_a_click_and_actions_state_their_consequences(self):
+        self.stand_in.state = "unreachable"
+        self.open_page(place="#/")
+        for words in ("Voted for", "Match", "Next", "not committed"):
+            self.assertNotIn(words, self.browser.run(VISIBLE_TEXT))
+        self.assertEqual("Show details", self.open_menu(2, "ring-menus")[0])
+        self.browser.click(":popover-open button")
+        self.assertRegex(self.browser.run(VISIBLE_TEXT), r"(?s)Voted for\s+node 1.*Match\s+\d.*Next\s+\d")
+        for node_id, items in ((1, ["Take snapshot …"]), (2, ["Make leader …", "Take snapshot …"]), (3, [])):
+            self.assertEqual([*items, "Replace …", "Remove …"], self.open_menu(node_id))
+            self.browser.press("\ue00c")
+        self.choose_on_node(2, "Replace …")
+        self.wait_for_words("dialog[open]", "Do not stop it")
+        self.wait_for_words("dialog[open] code", "--id 2 --listen 0.0.0.0:8001 --advertise http://node2:8001")
+        self.wait_for_words("dialog[open] code", "--join http://node1:8001 --insecure --replace")
+        axe = find_axe()
+        self.assertEqual([], violations(self.browser, axe) if axe else [])
+        self.browser.press("\ue00c")
+        self.choose_on_node(2, "Remove …")
+        self.wait_for_words("#sure-warning", "Node 3 does not respond, so the remaining voters would have no majority")
+        self.browser.press("\ue00c")
+        self.choose_on_node(3, "Remove …")
+        self.wait_for_words("#sure-warning", "If one more fails, writes stop")
+        self.browser.click("#sure-yes")
+        self.wait_for_words("#action-outcome", "Node 3 is no longer a member")
+        self.assertEqual([("DELETE", "/v1/members/3", None)], self.stand_in.operations)
+
+    def test_failover_is_drawn_in_proportion_and_a_short_election_is_magnified(self):
+        steps = [("last_contact", 3, 0), ("asks_for_votes", 0, 1000), ("votes", 1, 1002), ("leads", 0, 1010), ("answers", 0, 60000)]
+        recorded = [{"step": step, "term": 4, "node": node, "ago_ms": 90000 - after} for step, node, after in steps]
+        self.stand_in.failover = {"term": 4, "before": 3, "leader": 1, "time": "2026-01-02T03:04:05.000Z", "without_leader_ms": 1010,
+                                  "nodes": [{"id": 1, "steps": recorded}, {"id": 2, "state": "unrecorded"}, {"id": 3, "state": "silent"}]}
+        self.open_page(place="#/failover")
+        for words in ("last contact, ", "no leader for 1.01 s", "1,000 ms", "requests votes", "votes for itself"):
+            self.wait_for_words("#failover", words)
+        for drawing, shares in (("failover-picture", [0, 0.99, 0.99, 1]), ("failover-election", [0, 0.2, 1])):
+            centres = self.browser.run(CENTRES, drawing)
+            self.assertEqual(shares, [round((x - centres[0]) / (centres[-1] - centres[0]), 2) for x in centres])
+        self.keep_picture("failover-magnified")
+        self.change_view(390, 800, True)
+        self.assert_no_sideways_scroll()
+        self.assert_readable()
+        self.keep_picture("failover-magnified-390")
