@@ -11,7 +11,6 @@ export function readDataAddress() {
     return { path: found?.place === "data" ? found.rest : "", search: parameters.get("search") ?? "", folder: parameters.get("in") };
 }
 
-// Returns null if no URL can name the path.
 export function makeDataAddress(path, search = "", folder = null) {
     const address = path === null ? null : keyAddress(path);
     const parameters = new URLSearchParams({ search, ...(folder !== null && { in: folder }) });

@@ -8,7 +8,6 @@ const timeoutMs = 20000; // Longer than the node's own timeout, whose response h
 
 let consistency = "linearizable";
 
-// Without a leader, reads return the node's own data.
 export function allowStaleReads(isAllowed) {
     consistency = isAllowed ? "stale" : "linearizable";
 }

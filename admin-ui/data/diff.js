@@ -2,7 +2,6 @@
 
 const editsMax = 1500; // Beyond this, the part between the first and the last change counts as replaced.
 
-// Returns the lines, each with its line end.
 export const splitLines = (text) => text.match(/[^\r\n]*(?:\r\n?|\n)|[^\r\n]+/g) ?? [];
 
 // Returns how many items are equal at the start, and how many others at the end.
@@ -51,10 +50,10 @@ export function findChanges(old, now) {
     return changes;
 }
 
-// Returns "CRLF", "CR", "mixed line ends", or "" for LF.
+// Returns "CRLF", "CR", "mixed", or "" for LF.
 export function nameLineEnds(text) {
     const kinds = [/\r\n/, /\r(?!\n)/, /(?<!\r)\n/].map((kind) => kind.test(text));
-    return kinds.filter(Boolean).length > 1 ? "mixed line ends" : kinds[0] ? "CRLF" : kinds[1] ? "CR" : "";
+    return kinds.filter(Boolean).length > 1 ? "mixed" : kinds[0] ? "CRLF" : kinds[1] ? "CR" : "";
 }
 
 // A textarea turns all line ends into LF. Returns the edited text with those of the original. A changed line gets the end of the

@@ -3,7 +3,7 @@
 import { make, setPlain } from "../dom.js";
 import { bytes } from "../format.js";
 import { markSent } from "../leave.js";
-import { makeButton, makeTag } from "../parts.js";
+import { makeButton } from "../parts.js";
 import { reveal } from "../raw.js";
 import { nameLineEnds } from "./diff.js";
 import { KeyHistory } from "./history.js";
@@ -79,7 +79,7 @@ export class KeyEditor {
         else await this.reload();
     }
 
-    // Reads the key. If isQuiet, keeps an edit that has begun meanwhile.
+    // Reads the key. If isQuiet, keeps an edit that began during the read.
     async reload(isQuiet = false) {
         const reading = (this.reading = {});
         this.node.ariaBusy = "true";
@@ -91,7 +91,7 @@ export class KeyEditor {
         }
         if (this.reading !== reading) return;
         this.node.ariaBusy = null;
-        if (reading.error) return this.setNotice("bad", reading.error, ...(this.store.allows("read", this.id) ? ["Try again", () => this.reload()] : []));
+        if (reading.error) return this.setNotice("bad", reading.error);
         if (isQuiet && this.isEdited) return;
         if (this.id === undefined || reading.seen) this.setNotice();
         else this.setNotice("idle", "There is no such key.");
@@ -111,7 +111,6 @@ export class KeyEditor {
         this.node.focus();
     }
 
-    // `seen` is undefined if the key is absent.
     show(seen, draft) {
         const { id, fields } = this;
         const value = seen?.value ?? emptyValue;
@@ -132,8 +131,6 @@ export class KeyEditor {
             value: isText, modes: this.isEditable, "expiry-fields": this.isEditable, save: this.isEditable, remove: seen && this.mayWrite,
         };
         for (const [name, isVisible] of Object.entries(visible)) this.part(name).hidden = !isVisible;
-        const lineEnds = isText && nameLineEnds(value.text);
-        this.part("tags").replaceChildren(...(lineEnds ? [makeTag(lineEnds)] : []));
         this.part("view").replaceChildren(...(isCovered || !isBinary(value) ? [] : showBinary(value)));
         this.showFacts(object);
         this.field.load(isText ? value : emptyValue, isText && (this.store.isEtcd ? isDocument(value.text) : value.isJson), draft);
@@ -145,9 +142,10 @@ export class KeyEditor {
         const { seen } = this;
         this.timeLeft = make("span");
         const facts = seen && [
-            ...[["Kind", "kind"], ["Namespace", "namespace"], ["Name", "name"], ["API version", "apiVersion"], ["Encrypted with", "encryption"]].map(([label, name]) => [label, reveal(object?.[name] ?? "")]),
+            ...[["Kind", "kind"], ["Namespace", "namespace"], ["Name", "name"], ["Encrypted with", "encryption"]].map(([label, name]) => [label, reveal(object?.[name] ?? "")]),
             ["Size", bytes(toBytes(seen.value).length)],
             [this.store.isEtcd ? "Revision" : "Changed at index", this.view.describeVersion(seen)],
+            ["Line ends", !isBinary(seen.value) && nameLineEnds(seen.value.text)],
             ["Access", !this.mayWrite && "read only"],
             ["Lease", seen.lease && make("code", {}, leaseHex(seen.lease))],
             ["Time left", (seen.lease || seen.endsMs) && this.timeLeft],
@@ -208,7 +206,7 @@ export class KeyEditor {
         const isJson = field.isJson && !store.isEtcd;
         const text = isJson ? field.text.trim() : field.text.toWellFormed();
         const expiry = { never: {}, after: { ttlMs: 1000 * fields.seconds.value } }[fields.expiry.value];
-        // A lease that another client has attached meanwhile stays, unless the user has changed the expiry.
+        // A lease that another client has just attached stays, unless the user has changed the expiry.
         this.write(this.seen ? "Save" : "Create", { text, isJson }, this.seen && fields.expiry.value === this.expiry ? undefined : expiry);
     }
 
@@ -217,7 +215,7 @@ export class KeyEditor {
         const opened = this.id;
         const id = opened ?? this.store.toId(this.fields.key.value);
         this.isWriting = true;
-        const done = await reviewChange(this.store, { verb, id, value, seen: this.seen, expiry, isRevealed: this.isRevealed || verb === "Create" });
+        const done = await reviewChange(this.store, { verb, id, value, seen: this.seen, expiry, isRevealed: this.isRevealed });
         this.isWriting = false;
         if (!done || this.id !== opened) return null;
         this.id = id;

@@ -37,7 +37,7 @@ function checkItem(store, prefix, { key, value, ttlMs, at }, valueBytesMax) {
     return id;
 }
 
-// Returns the stored entries by id. Of a long file, only the keys of the preview are looked up.
+// Returns the stored entries by id. Reads only the keys of the preview.
 async function findStored(store, ids) {
     const stored = new Map();
     for (const id of ids.slice(0, previewRows)) stored.set(id, store.parseEntry(id, await runQuery(store.entryQuery(id))));
@@ -125,7 +125,6 @@ export class ImportDialog {
         }
     }
 
-    // Returns the items by id. If a key occurs twice, the last value counts.
     async readFile(about, pause) {
         const { accepts, state } = JSON.parse((await send({ path: "v1/status" })).text);
         const items = new Map();

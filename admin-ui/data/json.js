@@ -11,7 +11,6 @@ export function fail(message, at) {
     throw Object.assign(new Error(message), { at });
 }
 
-// Returns the offset after the match, or -1.
 function match(pattern, text, at) {
     pattern.lastIndex = at;
     return pattern.test(text) ? pattern.lastIndex : -1;
@@ -70,7 +69,6 @@ export function findError(text) {
 
 export const isDocument = (text) => /^\s*[[{]/.test(text) && findError(text) === null;
 
-// Returns {line, column}, both from 1.
 export function locate(text, offset) {
     let [line, begin] = [1, 0];
     for (let at = text.indexOf("\n"); at >= 0 && at < offset; at = text.indexOf("\n", begin)) [line, begin] = [line + 1, at + 1];
@@ -82,7 +80,6 @@ function joinLines(json, gap) {
     return json.replace(new RegExp(`(${string})|([,:])|\\s+`, "g"), (all, text, sign) => text ?? (sign ? sign + gap : ""));
 }
 
-// Returns valid JSON with one item on each line.
 export function indent(json) {
     let depth = 0;
     const newLine = (step) => `\n${"  ".repeat(Math.min((depth += step), deepestIndent))}`;

@@ -74,7 +74,6 @@ export class KeysView {
         document.addEventListener("keydown", (event) => this.onKey(event));
     }
 
-    // A whole row acts as its link.
     onClick({ target, ctrlKey, metaKey }) {
         const row = target.closest("[data-key]");
         if (!row || ctrlKey || metaKey) return;
@@ -132,7 +131,6 @@ export class KeysView {
         return this.store.allows("read", folder) ? folder : (this.store.prefixes()?.find((prefix) => id.startsWith(prefix)) ?? "");
     }
 
-    // Opens the folder or key of the URL.
     choose() {
         const { store } = this;
         const { path, search, folder: searched } = readDataAddress();

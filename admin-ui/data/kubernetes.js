@@ -35,13 +35,13 @@ function readProtobuf(bytes) {
     const [type, object] = [1, 2].map((number) => readFields(envelope[number]));
     const metadata = readFields(object[1]);
     const kind = readText(type, 2);
-    return kind ? { kind, apiVersion: readText(type, 1), namespace: readText(metadata, 3), name: readText(metadata, 1) } : null;
+    return kind ? { kind, namespace: readText(metadata, 3), name: readText(metadata, 1) } : null;
 }
 
 function readJson(text) {
     try {
         const { kind, apiVersion, metadata: { namespace = "", name = "" } } = JSON.parse(text);
-        return [kind, apiVersion, namespace, name].every((one) => typeof one === "string") ? { kind, apiVersion, namespace, name } : null;
+        return [kind, apiVersion, namespace, name].every((one) => typeof one === "string") ? { kind, namespace, name } : null;
     } catch {
         return null;
     }
@@ -56,7 +56,7 @@ function readKey(key) {
 
 const isKubernetesKey = (id) => /^\/(registry|kubernetes\.io|openshift\.io)\/[^/]+\/./s.test(id);
 
-// Returns {kind, apiVersion, namespace, name, encryption}, or null. If the value is undefined, the key alone decides.
+// Returns {kind, namespace, name, encryption}, or null. If the value is undefined, the key alone decides.
 export function describeObject(id, value) {
     if (!value) return isKubernetesKey(id) ? readKey(id) : null;
     if (value.object !== undefined) return value.object;

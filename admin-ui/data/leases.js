@@ -10,7 +10,6 @@ const known = new Map(); // By decimal ID: {endsMs, index, dueMs}.
 // Formats the ID as etcdctl does.
 export const leaseHex = (lease) => BigInt(lease).toString(16).padStart(16, "0");
 
-// Returns the time left, or "" if the key does not expire or its lease has not been fetched yet.
 export function timeLeft({ endsMs, lease }) {
     const ends = lease ? known.get(lease)?.endsMs : endsMs;
     return ends ? duration((ends - performance.now()) / 1000) : "";

@@ -126,7 +126,6 @@ export class KeyList {
         return [...this.table.querySelectorAll("[data-key]")];
     }
 
-    // Returns the entries whose rows are within the frame.
     get visibleEntries() {
         const { top, bottom } = this.frame.getBoundingClientRect();
         const isVisible = (box) => box.bottom > top && box.top < bottom;

@@ -62,7 +62,6 @@ export class DataPanel {
         };
     }
 
-    // Opens the key, folder or table of the URL.
     choose() {
         if (!principal()) return;
         if (!this.view?.choose && location.hash.length > "#/data/".length) element("data-views").firstChild?.click();

@@ -68,7 +68,6 @@ function showCommand(request) {
     return details;
 }
 
-// Returns the expiry that keeps a key's lease or remaining time.
 export function keepExpiry(seen) {
     return seen?.endsMs ? { ttlMs: Math.max(1, Math.ceil((seen.endsMs - performance.now()) / 1000)) * 1000 } : { lease: seen?.lease };
 }

@@ -11,7 +11,7 @@ import { isBinary, toBytes, toByteString, toHex } from "./value.js";
 
 const summaryLength = 200;
 const dumpBytes = 4096; // Shown at first, and four times as many after each click.
-const stringsMax = 1000;
+const stringsLength = 100000;
 const contextLines = 3;
 const diffRows = 200;
 const contextLength = 100; // Characters around a change within a line.
@@ -57,7 +57,6 @@ function formatDump(data, width) {
     return lines.join("\n");
 }
 
-// Returns the value's strings, and its bytes in hexadecimal.
 export function showBinary(value) {
     const data = toBytes(value);
     const strings = toByteString(data).match(printable) ?? [];
@@ -72,9 +71,8 @@ export function showBinary(value) {
     const more = makeButton("", extend, "small");
     extend();
     dump.classList.add("dump");
-    const title = strings.length > stringsMax ? `The first ${number(stringsMax)} of ${plural(strings.length, "string")}` : "Strings";
-    const list = strings.slice(0, stringsMax).map((text) => clip(text, changeLength)).join("\n");
-    return [...(list ? [makeSection(title, makePre("Strings", list))] : []), makeSection("Hexadecimal", dump, more)];
+    const list = clip(strings.join("\n"), stringsLength);
+    return [...(list ? [makeSection("Strings", makePre("Strings", list))] : []), makeSection("Hexadecimal", dump, more)];
 }
 
 const makeSection = (title, ...content) => make("div", { class: "part" }, make("p", { class: "hint" }, title), ...content);

@@ -58,7 +58,7 @@ export class TablesView {
         this.part("nav").replaceChildren(...links);
         if (hasFocus) this.part("nav [aria-current]")?.focus();
         this.part("nav").hidden = links.length === 0;
-        this.part(".place").hidden = this.part("details").hidden = !table;
+        this.part(".place").hidden = !table;
         if (table && sql === this.sql) return;
         this.sql = sql;
         this.rowsQuery = this.countQuery = this.count = this.shown = undefined;
@@ -67,7 +67,6 @@ export class TablesView {
         this.panel.follow();
         if (!table) return;
         setPlain(this.part("h3"), textWords(name));
-        setPlain(this.part("pre"), reveal(sql));
         const result = await runQuery(toQuery(`SELECT * FROM ${quoteName(name)} LIMIT 0`)).catch(() => null);
         if (sql !== this.sql) return;
         const shorten = (column) => `CASE WHEN length(${column}) <= ${longestFetched} OR ${column} IS NULL THEN ${column} WHEN typeof(${column}) = 'blob' THEN 'blob of ' || length(${column}) || ' bytes' ELSE substr(${column}, 1, ${longestFetched}) || '…' END AS ${column}`;

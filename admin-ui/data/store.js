@@ -107,7 +107,6 @@ class HashmapStore extends Store {
         return JSON.stringify({ op: "list", prefix, after, folders, ...(contains && { contains }), limit, longest, meta: true });
     }
 
-    // Older nodes omit after and count.
     parseList(result) {
         const { entries, more, after, count, now_ms: now } = members(result);
         const found = items(entries).map((item) => {

@@ -15,7 +15,6 @@ const longestIndented = 128 * 1024; // A <textarea> with more lines responds slo
 const marginLines = 4;
 
 export class TextField {
-    // onChange() is called after each edit.
     constructor(onChange) {
         this.onChange = onChange;
         this.area = make("textarea", { name: "text", "aria-label": "Value", "aria-describedby": "data-json-error", autocapitalize: "off" });

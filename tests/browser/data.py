@@ -520,6 +520,12 @@ class EtcdData(DataCase):
         self.open_data("/?search=/")
         self.wait_until_equal(["Secret shop/db · 55 B", "Secret json · 85 B", "Widget w · 71 B", "Pod shop/web · 2.0 KiB", "Secret 18 B",
                                "Secret shop/tls · 24 B · encrypted"], lambda: [row[1] for row in self.cells()])
+        self.press("New key")
+        self.set_field("key", "/own/secrets/shop/db")
+        self.press("Create", "Create")
+        self.wait_for_words("dialog[open]", "Another client has created this key")
+        self.assertFalse(self.is_in_page("-password"))
+        self.confirm("Cancel")
         for row in (1, 4, 0):
             self.choose_key(row)
             self.press("Delete")
