@@ -9,60 +9,60 @@ const timeoutMs = 20000; // Longer than the node's own timeout, whose response h
 let consistency = "linearizable";
 
 export function allowStaleReads(isAllowed) {
-    consistency = isAllowed ? "stale" : "linearizable";
+	consistency = isAllowed ? "stale" : "linearizable";
 }
 
 export const readPath = (path) => `${path}?consistency=${consistency}`;
 
 function fail(message, status) {
-    throw Object.assign(new Error(message), { status });
+	throw Object.assign(new Error(message), { status });
 }
 
 // Returns {headers, bytes, text}. Throws an Error with a sentence for the user, and with the HTTP status if there is one.
 export async function send({ method = "GET", path, headers = {}, body }) {
-    const isWrite = "Idempotency-Key" in headers;
-    let response, bytes;
-    try {
-        response = await fetch(path, { method, body, headers: { ...headers, ...authorization() }, cache: "no-store", signal: AbortSignal.timeout(timeoutMs) });
-        bytes = new Uint8Array(await response.arrayBuffer());
-    } catch {
-        fail(`This node did not respond.${isWrite ? " The change may have been applied. It is safe to try again." : ""}`);
-    }
-    const text = new TextDecoder().decode(bytes);
-    if (!response.ok) fail(problemWords(text, isWrite) || `The node responded with ${response.status}.`, response.status);
-    return { headers: response.headers, bytes, text };
+	const isWrite = "Idempotency-Key" in headers;
+	let response, bytes;
+	try {
+		response = await fetch(path, { method, body, headers: { ...headers, ...authorization() }, cache: "no-store", signal: AbortSignal.timeout(timeoutMs) });
+		bytes = new Uint8Array(await response.arrayBuffer());
+	} catch {
+		fail(`This node did not respond.${isWrite ? " The change may have been applied. It is safe to try again." : ""}`);
+	}
+	const text = new TextDecoder().decode(bytes);
+	if (!response.ok) fail(problemWords(text, isWrite) || `The node responded with ${response.status}.`, response.status);
+	return { headers: response.headers, bytes, text };
 }
 
 // Returns the JSON text of a result. `etcd` reports its errors there, with status 200.
 function takeResult(text) {
-    const { result = '{"isOmitted":true}' } = members(text);
-    if (/^\{"error":"etcdserver/.test(result)) fail(JSON.parse(result).error);
-    return result;
+	const { result = '{"isOmitted":true}' } = members(text);
+	if (/^\{"error":"etcdserver/.test(result)) fail(JSON.parse(result).error);
+	return result;
 }
 
 export async function runQuery(query) {
-    return takeResult((await send({ method: "POST", path: readPath("v1/query"), body: query })).text);
+	return takeResult((await send({ method: "POST", path: readPath("v1/query"), body: query })).text);
 }
 
 // Adds an idempotency key, so that a retry of the request is applied once. crypto.randomUUID would need HTTPS.
 export function makeWrite(method, path, headers, body) {
-    const key = Array.from(crypto.getRandomValues(new Uint32Array(4)), (part) => part.toString(16).padStart(8, "0")).join("");
-    return { method, path, headers: { ...headers, "Idempotency-Key": key }, body };
+	const key = Array.from(crypto.getRandomValues(new Uint32Array(4)), (part) => part.toString(16).padStart(8, "0")).join("");
+	return { method, path, headers: { ...headers, "Idempotency-Key": key }, body };
 }
 
 export const makeProposal = (command) => makeWrite("POST", "v1/propose", {}, command);
 
 // Returns the result as an object, or null if the condition of the write did not hold.
 export async function runWrite(request) {
-    try {
-        const { text } = await send(request);
-        if (request.method !== "POST") return JSON.parse(text);
-        const result = JSON.parse(takeResult(text));
-        // etcd omits "succeeded" if it is false, and the lease's "ID" if putexpiring has failed.
-        const hasFailed = /^\{"(txn|putexpiring)"/.test(request.body) && "header" in result && !result.ID;
-        return (result.swapped ?? result.done ?? result.succeeded ?? !hasFailed) ? result : null;
-    } catch (error) {
-        if (error.status === 412) return null;
-        throw error;
-    }
+	try {
+		const { text } = await send(request);
+		if (request.method !== "POST") return JSON.parse(text);
+		const result = JSON.parse(takeResult(text));
+		// etcd omits "succeeded" if it is false, and the lease's "ID" if putexpiring has failed.
+		const hasFailed = /^\{"(txn|putexpiring)"/.test(request.body) && "header" in result && !result.ID;
+		return (result.swapped ?? result.done ?? result.succeeded ?? !hasFailed) ? result : null;
+	} catch (error) {
+		if (error.status === 412) return null;
+		throw error;
+	}
 }

@@ -26,327 +26,327 @@ const upgradeWords = "An earlier raftd created this cluster. raftctl upgrade add
 const manyWords = `Only up to ${number(mostSorted)} keys can be sorted: open a folder, or search.`;
 
 const orders = {
-    down: () => 0,
-    new: (one, other) => (other.version ?? 0) - (one.version ?? 0),
-    ends: (one, other) => (one.endsMs ?? Infinity) - (other.endsMs ?? Infinity) || 0,
+	down: () => 0,
+	new: (one, other) => (other.version ?? 0) - (one.version ?? 0),
+	ends: (one, other) => (one.endsMs ?? Infinity) - (other.endsMs ?? Infinity) || 0,
 };
 
 export class KeysView {
-    // panel.follow() is called when the queries change, and panel.restart() to get their results at once.
-    constructor(store, panel) {
-        Object.assign(this, { store, panel });
-        this.node = element("data-keys").content.firstChild.cloneNode(true);
-        this.part = (name) => this.node.querySelector(`[name=${name}]`);
-        [this.search, this.separator, this.order] = ["search", "separator", "order"].map(this.part);
-        this.objects = new Map(); // Kubernetes objects with long values, by id.
-        const columns = [
-            { name: "key", label: "Key", fill: (cell, entry) => this.fillKey(cell, entry) },
-            { name: "value", label: "Value", fill: (cell, entry) => this.fillValue(cell, entry) },
-            { name: "version", label: store.versionName, fill: (cell, entry) => setPlain(cell, entry.isFolder ? "" : this.describeVersion(entry)) },
-            ...(store.isEtcd ? [{ name: "lease", label: "Lease", fill: (cell, { lease }) => setPlain(cell, lease ? leaseHex(lease) : "") }] : []),
-            { name: "left", label: "Time left", fill: (cell, entry) => setPlain(cell, timeLeft(entry)) },
-        ];
-        this.list = new KeyList(this.node.querySelector(".rows"), columns, panel.follow, (entry) => this.onMove(entry));
-        this.editor = new KeyEditor(this.node.querySelector(".editor"), store, this);
-        this.export = new KeyExport(this.part("export"), store, () => ({ prefix: this.folder, contains: this.search.value }));
-        if (store.isEtcd) this.order.querySelector("[value=ends]").remove();
-        this.listen();
-    }
+	// panel.follow() is called when the queries change, and panel.restart() to get their results at once.
+	constructor(store, panel) {
+		Object.assign(this, { store, panel });
+		this.node = element("data-keys").content.firstChild.cloneNode(true);
+		this.part = (name) => this.node.querySelector(`[name=${name}]`);
+		[this.search, this.separator, this.order] = ["search", "separator", "order"].map(this.part);
+		this.objects = new Map(); // Kubernetes objects with long values, by id.
+		const columns = [
+			{ name: "key", label: "Key", fill: (cell, entry) => this.fillKey(cell, entry) },
+			{ name: "value", label: "Value", fill: (cell, entry) => this.fillValue(cell, entry) },
+			{ name: "version", label: store.versionName, fill: (cell, entry) => setPlain(cell, entry.isFolder ? "" : this.describeVersion(entry)) },
+			...(store.isEtcd ? [{ name: "lease", label: "Lease", fill: (cell, { lease }) => setPlain(cell, lease ? leaseHex(lease) : "") }] : []),
+			{ name: "left", label: "Time left", fill: (cell, entry) => setPlain(cell, timeLeft(entry)) },
+		];
+		this.list = new KeyList(this.node.querySelector(".rows"), columns, panel.follow, (entry) => this.onMove(entry));
+		this.editor = new KeyEditor(this.node.querySelector(".editor"), store, this);
+		this.export = new KeyExport(this.part("export"), store, () => ({ prefix: this.folder, contains: this.search.value }));
+		if (store.isEtcd) this.order.querySelector("[value=ends]").remove();
+		this.listen();
+	}
 
-    listen() {
-        this.search.addEventListener("input", () => {
-            clearTimeout(this.typing);
-            this.typing = setTimeout(() => {
-                this.show();
-                this.updateAddress();
-            }, typingMs);
-        });
-        this.order.addEventListener("change", () => this.show());
-        this.separator.addEventListener("change", () => {
-            this.isChosen = true;
-            this.openFolder(this.folderOf(this.editor.id ?? this.folder));
-            this.updateAddress();
-        });
-        this.part("new").addEventListener("click", () => this.startKey());
-        this.part("import").addEventListener("click", () => this.runDialog(new ImportDialog(this.store, this.folder).done, "Imported"));
-        this.part("remove").addEventListener("click", () => this.runDialog(reviewFolderDeletion(this.store, this.folder), "Deleted"));
-        this.list.frame.addEventListener("click", (event) => this.onClick(event));
-        document.addEventListener("keydown", (event) => this.onKey(event));
-    }
+	listen() {
+		this.search.addEventListener("input", () => {
+			clearTimeout(this.typing);
+			this.typing = setTimeout(() => {
+				this.show();
+				this.updateAddress();
+			}, typingMs);
+		});
+		this.order.addEventListener("change", () => this.show());
+		this.separator.addEventListener("change", () => {
+			this.isChosen = true;
+			this.openFolder(this.folderOf(this.editor.id ?? this.folder));
+			this.updateAddress();
+		});
+		this.part("new").addEventListener("click", () => this.startKey());
+		this.part("import").addEventListener("click", () => this.runDialog(new ImportDialog(this.store, this.folder).done, "Imported"));
+		this.part("remove").addEventListener("click", () => this.runDialog(reviewFolderDeletion(this.store, this.folder), "Deleted"));
+		this.list.frame.addEventListener("click", (event) => this.onClick(event));
+		document.addEventListener("keydown", (event) => this.onKey(event));
+	}
 
-    onClick({ target, ctrlKey, metaKey }) {
-        const row = target.closest("[data-key]");
-        if (!row || ctrlKey || metaKey) return;
-        const link = row.firstChild.firstChild;
-        if (target !== link) return link.click();
-        link.focus({ preventScroll: true });
-        if (link.href === location.href) this.choose();
-    }
+	onClick({ target, ctrlKey, metaKey }) {
+		const row = target.closest("[data-key]");
+		if (!row || ctrlKey || metaKey) return;
+		const link = row.firstChild.firstChild;
+		if (target !== link) return link.click();
+		link.focus({ preventScroll: true });
+		if (link.href === location.href) this.choose();
+	}
 
-    onKey(event) {
-        const { key, target } = event;
-        if (!this.node.checkVisibility() || event.ctrlKey || event.metaKey || event.altKey || document.querySelector("dialog[open]")) return;
-        const isInList = this.list.frame.contains(target);
-        const row = target.closest("[data-key]");
-        const isOnPage = document.body.dataset.place === "data" && target.matches("body, #places a");
-        if (key === "/" && !target.matches("input, textarea, select")) {
-            this.search.focus();
-            this.search.select();
-        } else if (key === "ArrowDown" && (target === this.search || isOnPage)) this.list.moveFocus(1);
-        else if (key === "ArrowRight" && isInList && row) target.click();
-        else if (key === "ArrowLeft" && isInList) this.node.querySelector(".trail > :nth-last-child(2)")?.click();
-        else return;
-        event.preventDefault();
-    }
+	onKey(event) {
+		const { key, target } = event;
+		if (!this.node.checkVisibility() || event.ctrlKey || event.metaKey || event.altKey || document.querySelector("dialog[open]")) return;
+		const isInList = this.list.frame.contains(target);
+		const row = target.closest("[data-key]");
+		const isOnPage = document.body.dataset.place === "data" && target.matches("body, #places a");
+		if (key === "/" && !target.matches("input, textarea, select")) {
+			this.search.focus();
+			this.search.select();
+		} else if (key === "ArrowDown" && (target === this.search || isOnPage)) this.list.moveFocus(1);
+		else if (key === "ArrowRight" && isInList && row) target.click();
+		else if (key === "ArrowLeft" && isInList) this.node.querySelector(".trail > :nth-last-child(2)")?.click();
+		else return;
+		event.preventDefault();
+	}
 
-    onMove({ id, isFolder }) {
-        clearTimeout(this.moving);
-        if (isFolder || id === this.editor.id) return;
-        this.moving = setTimeout(() => {
-            this.edit(id, false);
-            this.updateAddress();
-        }, movingMs);
-    }
+	onMove({ id, isFolder }) {
+		clearTimeout(this.moving);
+		if (isFolder || id === this.editor.id) return;
+		this.moving = setTimeout(() => {
+			this.edit(id, false);
+			this.updateAddress();
+		}, movingMs);
+	}
 
-    async runDialog(done, verb) {
-        const count = await done;
-        if (count === null) return;
-        this.setResult(`${verb} ${plural(count, "key")}.`);
-        this.panel.restart();
-    }
+	async runDialog(done, verb) {
+		const count = await done;
+		if (count === null) return;
+		this.setResult(`${verb} ${plural(count, "key")}.`);
+		this.panel.restart();
+	}
 
-    setResult(words) {
-        this.node.querySelector(".result-words").replaceChildren(...(words ? [makeNote("fine", words)] : []));
-    }
+	setResult(words) {
+		this.node.querySelector(".result-words").replaceChildren(...(words ? [makeNote("fine", words)] : []));
+	}
 
-    // The next choose() starts afresh with the new permissions.
-    onPrincipal() {
-        this.folder = undefined;
-        this.editor.close();
-    }
+	// The next choose() starts afresh with the new permissions.
+	onPrincipal() {
+		this.folder = undefined;
+		this.editor.close();
+	}
 
-    // Returns the prefix of the key's folder. A token's prefix counts as a folder, wherever it ends.
-    folderOf(id) {
-        const folder = this.separator.value ? id.slice(0, id.lastIndexOf(this.separator.value) + 1) : "";
-        return this.store.allows("read", folder) ? folder : (this.store.prefixes()?.find((prefix) => id.startsWith(prefix)) ?? "");
-    }
+	// Returns the prefix of the key's folder. A token's prefix counts as a folder, wherever it ends.
+	folderOf(id) {
+		const folder = this.separator.value ? id.slice(0, id.lastIndexOf(this.separator.value) + 1) : "";
+		return this.store.allows("read", folder) ? folder : (this.store.prefixes()?.find((prefix) => id.startsWith(prefix)) ?? "");
+	}
 
-    choose() {
-        const { store } = this;
-        const { path, search, folder: searched } = readDataAddress();
-        const prefixes = store.prefixes() ?? [];
-        const id = path === "" && prefixes.length === 1 ? prefixes[0] : store.toId(path);
-        if (this.list.entries.length === 0 && !this.isChosen && id.includes(":") && !id.includes("/")) this.separator.value = ":";
-        clearTimeout(this.moving);
-        const folder = searched === null ? this.folderOf(id) : store.toId(searched);
-        if (folder !== this.folder || search !== this.search.value) {
-            this.search.value = search;
-            this.openFolder(folder);
-        }
-        if (id === folder) this.closeEditor();
-        else if (id !== this.editor.id) this.edit(id, true);
-        if (path === "" && id !== "") this.updateAddress();
-    }
+	choose() {
+		const { store } = this;
+		const { path, search, folder: searched } = readDataAddress();
+		const prefixes = store.prefixes() ?? [];
+		const id = path === "" && prefixes.length === 1 ? prefixes[0] : store.toId(path);
+		if (this.list.entries.length === 0 && !this.isChosen && id.includes(":") && !id.includes("/")) this.separator.value = ":";
+		clearTimeout(this.moving);
+		const folder = searched === null ? this.folderOf(id) : store.toId(searched);
+		if (folder !== this.folder || search !== this.search.value) {
+			this.search.value = search;
+			this.openFolder(folder);
+		}
+		if (id === folder) this.closeEditor();
+		else if (id !== this.editor.id) this.edit(id, true);
+		if (path === "" && id !== "") this.updateAddress();
+	}
 
-    // Returns the address of a key in the current list, or null if it has none.
-    addressOf(id) {
-        const [path, folder] = [id, this.folder].map((one) => this.store.toText(one));
-        return id === this.folderOf(id) ? null : makeDataAddress(path, this.search.value, this.folderOf(id) === this.folder ? null : folder);
-    }
+	// Returns the address of a key in the current list, or null if it has none.
+	addressOf(id) {
+		const [path, folder] = [id, this.folder].map((one) => this.store.toText(one));
+		return id === this.folderOf(id) ? null : makeDataAddress(path, this.search.value, this.folderOf(id) === this.folder ? null : folder);
+	}
 
-    updateAddress() {
-        const { id } = this.editor;
-        replaceAddress((id !== undefined && this.addressOf(id)) || makeDataAddress(this.store.toText(this.folder), this.search.value));
-    }
+	updateAddress() {
+		const { id } = this.editor;
+		replaceAddress((id !== undefined && this.addressOf(id)) || makeDataAddress(this.store.toText(this.folder), this.search.value));
+	}
 
-    openFolder(folder) {
-        const { store } = this;
-        const sign = this.separator.value;
-        this.folder = folder; // The prefix of all listed keys.
-        const trail = [make("a", { href: "#/data" }, store.prefixes() ? "Prefixes of the token" : "All keys")];
-        for (let begin = 0, end = 0; end < folder.length; ) {
-            end = (sign && folder.indexOf(sign, end) + 1) || folder.length;
-            if (!store.allows("read", folder.slice(0, end))) continue;
-            trail.push(make("a", { href: makeDataAddress(store.toText(folder.slice(0, end))) ?? "#/data" }, store.label(folder.slice(begin, end))));
-            begin = end;
-        }
-        if (store.prefixes()?.length === 1) trail.shift();
-        trail.at(-1)?.setAttribute("aria-current", "true");
-        for (const link of trail) link.addEventListener("click", () => link.href === location.href && this.choose());
-        this.node.querySelector(".trail").replaceChildren(...trail);
-        this.setResult("");
-        this.show();
-    }
+	openFolder(folder) {
+		const { store } = this;
+		const sign = this.separator.value;
+		this.folder = folder; // The prefix of all listed keys.
+		const trail = [make("a", { href: "#/data" }, store.prefixes() ? "Prefixes of the token" : "All keys")];
+		for (let begin = 0, end = 0; end < folder.length; ) {
+			end = (sign && folder.indexOf(sign, end) + 1) || folder.length;
+			if (!store.allows("read", folder.slice(0, end))) continue;
+			trail.push(make("a", { href: makeDataAddress(store.toText(folder.slice(0, end))) ?? "#/data" }, store.label(folder.slice(begin, end))));
+			begin = end;
+		}
+		if (store.prefixes()?.length === 1) trail.shift();
+		trail.at(-1)?.setAttribute("aria-current", "true");
+		for (const link of trail) link.addEventListener("click", () => link.href === location.href && this.choose());
+		this.node.querySelector(".trail").replaceChildren(...trail);
+		this.setResult("");
+		this.show();
+	}
 
-    show() {
-        const { store, folder } = this;
-        const contains = this.search.value;
-        const filter = { prefix: folder, folders: contains ? "" : this.separator.value, contains, limit: this.order.value === "name" ? chunkKeys : mostSorted };
-        const mayCreate = store.allows("write", folder) || (store.prefixes("write") ?? []).some((prefix) => prefix.startsWith(folder));
-        this.words = "";
-        this.isListable = store.allows("read", folder);
-        this.part("new").hidden = this.part("import").hidden = !mayCreate;
-        this.node.querySelector(".filters").hidden = !this.isListable;
-        this.showCount();
-        const nextStep = mayCreate ? "Create a key, or import a file." : "The token may only read here.";
-        this.list.show(
-            (after) => store.listQuery({ ...filter, after }),
-            () => (contains ? makeEmpty("No key matches.", "The search looks in the names below this folder.") : makeEmpty("No keys.", nextStep)),
-        );
-        if (!this.isListable) this.list.take(this.list.chunks[0].query, { entries: store.prefixes().sort().map((id) => ({ id, isFolder: true })) });
-    }
+	show() {
+		const { store, folder } = this;
+		const contains = this.search.value;
+		const filter = { prefix: folder, folders: contains ? "" : this.separator.value, contains, limit: this.order.value === "name" ? chunkKeys : mostSorted };
+		const mayCreate = store.allows("write", folder) || (store.prefixes("write") ?? []).some((prefix) => prefix.startsWith(folder));
+		this.words = "";
+		this.isListable = store.allows("read", folder);
+		this.part("new").hidden = this.part("import").hidden = !mayCreate;
+		this.node.querySelector(".filters").hidden = !this.isListable;
+		this.showCount();
+		const nextStep = mayCreate ? "Create a key, or import a file." : "The token may only read here.";
+		this.list.show(
+			(after) => store.listQuery({ ...filter, after }),
+			() => (contains ? makeEmpty("No key matches.", "The search looks in the names below this folder.") : makeEmpty("No keys.", nextStep)),
+		);
+		if (!this.isListable) this.list.take(this.list.chunks[0].query, { entries: store.prefixes().sort().map((id) => ({ id, isFolder: true })) });
+	}
 
-    // `count` is undefined until the node has reported it. Older nodes omit it.
-    showCount(count) {
-        const found = `${number(this.list.entries.length)}${this.list.isComplete ? "" : " or more"} found in `;
-        setPlain(this.node.querySelector(".count"), count === undefined ? "" : `${this.search.value ? found : ""}${plural(count, "key")}`);
-        this.part("export").hidden = !this.isListable || count === 0;
-        this.part("remove").hidden = !count || this.folder === "" || this.search.value !== "" || !this.store.allows("write", this.folder);
-    }
+	// `count` is undefined until the node has reported it. Older nodes omit it.
+	showCount(count) {
+		const found = `${number(this.list.entries.length)}${this.list.isComplete ? "" : " or more"} found in `;
+		setPlain(this.node.querySelector(".count"), count === undefined ? "" : `${this.search.value ? found : ""}${plural(count, "key")}`);
+		this.part("export").hidden = !this.isListable || count === 0;
+		this.part("remove").hidden = !count || this.folder === "" || this.search.value !== "" || !this.store.allows("write", this.folder);
+	}
 
-    async startKey() {
-        const { store, folder } = this;
-        const prefix = store.allows("write", folder) ? folder : store.prefixes("write").find((one) => one.startsWith(folder));
-        await this.editor.open(undefined, store.toText(prefix) ?? "");
-        this.updateAddress();
-        this.showSelection();
-        this.editor.fields.key.focus();
-    }
+	async startKey() {
+		const { store, folder } = this;
+		const prefix = store.allows("write", folder) ? folder : store.prefixes("write").find((one) => one.startsWith(folder));
+		await this.editor.open(undefined, store.toText(prefix) ?? "");
+		this.updateAddress();
+		this.showSelection();
+		this.editor.fields.key.focus();
+	}
 
-    async edit(id, isScrolled) {
-        const opened = this.editor.open(id);
-        this.showSelection();
-        await opened;
-        if (this.editor.id !== id) return;
-        if (isScrolled) this.scrollToEditor();
-        if (!this.editor.seen) this.findFolder(id, id + this.separator.value);
-    }
+	async edit(id, isScrolled) {
+		const opened = this.editor.open(id);
+		this.showSelection();
+		await opened;
+		if (this.editor.id !== id) return;
+		if (isScrolled) this.scrollToEditor();
+		if (!this.editor.seen) this.findFolder(id, id + this.separator.value);
+	}
 
-    // On a narrow screen the editor is below the list.
-    scrollToEditor() {
-        if (this.editor.node.getBoundingClientRect().top > this.list.frame.getBoundingClientRect().top + 100) this.editor.node.scrollIntoView();
-    }
+	// On a narrow screen the editor is below the list.
+	scrollToEditor() {
+		if (this.editor.node.getBoundingClientRect().top > this.list.frame.getBoundingClientRect().top + 100) this.editor.node.scrollIntoView();
+	}
 
-    closeEditor() {
-        this.editor.close();
-        this.showSelection();
-    }
+	closeEditor() {
+		this.editor.close();
+		this.showSelection();
+	}
 
-    closeKey() {
-        this.closeEditor();
-        this.updateAddress();
-        this.list.frame.focus();
-    }
+	closeKey() {
+		this.closeEditor();
+		this.updateAddress();
+		this.list.frame.focus();
+	}
 
-    onWritten(id) {
-        if (this.folderOf(id) !== this.folder && !(this.search.value && id.startsWith(this.folder))) this.openFolder(this.folderOf(id));
-        this.updateAddress();
-        this.panel.restart();
-    }
+	onWritten(id) {
+		if (this.folderOf(id) !== this.folder && !(this.search.value && id.startsWith(this.folder))) this.openFolder(this.folderOf(id));
+		this.updateAddress();
+		this.panel.restart();
+	}
 
-    showSelection() {
-        this.list.tick();
-        this.panel.follow();
-    }
+	showSelection() {
+		this.list.tick();
+		this.panel.follow();
+	}
 
-    // The URL may name a folder without the final separator.
-    async findFolder(id, prefix) {
-        const found = this.store.allows("read", prefix) && (await this.store.list({ prefix, limit: 1, longest: 1 }).catch(() => null));
-        const address = makeDataAddress(this.store.toText(prefix));
-        if (found?.entries?.length > 0 && address && this.editor.id === id && prefix !== id) location.replace(address);
-    }
+	// The URL may name a folder without the final separator.
+	async findFolder(id, prefix) {
+		const found = this.store.allows("read", prefix) && (await this.store.list({ prefix, limit: 1, longest: 1 }).catch(() => null));
+		const address = makeDataAddress(this.store.toText(prefix));
+		if (found?.entries?.length > 0 && address && this.editor.id === id && prefix !== id) location.replace(address);
+	}
 
-    fillKey(cell, { id, isFolder }) {
-        const act = () => (isFolder ? this.openFolder(id) : this.edit(id, true));
-        fillLink(cell, this.store.label(id.slice(this.folder.length) || id), isFolder ? makeDataAddress(this.store.toText(id)) : this.addressOf(id), act);
-        const isChosen = id === this.editor.id && !isFolder;
-        cell.parentNode.classList.toggle("chosen", isChosen);
-        cell.firstChild.ariaCurrent = isChosen ? "true" : null;
-    }
+	fillKey(cell, { id, isFolder }) {
+		const act = () => (isFolder ? this.openFolder(id) : this.edit(id, true));
+		fillLink(cell, this.store.label(id.slice(this.folder.length) || id), isFolder ? makeDataAddress(this.store.toText(id)) : this.addressOf(id), act);
+		const isChosen = id === this.editor.id && !isFolder;
+		cell.parentNode.classList.toggle("chosen", isChosen);
+		cell.firstChild.ariaCurrent = isChosen ? "true" : null;
+	}
 
-    fillValue(cell, entry) {
-        if (entry.isFolder) return setPlain(cell, this.isListable ? plural(entry.count, "key") : this.store.allows("write", entry.id) ? "read and write" : "read only");
-        const object = entry.value ? undefined : this.objects.get(entry.id);
-        const shown = [entry.version || entry, object];
-        if (cell.shown?.every((one, at) => one === shown[at])) return;
-        cell.shown = shown;
-        cell.replaceChildren(...summarize(entry, object));
-    }
+	fillValue(cell, entry) {
+		if (entry.isFolder) return setPlain(cell, this.isListable ? plural(entry.count, "key") : this.store.allows("write", entry.id) ? "read and write" : "read only");
+		const object = entry.value ? undefined : this.objects.get(entry.id);
+		const shown = [entry.version || entry, object];
+		if (cell.shown?.every((one, at) => one === shown[at])) return;
+		cell.shown = shown;
+		cell.replaceChildren(...summarize(entry, object));
+	}
 
-    // Keys older than an upgrade have its index as their version.
-    describeVersion({ version }) {
-        return !version ? "–" : `${version === this.upgrade ? "before " : ""}${number(version)}`;
-    }
+	// Keys older than an upgrade have its index as their version.
+	describeVersion({ version }) {
+		return !version ? "–" : `${version === this.upgrade ? "before " : ""}${number(version)}`;
+	}
 
-    // Finds the upgrade's index: the lowest version, if that log entry is not a command.
-    async findUpgrade() {
-        const oldest = this.list.entries.reduce((least, { version }) => Math.min(least, version || Infinity), Infinity);
-        if (this.store.isEtcd || !may("all") || oldest === Infinity || oldest === this.oldest || !(oldest >= this.firstIndex)) return;
-        this.oldest = oldest;
-        const response = await send({ path: `v1/log?from=${oldest}&limit=1` }).catch(() => null);
-        const [entry] = response ? JSON.parse(response.text).entries : [];
-        if (entry?.index !== oldest || entry.type === "command") return;
-        this.upgrade = oldest;
-        this.list.tick();
-    }
+	// Finds the upgrade's index: the lowest version, if that log entry is not a command.
+	async findUpgrade() {
+		const oldest = this.list.entries.reduce((least, { version }) => Math.min(least, version || Infinity), Infinity);
+		if (this.store.isEtcd || !may("all") || oldest === Infinity || oldest === this.oldest || !(oldest >= this.firstIndex)) return;
+		this.oldest = oldest;
+		const response = await send({ path: `v1/log?from=${oldest}&limit=1` }).catch(() => null);
+		const [entry] = response ? JSON.parse(response.text).entries : [];
+		if (entry?.index !== oldest || entry.type === "command") return;
+		this.upgrade = oldest;
+		this.list.tick();
+	}
 
-    get keyQuery() {
-        const { id } = this.editor;
-        return id !== undefined && this.store.allows("read", id) ? this.store.entryQuery(id) : null;
-    }
+	get keyQuery() {
+		const { id } = this.editor;
+		return id !== undefined && this.store.allows("read", id) ? this.store.entryQuery(id) : null;
+	}
 
-    get queries() {
-        return [...(this.isListable ? this.list.queries : []), this.keyQuery].filter(Boolean);
-    }
+	get queries() {
+		return [...(this.isListable ? this.list.queries : []), this.keyQuery].filter(Boolean);
+	}
 
-    // Shows a result. Returns a notice, or "".
-    take(result, query) {
-        if (query === this.keyQuery) return void this.editor.follow(this.store.parseEntry(this.editor.id, result));
-        const found = this.store.parseList(result);
-        if (this.list.chunks[0].query === query && this.guessSeparator(found)) return "";
-        const order = orders[this.order.value];
-        if (order && found.more) {
-            this.order.value = "name";
-            this.show();
-            return (this.words = manyWords);
-        }
-        if (this.order.value === "down") found.entries.reverse();
-        if (order) found.entries.sort((one, other) => other.isFolder - one.isFolder || order(one, other));
-        this.list.take(query, found);
-        this.showCount(found.count);
-        this.findUpgrade();
-        this.inspectVisible();
-        return this.words || (found.entries.some(({ isFolder, version }) => !isFolder && !version) ? upgradeWords : "");
-    }
+	// Shows a result. Returns a notice, or "".
+	take(result, query) {
+		if (query === this.keyQuery) return void this.editor.follow(this.store.parseEntry(this.editor.id, result));
+		const found = this.store.parseList(result);
+		if (this.list.chunks[0].query === query && this.guessSeparator(found)) return "";
+		const order = orders[this.order.value];
+		if (order && found.more) {
+			this.order.value = "name";
+			this.show();
+			return (this.words = manyWords);
+		}
+		if (this.order.value === "down") found.entries.reverse();
+		if (order) found.entries.sort((one, other) => other.isFolder - one.isFolder || order(one, other));
+		this.list.take(query, found);
+		this.showCount(found.count);
+		this.findUpgrade();
+		this.inspectVisible();
+		return this.words || (found.entries.some(({ isFolder, version }) => !isFolder && !version) ? upgradeWords : "");
+	}
 
-    // Switches to ":" if most keys are like users:7.
-    guessSeparator({ entries }) {
-        const isPlain = this.separator.value === "/" && this.folder === "" && !this.search.value && !entries.some(({ isFolder }) => isFolder);
-        if (this.isChosen || !isPlain || entries.filter(({ id }) => id.includes(":")).length * 2 <= entries.length) return false;
-        this.separator.value = ":";
-        this.isChosen = true;
-        this.show();
-        return true;
-    }
+	// Switches to ":" if most keys are like users:7.
+	guessSeparator({ entries }) {
+		const isPlain = this.separator.value === "/" && this.folder === "" && !this.search.value && !entries.some(({ isFolder }) => isFolder);
+		if (this.isChosen || !isPlain || entries.filter(({ id }) => id.includes(":")).length * 2 <= entries.length) return false;
+		this.separator.value = ":";
+		this.isChosen = true;
+		this.show();
+		return true;
+	}
 
-    // Fetches what a list of `etcd` lacks, for the visible rows: the time left of leases, and the kinds of long Kubernetes objects.
-    async inspectVisible() {
-        if (this.isInspecting || !this.store.isEtcd) return;
-        this.isInspecting = true;
-        if (this.objects.size > objectsKept) this.objects.clear();
-        for (const { id, value, size, lease } of this.list.visibleEntries) {
-            if (lease) await refreshLease(lease);
-            if (value || !(size <= longestInspected) || !objectKey.test(id) || this.objects.has(id)) continue;
-            const entry = await this.store.readAtomically(id).catch(() => null);
-            if (entry) this.objects.set(id, describeObject(id, entry.value));
-        }
-        this.isInspecting = false;
-        this.list.tick();
-    }
+	// Fetches what a list of `etcd` lacks, for the visible rows: the time left of leases, and the kinds of long Kubernetes objects.
+	async inspectVisible() {
+		if (this.isInspecting || !this.store.isEtcd) return;
+		this.isInspecting = true;
+		if (this.objects.size > objectsKept) this.objects.clear();
+		for (const { id, value, size, lease } of this.list.visibleEntries) {
+			if (lease) await refreshLease(lease);
+			if (value || !(size <= longestInspected) || !objectKey.test(id) || this.objects.has(id)) continue;
+			const entry = await this.store.readAtomically(id).catch(() => null);
+			if (entry) this.objects.set(id, describeObject(id, entry.value));
+		}
+		this.isInspecting = false;
+		this.list.tick();
+	}
 
-    tick() {
-        this.list.tick();
-        this.inspectVisible();
-        this.editor.tick();
-    }
+	tick() {
+		this.list.tick();
+		this.inspectVisible();
+		this.editor.tick();
+	}
 }

@@ -17,133 +17,133 @@ const levelWords = "The earlier raftd that created this cluster lacks this comma
 
 // A modal dialog that stays open while its action runs, and shows the action's error.
 export class ActionDialog {
-    constructor(title, isWide = true) {
-        this.title = make("h2", { id: "data-dialog-title" }, title);
-        this.body = make("div", { class: "stack" });
-        this.status = make("div", { role: "alert" });
-        this.cancel = makeButton("Cancel", () => this.node.close());
-        this.confirm = makeButton("", (event) => event.detail < 2 && this.run());
-        this.node = make("dialog", { class: isWide ? "review wide" : "review", "aria-labelledby": this.title.id }, this.title, this.body, this.status, make("p", { class: "send" }, this.cancel, this.confirm));
-        this.closed = new Promise((resolve) => this.node.addEventListener("close", resolve)).then(() => this.node.remove());
-        this.node.addEventListener("cancel", (event) => this.cancel.disabled && event.preventDefault());
-        this.node.addEventListener("keydown", (event) => event.repeat && event.key === "Enter" && event.preventDefault());
-        this.offer(null);
-        document.querySelector("main").append(this.node);
-        this.node.showModal();
-    }
+	constructor(title, isWide = true) {
+		this.title = make("h2", { id: "data-dialog-title" }, title);
+		this.body = make("div", { class: "stack" });
+		this.status = make("div", { role: "alert" });
+		this.cancel = makeButton("Cancel", () => this.node.close());
+		this.confirm = makeButton("", (event) => event.detail < 2 && this.run());
+		this.node = make("dialog", { class: isWide ? "review wide" : "review", "aria-labelledby": this.title.id }, this.title, this.body, this.status, make("p", { class: "send" }, this.cancel, this.confirm));
+		this.closed = new Promise((resolve) => this.node.addEventListener("close", resolve)).then(() => this.node.remove());
+		this.node.addEventListener("cancel", (event) => this.cancel.disabled && event.preventDefault());
+		this.node.addEventListener("keydown", (event) => event.repeat && event.key === "Enter" && event.preventDefault());
+		this.offer(null);
+		document.querySelector("main").append(this.node);
+		this.node.showModal();
+	}
 
-    // Sets the confirming button, or hides it if `words` is null.
-    offer(words, act, isDanger = false) {
-        Object.assign(this.confirm, { hidden: words === null, textContent: words, className: isDanger ? "primary danger" : "primary" });
-        this.act = act;
-        if (isDanger) this.cancel.focus();
-    }
+	// Sets the confirming button, or hides it if `words` is null.
+	offer(words, act, isDanger = false) {
+		Object.assign(this.confirm, { hidden: words === null, textContent: words, className: isDanger ? "primary danger" : "primary" });
+		this.act = act;
+		if (isDanger) this.cancel.focus();
+	}
 
-    async run(act = this.act) {
-        if (this.node.ariaBusy) return;
-        this.setBusy("true");
-        this.status.replaceChildren(makeNote("idle", "In progress …"));
-        try {
-            await act();
-            this.status.replaceChildren();
-        } catch (error) {
-            this.status.replaceChildren(makeNote("bad", error.message));
-        }
-        this.setBusy(null);
-    }
+	async run(act = this.act) {
+		if (this.node.ariaBusy) return;
+		this.setBusy("true");
+		this.status.replaceChildren(makeNote("idle", "In progress …"));
+		try {
+			await act();
+			this.status.replaceChildren();
+		} catch (error) {
+			this.status.replaceChildren(makeNote("bad", error.message));
+		}
+		this.setBusy(null);
+	}
 
-    // A write that was sent cannot be cancelled.
-    setBusy(state) {
-        const hadFocus = !this.node.contains(document.activeElement) || document.activeElement === this.cancel;
-        this.node.ariaBusy = this.confirm.ariaDisabled = state;
-        this.cancel.disabled = state !== null;
-        if (hadFocus && state === null) this.cancel.focus();
-    }
+	// A write that was sent cannot be cancelled.
+	setBusy(state) {
+		const hadFocus = !this.node.contains(document.activeElement) || document.activeElement === this.cancel;
+		this.node.ariaBusy = this.confirm.ariaDisabled = state;
+		this.cancel.disabled = state !== null;
+		if (hadFocus && state === null) this.cancel.focus();
+	}
 }
 
 // The command is made on demand, because it contains the whole value.
 function showCommand(request) {
-    const details = make("details", {}, make("summary", {}, "The request as a command"));
-    details.addEventListener("toggle", () => details.append(makeCommand(curlCommand(request))), { once: true });
-    return details;
+	const details = make("details", {}, make("summary", {}, "The request as a command"));
+	details.addEventListener("toggle", () => details.append(makeCommand(curlCommand(request))), { once: true });
+	return details;
 }
 
 export function keepExpiry(seen) {
-    return seen?.endsMs ? { ttlMs: Math.max(1, Math.ceil((seen.endsMs - performance.now()) / 1000)) * 1000 } : { lease: seen?.lease };
+	return seen?.endsMs ? { ttlMs: Math.max(1, Math.ceil((seen.endsMs - performance.now()) / 1000)) * 1000 } : { lease: seen?.lease };
 }
 
 function listEffects(id, seen, value, { ttlMs, lease }) {
-    const kind = ({ isJson }) => (isJson ? "JSON" : "text");
-    return [
-        value && seen && value.isJson !== seen.value.isJson && `The value changes from ${kind(seen.value)} to ${kind(value)}.`,
-        value && ttlMs && `The key expires in ${duration(ttlMs / 1000)}.`,
-        value && lease && `The key keeps its lease ${leaseHex(lease)}.`,
-        value && !ttlMs && !lease && (seen?.endsMs || seen?.lease) && "The key no longer expires.",
-        describeObject(id, seen?.value ?? value) && "This is a Kubernetes object. The change bypasses the checks of kube-apiserver.",
-        isLevelZero() && (!value || ttlMs) && levelWords,
-    ].filter(Boolean);
+	const kind = ({ isJson }) => (isJson ? "JSON" : "text");
+	return [
+		value && seen && value.isJson !== seen.value.isJson && `The value changes from ${kind(seen.value)} to ${kind(value)}.`,
+		value && ttlMs && `The key expires in ${duration(ttlMs / 1000)}.`,
+		value && lease && `The key keeps its lease ${leaseHex(lease)}.`,
+		value && !ttlMs && !lease && (seen?.endsMs || seen?.lease) && "The key no longer expires.",
+		describeObject(id, seen?.value ?? value) && "This is a Kubernetes object. The change bypasses the checks of kube-apiserver.",
+		isLevelZero() && (!value || ttlMs) && levelWords,
+	].filter(Boolean);
 }
 
 // Writes `value`, or deletes the key if that is undefined. `seen` is the entry that the user has seen. Without `expiry`, the key keeps
 // its own. Resolves to {seen} with the entry that was replaced, or to null if the user has cancelled.
 export async function reviewChange(store, { verb, id, value, seen, expiry, isRevealed }) {
-    const dialog = new ActionDialog(`${verb} ${store.label(id)}`);
-    let result = null;
-    const show = (current, isConflict) => {
-        const ends = expiry ?? keepExpiry(current);
-        const request = value ? store.saveRequest(id, value, current, ends) : store.deleteRequest(id, current);
-        const makeDetails = () => [
-            ...(isConflict && seen && current ? [showDifference("Their change", seen.value, current.value)] : []),
-            showDifference(!value ? "Deleted value" : isConflict && current ? "Your change to their value" : current ? "Your change" : "New value", current?.value, value),
-            showCommand(request),
-        ];
-        const isHidden = [seen?.value, current?.value, value].some((one) => one && isSecret(id, one)) && !isRevealed;
-        const happened = !current ? "The key has been deleted, or has expired." : `Another client has ${seen ? "changed" : "created"} this key.`;
-        dialog.body.replaceChildren(
-            ...(isConflict ? [make("div", { role: "alert" }, makeNote("warn", make("b", {}, "Nothing was changed. "), happened))] : []),
-            ...listEffects(id, current ?? seen, value, ends).map((words) => make("p", {}, words)),
-            ...(isHidden ? [makeCover(makeDetails)] : makeDetails()),
-        );
-        const write = async () => {
-            const response = await runWrite(request);
-            if (response?.isOmitted) throw new Error("The node has not kept the result. Cancel, and check the key.");
-            if (response) result = { seen: current };
-            const newer = result ? undefined : await store.read(id);
-            if (!result && (newer || value)) return show(newer, true);
-            result ??= { seen: current }; // Another client has deleted it too.
-            dialog.node.close();
-        };
-        dialog.offer(!isConflict ? verb : value && current ? "Overwrite" : `${verb} anyway`, write, isConflict || !value);
-    };
-    show(seen, false);
-    if (value) dialog.confirm.focus();
-    await dialog.closed;
-    return result;
+	const dialog = new ActionDialog(`${verb} ${store.label(id)}`);
+	let result = null;
+	const show = (current, isConflict) => {
+		const ends = expiry ?? keepExpiry(current);
+		const request = value ? store.saveRequest(id, value, current, ends) : store.deleteRequest(id, current);
+		const makeDetails = () => [
+			...(isConflict && seen && current ? [showDifference("Their change", seen.value, current.value)] : []),
+			showDifference(!value ? "Deleted value" : isConflict && current ? "Your change to their value" : current ? "Your change" : "New value", current?.value, value),
+			showCommand(request),
+		];
+		const isHidden = [seen?.value, current?.value, value].some((one) => one && isSecret(id, one)) && !isRevealed;
+		const happened = !current ? "The key has been deleted, or has expired." : `Another client has ${seen ? "changed" : "created"} this key.`;
+		dialog.body.replaceChildren(
+			...(isConflict ? [make("div", { role: "alert" }, makeNote("warn", make("b", {}, "Nothing was changed. "), happened))] : []),
+			...listEffects(id, current ?? seen, value, ends).map((words) => make("p", {}, words)),
+			...(isHidden ? [makeCover(makeDetails)] : makeDetails()),
+		);
+		const write = async () => {
+			const response = await runWrite(request);
+			if (response?.isOmitted) throw new Error("The node has not kept the result. Cancel, and check the key.");
+			if (response) result = { seen: current };
+			const newer = result ? undefined : await store.read(id);
+			if (!result && (newer || value)) return show(newer, true);
+			result ??= { seen: current }; // Another client has deleted it too.
+			dialog.node.close();
+		};
+		dialog.offer(!isConflict ? verb : value && current ? "Overwrite" : `${verb} anyway`, write, isConflict || !value);
+	};
+	show(seen, false);
+	if (value) dialog.confirm.focus();
+	await dialog.closed;
+	return result;
 }
 
 // Resolves to the number of deleted keys, or to null if the user has cancelled.
 export async function reviewFolderDeletion(store, prefix) {
-    const dialog = new ActionDialog(`Delete all keys in ${store.label(prefix)}`, false);
-    const request = store.deleteFolderRequest(prefix);
-    const fetchSample = () => store.list({ prefix, limit: sampleKeys, longest: 1 });
-    let deleted = null;
-    const show = ({ entries, count }, ...notes) => {
-        if (count === 0) {
-            dialog.body.replaceChildren(make("p", {}, "The folder has no keys."));
-            return dialog.offer(null);
-        }
-        const names = [...entries.map(({ id }) => store.label(id)), ...(count > entries.length ? [`… and ${number(count - entries.length)} more`] : [])];
-        const words = make("p", {}, "This deletes ", make("b", {}, plural(count, "key")), ", including those in subfolders. It cannot be undone.");
-        dialog.body.replaceChildren(...notes, words, makePre("Keys", names.join("\n")), showCommand(request));
-        const write = async () => {
-            const now = await fetchSample();
-            if (now.count > count * growthMax) return show(now, makeNote("warn", "Nothing was deleted, because the folder has grown."));
-            deleted = Number((await runWrite(request)).deleted ?? 0);
-            dialog.node.close();
-        };
-        dialog.offer(`Delete ${plural(count, "key")}`, write, true);
-    };
-    dialog.run(async () => show(await fetchSample(), ...(isLevelZero() ? [makeNote("warn", levelWords)] : [])));
-    await dialog.closed;
-    return deleted;
+	const dialog = new ActionDialog(`Delete all keys in ${store.label(prefix)}`, false);
+	const request = store.deleteFolderRequest(prefix);
+	const fetchSample = () => store.list({ prefix, limit: sampleKeys, longest: 1 });
+	let deleted = null;
+	const show = ({ entries, count }, ...notes) => {
+		if (count === 0) {
+			dialog.body.replaceChildren(make("p", {}, "The folder has no keys."));
+			return dialog.offer(null);
+		}
+		const names = [...entries.map(({ id }) => store.label(id)), ...(count > entries.length ? [`… and ${number(count - entries.length)} more`] : [])];
+		const words = make("p", {}, "This deletes ", make("b", {}, plural(count, "key")), ", including those in subfolders. It cannot be undone.");
+		dialog.body.replaceChildren(...notes, words, makePre("Keys", names.join("\n")), showCommand(request));
+		const write = async () => {
+			const now = await fetchSample();
+			if (now.count > count * growthMax) return show(now, makeNote("warn", "Nothing was deleted, because the folder has grown."));
+			deleted = Number((await runWrite(request)).deleted ?? 0);
+			dialog.node.close();
+		};
+		dialog.offer(`Delete ${plural(count, "key")}`, write, true);
+	};
+	dialog.run(async () => show(await fetchSample(), ...(isLevelZero() ? [makeNote("warn", levelWords)] : [])));
+	await dialog.closed;
+	return deleted;
 }

@@ -15,97 +15,97 @@ const longestIndented = 128 * 1024; // A <textarea> with more lines responds slo
 const marginLines = 4;
 
 export class TextField {
-    constructor(onChange) {
-        this.onChange = onChange;
-        this.area = make("textarea", { name: "text", "aria-label": "Value", "aria-describedby": "data-json-error", autocapitalize: "off" });
-        this.layer = make("div", { class: "mono", "aria-hidden": "true" });
-        this.frame = make("div", { class: "code" }, this.layer, this.area);
-        this.message = makeButton("", () => this.goToError(), "quiet small danger");
-        this.node = make("div", {}, this.frame, make("p", { id: "data-json-error", role: "status" }, this.message));
-        this.area.addEventListener("input", () => this.update());
-        this.area.addEventListener("scroll", () => this.paint());
-        new ResizeObserver(() => this.paint()).observe(this.area);
-    }
+	constructor(onChange) {
+		this.onChange = onChange;
+		this.area = make("textarea", { name: "text", "aria-label": "Value", "aria-describedby": "data-json-error", autocapitalize: "off" });
+		this.layer = make("div", { class: "mono", "aria-hidden": "true" });
+		this.frame = make("div", { class: "code" }, this.layer, this.area);
+		this.message = makeButton("", () => this.goToError(), "quiet small danger");
+		this.node = make("div", {}, this.frame, make("p", { id: "data-json-error", role: "status" }, this.message));
+		this.area.addEventListener("input", () => this.update());
+		this.area.addEventListener("scroll", () => this.paint());
+		new ResizeObserver(() => this.paint()).observe(this.area);
+	}
 
-    // isJson is the initial mode. `draft` is an earlier result of save().
-    load(value, isJson, draft) {
-        this.original = value.text;
-        this.unfolded = unfold(value.text, longestIndented);
-        this.isDocument = isDocument(value.text);
-        const text = this.unfolded?.text ?? value.text;
-        this.shown = (value.isJson ? readable(text) : text).replace(/\r\n?/g, "\n");
-        this.area.value = draft?.text ?? this.shown;
-        this.area.setSelectionRange(0, 0);
-        this.area.scrollTo(0, 0);
-        this.wasJson = isJson;
-        this.setJson(draft?.isJson ?? isJson);
-    }
+	// isJson is the initial mode. `draft` is an earlier result of save().
+	load(value, isJson, draft) {
+		this.original = value.text;
+		this.unfolded = unfold(value.text, longestIndented);
+		this.isDocument = isDocument(value.text);
+		const text = this.unfolded?.text ?? value.text;
+		this.shown = (value.isJson ? readable(text) : text).replace(/\r\n?/g, "\n");
+		this.area.value = draft?.text ?? this.shown;
+		this.area.setSelectionRange(0, 0);
+		this.area.scrollTo(0, 0);
+		this.wasJson = isJson;
+		this.setJson(draft?.isJson ?? isJson);
+	}
 
-    save() {
-        return { text: this.area.value, isJson: this.isJson };
-    }
+	save() {
+		return { text: this.area.value, isJson: this.isJson };
+	}
 
-    get isChanged() {
-        return this.area.value !== this.shown || this.isJson !== this.wasJson;
-    }
+	get isChanged() {
+		return this.area.value !== this.shown || this.isJson !== this.wasJson;
+	}
 
-    // Returns the text to store. JSON that was stored on one line returns to that form.
-    get text() {
-        const text = this.area.value;
-        if (text === this.shown) return this.original;
-        return this.unfolded && !this.error ? this.unfolded.restore(text) : restoreLineEnds(this.original, text);
-    }
+	// Returns the text to store. JSON that was stored on one line returns to that form.
+	get text() {
+		const text = this.area.value;
+		if (text === this.shown) return this.original;
+		return this.unfolded && !this.error ? this.unfolded.restore(text) : restoreLineEnds(this.original, text);
+	}
 
-    setJson(isJson) {
-        this.isJson = isJson;
-        this.update();
-    }
+	setJson(isJson) {
+		this.isJson = isJson;
+		this.update();
+	}
 
-    update() {
-        const text = this.area.value;
-        const isChecked = this.isJson || this.isDocument;
-        this.error = isChecked ? findError(text) : null;
-        this.place = this.error && locate(text, Math.min(this.error.at, text.trimEnd().length));
-        this.lines = text.split("\n");
-        this.isColoured = isChecked && this.lines.every((line) => line.length <= longestColouredLine);
-        this.frame.classList.toggle("coloured", this.isColoured);
-        this.frame.style.setProperty("--digits", Math.max(2, String(this.lines.length).length));
-        this.area.rows = Math.min(Math.max(this.lines.length + 1, this.isColoured ? 0 : Math.ceil(text.length / 60), 6), 30);
-        this.area.ariaInvalid = String(this.isJson && this.error !== null);
-        this.message.hidden = !this.error;
-        if (this.error) setPlain(this.message, `Line ${number(this.place.line)}, column ${number(this.place.column)}: ${this.error.message}`);
-        this.paint();
-        this.onChange();
-    }
+	update() {
+		const text = this.area.value;
+		const isChecked = this.isJson || this.isDocument;
+		this.error = isChecked ? findError(text) : null;
+		this.place = this.error && locate(text, Math.min(this.error.at, text.trimEnd().length));
+		this.lines = text.split("\n");
+		this.isColoured = isChecked && this.lines.every((line) => line.length <= longestColouredLine);
+		this.frame.classList.toggle("coloured", this.isColoured);
+		this.frame.style.setProperty("--digits", Math.max(2, String(this.lines.length).length));
+		this.area.rows = Math.min(Math.max(this.lines.length + 1, this.isColoured ? 0 : Math.ceil(text.length / 60), 6), 30);
+		this.area.ariaInvalid = String(this.isJson && this.error !== null);
+		this.message.hidden = !this.error;
+		if (this.error) setPlain(this.message, `Line ${number(this.place.line)}, column ${number(this.place.column)}: ${this.error.message}`);
+		this.paint();
+		this.onChange();
+	}
 
-    goToError() {
-        this.area.setSelectionRange(this.error.at, this.error.at);
-        this.area.blur();
-        this.area.focus(); // Scrolls to the caret.
-    }
+	goToError() {
+		this.area.setSelectionRange(this.error.at, this.error.at);
+		this.area.blur();
+		this.area.focus(); // Scrolls to the caret.
+	}
 
-    paint() {
-        if (!this.isColoured || !this.area.isConnected) return this.layer.replaceChildren();
-        const { area } = this;
-        const lineHeight = parseFloat(getComputedStyle(area).lineHeight);
-        const first = Math.max(0, Math.floor(area.scrollTop / lineHeight) - marginLines);
-        const lines = this.lines.slice(first, first + Math.ceil(area.clientHeight / lineHeight) + 2 * marginLines);
-        this.layer.replaceChildren(...lines.map((line, at) => this.makeLine(line, first + at + 1)));
-        this.layer.style.translate = `${-area.scrollLeft}px ${first * lineHeight - area.scrollTop}px`;
-    }
+	paint() {
+		if (!this.isColoured || !this.area.isConnected) return this.layer.replaceChildren();
+		const { area } = this;
+		const lineHeight = parseFloat(getComputedStyle(area).lineHeight);
+		const first = Math.max(0, Math.floor(area.scrollTop / lineHeight) - marginLines);
+		const lines = this.lines.slice(first, first + Math.ceil(area.clientHeight / lineHeight) + 2 * marginLines);
+		this.layer.replaceChildren(...lines.map((line, at) => this.makeLine(line, first + at + 1)));
+		this.layer.style.translate = `${-area.scrollLeft}px ${first * lineHeight - area.scrollTop}px`;
+	}
 
-    makeLine(text, line) {
-        const row = make("div", { "data-line": line });
-        const errorAt = this.place?.line === line ? this.place.column - 1 : Infinity;
-        let at = 0;
-        for (const [token, kind] of eachToken(`${text} `)) {
-            const node = make("span", { class: `json-${kind}` }, token);
-            const cut = errorAt - at;
-            if (cut >= 0 && cut < token.length) node.replaceChildren(token.slice(0, cut), make("mark", {}, token.slice(cut)));
-            row.append(node);
-            at += token.length;
-        }
-        row.classList.toggle("wrong", errorAt !== Infinity);
-        return row;
-    }
+	makeLine(text, line) {
+		const row = make("div", { "data-line": line });
+		const errorAt = this.place?.line === line ? this.place.column - 1 : Infinity;
+		let at = 0;
+		for (const [token, kind] of eachToken(`${text} `)) {
+			const node = make("span", { class: `json-${kind}` }, token);
+			const cut = errorAt - at;
+			if (cut >= 0 && cut < token.length) node.replaceChildren(token.slice(0, cut), make("mark", {}, token.slice(cut)));
+			row.append(node);
+			at += token.length;
+		}
+		row.classList.toggle("wrong", errorAt !== Infinity);
+		return row;
+	}
 }
