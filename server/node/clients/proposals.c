@@ -297,6 +297,12 @@ void proposals_passed_over(struct node *node, raft_index through) {
 
 /* -- Timeouts and loss of leadership -- */
 
+void proposals_note_deadline(struct proposals *proposals, const struct proposal *proposal) {
+    if (proposal->deadline_ms < proposals->appended_due_ms) {
+        proposals->appended_due_ms = proposal->deadline_ms;
+    }
+}
+
 bool proposals_is_overdue(const struct node *node, const struct proposal *proposal) {
     return waiting_is_over(node, true, proposal->deadline_ms);
 }
@@ -355,10 +361,15 @@ static struct proposal *create_placeholder(struct node *node, const struct propo
 static void end_appended(struct node *node) {
     struct proposal_list all = node->proposals->appended;
     struct proposal *proposal;
+    if (all.head == NULL || !waiting_is_over(node, true, node->proposals->appended_due_ms)) {
+        return;
+    }
     node->proposals->appended = (struct proposal_list){0};
+    node->proposals->appended_due_ms = UINT64_MAX;
     while ((proposal = proposal_list_pop(&all)) != NULL) {
         if (!proposals_is_overdue(node, proposal)) {
             proposal_list_push(&node->proposals->appended, proposal);
+            proposals_note_deadline(node->proposals, proposal);
             continue;
         }
         if (!proposal->lost && !node->shutting_down) {

@@ -76,6 +76,7 @@ static bool append_first(struct node *node, uint64_t time_ms, struct proposal_li
     }
     state_quota_record(node, decision.growth);
     proposal_list_push(&proposals->appended, proposal_list_pop(&proposals->queued));
+    proposals_note_deadline(proposals, proposal);
     return true;
 }
 
@@ -105,9 +106,13 @@ static void mark_lost(struct node *node) {
     bool leading = node_is_leader(node);
     uint64_t limit_ms = node->now_ms + 2 * (uint64_t)node->options.election_timeout_ms;
     for (struct proposal *proposal = node->proposals->appended.head; proposal != NULL; proposal = proposal->next) {
-        if (!proposal->lost && !(leading && proposal->term == raft_current_term(node->core))) {
+        if (leading && proposal->term == raft_current_term(node->core)) {
+            break; /* All later proposals are of this term too. */
+        }
+        if (!proposal->lost) {
             proposal->lost = true;
             proposal->deadline_ms = proposal->deadline_ms < limit_ms ? proposal->deadline_ms : limit_ms;
+            proposals_note_deadline(node->proposals, proposal);
         }
     }
 }
