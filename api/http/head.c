@@ -1,36 +1,41 @@
 #include "api/http/head.h"
 
+#include <stddef.h>
 #include <string.h>
 #include <strings.h>
 
 /* Which field of `struct head` a name stands for; NULL for those that nobody here reads. */
 static struct head_value *field(struct head *head, const char *name, size_t size) {
-    const struct {
+#define FIELD(name, member)                                                                                                \
+    { name, sizeof(name) - 1, offsetof(struct head, member) }
+    static const struct {
         const char *name;
-        struct head_value *value;
+        size_t size;
+        size_t offset;
     } known[] = {
-        {"host", &head->host},
-        {"origin", &head->origin},
-        {"content-type", &head->content_type},
-        {"content-length", &head->content_length},
-        {"transfer-encoding", &head->transfer_encoding},
-        {"accept", &head->accept},
-        {"if-match", &head->if_match},
-        {"if-none-match", &head->if_none_match},
-        {"idempotency-key", &head->idempotency_key},
-        {"expect", &head->expect},
-        {"authorization", &head->authorization},
-        {"raft-token", &head->token},
-        {"sec-fetch-site", &head->fetch_site},
-        {"sec-fetch-dest", &head->fetch_dest},
-        {"sec-fetch-mode", &head->fetch_mode},
-        {"accept-language", &head->accept_language},
-        {"access-control-request-method", &head->preflight_method},
-        {"raft-cluster", &head->cluster},
+        FIELD("host", host),
+        FIELD("origin", origin),
+        FIELD("content-type", content_type),
+        FIELD("content-length", content_length),
+        FIELD("transfer-encoding", transfer_encoding),
+        FIELD("accept", accept),
+        FIELD("if-match", if_match),
+        FIELD("if-none-match", if_none_match),
+        FIELD("idempotency-key", idempotency_key),
+        FIELD("expect", expect),
+        FIELD("authorization", authorization),
+        FIELD("raft-token", token),
+        FIELD("sec-fetch-site", fetch_site),
+        FIELD("sec-fetch-dest", fetch_dest),
+        FIELD("sec-fetch-mode", fetch_mode),
+        FIELD("accept-language", accept_language),
+        FIELD("access-control-request-method", preflight_method),
+        FIELD("raft-cluster", cluster),
     };
+#undef FIELD
     for (size_t i = 0; i < sizeof known / sizeof known[0]; i++) {
-        if (strncasecmp(known[i].name, name, size) == 0 && known[i].name[size] == '\0') {
-            return known[i].value;
+        if (known[i].size == size && strncasecmp(known[i].name, name, size) == 0) {
+            return (struct head_value *)(void *)((char *)head + known[i].offset);
         }
     }
     return NULL;
