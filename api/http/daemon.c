@@ -4,9 +4,9 @@
 
 #include <string.h>
 
-enum { HELD_ASKS_MAX = 32 }; /* A waiting request is held for this many runs of libmicrohttpd, and then suspended. */
+enum { HELD_RUNS_MAX = 32 }; /* A waiting request is held for this many runs of libmicrohttpd, and then suspended. */
 
-/* The library calls: what it was ready for goes on. */
+/* Records that libmicrohttpd has made progress in this run. */
 static void on_call(struct connections *connections) {
     connections->vain = 0;
 }
@@ -15,23 +15,23 @@ static struct connection *connection_of(struct MHD_Connection *mhd) {
     return MHD_get_connection_info(mhd, MHD_CONNECTION_INFO_SOCKET_CONTEXT)->socket_context;
 }
 
-static void let_go(struct connection *connection) {
+static void release_hold(struct connection *connection) {
     if (connection->asked > 0) {
         connection->asked = 0;
         connection->all->held--;
     }
 }
 
-/* The request is over, whatever became of it. */
-static void complete(struct connection *connection) {
-    /* Without a whole head it is the library that has refused it. */
+/* Ends the connection's request, whatever its outcome. */
+static void complete_request(struct connection *connection) {
+    /* A request without a complete header was rejected by libmicrohttpd. */
     connection->unread = connection->request.unread || connection->request.stage == REQUEST_TARGET;
     if (connection->suspended) { /* libmicrohttpd has found an error in the chunks that it had already read. */
         http_resume(&connection->request);
     }
     request_end(&connection->request);
     connection->stream = NULL;
-    let_go(connection);
+    release_hold(connection);
     if (connection->response != NULL) {
         response_cache_release(&connection->kept_answer, connection->response);
         connection->response = NULL;
@@ -46,7 +46,7 @@ static void complete(struct connection *connection) {
                       connection->peer && idle_ms < CONNECTIONS_PEER_IDLE_MS ? CONNECTIONS_PEER_IDLE_MS : idle_ms);
 }
 
-/* -- What the library calls -- */
+/* -- Callbacks -- */
 
 static void on_connection(void *context, struct MHD_Connection *mhd, void **socket_context,
                           enum MHD_ConnectionNotificationCode code) {
@@ -57,8 +57,8 @@ static void on_connection(void *context, struct MHD_Connection *mhd, void **sock
         *socket_context = connections_add(connections, mhd, descriptor);
     } else {
         struct connection *connection = *socket_context;
-        if (connection->busy) { /* Version 1.0 ends some requests without a word of it. */
-            complete(connection);
+        if (connection->busy) { /* Version 1.0 ends some requests without calling on_completed. */
+            complete_request(connection);
         }
         uint64_t peer_id = connection->kept && !connection->closing ? connection->peer_id : 0;
         request_clear(&connection->request);
@@ -75,9 +75,8 @@ static void *on_target(void *context, const char *raw, struct MHD_Connection *mh
     request_target(&connection->request, raw != NULL ? raw : "");
     connections_begin(connection);
     connections_await(connection, CONNECTIONS_HEAD_MS);
-    /* The library would now store every parameter of the query in the connection's memory and answer 414 by itself when
-     * there are many. We have our copy: an empty query is left for it. The text is its own buffer, const only in this
-     * signature. */
+    /* libmicrohttpd would now store each query parameter in the pool, and respond with 414 if there are many. The request
+     * has a copy, so the query is emptied. `raw` points into libmicrohttpd's writable buffer. */
     char *query = raw != NULL ? (char *)(uintptr_t)strchr(raw, '?') : NULL;
     if (query != NULL) {
         query[1] = '\0';
@@ -85,26 +84,26 @@ static void *on_target(void *context, const char *raw, struct MHD_Connection *mh
     return connection;
 }
 
-/* The library decodes paths for a handler that does not look at them. */
+/* Saves libmicrohttpd from decoding paths, which on_request does not use. */
 static size_t leave_encoded(void *context, struct MHD_Connection *mhd, char *text) {
     (void)context;
     (void)mhd;
     return strlen(text);
 }
 
-/* Most answers come within a few runs of the library. Suspending a connection and resuming it costs three system calls,
- * more than the library's asking for the answer again in each of these runs. */
-static void hold(struct connection *connection) {
+/* Keeps a waiting request active. Most responses come within a few runs, and polling for them costs less than the three
+ * system calls that suspend and resume a connection. */
+static void hold_request(struct connection *connection) {
     if (connection->asked++ == 0) {
         connection->all->held++;
     }
 }
 
-/* The library asks for the answer of one that is held. */
-static enum MHD_Result on_ask(struct connection *connection) {
+/* Passes the response of a held request to libmicrohttpd, if it is ready. */
+static enum MHD_Result on_poll(struct connection *connection) {
     struct MHD_Response *response = connection->response;
     if (response != NULL) {
-        let_go(connection);
+        release_hold(connection);
         connection->response = NULL;
         connection->all->woken = true; /* The library writes it in its next run. */
         enum MHD_Result result = MHD_queue_response(connection->mhd, connection->status, response);
@@ -114,9 +113,9 @@ static enum MHD_Result on_ask(struct connection *connection) {
     if (connection->request.stage != REQUEST_WAITING || connection->request.gone) {
         return MHD_NO;
     }
-    hold(connection);
-    if (connection->asked > HELD_ASKS_MAX) {
-        let_go(connection);
+    hold_request(connection);
+    if (connection->asked > HELD_RUNS_MAX) {
+        release_hold(connection);
         connections_suspend(connection);
     }
     return MHD_YES;
@@ -124,10 +123,10 @@ static enum MHD_Result on_ask(struct connection *connection) {
 
 static enum MHD_Result on_end_of_body(struct connection *connection) {
     struct request *request = &connection->request;
-    connections_set_no_deadline(connection); /* Whoever waits has a deadline where it waits; an answer sets its own. */
+    connections_set_no_deadline(connection); /* The node limits the wait; a response sets its own deadline. */
     request_handle(request);
     if (request->stage == REQUEST_WAITING) {
-        hold(connection);
+        hold_request(connection);
     }
     if (request->stage == REQUEST_WAITING && connection->hung_up) {
         connections_hang_up(connection);
@@ -148,13 +147,22 @@ static enum MHD_Result on_data(struct connection *connection, const char *data, 
     connection->unread_bytes = 0;
     connection->all->woken = true; /* There may be more. */
     if (request->head.chunked) {
-        /* How much time it has is not known before how much there is. */
+        /* The deadline depends on the size, which was not declared. */
         connections_add_time(connection, before, request->body.size);
     }
     if (request->throttled.state == THROTTLE_WAITING) {
         connections_suspend(connection);
     }
     return MHD_YES;
+}
+
+static void count_request(const struct connection *connection) {
+    if (connection->small) {
+        const struct head *head = &connection->request.head;
+        size_t header_size = MHD_get_connection_info(connection->mhd, MHD_CONNECTION_INFO_REQUEST_HEADER_SIZE)->header_size;
+        small_pool_count_request(connection->all->small_pool, connection->descriptor,
+                                 head->chunked ? UINT64_MAX : header_size + head->body_bytes);
+    }
 }
 
 static enum MHD_Result on_request(void *context, struct MHD_Connection *mhd, const char *url, const char *method,
@@ -170,7 +178,8 @@ static enum MHD_Result on_request(void *context, struct MHD_Connection *mhd, con
     switch (request->stage) {
     case REQUEST_TARGET:
         head_read(mhd, method, &request->head);
-        /* One byte behind the target the version begins, unless a NUL has cut the target for the library. */
+        count_request(connection);
+        /* The version begins one byte after the target, unless a NUL has truncated the target. */
         request_check_head(request, method, version == request->target_end + 1, strcmp(version, "HTTP/1.0") != 0);
         if (request->route != NULL && request->route->changing && request->route->class != ROUTE_CLASS_PEER) {
             connection->write_ms = connections->api->now_ms;
@@ -187,7 +196,7 @@ static enum MHD_Result on_request(void *context, struct MHD_Connection *mhd, con
     case REQUEST_WAITING:
     case REQUEST_ANSWERED:
     case REQUEST_STREAMING:
-        return on_ask(connection);
+        return on_poll(connection);
     case REQUEST_NONE:
     case REQUEST_HEAD:
     case REQUEST_WORKING:
@@ -201,7 +210,7 @@ static void on_completed(void *context, struct MHD_Connection *mhd, void **reque
     on_call(context);
     (void)request_context;
     (void)code;
-    complete(connection_of(mhd));
+    complete_request(connection_of(mhd));
 }
 
 /* -- The daemon -- */
@@ -215,21 +224,23 @@ static void on_library_log(void *context, const char *format, va_list arguments)
     }
 }
 
-struct MHD_Daemon *daemon_start(struct connections *connections, bool secured, unsigned limit) {
+struct MHD_Daemon *daemon_start(struct connections *connections, enum daemon_kind kind, unsigned limit) {
+    bool secured = kind == DAEMON_SECURED;
+    size_t pool_bytes = kind == DAEMON_SMALL ? SMALL_POOL_BYTES : HTTP_POOL_BYTES;
     const struct MHD_OptionItem more[] = {
-        /* What is wrong with a head (spaces in the target, no Host) requests refuse themselves, with a problem. Version 1.0
-         * of the library leaves that to them only when it is as lenient as it can be. */
+        /* request.c rejects a malformed header (spaces in the target, no Host) with a problem. libmicrohttpd 1.0 lets such
+         * a header through only in its most lenient mode. */
         {MHD_OPTION_STRICT_FOR_CLIENT, head_has_spaces() ? -1 : 0, NULL},
         {secured ? MHD_OPTION_HTTPS_CERT_CALLBACK2 : MHD_OPTION_END, 0, (void *)(uintptr_t)tls_retrieve},
         {MHD_OPTION_HTTPS_PRIORITIES, 0, (void *)(uintptr_t)TLS_PRIORITIES},
         {MHD_OPTION_END, 0, NULL},
     };
-    return MHD_start_daemon(MHD_USE_EPOLL | MHD_ALLOW_SUSPEND_RESUME | MHD_USE_NO_LISTEN_SOCKET | MHD_USE_ERROR_LOG |
-                                (secured ? MHD_USE_TLS : 0),
+    return MHD_start_daemon((kind != DAEMON_SMALL ? MHD_USE_EPOLL : 0) | MHD_ALLOW_SUSPEND_RESUME |
+                                MHD_USE_NO_LISTEN_SOCKET | MHD_USE_ERROR_LOG | (secured ? MHD_USE_TLS : 0),
                             0, NULL, NULL, on_request, connections, MHD_OPTION_EXTERNAL_LOGGER, on_library_log,
                             connections->api, MHD_OPTION_NOTIFY_CONNECTION, on_connection, connections,
                             MHD_OPTION_NOTIFY_COMPLETED, on_completed, connections, MHD_OPTION_URI_LOG_CALLBACK, on_target,
                             connections, MHD_OPTION_UNESCAPE_CALLBACK, leave_encoded, connections,
-                            MHD_OPTION_CONNECTION_MEMORY_LIMIT, (size_t)HTTP_POOL_BYTES, MHD_OPTION_CONNECTION_LIMIT, limit,
+                            MHD_OPTION_CONNECTION_MEMORY_LIMIT, pool_bytes, MHD_OPTION_CONNECTION_LIMIT, limit,
                             MHD_OPTION_CONNECTION_TIMEOUT, 0U, MHD_OPTION_ARRAY, more, MHD_OPTION_END);
 }

@@ -6,7 +6,10 @@
 
 #include <microhttpd.h>
 
-/* Starts a daemon for at most `limit` connections, with TLS if `secured` is set. Returns NULL on an error. */
-struct MHD_Daemon *daemon_start(struct connections *connections, bool secured, unsigned limit);
+/* All connections of a daemon have the same size of memory pool, and either all or none have TLS. */
+enum daemon_kind { DAEMON_PLAIN, DAEMON_SECURED, DAEMON_SMALL, DAEMON_KINDS };
+
+/* Starts a daemon for at most `limit` connections. Returns NULL on an error. */
+struct MHD_Daemon *daemon_start(struct connections *connections, enum daemon_kind kind, unsigned limit);
 
 #endif

@@ -28,16 +28,14 @@ enum {
     READY_HANG_UPS = 1 << 1 /* The second descriptor. */
 };
 
-/* The library speaks TLS on all connections of a daemon, or on none. */
-enum { PLAIN, SECURED, DAEMONS };
-
 struct http {
     struct api *api;
-    struct MHD_Daemon *daemons[DAEMONS]; /* NULL: there are no such connections. */
-    int descriptor;                      /* The library's epoll descriptor, */
-    int both;                            /* or one of ours for two of them; -1: there is one. */
-    unsigned limit;                      /* The library's own. */
-    uint64_t ran_ms;                     /* When the library ran last. */
+    struct MHD_Daemon *daemons[DAEMON_KINDS]; /* NULL: there are no such connections. */
+    int descriptor;                           /* The library's epoll descriptor, */
+    int both;                                 /* or one of ours for two of them; -1: there is one. */
+    unsigned limit;                           /* The library's own. */
+    uint64_t ran_ms;                          /* When the library ran last. */
+    bool has_new_small; /* The daemon with small pools may have a connection that it has not started yet. */
     struct connections connections;
 };
 
@@ -59,12 +57,13 @@ static bool join_descriptors(struct http *http) {
     struct epoll_event event = {.events = EPOLLIN};
     http->both = epoll_create1(EPOLL_CLOEXEC);
     http->descriptor = http->both;
-    return http->both >= 0 && epoll_ctl(http->both, EPOLL_CTL_ADD, descriptor_of(http->daemons[PLAIN]), &event) == 0 &&
-           epoll_ctl(http->both, EPOLL_CTL_ADD, descriptor_of(http->daemons[SECURED]), &event) == 0;
+    return http->both >= 0 &&
+           epoll_ctl(http->both, EPOLL_CTL_ADD, descriptor_of(http->daemons[DAEMON_PLAIN]), &event) == 0 &&
+           epoll_ctl(http->both, EPOLL_CTL_ADD, descriptor_of(http->daemons[DAEMON_SECURED]), &event) == 0;
 }
 
 static void stop(struct http *http) {
-    for (size_t i = 0; i < DAEMONS; i++) {
+    for (size_t i = 0; i < DAEMON_KINDS; i++) {
         if (http->daemons[i] != NULL) {
             MHD_stop_daemon(http->daemons[i]);
         }
@@ -72,16 +71,52 @@ static void stop(struct http *http) {
     if (http->both >= 0) {
         close(http->both);
     }
+    small_pool_destroy(http->connections.small_pool);
     connections_close(&http->connections);
     free(http);
 }
 
-static void run_library(const struct http *http) {
-    for (size_t i = 0; i < DAEMONS; i++) {
-        if (http->daemons[i] != NULL) {
+static void run_library(struct http *http) {
+    struct small_pool *small_pool = http->connections.small_pool;
+    if (small_pool != NULL && (http->has_new_small || !small_pool_is_empty(small_pool))) {
+        http->has_new_small = false;
+        connections_collect_hang_ups(&http->connections);
+        small_pool_run(small_pool, http->api->now_ms);
+    }
+    for (size_t i = 0; i < DAEMON_KINDS; i++) {
+        if (http->daemons[i] != NULL && i != DAEMON_SMALL) {
             MHD_run(http->daemons[i]);
         }
     }
+}
+
+static void on_moved(void *context, void *old_connection, int descriptor) {
+    struct http *http = context;
+    struct connection *old = old_connection;
+    struct sockaddr_storage address;
+    socklen_t size = sizeof address;
+    if (old->closing || getpeername(descriptor, (struct sockaddr *)&address, &size) != 0) {
+        close(descriptor);
+        return;
+    }
+    connections_expect(&http->connections, descriptor,
+                       (struct expected_connection){.listener = old->listener,
+                                                    .moved = true,
+                                                    .deadline_ms = old->deadline_ms,
+                                                    .quiet_since_ms = old->quiet_since_ms,
+                                                    .write_ms = old->write_ms});
+    connections_shut(old); /* It must not count toward the limit beside its successor. */
+    http->connections.woken = true;
+    (void)MHD_add_connection(http->daemons[DAEMON_PLAIN], descriptor, (const struct sockaddr *)&address, size);
+}
+
+/* Starts the daemon with small pools. The server works without it, as it must if its descriptors are too high for select.
+ */
+static void start_small_daemon(struct http *http) {
+    const struct small_pool_owner owner = {.context = http, .events = http->connections.hang_ups, .on_moved = on_moved};
+    struct MHD_Daemon *daemon = daemon_start(&http->connections, DAEMON_SMALL, http->limit);
+    http->daemons[DAEMON_SMALL] = daemon;
+    http->connections.small_pool = daemon != NULL ? small_pool_create(daemon, &owner) : NULL;
 }
 
 struct http *http_create(struct api *api) {
@@ -108,15 +143,18 @@ struct http *http_create(struct api *api) {
         plain = plain || !api->listeners[i].tls;
     }
     plain = plain || !secured;
-    http->daemons[PLAIN] = plain ? daemon_start(&http->connections, false, http->limit) : NULL;
-    http->daemons[SECURED] = secured ? daemon_start(&http->connections, true, http->limit) : NULL;
-    if ((plain && http->daemons[PLAIN] == NULL) || (secured && http->daemons[SECURED] == NULL) ||
+    http->daemons[DAEMON_PLAIN] = plain ? daemon_start(&http->connections, DAEMON_PLAIN, http->limit) : NULL;
+    http->daemons[DAEMON_SECURED] = secured ? daemon_start(&http->connections, DAEMON_SECURED, http->limit) : NULL;
+    if ((plain && http->daemons[DAEMON_PLAIN] == NULL) || (secured && http->daemons[DAEMON_SECURED] == NULL) ||
         (plain && secured && !join_descriptors(http))) {
         stop(http);
         return NULL;
     }
+    if (plain) {
+        start_small_daemon(http);
+    }
     if (http->both < 0) {
-        http->descriptor = descriptor_of(http->daemons[secured ? SECURED : PLAIN]);
+        http->descriptor = descriptor_of(http->daemons[secured ? DAEMON_SECURED : DAEMON_PLAIN]);
     }
     return http;
 }
@@ -152,7 +190,7 @@ unsigned http_descriptors(const struct http *http, int *out_descriptors, unsigne
 
 static uint64_t library_timeout_ms(struct http *http) {
     uint64_t least = UINT64_MAX;
-    for (size_t i = 0; i < DAEMONS; i++) {
+    for (size_t i = 0; i < DAEMON_KINDS; i++) {
         MHD_UNSIGNED_LONG_LONG timeout;
         if (http->daemons[i] != NULL && MHD_get_timeout(http->daemons[i], &timeout) == MHD_YES && timeout < least) {
             least = timeout;
@@ -169,7 +207,7 @@ static uint64_t wait_ms(const struct http *http, uint64_t pause_ms, uint64_t now
  * while somebody is held, or is stuck (connections_end_stuck). */
 static uint64_t run_again_ms(struct http *http, uint64_t now_ms) {
     const struct connections *connections = &http->connections;
-    if (connections->woken) {
+    if (connections->woken || (connections->small_pool != NULL && small_pool_is_ready(connections->small_pool))) {
         return 0;
     }
     if (connections->held > 0) {
@@ -214,10 +252,18 @@ void http_run(struct http *http, unsigned ready) {
 
 void http_take(struct http *http, const struct accepted_connection *guest, bool secured) {
     http->connections.woken = true;
-    connections_expect(&http->connections, guest->descriptor, http->api->listeners[guest->listener].kind);
+    bool small = !secured && http->connections.small_pool != NULL &&
+                 http->connections.open + acceptor_pending_count(http->api->acceptor) >= HTTP_MANY_CONNECTIONS &&
+                 small_pool_accepts(guest->descriptor);
+    http->has_new_small = http->has_new_small || small;
+    connections_expect(
+        &http->connections, guest->descriptor,
+        (struct expected_connection){.listener = http->api->listeners[guest->listener].kind, .small = small});
     /* It closes what it does not take. */
-    (void)MHD_add_connection(http->daemons[secured ? SECURED : PLAIN], guest->descriptor,
-                             (const struct sockaddr *)&guest->address, guest->address_size);
+    (void)MHD_add_connection(http->daemons[small     ? DAEMON_SMALL
+                                           : secured ? DAEMON_SECURED
+                                                     : DAEMON_PLAIN],
+                             guest->descriptor, (const struct sockaddr *)&guest->address, guest->address_size);
 }
 
 size_t http_connections_most(const struct http *http) {
