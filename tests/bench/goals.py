@@ -28,9 +28,12 @@ def list_kinds() -> list[Any]:
 
 def measure_calls(results: Any, log: Log, part: str, call: str, kinds: list[Any], size: str) -> None:
     for kind in kinds:
-        log(f"{call} of {size}, {WRITE_BYTES / 1e6:.0f} MB, {kind.name}")
+        # raftd takes its first snapshot of 64 KB values after more than 2 GB. etcd has the same cost for each byte, and keeps
+        # its last 100,000 entries in memory, so it cannot write much more on one host.
+        total_bytes = WRITE_BYTES * (2 if (kind.name, size) == ("raftd", "64 KB") else 1)
+        log(f"{call} of {size}, {total_bytes / 1e6:.0f} MB, {kind.name}")
         with large.running(kind) as server:
-            results.add(part, f"{call}, {size}", kind.name, large.measure_writes(server, call, large.SIZES[size], WRITE_BYTES))
+            results.add(part, f"{call}, {size}", kind.name, large.measure_writes(server, call, large.SIZES[size], total_bytes))
 
 
 def measure(results: Any, log: Log, part: str, restarts: int) -> None:
@@ -81,5 +84,5 @@ def format_tables(results: Any, part: str) -> str:
                 for size in large.SIZES
                 for figure, label, goal in (("per_second", f"writes/s of {size}", "at least 1"), ("rejected", "writes rejected", ""))]
         tables.append(format_table(["raftd", "`hashmap` by HTTP", "`Put` by gRPC", "ratio", "goal"], rows))
-    amount = "" if part == "state" else f", {WRITE_BYTES / 1e6:,.0f} MB of values in each measurement"
+    amount = "" if part == "state" else f", at least {WRITE_BYTES / 1e6:,.0f} MB of values in each measurement"
     return f"\n== {part}{amount}\n\n" + "\n\n".join(tables)
