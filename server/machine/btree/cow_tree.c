@@ -94,6 +94,18 @@ struct pair *cow_tree_put(struct cow_tree *tree, struct pair *pair_take) {
     }
 }
 
+void cow_tree_append(struct cow_tree *tree, struct pair *pair_take) {
+    struct cow_node *node = roomy_root(tree);
+    while (!node->leaf) {
+        if (node->children[node->count]->count == COW_NODE_PAIRS_MAX) {
+            cow_node_split(node, node->count);
+        }
+        node->total++;
+        node = cow_node_own(&node->children[node->count]);
+    }
+    cow_node_insert(node, node->count, pair_take);
+}
+
 /* -- Taking a pair out -- */
 
 /* On the way down every child that is entered is first given a pair more than the least,

@@ -39,6 +39,8 @@ const struct pair *cow_tree_get(const struct cow_tree *tree, const char *key, si
 /* Puts the pair in, in place of the one with the same key. Answers the pair replaced, whose reference goes to the caller;
  * NULL when the key is new. */
 struct pair *cow_tree_put(struct cow_tree *tree, struct pair *pair_take);
+/* Adds a pair without comparing keys. Its key must be greater than all keys in the tree. */
+void cow_tree_append(struct cow_tree *tree, struct pair *pair_take);
 
 /* Takes the pair of that key out; its reference goes to the caller. NULL, and nothing copied, when there is none. */
 struct pair *cow_tree_remove(struct cow_tree *tree, const char *key, size_t key_size);

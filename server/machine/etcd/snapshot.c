@@ -204,7 +204,7 @@ static const char *read_keys(struct loader *loader) {
             pair_release(pair);
             return "the keys are not in order";
         }
-        cow_tree_put(&loader->store->keys, pair);
+        cow_tree_append(&loader->store->keys, pair);
         loader->store->key_bytes += store_pair_bytes(pair);
         last = pair;
     }

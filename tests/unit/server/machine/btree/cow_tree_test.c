@@ -1,5 +1,6 @@
 #include "tests/unit/server/machine/btree/tree.h"
 
+#include "server/machine/btree/cow_cursor.h"
 #include "tests/support/check_main.h"
 #include "tests/unit/server/machine/driver.h"
 
@@ -62,6 +63,32 @@ START_TEST(a_tree_stays_a_tree_in_whatever_order_it_grows) {
         ck_assert_int_eq(tree_get(&tree, orders[_i](i)), (int)i);
     }
     ck_assert_int_eq(tree_get(&tree, MANY), -1);
+    cow_tree_clear(&tree);
+}
+END_TEST
+
+START_TEST(appended_keys_form_a_tree_and_leave_its_views_alone) {
+    struct cow_tree sorted = {0};
+    struct cow_tree tree = {0};
+    for (unsigned i = 0; i < MANY; i++) {
+        tree_put(&sorted, i, (int)i);
+    }
+    struct cow_cursor cursor = cow_cursor_seek(&sorted, "", 0, false);
+    for (unsigned i = 0; i < MANY; i++) {
+        struct cow_tree view = cow_tree_share(&tree);
+        const struct pair *pair = cow_cursor_next(&cursor);
+        cow_tree_append(&tree, pair_create(pair->bytes, pair->key_size, pair_value(pair)));
+        ck_assert(cow_tree_count(&view) == i && cow_tree_count(&tree) == i + 1);
+        if (i % 500 == 0) {
+            tree_check(&view);
+        }
+        cow_tree_clear(&view);
+    }
+    tree_check(&tree);
+    for (unsigned i = 0; i < MANY; i++) {
+        ck_assert_int_eq(tree_get(&tree, i), (int)i);
+    }
+    cow_tree_clear(&sorted);
     cow_tree_clear(&tree);
 }
 END_TEST
@@ -160,6 +187,7 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, a_put_answers_what_it_replaced);
     tcase_add_test(tcase, the_empty_key_is_a_key);
     tcase_add_loop_test(tcase, a_tree_stays_a_tree_in_whatever_order_it_grows, 0, 3);
+    tcase_add_test(tcase, appended_keys_form_a_tree_and_leave_its_views_alone);
     tcase_add_loop_test(tcase, random_changes_and_views_agree_with_an_array, 0, 4);
     tcase_add_test(tcase, sharing_copies_no_node_and_a_change_only_those_on_its_path);
     tcase_add_test(tcase, a_view_of_an_empty_tree_stays_empty);
