@@ -121,6 +121,7 @@ static void add_to_hash(struct applier *applier, const struct raft_entry *entry,
     if (outcome->problem.code != PROBLEM_NONE) {
         result.size = 0;
     }
+    applier->hash.uses_lanes = applier->level >= MACHINE_LEVEL_EVENTS;
     state_hash_add(&applier->hash, entry->id.index, verdict, outcome->id.index,
                    (struct json_span){entry->data, entry->size}, result);
 }

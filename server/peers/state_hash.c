@@ -33,6 +33,30 @@ static uint64_t take_bytes(uint64_t chain, struct json_span bytes) {
     return chain;
 }
 
+enum { LANES = 8, LANES_BYTES = LANES * sizeof(uint64_t), LANES_SIZE_MIN = 256 };
+
+/* Hashes long input in independent chains, which the processor computes side by side, and then adds these to `chain`. */
+static uint64_t take_lanes(uint64_t chain, struct json_span bytes) {
+    uint64_t lanes[LANES] = {0};
+    for (; bytes.size >= LANES_BYTES; bytes.data += LANES_BYTES, bytes.size -= LANES_BYTES) {
+#pragma GCC unroll 8
+        for (size_t i = 0; i < LANES; i++) {
+            uint64_t word;
+            memcpy(&word, bytes.data + i * sizeof word, sizeof word);
+            lanes[i] = take_word(lanes[i], le64toh(word));
+        }
+    }
+    for (size_t i = 0; i < LANES; i++) {
+        chain = take_word(chain, lanes[i]);
+    }
+    return take_bytes(chain, bytes);
+}
+
+static uint64_t take_span(const struct state_hash *hash, uint64_t chain, struct json_span bytes) {
+    chain = take_word(chain, bytes.size);
+    return hash->uses_lanes && bytes.size >= LANES_SIZE_MIN ? take_lanes(chain, bytes) : take_bytes(chain, bytes);
+}
+
 static void set_aside(struct state_hash *hash, struct state_hash_report report) {
     hash->reports[hash->next] = report;
     hash->next = (hash->next + 1) % STATE_HASH_REPORTS;
@@ -57,10 +81,8 @@ void state_hash_add(struct state_hash *hash, raft_index index, enum state_hash_v
     uint64_t chain = take_word(hash->chain, index);
     chain = take_word(chain, (uint64_t)verdict);
     chain = take_word(chain, first);
-    chain = take_word(chain, command.size);
-    chain = take_bytes(chain, command);
-    chain = take_word(chain, result.size);
-    hash->chain = take_bytes(chain, result);
+    chain = take_span(hash, chain, command);
+    hash->chain = take_span(hash, chain, result);
 }
 
 void state_hash_applied(struct state_hash *hash, raft_index index) {

@@ -34,7 +34,8 @@ struct state_hash_report {
 };
 
 struct state_hash {
-    uint64_t chain; /* 0 before the first entry. */
+    uint64_t chain;  /* 0 before the first entry. */
+    bool uses_lanes; /* Selects a faster hash for long commands and results. Set it by the cluster's feature level. */
     size_t count;
     size_t next;                                          /* Where the next report goes. */
     struct state_hash_report reports[STATE_HASH_REPORTS]; /* A ring, of ascending indexes. */

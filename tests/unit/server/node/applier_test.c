@@ -234,8 +234,21 @@ START_TEST(whose_machine_is_far_behind_does_not_lead_while_another_can) {
 }
 END_TEST
 
+/* Older versions hash without lanes, and would report that the states differ. */
+START_TEST(the_state_hash_uses_lanes_only_from_level_3_on) {
+    struct cluster *cluster = cluster_create(1, 1);
+    cluster_set_levels_unknown(cluster, 0, CLUSTER_LEVEL_NEWEST - (uint32_t)_i);
+    cluster_form(cluster);
+    fill(cluster, 0, 10);
+    ck_assert_uint_eq(cluster_node(cluster, 0)->applier.level, (uint32_t)_i);
+    ck_assert(cluster_node(cluster, 0)->applier.hash.uses_lanes == (_i == 3));
+    cluster_destroy(cluster);
+}
+END_TEST
+
 static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, after_a_restart_a_log_longer_than_the_cache_is_applied_from_disk_in_pieces);
+    tcase_add_loop_test(tcase, the_state_hash_uses_lanes_only_from_level_3_on, 2, 4);
     tcase_add_test(tcase, commands_and_reads_wait_while_the_log_is_applied);
     tcase_add_loop_test(tcase, a_follower_far_behind_is_fed_from_the_leaders_disk, 0, 2);
     tcase_add_test(tcase, what_is_not_applied_or_not_on_disk_yet_stays_in_a_cache_however_small);

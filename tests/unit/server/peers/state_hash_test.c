@@ -25,6 +25,30 @@ START_TEST(known_entries_have_known_hashes) {
 }
 END_TEST
 
+enum { LONG_SIZE = 333 };
+
+/* Returns the hash of a command of `size` bytes, in which the byte at `changed`, if there is one, has another value. */
+static uint64_t hash_long_command(size_t size, bool uses_lanes, size_t changed) {
+    char command[LONG_SIZE];
+    for (size_t i = 0; i < size; i++) {
+        command[i] = (char)(i % 251 + (i == changed));
+    }
+    struct state_hash hash = {.uses_lanes = uses_lanes};
+    state_hash_add(&hash, 1, STATE_HASH_DONE, 1, (struct json_span){command, size}, json_span_of("{}"));
+    return hash.chain;
+}
+
+START_TEST(long_commands_have_known_hashes_with_and_without_lanes) {
+    ck_assert_uint_eq(hash_long_command(255, true, SIZE_MAX), hash_long_command(255, false, SIZE_MAX));
+    ck_assert_uint_eq(hash_long_command(256, true, SIZE_MAX), UINT64_C(0x04f4e9fb3ab381ab));
+    ck_assert_uint_eq(hash_long_command(LONG_SIZE, true, SIZE_MAX), UINT64_C(0xa5568e5ff63ccaae));
+    ck_assert_uint_eq(hash_long_command(LONG_SIZE, false, SIZE_MAX), UINT64_C(0xa568b2849490830d));
+    for (size_t i = 0; i < LONG_SIZE; i++) {
+        ck_assert_uint_ne(hash_long_command(LONG_SIZE, true, i), hash_long_command(LONG_SIZE, true, SIZE_MAX));
+    }
+}
+END_TEST
+
 START_TEST(every_part_of_an_entry_counts) {
     uint64_t base = after(7, STATE_HASH_DONE, 7, "abcdefghijk", "xyz");
     ck_assert_uint_ne(after(8, STATE_HASH_DONE, 7, "abcdefghijk", "xyz"), base);
@@ -160,6 +184,7 @@ END_TEST
 
 static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, known_entries_have_known_hashes);
+    tcase_add_test(tcase, long_commands_have_known_hashes_with_and_without_lanes);
     tcase_add_test(tcase, every_part_of_an_entry_counts);
     tcase_add_test(tcase, zeros_at_the_end_are_not_nothing);
     tcase_add_test(tcase, bytes_count_the_same_wherever_they_lie);
