@@ -1,6 +1,7 @@
 // Invites the user of an empty cluster to a first write in slow motion.
 
 import { element } from "./dom.js";
+import { may } from "./principal.js";
 import { authorization } from "./token.js";
 
 // A longer log is taken to have a command.
@@ -11,7 +12,7 @@ export class Invitation {
     update(status) {
         const keys = status?.sample?.keys;
         const hasShortLog = typeof keys !== "number" && status?.first_index <= 1 && status.commit_index <= entriesChecked;
-        if (hasShortLog && status.commit_index !== this.checkedIndex) this.checkLog(status.commit_index);
+        if (hasShortLog && may("all") && status.commit_index !== this.checkedIndex) this.checkLog(status.commit_index);
         element("invitation").hidden = !(keys === 0 || (hasShortLog && this.hasNoCommand));
     }
 
