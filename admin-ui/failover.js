@@ -135,7 +135,7 @@ export class FailoverPanel {
 
     // The frame is needed because the tab is switched by another listener of the same event.
     scrollIfWanted() {
-        if (location.hash === "#/failover") requestAnimationFrame(() => element("failover").scrollIntoView());
+        if (location.hash === "#/failover") requestAnimationFrame(() => element("failover").scrollIntoView({ block: "nearest" }));
     }
 
     draw() {

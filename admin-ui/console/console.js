@@ -24,6 +24,8 @@ const kinds = {
     query: { verb: "Query", noun: "Query", words: "A query reads the applied state, and writes nothing to the log." },
 };
 
+const mayPropose = () => may("write") && (principal().prefixes?.some(({ access }) => access === "write") ?? true);
+
 export class Console {
     constructor() {
         this.form = element("console-form");
@@ -64,7 +66,7 @@ export class Console {
     }
 
     get kind() {
-        return principal() && !may("write") ? "query" : this.wanted;
+        return principal() && !mayPropose() ? "query" : this.wanted;
     }
 
     choose(kind) {
@@ -96,8 +98,9 @@ export class Console {
         const isBarred = Boolean(prefixes) && ["register", "sqlite"].includes(this.machine?.split("-")[0]);
         element("console-barred").hidden = !isBarred;
         element("console-body").hidden = isBarred;
-        element("motion-invitation").hidden = isBarred || !may("write");
-        element("motion-barred").hidden = !principal() || (may("write") && !isBarred);
+        element("motion-invitation").hidden = isBarred || !mayPropose();
+        element("console-kinds").hidden = isBarred || !mayPropose();
+        element("motion-barred").hidden = !principal() || (mayPropose() && !isBarred);
         this.preview();
     }
 
