@@ -25,7 +25,7 @@ const machines = {
             text: json({ txn: { compare: [{ key, target: "CREATE", create_revision: 0 }], success: [{ request_put: put }] } }),
             words: `It creates the key ${json(`${prefix}greeting`)}, unless that exists.`,
         },
-        propose: { put: json({ put }), delete: json({ delete_range: { key } }) },
+        propose: { put: json({ put }), delete: json({ deleterange: { key } }) },
         query: { range: json({ range: { key } }) },
         language: "JSON, with keys and values in base64",
     }),

@@ -100,7 +100,7 @@ class TokenCluster(PageCase):
         self.wait_for_state("findings")
         self.send("propose", PUT)
         self.choose("snapshot")
-        lines = [self.browser.text(place) for place in ("#console .curl code", "#operate .curl code", "#sure-curl")]
+        lines = [self.browser.text(place) for place in ("#console .curl code", "#operate-exchange code", "#sure-curl")]
         self.browser.click("#sure-no")
         for line in lines:
             self.assertIn('-H "Raft-Token: $TOKEN"', line)

@@ -40,7 +40,7 @@ class FailoverOfCluster(ClusterPage):
         self.browser.go("about:blank")
         self.browser.go(link)
         wait_for(lambda: self.browser.run(IS_VISIBLE, "#failover-picture svg"), PATIENCE, "the drawing for another reader")
-        (first, first_time), (second, second_time) = split_time(summary), split_time(self.banner_text())
+        (first, first_time), (second, second_time) = split_time(summary), split_time(self.browser.text("#failover-words"))
         self.assertEqual(first, second)
         self.assertIn((second_time - first_time) % 86400, (0, 1, 86399), "reckoned anew from an age, it may fall into the next second")
         steps = self.steps()

@@ -224,7 +224,7 @@ class DesignedStates(PageCase):
         self.open_page()
         offered = lambda: self.browser.run("return [...document.querySelectorAll('#member option')].map((one) => one.value)")  # noqa: E731
         self.assertEqual("7", self.browser.run("return document.getElementById('member-id').value"))
-        self.assertIn('{"id":7,', self.browser.text("#operate .curl code"))
+        self.assertIn('{"id":7,', self.browser.text("#operate-exchange code"))
         for action, ids in (("promote", ["6"]), ("remove", ["1", "2", "3", "4", "5", "6"]), ("transfer", ["2", "3", "4", "5"])):
             with self.subTest(action):
                 self.browser.run("const field = document.getElementById('action'); field.value = arguments[0];"
