@@ -281,3 +281,26 @@ void resident_release(const char *directory) {
     free(line);
     fclose(maps);
 }
+
+bool resident_release_before(const void *pinned) {
+    FILE *maps = fopen("/proc/self/maps", "re");
+    if (maps == NULL) {
+        return false;
+    }
+    char *line = NULL;
+    size_t capacity = 0;
+    bool is_table = false;
+    while (!is_table && getline(&line, &capacity, maps) > 0) {
+        char *rest;
+        uintptr_t start = strtoul(line, &rest, 16);
+        uintptr_t end = strtoul(rest + 1, &rest, 16);
+        /* Only in a shared mapping does MADV_DONTNEED keep the contents. */
+        is_table = start <= (uintptr_t)pinned && (uintptr_t)pinned < end && strncmp(rest, " r--s", 5) == 0;
+        if (is_table) {
+            (void)madvise((void *)start, (uintptr_t)pinned - start, MADV_DONTNEED);
+        }
+    }
+    free(line);
+    fclose(maps);
+    return is_table;
+}

@@ -65,5 +65,8 @@ enum storage_error database_end_of_loop(const leveldb_iterator_t *iterator, stru
 /* Asks the kernel to page out what is mapped of the files in `directory` (a real path). Harmless at any time and beside any
  * thread: contents do not change, and what is needed again is read again. */
 void resident_release(const char *directory);
+/* Releases the pages of the mapped table that precede `pinned`, and leaves them in the page cache for the next reader.
+ * `pinned` is the current value of an iterator, which keeps the table mapped. Returns false if it is not in a table. */
+bool resident_release_before(const void *pinned);
 
 #endif

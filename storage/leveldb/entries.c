@@ -121,8 +121,13 @@ static enum storage_error pass(struct passing *passing, raft_index last, const c
     return record == RECORD_OK ? STORAGE_OK : report_bad_entry(last, record, passing->message);
 }
 
+/* The bytes that a visit reads between two releases of pages. Values from compressed blocks are on the heap, so after such
+ * a value it tries less often. */
+enum { RELEASE_BYTES = 1 << 20, RELEASE_RETRY_BYTES = 16 << 20 };
+
 /* The loop of entries_visit; what the iterator itself says is looked at by the caller. */
 static enum storage_error visit(leveldb_iterator_t *iterator, struct passing *passing) {
+    size_t bytes_until_release = RELEASE_BYTES;
     for (entries_seek(iterator, passing->first); leveldb_iter_valid(iterator); entries_next(iterator, passing->expected)) {
         size_t size = 0;
         raft_index last = 0;
@@ -134,6 +139,11 @@ static enum storage_error visit(leveldb_iterator_t *iterator, struct passing *pa
         enum storage_error error = pass(passing, last, value, size);
         if (error != STORAGE_OK || !passing->goes_on) {
             return error;
+        }
+        if (size < bytes_until_release) {
+            bytes_until_release -= size;
+        } else {
+            bytes_until_release = resident_release_before(value) ? RELEASE_BYTES : RELEASE_RETRY_BYTES;
         }
     }
     return STORAGE_OK;

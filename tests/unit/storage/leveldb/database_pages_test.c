@@ -84,6 +84,28 @@ START_TEST(pages_of_files_in_the_directory_are_given_back_and_others_are_kept) {
 }
 END_TEST
 
+START_TEST(pages_before_a_value_are_released_only_in_a_shared_mapping) {
+    char base[] = "/var/tmp/raftd-storage-XXXXXX";
+    char path[FIXTURE_PATH];
+    if (skipped_emulated("QEMU's /proc/self/smaps calls no page resident")) {
+        return;
+    }
+    ck_assert_ptr_nonnull(mkdtemp(base));
+    snprintf(path, sizeof path, "%s/table", base);
+    const unsigned char *mapped = map_file(path);
+    unsigned char *heap = memory_copy(mapped, MAPPED_BYTES);
+
+    ck_assert(resident_release_before(mapped + MAPPED_BYTES / 2));
+    ck_assert(!resident_release_before(heap + MAPPED_BYTES / 2));
+
+    ck_assert_uint_le(resident_pages(mapped), MAPPED_BYTES / 4096 / 2);
+    ck_assert_uint_eq(sum_of(mapped), MAPPED_BYTES * (unsigned)'x');
+    ck_assert_uint_eq(sum_of(heap), MAPPED_BYTES * (unsigned)'x');
+    free(heap);
+    fixture_remove(base);
+}
+END_TEST
+
 START_TEST(a_directory_of_which_nothing_is_mapped_is_fine) {
     resident_release("/no/such/directory");
 }
@@ -91,6 +113,7 @@ END_TEST
 
 static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, pages_of_files_in_the_directory_are_given_back_and_others_are_kept);
+    tcase_add_test(tcase, pages_before_a_value_are_released_only_in_a_shared_mapping);
     tcase_add_test(tcase, a_directory_of_which_nothing_is_mapped_is_fine);
 }
 
