@@ -224,7 +224,7 @@ class Page {
         this.setPulse("live", "live");
         const away = cluster.nodes.filter((node) => !node.reachable).map((node) => node.id);
         this.doctor.see([state, cluster.leader, own?.configuration?.index, ...away].join(), this.last.told, tone);
-        this.setBanner(conclude(this.last.verdict, this.doctor.findings));
+        this.setBanner(conclude(this.last.verdict, this.doctor.findings, this.doctor.isBarred));
         this.drawFigures(cluster);
         this.invitation.update(cluster.leader > 0 ? own : null);
         say("machine", own?.machine ?? "–");

@@ -6,6 +6,7 @@ import { element, make, say, setAttribute, setText } from "./dom.js";
 import { duration, plural, prose } from "./format.js";
 import { withNames } from "./names.js";
 import { makeCommand, makeTag } from "./parts.js";
+import { may, principal } from "./principal.js";
 import { authorization, hasToken } from "./token.js";
 
 const soonestMs = 1000;
@@ -34,13 +35,14 @@ export class DoctorPanel {
         const now = performance.now();
         this.leader = leader;
         const fine = tone === "fine";
+        this.isBarred = principal() !== null && !may("all"); // The doctor rejects a token that is limited to prefixes.
         if (seen !== this.seen) {
             this.seen = seen;
             this.forget();
         }
         this.show(this.findings ?? [], tone); // With the headline that they lead to.
         const pauseMs = this.findings === null && !this.failed ? soonestMs : fine && this.findings?.length === 0 ? fineMs : wrongMs;
-        if (!this.asking && now - this.askedMs >= pauseMs) this.ask(now);
+        if (!this.asking && !this.isBarred && now - this.askedMs >= pauseMs) this.ask(now);
         const ago = (now - this.answeredMs) / 1000;
         say("doctor-age", this.findings === null ? "" : `checked ${ago < 2 ? "just now" : `${duration(ago)} ago`}`);
     }
@@ -76,7 +78,7 @@ export class DoctorPanel {
     // Whoever reads or copies a finding keeps it while only its evidence changes.
     show(findings, tone) {
         const list = element("findings");
-        const nothing = this.findings ? "No cause found yet. Still checking." : "Checking all nodes …";
+        const nothing = this.isBarred ? "Advice needs a token that is not limited to prefixes." : this.findings ? "No cause found yet. Still checking." : "Checking all nodes …";
         const told = findings.map((one) => one.severity + nameFinding(one) + one.command).join() || nothing;
         const serious = findings.filter(({ severity }) => severity !== "hint");
         if (told !== this.told) {

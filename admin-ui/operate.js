@@ -38,6 +38,7 @@ export class OperateBox {
             this.typed = true;
         });
         this.form.addEventListener("input", () => {
+            this.action.value ||= "add"; // A list can be left without a choice.
             if (!this.view.busy) this.view.clear();
             this.update();
         });
@@ -95,12 +96,11 @@ export class OperateBox {
         return makeStartCommand(id || "ID", url || "http://NEW-NODE:8001", member, ...(role === "learner" ? ["--learner"] : []));
     }
 
-    // A field that the action does not need keeps its place, so that nothing moves; it is only disabled.
+    // A field that the action does not need is disabled, which also hides it.
     update() {
         const { fields } = forms[this.action.value];
         this.offerMembers();
-        this.inputs.id.parentElement.hidden = fields.includes("member");
-        this.inputs.member.parentElement.hidden = !fields.includes("member");
+        setText(element("action-words"), this.action.selectedOptions[0].title);
         for (const [name, input] of Object.entries(this.inputs)) input.disabled = !fields.includes(name);
         element("join").hidden = this.action.value !== "add";
         setText(element("join-line"), this.joinLine());

@@ -17,9 +17,10 @@ export function judge(cluster, selfId, led = 0) {
     return { tone, state, headline, sentence, notes };
 }
 
-// With what the doctor found, or null while it looks: only who has no finding is fine.
-export function conclude(verdict, findings) {
+// With what the doctor found, or null while it looks: only who has no finding is fine. isBarred: the token may not run the doctor.
+export function conclude(verdict, findings, isBarred = false) {
     if (verdict.tone !== "fine") return verdict;
+    if (isBarred) return { ...verdict, headline: "The cluster works" };
     if (findings === null) return { ...verdict, tone: "idle", state: "checking", headline: "The cluster works" };
     const count = (severity) => findings.filter((one) => one.severity === severity).length;
     const [problems, warnings] = [count("problem"), count("warning")];
