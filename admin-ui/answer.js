@@ -18,16 +18,16 @@ const tokenCure = " Enter a token with this permission, or ask the cluster's ope
 
 export class AnswerView {
     // The command and the response are appended to `parent`. The primary button of `section`, if any, sends the request.
-    constructor(section, giveUpMs, parent = section) {
+    constructor(section, giveUpMs, parent) {
         parent.append(element("box-end").content.cloneNode(true));
         this.giveUpMs = giveUpMs;
         this.button = section.querySelector("button.primary");
-        this.curl = section.querySelector(".curl code");
-        this.hint = section.querySelector(".curl + .hint");
-        this.copyButton = section.querySelector(".copy");
-        this.result = section.querySelector(".result");
+        this.curl = parent.querySelector(".curl code");
+        this.hint = parent.querySelector(".curl + .hint");
+        this.copyButton = parent.querySelector(".copy");
+        this.result = parent.querySelector(".result");
         this.busy = false;
-        this.another = section.querySelector(".another");
+        this.another = parent.querySelector(".another");
         this.another.addEventListener("click", () => document.dispatchEvent(new Event("another-token")));
         this.copyButton.addEventListener("click", () => copyText(this.curl, this.copyButton));
     }
