@@ -2,7 +2,7 @@
 
 import { curlCommand, describeVariables } from "./curl.js";
 import { copyText, element, setText } from "./dom.js";
-import { milliseconds, number, shorten } from "./format.js";
+import { milliseconds, number, prose, shorten } from "./format.js";
 import { markSent } from "./leave.js";
 import { layOut } from "./raw.js";
 import { authorization, hasToken } from "./token.js";
@@ -136,7 +136,7 @@ export function problemWords(text, changes) {
     if (problem === undefined) return "The response did not come from raftd's API.";
     if (typeof problem?.title !== "string") return "";
     const code = problem.code ? ` (${problem.code})` : "";
-    const detail = problem.detail ? ` ${problem.detail.replace(/\.?$/, ".")}` : "";
+    const detail = problem.detail ? ` ${prose(problem.detail).replace(/\.?$/, ".")}` : "";
     const outcome = changes && outcomeWords[problem.outcome] ? ` ${outcomeWords[problem.outcome]}` : "";
     const cure = problem.code === "unauthorized" || (problem.code === "forbidden" && hasToken()) ? tokenCure : "";
     return `${problem.title}${code}.${detail}${outcome}${cure}`;
