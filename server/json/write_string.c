@@ -56,7 +56,7 @@ static const char *write_wide(struct json_writer *writer, const char *at, const 
 
 /* Writes most of the valid UTF-8 before `valid_end` with vector instructions. Returns the first character that is left. */
 static const char *write_blocks(struct json_writer *writer, const char *at, const char *valid_end, const char *end) {
-    while (valid_end - at >= VECTOR_COPY_MIN) {
+    while (VECTOR_ENABLED && valid_end - at >= VECTOR_COPY_MIN) {
         char *out = json_write_room(writer, (size_t)(end - at) + VECTOR_ESCAPE_SPACE);
         at = vector_escape_string(at, valid_end, &out, writer->data + writer->capacity);
         writer->size = (size_t)(out - writer->data);
