@@ -56,21 +56,19 @@ void json_index_clear(struct json_index *index) {
     *index = (struct json_index){0};
 }
 
+/* Returns the value that begins at `at`, or NULL. The index must not be empty. The loop has no unpredictable branch. */
+static const struct json_span *find_value(const struct json_index *index, const char *at) {
+    const struct json_span *first = index->values;
+    for (size_t count = index->count; count > 1; count -= count / 2) {
+        first = first[count / 2].data <= at ? first + (count / 2) : first;
+    }
+    return first->data == at ? first : NULL;
+}
+
 /* Returns the value that begins at `at`, and moves the cursor behind it. */
 static struct json_span take_value(const struct json_index *index, struct json_cursor *cursor, const char *at) {
-    size_t low = 0;
-    size_t high = *at == '"' || *at == '[' || *at == '{' ? index->count : 0;
-    while (low < high) {
-        size_t middle = low + ((high - low) / 2);
-        const struct json_span *value = &index->values[middle];
-        if (value->data == at) {
-            cursor->at = at + value->size;
-            return *value;
-        }
-        low = value->data < at ? middle + 1 : low;
-        high = value->data < at ? high : middle;
-    }
-    cursor->at = json_skip_value(at, cursor->end);
+    const struct json_span *found = *at == '"' || *at == '[' || *at == '{' ? find_value(index, at) : NULL;
+    cursor->at = found != NULL ? at + found->size : json_skip_value(at, cursor->end);
     return (struct json_span){at, (size_t)(cursor->at - at)};
 }
 

@@ -9,7 +9,7 @@
 
 enum {
     JSON_INDEX_TEXT_MIN = 1024, /* Bytes. The index of a shorter text is empty. */
-    JSON_INDEX_VALUE_MIN = 64,  /* Bytes. A shorter value is skipped as fast as it is looked up. */
+    JSON_INDEX_VALUE_MIN = 64,  /* Bytes. A shorter value is skipped faster than it is found. */
     JSON_INDEX_LEVELS_MAX = 8
 };
 
