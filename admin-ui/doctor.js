@@ -120,7 +120,7 @@ function makeLink(finding) {
 
 function makeFinding(finding) {
     const title = make("h3", {}, makeTag(finding.severity, tones[finding.severity]), make("span"));
-    const steps = make("div", { class: "steps" }, ...readSteps(finding.command).map(makeStep));
+    const steps = make("div", { class: "advice" }, ...readSteps(finding.command).map(makeStep));
     return make("div", { class: "finding", tabindex: "-1", "data-name": nameFinding(finding) }, title, make("p", { class: "hint" }), steps);
 }
 

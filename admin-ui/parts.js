@@ -1,4 +1,4 @@
-// The components that all tabs share. Their look is in style.css. A string is always inserted as text.
+// The components that all tabs share. A string is always inserted as text.
 
 import { copyText, make } from "./dom.js";
 

@@ -14,13 +14,13 @@ const smallStepsMax = 100;
 
 // Returns the next of 2, 4, 6, 8 and 10 times a power of ten: the scale seldom jumps, and its half is round.
 function roundUp(value) {
-    const power = 10 ** Math.ceil(Math.log10(value) - 1);
-    return Number(([2, 4, 6, 8, 10].find((step) => step * power >= value) * power).toPrecision(1));
+	const power = 10 ** Math.ceil(Math.log10(value) - 1);
+	return Number(([2, 4, 6, 8, 10].find((step) => step * power >= value) * power).toPrecision(1));
 }
 
 function roundUpBytes(value) {
-    const unit = 1024 ** Math.floor(Math.log2(value) / 10);
-    return value > 800 * unit ? 1024 * unit : roundUp(Math.max(2, value / unit)) * unit;
+	const unit = 1024 ** Math.floor(Math.log2(value) / 10);
+	return value > 800 * unit ? 1024 * unit : roundUp(Math.max(2, value / unit)) * unit;
 }
 
 // Returns the three ticks of a linear axis from 0.
@@ -28,103 +28,103 @@ const halve = (high) => [0, high / 2, high];
 
 // Returns the powers of ten around the values, at most five. On a linear axis, one slow second would flatten all others.
 function findDecades(peak, least) {
-    const high = Math.max(0, Math.ceil(Math.log10(peak || 10)));
-    const low = Math.min(high - 2, Math.floor(Math.log10(least || 1)));
-    const step = Math.ceil((high - low) / 4);
-    return Array.from({ length: Math.ceil((high - low) / step) + 1 }, (_, at) => 10 ** (high - at * step)).reverse();
+	const high = Math.max(0, Math.ceil(Math.log10(peak || 10)));
+	const low = Math.min(high - 2, Math.floor(Math.log10(least || 1)));
+	const step = Math.ceil((high - low) / 4);
+	return Array.from({ length: Math.ceil((high - low) / step) + 1 }, (_, at) => 10 ** (high - at * step)).reverse();
 }
 
 // ticks(peak, least) returns the labelled values of the axis, in ascending order and at equal distances.
 export const units = {
-    rate: { format: (value) => (value === null ? "–" : `${rate(value)}/s`), ticks: (peak) => halve(roundUp(Math.max(2, peak))) },
-    count: { format: number, ticks: (peak) => halve(roundUp(Math.max(2, peak))) },
-    time: { format: (value) => (value >= 1000 ? `${(value / 1000).toFixed(2)} s` : milliseconds(value)), ticks: findDecades },
-    bytes: { format: bytes, ticks: (peak) => halve(roundUpBytes(peak || 1024)) },
+	rate: { format: (value) => (value === null ? "–" : `${rate(value)}/s`), ticks: (peak) => halve(roundUp(Math.max(2, peak))) },
+	count: { format: number, ticks: (peak) => halve(roundUp(Math.max(2, peak))) },
+	time: { format: (value) => (value >= 1000 ? `${(value / 1000).toFixed(2)} s` : milliseconds(value)), ticks: findDecades },
+	bytes: { format: bytes, ticks: (peak) => halve(roundUpBytes(peak || 1024)) },
 };
 
 export class Chart {
-    // lines: [{name, field, median}], where `median` is the field of a second value.
-    // isSmall: the chart is a card of the overview, which shows the median as a number but not as a line.
-    constructor(id, { title, unit, lines, nothing = "No data for this period" }, isSmall) {
-        Object.assign(this, { title, unit, lines, nothing, isSmall });
-        this.svg = makeSvg("svg", { role: "img", class: "time", "aria-label": title });
-        this.aside = make("span", { class: "hint" });
-        this.values = lines.map(({ name }, at) =>
-            make("span", { class: `value series-${at}` }, make("span", { class: "name" }, name), make("b"), make("span", { class: "hint" })));
-        this.meter = make("span", { class: "meter" }, make("span"));
-        this.quota = make("span", { class: "value quota", hidden: "" }, make("span", { class: "name" }), make("b"), this.meter);
-        const caption = make("figcaption", {}, make("span", { class: "title" }, title), this.aside, make("span", { class: "values" }, ...this.values, this.quota));
-        this.figure = make("figure", { id, class: isSmall ? "chart panel" : "chart" }, caption, this.svg);
-        followPointer(this.svg);
-    }
+	// lines: [{name, field, median}], where `median` is the field of a second value.
+	// isSmall: the chart is a card of the overview, which shows the median as a number but not as a line.
+	constructor(id, { title, unit, lines, nothing = "No data for this period" }, isSmall) {
+		Object.assign(this, { title, unit, lines, nothing, isSmall });
+		this.svg = makeSvg("svg", { role: "img", class: "time", "aria-label": title });
+		this.aside = make("span", { class: "hint" });
+		this.values = lines.map(({ name }, at) =>
+			make("span", { class: `value series-${at}` }, make("span", { class: "name" }, name), make("b"), make("span", { class: "hint" })));
+		this.meter = make("span", { class: "meter" }, make("span"));
+		this.quota = make("span", { class: "value quota", hidden: "" }, make("span", { class: "name" }), make("b"), this.meter);
+		const caption = make("figcaption", {}, make("span", { class: "title" }, title), this.aside, make("span", { class: "values" }, ...this.values, this.quota));
+		this.figure = make("figure", { id, class: isSmall ? "chart panel" : "chart" }, caption, this.svg);
+		followPointer(this.svg);
+	}
 
-    // quota: the limit of the first line, or 0.
-    update(all, span, quota = 0) {
-        const steps = this.isSmall && all.length > smallStepsMax ? coarsen(all, span) : all;
-        const peak = most(steps.flatMap((step) => this.lines.map(({ field }) => step[field])));
-        const least = steps.flatMap((step) => this.lines.map(({ field, median }) => step[(!this.isSmall && median) || field])).filter((value) => value > 0).reduce((a, b) => Math.min(a, b), peak);
-        // A distant quota would flatten the line. The meter shows it then.
-        const values = this.unit.ticks(peak >= quota / 4 ? Math.max(peak, quota) : peak, Math.max(0.01, least ?? 1));
-        const [low, high] = [values[0], values.at(-1)];
-        const ticks = values.map((value) => [value, value === 0 ? "0" : this.unit.format(value).replace(/\.0+\b|(?<=\.\d)0\b/, "")]);
-        if (this.isSmall) setAttribute(this.svg, "data-left", String(Math.ceil(letterWidth * most(ticks.map(([, words]) => words.length)) + 8)));
-        const axis = new Axis(this.svg, span);
-        const [height, right] = [this.isSmall ? 92 : 80, axis.x(axis.now)];
-        const y = (value) => height - (height - top) * (low > 0 ? Math.log(Math.max(value, low) / low) / Math.log(high / low) : value / high);
-        const text = (x, at, anchor, words, kind = "when") => ["text", { class: kind, x, y: at, "text-anchor": anchor }, words];
-        setSize(this.svg, axis.width, height + 22);
-        draw(this.svg, [
-            ...ticks.flatMap(([value, words]) => [path(value === low ? "rule base" : "rule", `M${axis.left} ${y(value)}H${right}`), text(axis.left - 8, y(value) + 4, "end", words)]),
-            ...axis.ages(height + 4),
-            ...this.lines.flatMap((line, at) => drawLine(steps, line, at, axis, y, this.isSmall)),
-            ...(quota > 0 && quota <= high ? [path("limit", `M${axis.left} ${y(quota)}H${right}`), text(axis.left + 4, y(quota) + 14, "start", "quota")] : []),
-            ...(peak === null ? [text((axis.left + right) / 2, top + 25, "middle", this.nothing)] : []),
-            ...axis.cursor(height),
-        ]);
-        this.showValues(axis.pointed() === null ? all : steps, axis.pointed(), peak, quota);
-    }
+	// quota: the limit of the first line, or 0.
+	update(all, span, quota = 0) {
+		const steps = this.isSmall && all.length > smallStepsMax ? coarsen(all, span) : all;
+		const peak = most(steps.flatMap((step) => this.lines.map(({ field }) => step[field])));
+		const least = steps.flatMap((step) => this.lines.map(({ field, median }) => step[(!this.isSmall && median) || field])).filter((value) => value > 0).reduce((a, b) => Math.min(a, b), peak);
+		// A distant quota would flatten the line. The meter shows it then.
+		const values = this.unit.ticks(peak >= quota / 4 ? Math.max(peak, quota) : peak, Math.max(0.01, least ?? 1));
+		const [low, high] = [values[0], values.at(-1)];
+		const ticks = values.map((value) => [value, value === 0 ? "0" : this.unit.format(value).replace(/\.0+\b|(?<=\.\d)0\b/, "")]);
+		if (this.isSmall) setAttribute(this.svg, "data-left", String(Math.ceil(letterWidth * most(ticks.map(([, words]) => words.length)) + 8)));
+		const axis = new Axis(this.svg, span);
+		const [height, right] = [this.isSmall ? 92 : 80, axis.x(axis.now)];
+		const y = (value) => height - (height - top) * (low > 0 ? Math.log(Math.max(value, low) / low) / Math.log(high / low) : value / high);
+		const text = (x, at, anchor, words, kind = "when") => ["text", { class: kind, x, y: at, "text-anchor": anchor }, words];
+		setSize(this.svg, axis.width, height + 22);
+		draw(this.svg, [
+			...ticks.flatMap(([value, words]) => [path(value === low ? "rule base" : "rule", `M${axis.left} ${y(value)}H${right}`), text(axis.left - 8, y(value) + 4, "end", words)]),
+			...axis.ages(height + 4),
+			...this.lines.flatMap((line, at) => drawLine(steps, line, at, axis, y, this.isSmall)),
+			...(quota > 0 && quota <= high ? [path("limit", `M${axis.left} ${y(quota)}H${right}`), text(axis.left + 4, y(quota) + 14, "start", "quota")] : []),
+			...(peak === null ? [text((axis.left + right) / 2, top + 25, "middle", this.nothing)] : []),
+			...axis.cursor(height),
+		]);
+		this.showValues(axis.pointed() === null ? all : steps, axis.pointed(), peak, quota);
+	}
 
-    showValues(steps, atMs, peak, quota) {
-        const { format } = this.unit;
-        const near = atMs === null ? steps.filter((step) => step.atMs > steps.at(-1).atMs - currentMs) : [steps.find((step) => step.atMs >= atMs) ?? steps.at(-1)];
-        const read = (field) => near.findLast((step) => step[field] !== null)?.[field] ?? null;
-        setText(this.aside, atMs === null ? "" : clockTime(atMs));
-        for (const [at, { field, median }] of this.lines.entries()) {
-            setText(this.values[at].children[1], format(read(field)));
-            setText(this.values[at].children[2], median && read(median) !== null ? `p50 ${format(read(median))}` : "");
-        }
-        this.quota.hidden = quota === 0;
-        if (quota > 0) this.showQuota(read(this.lines[0].field), quota);
-        const values = this.lines.map(({ name, field }) => `${name} ${format(read(field))}`);
-        setAttribute(this.svg, "aria-label", `${this.title}: ${peak === null ? this.nothing : `${values.join(", ")}; at most ${format(peak)}`}`);
-    }
+	showValues(steps, atMs, peak, quota) {
+		const { format } = this.unit;
+		const near = atMs === null ? steps.filter((step) => step.atMs > steps.at(-1).atMs - currentMs) : [steps.find((step) => step.atMs >= atMs) ?? steps.at(-1)];
+		const read = (field) => near.findLast((step) => step[field] !== null)?.[field] ?? null;
+		setText(this.aside, atMs === null ? "" : clockTime(atMs));
+		for (const [at, { field, median }] of this.lines.entries()) {
+			setText(this.values[at].children[1], format(read(field)));
+			setText(this.values[at].children[2], median && read(median) !== null ? `p50 ${format(read(median))}` : "");
+		}
+		this.quota.hidden = quota === 0;
+		if (quota > 0) this.showQuota(read(this.lines[0].field), quota);
+		const values = this.lines.map(({ name, field }) => `${name} ${format(read(field))}`);
+		setAttribute(this.svg, "aria-label", `${this.title}: ${peak === null ? this.nothing : `${values.join(", ")}; at most ${format(peak)}`}`);
+	}
 
-    showQuota(used, quota) {
-        const share = used / quota;
-        setText(this.quota.children[0], `Of ${bytes(quota)} quota`);
-        setText(this.quota.children[1], used === null ? "–" : percent(share));
-        setAttribute(this.meter, "data-tone", share >= 1 ? "bad" : share >= 0.8 ? "warn" : "accent");
-        this.meter.firstChild.style.width = `${Math.min(100, 100 * share)}%`;
-    }
+	showQuota(used, quota) {
+		const share = used / quota;
+		setText(this.quota.children[0], `Of ${bytes(quota)} quota`);
+		setText(this.quota.children[1], used === null ? "–" : percent(share));
+		setAttribute(this.meter, "data-tone", share >= 1 ? "bad" : share >= 0.8 ? "warn" : "accent");
+		this.meter.firstChild.style.width = `${Math.min(100, 100 * share)}%`;
+	}
 }
 
 // Returns the runs of consecutive steps that have a value, each as a list of [x, y].
 function findRuns(steps, field, axis, y) {
-    const runs = [];
-    for (const [at, { atMs, [field]: value }] of steps.entries()) {
-        if (value === null) continue;
-        if (at === 0 || steps[at - 1][field] === null) runs.push([]);
-        runs.at(-1).push([axis.x(atMs).toFixed(1), y(value).toFixed(1)]);
-    }
-    return runs;
+	const runs = [];
+	for (const [at, { atMs, [field]: value }] of steps.entries()) {
+		if (value === null) continue;
+		if (at === 0 || steps[at - 1][field] === null) runs.push([]);
+		runs.at(-1).push([axis.x(atMs).toFixed(1), y(value).toFixed(1)]);
+	}
+	return runs;
 }
 
 function drawLine(steps, { field, median }, at, axis, y, isSmall) {
-    // "h0" makes a single point visible.
-    const trace = (run) => `M${run.map((point) => point.join(" ")).join("L")}h0`;
-    const runs = findRuns(steps, field, axis, y);
-    const below = median
-        ? path(`line median series-${at}`, isSmall ? "" : findRuns(steps, median, axis, y).map(trace).join(""))
-        : path(`area series-${at}`, runs.map((run) => `${trace(run)}V${y(0)}H${run[0][0]}z`).join(""));
-    return [below, path(`line line-${at} series-${at}`, runs.map(trace).join(""))];
+	// "h0" makes a single point visible.
+	const trace = (run) => `M${run.map((point) => point.join(" ")).join("L")}h0`;
+	const runs = findRuns(steps, field, axis, y);
+	const below = median
+		? path(`line median series-${at}`, isSmall ? "" : findRuns(steps, median, axis, y).map(trace).join(""))
+		: path(`area series-${at}`, runs.map((run) => `${trace(run)}V${y(0)}H${run[0][0]}z`).join(""));
+	return [below, path(`line line-${at} series-${at}`, runs.map(trace).join(""))];
 }

@@ -11,63 +11,63 @@ const minuteMs = 60000;
 const glanceSpans = new Map([[minuteMs, "1 min"], [5 * minuteMs, "5 min"], [60 * minuteMs, "1 h"], [1440 * minuteMs, "24 h"]]);
 
 const charts = {
-    rate: { title: "Requests per second", unit: units.rate, lines: [{ name: "Writes", field: "rate" }, { name: "Reads", field: "readRate" }] },
-    latency: {
-        title: "Request latency", unit: units.time, nothing: "No requests in this period",
-        lines: [{ name: "Writes p99", field: "latency_p99_ms", median: "latency_p50_ms" }, { name: "Reads p99", field: "read_latency_p99_ms", median: "read_latency_p50_ms" }],
-    },
-    keys: { title: "Keys", unit: units.count, lines: [{ name: "Stored", field: "keys" }] },
-    state: { title: "Size of the data", unit: units.bytes, lines: [{ name: "Used", field: "state_bytes" }] },
-    waiting: { title: "Pending commands", unit: units.count, lines: [{ name: "Busiest node", field: "waiting" }] },
-    disk: { title: "Disk writes", unit: units.time, lines: [{ name: "Slowest node, p99", field: "disk_write_p99_ms", median: "disk_write_p50_ms" }] },
-    size: { title: "Size on disk", unit: units.bytes, lines: [{ name: "Largest store", field: "storage_bytes" }, { name: "Snapshot", field: "snapshot_bytes" }] },
+	rate: { title: "Requests per second", unit: units.rate, lines: [{ name: "Writes", field: "rate" }, { name: "Reads", field: "readRate" }] },
+	latency: {
+		title: "Request latency", unit: units.time, nothing: "No requests in this period",
+		lines: [{ name: "Writes p99", field: "latency_p99_ms", median: "latency_p50_ms" }, { name: "Reads p99", field: "read_latency_p99_ms", median: "read_latency_p50_ms" }],
+	},
+	keys: { title: "Keys", unit: units.count, lines: [{ name: "Stored", field: "keys" }] },
+	state: { title: "Size of the data", unit: units.bytes, lines: [{ name: "Used", field: "state_bytes" }] },
+	waiting: { title: "Pending commands", unit: units.count, lines: [{ name: "Busiest node", field: "waiting" }] },
+	disk: { title: "Disk writes", unit: units.time, lines: [{ name: "Slowest node, p99", field: "disk_write_p99_ms", median: "disk_write_p50_ms" }] },
+	size: { title: "Size on disk", unit: units.bytes, lines: [{ name: "Largest store", field: "storage_bytes" }, { name: "Snapshot", field: "snapshot_bytes" }] },
 };
 
 export class ChartPanel {
-    constructor() {
-        this.series = new Series();
-        this.glance = this.addGroup("glance-charts", "glance", ["rate", "latency", "keys", "state", "size"]);
-        this.history = this.addGroup("charts", "chart", Object.keys(charts));
-        this.chosenSpan = 0; // Of the overview; 0 until the user chooses one.
-        this.buttons = new Map([...glanceSpans].map(([span, words]) => [span, makeButton(words, () => this.choose(span))]));
-        element("glance-span").append(...this.buttons.values());
-        document.addEventListener("moment", () => this.draw());
-    }
+	constructor() {
+		this.series = new Series();
+		this.glance = this.addGroup("glance-charts", "glance", ["rate", "latency", "keys", "state", "size"]);
+		this.history = this.addGroup("charts", "chart", Object.keys(charts));
+		this.chosenSpan = 0; // Of the overview; 0 until the user chooses one.
+		this.buttons = new Map([...glanceSpans].map(([span, words]) => [span, makeButton(words, () => this.choose(span))]));
+		element("glance-span").append(...this.buttons.values());
+		document.addEventListener("moment", () => this.draw());
+	}
 
-    addGroup(id, prefix, names) {
-        const group = { box: element(id), span: 0, steps: null, charts: new Map(names.map((name) => [name, new Chart(`${prefix}-${name}`, charts[name], prefix === "glance")])) };
-        group.box.append(...[...group.charts.values()].map((chart) => chart.figure));
-        new ResizeObserver(() => requestAnimationFrame(() => this.draw())).observe(group.box);
-        return group;
-    }
+	addGroup(id, prefix, names) {
+		const group = { box: element(id), span: 0, steps: null, charts: new Map(names.map((name) => [name, new Chart(`${prefix}-${name}`, charts[name], prefix === "glance")])) };
+		group.box.append(...[...group.charts.values()].map((chart) => chart.figure));
+		new ResizeObserver(() => requestAnimationFrame(() => this.draw())).observe(group.box);
+		return group;
+	}
 
-    choose(span) {
-        this.chosenSpan = span;
-        if (this.cluster) this.update(this.cluster, this.history.span);
-    }
+	choose(span) {
+		this.chosenSpan = span;
+		if (this.cluster) this.update(this.cluster, this.history.span);
+	}
 
-    // historySpan: the range of the timeline.
-    update(cluster, historySpan) {
-        const statuses = cluster.nodes.flatMap((node) => node.status ?? []);
-        const isYoung = statuses.every((status) => status.uptime_seconds * 1000 < minuteMs);
-        this.cluster = cluster;
-        Object.assign(this.glance, { span: this.chosenSpan || (isYoung ? minuteMs : 5 * minuteMs), steps: null });
-        Object.assign(this.history, { span: historySpan, steps: null });
-        for (const [span, button] of this.buttons) setAttribute(button, "aria-pressed", String(span === this.glance.span));
-        // The leader enforces its own quota.
-        this.quota = (findLeader(cluster.nodes)?.status ?? statuses[0])?.state?.max_bytes ?? 0;
-        // Not every state machine reports its keys and its size. The size on disk takes their place on the overview.
-        const has = { keys: statuses.some((status) => typeof status.sample?.keys === "number"), state: statuses.some((status) => status.state) };
-        for (const group of [this.glance, this.history]) for (const name of Object.keys(has)) group.charts.get(name).figure.hidden = !has[name];
-        this.glance.charts.get("size").figure.hidden = has.keys && has.state;
-        say("charts-step", `Steps of ${roundDuration(stepLengthMs(historySpan) / 1000)}: rates are averages, other values maxima`);
-        this.draw();
-    }
+	// historySpan: the range of the timeline.
+	update(cluster, historySpan) {
+		const statuses = cluster.nodes.flatMap((node) => node.status ?? []);
+		const isYoung = statuses.every((status) => status.uptime_seconds * 1000 < minuteMs);
+		this.cluster = cluster;
+		Object.assign(this.glance, { span: this.chosenSpan || (isYoung ? minuteMs : 5 * minuteMs), steps: null });
+		Object.assign(this.history, { span: historySpan, steps: null });
+		for (const [span, button] of this.buttons) setAttribute(button, "aria-pressed", String(span === this.glance.span));
+		// The leader enforces its own quota.
+		this.quota = (findLeader(cluster.nodes)?.status ?? statuses[0])?.state?.max_bytes ?? 0;
+		// Not every state machine reports its keys and its size. The size on disk takes their place on the overview.
+		const has = { keys: statuses.some((status) => typeof status.sample?.keys === "number"), state: statuses.some((status) => status.state) };
+		for (const group of [this.glance, this.history]) for (const name of Object.keys(has)) group.charts.get(name).figure.hidden = !has[name];
+		this.glance.charts.get("size").figure.hidden = has.keys && has.state;
+		say("charts-step", `Steps of ${roundDuration(stepLengthMs(historySpan) / 1000)}: rates are averages, other values maxima`);
+		this.draw();
+	}
 
-    draw() {
-        for (const group of [this.glance, this.history].filter(({ span, box }) => span > 0 && box.checkVisibility())) {
-            group.steps ??= this.series.steps(group.span);
-            for (const [name, chart] of group.charts) if (!chart.figure.hidden) chart.update(group.steps, group.span, name === "state" ? this.quota : 0);
-        }
-    }
+	draw() {
+		for (const group of [this.glance, this.history].filter(({ span, box }) => span > 0 && box.checkVisibility())) {
+			group.steps ??= this.series.steps(group.span);
+			for (const [name, chart] of group.charts) if (!chart.figure.hidden) chart.update(group.steps, group.span, name === "state" ? this.quota : 0);
+		}
+	}
 }

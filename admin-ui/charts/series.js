@@ -12,8 +12,8 @@ const clockJumpMs = 5000;
 // The spans of GET /v1/events. Versions before 0.2.0 have only the first.
 const levels = [["samples", sampleMs], ["hour", 12 * sampleMs], ["day", 288 * sampleMs]];
 const fields = [
-    "commit_index", "reads", "waiting", "keys", "state_bytes", "storage_bytes", "snapshot_bytes", "latency_p50_ms", "latency_p99_ms",
-    "read_latency_p50_ms", "read_latency_p99_ms", "disk_write_p50_ms", "disk_write_p99_ms",
+	"commit_index", "reads", "waiting", "keys", "state_bytes", "storage_bytes", "snapshot_bytes", "latency_p50_ms", "latency_p99_ms",
+	"read_latency_p50_ms", "read_latency_p99_ms", "disk_write_p50_ms", "disk_write_p99_ms",
 ];
 
 // Returns the largest number, or null if there is none.
@@ -26,129 +26,128 @@ export const stepLengthMs = (span) => findLevel(span)[1];
 
 // Versions before 0.3.0 have no sample in their status.
 function readSample(status) {
-    const { latency_ms: latency, waiting } = status.proposals ?? {};
-    return status.sample ?? {
-        age_ms: 0, waiting, commit_index: status.commit_index, state_bytes: status.state?.bytes, storage_bytes: status.storage_bytes,
-        snapshot_bytes: status.snapshot?.size_bytes ?? 0, latency_p50_ms: latency?.p50, latency_p99_ms: latency?.p99,
-        disk_write_p50_ms: status.disk_write_ms?.p50, disk_write_p99_ms: status.disk_write_ms?.p99,
-    };
+	const { latency_ms: latency, waiting } = status.proposals ?? {};
+	return status.sample ?? {
+		age_ms: 0, waiting, commit_index: status.commit_index, state_bytes: status.state?.bytes, storage_bytes: status.storage_bytes,
+		snapshot_bytes: status.snapshot?.size_bytes ?? 0, latency_p50_ms: latency?.p50, latency_p99_ms: latency?.p99,
+		disk_write_p50_ms: status.disk_write_ms?.p50, disk_write_p99_ms: status.disk_write_ms?.p99,
+	};
 }
 
 function readTold(told, now) {
-    return told?.age_ms.map((age, at) => ({ atMs: now - age, ...Object.fromEntries(fields.map((name) => [name, told[name]?.[at]])) }));
+	return told?.age_ms.map((age, at) => ({ atMs: now - age, ...Object.fromEntries(fields.map((name) => [name, told[name]?.[at]])) }));
 }
 
 const fold = (rows) => (rows.length === 1 ? rows[0] : { atMs: rows.at(-1).atMs, ...Object.fromEntries(fields.map((name) => [name, most(rows.map((row) => row[name]))])) });
 
 const newest = (rows) => rows.reduce((found, row) => (row.commit_index > found.commit_index ? row : found));
 
-// From those who told before as well: a node that comes back, or catches up, knows at once of much that was committed meanwhile.
-// Without a majority of `size` nodes, only if they are the same.
+// Counts only nodes that have both rows, because a node that catches up jumps over many commits. Returns null if they are
+// no majority of `size` nodes and the set has changed.
 function commitRate(rows, before, size) {
-    const both = [...rows.keys()].filter((id) => before.rows.has(id));
-    const same = both.length === rows.size && both.length === before.rows.size;
-    if (both.length === 0 || !(same || 2 * both.length > size)) return null;
-    const [from, to] = [before.rows, rows].map((all) => newest(both.map((id) => all.get(id))));
-    if (from.commit_index === 0) return null; // The cluster is forming, or replaying its log.
-    if (to.atMs === from.atMs) return before.rate;
-    return (1000 * Math.max(0, to.commit_index - from.commit_index)) / Math.max(sampleMs / 2, to.atMs - from.atMs);
+	const both = [...rows.keys()].filter((id) => before.rows.has(id));
+	const same = both.length === rows.size && both.length === before.rows.size;
+	if (both.length === 0 || !(same || 2 * both.length > size)) return null;
+	const [from, to] = [before.rows, rows].map((all) => newest(both.map((id) => all.get(id))));
+	if (from.commit_index === 0) return null; // The cluster is forming, or replaying its log.
+	if (to.atMs === from.atMs) return before.rate;
+	return (1000 * Math.max(0, to.commit_index - from.commit_index)) / Math.max(sampleMs / 2, to.atMs - from.atMs);
 }
 
 // Returns the reads per second of one node up to `row`, or null if that is unknown. The counter restarts with the node.
 function updateReadRate(list, row) {
-    if (row?.atMs !== list.row?.atMs) {
-        const count = typeof row?.reads === "number" && typeof list.row?.reads === "number" ? row.reads - list.row.reads : -1;
-        list.readRate = count < 0 ? null : (1000 * count) / (row.atMs - list.row.atMs);
-    }
-    list.row = row;
-    return list.readRate ?? null;
+	if (row?.atMs !== list.row?.atMs) {
+		const count = typeof row?.reads === "number" && typeof list.row?.reads === "number" ? row.reads - list.row.reads : -1;
+		list.readRate = count < 0 ? null : (1000 * count) / (row.atMs - list.row.atMs);
+	}
+	list.row = row;
+	return list.readRate ?? null;
 }
 
-// told: a map from id to {samples, hour, day}, lists of rows, oldest first; seen: to rows that came later. Answers the steps of
-// that span until now: {atMs, rate, readRate, waiting, ...}, null where nothing is known. atMs is the end of the step.
+// Returns the steps of `span` until now: {atMs, rate, readRate, ...fields}, with null for unknown values.
 // Only reads are summed over the nodes: a forwarded command is pending on two of them, and each has the whole state.
-export function makeSteps(told, seen, size, now, span) {
-    const [name, stepMs] = findLevel(span);
-    const begin = Math.ceil((now - span) / stepMs) * stepMs;
-    const lists = [...new Set([...told.keys(), ...seen.keys()])].map((id) => {
-        const past = told.get(id)?.[name] ?? told.get(id)?.samples ?? [];
-        const rows = [...past, ...(seen.get(id) ?? []).filter(({ atMs }) => !(atMs <= past.at(-1)?.atMs + sameSampleMs))];
-        return { id, rows, at: rows.filter(({ atMs }) => atMs <= begin - stepMs).length };
-    });
-    const steps = [];
-    let before = { rows: new Map(), rate: null };
-    for (let end = begin; end < now + stepMs; end += stepMs) {
-        const found = new Map();
-        for (const list of lists) {
-            const from = list.at;
-            while (list.rows[list.at]?.atMs <= end) list.at += 1;
-            const last = list.rows[list.at - 1];
-            if (list.at > from) found.set(list.id, fold(list.rows.slice(from, list.at)));
-            else if (end - last?.atMs < 2 * stepMs) found.set(list.id, last);
-        }
-        const all = [...found.values()];
-        const rows = new Map([...found].filter(([, row]) => typeof row.commit_index === "number"));
-        before = { rows, rate: commitRate(rows, before, size) };
-        const readRates = lists.map((list) => updateReadRate(list, found.get(list.id))).filter((value) => value !== null);
-        const readRate = readRates.length > 0 ? sum(readRates) : null;
-        const values = fields.map((field) => [field, most(all.map((row) => row[field]))]);
-        steps.push({ atMs: Math.min(end, now), rate: before.rate, readRate, ...Object.fromEntries(values) });
-    }
-    return steps;
+export function makeSteps(recorded, received, size, now, span) {
+	const [name, stepMs] = findLevel(span);
+	const begin = Math.ceil((now - span) / stepMs) * stepMs;
+	const lists = [...new Set([...recorded.keys(), ...received.keys()])].map((id) => {
+		const past = recorded.get(id)?.[name] ?? recorded.get(id)?.samples ?? [];
+		const rows = [...past, ...(received.get(id) ?? []).filter(({ atMs }) => !(atMs <= past.at(-1)?.atMs + sameSampleMs))];
+		return { id, rows, at: rows.filter(({ atMs }) => atMs <= begin - stepMs).length };
+	});
+	const steps = [];
+	let before = { rows: new Map(), rate: null };
+	for (let end = begin; end < now + stepMs; end += stepMs) {
+		const found = new Map();
+		for (const list of lists) {
+			const from = list.at;
+			while (list.rows[list.at]?.atMs <= end) list.at += 1;
+			const last = list.rows[list.at - 1];
+			if (list.at > from) found.set(list.id, fold(list.rows.slice(from, list.at)));
+			else if (end - last?.atMs < 2 * stepMs) found.set(list.id, last);
+		}
+		const all = [...found.values()];
+		const rows = new Map([...found].filter(([, row]) => typeof row.commit_index === "number"));
+		before = { rows, rate: commitRate(rows, before, size) };
+		const readRates = lists.map((list) => updateReadRate(list, found.get(list.id))).filter((value) => value !== null);
+		const readRate = readRates.length > 0 ? sum(readRates) : null;
+		const values = fields.map((field) => [field, most(all.map((row) => row[field]))]);
+		steps.push({ atMs: Math.min(end, now), rate: before.rate, readRate, ...Object.fromEntries(values) });
+	}
+	return steps;
 }
 
 // Merges three steps into one, for a chart that has fewer pixels than steps. A step stays in its group as time passes.
 export function coarsen(steps, span) {
-    const groups = new Map();
-    for (const step of steps) {
-        const key = Math.ceil(step.atMs / (3 * stepLengthMs(span)) - 0.01);
-        groups.set(key, [...(groups.get(key) ?? []), step]);
-    }
-    const average = (group, field) => {
-        const values = group.map((step) => step[field]).filter((value) => value !== null);
-        return values.length > 0 ? sum(values) / values.length : null;
-    };
-    return [...groups.values()].map((group) => ({ ...fold(group), rate: average(group, "rate"), readRate: average(group, "readRate") }));
+	const groups = new Map();
+	for (const step of steps) {
+		const key = Math.ceil(step.atMs / (3 * stepLengthMs(span)) - 0.01);
+		groups.set(key, [...(groups.get(key) ?? []), step]);
+	}
+	const average = (group, field) => {
+		const values = group.map((step) => step[field]).filter((value) => value !== null);
+		return values.length > 0 ? sum(values) / values.length : null;
+	};
+	return [...groups.values()].map((group) => ({ ...fold(group), rate: average(group, "rate"), readRate: average(group, "readRate") }));
 }
 
 export class Series {
-    constructor() {
-        this.forget();
-    }
+	constructor() {
+		this.forget();
+	}
 
-    forget() {
-        this.recorded = new Map(); // id -> the spans of GET /v1/events
-        this.received = new Map(); // id -> rows from its statuses, oldest first
-        this.offsets = new Map(); // id -> the page's clock minus the node's
-        this.size = 0;
-    }
+	forget() {
+		this.recorded = new Map(); // id -> the spans of GET /v1/events
+		this.received = new Map(); // id -> rows from its statuses, oldest first
+		this.offsets = new Map(); // id -> the page's clock minus the node's
+		this.size = 0;
+	}
 
-    takePast({ id, late_ms: lateMs, told }) {
-        const now = performance.now() - lateMs;
-        this.recorded.set(id, Object.fromEntries(levels.map(([name]) => [name, readTold(told[name], now)])));
-    }
+	takePast({ id, late_ms: lateMs, told }) {
+		const now = performance.now() - lateMs;
+		this.recorded.set(id, Object.fromEntries(levels.map(([name]) => [name, readTold(told[name], now)])));
+	}
 
-    take(nodes, now = performance.now()) {
-        this.size = nodes.length;
-        for (const map of [this.recorded, this.received, this.offsets]) for (const id of map.keys()) if (!nodes.some((node) => node.id === id)) map.delete(id);
-        for (const { id, status } of nodes.filter((node) => node.status)) {
-            const sample = readSample(status);
-            const rows = this.received.get(id) ?? [];
-            const atMs = this.placeStatus(id, status.clock, now) - sample.age_ms;
-            if (atMs - rows.at(-1)?.atMs < (status.sample && status.clock ? sameSampleMs : sampleMs)) continue;
-            this.received.set(id, [...rows.slice(1 - stepsKept), { ...sample, atMs, commit_index: canVote({ status }) ? sample.commit_index : null }]);
-        }
-    }
+	take(nodes, now = performance.now()) {
+		this.size = nodes.length;
+		for (const map of [this.recorded, this.received, this.offsets]) for (const id of map.keys()) if (!nodes.some((node) => node.id === id)) map.delete(id);
+		for (const { id, status } of nodes.filter((node) => node.status)) {
+			const sample = readSample(status);
+			const rows = this.received.get(id) ?? [];
+			const atMs = this.placeStatus(id, status.clock, now) - sample.age_ms;
+			if (atMs - rows.at(-1)?.atMs < (status.sample && status.clock ? sameSampleMs : sampleMs)) continue;
+			this.received.set(id, [...rows.slice(1 - stepsKept), { ...sample, atMs, commit_index: canVote({ status }) ? sample.commit_index : null }]);
+		}
+	}
 
-    // Returns when a status was written, on the page's clock. Its arrival varies too much for a rate, so the fastest one sets the offset.
-    placeStatus(id, clock, now) {
-        if (!clock) return now;
-        const [offset, known] = [now - clock.elapsed_us / 1000, this.offsets.get(id)];
-        this.offsets.set(id, offset >= known && offset < known + clockJumpMs ? known : offset);
-        return clock.elapsed_us / 1000 + this.offsets.get(id);
-    }
+	// Returns when a status was written, on the page's clock. Its arrival varies too much for a rate, so the fastest one sets the offset.
+	placeStatus(id, clock, now) {
+		if (!clock) return now;
+		const [offset, known] = [now - clock.elapsed_us / 1000, this.offsets.get(id)];
+		this.offsets.set(id, offset >= known && offset < known + clockJumpMs ? known : offset);
+		return clock.elapsed_us / 1000 + this.offsets.get(id);
+	}
 
-    steps(span) {
-        return makeSteps(this.recorded, this.received, this.size, performance.now(), span);
-    }
+	steps(span) {
+		return makeSteps(this.recorded, this.received, this.size, performance.now(), span);
+	}
 }

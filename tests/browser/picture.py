@@ -20,7 +20,6 @@ sys.dont_write_bytecode = True
 from cluster import Cluster  # noqa: E402
 from webdriver import PATIENCE, Browser, wait_for  # noqa: E402
 
-LOAD_SECONDS = 62  # Fills the shortest range of the charts.
 QUOTA = "32MiB"  # Small enough for the load to fill a visible part of it.
 
 
@@ -36,28 +35,28 @@ def send_requests(port: int, method: str, rate: float, stop: threading.Event) ->
             due += 1 / (rate * (1 + 0.3 * math.sin((due - begun) / (4 if body else 7))))
 
 
-def take_picture(url: str, path: pathlib.Path) -> None:
-    with Browser() as browser:
-        browser.set_view(1280, 800, scale=1.5)
-        browser.go(url)
-        wait_for(lambda: browser.text("#headline") == "All fine", PATIENCE, "a healthy cluster")
-        browser.click("#glance-span button")
-        wait_for(lambda: browser.run("return document.querySelector('#glance-rate .line-1').getBBox().width > 150"), PATIENCE, "the charts")
-        browser.save_screenshot(path)
+def take_picture(browser: Browser, url: str, path: pathlib.Path) -> None:
+    browser.set_view(1280, 800, scale=1.5)
+    browser.go(url)
+    wait_for(lambda: browser.text("#headline") == "All fine", PATIENCE, "a healthy cluster")
+    browser.run("document.querySelector('#glance-span button').click()")
+    browser.save_screenshot(path)
 
 
 def main() -> None:
     parser = argparse.ArgumentParser(description="Take the README's picture of the overview.")
     parser.add_argument("raftd", help="the program")
     parser.add_argument("--output", type=pathlib.Path, default=pathlib.Path(__file__).with_name("screenshot.png"))
+    parser.add_argument("--seconds", type=int, default=60, help="of load; the default fills the charts")
     options = parser.parse_args()
     stop = threading.Event()
-    with Cluster(options.raftd, 3, "--max-state-bytes", QUOTA) as cluster, concurrent.futures.ThreadPoolExecutor(6) as pool:
+    with (Browser() as browser, Cluster(options.raftd, 3, "--max-state-bytes", QUOTA) as cluster,
+          concurrent.futures.ThreadPoolExecutor(6) as pool):
         clients = [pool.submit(send_requests, port, method, rate, stop)
                    for port in cluster.ports.values() for method, rate in (("PUT", 60), ("GET", 150))]
         try:
-            time.sleep(LOAD_SECONDS)
-            take_picture(cluster.url(1), options.output)
+            time.sleep(options.seconds)
+            take_picture(browser, cluster.url(1), options.output)
         finally:
             stop.set()
         for client in clients:
