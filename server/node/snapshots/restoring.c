@@ -228,7 +228,7 @@ static bool start_from_snapshot(struct node *node, const struct storage_state *s
 enum {
     REPLAY_MS_MAX = 2000,     /* The time for any log, in addition to that for its bytes. */
     REPLAY_BYTES_PER_US = 64, /* The lowest rate at which a large log is applied to its end. */
-    REPLAY_LOOK_ENTRIES = 256 /* Between two looks at the clock. */
+    REPLAY_LOOK_ENTRIES = 256 /* Entries between two checks of the clock. */
 };
 
 struct log_reading {

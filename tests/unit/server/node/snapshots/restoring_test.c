@@ -230,7 +230,7 @@ START_TEST(a_start_that_takes_long_leaves_the_rest_for_later) {
 }
 END_TEST
 
-/* The second look at the clock comes after two seconds, and the third after three. */
+/* The second check of the clock comes after two seconds, and the third after three. */
 START_TEST(a_start_has_more_time_for_more_bytes) {
     struct cluster *cluster = cluster_create(1, 1);
     cluster_form(cluster);
