@@ -24,7 +24,7 @@ function warnOfRemoval({ isVoter, others, running }) {
     const away = others.filter((id) => !running.includes(id));
     if (spare < 0) return `${nameNodes(away)} ${away.length === 1 ? "does" : "do"} not respond, so the remaining voters would have no majority. The cluster will reject this.`;
     if (others.length === 1) return `Only node ${others[0]} will vote. If it fails, the cluster stops; if its disk is lost, the data may be lost too.`;
-    return spare === 0 ? `The cluster will then need all ${running.length} running voters. If one more fails, writes stop.` : "";
+    return spare === 0 ? "The cluster will then need every running voter. If one more fails, writes stop." : "";
 }
 
 function describeRemoval({ id, leader, isVoter, isUp, isSelf, others, running }) {
@@ -32,8 +32,8 @@ function describeRemoval({ id, leader, isVoter, isUp, isSelf, others, running })
     return [
         isVoter ? `${plural(others.length, "voter remains", "voters remain")}, and a majority is ${needed(others)}.` : "It does not vote, so the majority stays the same.",
         isVoter && spare > 0 && `The cluster then survives the loss of ${plural(spare, "node")}.`,
-        id === leader && "It transfers its leadership first.",
-        isUp && "It stops serving its clients, and keeps its data directory.",
+        id === leader && "The node transfers its leadership first.",
+        isUp && `${id === leader ? "Then it" : "The node"} stops serving its clients, and keeps its data directory.`,
         isSelf && "This page comes from that node: continue on another one afterwards.",
     ].filter(Boolean).join(" ");
 }

@@ -43,7 +43,7 @@ function arrow(from, to, radius, kind) {
 }
 
 function placeNodes(nodes, { wide, high }) {
-    const angle = (at) => (2 * Math.PI * at) / nodes.length - Math.PI / 2;
+    const angle = (at) => (2 * Math.PI * at) / nodes.length - (nodes.length === 2 ? Math.PI : Math.PI / 2);
     const placed = nodes.map((node, at) => ({ ...node, x: wide * Math.cos(angle(at)), y: high * Math.sin(angle(at)) }));
     if (nodes.length === 1) placed[0].y = 0;
     const heights = placed.map((node) => node.y);
