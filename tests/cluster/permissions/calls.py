@@ -61,7 +61,7 @@ ROUTES = {
     "POST /v1/members": [Use("admin", "members", lambda f, node: {"id": f.follower.number, "url": f.url(f.follower), "role": "learner"})],
     "PUT /v1/members": [Use("admin", "members", lambda f, node: f.members([1, 2, 3], []))],
     "POST /v1/members/{id}/promote": [Use("admin", "members", lambda f, node: {"{id}": 3})],
-    "POST /v1/members/{id}/snapshot": [Use("admin", "snapshot", lambda f, node: {"{id}": f.follower.number})],
+    "POST /v1/members/{id}/snapshot": [Use("admin", "snapshot", lambda f, node: {"{id}": node.number})],
     "DELETE /v1/members/{id}": [Use("admin", "members", lambda f, node: {"{id}": 3})],
 
     "POST /raft/v1/propose": [Use("peer", "state", forwarded_command, at="leader")],
