@@ -49,7 +49,7 @@ function formatTime(time) {
 
 const formatGap = (ms) => (ms < 1000 || ms >= 10000 ? wholeMilliseconds(ms) : `${(ms / 1000).toFixed(2)} s`);
 
-export function failoverWords({ before, leader, time, without_leader_ms: lostMs }) {
+function failoverWords({ before, leader, time, without_leader_ms: lostMs }) {
     if (time === undefined) return `Node ${leader} took over from node ${before}.`;
     return `Node ${before} fell silent at ${formatTime(time)}. Node ${leader} led ${before === leader ? "again " : ""}${formatGap(lostMs)} later.`;
 }
@@ -133,7 +133,7 @@ export class FailoverPanel {
         if (isFirst) this.scrollIfWanted();
     }
 
-    // The frame is needed because the tab is switched by another listener of the same event.
+    // Waits for a frame, because another listener switches the tab.
     scrollIfWanted() {
         if (location.hash === "#/failover") requestAnimationFrame(() => element("failover").scrollIntoView({ block: "nearest" }));
     }

@@ -20,178 +20,178 @@ const mostRows = 200;
 const longestCell = 1000;
 
 const kinds = {
-    propose: { verb: "Propose", noun: "Command", words: "A command is committed by a majority, then applied on every node." },
-    query: { verb: "Query", noun: "Query", words: "A query reads the applied state, and writes nothing to the log." },
+	propose: { verb: "Propose", noun: "Command", words: "A command is committed by a majority, then applied on every node." },
+	query: { verb: "Query", noun: "Query", words: "A query reads the applied state, and writes nothing to the log." },
 };
 
 const mayPropose = () => may("write") && (principal().prefixes?.some(({ access }) => access === "write") ?? true);
 
 export class Console {
-    constructor() {
-        this.form = element("console-form");
-        this.text = element("console-text");
-        this.past = element("console-past");
-        this.view = new AnswerView(element("console"), giveUpMs, element("console-exchange"));
-        this.motion = new SlowMotion();
-        this.examples = findExamples(null);
-        this.history = []; // {kind, text} of what was sent, newest first.
-        this.wanted = "propose"; // A token that may not write gets "query" regardless.
-        this.offered = ""; // The example in the text area. Any other text is the user's, and is never replaced.
-        this.attempt = { key: makeKey() }; // Also the `body` that was sent with that key, and `doneMs` once it succeeded.
-        this.listen();
-        this.update();
-    }
+	constructor() {
+		this.form = element("console-form");
+		this.text = element("console-text");
+		this.past = element("console-past");
+		this.view = new AnswerView(element("console"), giveUpMs, element("console-exchange"));
+		this.motion = new SlowMotion();
+		this.examples = findExamples(null);
+		this.history = []; // {kind, text} of what was sent, newest first.
+		this.wanted = "propose"; // A token that may not write gets "query" regardless.
+		this.offered = ""; // The example in the text area. Any other text is the user's, and is never replaced.
+		this.attempt = { key: makeKey() }; // Also the `body` that was sent with that key, and `doneMs` once it succeeded.
+		this.listen();
+		this.update();
+	}
 
-    listen() {
-        this.form.addEventListener("submit", (event) => {
-            event.preventDefault();
-            this.send(this.kind, this.text.value, element("slowly").checked);
-        });
-        this.text.addEventListener("keydown", (event) => {
-            if (event.key !== "Enter" || !(event.ctrlKey || event.metaKey)) return;
-            event.preventDefault();
-            if (!event.repeat) this.form.requestSubmit();
-        });
-        this.form.addEventListener("input", () => this.preview());
-        this.past.addEventListener("change", () => {
-            const { kind, text } = this.history[this.past.value];
-            [this.text.value, this.past.value] = [text, ""];
-            this.choose(kind);
-        });
-        for (const kind of Object.keys(kinds)) element(kind).addEventListener("click", () => this.choose(kind));
-        element("motion-start").addEventListener("click", () => this.start());
-        document.addEventListener("principal", () => this.update());
-        addEventListener("hashchange", redirectOldAddress);
-        redirectOldAddress();
-    }
+	listen() {
+		this.form.addEventListener("submit", (event) => {
+			event.preventDefault();
+			this.send(this.kind, this.text.value, element("slowly").checked);
+		});
+		this.text.addEventListener("keydown", (event) => {
+			if (event.key !== "Enter" || !(event.ctrlKey || event.metaKey)) return;
+			event.preventDefault();
+			if (!event.repeat) this.form.requestSubmit();
+		});
+		this.form.addEventListener("input", () => this.preview());
+		this.past.addEventListener("change", () => {
+			const { kind, text } = this.history[this.past.value];
+			[this.text.value, this.past.value] = [text, ""];
+			this.choose(kind);
+		});
+		for (const kind of Object.keys(kinds)) element(kind).addEventListener("click", () => this.choose(kind));
+		element("motion-start").addEventListener("click", () => this.start());
+		document.addEventListener("principal", () => this.update());
+		addEventListener("hashchange", redirectOldAddress);
+		redirectOldAddress();
+	}
 
-    get kind() {
-        return principal() && !mayPropose() ? "query" : this.wanted;
-    }
+	get kind() {
+		return principal() && !mayPropose() ? "query" : this.wanted;
+	}
 
-    choose(kind) {
-        if (Object.hasOwn(kinds, kind)) this.wanted = kind;
-        this.update();
-    }
+	choose(kind) {
+		if (Object.hasOwn(kinds, kind)) this.wanted = kind;
+		this.update();
+	}
 
-    useMachine(machine) {
-        if (machine === this.machine) return;
-        this.machine = machine;
-        this.update();
-    }
+	useMachine(machine) {
+		if (machine === this.machine) return;
+		this.machine = machine;
+		this.update();
+	}
 
-    update() {
-        const { kind } = this;
-        const prefixes = principal()?.prefixes;
-        const own = prefixes?.find(({ access }) => access === "write") ?? prefixes?.[0];
-        this.examples = findExamples(this.machine, own?.prefix);
-        const examples = Object.entries(this.examples[kind]);
-        for (const one of Object.keys(kinds)) setAttribute(element(one), "aria-pressed", String(one === kind));
-        say("console-words", kinds[kind].words);
-        say("console-label", `${kinds[kind].noun}: ${this.examples.language}`);
-        say("console-send", kinds[kind].verb);
-        setPlain(element("motion-offer"), this.examples.first?.words ?? "Write a command for your state machine below.");
-        element("console").dataset.kind = kind;
-        element("console-examples").replaceChildren(...examples.map(([name, text]) => makeButton(name, () => this.offer(text, true), "small mono")));
-        if (this.text.value === this.offered) this.offer(examples[0]?.[1] ?? "");
-        // The requests of these state machines name no keys that could be checked against prefixes.
-        const isBarred = Boolean(prefixes) && ["register", "sqlite"].includes(this.machine?.split("-")[0]);
-        element("console-barred").hidden = !isBarred;
-        element("console-body").hidden = isBarred;
-        element("motion-invitation").hidden = isBarred || !mayPropose();
-        element("console-kinds").hidden = isBarred || !mayPropose();
-        element("motion-barred").hidden = !principal() || (mayPropose() && !isBarred);
-        this.preview();
-    }
+	update() {
+		const { kind } = this;
+		const prefixes = principal()?.prefixes;
+		const own = prefixes?.find(({ access }) => access === "write") ?? prefixes?.[0];
+		this.examples = findExamples(this.machine, own?.prefix);
+		const examples = Object.entries(this.examples[kind]);
+		for (const one of Object.keys(kinds)) setAttribute(element(one), "aria-pressed", String(one === kind));
+		say("console-words", kinds[kind].words);
+		say("console-label", `${kinds[kind].noun}: ${this.examples.language}`);
+		say("console-send", kinds[kind].verb);
+		setPlain(element("motion-offer"), this.examples.first?.words ?? "Write a command for your state machine below.");
+		element("console").dataset.kind = kind;
+		element("console-examples").replaceChildren(...examples.map(([name, text]) => makeButton(name, () => this.offer(text, true), "small mono")));
+		if (this.text.value === this.offered) this.offer(examples[0]?.[1] ?? "");
+		// The requests of these state machines name no keys that could be checked against prefixes.
+		const isBarred = Boolean(prefixes) && ["register", "sqlite"].includes(this.machine?.split("-")[0]);
+		element("console-barred").hidden = !isBarred;
+		element("console-body").hidden = isBarred;
+		element("motion-invitation").hidden = isBarred || !mayPropose();
+		element("console-kinds").hidden = isBarred || !mayPropose();
+		element("motion-barred").hidden = !principal() || (mayPropose() && !isBarred);
+		this.preview();
+	}
 
-    offer(text, takesFocus = false) {
-        this.text.value = this.offered = text;
-        if (takesFocus) this.text.focus();
-        this.preview();
-    }
+	offer(text, takesFocus = false) {
+		this.text.value = this.offered = text;
+		if (takesFocus) this.text.focus();
+		this.preview();
+	}
 
-    start() {
-        const { first } = this.examples;
-        element("slowly").checked = true;
-        this.choose("propose");
-        if (!first) return this.text.focus();
-        if (this.text.value === this.offered) this.offer(first.text);
-        this.send("propose", first.text, true);
-    }
+	start() {
+		const { first } = this.examples;
+		element("slowly").checked = true;
+		this.choose("propose");
+		if (!first) return this.text.focus();
+		if (this.text.value === this.offered) this.offer(first.text);
+		this.send("propose", first.text, true);
+	}
 
-    makeBody(text) {
-        return this.examples.isSql && !text.trimStart().startsWith("{") ? reveal(JSON.stringify({ sql: text })) : text;
-    }
+	makeBody(text) {
+		return this.examples.isSql && !text.trimStart().startsWith("{") ? reveal(JSON.stringify({ sql: text })) : text;
+	}
 
-    makeRequest(kind, body, isTraced) {
-        const level = element("consistency").value;
-        if (kind === "query") return { method: "POST", path: `v1/query${level === "linearizable" ? "" : `?consistency=${level}`}`, body };
-        return { method: "POST", path: `v1/propose${isTraced ? "?trace=true" : ""}`, headers: { "Idempotency-Key": this.attempt.key }, body };
-    }
+	makeRequest(kind, body, isTraced) {
+		const level = element("consistency").value;
+		if (kind === "query") return { method: "POST", path: `v1/query${level === "linearizable" ? "" : `?consistency=${level}`}`, body };
+		return { method: "POST", path: `v1/propose${isTraced ? "?trace=true" : ""}`, headers: { "Idempotency-Key": this.attempt.key }, body };
+	}
 
-    // Shows the request that the form would send. Once one was sent, that one stays beside its response.
-    preview() {
-        if (this.history.length === 0) this.view.showRequest(this.makeRequest(this.kind, this.makeBody(this.text.value), element("slowly").checked));
-    }
+	// Shows the request that the form would send. Once one was sent, that one stays beside its response.
+	preview() {
+		if (this.history.length === 0) this.view.showRequest(this.makeRequest(this.kind, this.makeBody(this.text.value), element("slowly").checked));
+	}
 
-    // A key belongs to one command, and stays until that has succeeded: a retry after a timeout is applied once.
-    useKeyFor(body) {
-        const isUsed = (this.attempt.body ?? body) !== body || performance.now() - this.attempt.doneMs > doubleClickMs;
-        if (isUsed) this.attempt = { key: makeKey() };
-        this.attempt.body = body;
-    }
+	// A key belongs to one command, and stays until that has succeeded: a retry after a timeout is applied once.
+	useKeyFor(body) {
+		const isUsed = (this.attempt.body ?? body) !== body || performance.now() - this.attempt.doneMs > doubleClickMs;
+		if (isUsed) this.attempt = { key: makeKey() };
+		this.attempt.body = body;
+	}
 
-    remember(kind, text) {
-        this.history = [{ kind, text }, ...this.history.filter((one) => one.kind !== kind || one.text !== text)].slice(0, historyKept);
-        const options = this.history.map((one, at) => make("option", { value: String(at) }, `${kinds[one.kind].verb}: ${one.text.slice(0, historyLabel)}`));
-        this.past.replaceChildren(this.past.firstChild, ...options);
-        this.past.hidden = false;
-    }
+	remember(kind, text) {
+		this.history = [{ kind, text }, ...this.history.filter((one) => one.kind !== kind || one.text !== text)].slice(0, historyKept);
+		const options = this.history.map((one, at) => make("option", { value: String(at) }, `${kinds[one.kind].verb}: ${one.text.slice(0, historyLabel)}`));
+		this.past.replaceChildren(this.past.firstChild, ...options);
+		this.past.hidden = false;
+	}
 
-    async send(kind, text, isTraced) {
-        if (this.view.busy) return;
-        const body = this.makeBody(text);
-        const isCommand = kind === "propose";
-        if (isCommand) this.useKeyFor(body);
-        const request = this.makeRequest(kind, body, isTraced);
-        this.remember(kind, text);
-        this.view.showRequest(request, isCommand ? "Its idempotency key keeps it from being applied twice." : "");
-        say("console-request", "Request, as it was sent");
-        // The previous response would be mistaken for this one's.
-        const slow = setTimeout(() => this.view.show("idle", "in progress", "", ""), slowMs);
-        element("console-rows").hidden = true;
-        let result = "";
-        const read = async (response) => (result = await response.text());
-        const response = await this.view.send(request, isCommand, read, () => clearTimeout(slow));
-        if (!response?.ok) return;
-        if (isCommand) this.attempt.doneMs ??= performance.now();
-        if (this.examples.isSql) showRows(members(result).result);
-        if (isCommand && isTraced) this.motion.follow(Number(response.headers.get("Raft-Index")));
-    }
+	async send(kind, text, isTraced) {
+		if (this.view.busy) return;
+		const body = this.makeBody(text);
+		const isCommand = kind === "propose";
+		if (isCommand) this.useKeyFor(body);
+		const request = this.makeRequest(kind, body, isTraced);
+		this.remember(kind, text);
+		this.view.showRequest(request, isCommand ? "Its idempotency key keeps it from being applied twice." : "");
+		say("console-request", "Request, as it was sent");
+		// The previous response would be mistaken for this one's.
+		const slow = setTimeout(() => this.view.show("idle", "in progress", "", ""), slowMs);
+		element("console-rows").hidden = true;
+		let result = "";
+		const read = async (response) => (result = await response.text());
+		const response = await this.view.send(request, isCommand, read, () => clearTimeout(slow));
+		if (!response?.ok) return;
+		if (isCommand) this.attempt.doneMs ??= performance.now();
+		if (this.examples.isSql) showRows(members(result).result);
+		if (isCommand && isTraced) this.motion.follow(Number(response.headers.get("Raft-Index")));
+	}
 }
 
 // Earlier versions had a panel with each of these anchors.
 function redirectOldAddress() {
-    const rest = { "#propose": "/propose", "#query": "/query", "#motion": "", "#slowly": "" }[location.hash];
-    if (rest !== undefined) location.replace(`#/console${rest}`);
+	const rest = { "#propose": "/propose", "#query": "/query", "#motion": "", "#slowly": "" }[location.hash];
+	if (rest !== undefined) location.replace(`#/console${rest}`);
 }
 
 // Shows an SQL result as a table, if it has columns. Numbers keep all their digits.
 function showRows(result = "") {
-    const { columns = "[]", rows } = result.startsWith("{") ? members(result) : {};
-    const names = JSON.parse(columns);
-    if (names.length === 0) return;
-    const found = items(rows, mostRows + 1);
-    const shorten = (text) => (text.length > longestCell ? `${text.slice(0, longestCell)}…` : text);
-    const makeCell = (json) => (json.startsWith('"') ? make("td", {}, shorten(reveal(JSON.parse(json)))) : make("td", { class: "mono" }, shorten(json)));
-    element("console-rows").hidden = false;
-    element("console-rows").replaceChildren(make("table", { class: "plain" },
-        make("caption", { class: "hint" }, found.length > mostRows ? `The first ${number(mostRows)} rows` : plural(found.length, "row")),
-        make("thead", {}, make("tr", {}, ...names.map((name) => make("th", { scope: "col" }, reveal(name))))),
-        make("tbody", {}, ...found.slice(0, mostRows).map((row) => make("tr", {}, ...items(row).map(makeCell))))));
+	const { columns = "[]", rows } = result.startsWith("{") ? members(result) : {};
+	const names = JSON.parse(columns);
+	if (names.length === 0) return;
+	const found = items(rows, mostRows + 1);
+	const shorten = (text) => (text.length > longestCell ? `${text.slice(0, longestCell)}…` : text);
+	const makeCell = (json) => (json.startsWith('"') ? make("td", {}, shorten(reveal(JSON.parse(json)))) : make("td", { class: "mono" }, shorten(json)));
+	element("console-rows").hidden = false;
+	element("console-rows").replaceChildren(make("table", { class: "plain" },
+		make("caption", { class: "hint" }, found.length > mostRows ? `The first ${number(mostRows)} rows` : plural(found.length, "row")),
+		make("thead", {}, make("tr", {}, ...names.map((name) => make("th", { scope: "col" }, reveal(name))))),
+		make("tbody", {}, ...found.slice(0, mostRows).map((row) => make("tr", {}, ...items(row).map(makeCell))))));
 }
 
 // Returns 128 random bits. crypto.randomUUID would need HTTPS.
 function makeKey() {
-    return [...crypto.getRandomValues(new Uint8Array(16))].map((byte) => byte.toString(16).padStart(2, "0")).join("");
+	return [...crypto.getRandomValues(new Uint8Array(16))].map((byte) => byte.toString(16).padStart(2, "0")).join("");
 }
