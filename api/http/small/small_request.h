@@ -7,10 +7,10 @@
 #include <stddef.h>
 
 enum {
-    SMALL_POOL_BYTES = 6 * 1024,
+    SMALL_POOL_BYTES = 4 * 1024,
     SMALL_REQUEST_BYTES = SMALL_POOL_BYTES / 2, /* Header and body. libmicrohttpd reads this much at once. */
-    SMALL_HEADER_BYTES = 1024,
-    SMALL_HEADER_LINES = 24
+    SMALL_HEADER_BYTES = 768,
+    SMALL_HEADER_LINES = 16
 };
 
 /* Returns true if the bytes are exactly one complete read or write of the state, within the limits above. Does not validate
