@@ -1,5 +1,5 @@
 /* Receives the request messages of a call, and passes them to its method. A large write first waits for the throttle: its
- * stream's window stays closed meanwhile, so the other streams of the connection continue. */
+ * stream's window stays closed while it waits, so the other streams of the connection continue. */
 #include "api/grpc/internal.h"
 
 #include <stdio.h>

@@ -53,16 +53,26 @@ static void call_handler(struct request *request) {
     }
 }
 
+/* Counts the wait toward the request's timeout, of which a quarter remains. The wait of an incomplete request is part of
+ * its upload, unless the client has set a timeout or the node has an outage. */
+static void shorten_timeout(struct request *request) {
+    uint32_t *timeout_ms = &request->parameters.wait.timeout_ms;
+    if (request->throttled.complete || request->parameters.has_timeout || node_outage(request->api->node) != NULL) {
+        *timeout_ms -= (uint32_t)smaller_of(request->throttled.waited_ms, *timeout_ms / 4 * 3);
+    }
+}
+
 static void on_decided(struct throttle_entry *entry) {
     struct request *request = entry->context;
     bool rejected = entry->state == THROTTLE_REJECTED;
+    if (!rejected) {
+        shorten_timeout(request);
+    }
     if (!entry->complete && (!rejected || request->connection->transport == NULL)) {
         http_resume(request); /* libmicrohttpd can reject the request only when it has read more. */
     } else if (rejected) {
         reject_overloaded(request);
     } else {
-        uint32_t *timeout_ms = &request->parameters.wait.timeout_ms;
-        *timeout_ms -= (uint32_t)smaller_of(request->api->now_ms - entry->since_ms, *timeout_ms / 4 * 3);
         request->stage = REQUEST_WORKING;
         request->cancel = NULL;
         call_handler(request);

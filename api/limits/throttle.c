@@ -172,6 +172,7 @@ static void run_lane(struct throttle *throttle, struct throttle_lane *lane, uint
     }
     while (can_admit_first(throttle, lane)) {
         entry = lane->waiting.first;
+        entry->waited_ms = now_ms - entry->since_ms;
         throttle_leave(throttle, entry);
         admit_entry(throttle, entry, now_ms);
         entry->on_decided(entry);

@@ -2,7 +2,7 @@
  *
  * Each lane lets a share of --max-queued-bytes be in progress, and admits the other requests in order as responses go out.
  * A medium request is received completely, and then waits. A large one waits after its first bytes, and the transport reads
- * no more of it meanwhile. Small requests never wait.
+ * no more of it until it is admitted. Small requests never wait.
  *
  *     NONE -> [WAITING] -> ARRIVING -> [SLOW] -> [WAITING] -> RUNNING        or, from WAITING: REJECTED
  *
@@ -46,9 +46,10 @@ struct throttle_entry {
     struct throttle_lane *lane;
     struct throttle_entry *previous;
     struct throttle_entry *next;
-    size_t size;       /* Size of the whole request. */
-    size_t received;   /* Bytes that had arrived at `since_ms`. */
-    uint64_t since_ms; /* Start of the wait, or of the current step of the arrival. */
+    size_t size;        /* Size of the whole request. */
+    size_t received;    /* Bytes that had arrived at `since_ms`. */
+    uint64_t since_ms;  /* Start of the wait, or of the current step of the arrival. */
+    uint64_t waited_ms; /* Duration of the last wait that ended with admission. */
 };
 
 struct throttle_queue {

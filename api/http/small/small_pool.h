@@ -2,7 +2,7 @@
  *
  * libmicrohttpd clears a connection's whole pool after each request. With many connections and pools that hold the longest
  * header, that takes a fifth of the node's time. But a pool cannot grow, and any request may have a long header. So this
- * daemon reads only when it is told to: it runs in select mode, and this module first peeks at each request. Unless the
+ * daemon reads only on demand: it runs in select mode, and this module first peeks at each request. Unless the
  * request is small, the connection moves to the ordinary daemon for good, with the request still in its socket.
  *
  * A client that pipelines may send more between the peek and the read. Its connection can move only once the daemon holds

@@ -269,10 +269,12 @@ START_TEST(a_write_waits_while_the_queue_is_full_and_the_wait_counts_toward_its_
 END_TEST
 
 START_TEST(a_node_with_an_outage_passes_writes_on_for_their_proper_error) {
-    begin_write(fill_lane(HTTP1));
+    begin_write(fill_lane(TRANSPORTS + HTTP1));
     await_counts(AT_ONCE, 1);
+    test.harness->now_ms += 1000;
     fake_node_begin_outage(test.harness->node, NODE_OUTAGE_NO_LEADER, test.harness->now_ms);
     await_counts(AT_ONCE + 1, 0);
+    ck_assert_uint_eq(fake_node_last(test.harness->node)->timeout_ms, NODE_TIMEOUT_DEFAULT_MS - 1000);
     stop_server();
 }
 END_TEST

@@ -11,6 +11,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/ioctl.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -143,6 +144,20 @@ START_TEST(another_request_moves_its_connection) {
 }
 END_TEST
 
+/* Sends bytes without a turn of the server, and waits until they are in the socket of the connection in `slot`. */
+static void deliver_bytes(int client, size_t slot, const char *bytes, size_t size) {
+    int descriptor = http_connections(harness->api->http)->slots[slot]->descriptor;
+    int on = 1;
+    int before;
+    ck_assert_int_eq(setsockopt(client, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on), 0);
+    ck_assert_int_eq(ioctl(descriptor, FIONREAD, &before), 0);
+    ck_assert_int_eq(send(client, bytes, size, 0), (ssize_t)size);
+    for (int unread = before; unread < before + (int)size;) {
+        (void)ioctl(descriptor, FIONREAD, &unread);
+    }
+}
+
+/* Bytes for the second connection. */
 struct intrusion {
     int client;
     const char *text;
@@ -153,17 +168,18 @@ static void on_node_called(void *context, enum fake_call_kind kind) {
     const struct intrusion *intrusion = context;
     (void)kind;
     harness->node->called = NULL;
-    ck_assert_int_eq(send(intrusion->client, intrusion->text, intrusion->size, 0), (ssize_t)intrusion->size);
+    deliver_bytes(intrusion->client, 1, intrusion->text, intrusion->size);
 }
 
-/* Sends a request, and more bytes between the server's peek and its read: while it handles an older connection. */
+/* Sends a request, and more bytes between the server's peek and its read: while it handles the first connection. */
 static void send_after_peek(int older, struct intrusion intrusion) {
-    int on = 1;
-    setsockopt(intrusion.client, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
+    while (!http_is_idle(harness->api->http)) {
+        harness_turn(harness);
+    }
     harness->node->called = on_node_called;
     harness->node->called_context = &intrusion;
-    ck_assert_int_gt(send(intrusion.client, REQUEST, strlen(REQUEST), 0), 0);
-    ck_assert_int_gt(send(older, REQUEST, strlen(REQUEST), 0), 0);
+    deliver_bytes(older, 0, REQUEST, strlen(REQUEST));
+    deliver_bytes(intrusion.client, 1, REQUEST, strlen(REQUEST));
     check_success(older);
     check_success(intrusion.client);
 }
