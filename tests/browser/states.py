@@ -141,7 +141,8 @@ class DesignedStates(PageCase):
         self.open_page(place="#/")
         wait_for(lambda: len(self.findings()) == 3, PATIENCE, "what is wrong")
         clipped = ("return [...document.querySelectorAll('#banner, #doctor, #doctor *')]"
-                   ".filter((one) => !one.checkVisibility() || one.scrollHeight > one.clientHeight + 1 && one.clientHeight > 0).map((one) => one.outerHTML)")
+                   ".filter((one) => !one.checkVisibility() || one.scrollHeight > one.clientHeight + 1 && one.clientHeight > 0)"
+                   ".map((one) => one.outerHTML)")
         for width in (1280, 768, 390):
             self.change_view(width, 900, False)
             self.assertEqual([], self.browser.run(clipped), width)
