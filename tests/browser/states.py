@@ -300,7 +300,7 @@ class DesignedStates(PageCase):
 
     def test_each_panel_begins_with_its_title_at_every_width(self):
         self.open_page()
-        late = ("return [...document.querySelectorAll('.panel')].filter((panel) => panel.checkVisibility())"
+        late = ("return [...document.querySelectorAll('section.panel')].filter((panel) => panel.checkVisibility())"
                 ".map((panel) => [panel.querySelector('h2'), panel])"
                 ".filter(([title, panel]) => title.getBoundingClientRect().top > panel.getBoundingClientRect().top + 24)"
                 ".map(([title]) => title.textContent)")
