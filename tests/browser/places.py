@@ -55,10 +55,10 @@ class Places(PageCase):
                 self.assertTrue(self.browser.run(IS_IN_VIEWPORT, element_id))
                 self.assertIn(text, self.browser.text(f"#{element_id}"))
 
+    @mock.patch("stand_in.make_findings", lambda picture: {**picture, "findings": [make_finding("hint", 1)]})
     def test_a_healthy_verdict_is_one_line_and_opens_its_hints_on_demand(self):
-        with mock.patch("stand_in.make_findings", lambda picture: {**picture, "findings": [make_finding("hint", 1)]}):
-            self.open_page(place="")
-            self.wait_for_words("#hints", "1 hint")
+        self.open_page(place="")
+        self.wait_for_words("#hints", "1 hint")
         for width in (1280, 820):
             self.change_view(width, 900, False)
             self.assertLess(self.browser.run("return document.getElementById('banner').offsetHeight"), 56, width)
