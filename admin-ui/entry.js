@@ -1,9 +1,11 @@
 // The entry that was chosen in the log view, and what kinds of entries stand in the part that is seen: read by /v1/log.
 
+import { hasSecret } from "./data/kubernetes.js";
 import { element, say } from "./dom.js";
 import { number, shorten } from "./format.js";
 import { holdersWords } from "./lanes.js";
 import { termAt } from "./logs.js";
+import { makeButton } from "./parts.js";
 import { may } from "./principal.js";
 import { items, layOut, members } from "./raw.js";
 import { authorization } from "./token.js";
@@ -81,8 +83,13 @@ export class EntryBox {
         }
         say("entry-facts", facts);
         this.refresh(cluster);
-        say("entry-text", shorten(text, longestShown, `GET /v1/log?from=${index}&limit=1`));
-        element("entry-text").hidden = text === "";
+        const content = element("entry-text");
+        const uncover = () => say("entry-text", shorten(text, longestShown, `GET /v1/log?from=${index}&limit=1`));
+        const button = makeButton("Show value", uncover, "small");
+        button.addEventListener("click", () => content.focus());
+        if (text && hasSecret(JSON.parse(text))) content.replaceChildren("The value of a Secret is hidden. ", button);
+        else uncover();
+        content.hidden = text === "";
     }
 }
 

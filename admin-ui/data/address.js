@@ -1,20 +1,17 @@
-// The Data tab's part of the URL: #/data/PATH, where PATH is a key, a folder or a table. A search adds ?search=TEXT, and &in=FOLDER
-// if it has found the key from a folder further up.
+// The Data tab's part of the URL: #/data/PATH, where PATH is a key, a folder or a table. A search adds ?search=TEXT.
 
 import { keyAddress, readAddress } from "../places.js";
 
-// Returns {path, search, folder}, which are empty on other tabs.
+// Returns {path, search}, which are empty on other tabs.
 export function readDataAddress() {
 	const [, hash, query] = /^(.*?)(?:\?(search=[^?]*))?$/s.exec(location.hash);
 	const found = readAddress(hash);
-	const parameters = new URLSearchParams(query);
-	return { path: found?.place === "data" ? found.rest : "", search: parameters.get("search") ?? "", folder: parameters.get("in") };
+	return { path: found?.place === "data" ? found.rest : "", search: new URLSearchParams(query).get("search") ?? "" };
 }
 
-export function makeDataAddress(path, search = "", folder = null) {
+export function makeDataAddress(path, search = "") {
 	const address = path === null ? null : keyAddress(path);
-	const parameters = new URLSearchParams({ search, ...(folder !== null && { in: folder }) });
-	return address && search ? `${address}?${String(parameters).replaceAll("%2F", "/")}` : address;
+	return address && search ? `${address}?${new URLSearchParams({ search })}` : address;
 }
 
 // Changes the URL without a new entry in the browser's history. The view of all tabs keeps its own.

@@ -19,11 +19,11 @@ function fail(message, status) {
 }
 
 // Returns {headers, bytes, text}. Throws an Error with a sentence for the user, and with the HTTP status if there is one.
-export async function send({ method = "GET", path, headers = {}, body }) {
+export async function send({ method = "GET", path, headers = {}, body }, stop = new AbortController().signal) {
 	const isWrite = "Idempotency-Key" in headers;
 	let response, bytes;
 	try {
-		response = await fetch(path, { method, body, headers: { ...headers, ...authorization() }, cache: "no-store", signal: AbortSignal.timeout(timeoutMs) });
+		response = await fetch(path, { method, body, headers: { ...headers, ...authorization() }, cache: "no-store", signal: AbortSignal.any([stop, AbortSignal.timeout(timeoutMs)]) });
 		bytes = new Uint8Array(await response.arrayBuffer());
 	} catch {
 		fail(`This node did not respond.${isWrite ? " The change may have been applied. It is safe to try again." : ""}`);
@@ -44,9 +44,11 @@ export async function runQuery(query) {
 	return takeResult((await send({ method: "POST", path: readPath("v1/query"), body: query })).text);
 }
 
+export const queryObject = async (query) => JSON.parse(await runQuery(JSON.stringify(query)));
+
 // Adds an idempotency key, so that a retry of the request is applied once. crypto.randomUUID would need HTTPS.
 export function makeWrite(method, path, headers, body) {
-	const key = Array.from(crypto.getRandomValues(new Uint32Array(4)), (part) => part.toString(16).padStart(8, "0")).join("");
+	const key = crypto.getRandomValues(new Uint32Array(4)).join("-");
 	return { method, path, headers: { ...headers, "Idempotency-Key": key }, body };
 }
 
@@ -58,8 +60,8 @@ export async function runWrite(request) {
 		const { text } = await send(request);
 		if (request.method !== "POST") return JSON.parse(text);
 		const result = JSON.parse(takeResult(text));
-		// etcd omits "succeeded" if it is false, and the lease's "ID" if putexpiring has failed.
-		const hasFailed = /^\{"(txn|putexpiring)"/.test(request.body) && "header" in result && !result.ID;
+		// etcd omits "succeeded" if it is false.
+		const hasFailed = request.body.startsWith('{"txn"') && "header" in result;
 		return (result.swapped ?? result.done ?? result.succeeded ?? !hasFailed) ? result : null;
 	} catch (error) {
 		if (error.status === 412) return null;

@@ -1,6 +1,6 @@
 // Compares texts by line, and keeps line ends through an edit.
 
-const editsMax = 1500; // Beyond this, the part between the first and the last change counts as replaced.
+const searchLines = 1000; // If no equal lines are this near, the rest counts as replaced.
 
 export const splitLines = (text) => text.match(/[^\r\n]*(?:\r\n?|\n)|[^\r\n]+/g) ?? [];
 
@@ -13,47 +13,26 @@ export function countEqualEnds(one, other) {
 	return [head, tail];
 }
 
-// Myers' algorithm. Returns the changes, or null if there are too many.
-function findEdits(old, now) {
-	const trace = []; // trace[d][k + d] is the furthest old line on diagonal k after d edits.
-	const reach = (d, k) => trace[d]?.[k + d] ?? -1;
-	const isInsertion = (d, k) => reach(d - 1, k - 1) < reach(d - 1, k + 1);
-	for (let d = 0; d <= editsMax; d += 1) {
-		trace.push(new Int32Array(2 * d + 1));
-		for (let k = -d; k <= d; k += 2) {
-			let x = isInsertion(d, k) ? reach(d - 1, k + 1) : reach(d - 1, k - 1) + 1;
-			while (x < old.length && old[x] === now[x - k]) x += 1;
-			trace[d][k + d] = x;
-			if (x < old.length || x - k < now.length) continue;
-			const edits = [];
-			for (; d > 0; d -= 1) {
-				const added = Number(isInsertion(d, k));
-				k += added ? 1 : -1;
-				edits.push({ from: reach(d - 1, k), to: reach(d - 1, k) - k, removed: 1 - added, added });
-			}
-			return edits.reverse();
-		}
-	}
-	return null;
+// Returns how many lines to remove and to add in order to reach the nearest equal ones.
+function findMatch(old, now, from, to) {
+	for (let distance = 1; distance <= searchLines; distance += 1)
+		for (let removed = 0; removed <= distance && from + removed < old.length; removed += 1)
+			if (old[from + removed] === now[to + distance - removed]) return [removed, distance - removed];
+	return [old.length - from, now.length - to];
 }
 
 // Returns [{from, removed, to, added}]: at index `from` of the old lines and `to` of the new ones, lines are removed and added.
-export function findChanges(old, now) {
-	const [head, tail] = countEqualEnds(old, now);
-	const [left, right] = [old, now].map((lines) => lines.slice(head, lines.length - tail));
+export function findChanges(...texts) {
+	const [, tail] = countEqualEnds(...texts);
+	const [old, now] = texts.map((lines) => lines.slice(0, lines.length - tail));
 	const changes = [];
-	for (const { from, to, removed, added } of findEdits(left, right) ?? [{ from: 0, to: 0, removed: left.length, added: right.length }]) {
-		const last = changes.at(-1);
-		if (last && last.from + last.removed === from + head) Object.assign(last, { removed: last.removed + removed, added: last.added + added });
-		else changes.push({ from: from + head, to: to + head, removed, added });
+	for (let from = 0, to = 0; from < old.length || to < now.length; ) {
+		const isEqual = old[from] === now[to];
+		const [removed, added] = isEqual ? [1, 1] : findMatch(old, now, from, to);
+		if (!isEqual) changes.push({ from, removed, to, added });
+		[from, to] = [from + removed, to + added];
 	}
 	return changes;
-}
-
-// Returns "CRLF", "CR", "mixed", or "" for LF.
-export function nameLineEnds(text) {
-	const kinds = [/\r\n/, /\r(?!\n)/, /(?<!\r)\n/].map((kind) => kind.test(text));
-	return kinds.filter(Boolean).length > 1 ? "mixed" : kinds[0] ? "CRLF" : kinds[1] ? "CR" : "";
 }
 
 // A textarea turns all line ends into LF. Returns the edited text with those of the original. A changed line gets the end of the

@@ -5,12 +5,11 @@ import { bytes } from "../format.js";
 import { markSent } from "../leave.js";
 import { makeButton } from "../parts.js";
 import { reveal } from "../raw.js";
-import { nameLineEnds } from "./diff.js";
 import { KeyHistory } from "./history.js";
 import { isDocument } from "./json.js";
 import { describeObject, isSecret } from "./kubernetes.js";
 import { leaseHex, refreshLease, timeLeft } from "./leases.js";
-import { keepExpiry, reviewChange } from "./review.js";
+import { reviewChange } from "./review.js";
 import { makeNote, showBinary } from "./show.js";
 import { TextField } from "./text.js";
 import { isBinary, toBytes } from "./value.js";
@@ -35,7 +34,7 @@ export class KeyEditor {
 			"as-json": () => this.field.setJson(true),
 			discard: () => this.reload(),
 			uncover: () => this.uncover(),
-			remove: () => this.remove(),
+			remove: () => this.write("Delete"),
 		};
 		for (const [name, act] of Object.entries(actions)) this.part(name).addEventListener("click", act);
 		this.form.addEventListener("input", () => this.updateForm());
@@ -43,11 +42,10 @@ export class KeyEditor {
 			event.preventDefault();
 			this.save();
 		});
-		this.form.addEventListener("keydown", (event) => event.key === "Enter" && (event.ctrlKey || event.metaKey) && this.form.requestSubmit());
 	}
 
 	get isEdited() {
-		return this.isEditable && (this.field.isChanged || (this.seen !== undefined && this.fields.expiry.value !== this.expiry));
+		return this.isEditable && (this.field.isChanged || this.fields.seconds.value !== "");
 	}
 
 	get mayWrite() {
@@ -55,7 +53,7 @@ export class KeyEditor {
 	}
 
 	close() {
-		if (this.isEdited) this.drafts.set(this.id, { seen: this.seen, key: this.fields.key.value, ...this.field.save() });
+		if (this.isEdited) this.drafts.set(this.id, { seen: this.seen, key: this.fields.key.value, text: this.fields.text.value, isJson: this.field.isJson });
 		this.id = this.seen = this.reading = this.latest = undefined;
 		this.isEditable = this.isRevealed = this.isHistory = false;
 		this.node.ariaBusy = null;
@@ -79,15 +77,15 @@ export class KeyEditor {
 		else await this.reload();
 	}
 
-	// Reads the key. If isQuiet, keeps an edit that began during the read.
+	// Reads the key, and returns true if it is shown. If isQuiet, keeps an edit that began during the read.
 	async reload(isQuiet = false) {
 		const reading = (this.reading = {});
 		this.node.ariaBusy = "true";
 		try {
-			if (this.id !== undefined && this.store.allows("read", this.id)) reading.seen = await this.store.read(this.id);
-			else if (this.id !== undefined) reading.error = "The token may not read this key.";
+			if (this.id !== undefined && !this.store.allows("read", this.id)) throw new Error("The token may not read this key.");
+			if (this.id !== undefined) reading.seen = await this.store.read(this.id);
 		} catch (error) {
-			reading.error = `The key could not be read. ${error.message}`;
+			reading.error = error.message;
 		}
 		if (this.reading !== reading) return;
 		this.node.ariaBusy = null;
@@ -99,10 +97,10 @@ export class KeyEditor {
 		return true;
 	}
 
-	setNotice(tone, words, action, act) {
+	setNotice(tone, words, action) {
 		const notice = this.part("notice");
-		if (notice.firstChild?.firstChild.data === words && words) return;
-		notice.replaceChildren(...(words ? [makeNote(tone, words, ...(action ? [makeButton(action, act, "small")] : []))] : []));
+		if (notice.firstChild?.firstChild?.data === words && words) return;
+		notice.replaceChildren(words ? makeNote(tone, words, action ? makeButton(action, () => this.reload(), "small") : "") : "");
 	}
 
 	uncover() {
@@ -114,50 +112,52 @@ export class KeyEditor {
 	show(seen, draft) {
 		const { id, fields } = this;
 		const value = seen?.value ?? emptyValue;
-		const object = seen && describeObject(id, value);
 		const hasSecret = seen !== undefined && isSecret(id, value);
 		this.isRevealed ||= hasSecret && draft !== undefined;
 		const isCovered = hasSecret && !this.isRevealed;
 		const isText = !isCovered && !isBinary(value) && (seen !== undefined || this.mayWrite);
 		this.seen = seen;
 		this.isEditable = isText && this.mayWrite;
-		this.expiry = seen?.lease || seen?.endsMs ? "keep" : "never";
-		fields.expiry.options[0].hidden = fields.expiry.options[0].disabled = this.expiry !== "keep";
-		fields.expiry.value = this.expiry;
+		fields.seconds.value = "";
+		fields.seconds.placeholder = seen?.endsMs ? "as before" : "never";
 		fields.key.disabled = id !== undefined;
 		fields.text.readOnly = !this.isEditable;
 		const visible = {
 			content: true, tabs: this.store.isEtcd && id !== undefined, "key-field": id === undefined, cover: isCovered,
-			value: isText, modes: this.isEditable, "expiry-fields": this.isEditable, save: this.isEditable, remove: seen && this.mayWrite,
+			value: isText, modes: this.isEditable, expiry: this.isEditable && !this.store.isEtcd, save: this.isEditable, remove: seen && this.mayWrite,
 		};
 		for (const [name, isVisible] of Object.entries(visible)) this.part(name).hidden = !isVisible;
 		this.part("view").replaceChildren(...(isCovered || !isBinary(value) ? [] : showBinary(value)));
-		this.showFacts(object);
+		this.showFacts();
 		this.field.load(isText ? value : emptyValue, isText && (this.store.isEtcd ? isDocument(value.text) : value.isJson), draft);
 		this.showTab(this.isHistory);
 		if (!draft) markSent(this.form, true);
 	}
 
-	showFacts(object) {
+	showFacts() {
 		const { seen } = this;
+		const object = seen && describeObject(this.id, seen.value);
 		this.timeLeft = make("span");
 		const facts = seen && [
-			...[["Kind", "kind"], ["Namespace", "namespace"], ["Name", "name"], ["Encrypted with", "encryption"]].map(([label, name]) => [label, reveal(object?.[name] ?? "")]),
+			...["Kind", "Namespace", "Name"].map((label) => [label, reveal(object?.[label.toLowerCase()] ?? "")]),
 			["Size", bytes(toBytes(seen.value).length)],
 			[this.store.isEtcd ? "Revision" : "Changed at index", this.view.describeVersion(seen)],
-			["Line ends", !isBinary(seen.value) && nameLineEnds(seen.value.text)],
 			["Access", !this.mayWrite && "read only"],
 			["Lease", seen.lease && make("code", {}, leaseHex(seen.lease))],
 			["Time left", (seen.lease || seen.endsMs) && this.timeLeft],
 		];
 		const pairs = (facts ?? []).filter(([, content]) => content).map(([name, content]) => make("div", {}, make("dt", {}, name), make("dd", {}, content)));
 		this.part("pairs").replaceChildren(...pairs);
-		setTimeout(() => this.tick());
+		this.showTimeLeft();
 	}
 
-	async tick() {
+	tick() {
 		if (this.latest) this.follow(this.latest.entry);
-		if (this.seen?.lease) await refreshLease(this.seen.lease);
+		this.showTimeLeft();
+	}
+
+	async showTimeLeft() {
+		await refreshLease(this.seen?.lease);
 		if (this.seen) setPlain(this.timeLeft, timeLeft(this.seen) || "–");
 	}
 
@@ -175,10 +175,8 @@ export class KeyEditor {
 		this.part("as-text").ariaPressed = String(!field.isJson);
 		this.part("as-json").ariaPressed = String(field.isJson);
 		this.part("discard").hidden = !this.isEdited;
-		this.part("seconds").hidden = fields.seconds.disabled = fields.expiry.value !== "after";
 		setPlain(this.part("save"), this.seen ? "Save" : "Create");
-		const isAllowed = this.id !== undefined || this.store.allows("write", this.store.toId(fields.key.value));
-		fields.key.setCustomValidity(isAllowed ? "" : `The token may write only below ${this.store.prefixes("write")?.map((id) => this.store.label(id)).join(", ")}`);
+		fields.key.setCustomValidity(this.store.allows("write", this.store.toId(fields.key.value)) ? "" : "The token may not write this key.");
 	}
 
 	// Takes the key's current entry. Loads a newer value, unless the user is working with the old one.
@@ -195,7 +193,7 @@ export class KeyEditor {
 		const words = entry ? "Another client has changed this key." : "This key has been deleted, or has expired.";
 		const isInUse = this.isEdited || this.isHistory || this.fields.text === document.activeElement;
 		if (entry && !isInUse) this.reload(true);
-		else this.setNotice("warn", words, this.isEdited ? "Discard my edit" : "Reload", () => this.reload());
+		else this.setNotice("warn", words, this.isEdited ? "Discard my edit" : "Reload");
 	}
 
 	save() {
@@ -205,33 +203,24 @@ export class KeyEditor {
 		if (this.seen && !this.isEdited) return this.setNotice("idle", "Nothing has changed.");
 		const isJson = field.isJson && !store.isEtcd;
 		const text = isJson ? field.text.trim() : field.text.toWellFormed();
-		const expiry = { never: {}, after: { ttlMs: 1000 * fields.seconds.value } }[fields.expiry.value];
-		// A lease that another client has just attached stays, unless the user has changed the expiry.
-		this.write(this.seen ? "Save" : "Create", { text, isJson }, this.seen && fields.expiry.value === this.expiry ? undefined : expiry);
+		this.write(this.seen ? "Save" : "Create", { text, isJson }, fields.seconds.value === "" ? undefined : { ttlMs: 1000 * fields.seconds.value });
 	}
 
-	// Returns the result of reviewChange, once the editor shows the new state.
+	// Deletes the key if `value` is undefined.
 	async write(verb, value, expiry) {
 		const opened = this.id;
 		const id = opened ?? this.store.toId(this.fields.key.value);
 		this.isWriting = true;
 		const done = await reviewChange(this.store, { verb, id, value, seen: this.seen, expiry, isRevealed: this.isRevealed });
 		this.isWriting = false;
-		if (!done || this.id !== opened) return null;
+		if (!done || this.id !== opened) return;
 		this.id = id;
 		this.latest = undefined;
 		this.isHistory = this.isEditable = false;
 		this.field.area.readOnly = true;
 		setPlain(this.node.querySelector("h3"), this.store.label(id));
 		this.view.onWritten(id);
-		if (!(await this.reload())) return null;
-		if (value) this.setNotice("fine", `${verb}d.`);
+		if (await this.reload()) this.setNotice("fine", `${verb}d.`);
 		if (!document.activeElement.checkVisibility() || document.activeElement === document.body) this.node.focus({ preventScroll: true });
-		return done;
-	}
-
-	async remove() {
-		const { seen } = (await this.write("Delete")) ?? {};
-		if (seen) this.setNotice("fine", "Deleted.", "Undo", () => this.write("Restore", seen.value, keepExpiry(seen)));
 	}
 }

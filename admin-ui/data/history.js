@@ -3,12 +3,11 @@
 import { make } from "../dom.js";
 import { number } from "../format.js";
 import { makeButton } from "../parts.js";
-import { runQuery } from "./client.js";
+import { queryObject } from "./client.js";
 import { isSecret } from "./kubernetes.js";
 import { makeCover, showDifference, summarize } from "./show.js";
 
-const pageRows = 10;
-const pageQueries = 40;
+const pageQueries = 20;
 const windowRevisions = 1000;
 
 // Searches a window of revisions that ends at `last`. Returns {first, deleted}: its first revision, and the last one that deleted the
@@ -16,8 +15,7 @@ const windowRevisions = 1000;
 async function findDeletion(id, last) {
 	const found = { first: Math.max(1, last - windowRevisions + 1) };
 	for (let from = found.first; from <= last; ) {
-		const query = { watch: { create_request: { key: btoa(id), filters: ["NOPUT"] }, from } };
-		const { changes = [], next, compact_revision: compacted } = JSON.parse(await runQuery(JSON.stringify(query)));
+		const { changes = [], next, compact_revision: compacted } = await queryObject({ watch: { create_request: { key: btoa(id), filters: ["NOPUT"] }, from } });
 		found.deleted = changes.map(({ revision }) => Number(revision)).findLast((revision) => revision <= last) ?? found.deleted;
 		if (compacted) found.first = Math.min(Number(compacted), last);
 		if (!(Number(compacted ?? next) > from)) break;
@@ -44,9 +42,8 @@ export class KeyHistory {
 		this.words.textContent = "Loading …";
 		let words = "";
 		try {
-			this.revision ??= Number(JSON.parse(await runQuery(this.store.entryQuery(this.id))).header.revision);
-			const rows = this.list.children.length + pageRows;
-			for (let left = pageQueries; left > 0 && this.revision > 1 && this.list.children.length < rows; left -= 1) await this.loadOne();
+			this.revision ??= Number((await queryObject({ range: { key: btoa(this.id) } })).header.revision);
+			for (let left = pageQueries; left > 0 && this.revision > 1; left -= 1) await this.loadOne();
 			words = this.revision > 1 ? `These are all changes after revision ${number(this.revision)}.` : "There are no earlier values.";
 		} catch (error) {
 			const isCompacted = error.message.includes("compacted");
@@ -62,18 +59,18 @@ export class KeyHistory {
 		const entry = await this.store.readAtomically(this.id, this.revision);
 		const { first, deleted } = entry ? {} : await findDeletion(this.id, this.revision);
 		if (entry) this.list.append(this.makeRow(entry));
-		if (deleted) this.list.append(make("li", { class: "hint gone" }, `Deleted in revision ${number(deleted)}`));
+		if (deleted) this.list.append(make("li", { class: "hint" }, `Deleted in revision ${number(deleted)}`));
 		this.revision = (entry?.version ?? deleted ?? first) - 1;
 	}
 
 	makeRow(entry) {
 		const { id, seen } = this;
-		const row = make("details", {}, make("summary", {}, make("b", {}, `Revision ${number(entry.version)}`), " ", ...summarize(entry)));
-		const makeDifference = () => [seen ? showDifference("From then to now", entry.value, seen.value) : showDifference("Value", undefined, entry.value)];
+		const row = make("details", {}, make("summary", {}, `Revision ${number(entry.version)}: `, ...summarize(entry)));
+		const makeDifference = () => [showDifference("From then to now", entry.value, seen?.value)];
 		const fill = () => {
 			const isHidden = !this.isRevealed && [entry, seen].some((one) => one && isSecret(id, one.value));
-			const restore = this.restore ? [make("p", {}, makeButton("Restore this value", () => this.restore(entry), "small"))] : [];
-			row.append(make("div", { class: "stack" }, ...(isHidden ? [makeCover(makeDifference)] : makeDifference()), ...restore));
+			const restore = this.restore ? make("p", {}, makeButton("Restore this value", () => this.restore(entry), "small")) : "";
+			row.append(make("div", { class: "stack" }, ...(isHidden ? [makeCover(makeDifference)] : makeDifference()), restore));
 		};
 		row.addEventListener("toggle", fill, { once: true });
 		return make("li", {}, row);

@@ -9,19 +9,17 @@ import { send } from "./client.js";
 import { KeyEditor } from "./editor.js";
 import { KeyExport } from "./export.js";
 import { ImportDialog } from "./import.js";
-import { describeObject } from "./kubernetes.js";
 import { leaseHex, refreshLease, timeLeft } from "./leases.js";
 import { fillLink, KeyList } from "./list.js";
 import { reviewFolderDeletion } from "./review.js";
 import { makeNote, summarize } from "./show.js";
+import { longestListed } from "./store.js";
 
 const chunkKeys = 100;
 const mostSorted = 1000;
 const typingMs = 250;
 const movingMs = 120; // A key opens once the focus has rested on it for so long.
-const longestInspected = 256 * 1024; // Bytes of a value that is fetched only to show its kind in the list.
-const objectsKept = 2000;
-const objectKey = /^\/[^/]+\/[^/]+\/./; // /PREFIX/RESOURCE/NAME
+const longestObject = 16 * 1024; // Bytes of a value that is listed to show its Kubernetes kind.
 const upgradeWords = "An earlier raftd created this cluster. raftctl upgrade adds the index of each key's last change; no node can go back afterwards.";
 const manyWords = `Only up to ${number(mostSorted)} keys can be sorted: open a folder, or search.`;
 
@@ -32,13 +30,11 @@ const orders = {
 };
 
 export class KeysView {
-	// panel.follow() is called when the queries change, and panel.restart() to get their results at once.
 	constructor(store, panel) {
 		Object.assign(this, { store, panel });
 		this.node = element("data-keys").content.firstChild.cloneNode(true);
 		this.part = (name) => this.node.querySelector(`[name=${name}]`);
 		[this.search, this.separator, this.order] = ["search", "separator", "order"].map(this.part);
-		this.objects = new Map(); // Kubernetes objects with long values, by id.
 		const columns = [
 			{ name: "key", label: "Key", fill: (cell, entry) => this.fillKey(cell, entry) },
 			{ name: "value", label: "Value", fill: (cell, entry) => this.fillValue(cell, entry) },
@@ -46,9 +42,9 @@ export class KeysView {
 			...(store.isEtcd ? [{ name: "lease", label: "Lease", fill: (cell, { lease }) => setPlain(cell, lease ? leaseHex(lease) : "") }] : []),
 			{ name: "left", label: "Time left", fill: (cell, entry) => setPlain(cell, timeLeft(entry)) },
 		];
-		this.list = new KeyList(this.node.querySelector(".rows"), columns, panel.follow, (entry) => this.onMove(entry));
+		this.list = new KeyList(this.node.querySelector(".rows"), columns, () => panel.follow(), (entry) => this.onMove(entry));
 		this.editor = new KeyEditor(this.node.querySelector(".editor"), store, this);
-		this.export = new KeyExport(this.part("export"), store, () => ({ prefix: this.folder, contains: this.search.value }));
+		this.export = new KeyExport(this.part("export"), store, () => ({ prefix: this.folder, contains: this.search.value }), (tone, words) => this.setResult(tone, words));
 		if (store.isEtcd) this.order.querySelector("[value=ends]").remove();
 		this.listen();
 	}
@@ -87,13 +83,9 @@ export class KeysView {
 		const { key, target } = event;
 		if (!this.node.checkVisibility() || event.ctrlKey || event.metaKey || event.altKey || document.querySelector("dialog[open]")) return;
 		const isInList = this.list.frame.contains(target);
-		const row = target.closest("[data-key]");
-		const isOnPage = document.body.dataset.place === "data" && target.matches("body, #places a");
-		if (key === "/" && !target.matches("input, textarea, select")) {
-			this.search.focus();
-			this.search.select();
-		} else if (key === "ArrowDown" && (target === this.search || isOnPage)) this.list.moveFocus(1);
-		else if (key === "ArrowRight" && isInList && row) target.click();
+		if (key === "/" && !target.matches("input, textarea, select")) this.search.focus();
+		else if (key === "ArrowDown" && target.matches("[name=search], body, #places a") && document.body.dataset.place === "data") this.list.moveFocus(1);
+		else if (key === "ArrowRight" && isInList) target.click();
 		else if (key === "ArrowLeft" && isInList) this.node.querySelector(".trail > :nth-last-child(2)")?.click();
 		else return;
 		event.preventDefault();
@@ -111,12 +103,12 @@ export class KeysView {
 	async runDialog(done, verb) {
 		const count = await done;
 		if (count === null) return;
-		this.setResult(`${verb} ${plural(count, "key")}.`);
+		this.setResult("fine", `${verb} ${plural(count, "key")}.`);
 		this.panel.restart();
 	}
 
-	setResult(words) {
-		this.node.querySelector(".result-words").replaceChildren(...(words ? [makeNote("fine", words)] : []));
+	setResult(tone, words) {
+		this.node.querySelector(".result-words").replaceChildren(...(words ? [makeNote(tone, words)] : []));
 	}
 
 	// The next choose() starts afresh with the new permissions.
@@ -133,12 +125,13 @@ export class KeysView {
 
 	choose() {
 		const { store } = this;
-		const { path, search, folder: searched } = readDataAddress();
+		const { path, search } = readDataAddress();
 		const prefixes = store.prefixes() ?? [];
 		const id = path === "" && prefixes.length === 1 ? prefixes[0] : store.toId(path);
 		if (this.list.entries.length === 0 && !this.isChosen && id.includes(":") && !id.includes("/")) this.separator.value = ":";
 		clearTimeout(this.moving);
-		const folder = searched === null ? this.folderOf(id) : store.toId(searched);
+		const isFound = search && search === this.search.value && id !== this.folderOf(id) && id.startsWith(this.folder);
+		const folder = isFound ? this.folder : this.folderOf(id);
 		if (folder !== this.folder || search !== this.search.value) {
 			this.search.value = search;
 			this.openFolder(folder);
@@ -150,8 +143,7 @@ export class KeysView {
 
 	// Returns the address of a key in the current list, or null if it has none.
 	addressOf(id) {
-		const [path, folder] = [id, this.folder].map((one) => this.store.toText(one));
-		return id === this.folderOf(id) ? null : makeDataAddress(path, this.search.value, this.folderOf(id) === this.folder ? null : folder);
+		return id === this.folderOf(id) ? null : makeDataAddress(this.store.toText(id), this.search.value);
 	}
 
 	updateAddress() {
@@ -174,7 +166,7 @@ export class KeysView {
 		trail.at(-1)?.setAttribute("aria-current", "true");
 		for (const link of trail) link.addEventListener("click", () => link.href === location.href && this.choose());
 		this.node.querySelector(".trail").replaceChildren(...trail);
-		this.setResult("");
+		this.setResult();
 		this.show();
 	}
 
@@ -182,17 +174,15 @@ export class KeysView {
 		const { store, folder } = this;
 		const contains = this.search.value;
 		const filter = { prefix: folder, folders: contains ? "" : this.separator.value, contains, limit: this.order.value === "name" ? chunkKeys : mostSorted };
+		const longest = store.isEtcd && folder.startsWith("/") && filter.limit === chunkKeys ? longestObject : longestListed;
 		const mayCreate = store.allows("write", folder) || (store.prefixes("write") ?? []).some((prefix) => prefix.startsWith(folder));
 		this.words = "";
 		this.isListable = store.allows("read", folder);
 		this.part("new").hidden = this.part("import").hidden = !mayCreate;
 		this.node.querySelector(".filters").hidden = !this.isListable;
 		this.showCount();
-		const nextStep = mayCreate ? "Create a key, or import a file." : "The token may only read here.";
-		this.list.show(
-			(after) => store.listQuery({ ...filter, after }),
-			() => (contains ? makeEmpty("No key matches.", "The search looks in the names below this folder.") : makeEmpty("No keys.", nextStep)),
-		);
+		const nextStep = contains ? "The search looks in the names below this folder." : mayCreate ? "Create a key, or import a file." : "";
+		this.list.show((after) => store.listQuery({ ...filter, after, longest }), makeEmpty(contains ? "No key matches." : "No keys.", nextStep));
 		if (!this.isListable) this.list.take(this.list.chunks[0].query, { entries: store.prefixes().sort().map((id) => ({ id, isFolder: true })) });
 	}
 
@@ -218,13 +208,9 @@ export class KeysView {
 		this.showSelection();
 		await opened;
 		if (this.editor.id !== id) return;
-		if (isScrolled) this.scrollToEditor();
+		// On a narrow screen the editor is below the list.
+		if (isScrolled && this.editor.node.offsetTop > this.list.frame.offsetTop) this.editor.node.scrollIntoView();
 		if (!this.editor.seen) this.findFolder(id, id + this.separator.value);
-	}
-
-	// On a narrow screen the editor is below the list.
-	scrollToEditor() {
-		if (this.editor.node.getBoundingClientRect().top > this.list.frame.getBoundingClientRect().top + 100) this.editor.node.scrollIntoView();
 	}
 
 	closeEditor() {
@@ -251,26 +237,20 @@ export class KeysView {
 
 	// The URL may name a folder without the final separator.
 	async findFolder(id, prefix) {
-		const found = this.store.allows("read", prefix) && (await this.store.list({ prefix, limit: 1, longest: 1 }).catch(() => null));
-		const address = makeDataAddress(this.store.toText(prefix));
-		if (found?.entries?.length > 0 && address && this.editor.id === id && prefix !== id) location.replace(address);
+		const found = this.addressOf(id) && this.store.allows("read", prefix) && (await this.store.list({ prefix, limit: 1, longest: 1 }).catch(() => null));
+		if (found?.entries?.length > 0 && this.editor.id === id && prefix !== id) location.replace(makeDataAddress(this.store.toText(prefix)));
 	}
 
 	fillKey(cell, { id, isFolder }) {
 		const act = () => (isFolder ? this.openFolder(id) : this.edit(id, true));
 		fillLink(cell, this.store.label(id.slice(this.folder.length) || id), isFolder ? makeDataAddress(this.store.toText(id)) : this.addressOf(id), act);
-		const isChosen = id === this.editor.id && !isFolder;
-		cell.parentNode.classList.toggle("chosen", isChosen);
-		cell.firstChild.ariaCurrent = isChosen ? "true" : null;
+		cell.firstChild.ariaCurrent = cell.parentNode.classList.toggle("chosen", id === this.editor.id && !isFolder) ? "true" : null;
 	}
 
 	fillValue(cell, entry) {
 		if (entry.isFolder) return setPlain(cell, this.isListable ? plural(entry.count, "key") : this.store.allows("write", entry.id) ? "read and write" : "read only");
-		const object = entry.value ? undefined : this.objects.get(entry.id);
-		const shown = [entry.version || entry, object];
-		if (cell.shown?.every((one, at) => one === shown[at])) return;
-		cell.shown = shown;
-		cell.replaceChildren(...summarize(entry, object));
+		if (!entry.version || cell.version !== entry.version) cell.replaceChildren(...summarize(entry));
+		cell.version = entry.version;
 	}
 
 	// Keys older than an upgrade have its index as their version.
@@ -281,7 +261,7 @@ export class KeysView {
 	// Finds the upgrade's index: the lowest version, if that log entry is not a command.
 	async findUpgrade() {
 		const oldest = this.list.entries.reduce((least, { version }) => Math.min(least, version || Infinity), Infinity);
-		if (this.store.isEtcd || !may("all") || oldest === Infinity || oldest === this.oldest || !(oldest >= this.firstIndex)) return;
+		if (this.store.isEtcd || !may("all") || oldest === Infinity || oldest === this.oldest || !(oldest >= this.panel.firstIndex)) return;
 		this.oldest = oldest;
 		const response = await send({ path: `v1/log?from=${oldest}&limit=1` }).catch(() => null);
 		const [entry] = response ? JSON.parse(response.text).entries : [];
@@ -315,7 +295,6 @@ export class KeysView {
 		this.list.take(query, found);
 		this.showCount(found.count);
 		this.findUpgrade();
-		this.inspectVisible();
 		return this.words || (found.entries.some(({ isFolder, version }) => !isFolder && !version) ? upgradeWords : "");
 	}
 
@@ -329,24 +308,9 @@ export class KeysView {
 		return true;
 	}
 
-	// Fetches what a list of `etcd` lacks, for the visible rows: the time left of leases, and the kinds of long Kubernetes objects.
-	async inspectVisible() {
-		if (this.isInspecting || !this.store.isEtcd) return;
-		this.isInspecting = true;
-		if (this.objects.size > objectsKept) this.objects.clear();
-		for (const { id, value, size, lease } of this.list.visibleEntries) {
-			if (lease) await refreshLease(lease);
-			if (value || !(size <= longestInspected) || !objectKey.test(id) || this.objects.has(id)) continue;
-			const entry = await this.store.readAtomically(id).catch(() => null);
-			if (entry) this.objects.set(id, describeObject(id, entry.value));
-		}
-		this.isInspecting = false;
-		this.list.tick();
-	}
-
 	tick() {
 		this.list.tick();
-		this.inspectVisible();
+		for (const { lease } of this.list.visibleEntries) refreshLease(lease);
 		this.editor.tick();
 	}
 }

@@ -1,8 +1,6 @@
 // Recognizes the objects that kube-apiserver stores: protobuf after "k8s\0", JSON for custom resources, and encrypted values.
 
-import { decodeUtf8, toByteString } from "./value.js";
-
-const kindsOfResources = new Map([["secrets", "Secret"], ["configmaps", "ConfigMap"]]);
+import { decodeUtf8, fromBase64, toByteString } from "./value.js";
 
 // Returns the length-delimited fields of a message by number. Stops at the first error.
 function readFields(bytes = []) {
@@ -51,24 +49,32 @@ function readJson(text) {
 function readKey(key) {
 	const parts = key.split("/").slice(2);
 	if (parts[0]?.includes(".")) parts.shift();
-	return { kind: kindsOfResources.get(parts[0]) ?? parts[0] ?? "Object", namespace: parts.length > 2 ? parts.at(-2) : "", name: parts.at(-1) ?? key };
+	return { kind: parts[0] === "secrets" ? "Secret" : (parts[0] ?? "Object"), namespace: parts.length > 2 ? parts.at(-2) : "", name: parts.at(-1) ?? key };
 }
 
 const isKubernetesKey = (id) => /^\/(registry|kubernetes\.io|openshift\.io)\/[^/]+\/./s.test(id);
 
-// Returns {kind, namespace, name, encryption}, or null. If the value is undefined, the key alone decides.
+// Returns {kind, namespace, name}, or null. If the value is undefined, the key alone decides.
 export function describeObject(id, value) {
 	if (!value) return isKubernetesKey(id) ? readKey(id) : null;
-	if (value.object !== undefined) return value.object;
-	const start = value.text?.slice(0, 200) ?? toByteString(value.bytes.subarray(0, 200));
-	const [isEncrypted, provider, keyName] = /^k8s:enc:(\w+):v\d+:([ -9;-~]*):/.exec(start) ?? [];
-	if (isEncrypted) value.object = { ...readKey(id), encryption: `${provider}, key ${keyName}` };
-	else if (start.startsWith("k8s\0") && value.bytes) value.object = readProtobuf(value.bytes);
-	else value.object = /^\s*\{/.test(start) && value.text?.includes('"apiVersion"') ? readJson(value.text) : null;
-	return value.object;
+	const start = value.text ?? toByteString(value.bytes.subarray(0, 8));
+	if (start.startsWith("k8s:enc:")) return readKey(id);
+	if (start.startsWith("k8s\0") && value.bytes) return readProtobuf(value.bytes);
+	return value.text?.includes('"apiVersion"') ? readJson(value.text) : null;
 }
 
 // The key counts too, so that a damaged Secret, or one in an unknown encoding, stays hidden.
 export function isSecret(id, value) {
 	return describeObject(id, value)?.kind === "Secret" || (isKubernetesKey(id) && readKey(id).kind === "Secret");
+}
+
+// Returns true if a command of `etcd` has the value of a Secret at any depth.
+export function hasSecret(command) {
+	if (typeof command !== "object" || command === null) return false;
+	try {
+		if (command.key && command.value && isSecret(fromBase64(command.key).text ?? "", fromBase64(command.value))) return true;
+	} catch {
+		// It is not base64.
+	}
+	return Object.values(command).some(hasSecret);
 }

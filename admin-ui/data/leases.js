@@ -1,13 +1,12 @@
 // The time left of keys. With `etcd` it takes one query for each lease, so only visible leases are fetched.
 
 import { duration } from "../format.js";
-import { members } from "../raw.js";
 import { readPath, send } from "./client.js";
 
 const leasesKept = 1000;
 const known = new Map(); // By decimal ID: {endsMs, index, dueMs}.
 
-// Formats the ID as etcdctl does.
+// As in etcdctl.
 export const leaseHex = (lease) => BigInt(lease).toString(16).padStart(16, "0");
 
 export function timeLeft({ endsMs, lease }) {
@@ -18,14 +17,14 @@ export function timeLeft({ endsMs, lease }) {
 // Fetches the lease unless that was done recently. A short lease is fetched more often, because its holder renews it.
 export async function refreshLease(lease) {
 	const before = known.get(lease);
-	if (performance.now() < before?.dueMs) return;
+	if (!lease || performance.now() < before?.dueMs) return;
 	if (known.size > leasesKept) known.clear();
 	const found = { ...before, dueMs: performance.now() + 10000 };
 	known.set(lease, found);
 	const response = await send({ method: "POST", path: readPath("v1/query"), body: JSON.stringify({ timetolive: { ID: lease } }) }).catch(() => null);
 	if (!response) return;
-	const { index, result } = members(response.text);
-	const leftMs = 1000 * (Number(JSON.parse(result).TTL ?? 0) + 1);
+	const { index, result } = JSON.parse(response.text);
+	const leftMs = 1000 * (Number(result.TTL ?? 0) + 1);
 	// The cluster's clock advances only with a log entry.
 	if (index !== found.index) Object.assign(found, { index, endsMs: performance.now() + leftMs });
 	found.dueMs = performance.now() + Math.min(Math.max(leftMs / 4, 1500), 10000);

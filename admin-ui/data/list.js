@@ -1,12 +1,12 @@
 // A long list in chunks. A chunk is polled, and has rows, only while it is visible.
 
 import { make, setPlain } from "../dom.js";
+import { makeButton } from "../parts.js";
 
 const margin = "400px 0px";
-const pageRows = 10;
 
 function makeRow(columns, id) {
-	const cells = columns.map(({ name, label }, at) => make("span", { role: at === 0 ? "rowheader" : "cell", class: `cell-${name}`, "data-label": label }));
+	const cells = columns.map(({ name }, at) => make("span", { role: at === 0 ? "rowheader" : "cell", class: `cell-${name}` }));
 	return make("div", { role: "row", "data-key": id }, ...cells);
 }
 
@@ -14,25 +14,22 @@ export class KeyList {
 	// columns: [{name, label, fill(cell, entry)}]. changed() is called when the queries change, and onMove(entry) when an arrow key
 	// has moved the focus.
 	constructor(frame, columns, changed, onMove) {
-		this.onMove = onMove;
-		this.frame = frame;
-		this.columns = columns;
-		this.changed = changed;
+		Object.assign(this, { frame, columns, changed, onMove });
 		this.chunks = [];
 		this.table = make("div", { role: "table", "aria-label": "Keys" });
 		const heads = columns.map(({ name, label }) => make("span", { role: "columnheader", class: `cell-${name}` }, label));
 		this.table.append(make("div", { role: "rowgroup", class: "head" }, make("div", { role: "row" }, ...heads)));
-		this.empty = make("div");
-		frame.append(this.table, this.empty);
+		frame.append(this.table);
 		frame.addEventListener("keydown", (event) => this.onKey(event));
 		this.sight = new IntersectionObserver((changes) => this.onIntersect(changes), { root: frame, rootMargin: margin });
 	}
 
-	// makeQuery(after) returns the query for the keys after that one; undefined means from the start.
-	show(makeQuery, makeEmpty) {
+	// makeQuery(after) returns the query for the keys after that one; undefined means from the start. `empty` stands for no keys.
+	show(makeQuery, empty) {
 		if (this.frame.contains(document.activeElement)) this.frame.focus({ preventScroll: true });
 		this.makeQuery = makeQuery;
-		this.makeEmpty = makeEmpty;
+		this.empty?.remove();
+		this.frame.append((this.empty = empty));
 		this.drop(0);
 		this.add(undefined);
 		this.showEmpty(false);
@@ -41,7 +38,7 @@ export class KeyList {
 	}
 
 	showEmpty(isEmpty) {
-		if (isEmpty !== this.table.firstChild.hidden) this.empty.replaceChildren(...(isEmpty ? [this.makeEmpty()] : []));
+		this.empty.hidden = !isEmpty;
 		this.table.firstChild.hidden = isEmpty;
 	}
 
@@ -102,7 +99,8 @@ export class KeyList {
 	fill(chunk) {
 		if (!chunk.entries) return;
 		chunk.node.style.height = "";
-		const old = new Map([...chunk.node.children].map((row) => [row.dataset.key, row]));
+		const shown = [...chunk.node.children];
+		const old = new Map(shown.map((row) => [row.dataset.key, row]));
 		const rows = chunk.entries.map((entry) => {
 			const row = old.get(entry.id) ?? makeRow(this.columns, entry.id);
 			row.entry = entry;
@@ -110,7 +108,7 @@ export class KeyList {
 			for (const [at, { fill }] of this.columns.entries()) fill(row.children[at], entry);
 			return row;
 		});
-		if (rows.length === chunk.node.children.length && rows.every((row, at) => row === chunk.node.children[at])) return;
+		if (rows.length === shown.length && rows.every((row, at) => row === shown[at])) return;
 		const focused = document.activeElement;
 		chunk.node.replaceChildren(...rows);
 		if (focused !== document.activeElement) (focused.isConnected ? focused : this.frame).focus({ preventScroll: true }); // Its row moved.
@@ -133,7 +131,7 @@ export class KeyList {
 	}
 
 	onKey(event) {
-		const step = { ArrowDown: 1, ArrowUp: -1, PageDown: pageRows, PageUp: -pageRows, Home: -Infinity, End: Infinity }[event.key];
+		const step = { ArrowDown: 1, ArrowUp: -1, Home: -Infinity, End: Infinity }[event.key];
 		if (step === undefined || event.altKey || event.ctrlKey || event.metaKey) return;
 		event.preventDefault();
 		this.moveFocus(step);
@@ -151,7 +149,6 @@ export class KeyList {
 		this.onMove(row.entry);
 	}
 
-	// Updates the remaining times.
 	tick() {
 		for (const chunk of this.chunks) if (chunk.isSeen) this.fill(chunk);
 	}
@@ -159,11 +156,7 @@ export class KeyList {
 
 // Fills in a link, or a button if there is no address. The list is one tab stop; arrow keys reach its rows.
 export function fillLink(cell, words, address, act) {
-	const before = cell.firstChild;
-	if (!before || before.getAttribute("href") !== address) {
-		const made = address ? make("a", { href: address, tabindex: "-1" }) : make("button", { type: "button", tabindex: "-1" });
-		if (!address) made.addEventListener("click", act);
-		cell.replaceChildren(made);
-	}
+	if (cell.firstChild?.getAttribute("href") !== address) cell.replaceChildren(address ? make("a", { href: address }) : makeButton("", act));
+	cell.firstChild.tabIndex = -1;
 	setPlain(cell.firstChild, words);
 }

@@ -1,23 +1,23 @@
 // Shows the state machine's data live. Polls the queries of the current view, only while it is visible.
 
-import { problemWords } from "../answer.js";
-import { element, say, setAttribute, setPlain } from "../dom.js";
+import { element, say, setPlain } from "../dom.js";
 import { roundDuration } from "../format.js";
 import { makeButton, makeEmpty } from "../parts.js";
 import { may, principal } from "../principal.js";
 import { members } from "../raw.js";
-import { allowStaleReads, readPath } from "./client.js";
+import { allowStaleReads } from "./client.js";
 import { KeysView } from "./keys.js";
-import { Poll } from "./poll.js";
+import { poll } from "./poll.js";
 import { PromptView } from "./prompt.js";
 import { TablesView } from "./sql.js";
 import { stores } from "./store.js";
 
 const tickMs = 1000;
+const examples = new Map([["hashmap", '{"op":"count"}'], ["etcd", '{"range":{"key":"AA==","range_end":"AA==","count_only":true}}'], ["register", '{"op":"read"}']]);
 
 export class DataPanel {
 	constructor() {
-		this.polls = new Map(); // By query.
+		this.polls = new Map(); // An AbortController for each query.
 		this.lostMs = null; // When the leader was lost; null if there is one.
 		const onIntersect = (changes) => {
 			this.isSeen = changes.at(-1).isIntersecting;
@@ -26,6 +26,7 @@ export class DataPanel {
 		new IntersectionObserver(onIntersect).observe(element("data-view"));
 		document.addEventListener("visibilitychange", () => this.follow());
 		document.addEventListener("principal", () => this.onPrincipal());
+		element("data-view").addEventListener("keydown", ({ key, ctrlKey, metaKey, target }) => key === "Enter" && (ctrlKey || metaKey) && target.form?.requestSubmit());
 		setInterval(() => this.polls.size > 0 && this.view.tick?.(), tickMs);
 	}
 
@@ -47,18 +48,16 @@ export class DataPanel {
 		element("data-views").hidden = buttons.length < 2;
 		this.views.Keys?.onPrincipal();
 		if (buttons.length > 0) buttons[0].click();
-		else this.show({ node: makeEmpty("This token cannot read the data", `It is limited to prefixes, and the state machine ${this.machine} has no keys to browse.`) });
+		else this.show({ node: makeEmpty("This token cannot read the data", "It is limited to prefixes, and this state machine has no keys.") });
 		this.view.choose?.();
 	}
 
 	makeViews() {
 		const { machine } = this;
-		const panel = { follow: () => this.follow(), restart: () => this.restart() };
-		const isSql = machine.startsWith("sqlite");
 		return {
-			...(stores.has(machine) && { Keys: new KeysView(stores.get(machine), panel) }),
-			...(isSql && { Tables: new TablesView(panel) }),
-			"Live query": new PromptView(machine, panel, isSql),
+			...(stores.has(machine) && { Keys: new KeysView(stores.get(machine), this) }),
+			...(machine.startsWith("sqlite") && { Tables: new TablesView(this) }),
+			"Live query": new PromptView(this, "Query, any JSON value", examples.get(machine) ?? ""),
 		};
 	}
 
@@ -70,7 +69,7 @@ export class DataPanel {
 
 	show(view, button) {
 		this.view = view;
-		for (const one of element("data-views").children) setAttribute(one, "aria-pressed", String(one === button));
+		for (const one of element("data-views").children) one.ariaPressed = String(one === button);
 		element("data-view").replaceChildren(view.node);
 		say("data-words", "");
 		this.restart();
@@ -93,34 +92,24 @@ export class DataPanel {
 	}
 
 	restart() {
-		for (const poll of this.polls.values()) poll.close();
+		for (const stop of this.polls.values()) stop.abort();
 		this.polls.clear();
 		this.follow();
 	}
 
 	follow() {
 		const queries = new Set(this.isSeen && !document.hidden && principal() ? this.view?.queries : []);
-		for (const [query, poll] of this.polls) {
-			if (queries.has(query)) continue;
-			poll.close();
-			this.polls.delete(query);
-		}
+		for (const [query, stop] of this.polls) if (!queries.delete(query) && this.polls.delete(query)) stop.abort();
 		for (const query of queries) {
-			if (this.polls.has(query)) continue;
-			const poll = new Poll((text) => this.take(text, query), (text) => this.onError(text, query));
-			this.polls.set(query, poll);
-			poll.open(`${readPath("v1/query")}&q=${encodeURIComponent(query)}`);
+			const stop = new AbortController();
+			this.polls.set(query, stop);
+			poll(query, stop.signal, (text) => this.take(text, query), (error) => setPlain(element("data-words"), error.message));
 		}
 	}
 
 	take(text, query) {
-		this.view.firstIndex = this.firstIndex;
 		const words = this.view.take(members(text).result, query);
 		if (words !== undefined) say("data-words", words);
 		this.showAge();
-	}
-
-	onError(text, query) {
-		setPlain(element("data-words"), problemWords(text, false));
 	}
 }

@@ -1,43 +1,25 @@
 // Polls a query. It does not stream, because a browser opens only six connections to a node for all its windows, and each window
 // already has one stream (app.js).
 
-import { authorization } from "../token.js";
+import { readPath, send } from "./client.js";
 
 const pauseMs = 1000;
 const errorPauseMs = 5000;
-const timeoutMs = 8000;
 
-export class Poll {
-	// Calls result(text) for each new result, and problem(text) if the node rejects the query.
-	constructor(result, problem) {
-		this.result = result;
-		this.problem = problem;
-	}
-
-	close() {
-		this.stop?.abort();
-		this.stop = null;
-	}
-
-	async open(path) {
-		this.close();
-		const stop = new AbortController();
-		this.stop = stop;
-		for (let seen = ""; this.stop === stop; ) {
-			let ok = true;
-			try {
-				const headers = { ...authorization(), ...(seen && { "If-None-Match": seen }) };
-				const response = await fetch(path, { headers, cache: "no-store", signal: AbortSignal.any([stop.signal, AbortSignal.timeout(timeoutMs)]) });
-				const text = await response.text();
-				if (this.stop !== stop) return;
-				ok = response.ok || response.status === 304;
-				if (response.status !== 304) seen = response.ok && response.headers.get("ETag");
-				if (response.ok) this.result(text);
-				else if (!ok) this.problem(text);
-			} catch {
-				// Retried after any error.
+// Calls onResult(text) for each new result, and onError(error) if the node rejects the query, until `signal` aborts.
+export async function poll(query, signal, onResult, onError) {
+	for (let seen = null; !signal.aborted; ) {
+		let waitMs = pauseMs;
+		try {
+			const { headers, text } = await send({ path: `${readPath("v1/query")}&q=${encodeURIComponent(query)}`, headers: seen ? { "If-None-Match": seen } : {} }, signal);
+			seen = headers.get("ETag");
+			if (!signal.aborted) onResult(text);
+		} catch (error) {
+			if (error.status >= 400 && !signal.aborted) {
+				[seen, waitMs] = [null, errorPauseMs];
+				onError(error);
 			}
-			await new Promise((done) => setTimeout(done, ok ? pauseMs : errorPauseMs));
 		}
+		await new Promise((resolve) => setTimeout(resolve, waitMs));
 	}
 }

@@ -3,29 +3,26 @@
 
 import { curlCommand } from "../curl.js";
 import { make } from "../dom.js";
-import { duration, number, plural } from "../format.js";
+import { duration, plural } from "../format.js";
 import { makeButton, makeCommand } from "../parts.js";
 import { runWrite } from "./client.js";
-import { describeObject, isSecret } from "./kubernetes.js";
-import { leaseHex } from "./leases.js";
-import { makeCover, makeNote, makePre, showDifference } from "./show.js";
+import { isSecret } from "./kubernetes.js";
+import { makeCover, makeNote, showDifference } from "./show.js";
 import { isLevelZero } from "./store.js";
 
-const sampleKeys = 8;
 const growthMax = 1.1; // A folder that has grown more since its count was shown needs another confirmation.
-const levelWords = "The earlier raftd that created this cluster lacks this command. Once it is sent, no node can go back to it.";
+export const levelWords = "The earlier raftd that created this cluster lacks this command. Once it is sent, no node can go back to it.";
 
 // A modal dialog that stays open while its action runs, and shows the action's error.
 export class ActionDialog {
-	constructor(title, isWide = true) {
-		this.title = make("h2", { id: "data-dialog-title" }, title);
+	constructor(title) {
 		this.body = make("div", { class: "stack" });
 		this.status = make("div", { role: "alert" });
-		this.cancel = makeButton("Cancel", () => this.node.close());
+		this.cancel = makeButton("Cancel", () => this.node.ariaBusy || this.node.close());
 		this.confirm = makeButton("", (event) => event.detail < 2 && this.run());
-		this.node = make("dialog", { class: isWide ? "review wide" : "review", "aria-labelledby": this.title.id }, this.title, this.body, this.status, make("p", { class: "send" }, this.cancel, this.confirm));
+		this.node = make("dialog", { class: "review wide", "aria-label": title }, make("h2", {}, title), this.body, this.status, make("p", { class: "send" }, this.cancel, this.confirm));
 		this.closed = new Promise((resolve) => this.node.addEventListener("close", resolve)).then(() => this.node.remove());
-		this.node.addEventListener("cancel", (event) => this.cancel.disabled && event.preventDefault());
+		this.node.addEventListener("cancel", (event) => this.node.ariaBusy && event.preventDefault());
 		this.node.addEventListener("keydown", (event) => event.repeat && event.key === "Enter" && event.preventDefault());
 		this.offer(null);
 		document.querySelector("main").append(this.node);
@@ -33,7 +30,7 @@ export class ActionDialog {
 	}
 
 	// Sets the confirming button, or hides it if `words` is null.
-	offer(words, act, isDanger = false) {
+	offer(words, act, isDanger) {
 		Object.assign(this.confirm, { hidden: words === null, textContent: words, className: isDanger ? "primary danger" : "primary" });
 		this.act = act;
 		if (isDanger) this.cancel.focus();
@@ -54,10 +51,7 @@ export class ActionDialog {
 
 	// A write that was sent cannot be cancelled.
 	setBusy(state) {
-		const hadFocus = !this.node.contains(document.activeElement) || document.activeElement === this.cancel;
-		this.node.ariaBusy = this.confirm.ariaDisabled = state;
-		this.cancel.disabled = state !== null;
-		if (hadFocus && state === null) this.cancel.focus();
+		this.node.ariaBusy = this.confirm.ariaDisabled = this.cancel.ariaDisabled = state;
 	}
 }
 
@@ -68,49 +62,46 @@ function showCommand(request) {
 	return details;
 }
 
-export function keepExpiry(seen) {
+function keepExpiry(seen) {
 	return seen?.endsMs ? { ttlMs: Math.max(1, Math.ceil((seen.endsMs - performance.now()) / 1000)) * 1000 } : { lease: seen?.lease };
 }
 
-function listEffects(id, seen, value, { ttlMs, lease }) {
-	const kind = ({ isJson }) => (isJson ? "JSON" : "text");
+function listEffects(seen, value, { ttlMs }) {
 	return [
-		value && seen && value.isJson !== seen.value.isJson && `The value changes from ${kind(seen.value)} to ${kind(value)}.`,
+		value && seen && value.isJson !== seen.value.isJson && `The value becomes ${value.isJson ? "JSON" : "text"}.`,
 		value && ttlMs && `The key expires in ${duration(ttlMs / 1000)}.`,
-		value && lease && `The key keeps its lease ${leaseHex(lease)}.`,
-		value && !ttlMs && !lease && (seen?.endsMs || seen?.lease) && "The key no longer expires.",
-		describeObject(id, seen?.value ?? value) && "This is a Kubernetes object. The change bypasses the checks of kube-apiserver.",
+		value && !ttlMs && seen?.endsMs && "The key no longer expires.",
 		isLevelZero() && (!value || ttlMs) && levelWords,
 	].filter(Boolean);
 }
 
 // Writes `value`, or deletes the key if that is undefined. `seen` is the entry that the user has seen. Without `expiry`, the key keeps
-// its own. Resolves to {seen} with the entry that was replaced, or to null if the user has cancelled.
+// its own. Resolves to false if the user has cancelled.
 export async function reviewChange(store, { verb, id, value, seen, expiry, isRevealed }) {
 	const dialog = new ActionDialog(`${verb} ${store.label(id)}`);
-	let result = null;
+	let isDone = false;
 	const show = (current, isConflict) => {
 		const ends = expiry ?? keepExpiry(current);
 		const request = value ? store.saveRequest(id, value, current, ends) : store.deleteRequest(id, current);
 		const makeDetails = () => [
 			...(isConflict && seen && current ? [showDifference("Their change", seen.value, current.value)] : []),
-			showDifference(!value ? "Deleted value" : isConflict && current ? "Your change to their value" : current ? "Your change" : "New value", current?.value, value),
+			showDifference(value ? "Your change" : "Deleted value", current?.value, value),
 			showCommand(request),
 		];
 		const isHidden = [seen?.value, current?.value, value].some((one) => one && isSecret(id, one)) && !isRevealed;
 		const happened = !current ? "The key has been deleted, or has expired." : `Another client has ${seen ? "changed" : "created"} this key.`;
 		dialog.body.replaceChildren(
-			...(isConflict ? [make("div", { role: "alert" }, makeNote("warn", make("b", {}, "Nothing was changed. "), happened))] : []),
-			...listEffects(id, current ?? seen, value, ends).map((words) => make("p", {}, words)),
+			...(isConflict ? [make("div", { role: "alert" }, makeNote("warn", `Nothing was changed. ${happened}`))] : []),
+			...listEffects(current ?? seen, value, ends).map((words) => make("p", {}, words)),
 			...(isHidden ? [makeCover(makeDetails)] : makeDetails()),
 		);
 		const write = async () => {
 			const response = await runWrite(request);
 			if (response?.isOmitted) throw new Error("The node has not kept the result. Cancel, and check the key.");
-			if (response) result = { seen: current };
-			const newer = result ? undefined : await store.read(id);
-			if (!result && (newer || value)) return show(newer, true);
-			result ??= { seen: current }; // Another client has deleted it too.
+			const newer = response ? undefined : await store.read(id);
+			// If another client has deleted the key too, there is no conflict.
+			if (!response && (newer || value)) return show(newer, true);
+			isDone = true;
 			dialog.node.close();
 		};
 		dialog.offer(!isConflict ? verb : value && current ? "Overwrite" : `${verb} anyway`, write, isConflict || !value);
@@ -118,32 +109,27 @@ export async function reviewChange(store, { verb, id, value, seen, expiry, isRev
 	show(seen, false);
 	if (value) dialog.confirm.focus();
 	await dialog.closed;
-	return result;
+	return isDone;
 }
 
 // Resolves to the number of deleted keys, or to null if the user has cancelled.
 export async function reviewFolderDeletion(store, prefix) {
-	const dialog = new ActionDialog(`Delete all keys in ${store.label(prefix)}`, false);
+	const dialog = new ActionDialog(`Delete all keys in ${store.label(prefix)}`);
 	const request = store.deleteFolderRequest(prefix);
-	const fetchSample = () => store.list({ prefix, limit: sampleKeys, longest: 1 });
+	const countKeys = async () => (await store.list({ prefix, limit: 1, longest: 1 })).count;
 	let deleted = null;
-	const show = ({ entries, count }, ...notes) => {
-		if (count === 0) {
-			dialog.body.replaceChildren(make("p", {}, "The folder has no keys."));
-			return dialog.offer(null);
-		}
-		const names = [...entries.map(({ id }) => store.label(id)), ...(count > entries.length ? [`… and ${number(count - entries.length)} more`] : [])];
-		const words = make("p", {}, "This deletes ", make("b", {}, plural(count, "key")), ", including those in subfolders. It cannot be undone.");
-		dialog.body.replaceChildren(...notes, words, makePre("Keys", names.join("\n")), showCommand(request));
+	const show = (count, ...notes) => {
+		const words = make("p", {}, `This deletes ${plural(count, "key")}, including those in subfolders. It cannot be undone.`);
+		dialog.body.replaceChildren(...notes, words, showCommand(request));
 		const write = async () => {
-			const now = await fetchSample();
-			if (now.count > count * growthMax) return show(now, makeNote("warn", "Nothing was deleted, because the folder has grown."));
+			const now = await countKeys();
+			if (now > count * growthMax) return show(now, makeNote("warn", "Nothing was deleted, because the folder has grown."));
 			deleted = Number((await runWrite(request)).deleted ?? 0);
 			dialog.node.close();
 		};
 		dialog.offer(`Delete ${plural(count, "key")}`, write, true);
 	};
-	dialog.run(async () => show(await fetchSample(), ...(isLevelZero() ? [makeNote("warn", levelWords)] : [])));
+	dialog.run(async () => show(await countKeys(), ...(isLevelZero() ? [makeNote("warn", levelWords)] : [])));
 	await dialog.closed;
 	return deleted;
 }

@@ -7,32 +7,32 @@ import { readable, reveal } from "../raw.js";
 import { countEqualEnds, findChanges, splitLines } from "./diff.js";
 import { unfold } from "./json.js";
 import { describeObject, isSecret } from "./kubernetes.js";
-import { isBinary, toBytes, toByteString, toHex } from "./value.js";
+import { fromByteString, isBinary, toBytes, toByteString, toHex } from "./value.js";
 
 const summaryLength = 200;
-const dumpBytes = 4096; // Shown at first, and four times as many after each click.
-const stringsLength = 100000;
+const dumpBytes = 64 * 1024;
 const contextLines = 3;
-const diffRows = 200;
-const contextLength = 100; // Characters around a change within a line.
-const changeLength = 2000;
-const printable = /[ -~]{4,}/g;
+const diffRows = 1000;
+const longestPart = 2000; // Characters of a line's changed part, or of what precedes or follows it.
 
 export const makeNote = (tone, ...words) => make("p", { class: "note", "data-tone": tone }, ...words);
+export const makeHint = (words) => make("p", { class: "hint" }, words);
 export const makePre = (label, text) => make("pre", { class: "well", tabindex: "0", role: "group", "aria-label": label }, text);
 
-// Returns the nodes of a one-line summary. It never has a Secret's value. `object` is known if a long value was fetched.
-export function summarize({ id, value, size }, object = describeObject(id, value)) {
-	const isHidden = object?.kind === "Secret" || isSecret(id, value);
-	if (object) {
-		const name = [object.namespace, object.name].filter(Boolean).join("/");
-		return [makeTag(reveal(object.kind), isHidden ? "warn" : "accent"), ` ${reveal(name)} · ${bytes(size)}${object.encryption ? " · encrypted" : ""}`];
-	}
-	if (isHidden) return [makeTag("Secret", "warn"), ` ${bytes(size)}`];
+export function makeTable(names, rows) {
+	const heads = names.map((name, at) => make("th", { scope: "col", class: rows[0]?.cells[at].className ?? "" }, name));
+	return make("table", { class: "plain" }, make("thead", {}, make("tr", {}, ...heads)), make("tbody", {}, ...rows));
+}
+
+// Returns the nodes of a one-line summary. It never has a Secret's value.
+export function summarize({ id, value, size }) {
+	const object = describeObject(id, value);
+	const isHidden = isSecret(id, value);
+	const name = [object?.namespace, object?.name].filter(Boolean).join("/");
+	if (object || isHidden) return [makeTag(reveal(object?.kind ?? "Secret"), isHidden ? "warn" : "accent"), ` ${name && `${reveal(name)} · `}${bytes(size)}`];
 	if (!value) return [bytes(size)];
 	if (isBinary(value)) return [makeTag("binary"), ` ${toHex(toBytes(value).subarray(0, 16))}${size > 16 ? " …" : ""}`];
-	const text = value.isJson && value.text.length < 5 * summaryLength ? readable(value.text) : value.text;
-	return [text === "" ? makeTag("empty") : reveal(text.slice(0, summaryLength))];
+	return [value.text === "" ? makeTag("empty") : (value.isJson ? readable : reveal)(value.text).slice(0, summaryLength)];
 }
 
 // Returns a placeholder whose button replaces it with makeContent().
@@ -46,8 +46,6 @@ export function makeCover(makeContent) {
 	return cover;
 }
 
-// -- binary values
-
 function formatDump(data, width) {
 	const lines = [];
 	for (let at = 0; at < data.length; at += width) {
@@ -59,39 +57,20 @@ function formatDump(data, width) {
 
 export function showBinary(value) {
 	const data = toBytes(value);
-	const strings = toByteString(data).match(printable) ?? [];
-	const dump = makePre("Hexadecimal", "");
-	let shown = dumpBytes / 4;
-	const extend = () => {
-		shown *= 4;
-		dump.textContent = formatDump(data.subarray(0, shown), innerWidth < 1200 ? 8 : 16);
-		more.textContent = `Show more than ${bytes(shown)}`;
-		more.hidden = shown >= data.length;
-	};
-	const more = makeButton("", extend, "small");
-	extend();
+	const strings = (toByteString(data).match(/[ -~]{4,}/g) ?? []).join("\n");
+	const dump = makePre("Hexadecimal", formatDump(data.subarray(0, dumpBytes), innerWidth < 1200 ? 8 : 16));
 	dump.classList.add("dump");
-	const list = clip(strings.join("\n"), stringsLength);
-	return [...(list ? [makeSection("Strings", makePre("Strings", list))] : []), makeSection("Hexadecimal", dump, more)];
+	return [strings && makeSection("Strings", makePre("Strings", strings)), makeSection(`Hexadecimal${data.length > dumpBytes ? `, the first ${bytes(dumpBytes)}` : ""}`, dump)];
 }
 
-const makeSection = (title, ...content) => make("div", { class: "part" }, make("p", { class: "hint" }, title), ...content);
+const makeSection = (title, ...content) => make("div", { class: "part" }, makeHint(title), ...content);
 
-// -- differences
-
-const clip = (text, most) => (text.length <= most ? text : `${text.slice(0, most / 2)} … ${plural(text.length - most, "character")} … ${text.slice(-most / 2)}`);
+const clip = (text) => reveal(text.length <= longestPart ? text : `${text.slice(0, longestPart / 2)} … ${text.slice(-longestPart / 2)}`);
 
 // Returns each string as a line, and the bytes between in hexadecimal. Unlike in a dump, an insertion does not shift the rest.
 function listBinaryLines(value) {
-	const data = toBytes(value);
-	const lines = [];
-	let end = 0;
-	for (const { 0: text, index } of [...toByteString(data).matchAll(printable), { 0: "", index: data.length }]) {
-		for (; end < index; end += 16) lines.push(`‹${toHex(data.subarray(end, Math.min(end + 16, index)))}›`);
-		if (text) lines.push(text);
-		end = index + text.length;
-	}
-	return lines;
+	const parts = toByteString(toBytes(value)).match(/[ -~]{4,}|(?:(?![ -~]{4})[^]){1,16}/g) ?? [];
+	return parts.map((part) => (/^[ -~]{4}/.test(part) ? part : `‹${toHex(fromByteString(part))}›`));
 }
 
 // Lays out JSON that is stored on one line, unless that would hide the difference.
@@ -104,14 +83,12 @@ function listLines(values) {
 
 // Returns the nodes of a line, and marks where it differs from `other`. Only a marked line end is visible.
 function markLine(line, other) {
-	const plain = (text) => reveal(text.replace(/[\r\n]/g, ""));
-	if (other === undefined) return [plain(clip(line, changeLength))];
-	let [head, tail] = countEqualEnds(line, other);
-	if (/[\ud800-\udbff]/.test(line[head - 1])) head -= 1;
-	if (/[\udc00-\udfff]/.test(line[line.length - tail])) tail -= 1;
-	const [before, change, after] = [line.slice(0, head), line.slice(head, line.length - tail), line.slice(line.length - tail)];
-	const mark = make("mark", {}, reveal(clip(change, changeLength)).replace("\r", "␍").replace("\n", "↵"));
-	return [plain(head > contextLength ? `…${before.slice(-contextLength)}` : before), mark, plain(tail > contextLength ? `${after.slice(0, contextLength)}…` : after)];
+	const plain = (text) => clip(text.replace(/[\r\n]/g, ""));
+	if (other === undefined) return [plain(line)];
+	const signs = [...line];
+	const [head, tail] = countEqualEnds(signs, [...other]);
+	const [before, change, after] = [[0, head], [head, signs.length - tail], [signs.length - tail]].map((range) => signs.slice(...range).join(""));
+	return [plain(before), make("mark", {}, clip(change).replace("\r", "␍").replace("\n", "↵")), plain(after)];
 }
 
 function makeRow(tag, line, sign, nodes) {
@@ -138,19 +115,11 @@ function* eachRow(old, now, changes) {
 export function showDifference(title, before, after) {
 	const [old, now] = listLines([before, after]);
 	const changes = findChanges(old, now);
-	if (changes.length === 0) return make("p", { class: "hint" }, `${title}: ${before && after ? "the content is the same" : "the value is empty"}.`);
-	const count = (name) => changes.reduce((sum, change) => sum + change[name], 0);
-	const rows = eachRow(old, now, changes);
+	if (changes.length === 0) return makeHint(`${title}: ${before && after ? "the content is the same" : "the value is empty"}.`);
 	const list = make("div", { class: "diff mono", tabindex: "0", role: "group", "aria-label": title });
-	const extend = () => {
-		for (let left = diffRows; left > 0 && !more.hidden; left -= 1) {
-			const { value: row, done } = rows.next();
-			if (done) more.hidden = true;
-			else list.append(row);
-		}
-	};
-	const more = makeButton("Show more lines", extend, "small");
-	extend();
-	const counts = ["removed", "added"].filter(count).map((name) => `${plural(count(name), "line")} ${name}`);
-	return makeSection(`${title}: ${counts.join(", ")}`, list, more);
+	for (const row of eachRow(old, now, changes)) {
+		if (list.childElementCount > diffRows) break;
+		list.append(list.childElementCount < diffRows ? row : makeRow("i", 0, "", ["The rest is not shown."]));
+	}
+	return makeSection(title, list);
 }

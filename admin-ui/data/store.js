@@ -6,10 +6,10 @@
 
 import { may, principal } from "../principal.js";
 import { items, members, reveal, textWords } from "../raw.js";
-import { makeProposal, makeWrite, readPath, runQuery, send } from "./client.js";
+import { makeProposal, makeWrite, queryObject, readPath, runQuery, send } from "./client.js";
 import { decodeUtf8, encodeUtf8, fromBase64, fromBytes, fromByteString, fromJson, isBinary, toBase64, toBytes, toByteString, toJson } from "./value.js";
 
-const longestListed = 500; // Bytes of a value in a list.
+export const longestListed = 500; // Bytes of a value in a list.
 
 const escapeByte = (sign) => (byte) => sign + byte.charCodeAt(0).toString(16).padStart(2, "0").toUpperCase();
 const quote = (id) => reveal(JSON.stringify(id));
@@ -45,16 +45,20 @@ class Store {
 
 	// Returns the query for one key's entry. A key is the first of all keys with itself as their prefix.
 	entryQuery(id) {
-		return this.listQuery({ prefix: id, limit: 1 });
+		return this.listQuery({ prefix: id, limit: 1, longest: longestListed });
 	}
 
 	parseEntry(id, result) {
 		return this.parseList(result).entries.find((entry) => entry.id === id);
 	}
 
+	async findEntry(id) {
+		return this.parseEntry(id, await runQuery(this.entryQuery(id)));
+	}
+
 	// Returns the entry with its whole value, or undefined if the key is absent.
 	async read(id) {
-		const entry = this.parseEntry(id, await runQuery(this.entryQuery(id)));
+		const entry = await this.findEntry(id);
 		if (!entry) return undefined;
 		const path = entry.version && this.pathOf(id);
 		const response = path && (await send({ path: readPath(path), headers: { Accept: "application/json" } }).catch(() => null));
@@ -64,16 +68,15 @@ class Store {
 
 	// Returns the request that writes a value if the key is still as `seen`, or still absent if that is undefined.
 	// expiry is {ttlMs}, {lease} or {}.
-	saveRequest(id, value, seen, expiry = {}) {
-		const path = this.pathOf(id);
-		if (!path || expiry.lease || isBinary(value) || !this.hasVersion(seen)) return makeProposal(this.saveCommand(id, value, seen, expiry));
-		return this.putRequest(path, value, expiry.ttlMs, seen ? { "If-Match": `"${seen.version}"` } : { "If-None-Match": "*" });
+	saveRequest(id, value, seen, expiry) {
+		if (!this.pathOf(id) || expiry.lease || isBinary(value) || !this.hasVersion(seen)) return makeProposal(this.saveCommand(id, value, seen, expiry));
+		return this.putRequest(id, value, expiry.ttlMs, seen ? { "If-Match": `"${seen.version}"` } : { "If-None-Match": "*" });
 	}
 
-	putRequest(path, value, ttlMs, condition) {
-		const ttl = ttlMs ? `?ttl=${ttlMs % 1000 === 0 ? `${ttlMs / 1000}s` : `${ttlMs}ms`}` : "";
+	putRequest(id, value, ttlMs, condition) {
+		const ttl = ttlMs ? `?ttl=${Math.ceil(ttlMs / 1000)}s` : "";
 		const headers = { "Content-Type": value.isJson ? "application/json" : "text/plain", ...condition };
-		return makeWrite("PUT", path + ttl, headers, value.text ?? value.bytes);
+		return makeWrite("PUT", this.pathOf(id) + ttl, headers, value.text ?? value.bytes);
 	}
 
 	deleteRequest(id, seen) {
@@ -103,7 +106,7 @@ class HashmapStore extends Store {
 	parseValue = ({ text }) => fromJson(text);
 	hasVersion = (seen) => (seen ? Boolean(seen.version) : !isLevelZero());
 
-	listQuery({ prefix, after, folders = "", contains, limit, longest = longestListed }) {
+	listQuery({ prefix, after, folders = "", contains, limit, longest }) {
 		return JSON.stringify({ op: "list", prefix, after, folders, ...(contains && { contains }), limit, longest, meta: true });
 	}
 
@@ -118,7 +121,7 @@ class HashmapStore extends Store {
 
 	makeEntry(id, { value, bytes, modified, expires_ms: ends }, now) {
 		const size = Number(bytes ?? encodeUtf8(value).length);
-		return { id, isFolder: false, value: value && fromJson(value), size, version: Number(modified ?? 0), endsMs: toPageMs(ends, now) };
+		return { id, isFolder: false, json: value, value: value && fromJson(value), size, version: Number(modified ?? 0), endsMs: toPageMs(ends, now) };
 	}
 
 	async readAtomically(id) {
@@ -128,9 +131,17 @@ class HashmapStore extends Store {
 
 	// Older members lack `set`.
 	saveCommand(id, value, seen, { ttlMs }) {
-		const pair = `"key":${quote(id)},"value":${toJson(value)}`;
-		if (!ttlMs && !seen?.version) return `{"op":"cas",${pair}${seen ? `,"expected":${toJson(seen.value)}` : ""}}`;
-		return `{"op":"set",${pair}${ttlMs ? `,"ttl_ms":${ttlMs}` : ""},"if":{${condition(seen)}}}`;
+		if (!ttlMs && !seen?.version) return `{"op":"cas","key":${quote(id)},"value":${toJson(value)}${seen ? `,"expected":${toJson(seen.value)}` : ""}}`;
+		return `${this.putOperation(id, value, { ttlMs }).slice(0, -1)},"if":{${condition(seen)}}}`;
+	}
+
+	putOperation = (id, value, { ttlMs }, op = "set") => `{"op":"${op}","key":${quote(id)},"value":${toJson(value)}${ttlMs ? `,"ttl_ms":${ttlMs}` : ""}}`;
+	batchCommand = (operations) => `{"op":"txn","then":[${operations}]}`;
+
+	// An expiring key keeps its remaining TTL. JSON has line ends only between tokens.
+	exportLines({ id, json, endsMs }) {
+		const ttlMs = endsMs && Math.max(1, Math.round(endsMs - performance.now()));
+		return `${this.putOperation(id, { text: json.replace(/[\r\n]/g, " "), isJson: true }, { ttlMs }, ttlMs ? "set" : "put")}\n`;
 	}
 
 	deleteCommand = (id, seen) => `{"op":"txn","if":[{"key":${quote(id)},${condition(seen)}}],"then":[{"op":"delete","key":${quote(id)}}]}`;
@@ -138,7 +149,7 @@ class HashmapStore extends Store {
 }
 
 // An absent key has revision 0.
-const compare = (id, seen) => [{ key: btoa(id), target: "MOD", mod_revision: String(seen?.version ?? 0) }];
+const compare = (id, seen) => JSON.stringify([{ key: btoa(id), target: "MOD", mod_revision: String(seen?.version ?? 0) }]);
 
 class EtcdStore extends Store {
 	isEtcd = true;
@@ -150,7 +161,7 @@ class EtcdStore extends Store {
 	parseValue = ({ bytes }) => fromBytes(bytes);
 	hasVersion = () => true;
 
-	listQuery({ prefix, after, folders = "", contains = "", limit, longest = longestListed }) {
+	listQuery({ prefix, after, folders = "", contains = "", limit, longest }) {
 		return JSON.stringify({ browse: { prefix: btoa(prefix), after: after && btoa(after), folders: btoa(folders), contains: btoa(this.toId(contains)), limit, longest } });
 	}
 
@@ -167,17 +178,27 @@ class EtcdStore extends Store {
 
 	// Revision 0 is the current one.
 	async readAtomically(id, revision = 0) {
-		const [found] = JSON.parse(await runQuery(JSON.stringify({ range: { key: btoa(id), revision } }))).kvs ?? [];
+		const [found] = (await queryObject({ range: { key: btoa(id), revision } })).kvs ?? [];
 		return found && this.makeEntry(found);
 	}
 
-	saveCommand(id, value, seen, { ttlMs, lease }) {
-		const put = { key: btoa(id), value: toBase64(value) };
-		if (ttlMs) return JSON.stringify({ putexpiring: { ...put, ttl_ms: ttlMs, compare: compare(id, seen) } });
-		return JSON.stringify({ txn: { compare: compare(id, seen), success: [{ request_put: { ...put, lease } }] } });
+	saveCommand(id, value, seen, { lease }) {
+		return `{"txn":{"compare":${compare(id, seen)},"success":[${this.putOperation(id, value, { lease })}]}}`;
 	}
 
-	deleteCommand = (id, seen) => JSON.stringify({ txn: { compare: compare(id, seen), success: [{ request_delete_range: { key: btoa(id) } }] } });
+	putOperation = (id, value, { lease }) => JSON.stringify({ request_put: { key: btoa(id), value: toBase64(value), lease } });
+	batchCommand = (operations) => `{"txn":{"success":[${operations}]}}`;
+
+	// Each lease precedes its first key.
+	async exportLines({ id, value, lease }, leases) {
+		const put = `${JSON.stringify({ put: { key: btoa(id), value: toBase64(value), lease } })}\n`;
+		if (!lease || leases.has(lease)) return put;
+		leases.add(lease);
+		const { TTL = 0 } = await queryObject({ timetolive: { ID: lease } });
+		return `{"grant":{"ID":"${lease}","TTL":"${Math.max(1, TTL)}"}}\n${put}`;
+	}
+
+	deleteCommand = (id, seen) => `{"txn":{"compare":${compare(id, seen)},"success":[{"request_delete_range":{"key":"${btoa(id)}"}}]}}`;
 	deleteFolderCommand = (prefix) => JSON.stringify({ deleteprefix: { prefix: btoa(prefix) } });
 }
 

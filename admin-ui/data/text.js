@@ -1,4 +1,4 @@
-// A text field for one value. It keeps line ends. For JSON it shows line numbers, colours and the first error.
+// A text field for one value. It keeps line ends. For JSON it shows colours and the first error.
 //
 // The colours are a layer behind the transparent text of the <textarea>. It has only the visible lines, so its cost does not grow
 // with the value.
@@ -11,8 +11,11 @@ import { restoreLineEnds } from "./diff.js";
 import { eachToken, findError, isDocument, locate, unfold } from "./json.js";
 
 const longestColouredLine = 20000;
-const longestIndented = 128 * 1024; // A <textarea> with more lines responds slowly.
-const marginLines = 4;
+
+function makeLine(text, isWrong) {
+	const tokens = [...eachToken(`${text} `)].map(([token, kind]) => make("span", { class: kind && `json-${kind}` }, token));
+	return make("div", { class: isWrong ? "wrong" : "" }, ...tokens);
+}
 
 export class TextField {
 	constructor(onChange) {
@@ -27,22 +30,17 @@ export class TextField {
 		new ResizeObserver(() => this.paint()).observe(this.area);
 	}
 
-	// isJson is the initial mode. `draft` is an earlier result of save().
+	// isJson is the initial mode. `draft` is {text, isJson} of an unsaved edit.
 	load(value, isJson, draft) {
 		this.original = value.text;
-		this.unfolded = unfold(value.text, longestIndented);
+		this.unfolded = unfold(value.text);
 		this.isDocument = isDocument(value.text);
 		const text = this.unfolded?.text ?? value.text;
 		this.shown = (value.isJson ? readable(text) : text).replace(/\r\n?/g, "\n");
 		this.area.value = draft?.text ?? this.shown;
-		this.area.setSelectionRange(0, 0);
 		this.area.scrollTo(0, 0);
 		this.wasJson = isJson;
 		this.setJson(draft?.isJson ?? isJson);
-	}
-
-	save() {
-		return { text: this.area.value, isJson: this.isJson };
 	}
 
 	get isChanged() {
@@ -69,8 +67,7 @@ export class TextField {
 		this.lines = text.split("\n");
 		this.isColoured = isChecked && this.lines.every((line) => line.length <= longestColouredLine);
 		this.frame.classList.toggle("coloured", this.isColoured);
-		this.frame.style.setProperty("--digits", Math.max(2, String(this.lines.length).length));
-		this.area.rows = Math.min(Math.max(this.lines.length + 1, this.isColoured ? 0 : Math.ceil(text.length / 60), 6), 30);
+		this.area.rows = Math.min(Math.max(this.lines.length + 1, Math.ceil(text.length / 60), 6), 30);
 		this.area.ariaInvalid = String(this.isJson && this.error !== null);
 		this.message.hidden = !this.error;
 		if (this.error) setPlain(this.message, `Line ${number(this.place.line)}, column ${number(this.place.column)}: ${this.error.message}`);
@@ -88,24 +85,9 @@ export class TextField {
 		if (!this.isColoured || !this.area.isConnected) return this.layer.replaceChildren();
 		const { area } = this;
 		const lineHeight = parseFloat(getComputedStyle(area).lineHeight);
-		const first = Math.max(0, Math.floor(area.scrollTop / lineHeight) - marginLines);
-		const lines = this.lines.slice(first, first + Math.ceil(area.clientHeight / lineHeight) + 2 * marginLines);
-		this.layer.replaceChildren(...lines.map((line, at) => this.makeLine(line, first + at + 1)));
+		const first = Math.max(0, Math.floor(area.scrollTop / lineHeight) - 1);
+		const lines = this.lines.slice(first, first + Math.ceil(area.clientHeight / lineHeight) + 2);
+		this.layer.replaceChildren(...lines.map((line, at) => makeLine(line, first + at + 1 === this.place?.line)));
 		this.layer.style.translate = `${-area.scrollLeft}px ${first * lineHeight - area.scrollTop}px`;
-	}
-
-	makeLine(text, line) {
-		const row = make("div", { "data-line": line });
-		const errorAt = this.place?.line === line ? this.place.column - 1 : Infinity;
-		let at = 0;
-		for (const [token, kind] of eachToken(`${text} `)) {
-			const node = make("span", { class: `json-${kind}` }, token);
-			const cut = errorAt - at;
-			if (cut >= 0 && cut < token.length) node.replaceChildren(token.slice(0, cut), make("mark", {}, token.slice(cut)));
-			row.append(node);
-			at += token.length;
-		}
-		row.classList.toggle("wrong", errorAt !== Infinity);
-		return row;
 	}
 }

@@ -22,16 +22,11 @@ export function toByteString(bytes) {
 	return text;
 }
 
-export function fromByteString(text) {
-	const bytes = new Uint8Array(text.length);
-	for (let at = 0; at < text.length; at += 1) bytes[at] = text.charCodeAt(at);
-	return bytes;
-}
-
+export const fromByteString = (text) => new Uint8Array(text.length).map((zero, at) => text.charCodeAt(at));
 export const toHex = (bytes) => Array.from(bytes, (byte) => byte.toString(16).padStart(2, "0")).join(" ");
 
 export const fromBytes = (bytes) => ({ text: decodeUtf8(bytes), isJson: false, bytes });
-export const fromBase64 = (base64 = "") => fromBytes(fromByteString(atob(base64)));
+export const fromBase64 = (base64 = "") => fromBytes(fromByteString(atob(base64.replaceAll("-", "+").replaceAll("_", "/"))));
 
 // A string with a lone surrogate stays JSON, because it has no UTF-8 form.
 export function fromJson(json) {

@@ -212,13 +212,12 @@ class HashmapData(DataCase):
     def meta(self, key):
         return self.query({"op": "get", "key": key, "meta": True})
 
-    def test_keys_update_live_and_can_be_created_edited_deleted_and_restored(self):
+    def test_keys_update_live_and_can_be_created_edited_and_deleted(self):
         self.open_data()
         self.wait_for_words("#data .rows", "No keys.")
         self.press("New key")
         self.set_field("key", "b")
         self.edit_text("x")
-        self.set_field("expiry", "after")
         self.set_field("seconds", "600")
         self.confirm("Create", "Create")
         self.assertEqual("#/data/b", self.address())
@@ -239,9 +238,7 @@ class HashmapData(DataCase):
         self.assertEqual(b"10000000000000000001", self.read("a"))
         self.confirm("Delete", "Delete")
         self.wait_for_names(["b"])
-        self.confirm("Undo", "Restore")
-        self.wait_for_cells([["a", "10000000000000000001"], ["b", "x"]])
-        self.choose_key(1)
+        self.choose_key(0)
         self.assertEqual("y", self.editor_text(), "the unsaved text")
         self.browser.run(LOSE_NEXT_RESPONSE)
         self.press("Save", "Save")
@@ -302,7 +299,7 @@ class HashmapData(DataCase):
         self.open_key("json")
         self.edit_text('"limit" 11', '"limit": 10')
         self.wait_for_words("#data-json-error", "Line 16, column 11: expected a colon")
-        self.assertEqual(["11", '"names"'], [self.browser.text(f"#data .code {part}") for part in ("mark", ".json-name")])
+        self.assertEqual(['"limit" 11', '"names"'], [self.browser.text(f"#data .code {part}").strip() for part in (".wrong", ".json-name")])
         self.press("Save")
         self.assertEqual([], self.changed_lines())
         self.check_viewports("json")
@@ -385,9 +382,10 @@ class HashmapData(DataCase):
             self.wait_for_names(names)
         self.wait_until_equal("#/data/users/?search=NA", self.address)
         self.browser.press(DOWN)
-        self.wait_until_equal("#/data/users/7/name?search=NA&in=users/", self.address)
-        self.open_data("/users/7/name?search=NA&in=users/")
-        self.wait_until_equal(["users/7/name", ["7/name"]], lambda: [self.editor_title(), self.names()])
+        self.wait_until_equal("#/data/users/7/name?search=NA", self.address)
+        self.assertEqual(["7/name"], self.names())
+        self.browser.call("POST", "/refresh", {})
+        self.wait_until_equal(["users/7/name", ["name"]], lambda: self.cells() and [self.editor_title(), self.names()])
         self.go_to("users/9")
         self.wait_for_words("#data .notice", "There is no such key.")
         self.put("old/9/name", 1)
@@ -449,7 +447,7 @@ class HashmapData(DataCase):
         self.wait_for_words("#data .count", "2,500 keys")
         self.press("Import")
         self.choose_file("1=één\r\nNEW='x'\r\n".encode("utf-16"))
-        self.wait_for_words("dialog[open]", "2 keys: 1 new, 1 overwritten")
+        self.wait_for_words("dialog[open]", "many/1\téén\toverwrites\nmany/NEW\tx\tnew")
         self.confirm("Import 2 keys")
         self.assertEqual(["één".encode(), b"x"], [self.read("many/1"), self.read("many/NEW")])
 
@@ -474,7 +472,8 @@ class EtcdData(DataCase):
         self.wait_for_cells([["/", "1 key", ""], ["empty", "empty", "3"], ["\\xFF\\xFE", "binary 00 ff", "4"], ["\\xFF\\xFF/", "120 keys", ""]])
         self.choose_key(2)
         self.confirm("Delete", "Delete")
-        self.confirm("Undo", "Restore")
+        self.press("History", "Revision 4")
+        self.confirm("Restore this value", "Restore")
         self.assertEqual(b"\x00\xff", self.get(b"\xff\xfe")[0])
         wait_for(lambda: len(self.cells()) == 4, PATIENCE, "the key")
         self.press("\\xFF\\xFF/")
@@ -500,7 +499,7 @@ class EtcdData(DataCase):
         self.assertEqual(("one\r\né".encode(), lease), self.get(b"config/a"))
         self.press("History")
         self.wait_for_words("#data .past-values", "older revisions are compacted")
-        self.assertEqual(["Revision 6 theirs", "Revision 5 one\r\ntwo", "Deleted in revision 4", "Revision 3 former life"],
+        self.assertEqual(["Revision 6: theirs", "Revision 5: one\r\ntwo", "Deleted in revision 4", "Revision 3: former life"],
                          self.browser.run("return [...document.querySelectorAll('#data .history li')].map((one) => one.textContent)"))
         self.press("Revision 5")
         self.wait_until_equal(["-two", "+é"], lambda: self.changed_lines("#data"))
@@ -517,9 +516,9 @@ class EtcdData(DataCase):
         self.put(b"/registry/pods/shop/web", encode_object(b"Pod", b"web", encode_field(2, bytes(2000))))
         self.put(b"/registry/secrets/shop/cut", b"k8s\0\x0a\xffcut-password")
         self.put(b"/registry/secrets/shop/tls", b"k8s:enc:aescbc:v1:key1:\xff")
-        self.open_data("/?search=/")
+        self.open_data("//?search=/")
         self.wait_until_equal(["Secret shop/db · 55 B", "Secret json · 85 B", "Widget w · 71 B", "Pod shop/web · 2.0 KiB", "Secret 18 B",
-                               "Secret shop/tls · 24 B · encrypted"], lambda: [row[1] for row in self.cells()])
+                               "Secret shop/tls · 24 B"], lambda: [row[1] for row in self.cells()])
         self.press("New key")
         self.set_field("key", "/own/secrets/shop/db")
         self.press("Create", "Create")
@@ -542,6 +541,18 @@ class EtcdData(DataCase):
         self.choose_key(3)
         self.choose_key(0)
         self.assertFalse(self.is_in_page("-password"))
+        key, value = (base64.b64encode(part).decode() for part in (b"/own/secrets/shop/new", encode_object(b"Secret", b"new", b"")))
+        self.propose({"txn": {"success": [{"request_put": {"key": key, "value": value}}]}})
+        self.browser.run("location.hash = '#/'")
+
+        def open_last_entry():
+            self.browser.run("document.getElementById('lanes-slider').dispatchEvent(new KeyboardEvent('keydown', { key: 'End', bubbles: true }))")
+            return "Secret is hidden" in self.browser.text("#entry-text") and self.browser.text("#entry-title") == f"Entry {last}"
+        last = self.cluster.ask(1, "/v1/status")["last_index"]
+        wait_for(open_last_entry, PATIENCE, "the entry")
+        self.assertFalse(self.is_in_page(value))
+        wait_for(lambda: self.browser.run("document.querySelector('#entry-text button')?.click(); return true") and self.is_in_page(value),
+                 PATIENCE, "the value")
 
     def test_an_export_is_recreated_by_the_page_and_by_raftctl(self):
         lease = self.propose({"grant": {"TTL": 600}})["ID"]
@@ -616,15 +627,15 @@ class SqlData(DataCase):
         self.propose({"sql": 'CREATE TABLE "odd ""people" (id INTEGER PRIMARY KEY, name TEXT, photo BLOB)'},
                      {"sql": f"CREATE TABLE numbers AS {numbers}"})
         self.open_data()
-        self.wait_for_words("#data .count", "Rows 1 to 100 of 650")
-        self.press("Next")
+        self.wait_for_names([str(i) for i in range(1, 101)])
+        self.edit_text("OFFSET 100", "OFFSET 0")
+        self.press("Query")
         self.wait_until_equal(["101"], lambda: self.names()[:1])
         self.click_link(json.dumps('odd "people'))
         self.wait_for_words("#data .rows", "No rows.")
         self.propose({"sql": """INSERT INTO "odd ""people" VALUES (9007199254740993, '<b>Ada</b>\u202e', x'00ff'), (2, NULL, zeroblob(900000))"""})
-        self.wait_for_cells([["2", "NULL", "blob of 900000 bytes"], ["9007199254740993", "<b>Ada</b>\\u202e", "x'00ff'"]])
+        self.wait_for_cells([["2", "NULL", "x'" + "0" * 158 + " … More"], ["9007199254740993", "<b>Ada</b>\\u202e", "x'00ff'"]])
         self.check_viewports("sql")
-        self.press("Live query")
         self.edit_text(numbers)
         self.press("Query")
         self.wait_for_words("#data-words", "first 500 rows")

@@ -17,7 +17,8 @@ Promise.all([import("./data/json.js"), import("./data/diff.js")]).then(([json, d
     for (let round = 0; round < 20000; round += 1) {
         const text = make(["[", "]", "[]", "{", "}", '{"a":', '"a, b"', '"\\', '"', ",", ",1]", ":", " ", "\n", "1", "-0.5e1", "0", "null"]);
         if ((json.findError(text) === null) !== (parse(text) !== null)) wrong.push(["error", text]);
-        if (parse(text) !== null && parse(json.indent(text)) !== parse(text)) wrong.push(["indent", text]);
+        const line = parse(`[${text},"${"long ".repeat(8)}"]`);
+        if (line && json.unfold(line).restore(json.unfold(line).text) !== line) wrong.push(["unfold", line]);
         const [old, now] = [0, 1].map(() => make(["a\n", "b\r\n", "c\r", "\n", "\r", "d"]));
         const [lines, target] = [old, now].map(diff.splitLines);
         for (const { from, removed, to, added } of diff.findChanges(lines, target).reverse())
@@ -36,10 +37,10 @@ READ_FILES = """
 const [files, done] = arguments;
 Promise.all([import("./data/formats.js"), import("./data/json.js")]).then(([{ decodeFile, readItems }, { locate }]) => done(files.map((file) => {
     const about = { warnings: new Set() };
-    const { text } = decodeFile(Uint8Array.from(atob(file), (one) => one.charCodeAt(0)));
+    const text = decodeFile(Uint8Array.from(atob(file), (one) => one.charCodeAt(0)));
     try {
         const items = [...readItems(text, about)];
-        return [about.format, ...items.map(({ key, value, ttlMs }) => [key.buffer ? new TextDecoder().decode(key) : key, value.text, ttlMs || 0])];
+        return [about.format, ...items.map(({ key, value, ttlMs }) => [key.text, value.text, ttlMs || 0])];
     } catch (error) {
         return `${locate(text, error.at).line}: ${error.message}`;
     }
@@ -50,26 +51,22 @@ ONE_KEY = ["a", "é", 0]
 VALID_FILES = {
     '# note\nexport a = é # note\nb="1\\n\n2" \nc=\'it\'\\\'\'s\'\nd=\ne=x#y':
         [".env", ONE_KEY, ["b", "1\n\n2", 0], ["c", "it's", 0], ["d", "", 0], ["e", "x#y", 0]],
-    '// note\n{"a": "é", /* note */\n "key": 10000000000000000001,\n "url": "http://x/#y",}':
+    '{"a": "é",\n "key": 10000000000000000001,\n "url": "http://x/#y"}':
         ["JSON object", ONE_KEY, ["key", "10000000000000000001", 0], ["url", "http://x/#y", 0]],
     '{"op":"put","key":"a","value":"é"}\n\n{"op":"set","key_base64":"Yg==","value":[1.0],"ttl_ms":5}\n': ["raftd export", ONE_KEY, ["b", "[1.0]", 5]],
     '{"grant":{"ID":"7","TTL":"9"}}\n{"put":{"key":"YQ==","value":"w6k=","lease":"7"}}': ["raftd export", ["a", "é", 9000]],
     '[\n{"key":"a","flags":0,"value":"w6k="},\n{"key":"b/","flags":0,"value":null}]': ["consul kv export", ONE_KEY, ["b/", "", 0]],
     '{"header":{"revision":2},"kvs":[{"key":"YQ==","value":"w6k=","version":1}],"count":1}': ["etcdctl get -w json", ONE_KEY],
-    '{"index":4,"entries":[{"key":"a","value":"é","modified":4}],"more":false}': ["list of /v1/kv", ONE_KEY],
 }
 INVALID_FILES = {
     "a=1\nb": "2: expected NAME=VALUE",
     "a=1\nb+=2": "2: expected NAME=VALUE",
     'a="1\nb="2"': "1: the closing quote is missing",
-    "a=one \\\ntwo": "1: a backslash does not continue",
-    "export a=1 b=2": "1: export has a second assignment",
     '{\n"a": 1\n"b": 2}': "3: expected a comma",
     '{"op":"put","key":"a","value":1}\n{"op":"delete","key":"a"}': "2: an import takes only put and set",
     '{"op":"set","key":"a","value":1,"ttl":5}': '1: expected "key", "value"',
     '[\n{"key":"a","value":"text"}]': '2: expected "key", "flags"',
     '[{"key":"a","flags":0,"value":"!"}]': "1: expected base64",
-    '{"index":1,"term":1,"result":{}}': "1: this is a response of /v1/query",
 }
 
 
@@ -80,7 +77,7 @@ class DataParts(PageCase):
     def test_json_errors_differences_line_ends_and_files_to_import(self):
         self.open_page(place="#/data")
         self.assertEqual([[], "new\r\na\r\nc\rD\r\nmore\r\n"], self.browser.run_async(CHECK_PROPERTIES))
-        encodings = ("utf-8", "utf-8-sig", "utf-16", "utf-16-le", "utf-16-be", "utf-32", "utf-32-be", "cp1252")
+        encodings = ("utf-8", "utf-8-sig", "utf-16", "utf-16-le", "utf-16-be")
         for text, expected in VALID_FILES.items():
             files = [text.replace("\n", end).encode(encoding) for encoding in encodings for end in ("\n", "\r\n", "\r")]
             self.assertEqual([expected] * len(files), self.read_files(files), json.dumps(text))
