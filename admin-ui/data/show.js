@@ -17,7 +17,7 @@ const longestPart = 2000; // Characters of a line's changed part, or of what pre
 
 export const makeNote = (tone, ...words) => make("p", { class: "note", "data-tone": tone }, ...words);
 export const makeHint = (words) => make("p", { class: "hint" }, words);
-export const makePre = (label, text) => make("pre", { class: "well", tabindex: "0", role: "group", "aria-label": label }, text);
+const makePre = (label, text) => make("pre", { class: "well", tabindex: "0", role: "group", "aria-label": label }, text);
 
 export function makeTable(names, rows) {
 	const heads = names.map((name, at) => make("th", { scope: "col", class: rows[0]?.cells[at].className ?? "" }, name));
