@@ -6,7 +6,8 @@
 
 void revocation_check(struct request *request) {
     bool arriving = request->stage == REQUEST_BODY && !request->refused;
-    if (request->gone || request->route == NULL || (!arriving && request->revoke == NULL)) {
+    bool in_line = request->stage == REQUEST_WAITING && request->throttled.state == THROTTLE_WAITING;
+    if (request->gone || request->route == NULL || (!arriving && !in_line && request->revoke == NULL)) {
         return;
     }
     struct problem problem;
@@ -23,6 +24,10 @@ void revocation_check(struct request *request) {
     if (arriving) {
         request->refused = true;
         request->problem = problem;
+        return;
+    }
+    if (in_line) {
+        answer_problem(request, &problem);
         return;
     }
     if (request->stage != REQUEST_WAITING) { /* A waiting request is audited with its error response. */

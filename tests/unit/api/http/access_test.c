@@ -1,11 +1,13 @@
 /* How a request presents its token, and how it is rejected. tests/cluster/permissions_test.py checks each route's role. */
 #include "api/http/access.h"
 
+#include "api/http/internal.h"
 #include "api/route_table.h"
 
 #include "tests/support/check_main.h"
 #include "tests/unit/api/harness.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
@@ -164,6 +166,49 @@ START_TEST(a_refused_body_is_not_waited_for) {
 }
 END_TEST
 
+static bool has_waiting_write(void *context) {
+    const struct api *api = context;
+    return api->throttle.medium.waiting.first != NULL;
+}
+
+START_TEST(a_write_that_waits_in_line_is_rejected_if_its_token_is_removed) {
+    static const char text[] = "write other\nwrite w-token\n";
+    char path[] = "/tmp/raftd-access-XXXXXX";
+    int descriptor = mkstemp(path);
+    ck_assert_int_eq(write(descriptor, text, strlen(text)), (ssize_t)strlen(text));
+    struct tokens_message message;
+    struct tokens *tokens = tokens_open(path, &message);
+    struct harness *harness = harness_create();
+    harness->options.tokens = tokens;
+    harness->options.command_bytes_max = THROTTLE_MEDIUM_BYTES;
+    harness_start(harness);
+    harness->node->full = true;
+    char request[2 * THROTTLE_SMALL_BYTES];
+    snprintf(request, sizeof request,
+             "POST /v1/propose HTTP/1.1\r\nHost: localhost\r\nAuthorization: Bearer %s\r\nContent-Length: %d\r\n\r\n%*d",
+             _i == 0 ? "w-token" : "other", THROTTLE_SMALL_BYTES + 1, THROTTLE_SMALL_BYTES + 1, 1);
+    int client = client_open(harness);
+    client_send_text(harness, client, request);
+    harness_until(harness, has_waiting_write, harness->api);
+    ck_assert_int_eq(ftruncate(descriptor, strlen("write other\n")), 0);
+    ck_assert_int_eq(tokens_refresh(tokens, NULL), REFRESHED);
+    harness->node->full = false;
+    struct reply reply = client_read(harness, client);
+    ck_assert_uint_eq(harness->node->call_count, _i == 0 ? 0 : 1);
+    if (_i == 0) {
+        check_problem(&reply, 401, "unauthorized", "rejected");
+    } else {
+        ck_assert_uint_eq(reply.status, 200);
+        reply_free(&reply);
+    }
+    close(client);
+    harness_end(harness);
+    tokens_close(tokens);
+    close(descriptor);
+    unlink(path);
+}
+END_TEST
+
 static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, optional_tokens_may_be_missing_but_not_wrong);
     tcase_add_test(tcase, without_a_token_file_nobody_is_asked);
@@ -171,6 +216,7 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, raft_token_takes_the_place_of_authorization);
     tcase_add_test(tcase, refusals_are_problems_and_reach_nobody);
     tcase_add_test(tcase, a_refused_body_is_not_waited_for);
+    tcase_add_loop_test(tcase, a_write_that_waits_in_line_is_rejected_if_its_token_is_removed, 0, 2);
 }
 
 CHECK_MAIN(add_tests)
