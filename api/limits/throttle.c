@@ -135,7 +135,8 @@ size_t throttle_buffer_size(bool waits, size_t needed, size_t size) {
     return smaller_of(smaller_of(grown, limit), size);
 }
 
-/* Rejects the entries that have waited too long, or all of them if the lane has stalled. */
+/* Rejects the entries that have waited too long, or all of them if the lane has stalled. One that is held up only by
+ * larger ones before it, such as an import, keeps its place. */
 static void reject_overdue(struct throttle *throttle, struct throttle_lane *lane, uint64_t now_ms) {
     bool stalled = now_ms >= lane->moved_ms + THROTTLE_STALL_MS;
     if (lane->waiting.first == NULL || (!stalled && now_ms < lane->sweep_ms)) {
@@ -146,7 +147,7 @@ static void reject_overdue(struct throttle *throttle, struct throttle_lane *lane
     struct throttle_entry *following;
     for (struct throttle_entry *entry = lane->waiting.first; entry != NULL; entry = following) {
         following = entry->next;
-        if (!stalled && now_ms < deadline_of(entry)) {
+        if ((!stalled || has_capacity(throttle, lane, entry->size, entry->complete)) && now_ms < deadline_of(entry)) {
             lane->sweep_ms = smaller_of(lane->sweep_ms, deadline_of(entry));
             continue;
         }

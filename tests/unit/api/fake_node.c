@@ -274,8 +274,7 @@ uint64_t node_propose(struct node *node, const struct node_proposal *proposal, s
 }
 
 bool node_has_room(const struct node *node, uint64_t bytes) {
-    (void)bytes;
-    return !node->full;
+    return !node->full && (node->free_bytes == 0 || bytes <= node->free_bytes);
 }
 
 uint64_t node_queued_bytes_max(const struct node *node) {

@@ -78,6 +78,7 @@ struct node {
     bool forwarded;                   /* Pending commands have left the node, so node_withdraw cannot drop them. */
     bool full;                        /* No command finds room. */
     uint64_t queued_bytes_max;        /* 0: the default. */
+    uint64_t free_bytes;              /* The largest request that the queue has space for; 0: any. */
     bool hold;                        /* Answers nobody until told otherwise. */
     struct problem problem;           /* Unless PROBLEM_NONE: how every call ends. */
     size_t good_lines;                /* With a problem: so many lines of a proposal are done before it. */

@@ -310,6 +310,24 @@ START_TEST(a_line_that_moves_too_slowly_rejects_its_rest_and_new_writes_for_a_se
 }
 END_TEST
 
+START_TEST(an_import_that_finds_no_space_does_not_get_the_writes_behind_it_rejected) {
+    const struct allowance bodies = {.max = LARGE};
+    struct node *node = fake_node_create();
+    node->free_bytes = 2 * (uint64_t)LARGE;
+    struct throttle throttle = {.node = node, .bodies = &bodies, .capacity = (size_t)AT_ONCE * LARGE};
+    struct throttle_entry import = {.on_decided = ignore_decision};
+    struct throttle_entry write = import;
+    ck_assert_int_eq(throttle_complete(&throttle, &import, 100 * (size_t)LARGE, 0), THROTTLE_WAITING);
+    ck_assert_int_eq(throttle_complete(&throttle, &write, LARGE, 1), THROTTLE_WAITING);
+    while (throttle_timeout_ms(&throttle, THROTTLE_STALL_MS) == 0) {
+        throttle_run(&throttle, THROTTLE_STALL_MS);
+    }
+    ck_assert_int_eq(import.state, THROTTLE_REJECTED);
+    ck_assert_int_eq(write.state, THROTTLE_RUNNING);
+    fake_node_destroy(node);
+}
+END_TEST
+
 static void add_tests(TCase *tcase) {
     tcase_add_loop_test(tcase, writes_wait_in_line_and_all_succeed, 0, 2 * TRANSPORTS);
     tcase_add_loop_test(tcase, a_stalled_node_rejects_waiting_writes_and_then_new_ones_at_once, 0, 2 * TRANSPORTS);
@@ -319,6 +337,7 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, a_write_waits_while_the_queue_is_full_and_the_wait_counts_toward_its_timeout);
     tcase_add_test(tcase, a_node_with_an_outage_passes_writes_on_for_their_proper_error);
     tcase_add_test(tcase, a_line_that_moves_too_slowly_rejects_its_rest_and_new_writes_for_a_second);
+    tcase_add_test(tcase, an_import_that_finds_no_space_does_not_get_the_writes_behind_it_rejected);
 }
 
 CHECK_MAIN(add_tests)
