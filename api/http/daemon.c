@@ -3,6 +3,7 @@
 #include "api/http/http.h"
 
 #include <string.h>
+#include <sys/socket.h>
 
 enum { HELD_RUNS_MAX = 32 }; /* A waiting request is held for this many runs of libmicrohttpd, and then suspended. */
 
@@ -216,11 +217,32 @@ static void on_completed(void *context, struct MHD_Connection *mhd, void **reque
 /* -- The daemon -- */
 
 /* The library rejects a header that exceeds its buffer by itself, and reports that only in its log. */
-static void on_library_log(void *context, const char *format, va_list arguments) {
+static bool reports_large_header(const char *format, va_list arguments) {
     static const char rejection[] = "Error processing request (HTTP response code is %u";
     unsigned status = strncmp(format, rejection, sizeof rejection - 1) == 0 ? va_arg(arguments, unsigned) : 0;
-    if (status == 413 || status == 414 || status == 431) {
-        api_record_limit(context, LIMIT_HEADER_BYTES);
+    return status == 413 || status == 414 || status == 431;
+}
+
+static void on_library_log(void *context, const char *format, va_list arguments) {
+    const struct connections *connections = context;
+    if (reports_large_header(format, arguments)) {
+        api_record_limit(connections->api, LIMIT_HEADER_BYTES);
+    }
+}
+
+/* Keeps the rejection from being sent, so that the client retries (small_pool.h). The log does not name the connection, but
+ * only those that pipeline can be in the middle of a header here. */
+static void on_small_library_log(void *context, const char *format, va_list arguments) {
+    const struct connections *connections = context;
+    if (!reports_large_header(format, arguments)) {
+        return;
+    }
+    for (size_t i = 0; i < connections->slot_count; i++) {
+        struct connection *connection = connections->slots[i];
+        if (connection != NULL && connection->small && connection->request.stage == REQUEST_TARGET) {
+            shutdown(connection->descriptor, SHUT_WR);
+            connection->request.gone = true;
+        }
     }
 }
 
@@ -237,10 +259,11 @@ struct MHD_Daemon *daemon_start(struct connections *connections, enum daemon_kin
     };
     return MHD_start_daemon((kind != DAEMON_SMALL ? MHD_USE_EPOLL : 0) | MHD_ALLOW_SUSPEND_RESUME |
                                 MHD_USE_NO_LISTEN_SOCKET | MHD_USE_ERROR_LOG | (secured ? MHD_USE_TLS : 0),
-                            0, NULL, NULL, on_request, connections, MHD_OPTION_EXTERNAL_LOGGER, on_library_log,
-                            connections->api, MHD_OPTION_NOTIFY_CONNECTION, on_connection, connections,
-                            MHD_OPTION_NOTIFY_COMPLETED, on_completed, connections, MHD_OPTION_URI_LOG_CALLBACK, on_target,
-                            connections, MHD_OPTION_UNESCAPE_CALLBACK, leave_encoded, connections,
-                            MHD_OPTION_CONNECTION_MEMORY_LIMIT, pool_bytes, MHD_OPTION_CONNECTION_LIMIT, limit,
-                            MHD_OPTION_CONNECTION_TIMEOUT, 0U, MHD_OPTION_ARRAY, more, MHD_OPTION_END);
+                            0, NULL, NULL, on_request, connections, MHD_OPTION_EXTERNAL_LOGGER,
+                            kind == DAEMON_SMALL ? on_small_library_log : on_library_log, connections,
+                            MHD_OPTION_NOTIFY_CONNECTION, on_connection, connections, MHD_OPTION_NOTIFY_COMPLETED,
+                            on_completed, connections, MHD_OPTION_URI_LOG_CALLBACK, on_target, connections,
+                            MHD_OPTION_UNESCAPE_CALLBACK, leave_encoded, connections, MHD_OPTION_CONNECTION_MEMORY_LIMIT,
+                            pool_bytes, MHD_OPTION_CONNECTION_LIMIT, limit, MHD_OPTION_CONNECTION_TIMEOUT, 0U,
+                            MHD_OPTION_ARRAY, more, MHD_OPTION_END);
 }

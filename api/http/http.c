@@ -110,10 +110,19 @@ static void on_moved(void *context, void *old_connection, int descriptor) {
     (void)MHD_add_connection(http->daemons[DAEMON_PLAIN], descriptor, (const struct sockaddr *)&address, size);
 }
 
+/* Closing a socket with unread bytes would discard the responses that are still in it. */
+static void on_cut(void *context, void *connection, int descriptor) {
+    struct http *http = context;
+    connections_linger(&http->connections, descriptor);
+    close(descriptor);
+    connections_shut(connection);
+}
+
 /* Starts the daemon with small pools. The server works without it, as it must if its descriptors are too high for select.
  */
 static void start_small_daemon(struct http *http) {
-    const struct small_pool_owner owner = {.context = http, .events = http->connections.hang_ups, .on_moved = on_moved};
+    const struct small_pool_owner owner = {
+        .context = http, .events = http->connections.hang_ups, .on_moved = on_moved, .on_cut = on_cut};
     struct MHD_Daemon *daemon = daemon_start(&http->connections, DAEMON_SMALL, http->limit);
     http->daemons[DAEMON_SMALL] = daemon;
     http->connections.small_pool = daemon != NULL ? small_pool_create(daemon, &owner) : NULL;

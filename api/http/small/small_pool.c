@@ -160,12 +160,12 @@ static void detach_socket(struct small_pool *pool, int descriptor) {
     pool->sockets[descriptor].detached = pool->sockets[descriptor].readable = true;
 }
 
-/* Hands the socket to the owner. Closes it if no descriptor is available. */
-static void move_connection(struct small_pool *pool, int descriptor) {
+/* Hands the socket to one of the owner's callbacks. Closes it if no descriptor is available. */
+static void release_socket(struct small_pool *pool, int descriptor, small_pool_callback callback) {
     int copy = fcntl(descriptor, F_DUPFD_CLOEXEC, 0);
     detach_socket(pool, descriptor);
     if (copy >= 0) {
-        pool->owner.on_moved(pool->owner.context, pool->sockets[descriptor].connection, copy);
+        callback(pool->owner.context, pool->sockets[descriptor].connection, copy);
     }
 }
 
@@ -179,9 +179,9 @@ static void handle_other_request(struct small_pool *pool, int descriptor, const 
     const char *end = memmem(bytes, size, "\n\r\n", 3);
     size_t buffered = (size_t)((uint64_t)read - requests);
     if (buffered == 0) {
-        move_connection(pool, descriptor);
+        release_socket(pool, descriptor, pool->owner.on_moved);
     } else if (buffered + (end != NULL ? (size_t)(end - bytes) : size) > SMALL_REQUEST_BYTES) {
-        detach_socket(pool, descriptor);
+        release_socket(pool, descriptor, pool->owner.on_cut);
     }
 }
 
@@ -203,7 +203,7 @@ static void move_idle_connections(struct small_pool *pool) {
         struct socket_state *state = &pool->sockets[descriptor];
         if (state->connection != NULL && !state->active && !state->detached && !state->ended &&
             FD_ISSET(descriptor, &pool->wants_read) && state->requests == (uint64_t)count_read(descriptor)) {
-            move_connection(pool, descriptor);
+            release_socket(pool, descriptor, pool->owner.on_moved);
         }
         state->active = false;
     }

@@ -6,8 +6,8 @@
  * request is small, the connection moves to the ordinary daemon for good, with the request still in its socket.
  *
  * A client that pipelines may send more between the peek and the read. Its connection can move only once the daemon holds
- * no part of a request. If that part begins a long header, the connection is closed, and the client sends the request again
- * (RFC 9112 §9.3.2). */
+ * no part of a request. If that part begins a header that does not fit, the connection is closed after the earlier
+ * responses. The request has no effect and gets no response, so the client sends it again (RFC 9112 §9.3.2). */
 #ifndef RAFTD_API_HTTP_SMALL_POOL_H
 #define RAFTD_API_HTTP_SMALL_POOL_H
 
@@ -20,12 +20,14 @@ enum { SMALL_POOL_IDLE_MS = 10000 }; /* A connection that is idle for up to twic
 
 struct small_pool;
 
+/* Takes ownership of `descriptor`, which now stands for the connection's socket. The daemon soon closes `connection`. */
+typedef void (*small_pool_callback)(void *context, void *connection, int descriptor);
+
 struct small_pool_owner {
     void *context;
     int events; /* The epoll descriptor in which the connections are registered. The owner waits for its events. */
-    /* Takes ownership of `descriptor`, which now stands for the connection's socket. The daemon soon closes `connection`.
-     */
-    void (*on_moved)(void *context, void *connection, int descriptor);
+    small_pool_callback on_moved; /* The socket holds the whole next request, if there is one. */
+    small_pool_callback on_cut;   /* The beginning of the next request is lost. */
 };
 
 /* Returns a pool for `daemon`, which stays the caller's, or NULL if no descriptor is available. */

@@ -172,16 +172,15 @@ static void on_node_called(void *context, enum fake_call_kind kind) {
 }
 
 /* Sends a request, and more bytes between the server's peek and its read: while it handles the first connection. */
-static void send_after_peek(int older, struct intrusion intrusion) {
+static void send_after_peek(int older, struct intrusion *intrusion) {
     while (!http_is_idle(harness->api->http)) {
         harness_turn(harness);
     }
     harness->node->called = on_node_called;
-    harness->node->called_context = &intrusion;
+    harness->node->called_context = intrusion;
     deliver_bytes(older, 0, REQUEST, strlen(REQUEST));
-    deliver_bytes(intrusion.client, 1, REQUEST, strlen(REQUEST));
+    deliver_bytes(intrusion->client, 1, REQUEST, strlen(REQUEST));
     check_success(older);
-    check_success(intrusion.client);
 }
 
 START_TEST(requests_that_arrive_after_the_peek_are_not_lost) {
@@ -189,7 +188,8 @@ START_TEST(requests_that_arrive_after_the_peek_are_not_lost) {
     int older = open_small();
     int client = open_small();
     const size_t sizes[] = {3, strlen(START), strlen(REQUEST) - 1, strlen(REQUEST)};
-    send_after_peek(older, (struct intrusion){client, REQUEST, sizes[_i]});
+    send_after_peek(older, &(struct intrusion){client, REQUEST, sizes[_i]});
+    check_success(client);
     client_send_text(harness, client, &REQUEST[sizes[_i]]);
     check_success(client);
     ck_assert_uint_eq(count_small(), 2);
@@ -201,13 +201,49 @@ START_TEST(requests_that_arrive_after_the_peek_are_not_lost) {
 }
 END_TEST
 
-START_TEST(a_long_header_that_begins_after_the_peek_gets_no_error_that_prevents_a_retry) {
+START_TEST(a_long_header_that_begins_after_the_peek_cuts_no_earlier_response) {
+    enum { RESULT_BYTES = 256 * 1024 }; /* Most of it stays in the server's socket until the client reads. */
     start_server();
     int older = open_small();
     int client = open_small();
-    send_after_peek(older, (struct intrusion){client, long_request, strlen(START)});
+    const struct connections *connections = http_connections(harness->api->http);
+    int buffer_bytes = RESULT_BYTES;
+    ck_assert_int_eq(
+        setsockopt(connections->slots[1]->descriptor, SOL_SOCKET, SO_SNDBUF, &buffer_bytes, sizeof buffer_bytes), 0);
+    char *result = memory_zalloc(RESULT_BYTES + 1);
+    harness->node->result = memset(result, '1', RESULT_BYTES);
+    send_after_peek(older, &(struct intrusion){client, long_request, strlen(START)});
     client_send_text(harness, client, long_request + strlen(START));
+    while (count_small() == 2) {
+        harness_turn(harness);
+    }
+    check_success(client);
     ck_assert(client_sees_end(harness, client));
+    ck_assert_uint_eq(harness->node->call_count, 6);
+    free(result);
+    close(older);
+    close(client);
+    stop_server();
+}
+END_TEST
+
+/* The server itself finds 25 fields too many for a small pool, and libmicrohttpd 200. */
+START_TEST(many_fields_that_arrive_after_the_peek_get_no_error_that_prevents_a_retry) {
+    start_server();
+    int older = open_small();
+    int client = open_small();
+    char text[SMALL_REQUEST_BYTES];
+    int size = snprintf(text, sizeof text, START "X-Long: %01400d\r\n", 0);
+    size = _i == 0 ? size : (int)strlen(START);
+    for (int i = 0; i < (_i == 0 ? 25 : 200); i++) {
+        size += snprintf(text + size, sizeof text - (size_t)size, "a:b\r\n");
+    }
+    snprintf(text + size, sizeof text - (size_t)size, "Content-Length: 1\r\n\r\n1");
+    send_after_peek(older, &(struct intrusion){client, text, strlen(text)});
+    check_success(client);
+    ck_assert(client_sees_end(harness, client));
+    ck_assert_uint_eq(harness->node->call_count, 6);
+    check_limit_hits(harness, LIMIT_HEADER_BYTES, 0);
     close(older);
     close(client);
     stop_server();
@@ -270,7 +306,8 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, the_largest_small_request_has_space_for_its_response);
     tcase_add_loop_test(tcase, another_request_moves_its_connection, 0, 4);
     tcase_add_loop_test(tcase, requests_that_arrive_after_the_peek_are_not_lost, 0, 4);
-    tcase_add_test(tcase, a_long_header_that_begins_after_the_peek_gets_no_error_that_prevents_a_retry);
+    tcase_add_test(tcase, a_long_header_that_begins_after_the_peek_cuts_no_earlier_response);
+    tcase_add_loop_test(tcase, many_fields_that_arrive_after_the_peek_get_no_error_that_prevents_a_retry, 0, 2);
     tcase_add_test(tcase, a_large_response_waits_for_its_client_without_spinning);
     tcase_add_test(tcase, an_idle_connection_moves_and_keeps_its_idle_timeout);
     tcase_add_loop_test(tcase, a_client_that_closes_its_side_gets_its_response, 0, 2);
