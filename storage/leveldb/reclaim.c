@@ -1,5 +1,6 @@
 #include "storage/leveldb/reclaim.h"
 
+#include "server/base/now.h"
 #include "storage/space.h"
 #include "storage/leveldb/table_list.h"
 
@@ -12,6 +13,8 @@ enum {
      * such lookup for each 16 KiB of its size, and 100 at least (Version::UpdateStats). */
     LOOKUPS_MIN = 100,
     BYTES_PER_LOOKUP = 16 << 10,
+    /* It charges the same for each MiB that an iterator passes (DBImpl::RecordReadSample). */
+    SEEKS_PER_POLL = 16,
     PAUSE_MS_MAX = 8,
     POLLS_PER_PROBE = 32, /* Polls without a change, before a write checks for a background error. */
     WAIT_MS_MAX = 5000    /* Snapshots wait for the same thread. */
@@ -51,14 +54,20 @@ static uint64_t count_lookups(const struct table_list *list, uint64_t position) 
     return count;
 }
 
+/* Returns options without checksums, for a read whose result is not used. */
+static leveldb_readoptions_t *create_fast_options(void) {
+    leveldb_readoptions_t *options = leveldb_readoptions_create();
+    leveldb_readoptions_set_fill_cache(options, 0);
+    return options;
+}
+
 /* Looks up a key just after `position`. No record has it, so LevelDB reads every table that spans it. Returns false
  * if a table cannot be read. */
 static bool look_up_gap(const struct database *database, uint64_t position, uint64_t count) {
     struct record_key entry = table_key_at(position);
     char key[sizeof entry.bytes + 1] = {0};
     memcpy(key, entry.bytes, entry.size);
-    leveldb_readoptions_t *options = leveldb_readoptions_create(); /* No checksums: the result is not used. */
-    leveldb_readoptions_set_fill_cache(options, 0);
+    leveldb_readoptions_t *options = create_fast_options();
     char *error = NULL;
     for (uint64_t i = 0; i < count && error == NULL; i++) {
         size_t size = 0;
@@ -67,6 +76,23 @@ static bool look_up_gap(const struct database *database, uint64_t position, uint
     leveldb_readoptions_destroy(options);
     bool ok = error == NULL;
     leveldb_free(error);
+    return ok;
+}
+
+/* Passes the deleted record at `position` several times. A lookup would end at its deletion, and so read one table only.
+ * Returns false if a table cannot be read. */
+static bool pass_record(struct reclaim *reclaim, uint64_t position) {
+    const struct record_key key = table_key_at(position);
+    uint64_t begin_us = now_us(CLOCK_MONOTONIC);
+    leveldb_readoptions_t *options = create_fast_options();
+    leveldb_iterator_t *iterator = leveldb_create_iterator(reclaim->database->handle, options);
+    for (unsigned i = 0; i < SEEKS_PER_POLL; i++) {
+        leveldb_iter_seek(iterator, key.bytes, key.size);
+    }
+    bool ok = database_end_of_loop(iterator, NULL) == STORAGE_OK;
+    leveldb_iter_destroy(iterator);
+    leveldb_readoptions_destroy(options);
+    reclaim->waited_ms += (unsigned)((now_us(CLOCK_MONOTONIC) - begin_us) / 1000);
     return ok;
 }
 
@@ -118,11 +144,15 @@ static bool merge_tables(struct reclaim *reclaim) {
     unsigned polls = 0; /* Since the last change. */
     while (may_continue(reclaim)) {
         uint64_t position = 0;
-        if (!table_list_find_overlap(&reclaim->list, &position)) {
+        bool ok = true;
+        if (table_list_find_overlap(&reclaim->list, &position)) {
+            ok = look_up_gap(reclaim->database, position, polls == 0 ? count_lookups(&reclaim->list, position) : 1);
+        } else if (table_list_find_single(&reclaim->list, &position)) {
+            ok = pass_record(reclaim, position);
+        } else {
             return true;
         }
-        if (!look_up_gap(reclaim->database, position, polls == 0 ? count_lookups(&reclaim->list, position) : 1) ||
-            (polls > 0 && polls % POLLS_PER_PROBE == 0 && !delete_bounds(reclaim))) {
+        if (!ok || (polls > 0 && polls % POLLS_PER_PROBE == 0 && !delete_bounds(reclaim))) {
             return false;
         }
         unsigned pause_ms = polls < PAUSE_MS_MAX ? polls + 1 : PAUSE_MS_MAX;

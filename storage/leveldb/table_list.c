@@ -6,6 +6,9 @@
 #include <stdlib.h>
 #include <string.h>
 
+/* Snappy does not shrink a record that fills the write buffer below this size. */
+enum { SINGLE_BYTES_MIN = 48 << 10 };
+
 static bool is_escape(const char *text) {
     return text[0] == '\\' && text[1] == 'x' && isxdigit((unsigned char)text[2]) && isxdigit((unsigned char)text[3]);
 }
@@ -58,6 +61,11 @@ struct record_key table_key_at(uint64_t position) {
     return position < TABLE_SEQUENTIAL ? record_entry_key(position) : record_sequential_key(position - TABLE_SEQUENTIAL);
 }
 
+/* A table that spans the other records also spans the first sequential key, wherever it begins. */
+static bool reaches_base(const struct table_span *table, raft_index base) {
+    return table->first % TABLE_SEQUENTIAL <= base || (table->first < TABLE_SEQUENTIAL && table->last > TABLE_SEQUENTIAL);
+}
+
 struct table_list table_list_parse(const char *text, raft_index base) {
     struct table_list list = {.tables = NULL};
     size_t capacity = 0;
@@ -65,7 +73,7 @@ struct table_list table_list_parse(const char *text, raft_index base) {
     char *rest = NULL;
     for (char *line = strtok_r(lines, "\n", &rest); line != NULL; line = strtok_r(NULL, "\n", &rest)) {
         struct table_span table;
-        if (parse_table(line, &table) && table.first <= table.last && table.first % TABLE_SEQUENTIAL <= base) {
+        if (parse_table(line, &table) && table.first <= table.last && reaches_base(&table, base)) {
             list.tables = memory_grow(list.tables, &capacity, list.count + 1, sizeof *list.tables);
             list.tables[list.count++] = table;
         }
@@ -87,4 +95,18 @@ bool table_list_find_overlap(const struct table_list *list, uint64_t *out_positi
         }
     }
     return false;
+}
+
+bool table_list_find_single(const struct table_list *list, uint64_t *out_position) {
+    *out_position = 0;
+    for (size_t j = 0; j < list->count; j++) {
+        const struct table_span *lower = &list->tables[j];
+        bool is_single = lower->first == lower->last && lower->bytes >= SINGLE_BYTES_MIN;
+        for (size_t i = 0; is_single && i < j && lower->first > *out_position; i++) {
+            if (list->tables[i].first <= lower->first && lower->first < list->tables[i].last) {
+                *out_position = lower->first;
+            }
+        }
+    }
+    return *out_position != 0;
 }

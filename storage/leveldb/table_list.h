@@ -22,12 +22,16 @@ struct table_list {
     size_t count;
 };
 
-/* Returns the tables in `text` that begin at or below the index `base`, in either layout. Skips lines that describe no
+/* Returns the tables in `text` that may have keys up to the index `base`, in either layout. Skips lines that describe no
  * table. */
 struct table_list table_list_parse(const char *text, raft_index base);
 
 /* Finds two tables that both span the gap between the keys at `*out_position` and at the next one. Prefers upper
  * levels. Returns false if there are none. */
 bool table_list_find_overlap(const struct table_list *list, uint64_t *out_position);
+
+/* Finds the last table that has one large record and nothing else, and that an upper table spans. Such a table has no gap.
+ * Returns false if there is none. */
+bool table_list_find_single(const struct table_list *list, uint64_t *out_position);
 
 #endif

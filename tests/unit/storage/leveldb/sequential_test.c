@@ -1,4 +1,5 @@
 /* The sequential layout: LevelDB writes each entry to one table, and the store still detects a lost end. */
+#include "storage/leveldb/batch.h"
 #include "storage/leveldb/database.h"
 #include "tests/support/check_main.h"
 #include "tests/unit/storage/fixture.h"
@@ -59,20 +60,61 @@ static uint64_t sum_file_bytes(const struct fixture *fixture, const char *patter
     return bytes;
 }
 
-START_TEST(values_are_packed_never_merged_and_finally_freed) {
-    enum { COUNT = 600, KEPT = 10 };
-    struct fixture fixture = fixture_create();
-    struct storage *storage = open_sequential(&fixture);
-    append_values(storage, COUNT);
-    storage_close(storage);
-    ck_assert_uint_eq(sum_merged_bytes(&fixture), 0);
-    storage = fixture_open(&fixture);
-    ck_assert_uint_lt(sum_file_bytes(&fixture, "log.db/*.ldb"), (COUNT + 5) * (uint64_t)VALUE_BYTES);
-    fixture_compact(storage, 2 + COUNT - KEPT, (struct raft_entry_id){2 + COUNT, 1});
-    struct contents before = contents_of(storage);
+static struct database *open_database(const struct fixture *fixture) {
+    char path[FIXTURE_PATH];
+    struct database *database = NULL;
+    fixture_path(path, fixture, "log.db");
+    ck_assert_int_eq(database_open(path, false, 1, &database, NULL), STORAGE_OK);
+    return database;
+}
+
+static void free_space(struct storage *storage) {
     for (size_t tries = 1; !storage_compact(storage); tries++) { /* On a busy machine, one call may not suffice. */
         ck_assert_uint_lt(tries, 10);
     }
+}
+
+/* Returns the resident bytes of all mapped tables. */
+static uint64_t sum_resident_bytes(void) {
+    char line[1000];
+    FILE *file = fopen("/proc/self/smaps", "r");
+    ck_assert_ptr_nonnull(file);
+    uint64_t bytes = 0;
+    bool is_table = false;
+    while (fgets(line, sizeof line, file) != NULL) {
+        is_table = is_table || strstr(line, ".ldb") != NULL;
+        if (is_table && strncmp(line, "Rss:", 4) == 0) {
+            bytes += strtoull(line + 4, NULL, 10) << 10;
+            is_table = false;
+        }
+    }
+    fclose(file);
+    return bytes;
+}
+
+enum { COUNT = 600 };
+
+static bool expect_released_pages(void *context, const struct raft_entry *entry) {
+    (void)context;
+    if (entry->id.index == COUNT) {
+        ck_assert_uint_lt(sum_resident_bytes(), COUNT * 2 / 3 * (uint64_t)VALUE_BYTES);
+    }
+    return true;
+}
+
+START_TEST(values_are_packed_never_merged_and_finally_freed) {
+    enum { KEPT = 10 };
+    struct fixture fixture = fixture_create();
+    struct storage *storage = open_sequential(&fixture);
+    append_values(storage, COUNT);
+    ck_assert_int_eq(storage_visit(storage, 0, expect_released_pages, NULL, NULL), STORAGE_OK);
+    storage_close(storage);
+    ck_assert_uint_eq(sum_merged_bytes(&fixture), 0);
+    ck_assert_uint_lt(sum_file_bytes(&fixture, "log.db/*.ldb"), (COUNT + 5) * (uint64_t)VALUE_BYTES);
+    storage = fixture_open(&fixture);
+    fixture_compact(storage, 2 + COUNT - KEPT, (struct raft_entry_id){2 + COUNT, 1});
+    struct contents before = contents_of(storage);
+    free_space(storage);
     ck_assert_uint_lt(sum_file_bytes(&fixture, "log.db/*.ldb"), (KEPT + 1) * (uint64_t)VALUE_BYTES);
     ck_assert_uint_gt(sum_merged_bytes(&fixture), 0);
     struct contents after = contents_of(storage);
@@ -81,6 +123,58 @@ START_TEST(values_are_packed_never_merged_and_finally_freed) {
     free(after.text);
     storage_close(storage);
     fixture_destroy(&fixture);
+}
+END_TEST
+
+START_TEST(a_restart_between_deleting_and_merging_leaks_nothing) {
+    enum { BASE = 100 };
+    struct fixture fixture = fixture_create();
+    struct storage *storage = open_sequential(&fixture);
+    append_values(storage, BASE - 1);
+    fixture_compact(storage, BASE, (struct raft_entry_id){BASE, 1});
+    storage_close(storage);
+    struct database *database = open_database(&fixture);
+    leveldb_writebatch_t *batch = leveldb_writebatch_create();
+    for (raft_index index = 1; index <= BASE; index++) {
+        const struct record_key key = index <= 2 ? record_entry_key(index) : record_sequential_key(index);
+        leveldb_writebatch_delete(batch, key.bytes, key.size);
+    }
+    ck_assert_ptr_null(database_write(database, batch));
+    leveldb_writebatch_destroy(batch);
+    database_close(database);
+    ck_assert_uint_gt(sum_file_bytes(&fixture, "log.db/*.ldb"), BASE / 2 * (uint64_t)VALUE_BYTES);
+    storage = fixture_open(&fixture);
+    free_space(storage);
+    storage_close(storage);
+    ck_assert_uint_lt(sum_file_bytes(&fixture, "log.db/*.ldb"), 2 * (uint64_t)VALUE_BYTES);
+    fixture_destroy(&fixture);
+}
+END_TEST
+
+START_TEST(entries_that_fill_a_table_each_are_freed) {
+    enum { LAST = 10, ENTRY_BYTES = 3 << 20 };
+    struct fixture fixture = fixture_create();
+    struct storage *storage = open_sequential(&fixture);
+    for (size_t index = 3; index <= LAST; index++) {
+        fixture_append(storage, 1, 1, ENTRY_BYTES);
+    }
+    fixture_compact(storage, LAST - 1, (struct raft_entry_id){LAST, 1});
+    free_space(storage);
+    storage_close(storage);
+    ck_assert_uint_lt(sum_file_bytes(&fixture, "log.db/*.ldb"), 3 * (uint64_t)ENTRY_BYTES);
+    fixture_destroy(&fixture);
+}
+END_TEST
+
+/* Two entries count as two writes if their batch has no number, and otherwise as one. */
+START_TEST(a_batch_with_a_huge_entry_has_a_number) {
+    struct raft_entry entries[] = {{.id = {1, 1}}, {.id = {2, 1}, .size = 16 << 20}};
+    const struct storage_write write = {.entries = entries, .entry_count = 2};
+    const struct storage_state before = {.sequential = true};
+    const struct storage_state after = {.sequential = true, .last = {2, 1}};
+    ck_assert_uint_eq(batch_next_write(10, &write, &before, &after).number, 12);
+    entries[1].size++;
+    ck_assert_uint_eq(batch_next_write(10, &write, &before, &after).number, 11);
 }
 END_TEST
 
@@ -104,12 +198,9 @@ static void expect_damage(struct record_key key, const char *value, const char *
     struct storage *storage = open_sequential(&fixture);
     append_values(storage, 3);
     storage_close(storage);
-    char path[FIXTURE_PATH];
     char *error = NULL;
-    struct database *database = NULL;
     struct storage_message message = {""};
-    fixture_path(path, &fixture, "log.db");
-    ck_assert_int_eq(database_open(path, false, 1, &database, &message), STORAGE_OK);
+    struct database *database = open_database(&fixture);
     if (value == NULL) {
         leveldb_delete(database->handle, database->synced, key.bytes, key.size, &error);
     } else {
@@ -137,6 +228,9 @@ END_TEST
 
 static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, values_are_packed_never_merged_and_finally_freed);
+    tcase_add_test(tcase, a_restart_between_deleting_and_merging_leaks_nothing);
+    tcase_add_test(tcase, entries_that_fill_a_table_each_are_freed);
+    tcase_add_test(tcase, a_batch_with_a_huge_entry_has_a_number);
     tcase_add_test(tcase, large_batches_get_no_zeros);
     tcase_add_test(tcase, damage_is_detected);
     tcase_set_timeout(tcase, 120);

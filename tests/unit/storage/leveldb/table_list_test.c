@@ -51,10 +51,36 @@ START_TEST(tables_overlap_only_if_they_share_a_gap) {
 }
 END_TEST
 
+START_TEST(a_table_that_begins_with_a_truncated_entry_still_reaches_the_base) {
+    static const char text[] = " 9:1['e00000009' @ 3 : 0 .. 'x00000005' @ 9 : 0]\n"
+                               " 8:1['e00000008' @ 3 : 0 .. 'w' @ 9 : 1]\n"
+                               " 7:1['x00000001' @ 1 : 1 .. 'x00000004' @ 2 : 1]\n";
+    struct table_list list = table_list_parse(text, UINT64_C(0x3030303030303035));
+    uint64_t position = 0;
+    ck_assert_uint_eq(list.count, 2);
+    ck_assert(table_list_find_overlap(&list, &position));
+    ck_assert_mem_eq(table_key_at(position).bytes, "x00000001", 9);
+    free(list.tables);
+}
+END_TEST
+
+START_TEST(finds_the_last_large_single_record_below_another_table) {
+    enum { LARGE = 1 << 20 };
+    struct table_span tables[] = {{.first = 5, .last = 9}, {LARGE, 9, 9}, {100, 8, 8},  {LARGE, 4, 4},
+                                  {LARGE, 5, 5},           {LARGE, 7, 7}, {LARGE, 6, 6}};
+    uint64_t position = 0;
+    ck_assert(!table_list_find_single(&(struct table_list){tables, 4}, &position));
+    ck_assert(table_list_find_single(&(struct table_list){tables, 7}, &position));
+    ck_assert_uint_eq(position, 7);
+}
+END_TEST
+
 static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, parses_tables_that_begin_at_or_below_the_base);
     tcase_add_test(tcase, sequential_keys_follow_the_other_records);
     tcase_add_test(tcase, tables_overlap_only_if_they_share_a_gap);
+    tcase_add_test(tcase, a_table_that_begins_with_a_truncated_entry_still_reaches_the_base);
+    tcase_add_test(tcase, finds_the_last_large_single_record_below_another_table);
 }
 
 CHECK_MAIN(add_tests)
