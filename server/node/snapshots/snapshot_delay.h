@@ -21,7 +21,7 @@ struct snapshot_cost {
     uint64_t state_bytes_max; /* SNAPSHOT_DELAY_STATE_BYTES or less, so that the members reach it at different times. */
     uint64_t entries;         /* The number of entries since the last snapshot. */
     uint64_t log_bytes;       /* The size of these entries. */
-    uint64_t free_bytes;      /* The disk space that is left for commands. */
+    uint64_t free_bytes; /* The disk space that is left for commands. UINT64_MAX if unknown: the log may be in memory. */
 };
 
 /* Returns true if a snapshot that is otherwise due should wait for more entries. */

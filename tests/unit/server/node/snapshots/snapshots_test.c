@@ -478,10 +478,90 @@ START_TEST(large_entries_delay_a_snapshot_until_it_is_cheap) {
     enum { KEYS = SNAPSHOTS_LOG_BYTES / SNAPSHOT_DELAY_LOG_DIVISOR / PIECE + 1 };
     struct cluster *cluster;
     form(&cluster, 1, 30, SNAPSHOT_DELAY_ENTRIES_MIN);
+    tell_room(cluster, 0, UINT64_C(1) << 40);
     write_to(cluster, 0, SNAPSHOTS_LOG_BYTES, KEYS);
     ck_assert_uint_eq(cluster_status(cluster, 0).snapshots_taken, 0);
     write_to(cluster, 0, 2 * SNAPSHOT_DELAY_LOG_DIVISOR * PIECE, KEYS);
     ck_assert_uint_eq(cluster_status(cluster, 0).snapshots_taken, 1);
+    cluster_destroy(cluster);
+}
+END_TEST
+
+static uint64_t fake_state_bytes;
+
+static uint64_t get_fake_size(const void *state) {
+    (void)state;
+    return fake_state_bytes;
+}
+
+/* Forms a cluster whose members count 1 GiB of log and fake_state_bytes of state. */
+static struct cluster *form_with_long_log(size_t count, uint64_t free_bytes) {
+    static struct machine machine;
+    struct cluster *cluster;
+    form(&cluster, count, 31, SNAPSHOT_DELAY_ENTRIES_MIN);
+    machine = *cluster_node(cluster, 0)->options.machine;
+    machine.size = get_fake_size;
+    fake_state_bytes = SNAPSHOT_DELAY_STATE_BYTES / 2;
+    for (size_t i = 0; i < count; i++) {
+        tell_room(cluster, i, free_bytes);
+        cluster_node(cluster, i)->options.machine = &machine;
+        cluster_node(cluster, i)->snapshots->bytes = 1 << 30;
+    }
+    return cluster;
+}
+
+START_TEST(the_delay_ends_at_a_different_size_on_each_member) {
+    const uint64_t state_mib[] = {400, 440, 500, 520};
+    struct cluster *cluster = form_with_long_log(3, UINT64_C(1) << 40);
+    for (size_t step = 0; step < 4; step++) {
+        fake_state_bytes = state_mib[step] << 20;
+        put_many(cluster, cluster_leader(cluster), 1);
+        for (size_t i = 0; i < 3; i++) {
+            ck_assert_uint_eq(cluster_status(cluster, i).snapshots_taken, i + step >= 3 ? 1 : 0);
+        }
+    }
+    cluster_destroy(cluster);
+}
+END_TEST
+
+START_TEST(a_store_with_unknown_free_space_has_no_delay) {
+    struct cluster *cluster = form_with_long_log(1, STORAGE_ROOM_UNKNOWN.for_commands);
+    put_many(cluster, 0, 1);
+    ck_assert_uint_eq(cluster_status(cluster, 0).snapshots_taken, 1);
+    cluster_destroy(cluster);
+}
+END_TEST
+
+static uint64_t fake_store_bytes;
+static unsigned compactions;
+
+static uint64_t get_fake_store_size(const struct storage *storage) {
+    (void)storage;
+    return fake_store_bytes;
+}
+
+static bool count_compaction(struct storage *storage) {
+    (void)storage;
+    compactions++;
+    return true;
+}
+
+START_TEST(a_start_with_a_large_store_resumes_freeing_space) {
+    struct cluster *cluster;
+    form(&cluster, 1, 32, 20);
+    put_many(cluster, 0, 20);
+    struct store_operations operations = *cluster->members[0].storage->operations;
+    operations.size_bytes = get_fake_store_size;
+    operations.compact = count_compaction;
+    cluster->members[0].storage->operations = &operations;
+    for (unsigned extra = 0; extra <= 1; extra++) {
+        fake_store_bytes = SNAPSHOTS_RESUME_BYTES + extra;
+        compactions = 0;
+        cluster_restart(cluster, 0);
+        cluster_await_leader(cluster);
+        cluster_run(cluster, 2 * SNAPSHOTS_RETRY_MS);
+        ck_assert_uint_eq(compactions, extra);
+    }
     cluster_destroy(cluster);
 }
 END_TEST
@@ -604,6 +684,9 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, whoever_wants_a_long_log_has_one_of_large_entries_too);
     tcase_add_test(tcase, a_large_state_is_written_anew_only_after_as_much_of_the_log);
     tcase_add_test(tcase, large_entries_delay_a_snapshot_until_it_is_cheap);
+    tcase_add_test(tcase, the_delay_ends_at_a_different_size_on_each_member);
+    tcase_add_test(tcase, a_store_with_unknown_free_space_has_no_delay);
+    tcase_add_test(tcase, a_start_with_a_large_store_resumes_freeing_space);
     tcase_add_test(tcase, the_delay_is_bounded);
     tcase_add_test(tcase, by_bytes_too_the_nodes_take_turns);
     tcase_add_test(tcase, what_a_slow_follower_lacks_of_large_entries_is_kept_up_to_a_bound);
