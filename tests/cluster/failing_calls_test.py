@@ -55,7 +55,7 @@ class Run:
         client = Client(self.node.port)
         try:
             for number in range(COMMANDS):
-                key, value = f"k{number % 10}", f"{number} " + "x" * (number % 5 * 3000)
+                key, value = f"k{number % 10}", f"{number}" + "x" * (number % 5 * 3000)  # Valid base64, which the store packs.
                 self.sent.setdefault(key, []).append(value)
                 answer = client.ask("POST", "/v1/propose?timeout=2s", json.dumps({"op": "put", "key": key, "value": value}))
                 if answer.status == 200:
@@ -102,6 +102,7 @@ class Run:
             sent = self.sent[key]
             self.check(found.get(key) in sent[sent.index(value):], f"{key} was answered, and is not there")
         self.check(node.propose({"op": "put", "key": "after", "value": 1}).status == 200, "it takes no command")
+        self.check(node.status()["level"]["reached"] >= 3, "its store does not have the sequential layout")
 
     def all(self):
         """None: somebody else took the port, nothing is known."""

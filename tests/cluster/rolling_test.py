@@ -1,6 +1,7 @@
 """All nodes are restarted one after the other, by SIGTERM and under load: no request fails of a client that retries once on
 503. With RAFTD_PREVIOUS, an earlier raftd, the same as an upgrade, and one node goes back."""
 
+import base64
 import http.client
 import json
 import multiprocessing
@@ -259,6 +260,8 @@ class RollingTest(ClusterTest):
         callers = self.calling(cluster)
         first, second, third = cluster.nodes
         known = known_level(first)
+        large = base64.b64encode(os.urandom(64 << 10)).decode()  # From level 3 on, the store packs it.
+        self.assertEqual(first.propose({"op": "put", "key": "before", "value": large}).status, 200)
         self.change_program(first, RAFTD, callers)
         self.change_program(second, RAFTD, callers)
         self.upgrade_is_refused(cluster, third, known)
@@ -280,6 +283,7 @@ class RollingTest(ClusterTest):
         for node in cluster.nodes:
             wait_for(lambda: node.status()["level"]["reached"] == raised, "the level is reached")  # pylint: disable=cell-var-from-loop
         self.assertNotIn("raftctl upgrade", ctl("status", endpoints=url(second))[0])
+        self.assertEqual(third.propose({"op": "put", "key": "after", "value": large}).status, 200)
         self.assertEqual(third.stop(), 0)
         third.program = PREVIOUS
         third.start()
@@ -298,6 +302,9 @@ class RollingTest(ClusterTest):
         new = self.newcomer(cluster, second, RAFTD)
         wait_for(new.ready, "a blank one of this kind is in")
         self.assertGreater(new.status()["snapshot"]["index"], 0)
+        for node in cluster.nodes:
+            for key in ("before", "after"):
+                self.assertEqual(node.query({"op": "get", "key": key}).json()["result"]["value"], large)
         self.call_on(callers)
         self.check(cluster, callers, cut_off=True)
 

@@ -3,8 +3,10 @@
 of CRASH_IMAGES (200) directories that a loss of power could have left, spread over all of that. Every command that had been answered is
 there, none that was not sent, and it takes new ones. CRASH_SEED repeats what is drawn, not when threads run."""
 
+import base64
 import json
 import os
+import random
 import shutil
 import struct
 import subprocess
@@ -55,7 +57,9 @@ def make_node(port, data):
 def write(port, name, marks):
     client = Client(port)
     for number in range(COMMANDS):
-        key, value = f"{name}-{number}", str(number) * (1 + number % 7 * 300)
+        key, value = f"{name}-{number}", str(number) * (1 + number % 7 * 300)  # Valid base64, which the store packs.
+        if number % 50 == 25:
+            value = base64.b64encode(random.Random(key).randbytes(64 << 10)).decode()
         marks.add("sent", key, value)
         if client.ask("POST", "/v1/propose", json.dumps({"op": "put", "key": key, "value": value})).status == 200:
             marks.add("answered", key, value)
@@ -95,6 +99,7 @@ class RaftdPowerTest(unittest.TestCase):
                 writer.start()
             for writer in writers:
                 writer.join()
+            self.assertGreaterEqual(node.status()["level"]["reached"], 3, "the store has the sequential layout")
             self.assertEqual(node.stop(), 0)
         marks.journal.close()
         return journal, marks
