@@ -6,9 +6,6 @@
 #include <stdlib.h>
 
 enum {
-    /* LevelDB gives the deletion of a record of over 20 MB a table of its own, whose merge no read can start (reclaim.c).
-     * So huge entries go through LevelDB's merges, which move such tables along. */
-    HUGE_ENTRY_BYTES = 16 << 20,
     KEPT_BYTES = 1 << 20,   /* Memory beyond this is given back after the first batch that did not need it. */
     RUN_BYTES_MAX = 1 << 16 /* Of entries in one record. Who reads one of them reads all. */
 };
@@ -64,9 +61,9 @@ static size_t run_length(const struct storage_write *write, size_t first, size_t
     return length;
 }
 
-static bool has_larger_entry(const struct raft_entry *entries, size_t length, size_t size) {
+static bool has_packable_entry(const struct raft_entry *entries, size_t length) {
     for (size_t i = 0; i < length; i++) {
-        if (entries[i].size > size) {
+        if (entries[i].size > PACKING_RUN_MIN) {
             return true;
         }
     }
@@ -78,7 +75,7 @@ static void put_run(struct batch *batch, const struct raft_entry *entries, size_
                     bool sequential) {
     raft_index last = entries[length - 1].id.index;
     struct record_key key = sequential ? record_sequential_key(last) : record_entry_key(last);
-    bool may_pack = sequential && has_larger_entry(entries, length, PACKING_RUN_MIN);
+    bool may_pack = sequential && has_packable_entry(entries, length);
     batch->value = memory_grow(batch->value, &batch->value_capacity, may_pack ? 2 * capacity : capacity, 1);
     if (length == 1 && !may_pack) {
         put(batch, key, batch->value, record_encode_entry(entries, batch->value));
@@ -115,7 +112,7 @@ static bool only_appends(const struct storage_write *write, const struct storage
                          const struct storage_state *after) {
     return before->sequential && write->entry_count > 0 && write->entries[0].id.index == before->last.index + 1 &&
            after->base.index == before->base.index && !write->snapshot_changed && !write->hard_state_changed &&
-           !write->cluster_changed && !has_larger_entry(write->entries, write->entry_count, HUGE_ENTRY_BYTES);
+           !write->cluster_changed;
 }
 
 struct record_newest_write batch_next_write(uint64_t number, const struct storage_write *write,

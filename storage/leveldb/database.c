@@ -139,7 +139,7 @@ static void cut_reserve(struct database *database) {
     }
 }
 
-void database_flush(struct database *database) {
+void database_compact_key(struct database *database, struct record_key key) {
     pthread_mutex_lock(&database->writing);
     cut_reserve(database); /* It begins with another log. */
     bool may_flush = database->failure == NULL;
@@ -148,11 +148,15 @@ void database_flush(struct database *database) {
     if (!may_flush) {
         return;
     }
-    /* The range must overlap no table (storage/leveldb/README.md). The empty key sorts before all records. */
-    leveldb_compact_range(database->handle, "", 0, "", 0);
+    leveldb_compact_range(database->handle, key.bytes, key.size, key.bytes, key.size);
     pthread_mutex_lock(&database->writing);
     database->flushing = false;
     pthread_mutex_unlock(&database->writing);
+}
+
+void database_flush(struct database *database) {
+    /* The range must overlap no table (storage/leveldb/README.md). The empty key sorts before all records. */
+    database_compact_key(database, (struct record_key){.size = 0});
 }
 
 bool database_has_failed(struct database *database, struct storage_message *out_message) {

@@ -50,6 +50,10 @@ void database_reserve(struct database *database);
  * on one thread at a time. Does nothing after a failed write. If the flush fails, the next write returns the error. */
 void database_flush(struct database *database);
 
+/* Same as database_flush, and also merges all tables that span `key`. A last resort: LevelDB 1.23 may crash if a write
+ * fails meanwhile (storage/leveldb/README.md). */
+void database_compact_key(struct database *database, struct record_key key);
+
 /* Returns true if a write has failed, and its error in `out_message` unless that is NULL. */
 bool database_has_failed(struct database *database, struct storage_message *out_message);
 

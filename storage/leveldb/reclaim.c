@@ -81,18 +81,16 @@ static bool look_up_gap(const struct database *database, uint64_t position, uint
 
 /* Passes the deleted record at `position` several times. A lookup would end at its deletion, and so read one table only.
  * Returns false if a table cannot be read. */
-static bool pass_record(struct reclaim *reclaim, uint64_t position) {
+static bool pass_record(const struct database *database, uint64_t position) {
     const struct record_key key = table_key_at(position);
-    uint64_t begin_us = now_us(CLOCK_MONOTONIC);
     leveldb_readoptions_t *options = create_fast_options();
-    leveldb_iterator_t *iterator = leveldb_create_iterator(reclaim->database->handle, options);
+    leveldb_iterator_t *iterator = leveldb_create_iterator(database->handle, options);
     for (unsigned i = 0; i < SEEKS_PER_POLL; i++) {
         leveldb_iter_seek(iterator, key.bytes, key.size);
     }
     bool ok = database_end_of_loop(iterator, NULL) == STORAGE_OK;
     leveldb_iter_destroy(iterator);
     leveldb_readoptions_destroy(options);
-    reclaim->waited_ms += (unsigned)((now_us(CLOCK_MONOTONIC) - begin_us) / 1000);
     return ok;
 }
 
@@ -144,11 +142,14 @@ static bool merge_tables(struct reclaim *reclaim) {
     unsigned polls = 0; /* Since the last change. */
     while (may_continue(reclaim)) {
         uint64_t position = 0;
+        uint64_t begin_us = now_us(CLOCK_MONOTONIC);
         bool ok = true;
         if (table_list_find_overlap(&reclaim->list, &position)) {
             ok = look_up_gap(reclaim->database, position, polls == 0 ? count_lookups(&reclaim->list, position) : 1);
+        } else if (table_list_find_huge(&reclaim->list, &position)) {
+            database_compact_key(reclaim->database, table_key_at(position));
         } else if (table_list_find_single(&reclaim->list, &position)) {
-            ok = pass_record(reclaim, position);
+            ok = pass_record(reclaim->database, position);
         } else {
             return true;
         }
@@ -157,7 +158,7 @@ static bool merge_tables(struct reclaim *reclaim) {
         }
         unsigned pause_ms = polls < PAUSE_MS_MAX ? polls + 1 : PAUSE_MS_MAX;
         usleep(pause_ms * 1000);
-        reclaim->waited_ms += pause_ms;
+        reclaim->waited_ms += (unsigned)((now_us(CLOCK_MONOTONIC) - begin_us) / 1000);
         polls = poll_tables(reclaim) ? 0 : polls + 1;
     }
     return false;

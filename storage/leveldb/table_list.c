@@ -6,8 +6,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* Snappy does not shrink a record that fills the write buffer below this size. */
-enum { SINGLE_BYTES_MIN = 48 << 10 };
+enum {
+    SINGLE_BYTES_MIN = 48 << 10, /* Snappy does not shrink a record that fills the write buffer below this size. */
+    HUGE_BYTES_MIN = 16 << 20    /* Somewhat below LevelDB's MaxGrandParentOverlapBytes. */
+};
 
 static bool is_escape(const char *text) {
     return text[0] == '\\' && text[1] == 'x' && isxdigit((unsigned char)text[2]) && isxdigit((unsigned char)text[3]);
@@ -109,4 +111,17 @@ bool table_list_find_single(const struct table_list *list, uint64_t *out_positio
         }
     }
     return *out_position != 0;
+}
+
+bool table_list_find_huge(const struct table_list *list, uint64_t *out_position) {
+    for (size_t j = 0; j < list->count; j++) {
+        const struct table_span *lower = &list->tables[j];
+        for (size_t i = 0; i < j && lower->first == lower->last && lower->bytes >= HUGE_BYTES_MIN; i++) {
+            if (list->tables[i].first <= lower->first && lower->first <= list->tables[i].last) {
+                *out_position = lower->first;
+                return true;
+            }
+        }
+    }
+    return false;
 }

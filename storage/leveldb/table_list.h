@@ -34,4 +34,8 @@ bool table_list_find_overlap(const struct table_list *list, uint64_t *out_positi
  * Returns false if there is none. */
 bool table_list_find_single(const struct table_list *list, uint64_t *out_position);
 
+/* Finds a table that has one record of about 20 MiB or more, and that an upper table spans or ends at. LevelDB ends the
+ * upper table at such a record, and then no read starts their merge. Returns false if there is none. */
+bool table_list_find_huge(const struct table_list *list, uint64_t *out_position);
+
 #endif

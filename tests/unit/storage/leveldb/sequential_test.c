@@ -1,5 +1,4 @@
 /* The sequential layout: LevelDB writes each entry to one table, and the store still detects a lost end. */
-#include "storage/leveldb/batch.h"
 #include "storage/leveldb/database.h"
 #include "tests/support/check_main.h"
 #include "tests/unit/storage/fixture.h"
@@ -151,30 +150,25 @@ START_TEST(a_restart_between_deleting_and_merging_leaks_nothing) {
 }
 END_TEST
 
-START_TEST(entries_that_fill_a_table_each_are_freed) {
-    enum { LAST = 10, ENTRY_BYTES = 3 << 20 };
+/* Appends `count` entries of `size` bytes, and compacts them. Returns the bytes that remain in tables. */
+static uint64_t append_and_free(size_t count, size_t size) {
     struct fixture fixture = fixture_create();
     struct storage *storage = open_sequential(&fixture);
-    for (size_t index = 3; index <= LAST; index++) {
-        fixture_append(storage, 1, 1, ENTRY_BYTES);
+    for (size_t i = 0; i < count; i++) {
+        fixture_append(storage, 1, 1, size);
     }
-    fixture_compact(storage, LAST - 1, (struct raft_entry_id){LAST, 1});
+    fixture_append(storage, 1, 1, 10);
+    fixture_compact(storage, 2 + count, (struct raft_entry_id){2 + count, 1});
     free_space(storage);
     storage_close(storage);
-    ck_assert_uint_lt(sum_file_bytes(&fixture, "log.db/*.ldb"), 3 * (uint64_t)ENTRY_BYTES);
+    uint64_t bytes = sum_file_bytes(&fixture, "log.db/*.ldb");
     fixture_destroy(&fixture);
+    return bytes;
 }
-END_TEST
 
-/* Two entries count as two writes if their batch has no number, and otherwise as one. */
-START_TEST(a_batch_with_a_huge_entry_has_a_number) {
-    struct raft_entry entries[] = {{.id = {1, 1}}, {.id = {2, 1}, .size = 16 << 20}};
-    const struct storage_write write = {.entries = entries, .entry_count = 2};
-    const struct storage_state before = {.sequential = true};
-    const struct storage_state after = {.sequential = true, .last = {2, 1}};
-    ck_assert_uint_eq(batch_next_write(10, &write, &before, &after).number, 12);
-    entries[1].size++;
-    ck_assert_uint_eq(batch_next_write(10, &write, &before, &after).number, 11);
+START_TEST(entries_that_fill_a_table_each_are_freed) {
+    ck_assert_uint_lt(append_and_free(6, 3 << 20), 4 << 20); /* The one at the base may stay until the next time. */
+    ck_assert_uint_lt(append_and_free(2, 21 << 20), 1 << 20);
 }
 END_TEST
 
@@ -230,7 +224,6 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, values_are_packed_never_merged_and_finally_freed);
     tcase_add_test(tcase, a_restart_between_deleting_and_merging_leaks_nothing);
     tcase_add_test(tcase, entries_that_fill_a_table_each_are_freed);
-    tcase_add_test(tcase, a_batch_with_a_huge_entry_has_a_number);
     tcase_add_test(tcase, large_batches_get_no_zeros);
     tcase_add_test(tcase, damage_is_detected);
     tcase_set_timeout(tcase, 120);
