@@ -1,5 +1,4 @@
-// The page: one stream from the node it came from (stream.js), drawn as it comes. Nothing is asked while the tab is hidden.
-// When the node falls silent the last picture stays, greyed and with its age, and the asking goes on.
+// Draws the stream of the node that served the page. If that node stops responding, its last status stays in grey.
 
 import { ChartPanel } from "./charts/panel.js";
 import { Console } from "./console/console.js";
@@ -27,12 +26,11 @@ import { conclude, judge } from "./verdict.js";
 
 const lookMs = 250;
 const sleptMs = 5000;
-// Whoever led so lately and answers has handed over. One that died is not heard of for longer before anybody else stands.
+// A node that led this recently and still responds has transferred leadership.
 const movingMs = 1000;
-// The past moves slowly: a pixel or two in a second.
 const pastMs = 1000;
 const shareMs = 12;
-// So long a picture may wait for the next one, if not all in it can be true at once.
+// How long an inconsistent update may be skipped.
 const tornMs = 1000;
 const marks = { fine: "✓", warn: "!", bad: "✕", idle: "…" };
 
@@ -92,8 +90,7 @@ class Page {
         this.onVisibility();
     }
 
-    // In some browsers performance.now stands still while the computer sleeps. What was seen before is older than it would seem
-    // then, and is forgotten: the nodes tell of it anew.
+    // In some browsers performance.now stops during sleep, which invalidates all recorded times.
     wakeUp() {
         const beforeMs = this.aheadMs;
         this.aheadMs = Date.now() - performance.now();
@@ -103,14 +100,13 @@ class Page {
         this.onVisibility();
     }
 
-    // The node has sent something, or the page begins to listen.
     hear(refused = false) {
         this.heardMs = performance.now();
         this.looks = 0;
         this.refused = refused;
     }
 
-    // Silence is counted in looks as well: while the browser itself stalls, the node is not to blame.
+    // Also counts timer ticks, so that a stalled browser does not blame the node.
     look() {
         this.wakeUp();
         this.looks += 1;
@@ -133,14 +129,12 @@ class Page {
         this.drawSoon();
     }
 
-    // However many pictures come while one is drawn, only the newest is drawn next.
     drawSoon() {
         this.news = true;
         this.nextFrame();
     }
 
-    // The first drawing is the longest: what takes more than its share of a frame goes on in the next. Later ones come whole,
-    // because one part would contradict another.
+    // The first drawing is spread over frames. Later ones are whole, so that their parts agree.
     nextFrame() {
         this.frame ??= requestAnimationFrame(() => {
             this.frame = null;
@@ -162,7 +156,7 @@ class Page {
         const name = this.last ? `Node ${this.last.selfId}` : "This node";
         this.setPulse("silent", "no response");
         this.setPast(this.last !== null);
-        this.time.age();
+        this.time.tellAll();
         this.doctor.forget();
         this.drawOthers();
         const next = this.leaving.check([...element("other-links").querySelectorAll("a")]);
@@ -170,6 +164,7 @@ class Page {
             tone: "bad",
             state: "silent",
             headline: `${name} is not responding`,
+            notes: this.last?.verdict?.state === "majority-lost" ? ["The majority was already lost. Start the stopped nodes with their data directories."] : [],
             sentence: `${this.last ? `Below is its last status, ${duration((performance.now() - this.last.atMs) / 1000)} old.` : "It has sent no status yet."} Reconnecting. ${next}`,
         });
     }
@@ -179,9 +174,11 @@ class Page {
         element("others").hidden = others.length === 0;
         const list = element("other-links");
         if (list.children.length !== others.length)
-            list.replaceChildren(...others.map((node) => make("li", {}, make("a", {}, withNames(`node ${node.id}, ${node.client_url}`)))));
-        // To the same place there.
-        for (const [at, node] of others.entries()) setAttribute(list.children[at].firstChild, "href", new URL(location.hash, node.client_url).href);
+            list.replaceChildren(...others.map((node, at) => make("li", {}, make("a", {}, withNames(`node ${node.id}, ${node.client_url}`)), make("span", { id: `other-${at}` }))));
+        for (const [at, node] of others.entries()) {
+            setAttribute(list.children[at].firstChild, "href", new URL(location.hash, node.client_url).href);
+            say(`other-${at}`, node.reachable ? "" : " (did not respond either)");
+        }
     }
 
     showRefusal(status) {
@@ -223,7 +220,7 @@ class Page {
         this.setPast(false);
         this.setPulse("live", "live");
         const away = cluster.nodes.filter((node) => !node.reachable).map((node) => node.id);
-        this.doctor.see([state, cluster.leader, own?.configuration?.index, ...away].join(), this.last.told, tone);
+        this.doctor.see([state, cluster.leader, own?.state?.nearly_full, own?.configuration?.index, ...away].join(), this.last.told, tone);
         this.setBanner(conclude(this.last.verdict, this.doctor.findings, this.doctor.isBarred));
         this.drawFigures(cluster);
         this.invitation.update(cluster.leader > 0 ? own : null);
@@ -249,13 +246,13 @@ class Page {
         yield;
         this.pastMs = performance.now();
         this.time.update();
-        this.charts.update(cluster, this.time.span());
+        this.charts.update(cluster, this.time.span(), this.time.outages);
     }
 
     drawFigures({ nodes, leader, term }) {
         say("figure-leader", leader > 0 ? `node ${shortId(leader)}` : "none");
         setNumber(element("figure-term"), term);
-        setNumber(element("figure-commit"), findCommit(nodes).commit);
+        setNumber(element("figure-commit"), findCommit(nodes));
     }
 
     setBanner({ tone, state, headline, sentence, mark = marks[tone], notes = [] }) {
@@ -265,6 +262,7 @@ class Page {
         say("mark", mark);
         say("headline", headline);
         say("sentence", sentence);
+        element("to-data").hidden = state !== "full";
         setList(element("notes"), notes);
         const title = `${headline} · raftd`;
         if (document.title !== title) document.title = title;

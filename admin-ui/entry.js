@@ -58,7 +58,7 @@ export class EntryBox {
         // Another entry may be committed at the same index: then this one will be cut. Of old entries a status tells no term.
         const terms = cluster.nodes.filter(({ status }) => status?.commit_index >= this.index).map(({ status }) => termAt(status, this.index));
         const committed = terms.length > 0 && terms.every((term) => term === 0 || term === this.term);
-        say("entry-facts", `${this.shown}, ${committed ? "committed" : "not committed"}; ${holdersWords(cluster.nodes, this.index)}`);
+        say("entry-facts", `${this.shown}, ${committed ? "committed" : "not committed"}; ${holdersWords(cluster.nodes, this.index, this.term)}`);
     }
 
     async show(index, cluster) {

@@ -35,11 +35,15 @@ const columns = [
     { name: "state", label: "Step", fill: (cell, moment) => setText(cell, stepText(moment)) },
 ];
 
-// Returns all steps in order, each with the node that recorded it (`by`) and the milliseconds since the first one (`after`).
-function orderSteps(nodes) {
+// Returns all steps in order, each with the node that recorded it (`by`) and the milliseconds since the last contact (`after`).
+function orderSteps({ nodes, leader }) {
     const found = nodes.flatMap(({ id, steps = [] }) => steps.map((one, at) => ({ ...one, by: id, id: `${id} ${at}` })));
-    found.sort((a, b) => b.ago_ms - a.ago_ms);
-    return found.map((moment) => ({ ...moment, after: found[0].ago_ms - moment.ago_ms }));
+    const find = (step) => found.findLast((one) => one.step === step && one.by === leader);
+    // The nodes' ages differ by the delay of their responses, which must not put an effect before its cause.
+    for (const one of found) if (one.step === "follows" && one.term === find("leads")?.term) one.ago_ms = Math.min(one.ago_ms, find("leads").ago_ms);
+    found.sort((a, b) => b.ago_ms - a.ago_ms || (a.step === "follows") - (b.step === "follows"));
+    const zeroMs = (find("last_contact") ?? found[0])?.ago_ms;
+    return found.map((moment) => ({ ...moment, after: zeroMs - moment.ago_ms }));
 }
 
 function formatTime(time) {
@@ -49,9 +53,9 @@ function formatTime(time) {
 
 const formatGap = (ms) => (ms < 1000 || ms >= 10000 ? wholeMilliseconds(ms) : `${(ms / 1000).toFixed(2)} s`);
 
-function failoverWords({ before, leader, time, without_leader_ms: lostMs }) {
+function failoverWords({ before, leader, time, without_leader_ms: lostMs }, hasTime) {
     if (time === undefined) return `Node ${leader} took over from node ${before}.`;
-    return `Node ${before} fell silent at ${formatTime(time)}. Node ${leader} led ${before === leader ? "again " : ""}${formatGap(lostMs)} later.`;
+    return `Node ${before} fell silent${hasTime ? ` at ${formatTime(time)}` : ""}. Node ${leader} led ${before === leader ? "again " : ""}${formatGap(lostMs)} later.`;
 }
 
 // Returns the times that the drawings need. A step long before or after the failover would squeeze the others, and is only in the table.
@@ -124,10 +128,11 @@ export class FailoverPanel {
         const isFirst = this.found === null;
         const away = found.nodes.filter(({ state }) => why[state]).map(({ id, state }) => `; node ${id}: ${why[state]}`);
         this.found = found;
-        this.moments = orderSteps(found.nodes);
+        this.moments = orderSteps(found);
         element("failover-line").hidden = element("failover").hidden = false;
+        say("failover-time", found.time ? formatTime(found.time) : "");
         say("failover-words", named(failoverWords(found)));
-        say("failover-more", named(`${failoverWords(found)} Term ${number(found.term)}${away.join("")}.`));
+        say("failover-more", named(`${failoverWords(found, true)} Term ${number(found.term)}${away.join("")}.`));
         updateRows(element("failover-table"), columns, this.moments, "No steps were recorded.");
         this.draw();
         if (isFirst) this.scrollIfWanted();

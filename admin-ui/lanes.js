@@ -1,5 +1,4 @@
-// The log view: one lane for each node, all on one scale, entries coloured by term. It follows the end of the log until
-// somebody scrolls back.
+// The logs of all nodes on one scale, coloured by term. Follows the end until the user scrolls back.
 
 import { element, make, say, setAttribute, setText } from "./dom.js";
 import { number } from "./format.js";
@@ -7,7 +6,6 @@ import { conflictFrom, findReference, fit, pieces, termAt } from "./logs.js";
 import { hostOf, shortId } from "./names.js";
 import { circle, draw, label, makeSvg, path, rect, scale, setSize } from "./svg.js";
 
-// Few lanes are as high together as the ring beside them; many are as low as their words allow.
 const lanesHeight = 260;
 const lowestLane = 46;
 const highestLane = 76;
@@ -56,7 +54,6 @@ export class LogLanes {
         this.lane = { height, top: 12, cell: height - 26, text: height / 2 + 3 };
         this.bringRows(nodes);
         this.reference = findReference(nodes);
-        // What a node that does not answer said last is the best that is known of its log.
         const known = nodes.map((node) => ({ ...node, status: node.known }));
         for (const { id, status } of known) this.lanes.get(id).status = status;
         const window = this.view ?? this.fit(known);
@@ -70,7 +67,7 @@ export class LogLanes {
         say("log-scale", each === 1 ? "one cell is one entry" : `one cell is ${number(each)} entries`);
     }
 
-    // Under load the logs differ by one entry or by many from one picture to the next: the wider scale stays for a while.
+    // Keeps the wider scale for a while, because the lag jumps under load.
     fit(nodes) {
         const now = performance.now();
         const wanted = fit(nodes, this.reference, this.cells());
@@ -98,7 +95,6 @@ export class LogLanes {
         this.setView(this.shown.low + Math.round(part * this.cells()) * this.shown.each, this.shown.each);
     }
 
-    // A view that shows all there is becomes no wider.
     zoom(factor) {
         const begin = Math.min(this.first(), ...[...this.lanes.values()].map(({ status }) => status?.last_index ?? Infinity));
         if (factor > 1 && this.cells() * this.shown.each > this.last() - begin) return;
@@ -221,7 +217,6 @@ export class LogLanes {
         return shapes;
     }
 
-    // Lines between entries, as long as they can be told apart.
     grid(found) {
         if (this.px < 7) return [];
         let lines = "";
@@ -229,7 +224,7 @@ export class LogLanes {
         return [path("grid", lines)];
     }
 
-    // The term stands where its run begins to be seen: colour alone tells nothing.
+    // Labels each run with its term.
     words(status, found) {
         const shapes = [];
         let term = 0;
@@ -296,13 +291,12 @@ function makeLane() {
     return { row, name, host, role, note, svg, conflict: 0, status: null };
 }
 
-// Which nodes hold the entry, in words.
-export function holdersWords(nodes, index) {
+export function holdersWords(nodes, index, knownTerm) {
     const byTerm = new Map();
     for (const { id, status } of nodes) {
         const term = status ? termAt(status, index) : 0;
         if (term > 0) byTerm.set(term, [...(byTerm.get(term) ?? []), id]);
     }
-    const words = [...byTerm].map(([term, ids]) => `of term ${number(term)} on ${ids.length === 1 ? "node" : "nodes"} ${ids.map(shortId).join(", ")}`);
+    const words = [...byTerm].map(([term, ids]) => `${term === knownTerm && byTerm.size === 1 ? "" : `of term ${number(term)} `}on ${ids.length === 1 ? "node" : "nodes"} ${ids.map(shortId).join(", ")}`);
     return words.length > 0 ? words.join("; ") : "in no reachable log";
 }

@@ -1,4 +1,4 @@
-// Who can still reach a majority, in words. Pure. Seen from one node: whoever it cannot reach may still reach one another.
+// Describes which nodes can reach a majority, as seen from one node. Pure.
 
 import { nameNodes } from "./format.js";
 
@@ -12,14 +12,12 @@ export function listsOf(configuration) {
 
 export const needed = (list) => Math.floor(list.length / 2) + 1;
 
-// Who is blank or was removed answers as well.
 export const canVote = ({ status }) => status && !["waiting", "removed"].includes(status.role);
 
-// The newest index that is known to be committed, or null, and how many tell. Who is heard of anew may know of far more than
-// was committed meanwhile: only what equally many told can be compared.
+// Returns the highest commit index, or null.
 export function findCommit(nodes) {
     const told = nodes.filter(canVote).map((node) => node.status.commit_index);
-    return { commit: told.length > 0 ? Math.max(...told) : null, told: told.length };
+    return told.length > 0 ? Math.max(...told) : null;
 }
 
 // While two configurations count, a majority of each is needed.
@@ -27,7 +25,7 @@ function isMajority(configuration, ids) {
     return listsOf(configuration).every((list) => list.filter((id) => ids.includes(id)).length >= needed(list));
 }
 
-// The node that leads by its own word. An old leader that has not heard of its successor says so as well: the higher term counts.
+// A deposed leader may still report its role, so the highest term counts.
 export function findLeader(nodes) {
     return nodes.filter((node) => node.status?.role === "leader").sort((a, b) => b.status.term - a.status.term)[0];
 }
@@ -39,7 +37,6 @@ export function leaderWords(configuration, leader) {
     return `Node ${leader.id} leads, but reached ${heard.length === 0 ? "no follower" : `only ${nameNodes(heard).toLowerCase()}`} in the last second.`;
 }
 
-// leader: the node that leads by its own word, or nothing.
 export function majorityWords(configuration, nodes, leader) {
     if (configuration === null) return "";
     const lists = listsOf(configuration);
@@ -55,7 +52,7 @@ export function majorityWords(configuration, nodes, leader) {
         return `${nameNodes(here)} can reach a majority (${count}). ${rest}${deaf}`;
     }
     const others = isMajority(configuration, away)
-        ? `${nameNodes(away)} could form a majority; check their pages.`
+        ? `${nameNodes(away)} could form a majority if they are running.`
         : `Nor can ${nameNodes(away).toLowerCase()} by themselves.`;
     return `${here.length > 0 ? `${nameNodes(here)} cannot` : "No reachable node can"} reach a majority (${count}). ${others}`;
 }

@@ -2,20 +2,20 @@
 
 import { needed } from "./majority.js";
 
-// downtimes maps a node's ID to its [{from, to}]. Returns [{from, to, ids}], oldest first; `ids` are the voters that were down in it.
-export function findOutages(downtimes, voters) {
-    const changes = voters.flatMap((id) => (downtimes.get(id) ?? []).flatMap(({ from, to }) => [{ atMs: from, id, step: 1 }, { atMs: to, id, step: -1 }]));
+// downtimes maps a node's ID to its [{from, to, voters}]. A moment is judged by the voters that the last node to stop knew.
+// Returns [{from, to, ids, voters}], oldest first; `ids` are the voters that were down.
+export function findOutages(downtimes) {
+    const all = [...downtimes].flatMap(([id, list]) => list.map((one) => ({ ...one, id }))).sort((a, b) => a.from - b.from);
+    const times = all.flatMap(({ from, to }) => [from, to]).sort((a, b) => a - b);
     const outages = [];
-    let down = 0;
-    let begunMs = null;
-    for (const { atMs, step } of changes.sort((a, b) => a.atMs - b.atMs)) {
-        down += step;
-        if (voters.length - down < needed(voters)) begunMs ??= atMs;
-        else if (begunMs !== null) {
-            const from = begunMs;
-            outages.push({ from, to: atMs, ids: voters.filter((id) => downtimes.get(id)?.some((one) => one.from < atMs && one.to > from)) });
-            begunMs = null;
-        }
+    for (const [at, from] of times.entries()) {
+        const down = all.filter((one) => one.from <= from && from < one.to);
+        const voters = down.at(-1)?.voters ?? [];
+        const ids = voters.filter((id) => down.some((one) => one.id === id));
+        if (ids.length === 0 || voters.length - ids.length >= needed(voters)) continue;
+        if (outages.at(-1)?.to !== from) outages.push({ from, voters, ids });
+        const last = outages.at(-1);
+        Object.assign(last, { to: times[at + 1], ids: voters.filter((id) => ids.includes(id) || last.ids.includes(id)) });
     }
     return outages;
 }

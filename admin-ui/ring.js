@@ -23,8 +23,6 @@ const rings = [
     { most: Infinity, wide: 140, high: 150, radius: 12, room: 0 },
 ];
 
-const roleWords = { pre_candidate: "pre-vote", candidate: "candidate" };
-
 // The second half of a line between two nodes ends at their rims.
 function between(from, to, radius) {
     const [dx, dy] = [to.x - from.x, to.y - from.y];
@@ -107,7 +105,7 @@ function drawNode({ id, x, y, isHigh }, { most, radius, room }, kind, self) {
     shapes.push(label(`number ${kind}${digits.length > 2 || room === 0 ? " long" : ""}`, x, y + 6, digits.replace("…", "")));
     // On the side away from the middle, where no arrow ends.
     if (kind === "unreachable") shapes.push(path("cross", `M${x < width / 2 ? x - radius + 1 : x + radius - 10} ${y - radius + 1}l9 9m0 -9l-9 9`));
-    const role = kind === "unreachable" ? "no response" : (roleWords[kind] ?? kind);
+    const role = kind === "unreachable" ? "no response" : kind.replace("_", "-");
     const words = (room === 0 && kind !== "leader") || (most > 5 && kind === "follower") ? [] : [[`word ${kind}`, role]];
     if (self) words.push(["word place", "this page"]);
     else if (hostOf(id).length <= room) words.push(["word place", hostOf(id)]);

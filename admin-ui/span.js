@@ -1,7 +1,7 @@
 // The time range and the pointer position that History's time line and charts share.
 
 import { element } from "./dom.js";
-import { path, scale } from "./svg.js";
+import { path, rect, scale } from "./svg.js";
 
 const minuteMs = 60000;
 export const dayMs = 1440 * minuteMs;
@@ -58,6 +58,10 @@ export class Axis {
         return this.marks(height).filter(([tag, { y }]) => tag === "path" || y === height + 14);
     }
 
+    shade(outages, height) {
+        return outages.filter(({ to }) => to > this.now - this.span).map(({ from, to }) => rect("downtime", this.x(from) - 1, 0, this.x(to) - this.x(from) + 2, height));
+    }
+
     // Returns the time under the pointer, or null.
     pointed() {
         return part === null ? null : this.now - (1 - part) * this.span;
@@ -68,7 +72,7 @@ export class Axis {
     }
 }
 
-// Shares the pointer position with all charts through the "moment" event.
+// Shares the position of the pointer or the arrow keys with all charts.
 export function followPointer(svg) {
     const notify = (value) => {
         part = value;
@@ -79,6 +83,14 @@ export function followPointer(svg) {
         const x = (clientX - svg.getBoundingClientRect().left) / scale();
         notify(Math.min(1, Math.max(0, (x - left) / (width - left - right))));
     });
+    svg.tabIndex = 0;
+    svg.addEventListener("keydown", (event) => {
+        const step = { ArrowLeft: -0.01, ArrowRight: 0.01, Home: -1, End: 1 }[event.key];
+        if (!step || event.altKey) return;
+        event.preventDefault();
+        notify(Math.min(1, Math.max(0, (part ?? 1) + step)));
+    });
+    svg.addEventListener("blur", () => notify(null));
     // Lifting a finger keeps the position.
     svg.addEventListener("pointerleave", ({ pointerType }) => pointerType === "touch" || notify(null));
 }

@@ -1,5 +1,4 @@
-// What happened in the last day, a lane for each node and as sentences. Every node notes its own events; ages are told
-// relative, so that clocks which differ do no harm.
+// The events of the last day, as a lane for each node and as a list. Nodes report ages, so their clocks may differ.
 
 import { element, make, say, setText } from "./dom.js";
 import { nameNodes, number, roundDuration, wholeMilliseconds } from "./format.js";
@@ -7,7 +6,6 @@ import { shortId, withNames } from "./names.js";
 import { findOutages } from "./outages.js";
 import { Axis, clockTime, dayMs, followPointer, spanMs } from "./span.js";
 import { circle, draw, label, makeSvg, rect, setSize } from "./svg.js";
-import { newestConfiguration } from "./verdict.js";
 
 const sentencesShown = 100;
 const laneHeight = 30;
@@ -15,17 +13,17 @@ const chipWidth = 17;
 const shortestToldMs = 1000;
 // The end of a downtime and the event "started" are the same start if they are this close.
 const sameStartMs = 2000;
-// How much a node notes, and an older program: an hour, of which some minutes pass until it is asked again.
+// How much a node keeps, and how much a version before 0.2.0 does.
 const [kept, keptBefore] = [{ events: 1024, ms: dayMs }, { events: 256, ms: dayMs / 24 - 300000 }];
 
 const words = {
     started: () => "started",
-    pre_candidate: () => "starts a pre-vote",
+    pre_candidate: () => "becomes a pre-candidate",
     candidate: (event) => `starts an election in term ${number(event.term)}`,
-    leader: (event) => `leads in term ${number(event.term)}`,
+    leader: (event) => `leads in term ${number(event.term)}${event.followers?.length ? `, followed by ${nameNodes(event.followers).toLowerCase()}` : ""}`,
     follows: (event) => `follows node ${event.subject} in term ${number(event.term)}`,
-    no_leader: (event) => `loses its leader, node ${event.subject}`,
-    members: (event) => `adopts the configuration at index ${number(event.subject)}`,
+    no_leader: ({ by, subject }) => (by === subject ? "steps down" : `loses its leader, node ${subject}`),
+    members: ({ change }) => (change ? `was ${change}` : "sees a change of members"),
     snapshot: (event) => `has a snapshot up to index ${number(event.subject)}${event.count > 1 ? `, the newest of ${number(event.count)}` : ""}`,
     disk_full: () => "has a full disk",
     disk_stalled: () => "has a stalled disk",
@@ -42,11 +40,10 @@ const alarms = new Set(["disk_full", "disk_stalled", "diverged", "removed", "sil
 // What follows from another event, or leads to one.
 const echoes = new Set(["follows", "no_leader", "pre_candidate", "candidate"]);
 const signs = {
-    candidate: "◆", members: "M", snapshot: "S", started: "▸", ran: "▸", disk_well: "✓", mended: "✓", answers: "✓",
+    candidate: "◆", members: "M", snapshot: "▣", started: "▸", ran: "▸", disk_well: "✓", mended: "✓", answers: "✓",
     takes_over: "⇄", silent: "✕", disk_full: "!", disk_stalled: "!", diverged: "!", removed: "!",
 };
 
-// How a node is from an event on.
 const states = {
     leader: "leader", follows: "follower", no_leader: "lost", pre_candidate: "lost", candidate: "lost", started: "lost",
     ran: "ran", removed: "unknown", silent: "silent", answers: "follower",
@@ -55,20 +52,25 @@ const stateWords = { ran: ["runs", "run"], leader: ["leads", "lead"], follower: 
 
 const length = (ms) => roundDuration(Math.round(ms / 1000));
 
-export function tell(event) {
-    const after = event.silentMs >= shortestToldMs ? `, ${length(event.silentMs)} after it fell silent` : event.lostMs >= shortestToldMs ? `, after ${length(event.lostMs)} without a leader` : "";
+function tell(event) {
+    const after = event.silentMs >= shortestToldMs ? ` after ${length(event.silentMs)} of silence` : event.lostMs >= shortestToldMs ? ` after ${length(event.lostMs)} without a leader` : "";
     return `${(words[event.kind] ?? (() => event.kind.replaceAll("_", " ")))(event)}${after}`;
+}
+
+function sayRecent(row, atMs, text) {
+    say(`${row}-time`, clockTime(atMs));
+    say(`${row}-words`, `${text[0].toUpperCase()}${text.slice(1)}.`);
 }
 
 export class TimeLine {
     constructor() {
-        this.events = new Map(); // id -> what is drawn of it
-        this.byNode = new Map(); // id -> its events, oldest first: {atMs, kind, term, subject}, atMs on this page's clock.
-        this.since = new Map(); // id -> from when on it has told all.
-        this.own = new Map(); // id -> what this page saw of it: whether it answered.
+        this.events = new Map(); // id -> the events on its lane
+        this.byNode = new Map(); // id -> the events that it reported, oldest first, on the page's clock
+        this.since = new Map(); // id -> the time from which its record is complete
+        this.own = new Map(); // id -> changes of its reachability that this page saw
         this.reached = new Map();
-        this.downtimes = new Map(); // id -> [{from, to}] in which it was not running, oldest first.
-        this.runs = new Map(); // id -> {name, earlier}: what identifies its current run, and the events that this page has of earlier ones.
+        this.downtimes = new Map(); // id -> [{from, to, voters}], oldest first
+        this.runs = new Map(); // id -> {name, earlier}: its current run, and the events of earlier ones
         this.outages = [];
         this.told = "";
         this.svg = makeSvg("svg", { role: "img", class: "time", preserveAspectRatio: "none", "aria-label": "What happened to each node; the list below has the same events" });
@@ -87,15 +89,17 @@ export class TimeLine {
         const now = performance.now() - lateMs;
         const events = told.events.map(({ age_ms: ageMs, ...event }) => ({ ...event, atMs: now - ageMs }));
         const whole = told.day ? kept : keptBefore;
-        const downtimes = (told.downtimes ?? []).map(({ age_ms: ageMs, duration_ms: ms }) => ({ from: now - ageMs - ms, to: now - ageMs }));
+        const downtimes = (told.downtimes ?? []).map(({ age_ms: ageMs, duration_ms: ms, voters }) => ({ from: now - ageMs - ms, to: now - ageMs, voters }));
         const [before, name] = [this.runs.get(id), told.downtimes?.at(-1)?.duration_ms];
-        const isRestarted = before && name !== undefined && name !== before.name;
+        const isRestarted = before && name !== before.name;
         const earlier = isRestarted ? this.byNode.get(id).slice(-kept.events) : (before?.earlier ?? []);
         const since = events.length === whole.events || events[0]?.kind === "started" ? events[0].atMs : now - whole.ms;
         this.runs.set(id, { name, earlier });
-        this.downtimes.set(id, downtimes);
+        // A replaced node has lost its record.
+        const firstMs = (downtimes[0]?.to ?? since) - sameStartMs;
+        this.downtimes.set(id, [...(this.downtimes.get(id) ?? []).filter(({ to }) => to < firstMs), ...downtimes]);
         this.byNode.set(id, [...earlier, ...events]);
-        this.since.set(id, Math.min(since, earlier[0]?.atMs ?? since, downtimes[0]?.from ?? since));
+        this.since.set(id, Math.min(since, earlier[0]?.atMs ?? since, this.downtimes.get(id)[0]?.from ?? since));
     }
 
     // Returns a node's stops, and the starts whose events it has lost, as events.
@@ -110,7 +114,7 @@ export class TimeLine {
         });
     }
 
-    // A node that is down notes nothing: the leader does, and without one it is seen from here. True: something happened.
+    // Records changes of reachability, which no node does while there is no leader. Returns true if there was one.
     see(nodes) {
         const now = performance.now();
         let news = false;
@@ -125,35 +129,42 @@ export class TimeLine {
             this.reached.set(id, reachable);
         }
         this.nodes = nodes;
-        this.ids = nodes.map((node) => node.id);
-        for (const map of [this.reached, this.own, this.byNode, this.since, this.downtimes, this.runs]) for (const id of map.keys()) if (!this.ids.includes(id)) map.delete(id);
         return news;
     }
 
-    // Of all nodes, oldest first; put together once for each drawing.
-    gather(ids) {
+    // Merges the events of all nodes. Former members keep their lanes.
+    gather() {
         const oldest = performance.now() - dayMs;
+        const members = this.nodes.map(({ id }) => id);
+        const former = [...this.byNode.values()].flat().filter(({ change }) => change === "removed").map(({ member }) => member);
+        const ids = (this.ids = [...new Set([...members, ...former])].sort((a, b) => a - b));
         const all = ids.flatMap((id) => [...(this.byNode.get(id) ?? []).map((event) => ({ ...event, by: id })), ...(this.own.get(id) ?? []), ...this.listStops(id)]);
-        // A node that is down, or has restarted since, does not tell that it led: its followers do.
+        // A node that is down, or has restarted since, does not report that it led: its followers do.
         const told = new Set(all.filter(({ kind }) => kind === "leader").map(({ by, term }) => `${by} ${term}`));
         const gone = all.filter(({ kind, subject, term }) => kind === "follows" && !told.has(`${subject} ${term}`));
         for (const event of new Map(gone.map((one) => [one.term, one])).values()) all.push({ ...event, kind: "leader", by: event.subject });
         const heirs = new Map(all.filter(({ kind }) => kind === "takes_over").map((event) => [event.term, event]));
-        const last = new Map(); // id -> whether it was silent or answered: several saw the same.
+        const last = new Map(); // id -> "silent" or "answers", which several nodes report
         const silent = new Map(); // id -> since when
         const lost = new Map(); // id -> since when it knows no leader
         this.events = new Map(ids.map((id) => [id, []]));
         all.sort((a, b) => a.atMs - b.atMs);
-        // Whoever is lost first led before.
+        const changes = new Set(); // Every node reports each change of members.
+        const isNamed = ({ atMs }) => all.some((one) => one.change && Math.abs(one.atMs - atMs) < sameStartMs);
+        // The first leader that is lost led before.
         const first = all.find(({ kind }) => ["leader", "no_leader", "takes_over"].includes(kind));
         this.ledFirst = first?.kind === "leader" ? 0 : first?.subject;
         for (const event of all.filter(({ atMs }) => atMs > oldest)) {
             const { atMs, kind, by, subject } = event;
             const heir = heirs.get(event.term);
-            // Who hands over is not lost, and its heir does not stand by itself.
+            // A transfer is neither a lost leader nor an election.
             let known = heir && (kind === "no_leader" ? heir.subject === subject : kind === "candidate" && heir.by === by);
             const seen = kind === "silent" || kind === "answers";
-            const about = seen ? subject : by;
+            const about = seen ? subject : (event.member ?? by);
+            if (kind === "members") {
+                known = changes.has(`${subject} ${event.member}`) || (!event.change && isNamed(event));
+                changes.add(`${subject} ${event.member}`);
+            }
             if (seen) known = last.get(subject) === kind;
             if (seen || (["started", "ran"].includes(kind) && last.get(by) === "silent")) last.set(about, kind);
             if (known) continue;
@@ -161,30 +172,29 @@ export class TimeLine {
             if (kind === "no_leader") lost.set(about, atMs);
             if (["started", "ran", "answers"].includes(kind)) event.silentMs = atMs - silent.get(about);
             if (kind === "leader" || kind === "follows") event.lostMs = atMs - lost.get(about);
-            if (kind === "answers" || kind === "ran") silent.delete(about);
+            if (["started", "ran", "answers"].includes(kind)) silent.delete(about);
             if (kind === "started" || kind === "leader" || kind === "follows") lost.delete(about);
             this.events.get(about)?.push(event);
         }
     }
 
-    // Since when a node has had no leader, as it recorded that; Infinity: it has one, or that is not known.
+    // Returns since when a node has had no leader, or Infinity.
     lostMs(id) {
         const events = this.byNode.get(id) ?? [];
         const led = events.findLastIndex(({ kind }) => kind === "leader" || kind === "follows");
         return events.slice(led + 1).find(({ kind }) => states[kind] === "lost")?.atMs ?? Infinity;
     }
 
-    // All that the nodes have recorded, if nobody wants less.
     span() {
         return spanMs(Math.min(performance.now(), ...this.since.values()));
     }
 
     update() {
-        this.gather(this.ids ?? []);
-        this.voters = newestConfiguration(this.nodes ?? [])?.voters.map(({ id }) => id) ?? [];
-        this.outages = findOutages(this.downtimes, this.voters).filter(({ to }) => to > performance.now() - dayMs);
+        if (!this.nodes) return;
+        this.gather();
+        this.outages = findOutages(this.downtimes).filter(({ to }) => to > performance.now() - dayMs);
         this.draw();
-        this.tellAll(this.ids ?? [], performance.now());
+        this.tellAll();
     }
 
     draw() {
@@ -192,27 +202,21 @@ export class TimeLine {
         const { ids } = this;
         const axis = new Axis(this.svg, this.span());
         const height = ids.length * laneHeight;
-        const spells = new Map(this.nodes.map((node) => [node.id, this.spells(node, axis.now)]));
+        const spells = new Map(ids.map((id) => [id, this.spells(this.nodes.find((node) => node.id === id) ?? { id }, axis.now)]));
         setSize(this.svg, axis.width, height + 32);
-        const outages = this.outages.filter(({ to }) => to > axis.now - axis.span).map(({ from, to }) => rect("downtime", axis.x(from) - 1, 0, axis.x(to) - axis.x(from) + 2, height));
-        draw(this.svg, [...outages, ...axis.marks(height), ...ids.flatMap((id, row) => this.lane(id, spells.get(id), (row + 0.5) * laneHeight, axis)), ...axis.cursor(height)]);
-        say("time-at", axis.pointed() === null ? "Point at a moment to see its leader and values." : this.tellMoment(spells, axis.pointed()));
+        draw(this.svg, [...axis.shade(this.outages, height), ...axis.marks(height), ...ids.flatMap((id, row) => this.lane(id, spells.get(id), (row + 0.5) * laneHeight, axis)), ...axis.cursor(height)]);
+        say("time-at", axis.pointed() === null ? "Point at a moment, or use the arrow keys, to see its values." : this.tellMoment(spells, axis.pointed()));
     }
 
-    // While its node is silent the drawing stands still, and the sentences grow older.
-    age() {
-        if (this.ids) this.tellAll(this.ids, performance.now());
-    }
-
-    // How the node was, oldest first: {from, to, kind, term}.
+    // Returns the states of a node, oldest first: {from, to, kind, term}.
     spells({ id, status, reachable }, now) {
-        const events = (this.events.get(id) ?? []).filter(({ kind }) => states[kind]);
+        const events = (this.events.get(id) ?? []).map((event) => (event.change === "removed" ? { ...event, kind: "removed" } : event)).filter(({ kind }) => states[kind]);
         const found = [this.firstSpell(id, events, status, reachable), ...events.map(({ atMs, kind, term }) => ({ from: atMs, kind: states[kind], term, isBack: kind === "answers" }))]
             .filter(({ isBack }, at, all) => !isBack || all[at - 1].kind === "silent");
         return found.map((spell, at) => ({ ...spell, to: found[at + 1]?.from ?? now })).filter(({ kind }) => kind !== "unknown");
     }
 
-    // Before anything was recorded of it, it was as it still is, or what its first event ended. Nobody knows more than the nodes that ran.
+    // Infers the state of a node before its first event.
     firstSpell(id, events, status, reachable) {
         const [own, any] = [this.since.get(id), Math.min(...this.since.values())];
         const [first] = events;
@@ -225,15 +229,16 @@ export class TimeLine {
 
     lane(id, spells, middle, axis) {
         const shapes = [label("who", 0, middle + 4, `node ${shortId(id)}`)];
+        const reigns = [];
         for (const { from, to, kind, term } of spells) {
             if (to < axis.now - axis.span) continue;
             const [begin, end] = [axis.x(from), axis.x(to)];
             const height = { leader: 16, follower: 4 }[kind] ?? 1.5;
             shapes.push(rect(`spell ${kind}`, begin, middle - height / 2, Math.max(1, end - begin), height));
-            if (kind === "leader" && term > 0 && end - begin > 70) shapes.push(label("reign", begin + 14, middle + 4, `term ${number(term)}`));
+            if (kind === "leader" && term > 0) reigns.push([begin, end, `term ${number(term)}`]);
             if (kind === "silent" && end - begin > 90) shapes.push(label("outage", begin + 12, middle - 4, length(to - from)));
         }
-        // Where there is no room for all signs, alarms stand, and one snapshot for many.
+        // Where signs would overlap, alarms come first and snapshots last.
         const drawn = [];
         const signed = this.events.get(id).filter(({ atMs, kind }) => signs[kind] && atMs >= axis.now - axis.span);
         const weight = ({ kind }) => (alarms.has(kind) ? 2 : kind === "snapshot" ? 0 : 1);
@@ -242,6 +247,11 @@ export class TimeLine {
             if (drawn.some((other) => Math.abs(other - at) < chipWidth * (kind === "snapshot" ? 4 : 1))) continue;
             drawn.push(at);
             shapes.push(circle("chip", at, middle, chipWidth / 2), label(alarms.has(kind) ? "alarm" : "sign", at, middle + 5, signs[kind]));
+        }
+        for (const [begin, end, text] of reigns) {
+            const room = 7 * text.length + 24;
+            const at = [begin, ...drawn].find((x) => x >= begin && x + room < end && !drawn.some((other) => other > x && other < x + room));
+            if (at) shapes.push(label("reign", at + 14, middle + 4, text));
         }
         return shapes;
     }
@@ -255,21 +265,30 @@ export class TimeLine {
         return `${clockTime(atMs)}: ${told.filter(Boolean).join("; ") || "nothing was recorded"}.`;
     }
 
-    describeOutage({ from, to, ids }) {
-        const who = ids.length < this.voters.length ? `${nameNodes(ids).toLowerCase()} were` : ids.length > 1 ? `all ${ids.length} voters were` : "the only voter was";
-        return `${who} down, no majority for ${to - from < shortestToldMs ? wholeMilliseconds(to - from) : length(to - from)}`;
+    describeOutage({ from, to, ids, voters }) {
+        const who = ids.length === 1 || ids.length < voters.length ? nameNodes(ids).toLowerCase() : ids.length > 2 ? `all ${ids.length} voters` : "both voters";
+        // The downtimes of a node that is gone, down or replaced are unknown.
+        const isPartial = voters.some((id) => !(this.since.get(id) <= from));
+        return `${who} ${ids.length > 1 ? "were" : "was"} down, no majority for ${isPartial ? "at least " : ""}${to - from < shortestToldMs ? wholeMilliseconds(to - from) : length(to - from)}`;
     }
 
-    tellAll(ids, now) {
-        // Of each node's snapshots the newest, and how many there were.
-        const all = ids.flatMap((id) => {
+    tellAll() {
+        const now = performance.now();
+        // Lists only the newest snapshot of each node.
+        const all = [...this.events.keys()].flatMap((id) => {
             const [others, snapshots] = [false, true].map((is) => (this.events.get(id) ?? []).filter(({ kind }) => (kind === "snapshot") === is));
             return [...others, ...snapshots.slice(-1).map((event) => ({ ...event, count: snapshots.length }))].map((event) => ({ ...event, id }));
         });
         all.push(...this.outages.map((outage) => ({ ...outage, id: 0, kind: "outage", atMs: outage.to })));
         all.sort((a, b) => b.atMs - a.atMs);
-        const newest = all.slice(0, sentencesShown);
-        const key = newest.map((event) => `${event.id}${event.kind}${Math.round(event.atMs / 200)}`).join();
+        // An election is one row.
+        const elections = all.filter(({ kind }) => kind === "leader").map((event) => Object.assign(event, { followers: [] }));
+        const newest = all.filter(({ kind, atMs, term, id }) => {
+            const won = echoes.has(kind) && elections.find((one) => Math.abs(one.atMs - atMs) < sameStartMs && (kind === "follows" ? term === one.term : term < one.term + (kind === "candidate")));
+            if (won && kind === "follows") won.followers = [...new Set([...won.followers, id])].sort((a, b) => a - b);
+            return !won;
+        }).slice(0, sentencesShown);
+        const key = newest.map((event) => `${event.id}${event.kind}${event.followers}${Math.round(event.atMs / 200)}`).join();
         const list = element("time-list");
         if (key !== this.told) {
             this.told = key;
@@ -287,8 +306,8 @@ export class TimeLine {
         const last = newest.find(({ kind, id, atMs }) => kind !== "outage" && (!echoes.has(kind) || (kind === "no_leader" && this.lostMs(id) <= atMs)));
         const outage = this.outages.at(-1);
         element("outage-line").hidden = !outage;
-        if (outage) say("outage-words", `${clockTime(outage.from)}, ${ago({ atMs: outage.from })}: ${this.describeOutage(outage)}.`);
         element("last-event").hidden = !last;
-        if (last) say("last-words", `Last event: node ${last.id} ${tell(last)}, ${ago(last)}.`);
+        if (outage) sayRecent("outage", outage.from, this.describeOutage(outage));
+        if (last) sayRecent("last", last.atMs, `node ${last.id} ${tell({ ...last, followers: [] })}`);
     }
 }

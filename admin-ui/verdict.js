@@ -1,8 +1,4 @@
-// What the answer of GET /v1/cluster means, in words. Pure: the same answer always gives the same verdict.
-//
-// tone:  fine, warn, bad or idle (colour and mark; never the only sign)
-// state: which of the designed states of the page this is
-// The headline changes only with the state, because a screen reader speaks it; figures stand in sentence and notes.
+// Turns a response of GET /v1/cluster into a verdict. Pure. Figures stay out of the headline, which screen readers announce.
 
 import { bytes, listWords, nameNodes, number, plural, wholeMilliseconds } from "./format.js";
 import { canVote, findLeader, leaderWords, listsOf, needed } from "./majority.js";
@@ -17,7 +13,7 @@ export function judge(cluster, selfId, led = 0) {
     return { tone, state, headline, sentence, notes };
 }
 
-// With what the doctor found, or null while it looks: only who has no finding is fine. isBarred: the token may not run the doctor.
+// findings is null until the doctor responds. isBarred: the token may not run the doctor.
 export function conclude(verdict, findings, isBarred = false) {
     if (verdict.tone !== "fine") return verdict;
     if (isBarred) return { ...verdict, headline: "The cluster works" };
@@ -29,7 +25,7 @@ export function conclude(verdict, findings, isBarred = false) {
     return { ...verdict, tone: problems > 0 ? "bad" : "warn", state: "findings", headline: `Working, with ${listWords(words)}` };
 }
 
-// The worst that is the case. Whoever led and still answers has not died: it handed over, or stepped down.
+// Returns the worst state that applies.
 function findState({ nodes, leader, term }, configuration, own, led) {
     if (own?.role === "removed")
         return ["warn", "removed", `Node ${own.id} was removed`, "It is no longer a member of the cluster: it rejects commands, and its own log ends with its removal."];
@@ -46,29 +42,31 @@ function findState({ nodes, leader, term }, configuration, own, led) {
     if (leader === 0 && nodes.some((node) => node.id === led && node.reachable))
         return ["idle", "moving", "Leader is changing", `Node ${led} led until a moment ago, and the next leader is being elected. Proposals wait until then.`];
     if (leader === 0) return ["warn", "no-leader", "No leader", `${counted}: term ${number(term)} has no leader, and an election may be in progress.`];
-    // All that answer this node need not answer the leader.
     const deaf = leaderWords(configuration, nodes.find((node) => node.id === leader && node.status?.role === "leader"));
     if (deaf !== "")
         return ["warn", "deaf", "The leader cannot reach a majority", `${deaf} It cannot commit, and will step down if this lasts. From this node, ${counted}.`];
+    const quota = findLeader(nodes)?.status.state;
+    if (quota?.full) {
+        const sizes = `The data takes ${bytes(quota.bytes)} of the ${bytes(quota.max_bytes)} quota.`;
+        return ["bad", "full", "Storage full", `Writes that add data are rejected. ${sizes}${away.length > 0 ? ` ${missing}.` : ""}`];
+    }
     if (away.length > 0) return ["warn", "unreachable", missing, `${safety}${away.includes(leader) ? ` Node ${leader} is the last known leader.` : ""}`];
     if (diskNotes(nodes).length > 0) return ["warn", "disk", "A disk is full or stalled", safety];
     return ["fine", "fine", "All fine", safety];
 }
 
-// The leader's configuration is the one that counts; without it the newest that anybody tells.
+// Prefers the leader's configuration.
 export function newestConfiguration(nodes) {
     const told = nodes.filter((node) => node.status?.configuration);
     const newest = told.sort((a, b) => b.status.configuration.index - a.status.configuration.index)[0];
     return (findLeader(told) ?? newest)?.status.configuration ?? null;
 }
 
-// What keeps a node that answers from its work.
 export function troubleWords(status) {
     if (status?.diverged) return "out of service";
     return status?.disk?.full ? "disk full" : status?.disk?.stalled ? "disk stalled" : "";
 }
 
-// What the configuration says of a node beyond its role; a plain voter needs no word.
 export function standingWords(configuration, id) {
     if (configuration === null) return "";
     const among = (members) => members.find((member) => member.id === id);
@@ -121,7 +119,6 @@ function diskNotes(nodes) {
     return nodes.map(diskWords).filter((words) => words !== "");
 }
 
-// The same index must have the same hash everywhere: the machine is deterministic, or it is not a replicated one.
 function findDivergence(nodes) {
     const out = nodes.filter((node) => node.status?.diverged).map((node) => node.id);
     if (out.length > 0) return `${nameNodes(out)}: out of service until repaired by a snapshot.`;

@@ -228,11 +228,24 @@ static void start_backups(struct reactor *reactor) {
     reactor->backups = backups_create(&backups_options);
 }
 
+static void open_downtimes(struct reactor *reactor) {
+    struct node_status *status = memory_alloc(sizeof *status);
+    uint64_t voters[DOWNTIMES_VOTERS_MAX] = {0};
+    node_status(reactor->node, status);
+    for (size_t i = 0, count = 0; i < status->members.count && count < DOWNTIMES_VOTERS_MAX; i++) {
+        if (status->members.list[i].voter) {
+            voters[count++] = status->members.list[i].id;
+        }
+    }
+    downtimes_open(&reactor->downtimes, storage_directory(reactor->storage), voters, now_us(CLOCK_REALTIME) / 1000,
+                   reactor_clock_ms());
+    free(status);
+}
+
 static bool start_api(struct reactor *reactor, uint64_t now_ms, struct storage_message *out_message) {
     const struct options *options = reactor->options;
     start_backups(reactor); /* The API tells of them. */
-    downtimes_open(&reactor->downtimes, storage_directory(reactor->storage), now_us(CLOCK_REALTIME) / 1000,
-                   reactor_clock_ms());
+    open_downtimes(reactor);
     const struct api_options api_options = {
         .listen_host = options->listen.host,
         .listen_port = options->listen.port,

@@ -12,11 +12,13 @@ const letterWidth = 7.5;
 const currentMs = 10000;
 const smallStepsMax = 100;
 
-// Returns the next of 2, 4, 6, 8 and 10 times a power of ten: the scale seldom jumps, and its half is round.
+// Returns a round number just above the value. Its half is round too.
 function roundUp(value) {
 	const power = 10 ** Math.ceil(Math.log10(value) - 1);
-	return Number(([2, 4, 6, 8, 10].find((step) => step * power >= value) * power).toPrecision(1));
+	return Math.round([1.2, 1.6, 2, 3, 4, 5, 6, 8, 10].map((step) => step * power).find((one) => one >= value && Math.round(10 * one) % 20 === 0));
 }
+
+const compact = new Intl.NumberFormat("en-US", { notation: "compact" });
 
 function roundUpBytes(value) {
 	const unit = 1024 ** Math.floor(Math.log2(value) / 10);
@@ -34,10 +36,12 @@ function findDecades(peak, least) {
 	return Array.from({ length: Math.ceil((high - low) / step) + 1 }, (_, at) => 10 ** (high - at * step)).reverse();
 }
 
+const counted = { ticks: (peak) => halve(roundUp(Math.max(2, peak))), label: (value) => compact.format(value).replace("K", "k") };
+
 // ticks(peak, least) returns the labelled values of the axis, in ascending order and at equal distances.
 export const units = {
-	rate: { format: (value) => (value === null ? "–" : `${rate(value)}/s`), ticks: (peak) => halve(roundUp(Math.max(2, peak))) },
-	count: { format: number, ticks: (peak) => halve(roundUp(Math.max(2, peak))) },
+	rate: { format: (value) => (value === null ? "–" : `${rate(value)}/s`), ...counted },
+	count: { format: number, ...counted },
 	time: { format: (value) => (value >= 1000 ? `${(value / 1000).toFixed(2)} s` : milliseconds(value)), ticks: findDecades },
 	bytes: { format: bytes, ticks: (peak) => halve(roundUpBytes(peak || 1024)) },
 };
@@ -59,21 +63,22 @@ export class Chart {
 	}
 
 	// quota: the limit of the first line, or 0.
-	update(all, span, quota = 0) {
+	update(all, span, quota, outages) {
 		const steps = this.isSmall && all.length > smallStepsMax ? coarsen(all, span) : all;
 		const peak = most(steps.flatMap((step) => this.lines.map(({ field }) => step[field])));
 		const least = steps.flatMap((step) => this.lines.map(({ field, median }) => step[(!this.isSmall && median) || field])).filter((value) => value > 0).reduce((a, b) => Math.min(a, b), peak);
 		// A distant quota would flatten the line. The meter shows it then.
 		const values = this.unit.ticks(peak >= quota / 4 ? Math.max(peak, quota) : peak, Math.max(0.01, least ?? 1));
 		const [low, high] = [values[0], values.at(-1)];
-		const ticks = values.map((value) => [value, value === 0 ? "0" : this.unit.format(value).replace(/\.0+\b|(?<=\.\d)0\b/, "")]);
+		const ticks = values.map((value) => [value, value === 0 ? "0" : (this.unit.label ?? this.unit.format)(value).replace(/\.0+\b|(?<=\.\d)0\b/, "")]);
 		if (this.isSmall) setAttribute(this.svg, "data-left", String(Math.ceil(letterWidth * most(ticks.map(([, words]) => words.length)) + 8)));
 		const axis = new Axis(this.svg, span);
-		const [height, right] = [this.isSmall ? 92 : 80, axis.x(axis.now)];
+		const [height, right] = [this.isSmall ? 132 : 120, axis.x(axis.now)];
 		const y = (value) => height - (height - top) * (low > 0 ? Math.log(Math.max(value, low) / low) / Math.log(high / low) : value / high);
 		const text = (x, at, anchor, words, kind = "when") => ["text", { class: kind, x, y: at, "text-anchor": anchor }, words];
 		setSize(this.svg, axis.width, height + 22);
 		draw(this.svg, [
+			...axis.shade(outages, height),
 			...ticks.flatMap(([value, words]) => [path(value === low ? "rule base" : "rule", `M${axis.left} ${y(value)}H${right}`), text(axis.left - 8, y(value) + 4, "end", words)]),
 			...axis.ages(height + 4),
 			...this.lines.flatMap((line, at) => drawLine(steps, line, at, axis, y, this.isSmall)),
@@ -126,5 +131,6 @@ function drawLine(steps, { field, median }, at, axis, y, isSmall) {
 	const below = median
 		? path(`line median series-${at}`, isSmall ? "" : findRuns(steps, median, axis, y).map(trace).join(""))
 		: path(`area series-${at}`, runs.map((run) => `${trace(run)}V${y(0)}H${run[0][0]}z`).join(""));
-	return [below, path(`line line-${at} series-${at}`, runs.map(trace).join(""))];
+	const dots = path(`line dots series-${at}`, runs.filter((run) => run.length < 3).map(trace).join(""));
+	return [below, dots, path(`line line-${at} series-${at}`, runs.map(trace).join(""))];
 }

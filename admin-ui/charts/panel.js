@@ -28,7 +28,8 @@ export class ChartPanel {
 		this.series = new Series();
 		this.glance = this.addGroup("glance-charts", "glance", ["rate", "latency", "keys", "state", "size"]);
 		this.history = this.addGroup("charts", "chart", Object.keys(charts));
-		this.chosenSpan = 0; // Of the overview; 0 until the user chooses one.
+		// The overview's range is in the address. It is 0 until the user chooses one.
+		this.chosenSpan = [...glanceSpans.keys()].find((span) => location.search === `?minutes=${span / minuteMs}`) ?? 0;
 		this.buttons = new Map([...glanceSpans].map(([span, words]) => [span, makeButton(words, () => this.choose(span))]));
 		element("glance-span").append(...this.buttons.values());
 		document.addEventListener("moment", () => this.draw());
@@ -43,14 +44,15 @@ export class ChartPanel {
 
 	choose(span) {
 		this.chosenSpan = span;
-		if (this.cluster) this.update(this.cluster, this.history.span);
+		history.replaceState(null, "", `?minutes=${span / minuteMs}${location.hash}`);
+		if (this.cluster) this.update(this.cluster, this.history.span, this.outages);
 	}
 
 	// historySpan: the range of the timeline.
-	update(cluster, historySpan) {
+	update(cluster, historySpan, outages) {
 		const statuses = cluster.nodes.flatMap((node) => node.status ?? []);
 		const isYoung = statuses.every((status) => status.uptime_seconds * 1000 < minuteMs);
-		this.cluster = cluster;
+		Object.assign(this, { cluster, outages });
 		Object.assign(this.glance, { span: this.chosenSpan || (isYoung ? minuteMs : 5 * minuteMs), steps: null });
 		Object.assign(this.history, { span: historySpan, steps: null });
 		for (const [span, button] of this.buttons) setAttribute(button, "aria-pressed", String(span === this.glance.span));
@@ -67,7 +69,7 @@ export class ChartPanel {
 	draw() {
 		for (const group of [this.glance, this.history].filter(({ span, box }) => span > 0 && box.checkVisibility())) {
 			group.steps ??= this.series.steps(group.span);
-			for (const [name, chart] of group.charts) if (!chart.figure.hidden) chart.update(group.steps, group.span, name === "state" ? this.quota : 0);
+			for (const [name, chart] of group.charts) if (!chart.figure.hidden) chart.update(group.steps, group.span, name === "state" ? this.quota : 0, this.outages);
 		}
 	}
 }

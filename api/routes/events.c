@@ -13,6 +13,15 @@ static void write_event(const struct event *event, uint64_t now_ms, struct json_
     json_write_member_text(writer, "kind", event_kind_name(event->kind));
     json_write_member_uint64(writer, "term", event->term);
     json_write_member_uint64(writer, "subject", event->subject);
+    if (event->change != EVENT_CHANGE_NONE) {
+        static const char *const changes[] = {[EVENT_CHANGE_ADDED] = "added",
+                                              [EVENT_CHANGE_REMOVED] = "removed",
+                                              [EVENT_CHANGE_REPLACED] = "replaced",
+                                              [EVENT_CHANGE_PROMOTED] = "promoted",
+                                              [EVENT_CHANGE_DEMOTED] = "demoted"};
+        json_write_member_text(writer, "change", changes[event->change]);
+        json_write_member_uint64(writer, "member", event->member);
+    }
     json_write_object_end(writer);
 }
 
@@ -26,6 +35,12 @@ static void write_downtimes(const struct downtimes *downtimes, uint64_t now_ms, 
             json_write_object_begin(writer);
             json_write_member_uint64(writer, "age_ms", age_ms);
             json_write_member_uint64(writer, "duration_ms", downtime->to_ms - downtime->from_ms);
+            json_write_name(writer, "voters");
+            json_write_array_begin(writer);
+            for (size_t j = 0; j < DOWNTIMES_VOTERS_MAX && downtime->voters[j] != 0; j++) {
+                json_write_uint64(writer, downtime->voters[j]);
+            }
+            json_write_array_end(writer);
             json_write_object_end(writer);
         }
     }

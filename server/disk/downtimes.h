@@ -10,13 +10,15 @@
 
 enum {
     DOWNTIMES_MAX = 32, /* Beyond this, the oldest are dropped. */
+    DOWNTIMES_VOTERS_MAX = 31,
     DOWNTIMES_TOUCH_MS = 1000
 };
 
 /* Times are milliseconds since 1970. */
 struct downtime {
-    uint64_t from_ms; /* The last time at which the node was known to run. */
-    uint64_t to_ms;   /* Its next start. */
+    uint64_t from_ms;                      /* The last time at which the node was known to run. */
+    uint64_t to_ms;                        /* Its next start. */
+    uint64_t voters[DOWNTIMES_VOTERS_MAX]; /* The voters that the node knew when it stopped. Unused elements are 0. */
 };
 
 struct downtimes {
@@ -30,8 +32,10 @@ struct downtimes {
     bool is_touching; /* A job on the disk thread is in progress. */
 };
 
-/* Reads the file, and adds the downtime that ends now. `directory` is NULL for a store in memory, which records nothing. */
-void downtimes_open(struct downtimes *downtimes, const char *directory, uint64_t wall_ms, uint64_t now_ms);
+/* Reads the file, and adds the downtime that ends now. `directory` is NULL for a store in memory, which records nothing.
+ * `voters` are those of the configuration that the node starts with. */
+void downtimes_open(struct downtimes *downtimes, const char *directory, const uint64_t voters[DOWNTIMES_VOTERS_MAX],
+                    uint64_t wall_ms, uint64_t now_ms);
 /* Starts a job that touches the file, if one is due. Call it in every turn. */
 void downtimes_turn(struct downtimes *downtimes, struct disk disk, uint64_t now_ms);
 /* Returns when the next turn is needed, or UINT64_MAX. */

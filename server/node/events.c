@@ -7,6 +7,8 @@
 #include "server/node/node_state.h"
 #include "server/node/state_differs.h"
 
+#include <string.h>
+
 static raft_term term_of(const struct node *node) {
     return node->core == NULL ? 0 : raft_current_term(node->core);
 }
@@ -77,6 +79,58 @@ static void record_contacts(struct node *node) {
     }
 }
 
+/* `now` is NULL if the member was removed. */
+static enum event_change compare_member(const struct members_member *before, const struct members_member *now) {
+    if (now == NULL) {
+        return EVENT_CHANGE_REMOVED;
+    }
+    if (before->incarnation[0] != '\0' && strcmp(before->incarnation, now->incarnation) != 0) {
+        return EVENT_CHANGE_REPLACED;
+    }
+    bool votes = now->voter || now->outgoing;
+    if (votes == (before->voter || before->outgoing)) {
+        return EVENT_CHANGE_NONE;
+    }
+    return votes ? EVENT_CHANGE_PROMOTED : EVENT_CHANGE_DEMOTED;
+}
+
+static void record_change(struct node *node, raft_index index, raft_node_id member, enum event_change change) {
+    if (change != EVENT_CHANGE_NONE) {
+        record_event(node, EVENT_MEMBERS, index);
+        struct event *event = &node->events->events[(node->events->count - 1) % EVENTS_MAX];
+        event->change = change;
+        event->member = member;
+    }
+}
+
+/* Records one event for each member that changed since the last turn, or else one without a member. A node that joins
+ * replays old configurations, so changes are named only if this node was already a member. */
+static void record_members(struct node *node, raft_index index) {
+    const struct members_history *history = &node->members_history;
+    const struct members_history_at *before = &history->list[history->count - 1];
+    while (before > history->list && before->index > node->events->seen.members_index) {
+        before--;
+    }
+    const struct members *now = &members_history_current(history)->members;
+    const struct members_member *self = members_find(&before->members, node->options.id);
+    uint64_t count = node->events->count;
+    if (before->index == node->events->seen.members_index && self != NULL &&
+        strcmp(self->incarnation, node->identity.incarnation) == 0) {
+        for (size_t i = 0; i < before->members.count; i++) {
+            const struct members_member *member = &before->members.list[i];
+            record_change(node, index, member->id, compare_member(member, members_find(now, member->id)));
+        }
+        for (size_t i = 0; i < now->count; i++) {
+            if (members_find(&before->members, now->list[i].id) == NULL) {
+                record_change(node, index, now->list[i].id, EVENT_CHANGE_ADDED);
+            }
+        }
+    }
+    if (node->events->count == count) {
+        record_event(node, EVENT_MEMBERS, index);
+    }
+}
+
 static struct event_sample sample_state(const struct node *node, raft_index snapshot_index) {
     struct event_sample sample = {
         .snapshot_index = snapshot_index,
@@ -114,7 +168,7 @@ void events_turn(struct node *node, raft_index snapshot_index) {
         failovers_turn(node, now.role, now.leader, now.term, now.term == events->handed_term);
     }
     if (now.members_index != events->seen.members_index) {
-        record_event(node, EVENT_MEMBERS, now.members_index);
+        record_members(node, now.members_index);
     }
     if (now.snapshot_index != events->seen.snapshot_index) {
         record_event(node, EVENT_SNAPSHOT, now.snapshot_index);

@@ -35,12 +35,24 @@ enum event_kind {
 };
 const char *event_kind_name(enum event_kind kind);
 
+/* What a configuration changed for one member. */
+enum event_change {
+    EVENT_CHANGE_NONE,
+    EVENT_CHANGE_ADDED,
+    EVENT_CHANGE_REMOVED,
+    EVENT_CHANGE_REPLACED,
+    EVENT_CHANGE_PROMOTED,
+    EVENT_CHANGE_DEMOTED
+};
+
 struct event {
     uint64_t at_ms; /* On the node's clock. */
     enum event_kind kind;
     bool handed_over; /* The election of this term was caused by a leadership transfer. */
     raft_term term;
     uint64_t subject;
+    enum event_change change; /* Only with EVENT_MEMBERS. */
+    raft_node_id member;      /* The member that `change` applies to. */
 };
 
 /* A sample of the node's state. Events are the differences between two samples. */

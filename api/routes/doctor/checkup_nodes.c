@@ -121,24 +121,44 @@ static void look_at_room(const struct checkup_node *node, struct checkup_finding
 
 /* -- State, certificate -- */
 
-static void check_quota(const struct checkup_node *node, struct checkup_findings *findings) {
-    if (!node->state_nearly_full || node->state_max_bytes == 0) {
+static double quota_share(const struct checkup_node *node) {
+    return node->state_nearly_full && node->state_max_bytes > 0 ? (double)node->state_bytes / (double)node->state_max_bytes
+                                                                : 0;
+}
+
+/* All nodes have the same state, so there is one finding. It is about the leader if that rejects writes, and otherwise
+ * about the node that is closest to its quota. */
+static void check_quota(const struct checkup *checkup, struct checkup_findings *findings) {
+    const struct checkup_node *node = NULL;
+    bool is_rejecting = false;
+    for (size_t i = 0; i < checkup->count && !is_rejecting; i++) {
+        const struct checkup_node *other = &checkup->nodes[i];
+        double share = checkup_is_ours(checkup, other) ? quota_share(other) : 0;
+        is_rejecting = other->id == checkup->leader && share >= 1;
+        node = is_rejecting || share > (node == NULL ? 0 : quota_share(node)) ? other : node;
+    }
+    if (node == NULL) {
         return;
     }
-    struct checkup_finding *found;
-    if (node->state_bytes >= node->state_max_bytes) {
-        found = checkup_add(findings, CHECKUP_PROBLEM, "state_full", node->id);
+    bool is_full = quota_share(node) >= 1;
+    struct checkup_finding *found = is_full ? checkup_add(findings, CHECKUP_PROBLEM, "state_full", node->id)
+                                            : checkup_add(findings, CHECKUP_WARNING, "state_nearly_full", node->id);
+    if (is_rejecting) {
+        checkup_say(found->problem, "the data has reached the quota: writes that add data are rejected");
+    } else if (is_full) {
         checkup_say(found->problem,
-                    "the state has reached the quota of node %" PRIu64
-                    "; as the leader, it rejects commands that would grow it",
+                    "the data has reached the quota of node %" PRIu64
+                    ", which will reject writes that add data if it becomes the leader",
                     node->id);
     } else {
-        found = checkup_add(findings, CHECKUP_WARNING, "state_nearly_full", node->id);
-        checkup_say(found->problem, "the state is close to the quota of node %" PRIu64, node->id);
+        checkup_say(found->problem, "the data is close to the quota");
     }
-    checkup_say(found->evidence, "the state has %" PRIu64 " bytes, %.0f %% of --max-state-bytes (%" PRIu64 ")",
-                node->state_bytes, 100.0 * (double)node->state_bytes / (double)node->state_max_bytes,
-                node->state_max_bytes);
+    bool is_small = node->state_max_bytes < (UINT64_C(1) << 20);
+    double unit = is_small ? 1024 : 1024 * 1024;
+    const char *name = is_small ? "KiB" : "MiB";
+    checkup_say(found->evidence, "the state has %.1f %s, %.0f %% of --max-state-bytes (%.1f %s) on node %" PRIu64,
+                (double)node->state_bytes / unit, name, 100 * quota_share(node), (double)node->state_max_bytes / unit, name,
+                node->id);
     checkup_say(found->command,
                 "delete data; or give each node more memory, and restart it with a higher --max-state-bytes");
 }
@@ -305,7 +325,6 @@ void checkup_nodes(const struct checkup *checkup, struct checkup_findings *findi
         look_at_speed(node, findings);
         look_at_files(node, findings);
         look_at_room(node, findings);
-        check_quota(node, findings);
         look_at_state(checkup, node, findings);
         look_at_certificate(checkup, node, findings);
         look_at_tokens(node, findings);
@@ -318,4 +337,5 @@ void checkup_nodes(const struct checkup *checkup, struct checkup_findings *findi
             look_at_progress(checkup, node, findings);
         }
     }
+    check_quota(checkup, findings);
 }

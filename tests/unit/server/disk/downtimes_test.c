@@ -11,6 +11,7 @@
 struct fixture {
     char directory[64];
     char path[96];
+    uint64_t voters[DOWNTIMES_VOTERS_MAX];
     struct downtimes downtimes;
 };
 
@@ -18,7 +19,7 @@ static void create_fixture(struct fixture *fixture) {
     *fixture = (struct fixture){.directory = "/tmp/raftd-downtimes-XXXXXX"};
     ck_assert_ptr_nonnull(mkdtemp(fixture->directory));
     snprintf(fixture->path, sizeof fixture->path, "%s/downtimes", fixture->directory);
-    downtimes_open(&fixture->downtimes, fixture->directory, 1000, 0);
+    downtimes_open(&fixture->downtimes, fixture->directory, fixture->voters, 1000, 0);
     ck_assert_uint_eq(fixture->downtimes.count, 0);
 }
 
@@ -43,19 +44,22 @@ static time_t get_touched(const struct fixture *fixture) {
 static void restart_node(struct fixture *fixture, time_t from, time_t to) {
     downtimes_close(&fixture->downtimes);
     set_touched(fixture, from);
-    downtimes_open(&fixture->downtimes, fixture->directory, (uint64_t)to * 1000, 50);
+    downtimes_open(&fixture->downtimes, fixture->directory, fixture->voters, (uint64_t)to * 1000, 50);
 }
 
 START_TEST(newest_downtimes_survive_restarts) {
     struct fixture fixture;
     create_fixture(&fixture);
     for (time_t i = 1; i <= DOWNTIMES_MAX + 2; i++) {
+        fixture.voters[0] = (uint64_t)i;
         restart_node(&fixture, 100 * i, (100 * i) + 7);
     }
     const struct downtimes *downtimes = &fixture.downtimes;
     ck_assert_uint_eq(downtimes->count, DOWNTIMES_MAX);
     ck_assert_uint_eq(downtimes->list[0].from_ms, 300000);
     ck_assert_uint_eq(downtimes->list[0].to_ms, 307000);
+    ck_assert_uint_eq(downtimes->list[0].voters[0], 3);
+    ck_assert_uint_eq(downtimes->list[0].voters[1], 0);
     ck_assert_uint_eq(downtimes_age_ms(downtimes, &downtimes->list[DOWNTIMES_MAX - 1], 40), 0);
     ck_assert_uint_eq(downtimes_age_ms(downtimes, &downtimes->list[DOWNTIMES_MAX - 2], 60), 100010);
     destroy_fixture(&fixture);
@@ -69,7 +73,7 @@ START_TEST(times_in_the_future_and_unknown_versions_are_dropped) {
     restart_node(&fixture, 200, 210);
     restart_node(&fixture, 300, 150);
     ck_assert_uint_eq(fixture.downtimes.count, 1);
-    ck_assert_int_eq(pwrite(fixture.downtimes.descriptor, "\2", 1, 0), 1);
+    ck_assert_int_eq(pwrite(fixture.downtimes.descriptor, "\3", 1, 0), 1);
     restart_node(&fixture, 400, 410);
     ck_assert_uint_eq(fixture.downtimes.count, 0);
     destroy_fixture(&fixture);
@@ -105,7 +109,7 @@ END_TEST
 
 START_TEST(store_in_memory_records_nothing) {
     struct downtimes downtimes;
-    downtimes_open(&downtimes, NULL, 1000, 0);
+    downtimes_open(&downtimes, NULL, (const uint64_t[DOWNTIMES_VOTERS_MAX]){0}, 1000, 0);
     ck_assert_uint_eq(downtimes_deadline_ms(&downtimes), UINT64_MAX);
     downtimes_close(&downtimes);
 }
