@@ -37,7 +37,7 @@ const marks = { fine: "✓", warn: "!", bad: "✕", idle: "…" };
 class Page {
     constructor() {
         this.hear();
-        this.last = null; // {cluster, selfId, atMs, verdict, told} of the newest picture; told: whom its node follows.
+        this.last = null; // The newest update; `told` is the leader that its node follows.
         this.pastMs = -Infinity; // When the past was drawn last.
         this.led = { id: 0, atMs: 0 }; // The newest leader that had a majority.
         this.aheadMs = Date.now() - performance.now();
@@ -268,7 +268,6 @@ class Page {
         if (document.title !== title) document.title = title;
     }
 
-    // Data is of the past, too, while this node follows nobody.
     setPast(past) {
         for (const part of ["picture", "figures", "glance-charts", "data", "history", "events", "last-minutes"])
             element(part).classList.toggle("past", past || (part === "data" && this.last?.told === 0));

@@ -17,7 +17,7 @@ const wideForMs = 4000;
 const letters = { noop: "∅", configuration: "M", session: "S" };
 
 export class LogLanes {
-    // onSelect(index) is called when another entry is chosen; entryAt(index) gives what is known of one, or nothing.
+    // entryAt(index) returns an entry if it is known.
     constructor(onSelect, entryAt) {
         this.onSelect = onSelect;
         this.entryAt = entryAt;
@@ -26,7 +26,7 @@ export class LogLanes {
         this.wide = { each: 1, untilMs: 0 };
         this.selected = 0;
         this.cluster = null;
-        this.lanes = new Map(); // By id: {row, name, host, role, note, svg, conflict, repairedMs}
+        this.lanes = new Map(); // By node ID.
         this.box = element("lanes");
         this.slider = element("lanes-slider");
         this.width = 600;
@@ -74,8 +74,6 @@ export class LogLanes {
         if (wanted.each >= this.wide.each || now > this.wide.untilMs) this.wide = { each: wanted.each, untilMs: now + wideForMs };
         return fit(nodes, this.reference, this.cells(), this.wide.each);
     }
-
-    // -- Moving
 
     last() {
         return this.reference?.last_index ?? 0;
@@ -144,8 +142,6 @@ export class LogLanes {
         setAttribute(this.slider, "aria-valuenow", String(at));
         setAttribute(this.slider, "aria-valuetext", `index ${number(at)}, ${holdersWords(this.cluster.nodes, at)}`);
     }
-
-    // -- Drawing
 
     bringRows(nodes) {
         for (const node of nodes) if (!this.lanes.has(node.id)) this.lanes.set(node.id, makeLane());

@@ -20,7 +20,6 @@ export function findCommit(nodes) {
     return told.length > 0 ? Math.max(...told) : null;
 }
 
-// While two configurations count, a majority of each is needed.
 function isMajority(configuration, ids) {
     return listsOf(configuration).every((list) => list.filter((id) => ids.includes(id)).length >= needed(list));
 }
@@ -30,7 +29,7 @@ export function findLeader(nodes) {
     return nodes.filter((node) => node.status?.role === "leader").sort((a, b) => b.status.term - a.status.term)[0];
 }
 
-// Of a leader that has heard too few; "" of any other.
+// Returns "" if the leader reaches a majority.
 export function leaderWords(configuration, leader) {
     const heard = (leader?.status.peers ?? []).filter((peer) => peer.last_contact_ms <= heardWithinMs).map((peer) => peer.id);
     if (!leader || isMajority(configuration, [leader.id, ...heard])) return "";

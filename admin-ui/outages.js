@@ -2,6 +2,9 @@
 
 import { needed } from "./majority.js";
 
+// After a crash, a downtime can begin this much too early.
+const uncertainMs = 1200;
+
 // downtimes maps a node's ID to its [{from, to, voters}]. A moment is judged by the voters that the last node to stop knew.
 // Returns [{from, to, ids, voters}], oldest first; `ids` are the voters that were down.
 export function findOutages(downtimes) {
@@ -17,5 +20,5 @@ export function findOutages(downtimes) {
         const last = outages.at(-1);
         Object.assign(last, { to: times[at + 1], ids: voters.filter((id) => ids.includes(id) || last.ids.includes(id)) });
     }
-    return outages;
+    return outages.filter(({ from, to, ids, voters }) => to - from > uncertainMs || ids.length === voters.length);
 }

@@ -102,7 +102,7 @@ export class TimeLine {
         this.since.set(id, Math.min(since, earlier[0]?.atMs ?? since, this.downtimes.get(id)[0]?.from ?? since));
     }
 
-    // Returns a node's stops, and the starts whose events it has lost, as events.
+    // Returns the stops of a node, and the starts whose events it has lost.
     listStops(id) {
         const events = this.byNode.get(id) ?? [];
         return (this.downtimes.get(id) ?? []).flatMap(({ from, to }) => {
@@ -133,9 +133,8 @@ export class TimeLine {
     }
 
     // Merges the events of all nodes. Former members keep their lanes.
-    gather() {
+    gather(members) {
         const oldest = performance.now() - dayMs;
-        const members = this.nodes.map(({ id }) => id);
         const former = [...this.byNode.values()].flat().filter(({ change }) => change === "removed").map(({ member }) => member);
         const ids = (this.ids = [...new Set([...members, ...former])].sort((a, b) => a - b));
         const all = ids.flatMap((id) => [...(this.byNode.get(id) ?? []).map((event) => ({ ...event, by: id })), ...(this.own.get(id) ?? []), ...this.listStops(id)]);
@@ -191,7 +190,7 @@ export class TimeLine {
 
     update() {
         if (!this.nodes) return;
-        this.gather();
+        this.gather(this.nodes.map(({ id }) => id));
         this.outages = findOutages(this.downtimes).filter(({ to }) => to > performance.now() - dayMs);
         this.draw();
         this.tellAll();
@@ -268,7 +267,7 @@ export class TimeLine {
     describeOutage({ from, to, ids, voters }) {
         const who = ids.length === 1 || ids.length < voters.length ? nameNodes(ids).toLowerCase() : ids.length > 2 ? `all ${ids.length} voters` : "both voters";
         // The downtimes of a node that is gone, down or replaced are unknown.
-        const isPartial = voters.some((id) => !(this.since.get(id) <= from));
+        const isPartial = voters.some((id) => !(this.since.get(id) < to));
         return `${who} ${ids.length > 1 ? "were" : "was"} down, no majority for ${isPartial ? "at least " : ""}${to - from < shortestToldMs ? wholeMilliseconds(to - from) : length(to - from)}`;
     }
 

@@ -3,7 +3,7 @@
 import { bytes, listWords, nameNodes, number, plural, wholeMilliseconds } from "./format.js";
 import { canVote, findLeader, leaderWords, listsOf, needed } from "./majority.js";
 
-// led: the node that led until a moment ago; 0: none did.
+// led: the node that led until a moment ago, or 0.
 export function judge(cluster, selfId, led = 0) {
     const own = cluster.nodes.find((node) => node.id === selfId)?.status;
     const configuration = newestConfiguration(cluster.nodes);
@@ -79,7 +79,7 @@ export function standingWords(configuration, id) {
     return voter ? "" : "not a member";
 }
 
-// During joint consensus both the new and the old voters must have a majority, so the scarcer side decides.
+// Joint consensus needs a majority of both the new and the old voters.
 function countQuorum(configuration, nodes) {
     const [voters, outgoing] = listsOf(configuration).map((ids) => {
         const up = nodes.filter((node) => canVote(node) && ids.includes(node.id)).length;
@@ -104,7 +104,6 @@ function waiting(status, selfId) {
     const missing = status?.waiting_for ?? [];
     const whom = missing.length === 0 ? "is not in a cluster yet and keeps trying." : `waits for ${plural(missing.length, "other node")} and keeps trying:`;
     const notes = missing.map(({ id, url, why }) => `${id > 0 ? `node ${id} at ` : ""}${url}: ${why}`);
-    // There is a cluster, and what stands in the way is this node's own disk.
     const own = missing.find(({ id }) => id === selfId);
     if (own) return { tone: "warn", state: "kept-out", headline: "Cannot rejoin the cluster", sentence: `Node ${selfId}: ${own.why}.`, notes: [] };
     return { tone: "idle", state: "waiting", headline: "Waiting to form a cluster", sentence: `Node ${selfId} ${whom}`, notes };
