@@ -38,7 +38,7 @@ class Page {
     constructor() {
         this.hear();
         this.last = null; // The newest update; `told` is the leader that its node follows.
-        this.pastMs = -Infinity; // When the past was drawn last.
+        this.pastMs = -Infinity; // When History was last drawn.
         this.led = { id: 0, atMs: 0 }; // The newest leader that had a majority.
         this.aheadMs = Date.now() - performance.now();
         this.data = new DataPanel();

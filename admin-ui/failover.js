@@ -1,4 +1,4 @@
-// The last failover (GET /v1/failover): a sentence below the verdict, and in History the steps of each node on a linear time axis.
+// The last failover: a sentence on the overview, and its steps in History.
 
 import { element, makeHead, say, setText, updateRows } from "./dom.js";
 import { number, wholeMilliseconds } from "./format.js";
@@ -108,7 +108,6 @@ export class FailoverPanel {
         new ResizeObserver(() => this.draw()).observe(this.whole);
     }
 
-    // Called with each cluster update.
     update(leader, term) {
         const seen = `${leader} ${term}`;
         const isFirst = this.seen === "";

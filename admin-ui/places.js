@@ -1,5 +1,4 @@
-// The page's tabs. Each has its own URL (#/data/KEY, #/history), so it can be shared and the browser's "back" works. The top bar
-// links to all of them.
+// The tabs, each with an address of its own.
 
 import { element, setAttribute } from "./dom.js";
 

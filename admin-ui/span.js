@@ -1,4 +1,4 @@
-// The time range and the pointer position that History's time line and charts share.
+// The time axis that the timeline and the charts share.
 
 import { element } from "./dom.js";
 import { path, rect, scale } from "./svg.js";

@@ -223,7 +223,7 @@ export class TimeLine {
         if (!first) return { from: own ?? Infinity, kind: { leader: "leader", waiting: "unknown", removed: "unknown" }[status.role] ?? "follower", term: status.term };
         if (first.isStop && id !== this.ledFirst) return { from: any, kind: "ran" };
         if (id === this.ledFirst || first.kind === "silent") return { from: any, kind: id === this.ledFirst ? "leader" : "follower" };
-        return { from: own ?? any, kind: events.some(({ kind }) => kind === "started") ? "unknown" : "follower" };
+        return { from: own ?? any, kind: !(own || status) || events.some(({ kind }) => kind === "started") ? "unknown" : "follower" };
     }
 
     lane(id, spells, middle, axis) {

@@ -16,7 +16,7 @@ const fields = [
 	"read_latency_p50_ms", "read_latency_p99_ms", "disk_write_p50_ms", "disk_write_p99_ms",
 ];
 
-// Returns the largest number, or null if there is none.
+// Returns the largest number, or null.
 export const most = (values) => values.reduce((found, value) => (typeof value === "number" && (found === null || value > found) ? value : found), null);
 
 const sum = (values) => values.reduce((all, value) => all + value, 0);
