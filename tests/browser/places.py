@@ -49,7 +49,7 @@ class Places(PageCase):
         self.stand_in.state = "unreachable"
         self.open_page(place="")
         wait_for(lambda: self.browser.text("#findings h3"), PATIENCE, "what to do")
-        for element_id, text in (("headline", "Node 3 is missing"), ("figure-leader", "node 1"), ("last-event", "Last event: node "),
+        for element_id, text in (("headline", "Node 3 is missing"), ("figure-leader", "node 1"), ("last-event", "Node "),
                                  ("findings", "systemctl restart raftd")):
             with self.subTest(element_id):
                 self.assertTrue(self.browser.run(IS_IN_VIEWPORT, element_id))
