@@ -34,14 +34,13 @@ export class DoctorPanel {
     see(seen, leader, tone) {
         const now = performance.now();
         this.leader = leader;
-        const fine = tone === "fine";
         this.isBarred = principal() !== null && !may("all"); // The doctor rejects a token that is limited to prefixes.
-        if (seen !== this.seen) {
+        if (seen !== this.seen || this.isBarred) {
             this.seen = seen;
             this.forget();
         }
         this.show(this.findings ?? [], tone); // With the headline that they lead to.
-        const pauseMs = this.findings === null && !this.failed ? soonestMs : fine && this.findings?.length === 0 ? fineMs : wrongMs;
+        const pauseMs = this.findings === null && !this.failed ? soonestMs : tone === "fine" && this.findings?.length === 0 ? fineMs : wrongMs;
         if (!this.asking && !this.isBarred && now - this.askedMs >= pauseMs) this.ask(now);
         const ago = (now - this.answeredMs) / 1000;
         say("doctor-age", this.findings === null ? "" : `checked ${ago < 2 ? "just now" : `${duration(ago)} ago`}`);
@@ -49,6 +48,7 @@ export class DoctorPanel {
 
     forget() {
         this.findings = null;
+        this.failed = false;
         this.stop?.abort();
         say("doctor-age", "");
         this.show([], "idle");

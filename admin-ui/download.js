@@ -9,7 +9,7 @@ const keepMs = 60000;
 
 function downloadWords(taken, whole) {
     if (!(whole > 0)) return `${bytes(taken)} so far.`;
-    return `${bytes(taken)} of ${bytes(whole)}, ${Math.floor((100 * taken) / whole)} %.`;
+    return `${bytes(taken)} of ${bytes(whole)}, ${Math.floor((100 * taken) / whole)}%.`;
 }
 
 // tell(words) is called as bytes come. What is shown in the end is the name of the file and how many bytes it has.
