@@ -37,6 +37,12 @@ class TokenCluster(PageCase):
         self.browser.type_into("#token", token)
         self.browser.click("#token-form button.primary")
 
+    def sign_in(self, role):
+        """Enters a valid token. Returns when the page knows its role and shows its advice."""
+        self.enter(TOKENS[role])
+        self.wait_for_words("#token-change", f"({role})")
+        self.wait_for_state("findings")
+
     def shows_form(self):
         return self.browser.run("return !document.getElementById('token-form').hidden")
 
@@ -54,8 +60,7 @@ class TokenCluster(PageCase):
         self.assertEqual([], self.rows())
         self.enter("wr0ng")
         wait_for(lambda: "rejects that token. Use one" in self.browser.text("#sentence"), PATIENCE, "the wrong one is refused")
-        self.enter(TOKENS["read"])
-        self.wait_for_state("findings")
+        self.sign_in("read")
         self.assertFalse(self.shows_form())
         self.assertEqual("banner", self.browser.run("return document.activeElement.id"))
         self.assertEqual([1, 2], sorted(row["key"] for row in self.rows()))
@@ -63,7 +68,7 @@ class TokenCluster(PageCase):
         self.wait_for_words("#console-send", "Query")
         self.assertEqual([], self.browser.run(OFFERED_CHANGES))
         self.browser.click("#token-change")
-        self.enter(TOKENS["write"])
+        self.sign_in("write")
         self.wait_for_words("#console-send", "Propose")
         self.assertTrue(self.send("propose", PUT)["outcome"].startswith("200 OK"))
         self.assertEqual(["Watch a write", "Propose"], self.browser.run(OFFERED_CHANGES))
@@ -71,14 +76,12 @@ class TokenCluster(PageCase):
         self.browser.take_log("browser")
 
     def test_what_changes_the_cluster_wants_an_administrator_and_a_backup_is_downloaded_with_a_token(self):
-        self.enter(TOKENS["write"])
-        self.wait_for_state("findings")
+        self.sign_in("write")
         self.send("propose", PUT)
         self.wait_for_words("#operate", "need a token with the role admin")
         self.assertEqual(["Show details"], self.open_menu(2, "ring-menus"))
         self.browser.click("#token-change")
-        self.enter(TOKENS["admin"])
-        wait_for(lambda: not self.shows_form(), PATIENCE, "that the token is taken")
+        self.sign_in("admin")
         self.choose_on_node(2, "Take snapshot …")
         self.browser.click("#sure-yes")
         self.wait_for_words("#action-outcome", "Node 2 has a new snapshot.")
@@ -96,8 +99,7 @@ class TokenCluster(PageCase):
         self.browser.take_log("browser")
 
     def test_every_curl_line_names_the_variable_and_works_with_the_token_in_it(self):
-        self.enter(TOKENS["admin"])
-        self.wait_for_state("findings")
+        self.sign_in("admin")
         self.send("propose", PUT)
         self.choose("snapshot")
         lines = [self.browser.text(place) for place in ("#console .curl code", "#operate-exchange code", "#sure-curl")]
@@ -112,12 +114,10 @@ class TokenCluster(PageCase):
 
     def test_who_may_only_read_sees_the_data_and_is_offered_no_change(self):
         self.assertFalse(self.browser.run("return document.getElementById('data').checkVisibility()"))
-        self.enter(TOKENS["write"])
-        self.wait_for_state("findings")
+        self.sign_in("write")
         self.send("propose", PUT)
         self.browser.click("#token-change")
-        self.enter(TOKENS["read"])
-        wait_for(lambda: not self.shows_form(), PATIENCE, "that the token is taken")
+        self.sign_in("read")
         self.browser.run("document.getElementById('data').scrollIntoView()")
         wait_for(lambda: self.browser.run("return document.querySelector('#data .piece a') !== null"), PATIENCE, "the key")
         self.browser.click("#data .piece a")
@@ -127,13 +127,11 @@ class TokenCluster(PageCase):
         self.browser.take_log("browser")
 
     def test_a_reload_forgets_the_token_and_so_does_the_button(self):
-        self.enter(TOKENS["read"])
-        self.wait_for_state("findings")
+        self.sign_in("read")
         self.browser.click("#token-change")
         self.browser.click("#token-forget")
         self.wait_for_state("token")
-        self.enter(TOKENS["read"])
-        self.wait_for_state("findings")
+        self.sign_in("read")
         self.browser.go(self.url + "/")
         self.wait_for_state("token")
         self.assertTrue(self.shows_form())
@@ -143,8 +141,7 @@ class TokenCluster(PageCase):
 
     def test_a_token_is_kept_over_a_reload_if_somebody_wants_that_and_forgotten_by_the_button(self):
         self.browser.click("#token-keep")
-        self.enter(TOKENS["read"])
-        self.wait_for_state("findings")
+        self.sign_in("read")
         self.browser.go("about:blank")
         self.browser.go(self.url + "/")
         self.wait_for_state("findings")
@@ -158,8 +155,7 @@ class TokenCluster(PageCase):
 
     def test_the_page_that_opens_instead_of_a_dead_nodes_asks_for_the_token_again(self):
         self.browser.click("#token-keep")
-        self.enter(TOKENS["read"])
-        self.wait_for_state("findings")
+        self.sign_in("read")
         self.cluster.kill(1)
         self.be_silent_for_long()
         wait_for(lambda: self.href() == f"{self.cluster.url(2)}/#/all", PATIENCE, "the page of the other node")

@@ -4,6 +4,7 @@ import re
 
 from accessible import find_axe, violations
 from faults import ClusterPage
+from page_case import DURATION
 from webdriver import PATIENCE, wait_for
 
 IS_VISIBLE = "return document.querySelector(arguments[0]).checkVisibility()"
@@ -23,6 +24,10 @@ class FailoverOfCluster(ClusterPage):
         current_leader = lambda: self.cluster.leader(self.followers)  # noqa: E731
         return wait_for(lambda: current_leader() if current_leader() in self.followers else None, PATIENCE, "the new leader")
 
+    def wait_for_step(self, words):
+        self.browser.run("document.querySelector('#failover summary').click()")  # It moves while the drawing and the advice arrive.
+        self.wait_for_words("#failover-table", words)
+
     def steps(self):
         return [(row["Node"], row["Step"]) for row in self.rows("failover-table")]
 
@@ -32,7 +37,8 @@ class FailoverOfCluster(ClusterPage):
         self.cluster.kill(old_leader)
         summary = wait_for(self.banner_text, PATIENCE, "the sentence on the page that was open")
         new_leader = self.wait_for_new_leader()
-        self.assertRegex(summary, rf"^Node {old_leader} fell silent at [0-9:]{{8}}\. Node {new_leader} led [0-9.,]+ m?s later\.$")
+        self.assertRegex(summary, rf"^Node {old_leader} fell silent at [0-9:]{{8}}\. Node {new_leader} led {DURATION} later\.$")
+        self.wait_for_advice()
         self.browser.click("#failover-line a")
         wait_for(lambda: self.browser.run(IS_VISIBLE, "#failover-picture svg"), PATIENCE, "the drawing")
         link = self.browser.run("return location.href")
@@ -89,16 +95,15 @@ class FailoverOfCluster(ClusterPage):
         wait_for(lambda: not self.cluster.ask(other, "/v1/status")["leader"], PATIENCE, "that there is no leader")
         self.open_page(self.cluster.url(other), place="#/failover")
         self.wait_for_words("#failover-more", f"Node {self.leader} fell silent")
-        self.browser.click("#failover summary")
-        self.wait_for_words("#failover-table", f"votes for node {new_leader}")
+        self.wait_for_step(f"votes for node {new_leader}")
 
     def test_failover_steps_are_fetched_again_when_opened(self):
         self.cluster.kill(self.leader)
         wait_for(self.banner_text, PATIENCE, "the sentence")
         self.cluster.propose(self.wait_for_new_leader(), 1)
+        self.wait_for_advice()
         self.browser.click("#failover-line a")
-        self.browser.click("#failover summary")
-        self.wait_for_words("#failover-table", "responds to its first command")
+        self.wait_for_step("responds to its first command")
 
     def test_timeline_keeps_the_leadership_of_a_restarted_node(self):
         old_leader = self.leader

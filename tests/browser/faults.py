@@ -89,11 +89,12 @@ class FaultyCluster(ClusterPage):
         self.open_page(self.cluster.url(own), place="")
         highest = ("return Math.min(99, ...(document.querySelector(arguments[0])?.getAttribute('d')?.split(/[ML]/).slice(1)"
                    ".map((at) => parseFloat(at.split(' ')[1])) ?? []))")
-        for line in ("rate .line-0", "latency .line-0", "latency .line-1", "keys .line-0", "state .line-0"):
-            wait_for(lambda: self.browser.run(highest, f"#glance-{line}") < 92, PATIENCE, f"{line} above its axis")  # noqa: B023
-        self.assertEqual("50", self.browser.text("#glance-keys b"))
+        # The base line is at 92. The axis of latencies is logarithmic, so a value can lie on it.
+        for line, limit in (("rate .line-0", 92), ("latency .line-0", 93), ("latency .line-1", 93), ("keys .line-0", 92), ("state .line-0", 92)):
+            wait_for(lambda: self.browser.run(highest, f"#glance-{line}") < limit, PATIENCE, f"the line {line}")  # noqa: B023
+        self.wait_until_equal("50", lambda: self.browser.text("#glance-keys b"))
         self.wait_for_words("#glance-state .quota", "quota")
-        self.assertFalse(self.browser.run("return document.getElementById('invitation').checkVisibility()"))
+        self.wait_until_equal(False, lambda: self.browser.run("return document.getElementById('invitation').checkVisibility()"))
 
     def test_a_follower_that_pauses_lags_and_is_repaired_when_it_goes_on(self):
         paused = self.followers[1]
@@ -251,8 +252,6 @@ class FaultyCluster(ClusterPage):
         self.cluster.propose(self.leader, 5)
         for width, dark in ((1280, False), (1280, True), (390, False)):
             with self.subTest(width=width, dark=dark):
-                self.open_page(width=width, dark=dark)
-                for _ in range(self.browser.run("return document.querySelectorAll('.fold[aria-expanded=\"false\"]').length")):
-                    self.browser.click(".fold[aria-expanded='false']")
+                self.change_view(width, 900, dark)
                 wait_for(lambda: len(self.events()) > 3, PATIENCE, "events")
                 self.assertEqual([], violations(self.browser, axe))

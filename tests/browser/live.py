@@ -7,7 +7,7 @@ import subprocess
 import tempfile
 import urllib.request
 
-from page_case import VIEWS, PageCase
+from page_case import DURATION, VIEWS, PageCase
 from webdriver import PATIENCE, free_ports, wait_for
 
 # Numbers that no double holds, an exponent that printing would lose, and everything a shell could trip over.
@@ -66,7 +66,7 @@ class LivePage(PageCase):
         self.open_page()
         command, query = self.make_pair(VALUE)
         proposed = self.send("propose", command)
-        self.assertRegex(proposed["outcome"], r"^200 OK · [0-9.]+ ms · from node [0-9]+ · index [0-9,]+ · term [0-9]+$")
+        self.assertRegex(proposed["outcome"], rf"^200 OK · {DURATION} · from node [0-9]+ · index [0-9,]+ · term [0-9]+$")
         self.assertEqual("", proposed["problem"])
         for level in ("linearizable", "stale"):
             with self.subTest(level):
@@ -203,8 +203,6 @@ class LivePage(PageCase):
     def test_whatever_can_have_the_focus_has_a_name_and_tables_keep_their_roles_on_a_phone(self):
         self.open_page(width=360, height=740)
         wait_for(lambda: self.state() != "checking", PATIENCE, "the advice")
-        while self.browser.run("return document.querySelector('.fold[aria-expanded=\"false\"]') !== null"):
-            self.browser.click(".fold[aria-expanded='false']")
         wanted = "a[href], button, textarea, select, [tabindex='0']"
         found = self.browser.call("POST", "/elements", {"using": "css selector", "value": wanted})
         self.assertGreater(len(found), 10)

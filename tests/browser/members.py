@@ -12,6 +12,7 @@ class Nodes(PageCase):
     def test_details_are_behind_a_click_and_actions_state_their_consequences(self):
         self.stand_in.state = "unreachable"
         self.open_page(place="#/")
+        self.wait_for_advice()
         for words in ("Voted for", "Match", "Next", "not committed"):
             self.assertNotIn(words, self.browser.run(VISIBLE_TEXT))
         self.assertEqual("Show details", self.open_menu(2, "ring-menus")[0])

@@ -2,6 +2,7 @@
 
 from accessible import find_axe, violations
 from faults import ClusterPage
+from page_case import DURATION
 from webdriver import PATIENCE, wait_for
 
 IS_PLAYING = "return document.querySelectorAll('#motion .now').length > 0"
@@ -34,11 +35,11 @@ class SlowMotionOfCluster(ClusterPage):
         self.assertEqual(3, self.browser.run(COMMITTED_LANE_COUNT), "the entry is committed on each lane")
         for node_id in self.cluster.ports:
             for step in ("has it on disk", "marks it committed", "applies it"):
-                self.assertRegex(self.steps(node_id)[step], r"^[0-9.]+ ms$")
+                self.assertRegex(self.steps(node_id)[step], rf"^{DURATION}$")
         self.assertLessEqual({"receives the request from the client", f"forwards it to node {self.leader}", "responds to the client"},
                              self.steps(page_node).keys())
         self.assertLessEqual({f"gets an acknowledgement from node {node_id}" for node_id in self.followers}, self.steps(self.leader).keys())
-        self.assertRegex(self.browser.text("#motion-words"), r"^Entry \d+: [0-9.]+ ms from request to response")
+        self.assertRegex(self.browser.text("#motion-words"), rf"^Entry \d+: {DURATION} from request to response")
         self.browser.click("#motion-again")
         wait_for(lambda: self.browser.run(IS_PLAYING), PATIENCE, "it runs again")
         self.assert_quiet_console()
@@ -46,6 +47,8 @@ class SlowMotionOfCluster(ClusterPage):
     def test_an_absent_node_is_reported_and_reduced_motion_shows_all_steps_at_once(self):
         killed = self.followers[1]
         self.cluster.kill(killed)
+        self.wait_for_state("unreachable")
+        self.wait_for_advice()
         self.browser.devtools("Emulation.setEmulatedMedia", features=[{"name": "prefers-reduced-motion", "value": "reduce"}])
         self.propose_in_slow_motion()
         self.assertFalse(self.browser.run(IS_PLAYING))

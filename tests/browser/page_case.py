@@ -9,6 +9,8 @@ from stand_in import StandIn
 from webdriver import PATIENCE, wait_for
 
 VIEWS = [(360, 740), (560, 800), (768, 1024), (1179, 800), (1180, 800), (1280, 900), (1920, 1080), (3840, 2160)]
+# Matches a measured time. On a busy host it can be "1,204 ms" or "10.3 s".
+DURATION = r"[0-9.,]+ m?s"
 
 # Each run of text with the contrast between its colour and the nearest ground that is painted behind it: in a drawing the
 # last shape before it that is filled and lies under its middle.
@@ -59,10 +61,11 @@ JSON.parse = (...given) => {
 };
 """
 
-# Whether the page has drawn a picture, with the past of a node, or asks for a token.
+# Whether the page has drawn a picture, with the past of a node and the controls that its token may use, or asks for a token.
 IS_DRAWN = """
 const { state } = document.getElementById("banner").dataset;
-return state === "token" || (!["loading", "silent"].includes(state) && document.querySelector("#time-list li") !== null);
+const isComplete = document.querySelector("#time-list li") !== null && "may" in document.body.dataset;
+return state === "token" || (!["loading", "silent"].includes(state) && isComplete);
 """
 
 
@@ -147,6 +150,10 @@ class PageCase(unittest.TestCase):
     def wait_for_state(self, state):
         wait_for(lambda: self.state() == state, PATIENCE, lambda: f"state {state}, not: {self.browser.text('#banner')}")
         self.let_draw()
+
+    def wait_for_advice(self):
+        """Advice moves everything below it when it appears, so a click before then can miss its target."""
+        wait_for(lambda: self.browser.text("#doctor-age"), PATIENCE, "the advice")
 
     def record_headlines(self):
         self.browser.run("const headline = document.getElementById('headline'); window.headlines = [headline.textContent];"

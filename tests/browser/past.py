@@ -1,5 +1,7 @@
 """Tests that the timeline shows events from before the page was opened."""
 
+import time
+
 from faults import ClusterPage
 from webdriver import PATIENCE, wait_for
 
@@ -29,8 +31,12 @@ class PastOfCluster(ClusterPage):
         self.check_restart_of_all_nodes(f"node {self.leader} leads")
 
     def check_restart_of_all_nodes(self, earlier_event):
+        # A killed node counts as down since it last touched this file, which must be well after the earlier downtime.
+        files, now = [self.cluster.folder / f"node{node_id}" / "downtimes" for node_id in self.cluster.ports], time.time()
+        wait_for(lambda: min(file.stat().st_mtime for file in files) > now + 1, PATIENCE, "that each node has recorded that it runs")
         for node_id in self.cluster.ports:
             self.cluster.kill(node_id)
+        self.wait_for_state("silent")
         for node_id in self.cluster.ports:
             self.cluster.start(node_id)
         self.wait_for_words("#outage-line", "all 3 voters were down")

@@ -538,7 +538,9 @@ class _Handler(http.server.BaseHTTPRequestHandler):
                 self.answer_log()
             return
         if path == "/v1/doctor":
-            if not self.refuses():
+            if "prefixes" in self.house.principal:
+                self.answer_problem(403, "Forbidden", "forbidden", "the token is limited to prefixes")
+            elif not self.refuses():
                 picture = self.house.picture(state)
                 self.house.doctor_gate.wait()
                 self.answer(200, "application/json", json.dumps(make_findings(picture)).encode(), Raft_Node="1")

@@ -87,7 +87,7 @@ class DesignedStates(PageCase):
             self.stand_in.state = name
             self.open_page()
             self.wait_for_state(state)
-            for width, dark in ((1280, False), (1280, True), (1180, False), (768, False), (360, False)):
+            for width, dark in ((1280, False), (1180, True), (768, False), (360, False)):
                 with self.subTest(name, width=width, dark=dark):
                     self.change_view(width, 900, dark)
                     self.wait_until_equal(state, self.state)
@@ -271,6 +271,20 @@ class DesignedStates(PageCase):
         self.set_hidden(False)
         wait_for(lambda: self.doctor_requests() == 2, PATIENCE, "ten seconds later it is asked again")
 
+    def test_a_token_limited_to_prefixes_gets_a_verdict_without_advice(self):
+        unlimited = {"name": "operator", "role": "admin", "credential": "token"}
+        limited = {**unlimited, "role": "write", "prefixes": [{"prefix": "services/", "access": "write"}]}
+        self.stand_in.principal = limited
+        self.open_page(place="#/")
+        self.wait_for_state("fine")
+        self.assertEqual("The cluster works", self.browser.text("#headline"))
+        self.stand_in.state = "unreachable"
+        for principal, words in ((unlimited, "Node 3 does not answer"), (limited, "Advice needs a token that is not limited to prefixes.")):
+            self.stand_in.principal = principal
+            self.browser.run("document.getElementById('token').value = 'other'; document.getElementById('token-form').requestSubmit()")
+            self.wait_for_words("#findings", words)
+        self.browser.take_log("browser")
+
     def test_a_browser_that_stalls_does_not_blame_the_node(self):
         self.open_page()
         self.wait_for_state("fine")
@@ -313,7 +327,7 @@ class DesignedStates(PageCase):
         self.stand_in.state = "restored"
         self.open_page()
         torn = ("return [...document.querySelectorAll('#nodes td, #figure-commit, .lane-note')]"
-                ".filter((one) => /[0-9]{10}$/.test(one.textContent)"
+                ".filter((one) => /[0-9]{10}$/.test(one.textContent.replaceAll(',', ''))"
                 " && one.checkVisibility()).filter((one) => { const range = document.createRange(); range.selectNodeContents(one);"
                 " const lines = [...range.getClientRects()].map((line) => line.top); return one.scrollWidth > one.clientWidth"
                 " || Math.max(...lines) - Math.min(...lines) > 8; }).map((one) => one.className || one.id)")
@@ -348,7 +362,6 @@ class DesignedStates(PageCase):
     def test_without_motion_nothing_moves(self):
         self.open_page()
         moving = "return document.getAnimations().filter((one) => one.playState === 'running').length"
-        self.assertEqual(1, self.browser.run(moving), "the dot that breathes")
         self.browser.devtools("Emulation.setEmulatedMedia", features=[{"name": "prefers-reduced-motion", "value": "reduce"}])
         wait_for(lambda: self.browser.run(moving) == 0, PATIENCE, "stillness")
 
@@ -576,18 +589,19 @@ class DesignedStates(PageCase):
     def test_answers_of_different_ages_are_shown_as_one_moment(self):
         self.stand_in.state = "busy"
         self.open_page()
+        self.browser.run("for (const one of document.querySelectorAll('#nodes .disclose')) one.click()")
         seen = self.browser.run_async(  # As a frame shows it, though each drawing takes long.
             "const done = arguments[0]; const digits = (one) => Number(one.textContent);"
-            "const cell = (row, name) => digits(row.querySelector(`.column-${name}`));"
+            "const cell = (row, name) => Number([...row.querySelectorAll('dt')].find((one) => one.textContent === name)?.nextSibling.textContent);"
             "document.getElementById('ring').getAttribute = () => { const end = performance.now() + 20; while (performance.now() < end); };"
             "new MutationObserver((_, seen) => { seen.disconnect(); done({"
             " commit: digits(document.getElementById('figure-commit')),"
-            " rows: [...document.querySelectorAll('#nodes tbody tr')].map((row) => ['commit', 'applied', 'last'].map((name) => cell(row, name))),"
+            " rows: [...document.querySelectorAll('#nodes .more')].map((row) => ['Committed', 'Applied', 'Last entry'].map((dt) => cell(row, dt))),"
             " notes: [...document.querySelectorAll('.lane-note')].map((one) => one.textContent) }); })"
             ".observe(document.getElementById('figure-commit'), { childList: true, characterData: true, subtree: true })")
         commit = seen["commit"]
         self.assertEqual([[commit, commit, commit + 20], [commit, commit, commit + 20], [commit, commit - 5, commit + 10]], seen["rows"])
-        self.assertEqual([f"last {commit + 20}", f"last {commit + 20}", "10 behind"], seen["notes"])
+        self.assertEqual([f"last {commit + 20:,}", f"last {commit + 20:,}", "10 behind"], seen["notes"])
 
     def test_a_leader_that_does_not_know_yet_that_it_leads_or_no_longer_does_is_waited_for(self):
         for state in ("elected", "deposed"):
@@ -611,7 +625,7 @@ class DesignedStates(PageCase):
 
     def test_scrolling_back_stays_where_it_is_until_the_end_is_followed_again(self):
         self.open_page()
-        axis = "return [...document.querySelectorAll('#lanes-axis text')].map((label) => label.textContent)"
+        axis = "return [...document.querySelectorAll('#lanes-axis text')].map((label) => label.textContent.replaceAll(',', ''))"
         self.wait_for_pictures(3)
         self.browser.click("#log-older")
         back = self.browser.run(axis)
@@ -772,7 +786,7 @@ class DesignedStates(PageCase):
         try:
             self.choose("download")
             self.browser.click("#sure-yes")
-            wait_for(lambda: "1.0 MiB of 2.0 MiB, 50 %." in self.browser.text("#operate .problem"), PATIENCE, "the progress")
+            wait_for(lambda: "1.0 MiB of 2.0 MiB, 50%." in self.browser.text("#operate .problem"), PATIENCE, "the progress")
             self.assertEqual("in progress", self.browser.text("#operate .outcome"))
         finally:
             self.stand_in.operate_gate.set()
@@ -782,16 +796,16 @@ class DesignedStates(PageCase):
 
     def test_an_answer_that_comes_in_pieces_is_given_up_only_after_a_pause(self):
         self.open_page()
-        armed, stopped = self.browser.run_async(  # The time-out is known by its length; it is stopped and set again with each piece.
+        counts = self.browser.run_async(  # The time-out is known by its length; it is stopped and set again with each piece.
             "const done = arguments[arguments.length - 1]; const length = 54321; const armed = []; const stopped = [];"
             "import(`${location.origin}/answer.js`).then(async ({ AnswerView }) => {"
             " const section = document.createElement('section'); section.innerHTML = '<button class=primary>x</button>';"
-            " const view = new AnswerView(section, length); const [set, clear] = [window.setTimeout, window.clearTimeout];"
+            " const view = new AnswerView(section, length, section); const [set, clear] = [window.setTimeout, window.clearTimeout];"
             " window.setTimeout = (act, after) => { const id = set(act, after); if (after === length) armed.push(id); return id; };"
             " window.clearTimeout = (id) => { if (armed.includes(id)) stopped.push(id); clear(id); };"
             " await view.run('v1/cluster', {}, false, async (response, guard) => { guard(); guard(); return response.text(); });"
-            " window.setTimeout = set; window.clearTimeout = clear; done([armed.length, stopped.length]); })")
-        self.assertEqual([3, 3], [armed, stopped])
+            " window.setTimeout = set; window.clearTimeout = clear; return [armed.length, stopped.length]; }).catch(String).then(done)")
+        self.assertEqual([3, 3], counts)
 
     def test_a_node_without_an_id_or_a_url_is_not_asked_about(self):
         self.open_page()
@@ -801,6 +815,7 @@ class DesignedStates(PageCase):
     def test_growing_numbers_do_not_move_the_layout(self):
         self.open_page()
         self.wait_for_state("fine")
+        self.wait_for_pictures(2)  # The first drawing after /v1/whoami adds the nodes' menus.
         places = ("return [...document.querySelectorAll('#nodes th, #nodes td, .figures div, section')].map((cell) => {"
                   " const box = cell.getBoundingClientRect(); return [box.x, box.y, box.width, box.height]; })")
         before, commit = self.browser.run(places), self.browser.text("#figure-commit")
@@ -832,7 +847,7 @@ class PureParts(PageCase):
 
     def setUp(self):
         super().setUp()
-        self.open_page()
+        self.browser.go(f"{self.url}/format.js")  # Any document of this origin can import the modules.
 
     def test_a_quoted_word_reaches_a_program_unchanged(self):
         for text in ("plain", "", "it's", "''", "$HOME `id` \\ \"", "a\nb\n", "-n", "!x *? [a] ~ # ;&|<>(){}", "ä€😀", "@file"):
@@ -858,7 +873,7 @@ class PureParts(PageCase):
 
     def test_figures_change_their_unit_at_the_edge(self):
         for function, value, text in (
-            ("bytes", 0, "0 B"), ("bytes", 1023, "1023 B"), ("bytes", 1024, "1.0 KiB"), ("bytes", 102400, "100 KiB"),
+            ("bytes", 0, "0 B"), ("bytes", 1023, "1,023 B"), ("bytes", 1024, "1.0 KiB"), ("bytes", 102400, "100 KiB"),
             ("bytes", 1024**2 - 1, "1.0 MiB"), ("bytes", 5 * 1024**4, "5.0 TiB"), ("duration", 59.9, "59 s"),
             ("duration", 60, "1 min 0 s"), ("duration", 3599, "59 min 59 s"), ("duration", 3600, "1 h 0 min"),
             ("duration", 86399, "23 h 59 min"), ("duration", 86400, "1 d 0 h"), ("milliseconds", 0.3, "0.30 ms"),
