@@ -184,7 +184,8 @@ export class LogLanes {
         if (node.reachable && peer?.state === "snapshot") return "gets snapshot";
         const lag = (this.reference?.last_index ?? 0) - status.last_index;
         if (status.last_index === 0) return "empty";
-        return lag > 0 ? `${number(lag)} behind` : `last ${number(status.last_index)}`;
+        // A long index needs the whole column.
+        return lag > 0 ? `${number(lag)} behind` : `${status.last_index < 1e7 ? "last " : ""}${number(status.last_index)}`;
     }
 
     shapes(node, status, conflict) {
