@@ -4,6 +4,7 @@ from unittest import mock
 
 from accessible import find_axe, violations
 from page_case import PageCase
+from stand_in import picture_fine
 from webdriver import PATIENCE, wait_for
 
 TAB, ENTER = "\ue004", "\ue007"
@@ -54,6 +55,11 @@ class Places(PageCase):
             with self.subTest(element_id):
                 self.assertTrue(self.browser.run(IS_IN_VIEWPORT, element_id))
                 self.assertIn(text, self.browser.text(f"#{element_id}"))
+        picture = picture_fine(100)
+        picture["nodes"][0]["status"]["state"] = {"bytes": 21_702_979, "max_bytes": 20 << 20, "full": True}
+        verdict = self.browser.run_async("import(`${location.origin}/verdict.js`).then(({ judge }) => arguments[1](judge(arguments[0], 1)))", picture)
+        self.assertEqual(("bad", "Storage full"), (verdict["tone"], verdict["headline"]))
+        self.assertIn("20.7 MiB of the 20.0 MiB quota", verdict["sentence"])
 
     @mock.patch("stand_in.make_findings", lambda picture: {**picture, "findings": [make_finding("hint", 1)]})
     def test_a_healthy_verdict_is_one_line_and_opens_its_hints_on_demand(self):
