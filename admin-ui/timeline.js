@@ -171,7 +171,7 @@ export class TimeLine {
             if (kind === "no_leader") lost.set(about, atMs);
             if (["started", "ran", "answers"].includes(kind)) event.silentMs = atMs - silent.get(about);
             if (kind === "leader" || kind === "follows") event.lostMs = atMs - lost.get(about);
-            if (["started", "ran", "answers"].includes(kind)) silent.delete(about);
+            if (kind === "answers" || kind === "ran") silent.delete(about);
             if (kind === "started" || kind === "leader" || kind === "follows") lost.delete(about);
             this.events.get(about)?.push(event);
         }

@@ -17,8 +17,11 @@ def split_time(sentence):
 
 
 class FailoverOfCluster(ClusterPage):
+    def summary(self):
+        return f"{self.browser.text('#failover-time')} {self.browser.text('#failover-words')}"
+
     def banner_text(self):
-        return self.browser.text("#failover-words") if self.browser.run(IS_VISIBLE, "#failover-line") else ""
+        return self.summary() if self.browser.run(IS_VISIBLE, "#failover-line") else ""
 
     def wait_for_new_leader(self):
         current_leader = lambda: self.cluster.leader(self.followers)  # noqa: E731
@@ -37,7 +40,7 @@ class FailoverOfCluster(ClusterPage):
         self.cluster.kill(old_leader)
         summary = wait_for(self.banner_text, PATIENCE, "the sentence on the page that was open")
         new_leader = self.wait_for_new_leader()
-        self.assertRegex(summary, rf"^Node {old_leader} fell silent at [0-9:]{{8}}\. Node {new_leader} led {DURATION} later\.$")
+        self.assertRegex(summary, rf"^[0-9:]{{8}} Node {old_leader} fell silent\. Node {new_leader} led {DURATION} later\.$")
         self.wait_for_advice()
         self.browser.click("#failover-line a")
         wait_for(lambda: self.browser.run(IS_VISIBLE, "#failover-picture svg"), PATIENCE, "the drawing")
@@ -46,7 +49,7 @@ class FailoverOfCluster(ClusterPage):
         self.browser.go("about:blank")
         self.browser.go(link)
         wait_for(lambda: self.browser.run(IS_VISIBLE, "#failover-picture svg"), PATIENCE, "the drawing for another reader")
-        (first, first_time), (second, second_time) = split_time(summary), split_time(self.browser.text("#failover-words"))
+        (first, first_time), (second, second_time) = split_time(summary), split_time(self.summary())
         self.assertEqual(first, second)
         self.assertIn((second_time - first_time) % 86400, (0, 1, 86399), "reckoned anew from an age, it may fall into the next second")
         steps = self.steps()
@@ -55,7 +58,9 @@ class FailoverOfCluster(ClusterPage):
                      (f"node {other}", f"votes for node {new_leader}"), (f"node {new_leader}", "leads"),
                      (f"node {new_leader}", "commits its first entry")):
             self.assertIn(step, steps)
-        self.assertEqual("0 ms", self.rows("failover-table")[0]["After"], "nodes record whole milliseconds")
+        contact = steps.index((f"node {new_leader}", f"receives the last message from node {old_leader}"))
+        self.assertEqual("0 ms", self.rows("failover-table")[contact]["After"])
+        self.assertLess(steps.index((f"node {new_leader}", "leads")), steps.index((f"node {other}", f"follows node {new_leader}")))
         self.wait_for_words("#failover", "last contact, ")
         self.assertIn(f"node {old_leader}: no response", self.browser.text("#failover-more"))
         axe = find_axe()

@@ -39,21 +39,32 @@ class PastOfCluster(ClusterPage):
         self.wait_for_state("silent")
         for node_id in self.cluster.ports:
             self.cluster.start(node_id)
-        self.wait_for_words("#outage-line", "all 3 voters were down")
+        self.wait_for_words("#outage-line", "All 3 voters were down")
         self.await_event(earlier_event)
         self.open_page()
-        self.wait_for_words("#outage-line", "all 3 voters were down")
+        self.wait_for_words("#outage-line", "All 3 voters were down")
         self.await_event("Outage ends")
         self.assertEqual(1, self.browser.run("return document.querySelectorAll('#time .downtime').length"))
+        removed = self.followers[1]
+        self.cluster.ask(wait_for(self.cluster.leader, PATIENCE, "a leader"), f"/v1/members/{removed}", method="DELETE")
+        self.await_event(f"node {removed} was removed")
+        self.assertEqual(1, sum("was removed" in event for event in self.events()), self.events())
+        self.assertIn("All 3 voters were down", self.browser.text("#outage-line"))
+        self.assertIn(f"node {removed}", self.browser.text("#time"))
+        self.assertEqual([[1, 2, 3]], [one["voters"] for one in self.cluster.ask(self.leader, "/v1/events")["downtimes"]])
+        outages = self.browser.run_async(
+            "const done = arguments[0]; import(`${location.origin}/outages.js`).then(({ findOutages }) => {"
+            " const down = (from, to) => [{ from, to, voters: [1, 2, 3] }];"
+            " done([30000, 49500].map((from) => findOutages(new Map([[1, down(from, 60000)], [2, down(10000, 50000)]])))); })")
+        self.assertEqual([[{"from": 30000, "to": 50000, "ids": [1, 2], "voters": [1, 2, 3]}], []], outages)
 
     def test_leadership_transfer_is_not_shown_as_a_failure(self):
-        for node_id in self.cluster.ports:  # The page loads each node's events separately.
-            self.await_event(f"node {node_id} {'leads' if node_id == self.leader else 'follows'}")
+        self.await_event(f"followed by nodes {self.followers[0]} and {self.followers[1]}")  # Each node's events load separately.
         before = len(self.events())
         new_leader = self.followers[1]
         term = self.cluster.ask(new_leader, "/v1/leader/transfer", f'{{"to":{new_leader}}}'.encode())["term"]
         self.await_event(f"node {new_leader} takes over in term {term}: node {self.leader} transferred leadership to it")
-        self.await_event(f"node {self.leader} follows node {new_leader} in term {term}")
+        self.await_event(f"node {new_leader} leads in term {term}, followed by nodes")
         events = self.events()
         events = events[:len(events) - before]
         self.assertFalse([event for event in events if "loses its leader" in event or "starts an election" in event], events)

@@ -301,7 +301,7 @@ class DesignedStates(PageCase):
             ("unreachable", "Nodes 1 and 2 can reach a majority (2 of 3). Node 3 cannot."),
             ("lost-disk", "Nodes 1 and 2 can reach a majority (2 of 3). Node 3 cannot."),
             ("partition", "Nodes 1 and 2 cannot reach a majority (3 of 5). "
-                          "Nodes 3, 4 and 5 could form a majority; check their pages."),
+                          "Nodes 3, 4 and 5 could form a majority if they are running."),
             ("joint", "Nodes 1, 2, 4 and 5 can reach a majority (of the old and of the new voters). Node 3 cannot."),
             ("deaf-leader", "All voters are reachable; a majority is 2 of 3. Node 1 leads, but reached no follower in the last second."),
             ("no-leader", "Arrows show votes. All voters are reachable; a majority is 2 of 3."),

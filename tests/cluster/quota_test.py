@@ -35,7 +35,7 @@ class QuotaTest(ClusterTest):
         for line in ("raftd_state_bytes 100000", "raftd_state_full 1", "raftd_state_quota_rejections_total 201", "raftd_ready 1"):
             self.assertIn(line + "\n", metrics)
         full = [one for one in follower.ask("GET", "/v1/doctor").json()["findings"] if one["code"] == "state_full"]
-        self.assertEqual([one["node"] for one in full], [leader.id])
+        self.assertEqual([one["node"] for one in full], [leader.status()["id"]])
         self.assertIn("97.7 KiB, 100 %", full[0]["evidence"])
         wait_for(lambda: "--max-state-bytes is 100000" in leader.log(), "the leader logs a warning")
         with subprocess.Popen([RAFTCTL, "propose", put("more", 1), "--endpoints", url(follower)], stderr=subprocess.PIPE, text=True) as retrying:
