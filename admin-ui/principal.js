@@ -1,5 +1,4 @@
-// The name, role and prefixes of the page's token or certificate, from /v1/whoami. The page uses them to offer only what the node
-// would allow; the node still checks every request.
+// The name, role and prefixes of the page's token or certificate, from /v1/whoami.
 //
 // An element with data-needs="ABILITY" is hidden unless the token has that ability. Code calls may(), and listens for the event
 // "principal" on the document.
@@ -36,14 +35,12 @@ function setPrincipal(found) {
     document.dispatchEvent(new Event("principal"));
 }
 
-// Discards the principal of the previous token.
 export function forgetPrincipal() {
     generation += 1;
     dueMs = 0;
     setPrincipal(null);
 }
 
-// Fetches the principal if it is unknown or old.
 export async function refreshPrincipal(headers) {
     if (performance.now() < dueMs) return;
     const started = generation;

@@ -39,7 +39,7 @@ export function authorization() {
     return token === "" ? {} : { "Raft-Token": token };
 }
 
-// Returns the access in a few words: "admin", or "write billing/, read shared/".
+// Returns "admin", or "write billing/, read shared/".
 function describeAccess({ role, prefixes }) {
     return prefixes?.map(({ access, prefix, prefix_base64: base64 }) => `${access} ${prefix ?? `base64:${base64}`}`).join(", ") ?? role;
 }
@@ -57,6 +57,7 @@ export class TokenForm {
         this.form.addEventListener("submit", (event) => this.use(event));
         this.change.addEventListener("click", () => this.toggle());
         element("token-forget").addEventListener("click", () => this.set(""));
+        element("token-other").onclick = () => this.open();
         document.addEventListener("another-token", () => this.open());
         document.addEventListener("principal", () => this.showPrincipal());
         element("token-keep").checked = hasToken();
@@ -87,7 +88,6 @@ export class TokenForm {
         say("token-words", words);
     }
 
-    // Labels the button with the name and role of the token or certificate.
     showPrincipal() {
         const found = principal();
         if (!found || found.credential === "none") {
@@ -140,5 +140,6 @@ export class TokenForm {
         this.change.hidden = !this.wanted;
         this.change.setAttribute("aria-expanded", String(open));
         element("token-forget").hidden = !hasToken();
+        element("json-links").hidden = open || hasToken(); // A link sends no token.
     }
 }

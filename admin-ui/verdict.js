@@ -16,7 +16,7 @@ export function judge(cluster, selfId, led = 0) {
 // findings is null until the doctor responds. isBarred: the token may not run the doctor.
 export function conclude(verdict, findings, isBarred = false) {
     if (verdict.tone !== "fine") return verdict;
-    if (isBarred) return { ...verdict, headline: "The cluster works" };
+    if (isBarred) return { ...verdict, tone: "idle", mark: "i", headline: "The cluster works", sentence: `${verdict.sentence} This token cannot see warnings.` };
     if (findings === null) return { ...verdict, tone: "idle", state: "checking", headline: "The cluster works" };
     const count = (severity) => findings.filter((one) => one.severity === severity).length;
     const [problems, warnings] = [count("problem"), count("warning")];

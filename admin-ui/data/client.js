@@ -5,6 +5,8 @@ import { members } from "../raw.js";
 import { authorization } from "../token.js";
 
 const timeoutMs = 20000; // Longer than the node's own timeout, whose response has the outcome.
+const pauseMs = 1000;
+const errorPauseMs = 5000;
 
 let consistency = "linearizable";
 
@@ -66,5 +68,24 @@ export async function runWrite(request) {
 	} catch (error) {
 		if (error.status === 412) return null;
 		throw error;
+	}
+}
+
+// Calls onResult(text) for each new result, and onError(error) for a rejection, until `signal` aborts. It does not stream: a browser
+// opens only six connections to a node for all its windows.
+export async function poll(query, signal, onResult, onError) {
+	for (let seen = null; !signal.aborted; ) {
+		let waitMs = pauseMs;
+		try {
+			const { headers, text } = await send({ path: `${readPath("v1/query")}&q=${encodeURIComponent(query)}`, headers: seen ? { "If-None-Match": seen } : {} }, signal);
+			seen = headers.get("ETag");
+			if (!signal.aborted) onResult(text);
+		} catch (error) {
+			if (error.status >= 400 && !signal.aborted) {
+				[seen, waitMs] = [null, errorPauseMs];
+				onError(error);
+			}
+		}
+		await new Promise((resolve) => setTimeout(resolve, waitMs));
 	}
 }

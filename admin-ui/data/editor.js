@@ -1,4 +1,4 @@
-// Shows one key, and edits, creates or deletes it. Unsaved text survives a visit to another key.
+// Shows one key, and edits, creates or deletes it.
 
 import { make, setPlain } from "../dom.js";
 import { bytes } from "../format.js";
@@ -10,17 +10,17 @@ import { isDocument } from "./json.js";
 import { describeObject, isSecret } from "./kubernetes.js";
 import { leaseHex, refreshLease, timeLeft } from "./leases.js";
 import { reviewChange } from "./review.js";
-import { makeNote, showBinary } from "./show.js";
+import { makeCover, makeNote, showBinary } from "./show.js";
 import { TextField } from "./text.js";
 import { isBinary, toBytes } from "./value.js";
 
 const emptyValue = { text: "", isJson: false };
 
 export class KeyEditor {
-	// view has describeVersion(entry), closeKey(), and onWritten(id).
 	constructor(node, store, view) {
 		Object.assign(this, { node, store, view });
 		this.part = (name) => node.querySelector(`.${name}`);
+		this.heading = node.querySelector("h3");
 		this.form = node.querySelector("form");
 		this.fields = this.form.elements;
 		this.drafts = new Map(); // By id: {seen, text, isJson}.
@@ -33,7 +33,6 @@ export class KeyEditor {
 			"as-text": () => this.field.setJson(false),
 			"as-json": () => this.field.setJson(true),
 			discard: () => this.reload(),
-			uncover: () => this.uncover(),
 			remove: () => this.write("Delete"),
 		};
 		for (const [name, act] of Object.entries(actions)) this.part(name).addEventListener("click", act);
@@ -64,6 +63,7 @@ export class KeyEditor {
 
 	// Opens a key. An undefined id opens a new key, whose name begins with `prefix`.
 	async open(id, prefix = "") {
+		const focused = document.activeElement;
 		this.close();
 		this.id = id;
 		const draft = this.drafts.get(id);
@@ -71,8 +71,9 @@ export class KeyEditor {
 		this.node.hidden = false;
 		this.fields.key.value = draft?.key ?? prefix;
 		this.setNotice();
-		setPlain(this.node.querySelector("h3"), id === undefined ? "New key" : this.store.label(id));
+		setPlain(this.heading, id === undefined ? "New key" : this.store.label(id));
 		this.part("content").hidden = true;
+		if (!focused.checkVisibility()) this.heading.focus();
 		if (draft || id === undefined) this.show(draft?.seen, draft);
 		else await this.reload();
 	}
@@ -106,7 +107,7 @@ export class KeyEditor {
 	uncover() {
 		this.isRevealed = true;
 		this.show(this.seen);
-		this.node.focus();
+		this.heading.focus();
 	}
 
 	show(seen, draft) {
@@ -123,11 +124,11 @@ export class KeyEditor {
 		fields.key.disabled = id !== undefined;
 		fields.text.readOnly = !this.isEditable;
 		const visible = {
-			content: true, tabs: this.store.isEtcd && id !== undefined, "key-field": id === undefined, cover: isCovered,
+			content: true, tabs: this.store.isEtcd && id !== undefined, "key-field": id === undefined,
 			value: isText, modes: this.isEditable, expiry: this.isEditable && !this.store.isEtcd, save: this.isEditable, remove: seen && this.mayWrite,
 		};
 		for (const [name, isVisible] of Object.entries(visible)) this.part(name).hidden = !isVisible;
-		this.part("view").replaceChildren(...(isCovered || !isBinary(value) ? [] : showBinary(value)));
+		this.part("view").replaceChildren(...(isCovered ? [makeCover(() => this.uncover())] : isBinary(value) ? showBinary(value) : []));
 		this.showFacts();
 		this.field.load(isText ? value : emptyValue, isText && (this.store.isEtcd ? isDocument(value.text) : value.isJson), draft);
 		this.showTab(this.isHistory);
@@ -141,7 +142,7 @@ export class KeyEditor {
 		const facts = seen && [
 			...["Kind", "Namespace", "Name"].map((label) => [label, reveal(object?.[label.toLowerCase()] ?? "")]),
 			["Size", bytes(toBytes(seen.value).length)],
-			[this.store.isEtcd ? "Revision" : "Changed at index", this.view.describeVersion(seen)],
+			[this.store.versionName, this.view.describeVersion(seen)],
 			["Access", !this.mayWrite && "read only"],
 			["Lease", seen.lease && make("code", {}, leaseHex(seen.lease))],
 			["Time left", (seen.lease || seen.endsMs) && this.timeLeft],
@@ -175,6 +176,7 @@ export class KeyEditor {
 		this.part("as-text").ariaPressed = String(!field.isJson);
 		this.part("as-json").ariaPressed = String(field.isJson);
 		this.part("discard").hidden = !this.isEdited;
+		this.part("save").ariaDisabled = Boolean((this.seen && !this.isEdited) || (field.isJson && field.error));
 		setPlain(this.part("save"), this.seen ? "Save" : "Create");
 		fields.key.setCustomValidity(this.store.allows("write", this.store.toId(fields.key.value)) ? "" : "The token may not write this key.");
 	}
@@ -218,9 +220,9 @@ export class KeyEditor {
 		this.latest = undefined;
 		this.isHistory = this.isEditable = false;
 		this.field.area.readOnly = true;
-		setPlain(this.node.querySelector("h3"), this.store.label(id));
+		setPlain(this.heading, this.store.label(id));
 		this.view.onWritten(id);
 		if (await this.reload()) this.setNotice("fine", `${verb}d.`);
-		if (!document.activeElement.checkVisibility() || document.activeElement === document.body) this.node.focus({ preventScroll: true });
+		if (!document.activeElement.checkVisibility() || document.activeElement === document.body) this.heading.focus({ preventScroll: true });
 	}
 }

@@ -1,15 +1,14 @@
 // Exports a folder's keys as commands, one a line, for `raftctl import`.
 
 import { offerFile } from "../download.js";
-import { number } from "../format.js";
+import { number, plural } from "../format.js";
 
 const pageKeys = 1000;
 
 export class KeyExport {
-	// getFilter() returns {prefix, contains}. showResult(tone, words) shows an error.
-	constructor(button, store, getFilter, showResult) {
-		Object.assign(this, { button, store, showResult });
-		button.addEventListener("click", () => (this.leases ? this.stop() : this.run(getFilter())));
+	constructor(button, store, view) {
+		Object.assign(this, { button, store, view });
+		button.addEventListener("click", () => (this.leases ? this.stop() : this.run({ prefix: view.folder, contains: view.contains })));
 	}
 
 	stop() {
@@ -18,7 +17,7 @@ export class KeyExport {
 	}
 
 	async run(filter) {
-		const leases = (this.leases = new Set()); // Those in the file. The set also identifies this run.
+		const leases = (this.leases = new Set()); // Also identifies this run.
 		const lines = [];
 		try {
 			for (let page = { more: true }; page.more; ) {
@@ -27,9 +26,11 @@ export class KeyExport {
 				for (const entry of page.entries) lines.push(await this.store.exportLines(entry, leases));
 				if (this.leases !== leases) return;
 			}
-			offerFile(new Blob(lines, { type: "application/x-ndjson" }), "raftd-keys.ndjson");
+			const name = `raftd-${this.store.toText(filter.prefix)?.slice(-80).match(/[\p{L}\d]+/gu)?.join("-") ?? "keys"}.ndjson`;
+			offerFile(new Blob(lines, { type: "application/x-ndjson" }), name);
+			this.view.setResult("fine", `Exported ${plural(lines.length, "key")} to ${name}.`);
 		} catch (error) {
-			this.showResult("bad", `The export has failed. ${error.message}`);
+			this.view.setResult("bad", `The export has failed. ${error.message}`);
 		}
 		if (this.leases === leases) this.stop();
 	}

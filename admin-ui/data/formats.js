@@ -6,11 +6,13 @@ import { fail, matchAt, skipSpace, skipValue } from "./json.js";
 import { decodeUtf8, fromBase64, fromJson } from "./value.js";
 
 // Returns the text with LF as the line end. Without a byte order mark, a zero in the first character means UTF-16.
-export function decodeFile(bytes) {
+export function decodeFile(bytes, warnings) {
 	const [first, second] = bytes;
 	const utf16 = first === 0 || first === 0xfe ? "utf-16be" : second === 0 || second === 0xfe ? "utf-16le" : null;
-	const text = utf16 ? new TextDecoder(utf16).decode(bytes) : decodeUtf8(bytes);
-	if (text === null || text.includes("\0")) throw new Error("It is not text in UTF-8 or UTF-16.");
+	const unicode = utf16 ? new TextDecoder(utf16).decode(bytes) : decodeUtf8(bytes);
+	const text = unicode ?? new TextDecoder("windows-1252").decode(bytes);
+	if (text.includes("\0")) throw new Error("It is not text.");
+	if (unicode === null) warnings.add("The file is not UTF-8, and was read as Windows-1252.");
 	return text.replace(/^\ufeff/, "").replace(/\r\n?/g, "\n");
 }
 

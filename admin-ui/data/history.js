@@ -5,7 +5,7 @@ import { number } from "../format.js";
 import { makeButton } from "../parts.js";
 import { queryObject } from "./client.js";
 import { isSecret } from "./kubernetes.js";
-import { makeCover, showDifference, summarize } from "./show.js";
+import { coverIf, showDifference, summarize } from "./show.js";
 
 const pageQueries = 20;
 const windowRevisions = 1000;
@@ -33,6 +33,7 @@ export class KeyHistory {
 		this.more = makeButton("Look further back", () => this.loadPage(), "small");
 		this.node = make("div", { class: "stack" }, this.list, this.words, make("p", {}, this.more));
 		this.revision = seen && seen.version - 1; // The next one to read.
+		this.oldest = seen?.version;
 		this.loadPage();
 	}
 
@@ -44,11 +45,11 @@ export class KeyHistory {
 		try {
 			this.revision ??= Number((await queryObject({ range: { key: btoa(this.id) } })).header.revision);
 			for (let left = pageQueries; left > 0 && this.revision > 1; left -= 1) await this.loadOne();
-			words = this.revision > 1 ? `These are all changes after revision ${number(this.revision)}.` : "There are no earlier values.";
+			words = this.revision > 1 ? `These are all changes after revision ${number(this.revision)}.` : this.oldest ? `Created in revision ${number(this.oldest)}.` : "This key has never existed.";
 		} catch (error) {
 			const isCompacted = error.message.includes("compacted");
 			if (isCompacted) this.revision = 0;
-			words = isCompacted ? "The history has no earlier values: older revisions are compacted." : error.message;
+			words = isCompacted ? "The history ends here: older revisions are compacted." : error.message;
 		}
 		this.words.textContent = words;
 		this.more.hidden = this.revision <= 1;
@@ -66,11 +67,13 @@ export class KeyHistory {
 	makeRow(entry) {
 		const { id, seen } = this;
 		const row = make("details", {}, make("summary", {}, `Revision ${number(entry.version)}: `, ...summarize(entry)));
-		const makeDifference = () => [showDifference("From then to now", entry.value, seen?.value)];
+		row.open = !this.list.querySelector("details");
+		this.oldest = entry.version;
+		const makeDifference = () => [showDifference("Restoring changes", seen?.value, entry.value)];
 		const fill = () => {
 			const isHidden = !this.isRevealed && [entry, seen].some((one) => one && isSecret(id, one.value));
 			const restore = this.restore ? make("p", {}, makeButton("Restore this value", () => this.restore(entry), "small")) : "";
-			row.append(make("div", { class: "stack" }, ...(isHidden ? [makeCover(makeDifference)] : makeDifference()), restore));
+			row.append(make("div", { class: "stack" }, coverIf(isHidden, makeDifference), restore));
 		};
 		row.addEventListener("toggle", fill, { once: true });
 		return make("li", {}, row);

@@ -17,7 +17,7 @@ const batchBytes = 512 * 1024;
 const envelopeBytes = 64; // Of a transaction, around its operations.
 const typingMs = 300;
 
-// Returns the item's id. Throws a TextError if the cluster would reject the item.
+// Throws a TextError if the cluster would reject the item.
 function checkItem(store, prefix, { key, value, at }, limits) {
 	if (!store.isEtcd && (key.text === null || value.text === null)) fail("hashmap stores only UTF-8", at);
 	const id = prefix + (store.isEtcd ? toByteString(toBytes(key)) : key.text);
@@ -28,7 +28,7 @@ function checkItem(store, prefix, { key, value, at }, limits) {
 	return id;
 }
 
-// Yields {request, count} for the writes of all items. With `etcd`, keys that shared a lease or a TTL share a new lease.
+// With `etcd`, keys that shared a lease or a TTL share a new lease.
 async function* eachWrite(store, items, limits) {
 	const keysMax = store.isEtcd ? (limits.txn_operations ?? 128) : 2000;
 	const bytesMax = Math.min(batchBytes, limits.command_bytes) - envelopeBytes;
@@ -88,7 +88,7 @@ export class ImportDialog {
 			if (this.newest !== about) return;
 			if (file.size > fileBytesMax) throw new Error(`It has more than ${bytes(fileBytesMax)}. Use raftctl import.`);
 			about.limits = JSON.parse((await send({ path: "v1/status" })).text).accepts;
-			about.text = decodeFile(new Uint8Array(await file.arrayBuffer()));
+			about.text = decodeFile(new Uint8Array(await file.arrayBuffer()), about.warnings);
 			const items = this.readFile(about);
 			const rows = await Promise.all([...items].slice(0, previewRows).map(([id, item]) => this.makeRow(id, item)));
 			if (this.newest === about) this.showPreview(about, items, rows);
@@ -104,12 +104,16 @@ export class ImportDialog {
 		// The other formats have whole keys.
 		if (!this.hasOwnPrefix) this.prefix.value = [".env", "JSON object"].includes(about.format) ? this.folder : "";
 		const prefix = this.store.toId(this.prefix.value);
+		if (prefix && list.some(({ key }) => key.text?.startsWith(this.prefix.value))) about.warnings.add("Some keys already begin with the prefix, and get it twice.");
 		return new Map(list.map((item) => [checkItem(this.store, prefix, item, about.limits), item]));
 	}
 
 	async makeRow(id, { value, ttlMs }) {
-		const effect = (await this.store.findEntry(id)) ? makeTag("overwrites", "warn") : makeTag("new", "fine");
-		const cells = [[this.store.label(id)], summarize({ id, value, size: toBytes(value).length }), [effect, ttlMs ? ` for ${duration(ttlMs / 1000)}` : ""]];
+		const { store } = this;
+		const old = await store.readAtomically(id);
+		const isSame = old && store.putOperation(id, old.value, {}) === store.putOperation(id, value, {});
+		const effect = isSame ? makeTag("same value") : old ? makeTag("overwrites", "warn") : makeTag("new", "fine");
+		const cells = [[store.label(id)], summarize({ id, value, size: toBytes(value).length }), [effect, ttlMs ? ` for ${duration(ttlMs / 1000)}` : ""]];
 		return make("tr", {}, ...cells.map((nodes) => make("td", {}, ...nodes)));
 	}
 

@@ -60,7 +60,6 @@ export function skipValue(text, at) {
 	}
 }
 
-// Returns a TextError, or null if the text is JSON.
 export function findError(text) {
 	try {
 		const end = skipSpace(text, skipValue(text, skipSpace(text, 0)));
@@ -90,6 +89,9 @@ export function unfold(line) {
 	if (gap === undefined) return null;
 	return { text: layOut(joinLines(body, " "), shortestUnfolded), restore: (text) => joinLines(text, gap) + line.slice(body.length) };
 }
+
+// Puts each item of a document on its own line.
+export const spread = (text) => (isDocument(text) ? layOut(joinLines(text, " "), 0).replace(/\n\n */g, "") : text);
 
 const colouredToken = new RegExp(`(${string}(?=\\s*:))|(${string})|(?<![\\w.])(?:-?\\d[\\w.+-]*|(?:true|false|null)\\b)`, "g");
 

@@ -1,8 +1,8 @@
-// Lists keys by folder or search, with an editor beside the list. The URL holds the selection, so links, back and forward work.
+// Lists keys by folder or search, with an editor beside the list.
 
 import { element, make, setPlain } from "../dom.js";
 import { number, plural } from "../format.js";
-import { makeEmpty } from "../parts.js";
+import { makeEmpty, makeTag } from "../parts.js";
 import { may } from "../principal.js";
 import { makeDataAddress, readDataAddress, replaceAddress } from "./address.js";
 import { send } from "./client.js";
@@ -18,7 +18,7 @@ import { longestListed } from "./store.js";
 const chunkKeys = 100;
 const mostSorted = 1000;
 const typingMs = 250;
-const movingMs = 120; // A key opens once the focus has rested on it for so long.
+const movingMs = 120; // Until the focused key opens.
 const longestObject = 16 * 1024; // Bytes of a value that is listed to show its Kubernetes kind.
 const upgradeWords = "An earlier raftd created this cluster. raftctl upgrade adds the index of each key's last change; no node can go back afterwards.";
 const manyWords = `Only up to ${number(mostSorted)} keys can be sorted: open a folder, or search.`;
@@ -35,16 +35,9 @@ export class KeysView {
 		this.node = element("data-keys").content.firstChild.cloneNode(true);
 		this.part = (name) => this.node.querySelector(`[name=${name}]`);
 		[this.search, this.separator, this.order] = ["search", "separator", "order"].map(this.part);
-		const columns = [
-			{ name: "key", label: "Key", fill: (cell, entry) => this.fillKey(cell, entry) },
-			{ name: "value", label: "Value", fill: (cell, entry) => this.fillValue(cell, entry) },
-			{ name: "version", label: store.versionName, fill: (cell, entry) => setPlain(cell, entry.isFolder ? "" : this.describeVersion(entry)) },
-			...(store.isEtcd ? [{ name: "lease", label: "Lease", fill: (cell, { lease }) => setPlain(cell, lease ? leaseHex(lease) : "") }] : []),
-			{ name: "left", label: "Time left", fill: (cell, entry) => setPlain(cell, timeLeft(entry)) },
-		];
-		this.list = new KeyList(this.node.querySelector(".rows"), columns, () => panel.follow(), (entry) => this.onMove(entry));
+		this.list = new KeyList(this.node.querySelector(".rows"), (cells, entry) => this.fillRow(cells, entry), () => panel.follow(), (entry) => this.onMove(entry));
 		this.editor = new KeyEditor(this.node.querySelector(".editor"), store, this);
-		this.export = new KeyExport(this.part("export"), store, () => ({ prefix: this.folder, contains: this.search.value }), (tone, words) => this.setResult(tone, words));
+		new KeyExport(this.part("export"), store, this);
 		if (store.isEtcd) this.order.querySelector("[value=ends]").remove();
 		this.listen();
 	}
@@ -93,9 +86,9 @@ export class KeysView {
 
 	onMove({ id, isFolder }) {
 		clearTimeout(this.moving);
-		if (isFolder || id === this.editor.id) return;
+		if (isFolder || id === this.editor.id || innerWidth < 1000) return; // There, the open key replaces the list.
 		this.moving = setTimeout(() => {
-			this.edit(id, false);
+			this.edit(id);
 			this.updateAddress();
 		}, movingMs);
 	}
@@ -108,7 +101,7 @@ export class KeysView {
 	}
 
 	setResult(tone, words) {
-		this.node.querySelector(".result-words").replaceChildren(...(words ? [makeNote(tone, words)] : []));
+		this.node.querySelector(".result-words").replaceChildren(words ? makeNote(tone, words) : "");
 	}
 
 	// The next choose() starts afresh with the new permissions.
@@ -137,11 +130,10 @@ export class KeysView {
 			this.openFolder(folder);
 		}
 		if (id === folder) this.closeEditor();
-		else if (id !== this.editor.id) this.edit(id, true);
+		else if (id !== this.editor.id) this.edit(id);
 		if (path === "" && id !== "") this.updateAddress();
 	}
 
-	// Returns the address of a key in the current list, or null if it has none.
 	addressOf(id) {
 		return id === this.folderOf(id) ? null : makeDataAddress(this.store.toText(id), this.search.value);
 	}
@@ -154,7 +146,7 @@ export class KeysView {
 	openFolder(folder) {
 		const { store } = this;
 		const sign = this.separator.value;
-		this.folder = folder; // The prefix of all listed keys.
+		this.folder = folder;
 		const trail = [make("a", { href: "#/data" }, store.prefixes() ? "Prefixes of the token" : "All keys")];
 		for (let begin = 0, end = 0; end < folder.length; ) {
 			end = (sign && folder.indexOf(sign, end) + 1) || folder.length;
@@ -172,21 +164,34 @@ export class KeysView {
 
 	show() {
 		const { store, folder } = this;
-		const contains = this.search.value;
+		const contains = (this.contains = this.search.value);
+		const isListable = (this.isListable = store.allows("read", folder));
 		const filter = { prefix: folder, folders: contains ? "" : this.separator.value, contains, limit: this.order.value === "name" ? chunkKeys : mostSorted };
 		const longest = store.isEtcd && folder.startsWith("/") && filter.limit === chunkKeys ? longestObject : longestListed;
 		const mayCreate = store.allows("write", folder) || (store.prefixes("write") ?? []).some((prefix) => prefix.startsWith(folder));
 		this.words = "";
-		this.isListable = store.allows("read", folder);
 		this.part("new").hidden = this.part("import").hidden = !mayCreate;
-		this.node.querySelector(".filters").hidden = !this.isListable;
+		this.order.parentNode.hidden = this.separator.parentNode.hidden = !isListable;
 		this.showCount();
 		const nextStep = contains ? "The search looks in the names below this folder." : mayCreate ? "Create a key, or import a file." : "";
-		this.list.show((after) => store.listQuery({ ...filter, after, longest }), makeEmpty(contains ? "No key matches." : "No keys.", nextStep));
-		if (!this.isListable) this.list.take(this.list.chunks[0].query, { entries: store.prefixes().sort().map((id) => ({ id, isFolder: true })) });
+		const labels = [...(isListable || contains ? ["Key", "Value", store.versionName] : ["Prefix", "Access", "Keys"]), "Time left", "Lease"];
+		this.list.show((after) => store.listQuery(isListable ? { ...filter, after, longest } : this.toPrefixFilter(after)), makeEmpty(contains ? "No key matches." : "No keys.", nextStep), labels);
 	}
 
-	// `count` is undefined until the node has reported it. Older nodes omit it.
+	// The token's prefixes are counted or searched one by one. A position is the JSON text of {prefix, after}.
+	toPrefixFilter(position = "{}") {
+		const { contains } = this;
+		return { prefix: this.store.prefixes()[0], contains, limit: contains ? chunkKeys : 1, longest: longestListed, ...JSON.parse(position) };
+	}
+
+	takePrefix(query, { entries, more, after, count }) {
+		const { prefix, contains } = this.toPrefixFilter(this.list.chunks.find((chunk) => chunk.query === query)?.after);
+		const next = contains && more ? { prefix, after } : { prefix: this.store.prefixes().find((one) => one > prefix && !(contains && one.startsWith(prefix))) };
+		this.list.take(query, { entries: contains ? entries : [{ id: prefix, isFolder: true, count }], more: next.prefix, after: JSON.stringify(next) });
+		return "";
+	}
+
+	// Older nodes omit `count`.
 	showCount(count) {
 		const found = `${number(this.list.entries.length)}${this.list.isComplete ? "" : " or more"} found in `;
 		setPlain(this.node.querySelector(".count"), count === undefined ? "" : `${this.search.value ? found : ""}${plural(count, "key")}`);
@@ -203,25 +208,23 @@ export class KeysView {
 		this.editor.fields.key.focus();
 	}
 
-	async edit(id, isScrolled) {
+	async edit(id) {
 		const opened = this.editor.open(id);
 		this.showSelection();
 		await opened;
-		if (this.editor.id !== id) return;
-		// On a narrow screen the editor is below the list.
-		if (isScrolled && this.editor.node.offsetTop > this.list.frame.offsetTop) this.editor.node.scrollIntoView();
-		if (!this.editor.seen) this.findFolder(id, id + this.separator.value);
+		if (this.editor.id === id && !this.editor.seen) this.findFolder(id, id + this.separator.value);
 	}
 
 	closeEditor() {
+		const hasFocus = this.editor.node.contains(document.activeElement);
 		this.editor.close();
+		if (hasFocus) this.list.frame.focus();
 		this.showSelection();
 	}
 
 	closeKey() {
 		this.closeEditor();
 		this.updateAddress();
-		this.list.frame.focus();
 	}
 
 	onWritten(id) {
@@ -241,16 +244,25 @@ export class KeysView {
 		if (found?.entries?.length > 0 && this.editor.id === id && prefix !== id) location.replace(makeDataAddress(this.store.toText(prefix)));
 	}
 
+	fillRow([key, value, version, left, lease], entry) {
+		this.fillKey(key, entry);
+		this.fillValue(value, entry);
+		setPlain(version, !entry.isFolder ? this.describeVersion(entry) : this.isListable ? "" : number(entry.count));
+		setPlain(left, timeLeft(entry));
+		setPlain(lease, entry.lease ? leaseHex(entry.lease) : "");
+	}
+
 	fillKey(cell, { id, isFolder }) {
-		const act = () => (isFolder ? this.openFolder(id) : this.edit(id, true));
+		const act = () => (isFolder ? this.openFolder(id) : this.edit(id));
 		fillLink(cell, this.store.label(id.slice(this.folder.length) || id), isFolder ? makeDataAddress(this.store.toText(id)) : this.addressOf(id), act);
 		cell.firstChild.ariaCurrent = cell.parentNode.classList.toggle("chosen", id === this.editor.id && !isFolder) ? "true" : null;
 	}
 
 	fillValue(cell, entry) {
-		if (entry.isFolder) return setPlain(cell, this.isListable ? plural(entry.count, "key") : this.store.allows("write", entry.id) ? "read and write" : "read only");
-		if (!entry.version || cell.version !== entry.version) cell.replaceChildren(...summarize(entry));
-		cell.version = entry.version;
+		const words = entry.isFolder && (this.isListable ? plural(entry.count, "key") : this.store.allows("write", entry.id) ? "read and write" : "read only");
+		const version = words || entry.version;
+		if (!version || cell.version !== version) cell.replaceChildren(...(words ? [makeTag(words)] : summarize(entry)));
+		cell.version = version;
 	}
 
 	// Keys older than an upgrade have its index as their version.
@@ -276,13 +288,14 @@ export class KeysView {
 	}
 
 	get queries() {
-		return [...(this.isListable ? this.list.queries : []), this.keyQuery].filter(Boolean);
+		return [...this.list.queries, this.keyQuery].filter(Boolean);
 	}
 
 	// Shows a result. Returns a notice, or "".
 	take(result, query) {
 		if (query === this.keyQuery) return void this.editor.follow(this.store.parseEntry(this.editor.id, result));
 		const found = this.store.parseList(result);
+		if (!this.isListable) return this.takePrefix(query, found);
 		if (this.list.chunks[0].query === query && this.guessSeparator(found)) return "";
 		const order = orders[this.order.value];
 		if (order && found.more) {
@@ -298,7 +311,6 @@ export class KeysView {
 		return this.words || (found.entries.some(({ isFolder, version }) => !isFolder && !version) ? upgradeWords : "");
 	}
 
-	// Switches to ":" if most keys are like users:7.
 	guessSeparator({ entries }) {
 		const isPlain = this.separator.value === "/" && this.folder === "" && !this.search.value && !entries.some(({ isFolder }) => isFolder);
 		if (this.isChosen || !isPlain || entries.filter(({ id }) => id.includes(":")).length * 2 <= entries.length) return false;

@@ -14,7 +14,7 @@ export function timeLeft({ endsMs, lease }) {
 	return ends ? duration((ends - performance.now()) / 1000) : "";
 }
 
-// Fetches the lease unless that was done recently. A short lease is fetched more often, because its holder renews it.
+// A short lease is fetched more often, because its holder renews it.
 export async function refreshLease(lease) {
 	const before = known.get(lease);
 	if (!lease || performance.now() < before?.dueMs) return;

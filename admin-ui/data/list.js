@@ -4,28 +4,26 @@ import { make, setPlain } from "../dom.js";
 import { makeButton } from "../parts.js";
 
 const margin = "400px 0px";
+const longestName = 56;
 
-function makeRow(columns, id) {
-	const cells = columns.map(({ name }, at) => make("span", { role: at === 0 ? "rowheader" : "cell", class: `cell-${name}` }));
-	return make("div", { role: "row", "data-key": id }, ...cells);
-}
+const makeCells = (first, role) => ["key", "value", "version", "left", "lease"].map((name, at) => make("span", { role: at ? role : first, class: `cell-${name}` }));
 
 export class KeyList {
-	// columns: [{name, label, fill(cell, entry)}]. changed() is called when the queries change, and onMove(entry) when an arrow key
-	// has moved the focus.
-	constructor(frame, columns, changed, onMove) {
-		Object.assign(this, { frame, columns, changed, onMove });
+	// changed() is called when the queries change, and onMove(entry) after an arrow key.
+	constructor(frame, fillRow, changed, onMove) {
+		Object.assign(this, { frame, fillRow, changed, onMove });
 		this.chunks = [];
 		this.table = make("div", { role: "table", "aria-label": "Keys" });
-		const heads = columns.map(({ name, label }) => make("span", { role: "columnheader", class: `cell-${name}` }, label));
-		this.table.append(make("div", { role: "rowgroup", class: "head" }, make("div", { role: "row" }, ...heads)));
+		this.heads = makeCells("columnheader", "columnheader");
+		this.table.append(make("div", { role: "rowgroup", class: "head" }, make("div", { role: "row" }, ...this.heads)));
 		frame.append(this.table);
 		frame.addEventListener("keydown", (event) => this.onKey(event));
 		this.sight = new IntersectionObserver((changes) => this.onIntersect(changes), { root: frame, rootMargin: margin });
 	}
 
 	// makeQuery(after) returns the query for the keys after that one; undefined means from the start. `empty` stands for no keys.
-	show(makeQuery, empty) {
+	show(makeQuery, empty, labels) {
+		for (const [at, head] of this.heads.entries()) setPlain(head, labels[at]);
 		if (this.frame.contains(document.activeElement)) this.frame.focus({ preventScroll: true });
 		this.makeQuery = makeQuery;
 		this.empty?.remove();
@@ -44,7 +42,7 @@ export class KeyList {
 
 	add(after) {
 		const node = make("div", { role: "rowgroup", class: "piece" });
-		node.style.height = "3rem"; // Until it has rows.
+		node.style.height = "3rem";
 		this.chunks.push({ node, after, query: this.makeQuery(after), entries: null, isSeen: this.chunks.length === 0 });
 		this.table.append(node);
 		this.sight.observe(node);
@@ -102,10 +100,10 @@ export class KeyList {
 		const shown = [...chunk.node.children];
 		const old = new Map(shown.map((row) => [row.dataset.key, row]));
 		const rows = chunk.entries.map((entry) => {
-			const row = old.get(entry.id) ?? makeRow(this.columns, entry.id);
+			const row = old.get(entry.id) ?? make("div", { role: "row", "data-key": entry.id }, ...makeCells("rowheader", "cell"));
 			row.entry = entry;
 			row.classList.toggle("folder", entry.isFolder);
-			for (const [at, { fill }] of this.columns.entries()) fill(row.children[at], entry);
+			this.fillRow(row.children, entry);
 			return row;
 		});
 		if (rows.length === shown.length && rows.every((row, at) => row === shown[at])) return;
@@ -154,9 +152,11 @@ export class KeyList {
 	}
 }
 
-// Fills in a link, or a button if there is no address. The list is one tab stop; arrow keys reach its rows.
+// The list is one tab stop; arrow keys reach its rows.
 export function fillLink(cell, words, address, act) {
 	if (cell.firstChild?.getAttribute("href") !== address) cell.replaceChildren(address ? make("a", { href: address }) : makeButton("", act));
 	cell.firstChild.tabIndex = -1;
-	setPlain(cell.firstChild, words);
+	const signs = [...words];
+	if (signs.length > longestName) cell.title = words;
+	setPlain(cell.firstChild, cell.title ? signs.toSpliced(longestName / 2, signs.length - longestName, "…").join("") : words);
 }

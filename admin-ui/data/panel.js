@@ -5,10 +5,10 @@ import { roundDuration } from "../format.js";
 import { makeButton, makeEmpty } from "../parts.js";
 import { may, principal } from "../principal.js";
 import { members } from "../raw.js";
-import { allowStaleReads } from "./client.js";
+import { allowStaleReads, poll } from "./client.js";
 import { KeysView } from "./keys.js";
-import { poll } from "./poll.js";
 import { PromptView } from "./prompt.js";
+import { takeSubmitKey } from "./review.js";
 import { TablesView } from "./sql.js";
 import { stores } from "./store.js";
 
@@ -26,7 +26,7 @@ export class DataPanel {
 		new IntersectionObserver(onIntersect).observe(element("data-view"));
 		document.addEventListener("visibilitychange", () => this.follow());
 		document.addEventListener("principal", () => this.onPrincipal());
-		element("data-view").addEventListener("keydown", ({ key, ctrlKey, metaKey, target }) => key === "Enter" && (ctrlKey || metaKey) && target.form?.requestSubmit());
+		element("data-view").addEventListener("keydown", (event) => takeSubmitKey(event) && event.target.form?.requestSubmit());
 		setInterval(() => this.polls.size > 0 && this.view.tick?.(), tickMs);
 	}
 
@@ -37,7 +37,6 @@ export class DataPanel {
 		this.onPrincipal();
 	}
 
-	// Shows the views that the token may use. A new token may have other permissions.
 	onPrincipal() {
 		if (!this.machine) return;
 		if (!principal()) return this.restart();
@@ -47,6 +46,7 @@ export class DataPanel {
 		element("data-views").replaceChildren(...buttons);
 		element("data-views").hidden = buttons.length < 2;
 		this.views.Keys?.onPrincipal();
+		if (this.views.Keys && !may("all") && !location.hash) location.replace("#/data");
 		if (buttons.length > 0) buttons[0].click();
 		else this.show({ node: makeEmpty("This token cannot read the data", "It is limited to prefixes, and this state machine has no keys.") });
 		this.view.choose?.();

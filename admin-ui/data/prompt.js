@@ -21,10 +21,8 @@ export class PromptView {
 		});
 	}
 
-	toQuery = (text) => text.trim();
-
 	run() {
-		this.query = this.toQuery(this.text.value);
+		this.query = this.toQuery?.(this.text.value) ?? this.text.value.trim();
 		this.rows.replaceChildren();
 		this.panel.restart();
 	}

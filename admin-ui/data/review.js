@@ -1,5 +1,4 @@
-// Dialogs that show what a write will change, and then send it. Each write of a key is conditional: if another client was faster,
-// the dialog shows that change, and needs another confirmation.
+// Dialogs that show what a write will change, and then send it.
 
 import { curlCommand } from "../curl.js";
 import { make } from "../dom.js";
@@ -7,13 +6,19 @@ import { duration, plural } from "../format.js";
 import { makeButton, makeCommand } from "../parts.js";
 import { runWrite } from "./client.js";
 import { isSecret } from "./kubernetes.js";
-import { makeCover, makeNote, showDifference } from "./show.js";
+import { coverIf, makeNote, showDifference } from "./show.js";
 import { isLevelZero } from "./store.js";
 
 const growthMax = 1.1; // A folder that has grown more since its count was shown needs another confirmation.
 export const levelWords = "The earlier raftd that created this cluster lacks this command. Once it is sent, no node can go back to it.";
 
-// A modal dialog that stays open while its action runs, and shows the action's error.
+// Returns true for Ctrl+Enter, and keeps it from also pressing the button that has the focus by then.
+export function takeSubmitKey(event) {
+	const isSubmit = event.key === "Enter" && (event.ctrlKey || event.metaKey);
+	if (isSubmit || (event.key === "Enter" && event.repeat && !event.target.form)) event.preventDefault();
+	return isSubmit && !event.repeat;
+}
+
 export class ActionDialog {
 	constructor(title) {
 		this.body = make("div", { class: "stack" });
@@ -23,7 +28,7 @@ export class ActionDialog {
 		this.node = make("dialog", { class: "review wide", "aria-label": title }, make("h2", {}, title), this.body, this.status, make("p", { class: "send" }, this.cancel, this.confirm));
 		this.closed = new Promise((resolve) => this.node.addEventListener("close", resolve)).then(() => this.node.remove());
 		this.node.addEventListener("cancel", (event) => this.node.ariaBusy && event.preventDefault());
-		this.node.addEventListener("keydown", (event) => event.repeat && event.key === "Enter" && event.preventDefault());
+		this.node.addEventListener("keydown", (event) => takeSubmitKey(event) && this.confirm.matches(":not([hidden], .danger)") && this.run());
 		this.offer(null);
 		document.querySelector("main").append(this.node);
 		this.node.showModal();
@@ -93,7 +98,7 @@ export async function reviewChange(store, { verb, id, value, seen, expiry, isRev
 		dialog.body.replaceChildren(
 			...(isConflict ? [make("div", { role: "alert" }, makeNote("warn", `Nothing was changed. ${happened}`))] : []),
 			...listEffects(current ?? seen, value, ends).map((words) => make("p", {}, words)),
-			...(isHidden ? [makeCover(makeDetails)] : makeDetails()),
+			coverIf(isHidden, makeDetails),
 		);
 		const write = async () => {
 			const response = await runWrite(request);

@@ -5,7 +5,7 @@ import { bytes, number, plural } from "../format.js";
 import { makeButton, makeTag } from "../parts.js";
 import { readable, reveal } from "../raw.js";
 import { countEqualEnds, findChanges, splitLines } from "./diff.js";
-import { unfold } from "./json.js";
+import { spread, unfold } from "./json.js";
 import { describeObject, isSecret } from "./kubernetes.js";
 import { fromByteString, isBinary, toBytes, toByteString, toHex } from "./value.js";
 
@@ -24,26 +24,28 @@ export function makeTable(names, rows) {
 	return make("table", { class: "plain" }, make("thead", {}, make("tr", {}, ...heads)), make("tbody", {}, ...rows));
 }
 
-// Returns the nodes of a one-line summary. It never has a Secret's value.
+// A summary never has a Secret's value.
 export function summarize({ id, value, size }) {
 	const object = describeObject(id, value);
 	const isHidden = isSecret(id, value);
 	const name = [object?.namespace, object?.name].filter(Boolean).join("/");
 	if (object || isHidden) return [makeTag(reveal(object?.kind ?? "Secret"), isHidden ? "warn" : "accent"), ` ${name && `${reveal(name)} · `}${bytes(size)}`];
-	if (!value) return [bytes(size)];
+	if (!value) return [makeTag(bytes(size))];
 	if (isBinary(value)) return [makeTag("binary"), ` ${toHex(toBytes(value).subarray(0, 16))}${size > 16 ? " …" : ""}`];
 	return [value.text === "" ? makeTag("empty") : (value.isJson ? readable : reveal)(value.text).slice(0, summaryLength)];
 }
 
-// Returns a placeholder whose button replaces it with makeContent().
-export function makeCover(makeContent) {
+export const makeCover = (uncover) => make("p", { class: "cover well" }, "The value of a Secret is hidden.", makeButton("Show value", uncover, "small"));
+
+// Returns makeContent() in a box, behind a cover if isHidden.
+export function coverIf(isHidden, makeContent) {
+	const box = make("div", { class: "stack", tabindex: "-1" });
 	const uncover = () => {
-		const content = make("div", { class: "stack", tabindex: "-1" }, ...makeContent());
-		cover.replaceWith(content);
-		content.focus();
+		box.replaceChildren(...makeContent());
+		box.focus();
 	};
-	const cover = make("p", { class: "cover well" }, "The value of a Secret is hidden.", makeButton("Show value", uncover, "small"));
-	return cover;
+	box.append(...(isHidden ? [makeCover(uncover)] : makeContent()));
+	return box;
 }
 
 function formatDump(data, width) {
@@ -73,11 +75,11 @@ function listBinaryLines(value) {
 	return parts.map((part) => (/^[ -~]{4}/.test(part) ? part : `‹${toHex(fromByteString(part))}›`));
 }
 
-// Lays out JSON that is stored on one line, unless that would hide the difference.
+// If one value is long JSON on one line, lays out both alike, unless that would hide the difference.
 function listLines(values) {
 	if (values.some((value) => value && isBinary(value))) return values.map((value) => (value ? listBinaryLines(value) : []));
 	const texts = values.map((value) => value?.text ?? "");
-	const unfolded = texts.map((text) => unfold(text)?.text ?? text);
+	const unfolded = texts.some(unfold) ? texts.map(spread) : texts;
 	return (unfolded[0] === unfolded[1] ? texts : unfolded).map(splitLines);
 }
 
@@ -111,7 +113,7 @@ function* eachRow(old, now, changes) {
 	}
 }
 
-// Returns the difference between two values. Either is undefined if the key is absent.
+// A value is undefined if the key is absent.
 export function showDifference(title, before, after) {
 	const [old, now] = listLines([before, after]);
 	const changes = findChanges(old, now);

@@ -1,15 +1,18 @@
-// The tables of SQLite, beside a live query. A click on a table queries its first rows.
+// The tables of SQLite, beside a live query.
 
 import { make, setPlain } from "../dom.js";
 import { makeButton, makeEmpty } from "../parts.js";
-import { items, members, reveal, textWords } from "../raw.js";
+import { items, members, reveal } from "../raw.js";
 import { makeDataAddress, readDataAddress } from "./address.js";
+import { queryObject } from "./client.js";
 import { PromptView } from "./prompt.js";
 import { makeTable } from "./show.js";
 
+const longestFetched = 2000;
 const mostRows = 500;
 const longestCell = 160; // Characters before a click.
-const schemaQuery = JSON.stringify({ sql: "SELECT name FROM sqlite_schema WHERE type IN ('table', 'view') ORDER BY name" });
+const schemaQuery = JSON.stringify({ sql: "SELECT name, sql FROM sqlite_schema WHERE type IN ('table', 'view') ORDER BY name" });
+const quote = (name) => `"${name.replaceAll('"', '""')}"`;
 
 // A cell is null, a number, {"blob":"00ff"} or a string.
 function makeCell(json) {
@@ -19,45 +22,57 @@ function makeCell(json) {
 	return cell;
 }
 
+// Cuts long values, because a result may have only 8 MiB.
+function shorten(name) {
+	const column = quote(name);
+	return `iif(length(${column})>${longestFetched},iif(typeof(${column})='blob','blob of '||length(${column})||' bytes',substr(${column},1,${longestFetched})||'…'),${column}) ${column}`;
+}
+
 export class TablesView extends PromptView {
 	constructor(panel) {
 		super(panel, "SQL", "");
 		this.nav = this.node.firstChild;
-		this.nav.addEventListener("click", ({ target }) => target.href === location.href && this.openTable(this.table));
+		this.nav.addEventListener("click", ({ target }) => target.href === location.href && this.choose(true));
+		this.nav.addEventListener("keydown", ({ key, target }) => ({ ArrowDown: target.nextSibling, ArrowUp: target.previousSibling })[key]?.focus());
 	}
 
-	toQuery = (sql) => JSON.stringify({ sql });
+	// Only the page's own statement, at any offset, is shortened.
+	toQuery = (sql) => JSON.stringify({ sql: sql.replace(/\d+$/, "0") === this.statement ? sql.replace("*", () => this.columns) : sql });
 
 	get queries() {
 		return [schemaQuery, ...super.queries];
 	}
 
-	// Opens the table of the URL, or else the first one.
-	choose() {
-		const name = readDataAddress().path || this.tables?.[0];
-		for (const [at, link] of [...this.nav.children].entries()) link.ariaCurrent = this.tables[at] === name ? "true" : null;
-		if (name !== undefined && name !== this.table) this.openTable(name);
-	}
-
-	openTable(name) {
-		this.table = name;
-		this.text.value = `SELECT * FROM "${name.replaceAll('"', '""')}" LIMIT 100 OFFSET 0`;
+	async choose(isAgain) {
+		if (!this.tables?.length) return;
+		const { path } = readDataAddress();
+		const [name, definition = ""] = this.tables.find(([one]) => !path || one === path) ?? [path];
+		const statement = `SELECT * FROM ${quote(name)} LIMIT 100 OFFSET 0`;
+		if (statement === this.statement && !isAgain) return;
+		this.statement = statement;
+		const head = await queryObject({ sql: `SELECT * FROM ${quote(name)} LIMIT 0` }).catch(() => null);
+		if (statement !== this.statement) return;
+		const columns = head?.columns.map(shorten).join();
+		this.columns = columns?.length < 8000 ? columns : "*"; // The query is part of a URL.
+		for (const link of this.nav.children) link.ariaCurrent = link.getAttribute("href") === makeDataAddress(name) || null;
+		setPlain(this.node.querySelector("code"), reveal(definition));
+		this.text.value = statement;
 		this.run();
 	}
 
 	take(result, query) {
 		const { columns, rows } = members(result);
-		if (query === schemaQuery) return this.showTables(JSON.parse(rows).flat());
+		if (query === schemaQuery) return this.showTables(rows);
 		const found = items(rows, mostRows + 1).map((json) => make("tr", {}, ...items(json).map(makeCell)));
 		this.rows.replaceChildren(makeTable(JSON.parse(columns).map(reveal), found.slice(0, mostRows)), found.length > 0 ? "" : make("p", { class: "nothing" }, "No rows."));
 		return found.length > mostRows ? `These are the first ${mostRows} rows: see LIMIT and OFFSET.` : "";
 	}
 
-	showTables(names) {
-		if (String(names) === this.tables?.join()) return;
-		this.tables = names;
-		this.nav.replaceChildren(...names.map((name) => make("a", { href: makeDataAddress(name) }, textWords(name))));
+	showTables(rows) {
+		if (rows === JSON.stringify(this.tables)) return;
+		this.tables = JSON.parse(rows);
+		this.nav.replaceChildren(...this.tables.map(([name]) => make("a", { href: makeDataAddress(name) }, reveal(name))));
 		if (!this.query) this.rows.replaceChildren(makeEmpty("No tables.", "Create one in the Console."));
-		this.choose();
+		if (this.text.value === (this.statement ?? "")) this.choose(true);
 	}
 }

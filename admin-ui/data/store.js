@@ -31,10 +31,9 @@ class Store {
 	// Returns the ids of the token's prefixes with that access, or undefined if the token is not limited.
 	prefixes(access = "read") {
 		const allowed = principal()?.prefixes?.filter((one) => access === "read" || one.access === access);
-		return allowed && [...new Set(allowed.map((one) => (one.prefix ? this.toId(one.prefix) : atob(one.prefix_base64))))];
+		return allowed && [...new Set(allowed.map((one) => (one.prefix ? this.toId(one.prefix) : atob(one.prefix_base64))))].sort();
 	}
 
-	// Returns true if the token has that access to the key, or to all keys with this prefix.
 	allows(access, id) {
 		return may(access) && (this.prefixes(access)?.some((prefix) => id.startsWith(prefix)) ?? true);
 	}
@@ -43,7 +42,7 @@ class Store {
 		return this.parseList(await runQuery(this.listQuery(filter)));
 	}
 
-	// Returns the query for one key's entry. A key is the first of all keys with itself as their prefix.
+	// A key is the first of all keys with itself as their prefix.
 	entryQuery(id) {
 		return this.listQuery({ prefix: id, limit: 1, longest: longestListed });
 	}
@@ -52,13 +51,8 @@ class Store {
 		return this.parseList(result).entries.find((entry) => entry.id === id);
 	}
 
-	async findEntry(id) {
-		return this.parseEntry(id, await runQuery(this.entryQuery(id)));
-	}
-
-	// Returns the entry with its whole value, or undefined if the key is absent.
 	async read(id) {
-		const entry = await this.findEntry(id);
+		const entry = this.parseEntry(id, await runQuery(this.entryQuery(id)));
 		if (!entry) return undefined;
 		const path = entry.version && this.pathOf(id);
 		const response = path && (await send({ path: readPath(path), headers: { Accept: "application/json" } }).catch(() => null));
@@ -90,7 +84,6 @@ class Store {
 	}
 }
 
-// Converts cluster time to the page's clock.
 const toPageMs = (ends, now) => ends && performance.now() + (ends - now);
 const condition = (seen) => (!seen ? '"absent":true' : seen.version ? `"modified":${seen.version}` : `"equals":${toJson(seen.value)}`);
 
@@ -98,7 +91,7 @@ const condition = (seen) => (!seen ? '"absent":true' : seen.version ? `"modified
 export const isLevelZero = () => document.body.dataset.level === "0";
 
 class HashmapStore extends Store {
-	versionName = "Index";
+	versionName = "Changed at index";
 	keyBytesMax = 4096;
 	toId = (text) => text;
 	toText = (id) => id;
@@ -138,7 +131,7 @@ class HashmapStore extends Store {
 	putOperation = (id, value, { ttlMs }, op = "set") => `{"op":"${op}","key":${quote(id)},"value":${toJson(value)}${ttlMs ? `,"ttl_ms":${ttlMs}` : ""}}`;
 	batchCommand = (operations) => `{"op":"txn","then":[${operations}]}`;
 
-	// An expiring key keeps its remaining TTL. JSON has line ends only between tokens.
+	// JSON has line ends only between tokens.
 	exportLines({ id, json, endsMs }) {
 		const ttlMs = endsMs && Math.max(1, Math.round(endsMs - performance.now()));
 		return `${this.putOperation(id, { text: json.replace(/[\r\n]/g, " "), isJson: true }, { ttlMs }, ttlMs ? "set" : "put")}\n`;

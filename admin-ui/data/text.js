@@ -1,11 +1,10 @@
-// A text field for one value. It keeps line ends. For JSON it shows colours and the first error.
+// A text field for one value.
 //
 // The colours are a layer behind the transparent text of the <textarea>. It has only the visible lines, so its cost does not grow
 // with the value.
 
 import { make, setPlain } from "../dom.js";
 import { number } from "../format.js";
-import { makeButton } from "../parts.js";
 import { readable } from "../raw.js";
 import { restoreLineEnds } from "./diff.js";
 import { eachToken, findError, isDocument, locate, unfold } from "./json.js";
@@ -23,8 +22,8 @@ export class TextField {
 		this.area = make("textarea", { name: "text", "aria-label": "Value", "aria-describedby": "data-json-error", autocapitalize: "off" });
 		this.layer = make("div", { class: "mono", "aria-hidden": "true" });
 		this.frame = make("div", { class: "code" }, this.layer, this.area);
-		this.message = makeButton("", () => this.goToError(), "quiet small danger");
-		this.node = make("div", {}, this.frame, make("p", { id: "data-json-error", role: "status" }, this.message));
+		this.message = make("p", { id: "data-json-error", class: "danger", role: "status" });
+		this.node = make("div", {}, this.frame, this.message);
 		this.area.addEventListener("input", () => this.update());
 		this.area.addEventListener("scroll", () => this.paint());
 		new ResizeObserver(() => this.paint()).observe(this.area);
@@ -69,8 +68,7 @@ export class TextField {
 		this.frame.classList.toggle("coloured", this.isColoured);
 		this.area.rows = Math.min(Math.max(this.lines.length + 1, Math.ceil(text.length / 60), 6), 30);
 		this.area.ariaInvalid = String(this.isJson && this.error !== null);
-		this.message.hidden = !this.error;
-		if (this.error) setPlain(this.message, `Line ${number(this.place.line)}, column ${number(this.place.column)}: ${this.error.message}`);
+		setPlain(this.message, this.error ? `Line ${number(this.place.line)}, column ${number(this.place.column)}: ${this.error.message}` : "");
 		this.paint();
 		this.onChange();
 	}

@@ -6,7 +6,6 @@ const control = /[\0-\x08\x0b\x0e-\x1a\x1c-\x1f]/;
 
 export const encodeUtf8 = (text) => new TextEncoder().encode(text);
 
-// Returns null unless the bytes are UTF-8.
 export function decodeUtf8(bytes) {
 	try {
 		return utf8.decode(bytes);

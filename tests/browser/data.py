@@ -16,6 +16,7 @@ from webdriver import ELEMENT, PATIENCE, wait_for
 UNSAFE_TEXTS = ['<script>window.harmed = 1</script>', '<img src=x onerror="window.harmed = 1">', 'a"b\'c\\', "two\nlines", "\u202ereversed\u202c",
                 "\0", " ends with a space ", "\ud800", "עברית", "__proto__", "constructor"]
 
+CONTROL, ENTER = "\ue009", "\ue007"
 LEFT, UP, RIGHT, DOWN = "\ue012", "\ue013", "\ue014", "\ue015"
 
 # Replaces the first argument in the editor's text with the second, or all of the text if the first is null.
@@ -133,7 +134,8 @@ class DataCase(PageCase):
     def click_link(self, name):
         """Clicks a link in the key list or the breadcrumbs. Uses a real click: when its history is full, Chromium drops
         entries that were added without user input."""
-        link = self.browser.run("return [...document.querySelectorAll('#data a')].find((one) => one.textContent === arguments[0])", name)
+        find = "return [...document.querySelectorAll('#data a')].find((one) => one.textContent === arguments[0])"
+        link = wait_for(lambda: self.browser.run(find, name), PATIENCE, f"the link {name}")
         self.browser.call("POST", f"/element/{link[ELEMENT]}/click", {})
 
     def wait_for_cells(self, expected):
@@ -170,6 +172,12 @@ class DataCase(PageCase):
     def changed_lines(self, parent="dialog[open]"):
         return self.browser.run("return [...document.querySelectorAll(`${arguments[0]} :is(del, ins)`)]"
                                 ".map((one) => (one.localName === 'del' ? '-' : '+') + one.textContent)", parent)
+
+    def focused(self):
+        return self.browser.run("return document.activeElement.textContent")
+
+    def is_visible(self, selector):
+        return self.browser.run("return document.querySelector(arguments[0]).checkVisibility()", selector)
 
     def is_in_page(self, text):
         return text in self.browser.run("return document.body.textContent") + self.editor_text()
@@ -229,10 +237,13 @@ class HashmapData(DataCase):
         self.put("a", {"b": 2})
         self.wait_until_equal('{"b":2}', self.editor_text)
         self.edit_text("10000000000000000001")
-        self.press("Save")
-        self.assertEqual(['-{"b":2}', "+10000000000000000001"], self.changed_lines())
         version = self.meta("a")["modified"]
-        self.confirm("Save")
+        self.browser.click("#data textarea")
+        self.browser.press(CONTROL, ENTER)
+        self.assertEqual(['-{"b":2}', "+10000000000000000001"], self.changed_lines())
+        self.assertFalse(self.browser.run("return document.querySelector('dialog.review').ariaBusy"))
+        self.browser.press(CONTROL, ENTER)
+        self.wait_until_idle()
         request = [one for one in self.take_requests("/v1/kv/a") if one["method"] == "PUT"][-1]
         self.assertEqual(f'"{version}"', request["headers"]["If-Match"])
         self.assertEqual(b"10000000000000000001", self.read("a"))
@@ -261,6 +272,8 @@ class HashmapData(DataCase):
                                                           "return [value, selectionStart, selectionEnd]"))
         self.press("Save", "Save")
         self.wait_until_equal(["-first", "+theirs", "-theirs", "+mine"], self.changed_lines)
+        self.assertEqual("Cancel", self.focused())
+        self.browser.press(CONTROL, ENTER)  # It does not overwrite.
         self.check_viewports("conflict")
         self.put("a", "third")
         self.press("Overwrite")
@@ -302,9 +315,16 @@ class HashmapData(DataCase):
         self.assertEqual(['"limit" 11', '"names"'], [self.browser.text(f"#data .code {part}").strip() for part in (".wrong", ".json-name")])
         self.press("Save")
         self.assertEqual([], self.changed_lines())
+        self.assertTrue(self.is_visible("#data .save[aria-disabled=true]"))
         self.check_viewports("json")
+        self.assertEqual(900, self.browser.run("return document.documentElement.scrollHeight"))
         self.edit_text('"limit": 11', '"limit" 11')
-        self.confirm("Save", "Save")
+        self.press("Save")
+        self.put("json", {"limit": 10})
+        self.press("Save")
+        self.wait_for_words("dialog[open]", "Their change")
+        self.assertEqual(['-  "names": [', '+  "limit": 11'], [self.changed_lines()[at] for at in (0, -1)])
+        self.confirm("Overwrite")
         self.assertEqual(json.dumps({**value, "limit": 11}, separators=(",", ":")).encode(), self.read("json"))
 
     def test_unsafe_texts_are_escaped_and_round_trip(self):
@@ -431,6 +451,7 @@ class HashmapData(DataCase):
         before = read_pages()
         self.open_data()
         lines = self.export(2500 + len(UNSAFE_TEXTS) + 2)
+        self.wait_for_words("#data .result-words", "Exported 2,513 keys to raftd-keys.ndjson.")
         self.propose({"op": "delete", "prefix": ""})
         self.press("Import")
         self.choose_file("".join([*lines, '{"key":}']).encode())
@@ -445,11 +466,13 @@ class HashmapData(DataCase):
         self.assertIn("expires_ms", self.meta("ends"))
         self.go_to("many/")
         self.wait_for_words("#data .count", "2,500 keys")
+        self.put("many/2", "v" * 3000)
         self.press("Import")
-        self.choose_file("1=één\r\nNEW='x'\r\n".encode("utf-16"))
-        self.wait_for_words("dialog[open]", "many/1\téén\toverwrites\nmany/NEW\tx\tnew")
-        self.confirm("Import 2 keys")
-        self.assertEqual(["één".encode(), b"x"], [self.read("many/1"), self.read("many/NEW")])
+        self.choose_file(f"1=één€\r\nmany/NEW='x'\r\n2={'v' * 3000}".encode("cp1252"))
+        for words in ("many/1\téén€\toverwrites\nmany/many/NEW\tx\tnew", "v\tsame value", "Windows-1252", "already begin with the prefix"):
+            self.wait_for_words("dialog[open]", words)
+        self.confirm("Import 3 keys")
+        self.assertEqual(["één€".encode(), b"x"], [self.read("many/1"), self.read("many/many/NEW")])
 
 
 class EtcdData(DataCase):
@@ -472,7 +495,8 @@ class EtcdData(DataCase):
         self.wait_for_cells([["/", "1 key", ""], ["empty", "empty", "3"], ["\\xFF\\xFE", "binary 00 ff", "4"], ["\\xFF\\xFF/", "120 keys", ""]])
         self.choose_key(2)
         self.confirm("Delete", "Delete")
-        self.press("History", "Revision 4")
+        self.press("History")
+        self.wait_for_words("#data .past-values", "Created in revision 4.")
         self.confirm("Restore this value", "Restore")
         self.assertEqual(b"\x00\xff", self.get(b"\xff\xfe")[0])
         wait_for(lambda: len(self.cells()) == 4, PATIENCE, "the key")
@@ -500,9 +524,10 @@ class EtcdData(DataCase):
         self.press("History")
         self.wait_for_words("#data .past-values", "older revisions are compacted")
         self.assertEqual(["Revision 6: theirs", "Revision 5: one\r\ntwo", "Deleted in revision 4", "Revision 3: former life"],
-                         self.browser.run("return [...document.querySelectorAll('#data .history li')].map((one) => one.textContent)"))
-        self.press("Revision 5")
-        self.wait_until_equal(["-two", "+é"], lambda: self.changed_lines("#data"))
+                         self.browser.run("return [...document.querySelectorAll('#data .history li')]"
+                                          ".map((one) => (one.querySelector('summary') ?? one).textContent)"))
+        self.press("Revision 6", "Revision 5")
+        self.wait_until_equal(["-é", "+two"], lambda: self.changed_lines("#data [open]"))
         self.check_viewports("history")
         self.confirm("Restore this value", "Restore")
         self.assertEqual((b"one\r\ntwo", lease), self.get(b"config/a"))
@@ -530,7 +555,7 @@ class EtcdData(DataCase):
             self.press("Delete")
             self.assertFalse(self.is_in_page("-password"))
             self.confirm("Cancel")
-        self.press("History", "Revision 2", "Restore this value")
+        self.press("History", "Restore this value")
         self.wait_for_words("dialog[open]", "The value of a Secret is hidden.")
         self.assertFalse(self.is_in_page("-password"))
         self.press("Show value")
@@ -538,7 +563,10 @@ class EtcdData(DataCase):
         self.confirm("Cancel")
         self.press("Value", "Show value")
         self.assertTrue(self.is_in_page("new-password"))
-        self.choose_key(3)
+        self.browser.run("document.querySelector('#data .dump').focus()")
+        self.open_key("/registry/pods/shop/web")
+        self.assertEqual("/registry/pods/shop/web", self.focused())
+        self.open_key("/own/secrets/shop/json")
         self.choose_key(0)
         self.assertFalse(self.is_in_page("-password"))
         key, value = (base64.b64encode(part).decode() for part in (b"/own/secrets/shop/new", encode_object(b"Secret", b"new", b"")))
@@ -593,13 +621,19 @@ class LimitedData(DataCase):
         self.browser.click("#token-form button.primary")
 
     def test_the_page_opens_at_the_prefixes_and_offers_only_what_the_token_may_do(self):
-        for key in ("billing/a", "shared/b", "other/c"):
+        for key in ("billing/a", "shared/a", "other/c"):
             self.cluster.ask(1, f"/v1/kv/{key}", b"1", "PUT")
-        self.open_data()
+        self.open_page(self.url, place="")
         self.enter_token("billing-token")
-        self.wait_for_cells([["billing/", "read and write"], ["shared/", "read only"]])
+        self.wait_for_cells([["billing/", "read and write", "1"], ["shared/", "read only", "1"]])
+        self.assertEqual("Prefix\nAccess\nKeys", self.browser.run("return document.querySelector('#data .head').innerText"))
+        self.assertEqual([False, False], [self.is_visible(link) for link in ("footer [href=metrics]", "#places [href='#/operate']")])
+        self.wait_for_words('#banner[data-tone="idle"]', "This token cannot see warnings.")
+        self.keep_picture("data-prefixes")
+        self.browser.type_into("#data [name=search]", "a")
+        self.wait_for_names(["billing/a", "shared/a"])
         self.assertIn("billing (write, limited)", self.browser.text("#token-change"))
-        self.open_key("shared/b")
+        self.open_key("shared/a")
         self.wait_until_equal(["Export", "✕"], self.offered)
         self.open_key("billing/a")
         self.wait_until_equal(["Delete folder", "Export", "Import", "New key", "✕", "Text", "JSON", "Save", "Delete"], self.offered)
@@ -631,10 +665,12 @@ class SqlData(DataCase):
         self.edit_text("OFFSET 100", "OFFSET 0")
         self.press("Query")
         self.wait_until_equal(["101"], lambda: self.names()[:1])
-        self.click_link(json.dumps('odd "people'))
+        self.click_link('odd "people')
         self.wait_for_words("#data .rows", "No rows.")
-        self.propose({"sql": """INSERT INTO "odd ""people" VALUES (9007199254740993, '<b>Ada</b>\u202e', x'00ff'), (2, NULL, zeroblob(900000))"""})
-        self.wait_for_cells([["2", "NULL", "x'" + "0" * 158 + " … More"], ["9007199254740993", "<b>Ada</b>\\u202e", "x'00ff'"]])
+        self.propose({"sql": """INSERT INTO "odd ""people" VALUES (9007199254740993, '<b>Ada</b>\u202e', x'00ff'), (2, NULL, zeroblob(900000))"""},
+                     *({"sql": f'INSERT INTO "odd ""people" VALUES ({i}, hex(zeroblob(200000)), zeroblob(500000))'} for i in range(3, 10)))
+        large = [[str(i), "0" * 160 + " … More", "blob of 500000 bytes"] for i in range(3, 10)]  # Whole, they exceed the limit of a result.
+        self.wait_for_cells([["2", "NULL", "blob of 900000 bytes"], *large, ["9007199254740993", "<b>Ada</b>\\u202e", "x'00ff'"]])
         self.check_viewports("sql")
         self.edit_text(numbers)
         self.press("Query")

@@ -37,7 +37,7 @@ READ_FILES = """
 const [files, done] = arguments;
 Promise.all([import("./data/formats.js"), import("./data/json.js")]).then(([{ decodeFile, readItems }, { locate }]) => done(files.map((file) => {
     const about = { warnings: new Set() };
-    const text = decodeFile(Uint8Array.from(atob(file), (one) => one.charCodeAt(0)));
+    const text = decodeFile(Uint8Array.from(atob(file), (one) => one.charCodeAt(0)), about.warnings);
     try {
         const items = [...readItems(text, about)];
         return [about.format, ...items.map(({ key, value, ttlMs }) => [key.text, value.text, ttlMs || 0])];
@@ -77,7 +77,7 @@ class DataParts(PageCase):
     def test_json_errors_differences_line_ends_and_files_to_import(self):
         self.open_page(place="#/data")
         self.assertEqual([[], "new\r\na\r\nc\rD\r\nmore\r\n"], self.browser.run_async(CHECK_PROPERTIES))
-        encodings = ("utf-8", "utf-8-sig", "utf-16", "utf-16-le", "utf-16-be")
+        encodings = ("utf-8", "utf-8-sig", "utf-16", "utf-16-le", "utf-16-be", "cp1252")
         for text, expected in VALID_FILES.items():
             files = [text.replace("\n", end).encode(encoding) for encoding in encodings for end in ("\n", "\r\n", "\r")]
             self.assertEqual([expected] * len(files), self.read_files(files), json.dumps(text))
