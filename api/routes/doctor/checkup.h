@@ -73,6 +73,7 @@ struct checkup_node {
     char cluster_id[STORAGE_CLUSTER_ID_SIZE + 1]; /* Empty: none. */
     char said_incarnation[STORAGE_INCARNATION_SIZE + 1];
     char version[32];
+    char machine[64];
     uint64_t level;        /* The newest of the cluster's levels that its program knows. */
     char upgrade_adds[96]; /* What `raftctl upgrade` would add; empty: nothing. */
     char role[16];

@@ -89,11 +89,109 @@ static void look_at_changes(const struct checkup *checkup, struct checkup_findin
                                 "a machine overloaded, a disk slow?");
 }
 
+static bool parse_url(const char *url, struct options_address *address) {
+    const char *host = strstr(url, "://");
+    return host != NULL && option_value_address(host + 3, address);
+}
+
 /* Others would find themselves there. */
 static bool is_loopback(const char *url) {
     struct options_address address;
-    const char *host = strstr(url, "://");
-    return host != NULL && option_value_address(host + 3, &address) && option_value_loopback(address.host);
+    return parse_url(url, &address) && option_value_loopback(address.host);
+}
+
+/* Returns the option that selects the cluster's state machine, or "" for the default and for a user's library. */
+static const char *machine_option(const struct checkup *checkup) {
+    static const char *const options[][2] = {
+        {"etcd", " --machine etcd"}, {"register", " --machine register"}, {"sqlite", " --machine sqlite"}};
+    const struct checkup_node *self = checkup_find(checkup, checkup->self);
+    for (size_t i = 0; self != NULL && i < sizeof options / sizeof *options; i++) {
+        const size_t length = strlen(options[i][0]);
+        if (strcspn(self->machine, "-") == length && strncmp(self->machine, options[i][0], length) == 0) {
+            return options[i][1];
+        }
+    }
+    return "";
+}
+
+/* Writes the command that starts the `nth` new node, counted from 1. Only this machine can reach a cluster on loopback,
+ * so there the node gets a port and a directory of its own. */
+static void write_start_command(const struct checkup *checkup, unsigned nth, char out[CHECKUP_TEXT_SIZE]) {
+    enum { GENERATED_ID_MIN = 10000, DEFAULT_PORT = 8001 };
+    raft_node_id id = nth;
+    unsigned port = DEFAULT_PORT;
+    for (size_t i = 0; i < checkup->count; i++) {
+        const struct checkup_node *node = &checkup->nodes[i];
+        struct options_address address;
+        if (node->id < GENERATED_ID_MIN && node->id + nth > id) {
+            id = node->id + nth;
+        }
+        if (parse_url(node->url, &address) && address.port + nth > port && address.port + nth <= UINT16_MAX) {
+            port = address.port + nth;
+        }
+    }
+    const char *url = checkup_join_url(checkup, 0);
+    if (is_loopback(url)) {
+        checkup_say(out, "raftd --id %" PRIu64 " --listen 127.0.0.1:%u --data-dir raftd-data-%" PRIu64 " --join %s%s", id,
+                    port, id, url, machine_option(checkup));
+    } else {
+        checkup_say(out,
+                    "raftd --id %" PRIu64 " --listen 0.0.0.0:%d --advertise \"%.*s://$(hostname):%d\" "
+                    "--data-dir /var/lib/raftd --join %s%s",
+                    id, DEFAULT_PORT, (int)strcspn(url, ":"), url, DEFAULT_PORT, url, machine_option(checkup));
+    }
+}
+
+/* Returns the voter whose removal costs least: one that is down, or else the last follower. */
+static raft_node_id find_spare_voter(const struct checkup *checkup) {
+    raft_node_id id = 0;
+    for (size_t i = 0; i < checkup->count; i++) {
+        const struct checkup_node *node = &checkup->nodes[i];
+        if (node->voter && node->id != checkup->leader) {
+            id = node->id;
+            if (!checkup_takes_part(checkup, node)) {
+                break;
+            }
+        }
+    }
+    return id;
+}
+
+static void advise_two_more_voters(const struct checkup *checkup, struct checkup_finding *found) {
+    char second[CHECKUP_TEXT_SIZE];
+    char third[CHECKUP_TEXT_SIZE];
+    write_start_command(checkup, 1, second);
+    write_start_command(checkup, 2, third);
+    if (checkup->has_etcd_options) {
+        checkup_say(found->command, "for each of two more machines: etcdctl member add NAME --peer-urls URL");
+    } else if (is_loopback(checkup_join_url(checkup, 0))) {
+        checkup_say(found->command,
+                    "to try a cluster on this machine, start a second node: %s; and a third: %s   # for nodes on other "
+                    "machines, first start this node with --listen and --advertise",
+                    second, third);
+    } else {
+        checkup_say(found->command,
+                    "on a second machine: %s; on a third: %s   # add this node's TLS options, and its --token-file or "
+                    "--insecure",
+                    second, third);
+    }
+}
+
+static void advise_odd_voters(const struct checkup *checkup, struct checkup_finding *found) {
+    const raft_node_id spare = find_spare_voter(checkup);
+    if (checkup->has_etcd_options) {
+        checkup_say(found->command,
+                    "add a voter: etcdctl member add NAME --peer-urls URL; or remove one: etcdctl member remove %" PRIx64,
+                    spare);
+        return;
+    }
+    char start[CHECKUP_TEXT_SIZE];
+    write_start_command(checkup, 1, start);
+    checkup_say(found->command, "add a voter%s: %s; or remove node %" PRIu64 ": curl -X DELETE %s/v1/members/%" PRIu64,
+                is_loopback(checkup_join_url(checkup, 0))
+                    ? ""
+                    : " on another machine, with this node's TLS options and its --token-file or --insecure",
+                start, spare, checkup->client_url, spare);
 }
 
 /* Their number can be changed only while somebody leads, and is not final before all of a restored cluster are in. */
@@ -106,24 +204,13 @@ static void look_at_voters(const struct checkup *checkup, struct checkup_finding
                     "there is only one voter: if it fails, everything stops, and if its disk fails, all data "
                     "is lost");
         checkup_say(found->evidence, "the configuration has 1 voter");
-        const char *url = checkup_join_url(checkup, 0);
-        checkup_say(found->command, "raftd --id ID --join %s ...   # on two more machines%s", url,
-                    is_loopback(url) ? "; first start this node with --listen and --advertise, and join that URL" : "");
-        if (checkup->has_etcd_options) {
-            checkup_say(found->command, "etcdctl member add NAME --peer-urls URL   # for two more machines");
-        }
+        advise_two_more_voters(checkup, found);
     } else if (voters > 0 && voters % 2 == 0) {
         struct checkup_finding *found = checkup_add(findings, CHECKUP_WARNING, "even_voters", 0);
         checkup_say(found->problem, "an even number of voters tolerates no more failures than one voter fewer");
         checkup_say(found->evidence, "%zu voters need a majority of %zu: %zu may fail, the same as with %zu", voters,
                     voters / 2 + 1, (voters - 1) / 2, voters - 1);
-        checkup_say(found->command,
-                    "raftd --id ID --join %s ...   # one more; or remove one: curl -X DELETE %s/v1/members/ID",
-                    checkup_join_url(checkup, 0), checkup->client_url);
-        if (checkup->has_etcd_options) {
-            checkup_say(found->command,
-                        "etcdctl member add NAME --peer-urls URL   # one more; or: etcdctl member remove ID");
-        }
+        advise_odd_voters(checkup, found);
     }
 }
 

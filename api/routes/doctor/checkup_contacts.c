@@ -54,7 +54,9 @@ static void offer_removal(const struct checkup *checkup, const struct checkup_no
     struct checkup_voters voters = checkup_voters(checkup);
     if (checkup->leader != 0 && voters.here >= voters.majority && !is_heard(checkup, node)) {
         snprintf(found->command + size, sizeof found->command - size,
-                 "; if it is lost for good: curl -X DELETE %s/v1/members/%" PRIu64, checkup->client_url, node->id);
+                 "; if it is lost for good: curl -X DELETE %s/v1/members/%" PRIu64
+                 "   # or replace it, by starting a new node with its ID and --replace",
+                 checkup->client_url, node->id);
     }
 }
 

@@ -145,6 +145,7 @@ bool checkup_take_status(struct checkup *checkup, size_t place, size_t time, con
     read_text(status, "cluster_id", node->cluster_id, sizeof node->cluster_id);
     read_text(status, "incarnation", node->said_incarnation, sizeof node->said_incarnation);
     read_text(status, "version", node->version, sizeof node->version);
+    read_text(status, "machine", node->machine, sizeof node->machine);
     read_text(status, "role", node->role, sizeof node->role);
     node->level = 0;
     response_json_number(response_json_object(status, "level"), "known", &node->level);

@@ -245,14 +245,20 @@ static void with_voters(size_t count) {
 START_TEST(one_voter_and_an_even_number_of_them_are_warned_of) {
     with_voters(1);
     says(found("one_voter", CHECKUP_WARNING, 0)->command, "--join http://node1.test:8001"); /* Not where clients go. */
-    ck_assert_ptr_null(strstr(findings->list[0].command, "--advertise"));
+    says(findings->list[0].command, "on a third: raftd --id 5 --listen 0.0.0.0:8001 --advertise \"http://$(hostname):8001\"");
+    strcpy(checkup->nodes[0].machine, "sqlite-2");
     for (size_t i = 0; i < 3; i++) {
         strcpy(checkup->nodes[i].url, "http://127.0.0.1:8001");
     }
     says(found("one_voter", CHECKUP_WARNING, 0)->command, "first start this node with --listen and --advertise");
+    says(findings->list[0].command,
+         ": raftd --id 4 --listen 127.0.0.1:8002 --data-dir raftd-data-4 --join http://127.0.0.1:8001 --machine sqlite; ");
+    says(findings->list[0].command, ": raftd --id 5 --listen 127.0.0.1:8003 --data-dir raftd-data-5 ");
     with_voters(2);
     says(found("even_voters", CHECKUP_WARNING, 0)->evidence,
          "2 voters need a majority of 2: 0 may fail, the same as with 1");
+    says(findings->list[0].command, "; or remove node 2: curl -X DELETE http");
+    says(findings->list[0].command, "/v1/members/2");
     with_voters(3);
     nothing_is_found();
     end();
@@ -344,7 +350,7 @@ START_TEST(a_dead_member_is_told_with_who_asked_and_when_it_was_heard) {
     const struct checkup_finding *finding = found("member_silent", CHECKUP_PROBLEM, 3);
     says(finding->evidence, "connection refused (asked by node 1, node 2); the leader last had contact with it 42 s ago");
     says(finding->command, "systemctl restart raftd"); /* One that hangs is active: `start` leaves it as it is. */
-    says(finding->command, "curl -X DELETE http://client1.test:8001/v1/members/3");
+    says(finding->command, "curl -X DELETE http://client1.test:8001/v1/members/3   # or replace it");
     checkup->nodes[1].answered = false; /* The majority is gone, and the leader has not noticed yet. */
     strcpy(checkup->nodes[1].why, "connection refused");
     checkup->reach[0][1] = CHECKUP_NOT_REACHED;
