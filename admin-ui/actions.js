@@ -1,13 +1,16 @@
-// The requests that change the cluster: when each is possible, what it causes, and the confirmation before it is sent. The menu of each
-// node and the tab Operate both use them.
+// The requests that change the cluster: when each is possible, what it causes, and the confirmation before it is sent.
 
 import { curlCommand, describeVariables } from "./curl.js";
-import { copyText, element, say } from "./dom.js";
+import { element, say } from "./dom.js";
 import { nameNodes, percent, plural, shellQuote } from "./format.js";
 import { canVote, findLeader, needed } from "./majority.js";
+import { makeCommand } from "./parts.js";
 import { principal } from "./principal.js";
 import { hasToken } from "./token.js";
 import { newestConfiguration } from "./verdict.js";
+
+// Longer than the longest timeout of the API, so that the node's response arrives first.
+export const giveUpMs = 63000;
 
 // Returns what the actions need to know of a member and its cluster. `others` are the IDs of the other voters, `running` those of them that respond.
 export function describeMember({ nodes = [], leader = 0 } = {}, id, selfId) {
@@ -15,20 +18,19 @@ export function describeMember({ nodes = [], leader = 0 } = {}, id, selfId) {
     const isUp = (one) => Boolean(canVote(nodes.find((node) => node.id === one) ?? {}));
     const others = voters.map((voter) => voter.id).filter((one) => one !== id);
     const [isVoter, isLearner] = [voters, learners].map((list) => list.some((member) => member.id === id));
-    return { id, leader, others, running: others.filter(isUp), isVoter, isLearner, isUp: isUp(id), isSelf: id === selfId };
+    const running = others.filter(isUp);
+    return { id, leader, others, running, spare: running.length - needed(others), isVoter, isLearner, isUp: isUp(id), isSelf: id === selfId };
 }
 
-function warnOfRemoval({ isVoter, others, running }) {
-    if (!isVoter || others.length === 0) return "";
-    const spare = running.length - needed(others);
+function warnOfRemoval({ isVoter, others, running, spare }) {
+    if (!isVoter) return "";
     const away = others.filter((id) => !running.includes(id));
-    if (spare < 0) return `${nameNodes(away)} ${away.length === 1 ? "does" : "do"} not respond, so the remaining voters would have no majority. The cluster will reject this.`;
+    if (spare < 0) return `${nameNodes(away)} ${away.length === 1 ? "does" : "do"} not respond, so the remaining voters would have no majority. Start enough of them first.`;
     if (others.length === 1) return `Only node ${others[0]} will vote. If it fails, the cluster stops; if its disk is lost, the data may be lost too.`;
     return spare === 0 ? "The cluster will then need every running voter. If one more fails, writes stop." : "";
 }
 
-function describeRemoval({ id, leader, isVoter, isUp, isSelf, others, running }) {
-    const spare = running.length - needed(others);
+function describeRemoval({ id, leader, isVoter, isUp, isSelf, others, spare }) {
     return [
         isVoter ? `${plural(others.length, "voter remains", "voters remain")}, and a majority is ${needed(others)}.` : "It does not vote, so the majority stays the same.",
         isVoter && spare > 0 && `The cluster then survives the loss of ${plural(spare, "node")}.`,
@@ -54,7 +56,7 @@ export const actions = {
         isPossible: ({ isLearner, isUp }) => isLearner && isUp,
         title: ({ id }) => `Make node ${id} a voter?`,
         words: ({ others }) => `It catches up first. A majority is then ${needed([...others, 0])} of ${others.length + 1} voters.`,
-        request: ({ id }) => ({ method: "POST", path: `v1/members/${id || "ID"}/promote` }),
+        request: ({ id }) => ({ method: "POST", path: `v1/members/${id}/promote` }),
         done: ({ id }) => `Node ${id} is a voter now.`,
         follows: true,
     },
@@ -63,7 +65,7 @@ export const actions = {
         isPossible: ({ isUp }) => isUp,
         title: ({ id }) => `Take a snapshot on node ${id}?`,
         words: () => "The node writes its state to disk and compacts its log. It keeps serving; a watch can no longer start at a compacted entry.",
-        request: ({ id, isSelf }) => ({ method: "POST", path: isSelf ? "v1/snapshot?timeout=60s" : `v1/members/${id || "ID"}/snapshot` }),
+        request: ({ id, isSelf }) => ({ method: "POST", path: isSelf ? "v1/snapshot?timeout=60s" : `v1/members/${id}/snapshot` }),
         done: ({ id }) => `Node ${id} has a new snapshot.`,
     },
     remove: {
@@ -72,7 +74,8 @@ export const actions = {
         title: ({ id }) => `Remove node ${id} from the cluster?`,
         words: describeRemoval,
         warning: warnOfRemoval,
-        request: ({ id }) => ({ method: "DELETE", path: `v1/members/${id || "ID"}` }),
+        isBarred: ({ isVoter, spare }) => isVoter && spare < 0,
+        request: ({ id }) => ({ method: "DELETE", path: `v1/members/${id}` }),
         done: ({ id }) => `Node ${id} is no longer a member. Stop its process when you like.`,
         isDangerous: true,
     },
@@ -92,6 +95,8 @@ export const actions = {
     },
 };
 
+element("sure-warning").after(makeCommand("", "The request with curl", { id: "sure-curl" }));
+
 // Opens the confirmation. Resolves to true if the user confirms.
 export function confirmAction(action, member) {
     const dialog = element("sure");
@@ -104,15 +109,13 @@ export function confirmAction(action, member) {
     say("sure-yes", action.verb);
     element("sure-warning").hidden = warning === "";
     element("sure-yes").classList.toggle("danger", Boolean(action.isDangerous));
-    element("sure-copy").onclick = () => copyText(element("sure-curl"), element("sure-copy"));
+    element("sure-yes").hidden = Boolean(action.isBarred?.(member));
     element("sure-no").onclick = () => dialog.close();
     // The dialog may open under the pointer: the second half of a double click does not confirm it.
     element("sure-yes").onclick = ({ detail }) => detail > 1 || dialog.close("yes");
     dialog.returnValue = "";
     dialog.showModal();
-    return new Promise((resolve) => {
-        dialog.onclose = () => resolve(dialog.returnValue === "yes");
-    });
+    return new Promise((resolve) => (dialog.onclose = () => resolve(dialog.returnValue === "yes")));
 }
 
 // Returns how far a member has caught up, as the leader reports it, or "".
@@ -125,12 +128,18 @@ export function describeProgress(cluster, id) {
     return lag > 0 ? `Node ${id} is ${plural(lag, "entry", "entries")} behind.` : `Node ${id} has the whole log.`;
 }
 
+export const findContact = (nodes, leader) => nodes.find((node) => node.id === leader) ?? nodes.find((node) => node.reachable) ?? nodes[0];
+
+export const isLoopback = (url) => /^https?:\/\/(127\.0\.0\.1|localhost)[:/]/.test(url);
+
+export const describeRisk = (command) => (command.includes(" --insecure") ? "With --insecure, anyone who can reach its port has full access. Outside a private network, use --token-file." : "");
+
 // Returns the command that starts a node which joins through `member`. A port that others can reach needs tokens or --insecure.
 export function makeStartCommand(id, url, member, ...more) {
     const port = url.match(/:(\d+)\/?$/)?.[1] ?? (url.startsWith("https:") ? 443 : 80);
-    const isLocal = /^https?:\/\/127\.0\.0\.1[:/]/.test(url);
-    const machine = member?.status?.machine.split("-")[0];
-    const options = ["--id", id, "--listen", `${isLocal ? "127.0.0.1" : "0.0.0.0"}:${port}`, "--advertise", url, "--data-dir", "/var/lib/raftd", "--join", member?.url ?? "URL-OF-A-MEMBER"];
+    const isLocal = isLoopback(url);
+    const machine = member.status?.machine.split("-")[0];
+    const options = ["--id", id, "--listen", `${isLocal ? "127.0.0.1" : "0.0.0.0"}:${port}`, "--advertise", url, "--data-dir", isLocal ? `raftd-data-${id}` : "/var/lib/raftd", "--join", member.url];
     if (["etcd", "register", "sqlite"].includes(machine)) options.push("--machine", machine);
     if (hasToken() || principal()?.credential === "certificate") options.push("--token-file", "/etc/raftd/tokens");
     else if (!isLocal) options.push("--insecure");

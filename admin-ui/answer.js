@@ -1,9 +1,10 @@
-// One request and its answer as it came: the lower half of every box, with the curl line and its button.
+// One request as a curl command, and its response as it came.
 
 import { curlCommand, describeVariables } from "./curl.js";
-import { copyText, element, setText } from "./dom.js";
+import { element, setText } from "./dom.js";
 import { milliseconds, number, prose, shorten } from "./format.js";
 import { markSent } from "./leave.js";
+import { makeCommand } from "./parts.js";
 import { layOut } from "./raw.js";
 import { authorization, hasToken } from "./token.js";
 
@@ -16,20 +17,20 @@ const outcomeWords = {
 
 const tokenCure = " Enter a token with this permission, or ask the cluster's operator for one.";
 
+const formatTime = (ms) => (ms < 1000 ? milliseconds(ms) : `${(ms / 1000).toFixed(2)} s`);
+
 export class AnswerView {
     // The command and the response are appended to `parent`. The primary button of `section`, if any, sends the request.
     constructor(section, giveUpMs, parent) {
-        parent.append(element("box-end").content.cloneNode(true));
+        parent.append(makeCommand("", "The request with curl"), element("box-end").content.cloneNode(true));
         this.giveUpMs = giveUpMs;
         this.button = section.querySelector("button.primary");
         this.curl = parent.querySelector(".curl code");
         this.hint = parent.querySelector(".curl + .hint");
-        this.copyButton = parent.querySelector(".copy");
         this.result = parent.querySelector(".result");
         this.busy = false;
         this.another = parent.querySelector(".another");
         this.another.addEventListener("click", () => document.dispatchEvent(new Event("another-token")));
-        this.copyButton.addEventListener("click", () => copyText(this.curl, this.copyButton));
     }
 
     // request is {method, path, headers, body}, without the token. `options` are further arguments of curl.
@@ -83,10 +84,9 @@ export class AnswerView {
 
     showAnswer(response, text, tookMs, changes) {
         const told = (name) => response.headers.get(name);
-        const facts = [`${response.status}${response.ok ? " OK" : ""}`, milliseconds(tookMs)];
+        const facts = [`${response.status}${response.ok ? " OK" : ""}`, `${formatTime(tookMs)} in the browser`];
         if (told("Raft-Node")) facts.push(`from node ${told("Raft-Node")}`);
-        if (response.ok && told("Raft-Index")) facts.push(`index ${number(Number(told("Raft-Index")))}`);
-        if (response.ok && told("Raft-Term")) facts.push(`term ${number(Number(told("Raft-Term")))}`);
+        for (const name of ["index", "term"]) if (response.ok && told(`Raft-${name}`)) facts.push(`${name} ${number(Number(told(`Raft-${name}`)))}`);
         if (told("Raft-Consistency")) facts.push(told("Raft-Consistency"));
         const words = response.ok ? duplicateWords(text) : problemWords(text, changes);
         this.show(response.ok ? "fine" : "bad", facts.join(" · "), words, text);
@@ -96,7 +96,7 @@ export class AnswerView {
     showSilence(error, tookMs, changes) {
         const why = error.name === "TimeoutError" ? `No response within ${this.giveUpMs / 1000} s.` : "The connection to this node failed.";
         const outcome = changes ? ` ${outcomeWords.unknown}` : "";
-        this.show("bad", `no response · ${milliseconds(tookMs)}`, `${why}${outcome}`, "");
+        this.show("bad", `no response · ${formatTime(tookMs)}`, `${why}${outcome}`, "");
     }
 
     // Hides the response.
@@ -107,17 +107,16 @@ export class AnswerView {
     show(tone, outcome, problem, text) {
         const [line, words, , answer] = this.result.children;
         this.another.hidden = true;
-        this.result.dataset.tone = tone;
-        this.result.dataset.used = "";
+        Object.assign(this.result.dataset, { tone, used: "" });
         setText(line, outcome);
         setText(words, problem);
         words.hidden = problem === "";
         answer.hidden = text === "";
-        setText(answer, shorten(layOut(text), longestShown, "use the curl command"));
+        answer.open = tone !== "bad";
+        setText(answer.lastChild, shorten(layOut(text), longestShown, "use the curl command"));
     }
 }
 
-// undefined: it is no JSON.
 function parse(text) {
     try {
         return JSON.parse(text);
@@ -136,7 +135,7 @@ export function problemWords(text, changes) {
     if (problem === undefined) return "The response did not come from raftd's API.";
     if (typeof problem?.title !== "string") return "";
     const code = problem.code ? ` (${problem.code})` : "";
-    const detail = problem.detail ? ` ${prose(problem.detail).replace(/\.?$/, ".")}` : "";
+    const detail = problem.detail ? ` ${prose(problem.detail).replace(/^(?!raft|etcd)[a-z](?=[a-z]* )/, (letter) => letter.toUpperCase()).replace(/\.?$/, ".")}` : "";
     const outcome = changes && outcomeWords[problem.outcome] ? ` ${outcomeWords[problem.outcome]}` : "";
     const cure = problem.code === "unauthorized" || (problem.code === "forbidden" && hasToken()) ? tokenCure : "";
     return `${problem.title}${code}.${detail}${outcome}${cure}`;

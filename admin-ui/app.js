@@ -224,13 +224,14 @@ class Page {
         this.setBanner(conclude(this.last.verdict, this.doctor.findings, this.doctor.isBarred));
         this.drawFigures(cluster);
         this.invitation.update(cluster.leader > 0 ? own : null);
-        say("machine", own?.machine ?? "–");
+        say("machine", own?.machine?.replace(/^(sqlite|etcd)-.*/, "$1") ?? "–");
         say("cluster-id", own?.cluster_id ? own.cluster_id.slice(0, 8) : "none yet");
         setAttribute(element("cluster-id"), "title", own?.cluster_id ?? "");
         say("version", own?.version ?? "–");
         say("seen-from", selfId > 0 ? `node ${selfId}` : "–");
         this.operate.see(cluster, selfId);
         this.menus.see(cluster, selfId);
+        this.console.motion.cluster = cluster;
         this.data.update(cluster.leader > 0, own?.first_index, this.time.lostMs(selfId));
         if (own?.machine) for (const tab of [this.console, this.data]) tab.useMachine(own.machine);
         this.failover.update(cluster.leader, cluster.term);
@@ -257,7 +258,7 @@ class Page {
 
     setBanner({ tone, state, headline, sentence, mark = marks[tone], notes = [] }) {
         const banner = element("banner");
-        setAttribute(banner, "data-tone", tone);
+        for (const one of [banner, element("pulse")]) setAttribute(one, "data-tone", tone);
         setAttribute(banner, "data-state", state);
         say("mark", mark);
         say("headline", headline);

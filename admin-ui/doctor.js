@@ -130,6 +130,8 @@ function makeStep({ words, line, after }) {
     const makeWords = (kind, text) => (text ? [make("p", { class: kind }, formatSentence(text))] : []);
     const needsToken = hasToken() && /^curl .*\/v1\//.test(line) && !line.includes("Authorization");
     const code = line ? [makeCommand(needsToken ? line.replace("curl ", () => 'curl -H "Authorization: Bearer $TOKEN" ') : line)] : [];
+    // A placeholder must be filled in first, so there is nothing to copy.
+    if (/ (DIR|NAME|\S*URL|\.\.\.)( |$)/m.test(line)) code[0].lastChild.remove();
     return make("div", { class: "step" }, ...makeWords("when", isPlace ? after : words), ...code, ...makeWords("after", isPlace ? "" : after));
 }
 

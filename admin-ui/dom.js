@@ -16,25 +16,14 @@ export function make(tag, attributes = {}, ...children) {
 
 // Commands, and what somebody wrote, are shown as they are; elsewhere a long id is a name.
 export function setText(target, text) {
-    setPlain(target, ["CODE", "PRE"].includes(target.tagName) ? text : withNames(text));
+    if (target.tagName !== "CODE") return setPlain(target, target.tagName === "PRE" ? text : withNames(text));
+    // Each flag gets a box, so that no line ends inside it.
+    const parts = text.length < 2000 ? text.split(/(?<= )(-\S+)/) : [text];
+    if (target.textContent !== text) target.replaceChildren(...parts.map((part, at) => (at % 2 ? make("span", {}, part) : part)));
 }
 
 export function setPlain(target, text) {
     if (target.textContent !== text) target.textContent = text;
-}
-
-// The clipboard needs HTTPS or localhost; elsewhere the old way works, and selecting is the last resort.
-export async function copyText(code, button) {
-    let done = false;
-    try {
-        await navigator.clipboard.writeText(code.textContent);
-        done = true;
-    } catch {
-        getSelection().selectAllChildren(code);
-        done = document.execCommand("copy");
-    }
-    setText(button, done ? "Copied" : "Selected");
-    setTimeout(() => setText(button, "Copy"), 1500);
 }
 
 export function say(id, text) {

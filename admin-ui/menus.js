@@ -1,6 +1,6 @@
 // The menu of each node, in the ring and in the table, and the outcome of the action that was chosen from it.
 
-import { actions, confirmAction, describeMember, describeProgress, makeStartCommand } from "./actions.js";
+import { actions, confirmAction, describeMember, describeProgress, describeRisk, findContact, giveUpMs, makeStartCommand } from "./actions.js";
 import { AnswerView } from "./answer.js";
 import { element, make, say, setText } from "./dom.js";
 import { needed } from "./majority.js";
@@ -8,14 +8,11 @@ import { withNames } from "./names.js";
 import { makeCommand, showDialog } from "./parts.js";
 import { may } from "./principal.js";
 
-// Longer than the longest timeout of the API, so that the node's response arrives first.
-const giveUpMs = 63000;
-
 export class NodeMenus {
     constructor() {
         this.box = element("action-outcome");
         this.view = new AnswerView(this.box, giveUpMs, element("action-exchange"));
-        this.box.insertBefore(this.view.result, this.box.lastElementChild);
+        this.box.lastElementChild.before(this.view.result);
         this.onUpdate = null; // Set while an action is in progress.
         this.onReplacementUpdate = null; // Set while the dialog "Replace" is open.
         element("action-close").addEventListener("click", () => {
@@ -54,7 +51,7 @@ export class NodeMenus {
         this.onUpdate = () => this.view.show("idle", "in progress", action.follows ? describeProgress(this.cluster, id) : "", "");
         this.onUpdate();
         this.box.hidden = false;
-        this.box.scrollIntoView({ block: "nearest" });
+        this.box.focus(); // The menu may disappear with its node.
         const response = await this.view.send(request, true, undefined, () => (this.onUpdate = null));
         // A removed node has lost its name by now.
         say("action-title", response?.ok ? action.done({ id: name.slice("node ".length) }) : `${action.verb}: ${name}`);
@@ -64,13 +61,15 @@ export class NodeMenus {
     async replace(id) {
         const { nodes, leader } = this.cluster;
         const old = nodes.find((node) => node.id === id);
-        const others = nodes.filter((node) => node.id !== id);
-        const contact = others.find((node) => node.id === leader) ?? others.find((node) => node.reachable) ?? others[0];
         // Only a node with etcd's options reports open_urls.
         const isEtcd = nodes.some((node) => node.status?.open_urls);
         const url = make("input", { type: "url", value: old.url, autocomplete: "off" });
         const command = makeCommand("", "The command that starts the new node");
-        const update = () => setText(command.firstChild, isEtcd ? "export RAFTD_REPLACE=true" : makeStartCommand(id, url.value.trim() || old.url, contact, "--replace"));
+        const risk = make("p", { class: "hint" });
+        const update = () => {
+            setText(command.firstChild, isEtcd ? "export RAFTD_REPLACE=true" : makeStartCommand(id, url.value.trim() || old.url, findContact(nodes.filter((node) => node !== old), leader), "--replace"));
+            setText(risk, describeRisk(command.textContent));
+        };
         const progress = make("p", { class: "note", role: "status" });
         let wasDown = false;
         url.addEventListener("input", update);
@@ -86,7 +85,7 @@ export class NodeMenus {
             : "Start the new node with an empty data directory. Add the TLS and other options of the old one.";
         const steps = make("ol", { class: "steps stack" },
             make("li", {}, "Stop the old node. Move its data directory away; do not delete it yet."),
-            make("li", {}, make("div", { class: "stack" }, start, isEtcd ? "" : make("label", { class: "field" }, "URL of the new node", url), command)));
+            make("li", {}, make("div", { class: "stack" }, start, isEtcd ? "" : make("label", { class: "field" }, "URL of the new node", url), command, risk)));
         const words = "The new node takes over the ID, and gets the data from the leader. The old one can never rejoin with its data.";
         await showDialog({ title: withNames(`Replace node ${id}`), body: [make("p", {}, words), steps, progress] });
         this.onReplacementUpdate = null;

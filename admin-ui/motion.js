@@ -1,7 +1,9 @@
 // Replays one traced write in slow motion: a lane for each node, and the messages between them.
 
+import { describeMember } from "./actions.js";
 import { element, make, makeHead, say, setText, updateRows } from "./dom.js";
 import { milliseconds, number } from "./format.js";
+import { needed } from "./majority.js";
 import { stepText, place } from "./moments.js";
 import { withNames } from "./names.js";
 import { circle, draw, label, makeSvg, path, rect, scale, setSize } from "./svg.js";
@@ -41,7 +43,8 @@ export class SlowMotion {
         makeHead(element("motion-table"), columns);
         this.nodes = this.moments = [];
         this.at = 1;
-        element("motion-again").addEventListener("click", () => this.play());
+        element("motion-again").addEventListener("click", () => (this.frame ? this.stop(this.at) : this.play(this.at % 1)));
+        element("motion-next").addEventListener("click", () => this.stop(this.moments.find(({ x }) => x > this.at)?.x ?? 0));
         new ResizeObserver(() => this.layOut()).observe(this.svg);
     }
 
@@ -57,13 +60,14 @@ export class SlowMotion {
         this.nodes = nodes;
         this.moments = place(nodes);
         this.leader = this.moments.find(({ step }) => step === "appended")?.id;
+        this.voters = describeMember(this.cluster).others;
         const hadFocus = element("motion-intro").contains(document.activeElement);
         element("motion-intro").hidden = true;
         element("motion-replay").hidden = false;
         if (hadFocus) element("motion").focus({ preventScroll: true });
         this.describe();
         this.layOut();
-        this.play();
+        this.play(0);
         element("motion").scrollIntoView({ block: "nearest" });
     }
 
@@ -74,7 +78,7 @@ export class SlowMotion {
     describe() {
         const answered = this.moments.find(({ step, node }) => step === "answered" && !node);
         const words = this.nodes.filter(({ state }) => why[state]).map(({ id, state }) => named(`node ${id}: ${why[state]}`));
-        if (answered) words.unshift(`${clock(answered)} from request to response`);
+        if (answered) words.unshift(`${clock(answered)} from request to response, in the cluster`);
         say("motion-words", `Entry ${number(this.index)}: ${words.join("; ") || "its trace could not be loaded"}.`);
         updateRows(element("motion-table"), columns, this.moments.map((moment, id) => ({ id, moment })), "No steps were recorded.");
     }
@@ -87,9 +91,13 @@ export class SlowMotion {
         this.y = (id) => 12 + laneHeight * (1 + this.nodes.findIndex((node) => node.id === id)); // The first lane is the client's.
         this.ways = this.moments.flatMap((moment) => this.lineOf(moment));
         const rail = (y) => path("rule", `M${left} ${y}H${width}`);
+        const commit = this.find(this.leader, "committed");
+        const x = this.x(commit?.x);
+        const majority = commit ? [path("majority", `M${x} 0V${this.size[1]}`), label("in majority", x - 5, 30, `majority: ${needed(this.voters)} of ${this.voters.length}`)] : [];
         setSize(this.svg, ...this.size);
-        draw(this.svg.firstChild, [label("who", 0, 16, "client"), rail(12), ...this.nodes.flatMap((node) => [rail(this.y(node.id)), ...this.lane(node)]),
-            ...this.ways.map(({ from, to, kind }) => path(`way ${kind}`, `M${from.x} ${from.y}L${to.x} ${to.y}`))]);
+        const shapes = [label("who", 0, 16, "client"), rail(12), ...this.nodes.flatMap((node) => [rail(this.y(node.id)), ...this.lane(node)]),
+            ...this.ways.map(({ from, to, kind }) => path(`way ${kind}`, `M${from.x} ${from.y}L${to.x} ${to.y}`)), ...majority];
+        draw(this.svg.firstChild, shapes.sort(([a], [b]) => (a === "text") - (b === "text")));
         this.show(this.at);
     }
 
@@ -108,16 +116,16 @@ export class SlowMotion {
         return [out ? { from: here, to: there, kind } : { from: there, to: here, kind }];
     }
 
-    lane({ id, state, term }) {
+    lane({ id, state }) {
         const y = this.y(id);
         const shapes = [label("who", 0, y, named(`node ${id}`)), label("when", 0, y + 13, why[state] ?? (this.leader === id ? "leader" : "follower"))];
         const seen = this.moments.filter((moment) => moment.id === id && moment.step in spells);
-        let kind = "gone loose";
+        let kind = "loose";
         for (const [at, { x, step }] of seen.entries()) {
             const words = spells[step];
             if (!words) break;
-            if (step === "committed") kind = `term-${term % 6}`;
-            else if (step === "stored" && kind === "gone loose") kind = `term-${term % 6} loose`;
+            if (step === "committed") kind = "safe";
+            else if (step === "stored" && kind === "loose") kind = "loose stored";
             const [from, to] = [x, seen[at + 1]?.x ?? 1].map(this.x);
             shapes.push(rect(`cells ${kind}`, from, y - 8, Math.max(1, to - from), 16));
             if (to - from > 5 + 7 * words.length) shapes.push(label("in", from + 5, y + 4, words));
@@ -126,16 +134,27 @@ export class SlowMotion {
         return applied ? [...shapes, circle("applied", this.x(applied.x), y + 13, 3)] : shapes;
     }
 
-    play() {
-        cancelAnimationFrame(this.frame);
+    play(from) {
         const whole = still.matches || this.moments.length === 0;
         element("motion-again").hidden = whole;
+        element("motion-next").hidden = this.moments.length === 0;
+        this.stop(whole ? 1 : from);
         const begun = performance.now();
         const next = () => {
-            this.show(whole ? 1 : Math.min(1, (performance.now() - begun) / (stepMs * this.moments.length)));
-            if (this.at < 1) this.frame = requestAnimationFrame(next);
+            const at = from + (performance.now() - begun) / (stepMs * this.moments.length);
+            if (at >= 1) return this.stop(1);
+            this.show(at);
+            say("motion-again", "Pause");
+            this.frame = requestAnimationFrame(next);
         };
-        next();
+        if (!whole) next();
+    }
+
+    stop(at) {
+        cancelAnimationFrame(this.frame);
+        this.frame = 0;
+        say("motion-again", at < 1 ? "Play" : "Play again");
+        this.show(at);
     }
 
     // Hides the steps after `at`, and draws each message in flight as a dot.
@@ -147,6 +166,8 @@ export class SlowMotion {
         draw(this.svg.lastChild, at === 1 ? [] : [rect("chip", x, 0, width - x, height), path("now", `M${x} 0V${height}`),
             ...under.map(({ from, to }) => circle("tip", x, from.y + ((x - from.x) / (to.x - from.x)) * (to.y - from.y), 5))]);
         const last = this.moments.findLast((moment) => moment.x <= at);
-        if (last) element("motion-step").replaceChildren(make("b", {}, named(`node ${last.id}`)), ` ${named(stepText(last))}, ${clock(last)} by its clock`);
+        const stage = ["appended", "committed", "applied"].filter((step) => this.find(this.leader, step)?.x <= at).length;
+        element("motion").querySelectorAll(".stages li").forEach((item, place) => (item.ariaCurrent = last && place === stage ? "step" : null));
+        if (last) element("motion-step").replaceChildren(make("b", {}, named(`node ${last.id}`)), ` ${named(stepText(last))}, ${clock(last)} after the write reached it`);
     }
 }

@@ -1,41 +1,25 @@
-// The tab Operate: a form for every action that changes the cluster, one at a time. The outcome is the node's own response.
+// The tab Operate: the actions that have no member to apply to. The others are in the menu of each node.
 
-import { actions, confirmAction, describeMember, describeProgress, makeStartCommand } from "./actions.js";
+import { actions, confirmAction, describeMember, describeProgress, describeRisk, findContact, giveUpMs, isLoopback, makeStartCommand } from "./actions.js";
 import { AnswerView } from "./answer.js";
-import { copyText, element, make, setText } from "./dom.js";
+import { element, say } from "./dom.js";
 import { saveFile } from "./download.js";
 import { shellQuote } from "./format.js";
-import { hostOf, shortId } from "./names.js";
+import { makeCommand } from "./parts.js";
 import { may, principal } from "./principal.js";
-import { newestConfiguration } from "./verdict.js";
 
-// A little longer than the longest time-out of the API, so that the node's answer comes first.
-const giveUpMs = 63000;
 const tickMs = 1000;
-
-// The fields that each action needs, and the members that it can apply to.
-const forms = {
-    add: { fields: ["id", "url", "role"] },
-    promote: { fields: ["member"], members: ({ learners }) => learners },
-    remove: { fields: ["member"], members: ({ learners, voters }) => [...voters, ...learners] },
-    transfer: { fields: ["member"], members: ({ voters }, leader) => voters.filter((one) => one.id !== leader) },
-    snapshot: { fields: [] },
-    download: { fields: [] },
-};
 
 export class OperateBox {
     constructor(section) {
         this.view = new AnswerView(section, giveUpMs, element("operate-exchange"));
         this.form = section.querySelector("form");
         this.action = element("action");
-        this.inputs = { id: element("member-id"), member: element("member"), url: element("member-url"), role: element("member-role") };
-        this.cluster = null;
+        this.inputs = ["id", "url", "role"].map((name) => element(`member-${name}`));
+        this.cluster = { nodes: [] };
         this.form.addEventListener("submit", (event) => {
             event.preventDefault();
             this.ask();
-        });
-        this.inputs.id.addEventListener("input", () => {
-            this.typed = true;
         });
         this.form.addEventListener("input", () => {
             this.action.value ||= "add"; // A list can be left without a choice.
@@ -43,80 +27,56 @@ export class OperateBox {
             this.update();
         });
         document.addEventListener("principal", () => this.update());
-        element("join-copy").addEventListener("click", () => copyText(element("join-line"), element("join-copy")));
+        element("join-risk").before(makeCommand("", "The command that starts the new node", { id: "join-line" }));
         this.update();
     }
 
-    values() {
-        return {
-            id: Number(this.inputs[this.action.value === "add" ? "id" : "member"].value),
-            url: this.inputs.url.value.trim(),
-            role: this.inputs.role.value,
-        };
-    }
-
-    // Returns the argument of the action's functions. An action without fields applies to this page's node.
+    // Returns the argument of the action's functions: the new node, or this page's node.
     describeTarget() {
-        const values = forms[this.action.value].fields.length > 0 ? this.values() : { id: this.selfId };
-        return { ...describeMember(this.cluster ?? {}, values.id, this.selfId), ...values };
+        const [id, url, role] = this.inputs.map((input) => input.value.trim());
+        return { ...describeMember(this.cluster, this.action.value === "add" ? Number(id) : this.selfId, this.selfId), url, role };
     }
 
-    // The next free id is offered until somebody writes another; identical nodes choose theirs themselves.
+    // Suggests the next ID, unless the nodes generate theirs, and on loopback the next port. A default never replaces typed text.
     see(cluster, selfId) {
         [this.cluster, this.selfId] = [cluster, selfId];
-        if (cluster.nodes.some((node) => node.status?.open_urls)) setText(element("join").firstElementChild, "Add the member with this command, and start it with the settings that it prints:");
-        setText(element("join-line"), this.joinLine());
-        const next = Math.max(...cluster.nodes.map((node) => node.id)) + 1;
-        const offered = next < 10000 ? String(next) : "";
-        if (this.typed || this.inputs.id.value === offered) return this.offerMembers();
-        this.inputs.id.value = offered;
+        const [id, url] = this.inputs;
+        const after = (read) => Math.max(0, ...cluster.nodes.map(read)) + 1;
+        const next = after((node) => node.id);
+        const first = cluster.nodes[0]?.url;
+        if (next < 10000) id.defaultValue = next;
+        if (isLoopback(first)) url.defaultValue = `${first.split(":")[0]}://127.0.0.1:${after((node) => node.url.match(/:(\d+)/)?.[1] ?? 8000)}`;
+        url.placeholder = `http://node${id.value}:8001`;
         this.update();
     }
 
-    // Nobody is chosen before somebody chooses.
-    offerMembers() {
-        const { members = () => [] } = forms[this.action.value];
-        const configuration = newestConfiguration(this.cluster?.nodes ?? []);
-        const ids = configuration ? members(configuration, this.cluster.leader).map((one) => String(one.id)) : [];
-        const list = this.inputs.member;
-        if ([...list.options].map((one) => one.value).join() === ["", ...ids].join()) return;
-        const chosen = list.value;
-        const none = make("option", { value: "" }, ids.length > 0 ? "choose …" : "none");
-        list.replaceChildren(none, ...ids.map((id) => make("option", { value: id }, `node ${shortId(id)}, ${hostOf(id)}`)));
-        list.value = ids.includes(chosen) ? chosen : "";
-    }
-
-    // Returns the command that starts a node which adds itself.
-    joinLine() {
-        const { id, url, role } = this.values();
-        const { nodes = [], leader } = this.cluster ?? {};
-        const member = nodes.find((node) => node.id === leader) ?? nodes.find((node) => node.reachable);
+    // Returns [instruction, command] for a new node.
+    describeJoin({ id, url, role, leader }) {
+        const member = findContact(this.cluster.nodes, leader);
+        const more = role === "learner" ? ["--learner"] : [];
+        if (!id || !url || !member) return ["Enter the new node's ID and URL to get the command that starts it.", ""];
         // Only a node with etcd's options reports open_urls. Its members are added before they start.
-        if (member?.status?.open_urls) return `etcdctl member add NAME --peer-urls ${shellQuote(url || "http://NEW-NODE:2380")}${role === "learner" ? " --learner" : ""}`;
-        return makeStartCommand(id || "ID", url || "http://NEW-NODE:8001", member, ...(role === "learner" ? ["--learner"] : []));
+        if (member.status?.open_urls) return ["Add the member with this command, and start it with the settings that it prints:", [`etcdctl member add node${id} --peer-urls`, shellQuote(url), ...more].join(" ")];
+        return ["Start the node with this command, plus the TLS options of the others. It joins by itself, so Continue is optional:", makeStartCommand(id, url, member, ...more)];
     }
 
-    // A field that the action does not need is disabled, which also hides it.
     update() {
-        const { fields } = forms[this.action.value];
-        this.offerMembers();
-        setText(element("action-words"), this.action.selectedOptions[0].title);
-        for (const [name, input] of Object.entries(this.inputs)) input.disabled = !fields.includes(name);
-        element("join").hidden = this.action.value !== "add";
-        setText(element("join-line"), this.joinLine());
+        const [action, target] = [actions[this.action.value], this.describeTarget()];
+        const [words, line] = this.describeJoin(target);
+        // A disabled field is also hidden.
+        for (const input of this.inputs) input.disabled = element("join").hidden = action !== actions.add;
+        say("action-words", this.action.selectedOptions[0].title);
+        say("join-words", words);
+        say("join-line", line);
+        say("join-risk", describeRisk(line));
         element("operate-barred").hidden = !principal() || may("admin");
         // The command of a response that is shown stays the one that was sent.
-        const action = actions[this.action.value];
-        if (!("used" in this.view.result.dataset)) this.view.showRequest(action.request(this.describeTarget()), "", action.options);
+        if (!("used" in this.view.result.dataset)) this.view.showRequest(action.request(target), "", action.options);
     }
 
     async ask() {
-        if (this.view.busy) return;
         const [action, target] = [actions[this.action.value], this.describeTarget()];
-        if (await confirmAction(action, target)) this.send(action, target);
-    }
-
-    async send(action, target) {
+        if (this.view.busy || !(await confirmAction(action, target))) return;
         const request = action.request(target);
         const started = performance.now();
         let loaded = "";

@@ -1,6 +1,6 @@
 // The components that all tabs share. A string is always inserted as text.
 
-import { copyText, make } from "./dom.js";
+import { make, setText } from "./dom.js";
 
 // kind: classes of style.css, such as "primary", "danger", "quiet" and "small".
 export function makeButton(words, act, kind = "") {
@@ -14,10 +14,24 @@ export function makeTag(words, tone = "idle") {
     return make("span", { class: "tag", "data-tone": tone }, words);
 }
 
+// The clipboard needs HTTPS or localhost. Elsewhere execCommand works, or the text stays selected.
+async function copyText(code, button) {
+    let done = true;
+    try {
+        await navigator.clipboard.writeText(code.textContent);
+    } catch {
+        getSelection().selectAllChildren(code);
+        done = document.execCommand("copy");
+    }
+    setText(button, done ? "Copied" : "Selected");
+    setTimeout(() => setText(button, "Copy"), 1500);
+}
+
 // Returns a command with a button that copies it. Its first child is the <code>.
-export function makeCommand(text, label = "Command") {
-    const code = make("code", { tabindex: "0", role: "group", "aria-label": label }, text);
+export function makeCommand(text, label = "Command", attributes = {}) {
+    const code = make("code", { tabindex: "0", role: "group", "aria-label": label, ...attributes });
     const button = makeButton("Copy", () => copyText(code, button), "copy");
+    setText(code, text);
     button.setAttribute("aria-live", "polite");
     return make("div", { class: "curl" }, code, button);
 }

@@ -11,7 +11,7 @@ import { findExamples } from "./examples.js";
 
 // Longer than the node's own timeout, so that its response, which has the outcome, arrives first.
 const giveUpMs = 8000;
-// A second click this soon after the response is a double click: it reuses the idempotency key, and is applied once.
+// A second click this soon after the response reuses the idempotency key.
 const doubleClickMs = 1000;
 const slowMs = 500;
 const historyKept = 20;
@@ -23,6 +23,12 @@ const kinds = {
 	propose: { verb: "Propose", noun: "Command", words: "A command is committed by a majority, then applied on every node." },
 	query: { verb: "Query", noun: "Query", words: "A query reads the applied state, and writes nothing to the log." },
 };
+
+// Returns whether every statement of an SQL text only reads. Strings, quoted names and comments do not count.
+function isReading(sql) {
+	const bare = sql.replace(/'[^']*'|"[^"]*"|--.*|\/\*[^]*?\*\//g, " ");
+	return /^\s*(select|with|values|explain)\b/i.test(bare) && !/\b(insert|update|delete|replace\s+into|create|drop|alter)\b/i.test(bare);
+}
 
 const mayPropose = () => may("write") && (principal().prefixes?.some(({ access }) => access === "write") ?? true);
 
@@ -36,7 +42,7 @@ export class Console {
 		this.examples = findExamples(null);
 		this.history = []; // {kind, text} of what was sent, newest first.
 		this.wanted = "propose"; // A token that may not write gets "query" regardless.
-		this.offered = ""; // The example in the text area. Any other text is the user's, and is never replaced.
+		this.offered = ""; // The example in the text area. Any other text is the user's, and is kept.
 		this.attempt = { key: makeKey() }; // Also the `body` that was sent with that key, and `doneMs` once it succeeded.
 		this.listen();
 		this.update();
@@ -51,6 +57,11 @@ export class Console {
 			if (event.key !== "Enter" || !(event.ctrlKey || event.metaKey)) return;
 			event.preventDefault();
 			if (!event.repeat) this.form.requestSubmit();
+		});
+		this.text.addEventListener("input", () => {
+			const reads = this.examples.isSql && isReading(this.text.value);
+			// Switches back only from a choice that was not the user's.
+			if (reads ? this.wanted === "propose" : this.isGuessed) this.choose(reads ? "query" : "propose", reads);
 		});
 		this.form.addEventListener("input", () => this.preview());
 		this.past.addEventListener("change", () => {
@@ -69,7 +80,9 @@ export class Console {
 		return principal() && !mayPropose() ? "query" : this.wanted;
 	}
 
-	choose(kind) {
+	choose(kind, isGuessed = false) {
+		this.isGuessed = isGuessed;
+		if (isGuessed) this.offered = null;
 		if (Object.hasOwn(kinds, kind)) this.wanted = kind;
 		this.update();
 	}
@@ -113,9 +126,10 @@ export class Console {
 	start() {
 		const { first } = this.examples;
 		element("slowly").checked = true;
+		if (first && this.text.value !== this.offered) this.remember(this.kind, this.text.value);
 		this.choose("propose");
 		if (!first) return this.text.focus();
-		if (this.text.value === this.offered) this.offer(first.text);
+		this.offer(first.text);
 		this.send("propose", first.text, true);
 	}
 
@@ -131,7 +145,10 @@ export class Console {
 
 	// Shows the request that the form would send. Once one was sent, that one stays beside its response.
 	preview() {
-		if (this.history.length === 0) this.view.showRequest(this.makeRequest(this.kind, this.makeBody(this.text.value), element("slowly").checked));
+		if (this.history.length > 0) return;
+		const body = this.makeBody(this.text.value);
+		this.useKeyFor(body);
+		this.view.showRequest(this.makeRequest(this.kind, body, element("slowly").checked));
 	}
 
 	// A key belongs to one command, and stays until that has succeeded: a retry after a timeout is applied once.

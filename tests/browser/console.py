@@ -20,6 +20,11 @@ class Console(PageCase):
                     command = self.browser.run_async(BUILD_COMMAND, text)
                     printed = subprocess.run([shell], input=(PRINT_BODY + command).encode(), capture_output=True, check=True).stdout
                     self.assertEqual(text.encode(), printed)
+        keys = set()
+        for text in ("1", "2"):
+            self.browser.type_into("#console-text", text)
+            keys.add(self.browser.text("#console .curl code").split("Idempotency-Key: ")[1][:32])
+        self.assertEqual(2, len(keys), "each text has a key of its own")
         self.send("query", '{"op":"count"}')
         self.browser.click("#propose")
         self.browser.type_into("#console-text", "other")
@@ -53,3 +58,7 @@ class ConsoleOfMachines(PageCase):
                     self.assertIn(f"/v1/{kind}", self.browser.text("#console .curl code"))
                 if machine == "sqlite":
                     self.assertEqual("1 rownameAda", self.browser.text("#console-rows"))
+                    for text, path in (("-- all\nselect 'delete' from people", "query"), ("select 1; delete from people", "propose"),
+                                       ("with x as (select 1) insert into people select * from x", "propose")):
+                        self.send("propose", text)
+                        self.assertIn(f"/v1/{path}", self.browser.text("#console .curl code"))

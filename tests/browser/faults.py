@@ -212,12 +212,12 @@ class FaultyCluster(ClusterPage):
         self.browser.run("const role = document.getElementById('member-role'); role.value = 'learner';"
                          "role.dispatchEvent(new Event('input', { bubbles: true }))")
         folder = str(self.cluster.folder / "node4")
-        command = [folder if word == "/var/lib/raftd" else word for word in shlex.split(self.browser.text("#join-line"))]
+        command = [folder if word == "raftd-data-4" else word for word in shlex.split(self.browser.text("#join-line"))]
         self.cluster.nodes[node_id] = subprocess.Popen([self.raftd, *command[1:]], stderr=subprocess.DEVNULL)
         wait_for(lambda: self.role(node_id) == "learner", PATIENCE, "the new node on the page")
         self.choose("promote", id=node_id)
         self.browser.click("#sure-yes")
-        self.assertTrue(self.take_outcome(70).startswith("200 OK"), self.browser.text("#operate .problem"))
+        self.assertTrue(self.take_outcome(70).startswith("200 OK"), self.browser.text(self.outcome_box))
         wait_for(lambda: self.role(node_id) == "follower", PATIENCE, "the new voter")
         self.wait_for_words("#sentence", "4 of 4 voters reachable")
         wait_for(lambda: self.lane(node_id)["state"] == "fine", PATIENCE, "its log")

@@ -66,7 +66,7 @@ class LivePage(PageCase):
         self.open_page()
         command, query = self.make_pair(VALUE)
         proposed = self.send("propose", command)
-        self.assertRegex(proposed["outcome"], rf"^200 OK · {DURATION} · from node [0-9]+ · index [0-9,]+ · term [0-9]+$")
+        self.assertRegex(proposed["outcome"], rf"^200 OK · {DURATION} in the browser · from node [0-9]+ · index [0-9,]+ · term [0-9]+$")
         self.assertEqual("", proposed["problem"])
         for level in ("linearizable", "stale"):
             with self.subTest(level):
@@ -153,7 +153,7 @@ class LivePage(PageCase):
                     with self.subTest(action):
                         self.choose(action, id=4, **fields)
                         self.browser.click("#sure-yes")
-                        self.assertTrue(self.take_outcome(70).startswith("200 OK"), self.browser.text("#operate .problem"))
+                        self.assertTrue(self.take_outcome(70).startswith("200 OK"), self.browser.text(self.outcome_box))
                         self.wait_for_role(4, role)
                 self.assert_quiet_console()
             finally:

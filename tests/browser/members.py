@@ -30,12 +30,17 @@ class Nodes(PageCase):
         self.browser.press("\ue00c")
         self.choose_on_node(2, "Remove …")
         self.wait_for_words("#sure-warning", "Node 3 does not respond, so the remaining voters would have no majority")
+        self.assertFalse(self.browser.run("return document.getElementById('sure-yes').checkVisibility()"))
         self.browser.press("\ue00c")
         self.choose_on_node(3, "Remove …")
         self.wait_for_words("#sure-warning", "If one more fails, writes stop")
         self.browser.click("#sure-yes")
         self.wait_for_words("#action-outcome", "Node 3 is no longer a member")
+        self.assertEqual("action-outcome", self.browser.run("return document.activeElement.id"))
         self.assertEqual([("DELETE", "/v1/members/3", None)], self.stand_in.operations)
+        self.stand_in.state = "disk-full"
+        self.wait_for_words("#findings code", "df -h DIR")
+        self.assertIsNone(self.browser.run("return document.querySelector('#findings .copy')"), "a placeholder is not offered to copy")
 
     def test_failover_is_drawn_in_proportion_and_a_short_election_is_magnified(self):
         steps = [("last_contact", 3, 0), ("asks_for_votes", 0, 1000), ("votes", 1, 1002), ("leads", 0, 1010), ("answers", 0, 60000)]

@@ -40,7 +40,13 @@ class SlowMotionOfCluster(ClusterPage):
                              self.steps(page_node).keys())
         self.assertLessEqual({f"gets an acknowledgement from node {node_id}" for node_id in self.followers}, self.steps(self.leader).keys())
         self.assertRegex(self.browser.text("#motion-words"), rf"^Entry \d+: {DURATION} from request to response")
+        self.assertEqual("majority: 2 of 3", self.browser.text("#motion text.majority"))
+        self.assertEqual("Apply", self.browser.text("#motion [aria-current] b"))
+        self.browser.click("#motion-next")
+        self.wait_for_words("#motion [aria-current] b", "Propose")
+        self.assertEqual("Play", self.browser.text("#motion-again"))
         self.browser.click("#motion-again")
+        self.assertEqual("Pause", self.browser.text("#motion-again"))
         wait_for(lambda: self.browser.run(IS_PLAYING), PATIENCE, "it runs again")
         self.assert_quiet_console()
 

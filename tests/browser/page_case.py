@@ -196,25 +196,38 @@ class PageCase(unittest.TestCase):
         self.browser.click(f":popover-open button:nth-child({self.open_menu(node_id).index(words) + 1})")
 
     def choose(self, action, **fields):
-        """Fills in the box of actions and goes on to its question."""
-        if action != "add" and "id" in fields:
-            member = str(fields.pop("id"))
-            fields["member"] = member
-        names = {"action": "action", "member": "member", "id": "member-id", "url": "member-url", "role": "member-role"}
-        for name, value in {"action": action, **fields}.items():
-            script = ("const field = document.getElementById(arguments[0]); field.value = arguments[1];"
-                      "field.dispatchEvent(new Event('input', { bubbles: true })); return field.value")
-            self.wait_until_equal(str(value), lambda: self.browser.run(script, names[name], str(value)))  # A member may not be offered yet.
-        self.wait_for_words("#operate button.primary", "Continue")  # It is hidden until the token's role is known.
-        self.browser.run("document.querySelector('#operate .outcome').textContent = 'in progress'")
-        self.browser.click("#operate button.primary")
+        """Chooses an action, in the form of Operate or in a node's menu, and returns the question of its confirmation."""
+        item = {"promote": "Make voter …", "remove": "Remove …", "transfer": "Make leader …"}.get(action)
+        self.outcome_box = "#action-outcome" if item else "#operate"
+        self.browser.run("document.querySelector(arguments[0]).textContent = 'in progress'", f"{self.outcome_box} .outcome")
+        if item:
+            wait_for(lambda: self.has_menu_item(fields["id"], item), PATIENCE, item)
+            self.choose_on_node(fields["id"], item)
+        else:
+            self.fill_in_operate(action, fields)
         wait_for(lambda: self.browser.run("return document.getElementById('sure').open"), PATIENCE, "the question")
         return self.browser.text("#sure-question")
 
+    def has_menu_item(self, node_id, item):
+        if not self.browser.run("return document.querySelector(arguments[0]) !== null", f'#nodes [data-key="{node_id}"]'):
+            return False
+        items = self.open_menu(node_id)
+        self.browser.press("\ue00c")
+        return item in items
+
+    def fill_in_operate(self, action, fields):
+        names = {"action": "action", "id": "member-id", "url": "member-url", "role": "member-role"}
+        for name, value in {"action": action, **fields}.items():
+            script = ("const field = document.getElementById(arguments[0]); field.value = arguments[1];"
+                      "field.dispatchEvent(new Event('input', { bubbles: true })); return field.value")
+            self.wait_until_equal(str(value), lambda: self.browser.run(script, names[name], str(value)))
+        self.wait_for_words("#operate button.primary", "Continue")  # It is hidden until the token's role is known.
+        self.browser.click("#operate button.primary")
+
     def take_outcome(self, seconds=PATIENCE):
         running = ("No response yet.", "in progress")
-        wait_for(lambda: self.browser.text("#operate .outcome") not in running, seconds, "the outcome")
-        return self.browser.text("#operate .outcome")
+        wait_for(lambda: self.browser.text(f"{self.outcome_box} .outcome") not in running, seconds, "the outcome")
+        return self.browser.text(f"{self.outcome_box} .outcome")
 
     def assert_quiet_console(self):
         """But for "there was no failover": Chromium notes each 404."""

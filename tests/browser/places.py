@@ -13,7 +13,7 @@ VIEWS = {
     "#/data": ["Data"],
     "#/console": ["In slow motion", "Console"],
     "#/history": ["Timeline", "Events", "Load"],
-    "#/operate": ["Operate"],
+    "#/operate": ["Nodes", "Operate"],
 }
 PANEL_TITLES = ("return [...document.querySelectorAll('section.panel')].filter((one) => one.checkVisibility())"
                 ".map((one) => one.querySelector('h2').textContent)")

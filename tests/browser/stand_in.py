@@ -124,8 +124,8 @@ def make_findings(picture):
     if len(picture["nodes"]) == 1 and picture["leader"]:
         found.append({"severity": "warning", "code": "one_voter", "node": None, "evidence": "the configuration has 1 voter",
                       "problem": "there is only one voter: if it fails, everything stops, and if its disk fails, all data is lost",
-                      "command": "raftd --id ID --join http://localhost:8001 ...   # on two more machines; "
-                                 "first start this node with --listen and --advertise, and join that URL"})
+                      "command": "to try a cluster on this machine, start a second node: raftd --id 2 --listen 127.0.0.1:8002 "
+                                 "--data-dir raftd-data-2 --join http://localhost:8001"})
     return {"node": 1, "leader": picture["leader"], "term": picture["term"], "healthy": not found,
             "findings": found}
 

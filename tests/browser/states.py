@@ -220,18 +220,22 @@ class DesignedStates(PageCase):
                  ".map((one) => one.textContent)")
         wait_for(lambda: self.browser.run(cells) == ["before 1,283,000", "1,284,000"], PATIENCE, "the indexes")
 
-    def test_only_members_that_there_are_can_be_chosen(self):
+    def test_operate_suggests_the_next_id_and_offers_no_incomplete_command(self):
         self.stand_in.state = "learner"
         self.open_page()
-        offered = lambda: self.browser.run("return [...document.querySelectorAll('#member option')].map((one) => one.value)")  # noqa: E731
-        self.assertEqual("7", self.browser.run("return document.getElementById('member-id').value"))
+        field = "return document.getElementById('member-id')"
+        self.wait_until_equal("7", lambda: self.browser.run(f"{field}.value"))
+        copyable = "return [...document.querySelectorAll('#operate .copy')].filter((one) => one.checkVisibility()).length"
+        self.assertEqual(0, self.browser.run(copyable))
+        self.browser.type_into("#member-url", "http://node7:8001")
+        self.assertEqual(2, self.browser.run(copyable))
         self.assertIn('{"id":7,', self.browser.text("#operate-exchange code"))
-        for action, ids in (("promote", ["6"]), ("remove", ["1", "2", "3", "4", "5", "6"]), ("transfer", ["2", "3", "4", "5"])):
-            with self.subTest(action):
-                self.browser.run("const field = document.getElementById('action'); field.value = arguments[0];"
-                                 "field.dispatchEvent(new Event('input', { bubbles: true }))", action)
-                self.assertEqual(["", *ids], offered())
-                self.assertEqual("", self.browser.run("return document.getElementById('member').value"))
+        self.assertIn("full access", self.browser.text("#join-risk"))
+        broken = ("return [...document.querySelectorAll('#join-line span')].filter((one) => one.textContent.startsWith('--'))"
+                  ".map((one) => one.getClientRects().length)")
+        for width in (390, 420, 450):
+            self.change_view(width, 800, False)
+            self.assertEqual({1}, set(self.browser.run(broken)), "no line ends inside a flag")
 
     def test_the_command_that_starts_a_new_node_is_given_and_a_text_in_it_stays_one_word(self):
         self.open_page(place="#/operate")
@@ -241,7 +245,7 @@ class DesignedStates(PageCase):
                          self.browser.text("#join-line"))
         self.browser.type_into("#member-url", "http://x; touch /tmp/harm")
         self.assertIn("--advertise 'http://x; touch /tmp/harm' ", self.browser.text("#join-line"))
-        self.browser.run("const field = document.getElementById('action'); field.value = 'remove';"
+        self.browser.run("const field = document.getElementById('action'); field.value = 'download';"
                          "field.dispatchEvent(new Event('input', { bubbles: true }))")
         self.assertFalse(self.browser.run("return document.getElementById('join-line').checkVisibility()"))
 
@@ -462,7 +466,7 @@ class DesignedStates(PageCase):
         self.stand_in.state = "no-leader"
         self.open_page()
         result = self.send("propose", '{"op":"put","key":"a","value":1}')
-        self.assertEqual("No leader (no_leader). node 1 knows no leader in term 5; an election may be under way. "
+        self.assertEqual("No leader (no_leader). Node 1 knows no leader in term 5; an election may be under way. "
                          "It was not applied.", result["problem"])
         self.browser.run("document.getElementById('consistency').value = 'stale'")
         self.assertTrue(self.send("query", '{"op":"count"}')["outcome"].startswith("200 OK"))
@@ -734,7 +738,7 @@ class DesignedStates(PageCase):
 
     def test_a_double_click_asks_and_does_not_answer(self):
         self.open_page()
-        self.choose("remove", id=3)
+        self.choose("snapshot")
         self.browser.click("#sure-no")
         # On a phone the answer can come up just under the finger; here it does.
         self.browser.run("document.getElementById('sure-yes').style.cssText = 'position: fixed; inset: 0'")
@@ -742,7 +746,7 @@ class DesignedStates(PageCase):
         self.assertTrue(self.browser.run("return document.getElementById('sure').open"))
         self.browser.click("#sure-yes")
         self.assertTrue(self.take_outcome().startswith("200 OK"))
-        self.assertEqual([("DELETE", "/v1/members/3", None)], self.stand_in.operations)
+        self.assertEqual([("POST", "/v1/snapshot?timeout=60s", None)], self.stand_in.operations)
 
     def test_a_change_that_is_refused_says_why(self):
         self.stand_in.state = "catching-up"
@@ -750,8 +754,8 @@ class DesignedStates(PageCase):
         self.choose("promote", id=6)
         self.browser.click("#sure-yes")
         self.assertTrue(self.take_outcome().startswith("409"))
-        self.assertEqual("Change in progress (change_in_progress). node 6 is being added. It was not applied.",
-                         self.browser.text("#operate .problem"))
+        self.assertEqual("Change in progress (change_in_progress). Node 6 is being added. It was not applied.",
+                         self.browser.text("#action-outcome .problem"))
         self.browser.take_log("browser")
 
     def test_a_change_that_takes_its_time_shows_how_far_it_is(self):
@@ -761,8 +765,8 @@ class DesignedStates(PageCase):
         try:
             self.choose("promote", id=6)
             self.browser.click("#sure-yes")
-            wait_for(lambda: "Node 6 is receiving a snapshot: 42%." in self.browser.text("#operate .problem"), PATIENCE, "the progress")
-            self.assertEqual("in progress", self.browser.text("#operate .outcome"))
+            wait_for(lambda: "Node 6 is receiving a snapshot: 42%." in self.browser.text("#action-outcome"), PATIENCE, "the progress")
+            self.assertEqual("in progress", self.browser.text("#action-outcome .outcome"))
         finally:
             self.stand_in.operate_gate.set()
         self.take_outcome()
@@ -775,7 +779,8 @@ class DesignedStates(PageCase):
         try:
             self.choose("remove", id=3)
             self.browser.click("#sure-yes")
-            self.assertRegex(wait_for(lambda: self.browser.text("#operate .problem"), PATIENCE, "the progress"), r"^[0-9]+ s so far\.$")
+            self.wait_for_words("#action-title", "Remove: node 3")
+            self.assertEqual("", self.browser.text("#action-outcome .problem"))
         finally:
             self.stand_in.operate_gate.set()
         self.take_outcome()
