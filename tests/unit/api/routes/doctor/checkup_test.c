@@ -245,7 +245,8 @@ static void with_voters(size_t count) {
 START_TEST(one_voter_and_an_even_number_of_them_are_warned_of) {
     with_voters(1);
     says(found("one_voter", CHECKUP_WARNING, 0)->command, "--join http://node1.test:8001"); /* Not where clients go. */
-    says(findings->list[0].command, "on a third: raftd --id 5 --listen 0.0.0.0:8001 --advertise \"http://$(hostname):8001\"");
+    says(findings->list[0].command,
+         "on a third: raftd --id 5 --listen 0.0.0.0:8001 --advertise \"http://$(hostname):8001\"");
     strcpy(checkup->nodes[0].machine, "sqlite-2");
     for (size_t i = 0; i < 3; i++) {
         strcpy(checkup->nodes[i].url, "http://127.0.0.1:8001");
