@@ -221,7 +221,6 @@ export class LogLanes {
         return [path("grid", lines)];
     }
 
-    // Labels each run with its term.
     words(status, found) {
         const shapes = [];
         let term = 0;

@@ -64,7 +64,7 @@ function sayRecent(row, atMs, text) {
 
 export class TimeLine {
     constructor() {
-        this.events = new Map(); // id -> the events on its lane
+        this.events = new Map();
         this.byNode = new Map(); // id -> the events that it reported, oldest first, on the page's clock
         this.since = new Map(); // id -> the time from which its record is complete
         this.own = new Map(); // id -> changes of its reachability that this page saw
@@ -273,7 +273,6 @@ export class TimeLine {
 
     tellAll() {
         const now = performance.now();
-        // Lists only the newest snapshot of each node.
         const all = [...this.events.keys()].flatMap((id) => {
             const [others, snapshots] = [false, true].map((is) => (this.events.get(id) ?? []).filter(({ kind }) => (kind === "snapshot") === is));
             return [...others, ...snapshots.slice(-1).map((event) => ({ ...event, count: snapshots.length }))].map((event) => ({ ...event, id }));

@@ -39,6 +39,36 @@ static void say_whom_to_start(const struct checkup_voters *voters, const char *u
                 voters->majority - voters->here - voters->refusing);
 }
 
+/* A refused connection shows that the host is reachable and that raftd does not listen there. Returns false, and writes
+ * nothing, if a missing voter has another cause. */
+static bool advise_start_of_stopped_voters(const struct checkup *checkup, const struct checkup_voters *voters,
+                                           struct checkup_finding *found) {
+    char ids[CHECKUP_TEXT_SIZE / 4] = "";
+    size_t size = 0;
+    size_t stopped = 0;
+    for (size_t i = 0; i < checkup->count; i++) {
+        const struct checkup_node *node = &checkup->nodes[i];
+        if (node->voter && !node->answered && strcmp(node->why, "connection refused") == 0) {
+            if (size < sizeof ids) {
+                size +=
+                    (size_t)snprintf(ids + size, sizeof ids - size, "%snode %" PRIu64, stopped > 0 ? ", " : "", node->id);
+            }
+            stopped++;
+        }
+    }
+    if (voters->here + stopped < voters->all) {
+        return false;
+    }
+    checkup_say(found->problem, "too few voters are running, so nothing can be written");
+    checkup_say(
+        found->command,
+        "start %zu of the stopped voters (%s): systemctl start raftd; only if their data is lost for good, stop all "
+        "nodes, copy the data directory with the newest log, and recover it: raftd recover --data-dir DIR   # then start that "
+        "node, and the others with empty directories (docs/troubleshooting.md, \"When a majority is lost\")",
+        voters->majority - voters->here, ids);
+    return true;
+}
+
 static void look_at_leader(const struct checkup *checkup, struct checkup_findings *findings) {
     struct checkup_voters voters = checkup_voters(checkup);
     if (checkup->cluster_id[0] == '\0' || checkup->leader != 0 || voters.all == 0) {
@@ -65,6 +95,9 @@ static void look_at_leader(const struct checkup *checkup, struct checkup_finding
         checkup_say(found->command,
                     "fix the rejected tokens or certificates, as described below; no node needs to be started");
     } else if (voters.all - voters.lost >= voters.majority) {
+        if (advise_start_of_stopped_voters(checkup, &voters, found)) {
+            return;
+        }
         checkup_say(found->problem, "node %" PRIu64 " knows no leader; perhaps it is cut off from the others",
                     checkup->self);
         say_whom_to_start(&voters, find_missing_voter_url(checkup), found);

@@ -153,6 +153,11 @@ START_TEST(nobody_who_leads_is_a_problem_with_its_reason) {
     says(findings->list[0].command, "start 1 more");
     ck_assert_str_eq(findings->list[1].code, "member_silent");
     ck_assert_str_eq(findings->list[2].code, "member_silent");
+    strcpy(checkup->nodes[1].why, "connection refused");
+    strcpy(checkup->nodes[2].why, "connection refused");
+    checkup_judge(checkup, findings);
+    says(findings->list[0].command, "start 1 of the stopped voters (node 2, node 3): systemctl start raftd");
+    says(findings->list[0].command, "raftd recover");
     strcpy(checkup->nodes[1].client_url, "http://client2.test:2379");
     strcpy(checkup->nodes[1].why, "name not resolved");
     checkup_judge(checkup, findings);
