@@ -12,7 +12,7 @@ from webdriver import PATIENCE, wait_for
 
 TOKENS = {role: f"t0ken-of-{role}" for role in ("read", "write", "admin", "peer")}
 PUT = '{"op":"put","key":"a","value":1}'
-OFFERED_CHANGES = ("return [...document.querySelectorAll('#motion-start, #propose, #operate button, #nodes [aria-haspopup]')]"
+OFFERED_CHANGES = ("return [...document.querySelectorAll('#motion-start, #propose, #operate form button, #nodes [aria-haspopup]')]"
                    ".filter((one) => one.checkVisibility()).map((one) => one.textContent)")
 
 
@@ -80,7 +80,7 @@ class TokenCluster(PageCase):
         self.send("propose", PUT)
         self.wait_for_words("#operate", "need a token with the role admin")
         self.assertEqual(["Show details"], self.open_menu(2, "ring-menus"))
-        self.browser.click("#token-change")
+        self.browser.click("#token-other")
         self.sign_in("admin")
         self.choose_on_node(2, "Take snapshot …")
         self.browser.click("#sure-yes")
