@@ -104,9 +104,10 @@ export class KeysView {
 		this.node.querySelector(".result-words").replaceChildren(words ? makeNote(tone, words) : "");
 	}
 
-	// The next choose() starts afresh with the new permissions.
+	// The next choose() starts afresh.
 	onPrincipal() {
 		this.folder = undefined;
+		this.list.drop(0);
 		this.editor.close();
 	}
 
