@@ -80,7 +80,7 @@ void grpc_stream_destroy(struct grpc_stream *stream) {
 
 static void end_call(struct grpc_stream *stream, enum grpc_code code, const char *text) {
     if (stream->overflowed) {
-        bool changes = stream->call.method->class == ROUTE_CLASS_PROPOSE;
+        bool changes = stream->call.method != NULL && stream->call.method->class == ROUTE_CLASS_PROPOSE;
         code = changes ? GRPC_UNKNOWN : GRPC_UNAVAILABLE;
         text = changes ? GRPC_RESPONSE_DROPPED : "etcdserver: too many large responses wait to be read";
     }

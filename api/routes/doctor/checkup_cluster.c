@@ -285,7 +285,7 @@ static void look_at_levels(const struct checkup *checkup, struct checkup_finding
         leader = ours && node->id == checkup->leader ? node : leader;
         all = all && (ours || !node->member);
     }
-    for (size_t i = 0; i < checkup->count; i++) {
+    for (size_t i = 0; newest != NULL && i < checkup->count; i++) {
         const struct checkup_node *node = &checkup->nodes[i];
         if (!checkup_is_ours(checkup, node) || node->version[0] == '\0' || node->level == newest->level) {
             continue;

@@ -12,7 +12,7 @@
 struct trace {
     bool is_on;
     char text[4000];       /* "sync NAME; " for each file or directory synced, "write NAME; " for each pwrite. */
-    size_t released_bytes; /* Of mappings, by madvise. */
+    size_t released_bytes; /* Of whole mappings, by MADV_PAGEOUT. */
     const char *failing;   /* The call that fails, as in the text; NULL for none. */
 };
 
@@ -64,7 +64,7 @@ ssize_t pwrite(int descriptor, const void *bytes, size_t size, off_t offset) {
 }
 
 int madvise(void *start, size_t size, int advice) {
-    if (trace.is_on) {
+    if (trace.is_on && advice == MADV_PAGEOUT) {
         trace.released_bytes += size;
     }
     return (int)syscall(SYS_madvise, start, size, advice);
