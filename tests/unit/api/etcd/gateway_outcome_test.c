@@ -98,12 +98,12 @@ END_TEST
 START_TEST(a_bad_second_message_does_not_reject_a_forwarded_command) {
     struct caller *caller = begin();
     caller->harness->node->hold = caller->harness->node->forwarded = true;
-    struct call_reply *reply = begin_write(caller, PUT, "false", 1);
+    struct call_reply *reply = begin_write(caller, _i == 0 ? PUT : KEEPALIVE, "false", 1);
     static const char compressed[] = "\0\0\5\0\0\0\0\0\1" /* DATA of stream 1 */
                                      "\1\0\0\0\0";
     ck_assert(caller_send(caller, compressed, sizeof compressed - 1));
     caller_await(caller, reply);
-    ck_assert_str_eq(reply->status, "2");
+    ck_assert_str_eq(reply->status, _i == 0 ? "13" : "2"); /* Internal and Unknown promise nothing. */
     end(caller);
 }
 END_TEST
@@ -157,7 +157,7 @@ static void add_tests(TCase *tcase) {
     tcase_add_loop_test(tcase, hasleader_reports_no_leader_only_for_a_withdrawn_command, 0, WRITES);
     tcase_add_loop_test(tcase, a_problem_with_an_unknown_outcome_is_a_timeout, 0, WRITES);
     tcase_add_loop_test(tcase, a_lock_that_has_put_its_key_never_reports_no_leader, 0, 2);
-    tcase_add_test(tcase, a_bad_second_message_does_not_reject_a_forwarded_command);
+    tcase_add_loop_test(tcase, a_bad_second_message_does_not_reject_a_forwarded_command, 0, 2);
     tcase_add_test(tcase, a_dropped_response_reports_that_the_command_was_applied);
     tcase_add_test(tcase, lock_fails_if_the_result_of_its_grant_is_omitted);
     tcase_add_loop_test(tcase, an_omitted_result_is_reported_as_dropped, 0, 2);
