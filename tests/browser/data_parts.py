@@ -53,7 +53,8 @@ VALID_FILES = {
         [".env", ONE_KEY, ["b", "1\n\n2", 0], ["c", "it's", 0], ["d", "", 0], ["e", "x#y", 0]],
     '{"a": "é",\n "key": 10000000000000000001,\n "url": "http://x/#y"}':
         ["JSON object", ONE_KEY, ["key", "10000000000000000001", 0], ["url", "http://x/#y", 0]],
-    '{"op":"put","key":"a","value":"é"}\n\n{"op":"set","key_base64":"Yg==","value":[1.0],"ttl_ms":5}\n': ["raftd export", ONE_KEY, ["b", "[1.0]", 5]],
+    '{"op":"put","key":"a","value":"é"}\n\n{"op":"set","key_base64":"Yg==","value":[1.0],"ttl_ms":5}\n':
+        ["raftd export", ONE_KEY, ["b", "[1.0]", 5]],
     '{"grant":{"ID":"7","TTL":"9"}}\n{"put":{"key":"YQ==","value":"w6k=","lease":"7"}}': ["raftd export", ["a", "é", 9000]],
     '[\n{"key":"a","flags":0,"value":"w6k="},\n{"key":"b/","flags":0,"value":null}]': ["consul kv export", ONE_KEY, ["b/", "", 0]],
     '{"header":{"revision":2},"kvs":[{"key":"YQ==","value":"w6k=","version":1}],"count":1}': ["etcdctl get -w json", ONE_KEY],
