@@ -105,7 +105,8 @@ function drawNode({ id, x, y, isHigh }, { most, radius, room }, kind, self) {
     shapes.push(label(`number ${kind}${digits.length > 2 || room === 0 ? " long" : ""}`, x, y + 6, digits.replace("…", "")));
     // On the side away from the middle, where no arrow ends.
     if (kind === "unreachable") shapes.push(path("cross", `M${x < width / 2 ? x - radius + 1 : x + radius - 10} ${y - radius + 1}l9 9m0 -9l-9 9`));
-    const role = kind === "unreachable" ? "no response" : kind.replace("_", "-");
+    // In the wider rings, "pre-candidate" would leave the drawing.
+    const role = { unreachable: "no response", pre_candidate: most > 5 ? "pre-vote" : "pre-candidate" }[kind] ?? kind;
     const words = (room === 0 && kind !== "leader") || (most > 5 && kind === "follower") ? [] : [[`word ${kind}`, role]];
     if (self) words.push(["word place", "this page"]);
     else if (hostOf(id).length <= room) words.push(["word place", hostOf(id)]);

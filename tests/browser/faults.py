@@ -16,6 +16,13 @@ from webdriver import PATIENCE, free_ports, wait_for
 PICTURES_UNTIL_GONE = 12
 PUT = '{"op":"put","key":"a","value":1}'
 
+# Returns how far a chart's line rises above the base line, or -1 if it has no point.
+LINE_HEIGHT = """
+const line = document.querySelector(arguments[0]);
+const readYs = (path) => path.getAttribute("d").split(/[ML]/).slice(1).map((point) => parseFloat(point.split(" ")[1]));
+return line ? Math.max(-1, ...readYs(line).map((y) => readYs(line.parentNode.querySelector(".base"))[0] - y)) : -1;
+"""
+
 
 class ClusterPage(PageCase):
     """Three nodes for each test; `raftd` is the program."""
@@ -80,18 +87,16 @@ class FaultyCluster(ClusterPage):
         self.open_page(self.cluster.url(own), place="")
         self.wait_for_words("#invitation a[href='#/console']", "In slow motion")
         self.browser.go("about:blank")
-        looks = lambda: self.cluster.ask(own, "/v1/events")["samples"]["commit_index"]  # noqa: E731
-        wait_for(lambda: looks()[-1:] > [0], PATIENCE, "a look before")
+        looks = lambda node_id: self.cluster.ask(node_id, "/v1/events")["samples"]["commit_index"]  # noqa: E731
+        wait_for(lambda: all(looks(node_id)[-1:] > [0] for node_id in self.cluster.ports), PATIENCE, "a look before")
         self.cluster.propose(self.cluster.leader(), 200, 10)
         self.cluster.ask(own, "/v1/query", b'{"op":"count"}')
         told = self.cluster.ask(self.cluster.leader(), "/v1/status")["commit_index"]
-        wait_for(lambda: min(looks()[-2:]) >= told, PATIENCE, "two looks at all of it")
+        wait_for(lambda: min(looks(own)[-2:]) >= told, PATIENCE, "two looks at all of it")
         self.open_page(self.cluster.url(own), place="")
-        highest = ("return Math.min(99, ...(document.querySelector(arguments[0])?.getAttribute('d')?.split(/[ML]/).slice(1)"
-                   ".map((at) => parseFloat(at.split(' ')[1])) ?? []))")
-        # The base line is at 92. The axis of latencies is logarithmic, so a value can lie on it.
-        for line, limit in (("rate .line-0", 92), ("latency .line-0", 93), ("latency .line-1", 93), ("keys .line-0", 92), ("state .line-0", 92)):
-            wait_for(lambda: self.browser.run(highest, f"#glance-{line}") < limit, PATIENCE, f"the line {line}")  # noqa: B023
+        # The axis of latencies is logarithmic, so a value can lie on its base line.
+        for line, least in (("rate .line-0", 1), ("latency .line-0", 0), ("latency .line-1", 0), ("keys .line-0", 1), ("state .line-0", 1)):
+            wait_for(lambda: self.browser.run(LINE_HEIGHT, f"#glance-{line}") >= least, PATIENCE, f"the line {line}")  # noqa: B023
         self.wait_until_equal("50", lambda: self.browser.text("#glance-keys b"))
         self.wait_for_words("#glance-state .quota", "quota")
         self.wait_until_equal(False, lambda: self.browser.run("return document.getElementById('invitation').checkVisibility()"))
