@@ -88,7 +88,7 @@ export class DoctorPanel {
         this.told = told;
         for (const [at, { problem, evidence }] of findings.entries()) {
             setText(list.children[at].firstChild.lastChild, formatSentence(problem));
-            setText(list.children[at].children[1], prose(withNames(evidence)));
+            setText(list.children[at].children[1], prose(withNames(evidence)).replace(/(?<=\d) (?=(m?s|.iB)\b)/g, "\u00a0"));
         }
         for (const [at, item] of [...element("finding-links").children].entries())
             setText(item.firstChild, at === linksShown && serious.length > at + 1 ? `${serious.length - at} more` : formatSentence(serious[at].problem));
@@ -126,6 +126,7 @@ function makeFinding(finding) {
 
 // A short "on its machine" goes before its command, like a condition. Other comments describe what follows it.
 function makeStep({ words, line, after }) {
+    if (after.endsWith("ID and --replace") && may("admin")) after += ": see the node's Actions › Replace";
     const isPlace = line && !words && /^on [^:;]{1,24}$/.test(after);
     const makeWords = (kind, text) => (text ? [make("p", { class: kind }, formatSentence(text))] : []);
     const needsToken = hasToken() && /^curl .*\/v1\//.test(line) && !line.includes("Authorization");

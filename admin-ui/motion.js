@@ -168,6 +168,6 @@ export class SlowMotion {
         const last = this.moments.findLast((moment) => moment.x <= at);
         const stage = ["appended", "committed", "applied"].filter((step) => this.find(this.leader, step)?.x <= at).length;
         element("motion").querySelectorAll(".stages li").forEach((item, place) => (item.ariaCurrent = last && place === stage ? "step" : null));
-        if (last) element("motion-step").replaceChildren(make("b", {}, named(`node ${last.id}`)), ` ${named(stepText(last))}, ${clock(last)} after the write reached it`);
+        if (last) element("motion-step").replaceChildren(make("b", {}, named(`node ${last.id}`)), ` ${named(stepText(last))}`);
     }
 }

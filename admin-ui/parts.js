@@ -37,8 +37,8 @@ export function makeCommand(text, label = "Command", attributes = {}) {
 }
 
 // Returns the content of a list that has no items: what is missing, and the next step.
-export function makeEmpty(title, words, ...actions) {
-    return make("div", { class: "nothing" }, make("b", {}, title), make("p", {}, words), ...(actions.length > 0 ? [make("p", { class: "send" }, ...actions)] : []));
+export function makeEmpty(title, words) {
+    return make("div", { class: "nothing" }, make("b", {}, title), make("p", {}, words));
 }
 
 // Returns a button that opens a menu. listItems() is called at each opening, and returns [{words, act, danger}].
@@ -86,18 +86,12 @@ function placeMenu(menu, { left, right, top, bottom }) {
     menu.style.translate = `${isLeft ? 0 : "-100%"} ${isHigh ? 0 : "-100%"}`;
 }
 
-// Shows a modal dialog. Resolves to true if the user confirms. Without `confirm`, it has only a button "Close".
-export function showDialog({ title, body = [], confirm = "", danger = false, wide = false }) {
-    const cancel = makeButton(confirm ? "Cancel" : "Close", () => dialog.close());
-    const buttons = confirm ? [cancel, makeButton(confirm, () => dialog.close("yes"), danger ? "primary danger" : "primary")] : [cancel];
-    const dialog = make("dialog", { class: wide ? "wide" : "", "aria-label": title }, make("h2", {}, title), ...body, make("p", { class: "send" }, ...buttons));
+// Shows a modal dialog. Resolves when it is closed.
+export function showDialog({ title, body }) {
+    const cancel = makeButton("Close", () => dialog.close());
+    const dialog = make("dialog", { "aria-label": title }, make("h2", {}, title), ...body, make("p", { class: "send" }, cancel));
     cancel.autofocus = true;
     document.querySelector("main").append(dialog);
     dialog.showModal();
-    return new Promise((resolve) =>
-        dialog.addEventListener("close", () => {
-            dialog.remove();
-            resolve(dialog.returnValue === "yes");
-        }),
-    );
+    return new Promise((resolve) => dialog.addEventListener("close", resolve)).then(() => dialog.remove());
 }

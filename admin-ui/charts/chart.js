@@ -4,11 +4,11 @@ import { make, setAttribute, setText } from "../dom.js";
 import { bytes, milliseconds, number, percent, rate } from "../format.js";
 import { Axis, clockTime, followPointer } from "../span.js";
 import { draw, makeSvg, path, setSize } from "../svg.js";
-import { coarsen, most } from "./series.js";
+import { average, coarsen, most } from "./series.js";
 
 const top = 8;
 const letterWidth = 7.5;
-// A value stays the current one for this long, since requests do not arrive in every second.
+// The current values cover this period, since requests do not arrive in every second.
 const currentMs = 10000;
 const smallStepsMax = 100;
 
@@ -92,7 +92,7 @@ export class Chart {
 	showValues(steps, atMs, peak, quota) {
 		const { format } = this.unit;
 		const near = atMs === null ? steps.filter((step) => step.atMs > steps.at(-1).atMs - currentMs) : [steps.find((step) => step.atMs >= atMs) ?? steps.at(-1)];
-		const read = (field) => near.findLast((step) => step[field] !== null)?.[field] ?? null;
+		const read = (field) => (this.unit === units.rate ? average(near, field) : (near.findLast((step) => step[field] !== null)?.[field] ?? null));
 		setText(this.aside, atMs === null ? "" : clockTime(atMs));
 		for (const [at, { field, median }] of this.lines.entries()) {
 			setText(this.values[at].children[1], format(read(field)));
@@ -131,6 +131,6 @@ function drawLine(steps, { field, median }, at, axis, y, isSmall) {
 	const below = median
 		? path(`line median series-${at}`, isSmall ? "" : findRuns(steps, median, axis, y).map(trace).join(""))
 		: path(`area series-${at}`, runs.map((run) => `${trace(run)}V${y(0)}H${run[0][0]}z`).join(""));
-	const dots = path(`line dots series-${at}`, runs.filter((run) => run.length < 3).map(trace).join(""));
+	const dots = path(`line dots series-${at}`, runs.filter((run) => run.length === 1).map(trace).join(""));
 	return [below, dots, path(`line line-${at} series-${at}`, runs.map(trace).join(""))];
 }

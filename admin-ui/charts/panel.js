@@ -11,7 +11,7 @@ const minuteMs = 60000;
 const glanceSpans = new Map([[minuteMs, "1 min"], [5 * minuteMs, "5 min"], [60 * minuteMs, "1 h"], [1440 * minuteMs, "24 h"]]);
 
 const charts = {
-	rate: { title: "Requests per second", unit: units.rate, lines: [{ name: "Writes", field: "rate" }, { name: "Reads", field: "readRate" }] },
+	rate: { title: "Operations per second", unit: units.rate, lines: [{ name: "Log writes", field: "rate" }, { name: "Reads", field: "readRate" }] },
 	latency: {
 		title: "Request latency", unit: units.time, nothing: "No requests in this period",
 		lines: [{ name: "Writes p99", field: "latency_p99_ms", median: "latency_p50_ms" }, { name: "Reads p99", field: "read_latency_p99_ms", median: "read_latency_p50_ms" }],

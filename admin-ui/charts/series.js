@@ -96,6 +96,11 @@ export function makeSteps(recorded, received, size, now, span) {
 	return steps;
 }
 
+export function average(steps, field) {
+	const values = steps.map((step) => step[field]).filter((value) => value !== null);
+	return values.length > 0 ? sum(values) / values.length : null;
+}
+
 // Merges three steps into one, for a chart that has fewer pixels than steps. A step stays in its group as time passes.
 export function coarsen(steps, span) {
 	const groups = new Map();
@@ -103,10 +108,6 @@ export function coarsen(steps, span) {
 		const key = Math.ceil(step.atMs / (3 * stepLengthMs(span)) - 0.01);
 		groups.set(key, [...(groups.get(key) ?? []), step]);
 	}
-	const average = (group, field) => {
-		const values = group.map((step) => step[field]).filter((value) => value !== null);
-		return values.length > 0 ? sum(values) / values.length : null;
-	};
 	return [...groups.values()].map((group) => ({ ...fold(group), rate: average(group, "rate"), readRate: average(group, "readRate") }));
 }
 

@@ -66,10 +66,10 @@ export class KeyHistory {
 
 	makeRow(entry) {
 		const { id, seen } = this;
-		const row = make("details", {}, make("summary", {}, `Revision ${number(entry.version)}: `, ...summarize(entry)));
+		const row = make("details", {}, make("summary", {}, `Revision ${number(entry.version)}: `, make("code", {}, ...summarize(entry))));
 		row.open = !this.list.querySelector("details");
 		this.oldest = entry.version;
-		const makeDifference = () => [showDifference("Restoring changes", seen?.value, entry.value)];
+		const makeDifference = () => [showDifference("What restoring would change", seen?.value, entry.value)];
 		const fill = () => {
 			const isHidden = !this.isRevealed && [entry, seen].some((one) => one && isSecret(id, one.value));
 			const restore = this.restore ? make("p", {}, makeButton("Restore this value", () => this.restore(entry), "small")) : "";

@@ -90,7 +90,7 @@ export class ImportDialog {
 			about.limits = JSON.parse((await send({ path: "v1/status" })).text).accepts;
 			about.text = decodeFile(new Uint8Array(await file.arrayBuffer()), about.warnings);
 			const items = this.readFile(about);
-			const rows = await Promise.all([...items].slice(0, previewRows).map(([id, item]) => this.makeRow(id, item)));
+			const rows = await Promise.all([...items].slice(0, previewRows).map(([id, item]) => this.makeRow(id, item, about.warnings)));
 			if (this.newest === about) this.showPreview(about, items, rows);
 		} catch (error) {
 			const cause = error.at >= 0 ? `Line ${number(locate(about.text, error.at).line)}: ${error.message}.` : error.message;
@@ -108,18 +108,20 @@ export class ImportDialog {
 		return new Map(list.map((item) => [checkItem(this.store, prefix, item, about.limits), item]));
 	}
 
-	async makeRow(id, { value, ttlMs }) {
+	async makeRow(id, { value, ttlMs }, warnings) {
 		const { store } = this;
 		const old = await store.readAtomically(id);
-		const isSame = old && store.putOperation(id, old.value, {}) === store.putOperation(id, value, {});
+		const loss = old?.lease ? "lease" : old?.endsMs && "expiry";
+		if (old?.lease) warnings.add("Some keys are taken from their lease: its holder no longer keeps them alive.");
+		const isSame = old && !loss && !ttlMs && store.putOperation(id, old.value, {}) === store.putOperation(id, value, {});
 		const effect = isSame ? makeTag("same value") : old ? makeTag("overwrites", "warn") : makeTag("new", "fine");
-		const cells = [[store.label(id)], summarize({ id, value, size: toBytes(value).length }), [effect, ttlMs ? ` for ${duration(ttlMs / 1000)}` : ""]];
+		const cells = [[store.label(id)], summarize({ id, value, size: toBytes(value).length }), [effect, ttlMs ? ` for ${duration(ttlMs / 1000)}` : "", loss ? `, drops its ${loss}` : ""]];
 		return make("tr", {}, ...cells.map((nodes) => make("td", {}, ...nodes)));
 	}
 
 	showPreview({ format, warnings, limits }, items, rows) {
 		const count = plural(items.size, "key");
-		const words = `${count} (${format}).${items.size > previewRows ? ` These are the first ${previewRows}.` : ""} Existing keys are overwritten.`;
+		const words = `${count} (${format}).${items.size > previewRows ? ` These are the first ${previewRows}.` : ""} Existing keys are overwritten, and lose their ${this.store.isEtcd ? "lease" : "expiry"}.`;
 		this.words.replaceChildren(words, ...[...warnings].map((warning) => makeNote("warn", warning)));
 		this.preview.replaceChildren(make("div", { class: "rows preview", tabindex: "0", role: "group", "aria-label": "Preview" }, makeTable(["Key", "Value", "Effect"], rows)));
 		this.total = items.size;

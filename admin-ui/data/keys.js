@@ -35,6 +35,7 @@ export class KeysView {
 		this.node = element("data-keys").content.firstChild.cloneNode(true);
 		this.part = (name) => this.node.querySelector(`[name=${name}]`);
 		[this.search, this.separator, this.order] = ["search", "separator", "order"].map(this.part);
+		this.result = this.node.querySelector(".result-words");
 		this.list = new KeyList(this.node.querySelector(".rows"), (cells, entry) => this.fillRow(cells, entry), () => panel.follow(), (entry) => this.onMove(entry));
 		this.editor = new KeyEditor(this.node.querySelector(".editor"), store, this);
 		new KeyExport(this.part("export"), store, this);
@@ -76,7 +77,10 @@ export class KeysView {
 		const { key, target } = event;
 		if (!this.node.checkVisibility() || event.ctrlKey || event.metaKey || event.altKey || document.querySelector("dialog[open]")) return;
 		const isInList = this.list.frame.contains(target);
-		if (key === "/" && !target.matches("input, textarea, select")) this.search.focus();
+		if (key === "/" && !target.matches("input, textarea, select")) {
+			if (!this.search.checkVisibility()) this.closeKey();
+			this.search.focus();
+		} else if (key === "Escape" && target.closest(".panes") && !this.editor.isEdited) this.closeKey();
 		else if (key === "ArrowDown" && target.matches("[name=search], body, #places a") && document.body.dataset.place === "data") this.list.moveFocus(1);
 		else if (key === "ArrowRight" && isInList) target.click();
 		else if (key === "ArrowLeft" && isInList) this.node.querySelector(".trail > :nth-last-child(2)")?.click();
@@ -97,11 +101,12 @@ export class KeysView {
 		const count = await done;
 		if (count === null) return;
 		this.setResult("fine", `${verb} ${plural(count, "key")}.`);
+		this.result.focus(); // The dialog's button may disappear.
 		this.panel.restart();
 	}
 
 	setResult(tone, words) {
-		this.node.querySelector(".result-words").replaceChildren(words ? makeNote(tone, words) : "");
+		this.result.replaceChildren(words ? makeNote(tone, words) : "");
 	}
 
 	// The next choose() starts afresh.
@@ -176,6 +181,7 @@ export class KeysView {
 		this.showCount();
 		const nextStep = contains ? "The search looks in the names below this folder." : mayCreate ? "Create a key, or import a file." : "";
 		const labels = [...(isListable || contains ? ["Key", "Value", store.versionName] : ["Prefix", "Access", "Keys"]), "Time left", "Lease"];
+		this.panel.stopPolls(); // A running poll of the same query would not repeat its result.
 		this.list.show((after) => store.listQuery(isListable ? { ...filter, after, longest } : this.toPrefixFilter(after)), makeEmpty(contains ? "No key matches." : "No keys.", nextStep), labels);
 	}
 
@@ -235,6 +241,7 @@ export class KeysView {
 	}
 
 	showSelection() {
+		if (!this.editor.node.hidden) this.setResult();
 		this.list.tick();
 		this.panel.follow();
 	}

@@ -91,9 +91,13 @@ export class DataPanel {
 		say("data-words", `This node has had no leader for ${roundDuration(ago)}. These are its own data: newer writes may be missing.`);
 	}
 
-	restart() {
+	stopPolls() {
 		for (const stop of this.polls.values()) stop.abort();
 		this.polls.clear();
+	}
+
+	restart() {
+		this.stopPolls();
 		this.follow();
 	}
 

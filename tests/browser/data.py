@@ -16,7 +16,7 @@ from webdriver import ELEMENT, PATIENCE, wait_for
 UNSAFE_TEXTS = ['<script>window.harmed = 1</script>', '<img src=x onerror="window.harmed = 1">', 'a"b\'c\\', "two\nlines", "\u202ereversed\u202c",
                 "\0", " ends with a space ", "\ud800", "עברית", "__proto__", "constructor"]
 
-CONTROL, ENTER = "\ue009", "\ue007"
+CONTROL, ENTER, ESCAPE = "\ue009", "\ue007", "\ue00c"
 LEFT, UP, RIGHT, DOWN = "\ue012", "\ue013", "\ue014", "\ue015"
 
 # Replaces the first argument in the editor's text with the second, or all of the text if the first is null.
@@ -368,11 +368,12 @@ class HashmapData(DataCase):
         wait_for(lambda: self.browser.text("#data .count") == "19 found in 100,000 keys", PATIENCE, "their number")
         self.assertTrue(self.browser.run("return document.activeElement.type === 'search'"))
         self.browser.type_into("#data [name=search]", "no such")
-        wait_for(lambda: "No key matches." in self.browser.text("#data .rows"), PATIENCE, "that there is none")
+        self.wait_for_words("#data .rows", "No key matches.")
         self.go_to("users/")
         self.press("Delete folder")
         self.wait_for_words("dialog[open]", "This deletes 100,000 keys")
         self.confirm("Delete 100,000 keys")
+        self.wait_until_equal("Deleted 100,000 keys.", self.focused)
         self.assertEqual(1, self.query({"op": "count"})["count"])
         self.assert_quiet_console()
 
@@ -412,6 +413,15 @@ class HashmapData(DataCase):
         self.go_to("old/9")
         self.wait_until_equal(["#/data/old/9/", ["name"]], lambda: [self.address(), self.names()])
         self.assertEqual("All keysold/9/", self.browser.text("#data .trail"))
+        self.set_field("order", "name")  # Lists again with the same query.
+        self.wait_for_names(["name"])
+        self.change_view(820, 900, False)  # An open key hides the list and the search.
+        for key, focus in ((ESCAPE, ".rows"), ("/", "[name=search]")):
+            self.click_link("name")
+            self.wait_until_equal("old/9/name", self.editor_title)
+            self.wait_until_idle()
+            self.browser.press(key)
+            self.assertEqual([False, True], [self.editor_title(), self.browser.run("return document.activeElement.matches(arguments[0])", focus)])
         self.assert_quiet_console()
 
     def test_colon_is_detected_as_separator_and_only_a_visible_list_is_polled(self):
@@ -589,6 +599,15 @@ class EtcdData(DataCase):
         self.put(b"c", "é".encode())
         self.open_data()
         content = "".join(self.export(4)).encode()
+        self.wait_for_words("#data .result-words", "Exported 3 keys")
+        self.open_key("c")
+        self.assertEqual("", self.browser.text("#data .result-words"))
+        self.press("Import")
+        self.choose_file(content)
+        self.wait_for_words("dialog[open]", "Some keys are taken from their lease")
+        self.assertRegex(self.browser.text("dialog .preview"), "(overwrites for [^,]+, drops its lease.*){2}same value$")
+        self.check_viewports("import")
+        self.confirm("Cancel")
         for by_page in (True, False):
             self.propose({"deleteprefix": {"prefix": ""}})
             if by_page:

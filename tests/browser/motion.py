@@ -41,6 +41,7 @@ class SlowMotionOfCluster(ClusterPage):
         self.assertLessEqual({f"gets an acknowledgement from node {node_id}" for node_id in self.followers}, self.steps(self.leader).keys())
         self.assertRegex(self.browser.text("#motion-words"), rf"^Entry \d+: {DURATION} from request to response")
         self.assertEqual("majority: 2 of 3", self.browser.text("#motion text.majority"))
+        self.assertNotRegex(self.browser.text("#motion-step"), DURATION, "the nodes' clocks are not comparable")
         self.assertEqual("Apply", self.browser.text("#motion [aria-current] b"))
         self.browser.click("#motion-next")
         self.wait_for_words("#motion [aria-current] b", "Propose")

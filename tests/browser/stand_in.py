@@ -114,7 +114,8 @@ def make_findings(picture):
                 "severity": "problem", "code": "member_silent", "node": node["id"], "problem": f"node {node['id']} does not answer",
                 "evidence": f"{node['url']}: connection refused (asked by node 1); the leader last heard from it 42 s ago",
                 "command": "systemctl status raftd   # on its machine; if it does not run, or hangs: systemctl restart raftd; "
-                           f"if it is gone for good: curl -X DELETE http://localhost:8001/v1/members/{node['id']}"})
+                           f"if it is gone for good: curl -X DELETE http://localhost:8001/v1/members/{node['id']}"
+                           "   # or replace it, by starting a new node with its ID and --replace"})
         elif node["status"].get("disk", {}).get("full"):
             found.append({"severity": "problem", "code": "disk_full", "node": node["id"],
                           "problem": f"the disk of node {node['id']} has no room for commands",

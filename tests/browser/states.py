@@ -124,13 +124,15 @@ class DesignedStates(PageCase):
         self.stand_in.state = "unreachable"
         found = wait_for(self.findings, PATIENCE, "what is wrong")
         for words in ("problem", "Node 3 does not answer", "connection refused", "On its machinesystemctl status raftd",
-                      "If it does not run, or hangssystemctl restart raftd"):
+                      "If it does not run, or hangssystemctl restart raftd", "42\xa0s ago", "Actions › Replace"):
             self.assertIn(words, found[0]["text"])
         self.assertEqual(["systemctl status raftd", "systemctl restart raftd", "curl -X DELETE http://localhost:8001/v1/members/3"],
                          found[0]["commands"])
         self.browser.run("navigator.clipboard.writeText = (text) => { window.copied = text; }")
         self.browser.click("#findings .step:nth-of-type(2) .copy")
         wait_for(lambda: self.browser.run("return window.copied") == "systemctl restart raftd", PATIENCE, "the second command")
+        self.change_view(390, 900, False)
+        self.assertLess(self.browser.run("return document.querySelector('#findings .curl').offsetHeight"), 48, "Copy has no row of its own")
         self.assert_readable()
         self.stand_in.state = "fine"
         wait_for(lambda: not self.findings(), PATIENCE, "that nothing is wrong")
