@@ -51,7 +51,7 @@ void database_reserve(struct database *database);
 void database_flush(struct database *database);
 
 /* Same as database_flush, and also merges all tables that span `key`. A last resort: LevelDB 1.23 may crash if a write
- * fails meanwhile (storage/leveldb/README.md). */
+ * fails during it (storage/leveldb/README.md). */
 void database_compact_key(struct database *database, struct record_key key);
 
 /* Returns true if a write has failed, and its error in `out_message` unless that is NULL. */

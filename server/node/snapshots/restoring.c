@@ -223,7 +223,7 @@ static bool start_from_snapshot(struct node *node, const struct storage_state *s
 }
 
 /* A start applies the committed entries while it verifies the log, so that it reads the log only once. The node does not
- * respond to its peers meanwhile. So if the state machine is slow, the node stops applying, and reads the remaining entries
+ * respond to its peers until then. If the state machine is slow, the node stops applying, and reads the remaining entries
  * again once it serves. */
 enum {
     REPLAY_MS_MAX = 2000,     /* The time for any log, in addition to that for its bytes. */
