@@ -318,7 +318,8 @@ static uint64_t custom_store_size_bytes(const struct storage *storage) {
  * harmless: the leader sends the index again. */
 static void save_commit_index(const struct custom_store *store) {
     const struct storage_state *state = &store->storage.state;
-    const struct floor floor = {.newest = {store->number, state->last}, .commit_index = state->commit_index};
+    const struct floor floor = {.newest = {.number = store->number, .last = state->last},
+                                .commit_index = state->commit_index};
     int descriptor = floor_create(store->directory->descriptor, &floor);
     if (descriptor >= 0) {
         close(descriptor);
