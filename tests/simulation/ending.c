@@ -63,6 +63,12 @@ static const char *await_rest(struct simulation *simulation) {
         reservations_follow(simulation);
         cluster_run(simulation->cluster, simulation->plan.heartbeat_ms);
     }
+    /* While a TTL runs, the leader records the time at fixed intervals. Every poll above may have fallen just after that.
+     */
+    for (uint64_t ms = 0; why != NULL && ms < simulation->plan.heartbeat_ms; ms++) {
+        cluster_run(simulation->cluster, 1);
+        why = unrest(simulation);
+    }
     return why;
 }
 
