@@ -37,7 +37,7 @@ const marks = { fine: "✓", warn: "!", bad: "✕", idle: "…" };
 class Page {
     constructor() {
         this.hear();
-        this.last = null; // The newest update; `told` is the leader that its node follows.
+        this.last = null; // The newest update, with the leader that its node follows.
         this.pastMs = -Infinity; // When History was last drawn.
         this.led = { id: 0, atMs: 0 }; // The newest leader that had a majority.
         this.aheadMs = Date.now() - performance.now();

@@ -143,7 +143,7 @@ export class TimeLine {
         const gone = all.filter(({ kind, subject, term }) => kind === "follows" && !told.has(`${subject} ${term}`));
         for (const event of new Map(gone.map((one) => [one.term, one])).values()) all.push({ ...event, kind: "leader", by: event.subject });
         const heirs = new Map(all.filter(({ kind }) => kind === "takes_over").map((event) => [event.term, event]));
-        const last = new Map(); // id -> "silent" or "answers", which several nodes report
+        const last = new Map(); // By id: the last change of contact. Several nodes report it.
         const silent = new Map(); // id -> since when
         const lost = new Map(); // id -> since when it knows no leader
         this.events = new Map(ids.map((id) => [id, []]));
