@@ -139,7 +139,8 @@ bool grpc_stream_authenticate(struct grpc_stream *stream, const struct grpc_meth
 bool grpc_stream_reauthenticate(struct grpc_stream *stream, struct problem *out_problem) {
     struct grpc_call *call = &stream->call;
     const struct grpc_method *method = call->method;
-    bool completes = stream->has_message && !method->streams && !method->endless && !call->long_lived;
+    bool has_begun = stream->has_message && stream->throttled.state != THROTTLE_WAITING;
+    bool completes = has_begun && !method->streams && !method->endless && !call->long_lived;
     if (stream->anonymous || completes ||
         (access_recheck(call->api->options.tokens, find_certificate(stream), role_to_check(method), &call->principal,
                         out_problem) &&

@@ -29,19 +29,25 @@ static struct {
     enum carrier transport;
     struct writer writers[2 * CLIENTS];
     size_t count;
-    size_t ended_calls; /* The gRPC calls in calls_seen.held that have their response. */
+    size_t ended_calls;        /* The gRPC calls in calls_seen.held that have their response. */
+    const char *authorization; /* Of the next write; NULL: none. */
 } test;
 
-/* Starts a server whose node responds to nothing, and whose lanes have space for AT_ONCE writes. */
-static void start_server(enum carrier transport) {
+/* Starts a server whose node responds to nothing, and whose lanes have space for AT_ONCE writes. `tokens` may be NULL. */
+static void start_with_tokens(enum carrier transport, struct tokens *tokens) {
     memset(&test, 0, sizeof test);
     test.transport = transport;
     test.harness = calls_create();
+    test.harness->options.tokens = tokens;
     test.harness->options.command_bytes_max = 2 * (size_t)LARGE;
     test.harness->node->queued_bytes_max = (uint64_t)THROTTLE_QUEUE_PART * AT_ONCE * MEDIUM;
     test.harness->node->hold = true;
     harness_start(test.harness);
     test.caller = caller_open(test.harness);
+}
+
+static void start_server(enum carrier transport) {
+    start_with_tokens(transport, NULL);
 }
 
 static void stop_server(void) {
@@ -63,6 +69,9 @@ static void stop_server(void) {
 static void format_http1(struct writer *writer, const char *command, size_t size) {
     FILE *out = open_memstream(&writer->bytes, &writer->size);
     fputs("POST /v1/propose HTTP/1.1\r\nHost: localhost\r\n", out);
+    if (test.authorization != NULL) {
+        fprintf(out, "Authorization: %s\r\n", test.authorization);
+    }
     if (test.transport == HTTP1) {
         fprintf(out, "Content-Length: %zu\r\n\r\n%s", size, command);
     } else {
@@ -81,10 +90,11 @@ static struct writer *begin_write(size_t size) {
     char *command = memory_zalloc(size + 1);
     memset(command, 'x', size);
     command[0] = command[size - 1] = '"';
+    const char *const fields[] = {test.authorization != NULL ? "authorization" : NULL, test.authorization, NULL};
     if (test.transport == GRPC) {
-        writer->reply = caller_begin(test.caller, "/test.Echo/Write", command, size, true, NULL, NULL);
+        writer->reply = caller_begin(test.caller, "/test.Echo/Write", command, size, true, fields[0], fields[1]);
     } else if (test.transport == HTTP2) {
-        writer->reply = caller_request(test.caller, "POST", "/v1/propose", NULL, command, true);
+        writer->reply = caller_request(test.caller, "POST", "/v1/propose", fields, command, true);
     } else {
         writer->socket = client_open(test.harness);
         format_http1(writer, command, size);
@@ -230,6 +240,52 @@ START_TEST(the_server_can_be_destroyed_while_a_body_waits) {
 }
 END_TEST
 
+static void await_unauthorized(struct writer *writer) {
+    if (writer->reply == NULL) {
+        struct reply reply = client_read(test.harness, writer->socket);
+        check_problem(&reply, 401, "unauthorized", "rejected");
+    } else if (test.transport == GRPC) {
+        caller_await(test.caller, writer->reply);
+        ck_assert_str_eq(writer->reply->status, "16");
+    } else {
+        caller_await(test.caller, writer->reply);
+        ck_assert_str_eq(writer->reply->http_status, "401");
+    }
+}
+
+START_TEST(a_waiting_write_is_rejected_if_its_token_is_removed) {
+    static const char text[] = "write kept\nwrite removed\n";
+    char path[] = "/tmp/raftd-throttle-XXXXXX";
+    int descriptor = mkstemp(path);
+    ck_assert_int_eq(write(descriptor, text, strlen(text)), (ssize_t)strlen(text));
+    struct tokens_message message;
+    struct tokens *tokens = tokens_open(path, &message);
+    start_with_tokens((enum carrier)_i, tokens);
+    test.authorization = "Bearer kept";
+    for (size_t i = 0; i < AT_ONCE; i++) {
+        begin_write(MEDIUM);
+    }
+    await_counts(AT_ONCE, 0);
+    struct writer *kept = begin_write(MEDIUM);
+    test.authorization = "Bearer removed";
+    struct writer *removed = begin_write(MEDIUM);
+    await_counts(AT_ONCE, 2);
+
+    ck_assert_int_eq(ftruncate(descriptor, strlen("write kept\n")), 0);
+    ck_assert_int_eq(tokens_refresh(tokens, NULL), REFRESHED);
+    run_turn();
+    respond_to_all();
+    await_counts(AT_ONCE + 1, 0);
+    await_unauthorized(removed);
+    respond_to_all();
+    ck_assert(await_success(kept));
+    stop_server();
+    tokens_close(tokens);
+    close(descriptor);
+    unlink(path);
+}
+END_TEST
+
 START_TEST(clients_that_stop_sending_lose_their_share) {
     start_server(HTTP1);
     for (size_t i = 0; i < AT_ONCE; i++) {
@@ -333,6 +389,7 @@ static void add_tests(TCase *tcase) {
     tcase_add_loop_test(tcase, a_stalled_node_rejects_waiting_writes_and_then_new_ones_at_once, 0, 2 * TRANSPORTS);
     tcase_add_loop_test(tcase, a_client_that_leaves_gives_up_its_place, 0, 2 * TRANSPORTS);
     tcase_add_test(tcase, the_server_can_be_destroyed_while_a_body_waits);
+    tcase_add_loop_test(tcase, a_waiting_write_is_rejected_if_its_token_is_removed, 0, TRANSPORTS);
     tcase_add_test(tcase, clients_that_stop_sending_lose_their_share);
     tcase_add_test(tcase, a_write_waits_while_the_queue_is_full_and_the_wait_counts_toward_its_timeout);
     tcase_add_test(tcase, a_node_with_an_outage_passes_writes_on_for_their_proper_error);
