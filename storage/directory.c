@@ -157,8 +157,9 @@ static bool is_without_meaning(const char *name) {
 }
 
 static void count_name(struct names *names, const char *name) {
-    static const char *const parts[] = {DIRECTORY_DATABASE, DIRECTORY_SNAPSHOTS, FLOOR_NAME, IDENTITY_TEMPORARY,
-                                        BALLAST_NAME};
+    /* The node writes the last two even beside a blank store, which storage_renew may replace. */
+    static const char *const parts[] = {DIRECTORY_DATABASE, DIRECTORY_SNAPSHOTS, FLOOR_NAME,         IDENTITY_TEMPORARY,
+                                        BALLAST_NAME,       DIRECTORY_MACHINE,   DIRECTORY_DOWNTIMES};
     if (is_without_meaning(name)) {
         return;
     }

@@ -10,6 +10,8 @@
                                       */
 #define DIRECTORY_DATABASE  "log.db" /* LevelDB's directory. */
 #define DIRECTORY_SNAPSHOTS "snapshots" /* Of snapshot files. */
+#define DIRECTORY_MACHINE   "machine"   /* The name of the state machine. */
+#define DIRECTORY_DOWNTIMES "downtimes" /* When the node was not running. */
 
 struct directory {
     int descriptor;

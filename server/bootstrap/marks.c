@@ -1,5 +1,6 @@
 #include "server/bootstrap/marks.h"
 
+#include "storage/directory.h"
 #include "storage/file.h"
 
 #include <errno.h>
@@ -97,7 +98,7 @@ static void read_machine(int directory, char out_name[NAME_MAX_BYTES + 1]) {
     char *line;
     size_t size;
     out_name[0] = '\0';
-    if (directory >= 0 && file_read(directory, "machine", LINE_MAX_BYTES, &line, &size)) {
+    if (directory >= 0 && file_read(directory, DIRECTORY_MACHINE, LINE_MAX_BYTES, &line, &size)) {
         snprintf(out_name, NAME_MAX_BYTES + 1, "%.*s", (int)size, line);
         out_name[strcspn(out_name, "\n")] = '\0';
         free(line);
@@ -107,7 +108,7 @@ static void read_machine(int directory, char out_name[NAME_MAX_BYTES + 1]) {
 static bool write_machine(int directory, const char *machine) {
     char line[NAME_MAX_BYTES + 2];
     int size = snprintf(line, sizeof line, "%.*s\n", NAME_MAX_BYTES, machine);
-    return file_replace(directory, "machine", "machine.new", line, (size_t)size);
+    return file_replace(directory, DIRECTORY_MACHINE, DIRECTORY_MACHINE ".new", line, (size_t)size);
 }
 
 bool marks_check_machine(const char *directory, bool has_log, const char *machine, const struct diagnostics *diagnostics,

@@ -1,6 +1,7 @@
 #include "server/disk/downtimes.h"
 
 #include "storage/bytes.h"
+#include "storage/directory.h"
 #include "storage/file.h"
 
 #include <fcntl.h>
@@ -67,7 +68,7 @@ void downtimes_open(struct downtimes *downtimes, const char *directory, const ui
                     uint64_t wall_ms, uint64_t now_ms) {
     *downtimes = (struct downtimes){.opened_wall_ms = wall_ms, .opened_ms = now_ms, .next_ms = now_ms + DOWNTIMES_TOUCH_MS};
     int parent = directory == NULL ? -1 : open(directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    downtimes->descriptor = parent < 0 ? -1 : openat(parent, "downtimes", O_RDWR | O_CREAT | O_CLOEXEC, 0600);
+    downtimes->descriptor = parent < 0 ? -1 : openat(parent, DIRECTORY_DOWNTIMES, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
     file_close(parent);
     downtimes->is_open = downtimes->descriptor >= 0;
     if (downtimes->is_open) {
