@@ -53,30 +53,60 @@ enum log_file_step log_file_next(const uint8_t *file, size_t size, size_t *offse
     return LOG_FILE_FRAGMENT;
 }
 
-/* Does a record begin anywhere after `from`? Every offset is tried, because after a bad header it is not known where the
- * next one is. What is inside a record cannot pass for a header: the type byte, 1 or 2, is no byte of a JSON text, and
- * commands are JSON. */
-static bool record_begins_after(const uint8_t *file, size_t size, size_t from) {
-    for (size_t offset = from + 1; size - smaller(offset, size) >= LOG_FILE_HEADER_BYTES; offset++) {
-        uint8_t type = file[offset + 6];
+static bool begins(enum log_file_type type) {
+    return type == LOG_FILE_FULL || type == LOG_FILE_FIRST;
+}
+
+/* Returns the end of the fragment at `offset` according to its header, or `offset` if LevelDB writes no such header. */
+static size_t find_declared_end(const uint8_t *file, size_t size, size_t offset) {
+    if (end_of_block(offset, size) - offset < LOG_FILE_HEADER_BYTES) {
+        return offset;
+    }
+    size_t end = offset + LOG_FILE_HEADER_BYTES + ((size_t)file[offset + 4] | (size_t)file[offset + 5] << 8);
+    size_t block_end = end_of_block(offset, SIZE_MAX);
+    uint8_t type = file[offset + 6];
+    bool ends_record = type == LOG_FILE_FULL || type == LOG_FILE_LAST;
+    bool continues = type == LOG_FILE_FIRST || type == LOG_FILE_MIDDLE;
+    return (ends_record && end <= block_end) || (continues && end == block_end) ? end : offset;
+}
+
+/* Returns true if the checksum in the header at `offset` is that of a fragment that ends at `end`. */
+static bool matches_checksum(const uint8_t *file, size_t offset, size_t end) {
+    return end >= offset + LOG_FILE_HEADER_BYTES &&
+           bytes_get_u32_little(file + offset) == masked(crc32c_extend(0, file + offset + 6, end - offset - 6));
+}
+
+/* Returns true if a record begins in the same block after the bad fragment at `bad`. Its header may be wrong, so every
+ * offset is tried. But a packed value can hold any bytes, even a record. So one inside of the declared fragment counts only
+ * if the checksum shows that the fragment really ends there. */
+static bool block_hides_record(const uint8_t *file, size_t size, size_t bad) {
+    size_t declared_end = find_declared_end(file, size, bad);
+    for (size_t offset = bad + 1; offset + LOG_FILE_HEADER_BYTES <= end_of_block(bad, size); offset++) {
         struct log_file_fragment fragment;
-        if ((type == LOG_FILE_FULL || type == LOG_FILE_FIRST) && read_fragment(file, size, offset, &fragment)) {
-            size_t end = offset + LOG_FILE_HEADER_BYTES + fragment.size;
-            /* A record is broken off only where the block ends. */
-            if (type == LOG_FILE_FULL || end % LOG_FILE_BLOCK_BYTES == 0) {
-                return true;
-            }
+        if (begins(file[offset + 6]) && find_declared_end(file, size, offset) != offset &&
+            read_fragment(file, size, offset, &fragment) &&
+            (offset >= declared_end || matches_checksum(file, bad, offset))) {
+            return true;
         }
+    }
+    return false;
+}
+
+/* Returns true if a record begins at or after the fragment at `offset`. Every block begins with a header. */
+static bool record_begins_from(const uint8_t *file, size_t size, size_t offset) {
+    struct log_file_fragment fragment;
+    enum log_file_step step;
+    while ((step = log_file_next(file, size, &offset, &fragment)) != LOG_FILE_END) {
+        if (step == LOG_FILE_FRAGMENT ? begins(fragment.type) : block_hides_record(file, size, offset)) {
+            return true;
+        }
+        offset = step == LOG_FILE_BAD ? end_of_block(offset, size) : offset;
     }
     return false;
 }
 
 static bool are_zeros(const uint8_t *bytes, size_t size) {
     return size == 0 || (bytes[0] == 0 && memcmp(bytes, bytes + 1, size - 1) == 0);
-}
-
-static bool begins(enum log_file_type type) {
-    return type == LOG_FILE_FULL || type == LOG_FILE_FIRST;
 }
 
 struct log_file_verdict log_file_check(const uint8_t *file, size_t size) {
@@ -105,9 +135,8 @@ struct log_file_verdict log_file_check(const uint8_t *file, size_t size) {
     }
     /* A bad header at `offset`, or an intact fragment that does not belong here: one that begins a record proves by itself
      * that the one before it was complete once. */
-    bool proven = step == LOG_FILE_FRAGMENT && begins(fragment.type);
     size_t bad = step == LOG_FILE_FRAGMENT ? fragment.offset : offset;
-    verdict.state = proven || record_begins_after(file, size, bad) ? LOG_FILE_DAMAGED : LOG_FILE_TORN;
+    verdict.state = record_begins_from(file, size, bad) ? LOG_FILE_DAMAGED : LOG_FILE_TORN;
     return verdict;
 }
 

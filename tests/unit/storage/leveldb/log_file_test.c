@@ -278,9 +278,49 @@ START_TEST(a_beginning_that_is_not_broken_off_by_a_block_is_no_proof) {
     put_record(log, 10);
     size_t whole = log->size;
     put_fragment(log, LOG_FILE_FULL, inside->bytes, inside->size + 1);
-    log->size--; /* Torn, but what was inside is still there. */
+    memset(log->bytes + whole, 0, LOG_FILE_HEADER_BYTES); /* Torn, but what was inside is still there. */
     check_verdict(log, LOG_FILE_TORN, whole, 1);
     free(inside);
+    free(log);
+}
+END_TEST
+
+/* Makes the records that follow consist of small records, as if a client had stored a log of LevelDB. */
+static void fill_with_records(struct writing *log) {
+    struct writing *inside = writing_create();
+    while (inside->size < sizeof log->letters) {
+        put_record(inside, 50);
+    }
+    memcpy(log->letters, inside->bytes, sizeof log->letters);
+    free(inside);
+}
+
+START_TEST(records_inside_of_a_torn_one_are_no_damage) {
+    struct writing *log = writing_create();
+    put_record(log, 100);
+    size_t whole = log->size;
+    fill_with_records(log);
+    put_record(log, _i == 0 ? 3000 : 2 * LOG_FILE_BLOCK_BYTES + 3000);
+    size_t end = log->size;
+    for (size_t cut = end - 1; cut > whole + 500; cut -= 499) {
+        memset(log->bytes + cut, 0, end - cut);
+        log->size = end; /* In preallocated space. */
+        check_verdict(log, LOG_FILE_TORN, whole, 1);
+        log->size = cut;
+        check_verdict(log, LOG_FILE_TORN, whole, 1);
+    }
+    free(log);
+}
+END_TEST
+
+START_TEST(records_inside_of_one_that_lost_a_sector_are_no_damage) {
+    struct writing *log = writing_create();
+    fill_with_records(log);
+    put_record(log, 2 * LOG_FILE_BLOCK_BYTES + 3000);
+    memset(log->bytes + (size_t)_i * LOG_FILE_BLOCK_BYTES + 512, 0, 512);
+    check_verdict(log, LOG_FILE_TORN, 0, 0);
+    put_record(log, 1);
+    check_verdict(log, LOG_FILE_DAMAGED, 0, 0);
     free(log);
 }
 END_TEST
@@ -356,6 +396,8 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, a_length_that_swallows_the_next_record_is_damage);
     tcase_add_test(tcase, a_bad_record_before_one_that_is_broken_off_by_a_block_is_damage);
     tcase_add_test(tcase, a_beginning_that_is_not_broken_off_by_a_block_is_no_proof);
+    tcase_add_loop_test(tcase, records_inside_of_a_torn_one_are_no_damage, 0, 2);
+    tcase_add_loop_test(tcase, records_inside_of_one_that_lost_a_sector_are_no_damage, 0, 3);
     tcase_add_test(tcase, a_record_begun_inside_another_is_damage);
     tcase_add_test(tcase, a_continuation_without_a_beginning_is_torn);
     tcase_add_test(tcase, an_unknown_type_is_bad_though_its_checksum_is_right);
