@@ -40,6 +40,13 @@ static inline uint64_t bytes_get_u64(const void *from) {
     return (uint64_t)bytes_get_u32(at) << 32 | bytes_get_u32(at + 4);
 }
 
+static inline void bytes_put_u32_little(void *to, uint32_t value) {
+    uint8_t *at = to;
+    for (int i = 0; i < 4; i++) {
+        at[i] = (uint8_t)(value >> (8 * i));
+    }
+}
+
 static inline uint32_t bytes_get_u32_little(const void *from) {
     const uint8_t *at = from;
     return (uint32_t)at[3] << 24 | (uint32_t)at[2] << 16 | (uint32_t)at[1] << 8 | at[0];

@@ -8,6 +8,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <inttypes.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -134,4 +135,20 @@ enum storage_error creation_ensure(const struct directory *directory, raft_node_
                         "the data directory %.200s is not empty and is not a raftd data directory (it holds %.100s): use "
                         "another, or empty it",
                         directory->path, name);
+}
+
+enum storage_error creation_check_identity(const struct directory *directory, raft_node_id node_id,
+                                           struct storage_identity *out_identity, struct storage_message *out_message) {
+    struct storage_identity identity;
+    enum storage_error error = identity_read(directory->descriptor, &identity, out_message);
+    if (error != STORAGE_OK) {
+        return error;
+    }
+    if (identity.node_id != node_id) {
+        return failure_tell(out_message, STORAGE_WRONG_NODE,
+                            "the data directory %.200s belongs to node %" PRIu64 ", not to node %" PRIu64, directory->path,
+                            identity.node_id, node_id);
+    }
+    *out_identity = identity;
+    return STORAGE_OK;
 }

@@ -15,4 +15,8 @@
 enum storage_error creation_ensure(const struct directory *directory, raft_node_id node_id,
                                    struct storage_message *out_message);
 
+/* Reads the file identity. Returns STORAGE_WRONG_NODE if the store was made for another node. */
+enum storage_error creation_check_identity(const struct directory *directory, raft_node_id node_id,
+                                           struct storage_identity *out_identity, struct storage_message *out_message);
+
 #endif

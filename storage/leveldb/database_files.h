@@ -1,11 +1,13 @@
 /* LevelDB's directory before LevelDB opens it: reading its files, and putting right what a loss of power has left. Private
- * to recovery.c and manifest_choice.c. */
+ * to recovery.c, manifest_choice.c and table_drop.c. */
 #ifndef RAFTD_DATABASE_FILES_H
 #define RAFTD_DATABASE_FILES_H
 
 #include "storage/directory.h"
 
 enum { DATABASE_FILES_NAME_MAX = 64 };
+
+#define DATABASE_FILES_TEMPORARY "000000.dbtmp" /* LevelDB deletes it when it opens. */
 
 struct database_files {
     const struct directory *directory;

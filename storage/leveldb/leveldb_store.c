@@ -7,20 +7,19 @@
 #include "storage/leveldb/entries.h"
 #include "storage/failure.h"
 #include "storage/floor.h"
-#include "storage/identity.h"
 #include "storage/file.h"
 #include "storage/leveldb/recovery.h"
 #include "storage/leveldb/removal.h"
+#include "storage/leveldb/table_drop.h"
 #include "storage/space.h"
 #include "storage/store.h"
 #include "storage/store_reading.h"
 #include "storage/leveldb/verify.h"
 
 #include "server/base/memory.h"
+#include "server/base/now.h"
 
-#include <assert.h>
 #include <errno.h>
-#include <inttypes.h>
 #include <pthread.h>
 #include <stdatomic.h>
 #include <stdio.h>
@@ -33,6 +32,7 @@
 enum {
     RELEASE_AFTER_BYTES = 16 << 20, /* Of reading for followers; giving memory back costs a tenth of a millisecond. */
     VISIT_RELEASE_BYTES = 64 << 20, /* The same for a visit of the whole log: 64 mapped tables may have 500 MB. */
+    DROP_WAIT_US = 100000,          /* Longest wait for readers before tables are dropped. */
     TRIES = 3                       /* Of a write that has no room, with LevelDB opened anew between them. */
 };
 
@@ -187,7 +187,8 @@ static enum storage_error open_database(struct leveldb_store *store, struct stor
 }
 
 /* What is there must be all that was promised; of the write that failed all may be there, or nothing. */
-static enum storage_error check_promised(const struct leveldb_store *store, struct storage_message *out_message) {
+static enum storage_error check_promised(const struct leveldb_store *store, bool reads_entries,
+                                         struct storage_message *out_message) {
     const struct storage_state *state = &store->storage.state;
     struct floor promised = {.newest = {.number = store->number, .last = state->last},
                              .hard_state = state->hard_state,
@@ -195,7 +196,7 @@ static enum storage_error check_promised(const struct leveldb_store *store, stru
     struct floor found = {.newest = {.number = 0}};
     struct storage_state found_state;
     enum storage_error error = verify_facts(store->database, &found_state, &found.newest, out_message);
-    if (error == STORAGE_OK) {
+    if (error == STORAGE_OK && reads_entries) {
         error = verify_entries(store->database, &found_state, out_message);
     }
     if (error != STORAGE_OK) {
@@ -205,30 +206,66 @@ static enum storage_error check_promised(const struct leveldb_store *store, stru
     return floor_check(&promised, &found, out_message);
 }
 
-static void close_without_room(struct leveldb_store *store) {
+static void close_database(struct leveldb_store *store) {
     database_close(store->database);
     store->database = NULL;
     new_names_close(&store->names);
+}
+
+static void close_without_room(struct leveldb_store *store) {
+    close_database(store);
     space_let_go(&store->space);
+    table_drop_delete_files(store->directory);
+}
+
+/* Opens LevelDB with the checks of a start. The caller holds the lock for writing. */
+static enum storage_error reopen_database(struct leveldb_store *store, bool reads_entries,
+                                          struct storage_message *out_message) {
+    enum storage_error error = recovery_prepare(store->directory, store->log, store->log_context, out_message);
+    if (error == STORAGE_OK) {
+        error = open_database(store, out_message);
+    }
+    return error == STORAGE_OK ? check_promised(store, reads_entries, out_message) : error;
 }
 
 /* After a call that had no room, also one of LevelDB's own thread, which refuses all writes from then on: the reserve is
  * let go and LevelDB opened anew, as a new process would. That removes what it had half made. Readers wait until it is open
  * or no try is left: one that finds it closed ends the process. */
-static enum storage_error open_anew(struct leveldb_store *store, size_t *inout_tried, struct storage_message *out_message) {
+static enum storage_error reopen_with_reserve(struct leveldb_store *store, size_t *inout_tried,
+                                              struct storage_message *out_message) {
     enum storage_error error;
-    pthread_rwlock_wrlock(&store->lock);
     do {
         (*inout_tried)++;
         close_without_room(store);
-        error = recovery_prepare(store->directory, store->log, store->log_context, out_message);
-        if (error == STORAGE_OK) {
-            error = open_database(store, out_message);
-        }
-        if (error == STORAGE_OK) {
-            error = check_promised(store, out_message);
-        }
+        error = reopen_database(store, true, out_message);
     } while (lacks_room(error, out_message) && *inout_tried < TRIES);
+    return error;
+}
+
+static enum storage_error open_anew(struct leveldb_store *store, size_t *inout_tried, struct storage_message *out_message) {
+    pthread_rwlock_wrlock(&store->lock);
+    enum storage_error error = reopen_with_reserve(store, inout_tried, out_message);
+    pthread_rwlock_unlock(&store->lock);
+    return error;
+}
+
+/* Drops the tables below a new base, if that pays. Leaves them to storage_compact if a reader takes too long. */
+static enum storage_error drop_tables(struct leveldb_store *store, struct storage_message *out_message) {
+    raft_index base = store->storage.state.base.index;
+    uint64_t until_us = now_us(CLOCK_REALTIME) + DROP_WAIT_US;
+    const struct timespec until = {.tv_sec = (time_t)(until_us / 1000000), .tv_nsec = (long)(until_us % 1000000 * 1000)};
+    if (!table_drop_is_due(store->database, base) || pthread_rwlock_timedwrlock(&store->lock, &until) != 0) {
+        return STORAGE_OK;
+    }
+    close_database(store);
+    enum storage_error error = table_drop_run(store->directory, base, out_message);
+    if (error == STORAGE_OK) {
+        error = reopen_database(store, false, out_message);
+    }
+    size_t tried = 0;
+    if (lacks_room(error, out_message)) {
+        error = reopen_with_reserve(store, &tried, out_message);
+    }
     pthread_rwlock_unlock(&store->lock);
     return error;
 }
@@ -272,12 +309,13 @@ static enum storage_error write_all(struct leveldb_store *store, const struct st
         database_reserve(store->database);
     }
     error = put_with_reserve(store, &floor, out_message);
-    if (error == STORAGE_OK) {
-        storage->state = after;
-        store->number = floor.newest.number;
-        atomic_store(&store->base_on_disk, after.base.index);
+    if (error != STORAGE_OK) {
+        return error;
     }
-    return error;
+    storage->state = after;
+    store->number = floor.newest.number;
+    bool has_new_base = atomic_exchange(&store->base_on_disk, after.base.index) < after.base.index;
+    return has_new_base ? drop_tables(store, out_message) : STORAGE_OK;
 }
 
 static enum storage_error leveldb_store_write(struct storage *storage, const struct storage_write *write,
@@ -326,6 +364,7 @@ static void leveldb_store_room(struct storage *storage, struct storage_room *out
 
 static bool leveldb_store_compact(struct storage *storage) {
     struct leveldb_store *store = self(storage);
+    table_drop_delete_files(store->directory);
     pthread_rwlock_rdlock(&store->lock);
     bool done = store->database == NULL ||
                 removal_run(store->database, store->directory->descriptor, atomic_load(&store->base_on_disk));
@@ -352,22 +391,6 @@ static const struct store_operations operations = {.close = leveldb_store_close,
                                                    .directory = leveldb_store_directory,
                                                    .size_bytes = leveldb_store_size_bytes};
 
-static enum storage_error check_identity(const struct directory *directory, raft_node_id node_id,
-                                         struct storage_identity *out_identity, struct storage_message *out_message) {
-    struct storage_identity identity;
-    enum storage_error error = identity_read(directory->descriptor, &identity, out_message);
-    if (error != STORAGE_OK) {
-        return error;
-    }
-    if (identity.node_id != node_id) {
-        return failure_tell(out_message, STORAGE_WRONG_NODE,
-                            "the data directory %.200s belongs to node %" PRIu64 ", not to node %" PRIu64, directory->path,
-                            identity.node_id, node_id);
-    }
-    *out_identity = identity;
-    return STORAGE_OK;
-}
-
 /* What LevelDB holds against the two files beside it; of `floor` the commit index is taken over. */
 static enum storage_error check_against_files(const struct leveldb_store *store, const struct storage_identity *identity,
                                               struct floor *found, struct storage_message *out_message) {
@@ -384,30 +407,10 @@ static enum storage_error check_against_files(const struct leveldb_store *store,
     return readable ? floor_check(&floor, found, out_message) : STORAGE_OK;
 }
 
-/* What was mended before the store was looked at. It is told when the store is found to be whole: else the damage is told,
- * and that alone. */
-enum { MENDED_MAX = 6 }; /* CURRENT, the ends of its MANIFEST and of the newest .log; twice, where a try lacked room. */
-struct mended {
-    size_t count;
-    struct storage_message lines[MENDED_MAX];
-};
-
-static void note_mended(void *context, const char *line) {
-    struct mended *mended = context;
-    assert(mended->count < MENDED_MAX);
-    snprintf(mended->lines[mended->count++].text, sizeof mended->lines->text, "%s", line);
-}
-
-static void tell_mended(const struct leveldb_store *store, const struct mended *mended) {
-    for (size_t i = 0; i < mended->count && store->log != NULL; i++) {
-        store->log(store->log_context, mended->lines[i].text);
-    }
-}
-
 /* Opens LevelDB and the files beside it and believes none before it is checked. */
 static enum storage_error open_parts(struct leveldb_store *store, const struct storage_identity *identity,
-                                     struct mended *mended, struct storage_message *out_message) {
-    enum storage_error error = recovery_prepare(store->directory, note_mended, mended, out_message);
+                                     struct recovery_repairs *repairs, struct storage_message *out_message) {
+    enum storage_error error = recovery_prepare(store->directory, recovery_note_repair, repairs, out_message);
     if (error == STORAGE_OK) {
         error = open_database(store, out_message);
     }
@@ -434,25 +437,6 @@ static enum storage_error open_parts(struct leveldb_store *store, const struct s
                : failure_tell(out_message, STORAGE_FAILED, "cannot write the file floor: %s", strerror(errno));
 }
 
-/* A log that ends before the snapshot has nothing that the snapshot does not cover: it begins anew after it. */
-static enum storage_error drop_covered_log(struct storage *storage, void (*log)(void *context, const char *line),
-                                           void *log_context, struct storage_message *out_message) {
-    const struct storage_state *state = &storage->state;
-    if (state->snapshot.id.index <= state->last.index) {
-        return STORAGE_OK;
-    }
-    if (log != NULL) {
-        char line[160];
-        snprintf(line, sizeof line,
-                 "dropped the log, which ends with entry %" PRIu64 ", before the snapshot as of entry %" PRIu64,
-                 state->last.index, state->snapshot.id.index);
-        log(log_context, line);
-    }
-    const struct storage_write write = {
-        .replaced_by = state->snapshot.id, .snapshot_changed = true, .snapshot = state->snapshot};
-    return leveldb_store_write(storage, &write, out_message);
-}
-
 enum storage_error storage_open(const char *path, raft_node_id node_id, void (*log)(void *context, const char *line),
                                 void *log_context, struct storage **out_storage, struct storage_message *out_message) {
     struct directory *directory = NULL;
@@ -471,23 +455,23 @@ enum storage_error storage_open(const char *path, raft_node_id node_id, void (*l
     store->floor = -1;
     store->names.descriptor = -1;
     struct storage_identity identity;
-    struct mended mended = {.count = 0};
+    struct recovery_repairs repairs = {.count = 0};
     error = creation_ensure(directory, node_id, out_message);
     if (error == STORAGE_OK) {
-        error = check_identity(directory, node_id, &identity, out_message);
+        error = creation_check_identity(directory, node_id, &identity, out_message);
     }
     if (error == STORAGE_OK) {
         space_open(&store->space, directory->descriptor, space_measure_directory);
         store->real_path = realpath(directory->database_path, NULL);
-        error = open_parts(store, &identity, &mended, out_message);
+        error = open_parts(store, &identity, &repairs, out_message);
         if (lacks_room(error, out_message)) { /* More was free than a quota allows, or than a start needs. */
             close_without_room(store);
-            error = open_parts(store, &identity, &mended, out_message);
+            error = open_parts(store, &identity, &repairs, out_message);
         }
     }
     if (error == STORAGE_OK) {
-        tell_mended(store, &mended);
-        error = drop_covered_log(&store->storage, log, log_context, out_message);
+        recovery_log_repairs(&repairs, log, log_context);
+        error = recovery_drop_covered_log(&store->storage, log, log_context, out_message);
     }
     if (error != STORAGE_OK) {
         leveldb_store_close(&store->storage);

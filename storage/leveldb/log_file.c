@@ -1,5 +1,6 @@
 #include "storage/leveldb/log_file.h"
 
+#include "server/base/memory.h"
 #include "storage/bytes.h"
 #include "storage/crc32c.h"
 
@@ -163,4 +164,24 @@ bool log_file_find_end(const uint8_t *file, size_t size, size_t *inout_end) {
     }
     *inout_end = end;
     return true;
+}
+
+uint8_t *log_file_append(uint8_t *file, size_t *inout_size, const uint8_t *record, size_t record_size) {
+    size_t done = 0;
+    for (bool is_first = true; is_first || done < record_size; is_first = false) {
+        size_t offset = after_trailer(*inout_size);
+        size_t length = smaller(record_size - done, end_of_block(offset, SIZE_MAX) - offset - LOG_FILE_HEADER_BYTES);
+        bool is_last = done + length == record_size;
+        file = memory_realloc(file, offset + LOG_FILE_HEADER_BYTES + length);
+        memset(file + *inout_size, 0, offset - *inout_size);
+        uint8_t *header = file + offset;
+        header[4] = (uint8_t)length;
+        header[5] = (uint8_t)(length >> 8);
+        header[6] = is_first ? (is_last ? LOG_FILE_FULL : LOG_FILE_FIRST) : (is_last ? LOG_FILE_LAST : LOG_FILE_MIDDLE);
+        memcpy(header + LOG_FILE_HEADER_BYTES, record + done, length);
+        bytes_put_u32_little(header, masked(crc32c_extend(0, header + 6, 1 + length)));
+        *inout_size = offset + LOG_FILE_HEADER_BYTES + length;
+        done += length;
+    }
+    return file;
 }

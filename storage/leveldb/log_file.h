@@ -56,4 +56,7 @@ struct log_file_verdict log_file_check(const uint8_t *file, size_t size);
  * follows. */
 bool log_file_find_end(const uint8_t *file, size_t size, size_t *inout_end);
 
+/* Appends a record to a whole log in memory, as LevelDB would. Reallocates `file`, and returns its new address. */
+uint8_t *log_file_append(uint8_t *file, size_t *inout_size, const uint8_t *record, size_t record_size);
+
 #endif

@@ -1,6 +1,7 @@
 #include "storage/leveldb/manifest.h"
 
 #include "storage/leveldb/log_file.h"
+#include "storage/record.h"
 
 #include "server/base/memory.h"
 
@@ -17,6 +18,11 @@ enum tag {
     DELETED_FILE = 6,
     NEW_FILE = 7,
     PREVIOUS_LOG_NUMBER = 9
+};
+
+enum {
+    KEY_TRAILER_BYTES = 8, /* LevelDB's sequence number and type, after each key. */
+    NUMBER_BYTES_MAX = 10
 };
 
 struct cursor {
@@ -53,15 +59,39 @@ static bool skip_text(struct cursor *cursor) {
     return true;
 }
 
-static void add_table(struct manifest *manifest, uint64_t number) {
+/* Reads a table's smallest or largest key. `*out_index` is 0 unless it is a sequential entry's. */
+static bool take_key(struct cursor *cursor, raft_index *out_index) {
+    struct cursor key = *cursor;
+    if (!skip_number(&key) || !skip_text(cursor)) {
+        return false;
+    }
+    size_t size = (size_t)(cursor->at - key.at);
+    size = size > KEY_TRAILER_BYTES ? size - KEY_TRAILER_BYTES : 0;
+    const char *bytes = (const char *)key.at;
+    if (record_key_kind(bytes, size, out_index) != RECORD_ENTRY || !record_key_is_sequential(bytes, size)) {
+        *out_index = 0;
+    }
+    return true;
+}
+
+/* Reads a new table: its level, number and size, and its smallest and largest key. */
+static bool take_table(struct cursor *cursor, struct manifest *manifest) {
+    struct manifest_table table = {.number = 0};
+    raft_index first_entry = 0;
+    if (!take_number(cursor, &table.level) || !take_number(cursor, &table.number) || !skip_number(cursor) ||
+        !take_key(cursor, &first_entry) || !take_key(cursor, &table.last_entry)) {
+        return false;
+    }
+    table.last_entry = first_entry != 0 ? table.last_entry : 0;
     manifest->tables =
         memory_grow(manifest->tables, &manifest->table_capacity, manifest->table_count + 1, sizeof *manifest->tables);
-    manifest->tables[manifest->table_count++] = number;
+    manifest->tables[manifest->table_count++] = table;
+    return true;
 }
 
 static void remove_table(struct manifest *manifest, uint64_t number) {
     for (size_t i = 0; i < manifest->table_count; i++) {
-        if (manifest->tables[i] == number) {
+        if (manifest->tables[i].number == number) {
             manifest->tables[i] = manifest->tables[--manifest->table_count];
             return;
         }
@@ -92,12 +122,8 @@ static bool take_change(struct cursor *cursor, struct manifest *manifest) {
         }
         remove_table(manifest, number);
         return true;
-    case NEW_FILE: /* Level, number, size, smallest and largest key. */
-        if (!skip_number(cursor) || !take_number(cursor, &number)) {
-            return false;
-        }
-        add_table(manifest, number);
-        return skip_number(cursor) && skip_text(cursor) && skip_text(cursor);
+    case NEW_FILE:
+        return take_table(cursor, manifest);
     default:
         return false;
     }
@@ -142,4 +168,24 @@ bool manifest_parse(const uint8_t *file, size_t size, struct manifest *out_manif
 void manifest_free(struct manifest *manifest) {
     free(manifest->tables);
     *manifest = (struct manifest){.log = 0};
+}
+
+static uint8_t *put_number(uint8_t *at, uint64_t number) {
+    for (; number >= 0x80; number >>= 7) {
+        *at++ = (uint8_t)(number | 0x80);
+    }
+    *at = (uint8_t)number;
+    return at + 1;
+}
+
+uint8_t *manifest_encode_deletions(const struct manifest_table *tables, size_t count, size_t *out_size) {
+    uint8_t *record = memory_alloc(count * 3 * NUMBER_BYTES_MAX);
+    uint8_t *at = record;
+    for (size_t i = 0; i < count; i++) {
+        at = put_number(at, DELETED_FILE);
+        at = put_number(at, tables[i].level);
+        at = put_number(at, tables[i].number);
+    }
+    *out_size = (size_t)(at - record);
+    return record;
 }

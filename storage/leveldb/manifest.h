@@ -7,10 +7,16 @@
 #include <stddef.h>
 #include <stdint.h>
 
+struct manifest_table {
+    uint64_t number;
+    uint64_t level;
+    uint64_t last_entry; /* The largest index, if all keys are of sequential entries; otherwise 0. */
+};
+
 struct manifest {
-    uint64_t log;          /* The oldest .log in use, 0 when none was named. */
-    uint64_t previous_log; /* One more that is in use, 0 for none. */
-    uint64_t *tables;      /* Their numbers, owned. */
+    uint64_t log;                  /* The oldest .log in use, 0 when none was named. */
+    uint64_t previous_log;         /* One more that is in use, 0 for none. */
+    struct manifest_table *tables; /* Owned. */
     size_t table_count;
     size_t table_capacity;
 };
@@ -19,5 +25,8 @@ struct manifest {
  * 1.x writes them. */
 bool manifest_parse(const uint8_t *file, size_t size, struct manifest *out_manifest);
 void manifest_free(struct manifest *manifest);
+
+/* Returns a record that deletes the tables. The caller frees it. */
+uint8_t *manifest_encode_deletions(const struct manifest_table *tables, size_t count, size_t *out_size);
 
 #endif

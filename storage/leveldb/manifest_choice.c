@@ -13,8 +13,6 @@
 
 enum { CURRENT_MAX_BYTES = 64 };
 
-#define CURRENT_TEMPORARY "000000.dbtmp" /* LevelDB removes what is left of such. */
-
 static void name_manifest(uint64_t number, char out_name[DATABASE_FILES_NAME_MAX]) {
     snprintf(out_name, DATABASE_FILES_NAME_MAX, "MANIFEST-%06" PRIu64, number);
 }
@@ -57,7 +55,7 @@ static enum storage_error look_for_files(const struct database_files *files, con
     snprintf(name, sizeof name, "%06" PRIu64 ".log", manifest->log);
     enum storage_error error = database_files_is_there(files, name, out_complete);
     for (size_t i = 0; error == STORAGE_OK && *out_complete && i < manifest->table_count; i++) {
-        error = is_table_there(files, manifest->tables[i], out_complete);
+        error = is_table_there(files, manifest->tables[i].number, out_complete);
     }
     return error;
 }
@@ -176,7 +174,7 @@ static enum storage_error put_current(const struct database_files *files, const 
     if (error != STORAGE_OK) {
         return error;
     }
-    if (!file_replace(files->descriptor, "CURRENT", CURRENT_TEMPORARY, text, (size_t)size)) {
+    if (!file_replace(files->descriptor, "CURRENT", DATABASE_FILES_TEMPORARY, text, (size_t)size)) {
         return database_files_failed(files, "write", "CURRENT");
     }
     database_files_tell(files, "pointed %.200s/CURRENT to %s: the power failed while the store was being opened",
@@ -218,7 +216,8 @@ static enum storage_error take_newer(const struct database_files *files, const s
     return error;
 }
 
-enum storage_error manifest_choose(const struct database_files *files, struct manifest *out_manifest) {
+enum storage_error manifest_choose(const struct database_files *files, struct manifest *out_manifest,
+                                   char out_name[DATABASE_FILES_NAME_MAX]) {
     struct newer newer = {.count = 0};
     struct candidate candidate = {.complete = false};
     bool taken = false;
@@ -245,6 +244,7 @@ enum storage_error manifest_choose(const struct database_files *files, struct ma
     free(newer.numbers);
     if (error == STORAGE_OK) {
         *out_manifest = candidate.manifest;
+        memcpy(out_name, candidate.name, sizeof candidate.name);
     } else {
         manifest_free(&candidate.manifest);
     }

@@ -15,7 +15,8 @@
 #include "storage/leveldb/database_files.h"
 #include "storage/leveldb/manifest.h"
 
-/* What it says, to be freed; nothing to be freed after an error. */
-enum storage_error manifest_choose(const struct database_files *files, struct manifest *out_manifest);
+/* Returns its contents and its name. The caller frees the contents, unless there is an error. */
+enum storage_error manifest_choose(const struct database_files *files, struct manifest *out_manifest,
+                                   char out_name[DATABASE_FILES_NAME_MAX]);
 
 #endif

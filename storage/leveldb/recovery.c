@@ -4,9 +4,11 @@
 #include "storage/failure.h"
 #include "storage/leveldb/log_file.h"
 #include "storage/leveldb/manifest_choice.h"
+#include "storage/store.h"
 
 #include "server/base/memory.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
@@ -127,7 +129,8 @@ enum storage_error recovery_prepare(const struct directory *directory, void (*lo
     }
     struct manifest manifest = {.log = 0};
     struct logs logs = {.manifest = &manifest};
-    enum storage_error error = manifest_choose(&files, &manifest);
+    char manifest_name[DATABASE_FILES_NAME_MAX];
+    enum storage_error error = manifest_choose(&files, &manifest, manifest_name);
     if (error == STORAGE_OK) {
         error = find_logs(&files, &logs);
     }
@@ -139,4 +142,35 @@ enum storage_error recovery_prepare(const struct directory *directory, void (*lo
     free(logs.numbers);
     close(files.descriptor);
     return error;
+}
+
+void recovery_note_repair(void *context, const char *line) {
+    struct recovery_repairs *repairs = context;
+    assert(repairs->count < RECOVERY_REPAIRS_MAX);
+    snprintf(repairs->lines[repairs->count++].text, sizeof repairs->lines->text, "%s", line);
+}
+
+void recovery_log_repairs(const struct recovery_repairs *repairs, void (*log)(void *context, const char *line),
+                          void *log_context) {
+    for (size_t i = 0; i < repairs->count && log != NULL; i++) {
+        log(log_context, repairs->lines[i].text);
+    }
+}
+
+enum storage_error recovery_drop_covered_log(struct storage *storage, void (*log)(void *context, const char *line),
+                                             void *log_context, struct storage_message *out_message) {
+    const struct storage_state *state = &storage->state;
+    if (state->snapshot.id.index <= state->last.index) {
+        return STORAGE_OK;
+    }
+    if (log != NULL) {
+        char line[160];
+        snprintf(line, sizeof line,
+                 "dropped the log, which ends with entry %" PRIu64 ", before the snapshot as of entry %" PRIu64,
+                 state->last.index, state->snapshot.id.index);
+        log(log_context, line);
+    }
+    const struct storage_write write = {
+        .replaced_by = state->snapshot.id, .snapshot_changed = true, .snapshot = state->snapshot};
+    return storage->operations->write(storage, &write, out_message);
 }

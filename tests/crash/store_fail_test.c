@@ -27,13 +27,15 @@ static const struct kind kinds[] = {
     {"writes are short", INJECT_WRITE, INJECT_SHORT, true},
 };
 
+enum { KINDS = sizeof kinds / sizeof *kinds };
+
 /* How many calls counted in all of it; 0: fewer than `at`, none failed. */
-static uint64_t work(const struct kind *kind, uint64_t seed, uint64_t at, size_t *failures) {
+static uint64_t work(const struct kind *kind, const struct workload_settings *settings, uint64_t at, size_t *failures) {
     struct fixture fixture = fixture_create();
     inject_begin(&(struct inject){
         .below = fixture.base, .calls = kind->calls, .at = at, .error = kind->error, .stays = kind->stays});
-    const struct workload_settings settings = {.seed = seed, .steps = number_from("CRASH_STEPS", 12)};
-    struct workload_report report = workload_run(&fixture, &settings);
+    struct workload_report report = workload_run(&fixture, settings);
+    ck_assert(at > 0 || !settings->drops_tables || report.dropped_tables > 0);
     struct inject_report injected = inject_end();
     ck_assert_msg(report.failures == 0 || kind->error != INJECT_SHORT, "a short write was taken for a failure");
     fixture_destroy(&fixture);
@@ -42,22 +44,27 @@ static uint64_t work(const struct kind *kind, uint64_t seed, uint64_t at, size_t
 }
 
 START_TEST(whichever_call_fails_what_was_promised_is_kept) {
-    const struct kind *kind = &kinds[_i];
+    const struct kind *kind = &kinds[_i % KINDS];
     uint64_t seed = number_from("CRASH_SEED", 1);
+    bool drops_tables = _i >= KINDS;
+    const struct workload_settings settings = {.seed = seed,
+                                               .steps =
+                                                   number_from("CRASH_STEPS", drops_tables ? WORKLOAD_DROP_STEPS + 1 : 12),
+                                               .drops_tables = drops_tables};
     uint64_t stride = number_from("CRASH_STRIDE", 7);
     size_t failures = 0;
-    uint64_t calls = work(kind, seed, 0, &failures);
+    uint64_t calls = work(kind, &settings, 0, &failures);
     ck_assert_uint_gt(calls, 30);
     ck_assert_uint_eq(failures, 0);
     for (uint64_t at = 1 + seed % stride; at <= calls; at += stride) {
-        work(kind, seed, at, &failures);
+        work(kind, &settings, at, &failures);
     }
     ck_assert_msg(failures > 0 || kind->error == INJECT_SHORT, "%s: nothing was told of", kind->name);
 }
 END_TEST
 
 static void add_tests(TCase *tcase) {
-    tcase_add_loop_test(tcase, whichever_call_fails_what_was_promised_is_kept, 0, (int)(sizeof kinds / sizeof *kinds));
+    tcase_add_loop_test(tcase, whichever_call_fails_what_was_promised_is_kept, 0, 2 * KINDS);
     tcase_set_timeout(tcase, 3600);
 }
 

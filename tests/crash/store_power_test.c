@@ -18,6 +18,7 @@ static void work_and_lose_power(const struct workload_settings *settings, size_t
     ck_assert(journal_begin(fixture.base, journal));
     struct workload_report done = workload_run(&fixture, settings);
     journal_end();
+    ck_assert(!settings->drops_tables || done.dropped_tables > 0);
     fixture_destroy(&fixture);
     struct power_report report = power_run(&(struct power_settings){
         .journal = journal, .scratch = scratch.base, .seed = settings->seed, .draws = draws, .nested = nested, .parts = 1});
@@ -40,7 +41,17 @@ START_TEST(whenever_the_power_goes_a_store_holds_what_it_promised) {
 }
 END_TEST
 
+START_TEST(a_power_failure_while_tables_are_dropped_loses_nothing) {
+    work_and_lose_power(&(struct workload_settings){.seed = number_from("CRASH_SEED", 1) + (uint64_t)_i,
+                                                    .steps = number_from("CRASH_STEPS", WORKLOAD_DROP_STEPS + 1),
+                                                    .drops_tables = true},
+                        number_from("CRASH_DRAWS", 1), number_from("CRASH_NESTED", 600));
+}
+END_TEST
+
 static void add_tests(TCase *tcase) {
+    tcase_add_loop_test(tcase, a_power_failure_while_tables_are_dropped_loses_nothing, 0,
+                        (int)number_from("CRASH_SEEDS", 1));
     tcase_add_loop_test(tcase, whenever_the_power_goes_a_store_holds_what_it_promised, 0,
                         (int)number_from("CRASH_SEEDS", 2));
     tcase_set_timeout(tcase, 3600);

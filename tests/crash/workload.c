@@ -1,9 +1,11 @@
 #include "tests/crash/workload.h"
 
+#include "storage/leveldb/table_drop.h"
 #include "tests/crash/inject.h"
 #include "tests/crash/journal.h"
 
 #include <errno.h>
+#include <glob.h>
 
 enum { ENTRIES_MAX = 12, LARGE_ENTRY_MAX = 20000, CHUNK_BYTES = 9000, SNAPSHOT_MAX = 60000, ATTEMPTS = 3 };
 
@@ -239,10 +241,11 @@ static char *make_text(struct work *work, size_t size) {
 
 static void append(struct work *work, struct storage_write write, struct raft_entry_id after, raft_term term) {
     struct raft_entry entries[ENTRIES_MAX];
-    write.entry_count = 1 + draw(work, ENTRIES_MAX);
+    bool fills_table = work->settings->drops_tables;
+    write.entry_count = fills_table ? ENTRIES_MAX : 1 + draw(work, ENTRIES_MAX);
     write.share_records = draw(work, 2) == 1;
     write.sequential = work->sequential;
-    bool is_large = draw(work, 8) == 0;
+    bool is_large = fills_table || draw(work, 8) == 0;
     for (size_t i = 0; i < write.entry_count; i++) {
         char *text = make_text(work, draw(work, is_large ? LARGE_ENTRY_MAX : 300));
         entries[i] = (struct raft_entry){.id = {.index = after.index + 1 + i, .term = term},
@@ -262,7 +265,7 @@ static void step_append(struct work *work) {
     struct storage_state state = state_of(work);
     struct storage_write write = {.entry_count = 0};
     raft_term term = state.hard_state.term;
-    if (term == 0 || draw(work, 10) == 0) {
+    if (term == 0 || (draw(work, 10) == 0 && !work->settings->drops_tables)) {
         write.hard_state_changed = true;
         write.hard_state = (struct raft_hard_state){.term = ++term, .voted_for = FIXTURE_NODE};
     }
@@ -344,7 +347,9 @@ static void step_snapshot(struct work *work) {
     if (state.last.index == state.snapshot.id.index) {
         return;
     }
-    raft_index index = state.last.index - draw(work, state.last.index - state.snapshot.id.index);
+    raft_index choices = state.last.index - state.snapshot.id.index;
+    raft_index index =
+        state.last.index - draw(work, work->settings->drops_tables && choices > ENTRIES_MAX ? ENTRIES_MAX : choices);
     struct raft_entry_id id = {.index = index, .term = term_at(work, index)};
     struct storage_write write = {.snapshot_changed = true};
     if (make_file(work, work->snapshots, id, &write.snapshot)) {
@@ -462,6 +467,27 @@ static void step_space(struct work *work) {
     inject_space(SPACE_TOTAL, SPACE_MUCH);
 }
 
+static size_t count_dropped_tables(const struct work *work) {
+    char pattern[FIXTURE_PATH];
+    glob_t found;
+    fixture_path(pattern, work->fixture, "log.db/*.dropped");
+    size_t count = glob(pattern, 0, NULL, &found) == 0 ? found.gl_pathc : 0;
+    globfree(&found);
+    return count;
+}
+
+/* Fills a few tables, takes a snapshot, and frees the space, in turns. */
+static void step_towards_drop(struct work *work, size_t number) {
+    if (number % WORKLOAD_DROP_STEPS < WORKLOAD_DROP_STEPS - 2) {
+        step_append(work);
+    } else if (number % WORKLOAD_DROP_STEPS == WORKLOAD_DROP_STEPS - 2) {
+        step_snapshot(work);
+        work->report.dropped_tables += count_dropped_tables(work);
+    } else {
+        storage_compact(work->storage);
+    }
+}
+
 static void step(struct work *work) {
     uint64_t kind = draw(work, 100);
     if (work->settings->fails && draw(work, 12) == 0) {
@@ -491,8 +517,15 @@ static void step(struct work *work) {
 struct workload_report workload_run(const struct fixture *fixture, const struct workload_settings *settings) {
     struct work work = {.fixture = fixture, .settings = settings, .random = settings->seed};
     inject_space(SPACE_TOTAL, SPACE_MUCH);
+    const uint64_t usual_bytes_min = table_drop_bytes_min;
+    table_drop_bytes_min = 1;
     make(&work);
     for (size_t i = 0; i < settings->steps; i++) {
+        if (settings->drops_tables) {
+            work.sequential = true;
+            step_towards_drop(&work, i);
+            continue;
+        }
         work.sequential = 3 * i >= settings->seed % 4 * settings->steps; /* At once, after 1/3 or 2/3, or never. */
         step(&work);
     }
@@ -503,6 +536,7 @@ struct workload_report workload_run(const struct fixture *fixture, const struct 
     free(work.promised.text);
     free(work.sent_bytes);
     inject_space(0, 0);
+    table_drop_bytes_min = usual_bytes_min;
     return work.report;
 }
 

@@ -16,17 +16,21 @@ enum {
     MARK_OPEN = 'O'   /* A store was made or opened and holds this: from now on it may be relied upon. */
 };
 
+enum { WORKLOAD_DROP_STEPS = 7 }; /* With `drops_tables`: five appends, a snapshot, and storage_compact. */
+
 struct workload_settings {
     uint64_t seed;
     size_t steps;
     bool fails; /* Now and then everything fails from some call on, as when the process is killed: then it is opened again.
                  */
+    bool drops_tables; /* The steps are mostly large appends, and each snapshot drops the tables that it covers. */
 };
 
 struct workload_report {
     size_t writes;  /* Promised. */
     size_t resumed; /* Snapshots of which a part was there already when more of it was sent. */
     size_t openings;
+    size_t dropped_tables;
     size_t failures; /* That were told of: by storage_write, storage_open or in a snapshot. */
 };
 

@@ -1,4 +1,5 @@
 /* A reader beside a writer, on both stores; watched by ThreadSanitizer. */
+#include "storage/leveldb/table_drop.h"
 #include "tests/support/check_main.h"
 #include "tests/unit/storage/fixture.h"
 
@@ -59,8 +60,53 @@ START_TEST(a_reader_beside_a_writer_sees_all_that_was_written) {
 }
 END_TEST
 
+/* Reads the newest entry, which is never compacted while it is the newest, and frees space. */
+static void *read_and_compact(void *context) {
+    struct writer *writer = context;
+    while (!atomic_load(&writer->is_done)) {
+        raft_index index = atomic_load(&writer->written);
+        struct raft_entry *entries = NULL;
+        struct buffer *buffer = NULL;
+        size_t count = 0;
+        struct storage_message message = {""};
+        enum storage_error error = storage_read(writer->storage, index, index, 1, &entries, &count, &buffer, &message);
+        ck_assert_msg(error == STORAGE_OK, "%s", message.text);
+        ck_assert(count == 1 || atomic_load(&writer->written) > index);
+        free(entries);
+        buffer_release(buffer);
+        if (index % 100 == 0) {
+            storage_compact(writer->storage);
+        }
+    }
+    return NULL;
+}
+
+START_TEST(a_reader_never_finds_the_store_closed_while_tables_are_dropped) {
+    table_drop_bytes_min = 1;
+    struct fixture fixture = fixture_create();
+    struct writer writer = {.storage = fixture_open(&fixture), .written = 1};
+    ck_assert_int_eq(storage_write(writer.storage, &(struct storage_write){.sequential = true}, NULL), STORAGE_OK);
+    fixture_append(writer.storage, 1, 1, 10);
+    pthread_t thread;
+    ck_assert_int_eq(pthread_create(&thread, NULL, read_and_compact, &writer), 0);
+    for (raft_index index = 2; index <= 210; index++) {
+        fixture_append(writer.storage, 1, 1, 256 << 10);
+        atomic_store(&writer.written, index);
+        if (index % 70 == 0) {
+            fixture_compact(writer.storage, index - 1, (struct raft_entry_id){index, 1});
+        }
+    }
+    atomic_store(&writer.is_done, true);
+    pthread_join(thread, NULL);
+    storage_close(writer.storage);
+    fixture_destroy(&fixture);
+}
+END_TEST
+
 static void add_tests(TCase *tcase) {
+    tcase_add_test(tcase, a_reader_never_finds_the_store_closed_while_tables_are_dropped);
     tcase_add_test(tcase, a_reader_beside_a_writer_sees_all_that_was_written);
+    tcase_set_timeout(tcase, 120);
 }
 
 CHECK_MAIN(add_tests)

@@ -325,6 +325,24 @@ START_TEST(records_inside_of_one_that_lost_a_sector_are_no_damage) {
 }
 END_TEST
 
+START_TEST(an_appended_record_is_laid_out_as_by_leveldb) {
+    for (size_t first = LOG_FILE_BLOCK_BYTES - 30; first <= LOG_FILE_BLOCK_BYTES; first++) {
+        struct writing *log = writing_create();
+        put_record(log, first);
+        size_t size = log->size;
+        size_t record_size = _i == 0 ? 10 : 2 * LOG_FILE_BLOCK_BYTES;
+        uint8_t *record = memset(memory_alloc(record_size), 'x', record_size);
+        uint8_t *file = log_file_append(memory_copy(log->bytes, size), &size, record, record_size);
+        put_record(log, record_size);
+        ck_assert_uint_eq(size, log->size);
+        ck_assert_int_eq(memcmp(file, log->bytes, size), 0);
+        free(file);
+        free(record);
+        free(log);
+    }
+}
+END_TEST
+
 START_TEST(a_record_begun_inside_another_is_damage) {
     const int insides[] = {LOG_FILE_FULL, LOG_FILE_FIRST};
     for (size_t i = 0; i < 2; i++) {
@@ -398,6 +416,7 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, a_beginning_that_is_not_broken_off_by_a_block_is_no_proof);
     tcase_add_loop_test(tcase, records_inside_of_a_torn_one_are_no_damage, 0, 2);
     tcase_add_loop_test(tcase, records_inside_of_one_that_lost_a_sector_are_no_damage, 0, 3);
+    tcase_add_loop_test(tcase, an_appended_record_is_laid_out_as_by_leveldb, 0, 2);
     tcase_add_test(tcase, a_record_begun_inside_another_is_damage);
     tcase_add_test(tcase, a_continuation_without_a_beginning_is_torn);
     tcase_add_test(tcase, an_unknown_type_is_bad_though_its_checksum_is_right);

@@ -41,7 +41,7 @@ START_TEST(all_changes_are_understood_and_the_files_are_found) {
     ck_assert_uint_eq(manifest.log, 300);
     ck_assert_uint_eq(manifest.previous_log, 6);
     ck_assert_uint_eq(manifest.table_count, 1);
-    ck_assert_uint_eq(manifest.tables[0], 8);
+    ck_assert_uint_eq(manifest.tables[0].number, 8);
     manifest_free(&manifest);
 }
 END_TEST
@@ -59,7 +59,7 @@ START_TEST(a_table_that_was_deleted_is_not_in_use_and_one_that_moved_is) {
     size = put_fragment(file, size, 1, changed, sizeof changed - 1);
     ck_assert(manifest_parse(file, size, &manifest));
     ck_assert_uint_eq(manifest.table_count, 1);
-    ck_assert_uint_eq(manifest.tables[0], 5);
+    ck_assert_uint_eq(manifest.tables[0].number, 5);
     manifest_free(&manifest);
 }
 END_TEST

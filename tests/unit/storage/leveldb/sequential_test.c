@@ -1,5 +1,7 @@
 /* The sequential layout: LevelDB writes each entry to one table, and the store still detects a lost end. */
 #include "storage/leveldb/database.h"
+#include "storage/leveldb/table_drop.h"
+#include "storage/leveldb/table_list.h"
 #include "tests/support/check_main.h"
 #include "tests/unit/storage/fixture.h"
 
@@ -125,6 +127,62 @@ START_TEST(values_are_packed_never_merged_and_finally_freed) {
 }
 END_TEST
 
+/* Checks that the store has the contents of `twin`, now and after it is opened again. Returns the new store. */
+static struct storage *check_and_reopen(const struct fixture *fixture, struct storage *storage, struct storage *twin) {
+    struct contents expected = contents_of(twin);
+    for (int round = 0; round < 2; round++) {
+        struct contents found = contents_of(storage);
+        ck_assert(contents_equal(&found, &expected));
+        free(found.text);
+        storage_close(storage);
+        storage = fixture_open(fixture);
+    }
+    free(expected.text);
+    return storage;
+}
+
+/* Returns the last entry of the table that has the entry `index`. The store must be closed. */
+static raft_index find_end_of_table(const struct fixture *fixture, raft_index index) {
+    struct database *database = open_database(fixture);
+    char *description = leveldb_property_value(database->handle, "leveldb.sstables");
+    struct table_list list = table_list_parse(description, index);
+    uint64_t last = 0;
+    for (size_t i = 0; i < list.count; i++) {
+        last = list.tables[i].last > last ? list.tables[i].last : last;
+    }
+    free(list.tables);
+    leveldb_free(description);
+    database_close(database);
+    return last - TABLE_SEQUENTIAL;
+}
+
+/* The base is the last entry of a table, or the one before it. */
+START_TEST(tables_are_dropped_unread_and_only_up_to_the_base) {
+    enum { VALUES = 300 };
+    table_drop_bytes_min = 1;
+    struct fixture fixture = fixture_create();
+    struct storage *storage = open_sequential(&fixture);
+    struct storage_state state;
+    storage_state(storage, &state);
+    struct storage *twin = storage_memory_create(FIXTURE_NODE, state.identity.incarnation);
+    fixture_append(twin, 1, 2, 10);
+    append_values(twin, VALUES);
+    append_values(storage, VALUES);
+    storage_close(storage);
+    raft_index base = find_end_of_table(&fixture, VALUES * 2 / 3) - (raft_index)_i;
+    storage = fixture_open(&fixture);
+    fixture_compact(twin, base, (struct raft_entry_id){base, 1});
+    fixture_compact(storage, base, (struct raft_entry_id){base, 1});
+    ck_assert_uint_gt(sum_file_bytes(&fixture, "log.db/*.dropped"), (_i == 0 ? 120 : 60) * (uint64_t)VALUE_BYTES);
+    storage = check_and_reopen(&fixture, storage, twin);
+    free_space(storage);
+    storage_close(check_and_reopen(&fixture, storage, twin));
+    ck_assert_uint_lt(sum_file_bytes(&fixture, "log.db/*"), (VALUES + 10 - base) * (uint64_t)VALUE_BYTES);
+    storage_close(twin);
+    fixture_destroy(&fixture);
+}
+END_TEST
+
 START_TEST(a_restart_between_deleting_and_merging_leaks_nothing) {
     enum { BASE = 100 };
     struct fixture fixture = fixture_create();
@@ -222,6 +280,7 @@ END_TEST
 
 static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, values_are_packed_never_merged_and_finally_freed);
+    tcase_add_loop_test(tcase, tables_are_dropped_unread_and_only_up_to_the_base, 0, 2);
     tcase_add_test(tcase, a_restart_between_deleting_and_merging_leaks_nothing);
     tcase_add_test(tcase, entries_that_fill_a_table_each_are_freed);
     tcase_add_test(tcase, large_batches_get_no_zeros);
