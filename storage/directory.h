@@ -12,6 +12,7 @@
 #define DIRECTORY_SNAPSHOTS "snapshots" /* Of snapshot files. */
 #define DIRECTORY_MACHINE   "machine"   /* The name of the state machine. */
 #define DIRECTORY_DOWNTIMES "downtimes" /* When the node was not running. */
+#define DIRECTORY_DROPPED   ".dropped"  /* Suffix of a table that waits to be deleted. */
 
 struct directory {
     int descriptor;

@@ -133,8 +133,8 @@ enum storage_error storage_visit(struct storage *storage, raft_index first,
                                  bool (*visit)(void *context, const struct raft_entry *entry), void *context,
                                  struct storage_message *out_message);
 
-/* On disk when it answers STORAGE_OK; else STORAGE_FAILED. Where there is no room the reserve is let go and the log opened
- * anew first, which waits for readers (storage/leveldb/README.md). */
+/* Returns STORAGE_OK once the write is on disk. After STORAGE_FAILED, it is there either whole or not at all. May reopen
+ * the log, which waits for readers: if the disk is full, and after a large compaction (storage/leveldb/README.md). */
 enum storage_error storage_write(struct storage *storage, const struct storage_write *write,
                                  struct storage_message *out_message);
 

@@ -1,5 +1,6 @@
 #include "server/subcommands/inspect_copy.h"
 
+#include "storage/directory.h"
 #include "storage/failure.h"
 
 #include <dirent.h>
@@ -60,8 +61,8 @@ static bool is_unchanging(const char *name) {
 /* What a start does not read: not everybody may (lost+found), and it can be large (a snapshot that was not finished). */
 static bool is_left_out(const char *name) {
     return name[0] == '.' || strcmp(name, "lost+found") == 0 || ends_with(name, ".writing") ||
-           strcmp(name, "ballast") == 0 || strcmp(name, "lock") == 0 || strcmp(name, "LOCK") == 0 ||
-           strcmp(name, "LOG") == 0 || strcmp(name, "LOG.old") == 0;
+           ends_with(name, DIRECTORY_DROPPED) || strcmp(name, "ballast") == 0 || strcmp(name, "lock") == 0 ||
+           strcmp(name, "LOCK") == 0 || strcmp(name, "LOG") == 0 || strcmp(name, "LOG.old") == 0;
 }
 
 static bool copy_directory(const char *from, const char *to, unsigned depth, struct storage_message *out_message);

@@ -228,9 +228,9 @@ static enum storage_error reopen_database(struct leveldb_store *store, bool read
     return error == STORAGE_OK ? check_promised(store, reads_entries, out_message) : error;
 }
 
-/* After a call that had no room, also one of LevelDB's own thread, which refuses all writes from then on: the reserve is
- * let go and LevelDB opened anew, as a new process would. That removes what it had half made. Readers wait until it is open
- * or no try is left: one that finds it closed ends the process. */
+/* Recovers from a full disk, after which LevelDB rejects all writes: frees the reserve and the dropped tables, and reopens
+ * LevelDB, which removes what it had half written. The caller holds the lock for writing until no try is left, because a
+ * reader that finds LevelDB closed ends the process. */
 static enum storage_error reopen_with_reserve(struct leveldb_store *store, size_t *inout_tried,
                                               struct storage_message *out_message) {
     enum storage_error error;
@@ -249,12 +249,19 @@ static enum storage_error open_anew(struct leveldb_store *store, size_t *inout_t
     return error;
 }
 
-/* Drops the tables below a new base, if that pays. Leaves them to storage_compact if a reader takes too long. */
+/* Returns false if LevelDB might not open again. While it stays open, the node can still serve reads and backups. */
+static bool may_close_database(const struct leveldb_store *store) {
+    return !store->files_deleted && !directory_has_lost_log(store->names.descriptor) &&
+           space_has_slack(store->directory->descriptor, space_measure_directory);
+}
+
+/* Drops the tables up to a new base, if that pays. Leaves them to storage_compact if the lock is not free soon. */
 static enum storage_error drop_tables(struct leveldb_store *store, struct storage_message *out_message) {
     raft_index base = store->storage.state.base.index;
     uint64_t until_us = now_us(CLOCK_REALTIME) + DROP_WAIT_US;
     const struct timespec until = {.tv_sec = (time_t)(until_us / 1000000), .tv_nsec = (long)(until_us % 1000000 * 1000)};
-    if (!table_drop_is_due(store->database, base) || pthread_rwlock_timedwrlock(&store->lock, &until) != 0) {
+    if (!table_drop_is_due(store->database, base) || !may_close_database(store) ||
+        pthread_rwlock_timedwrlock(&store->lock, &until) != 0) {
         return STORAGE_OK;
     }
     close_database(store);
@@ -461,6 +468,7 @@ enum storage_error storage_open(const char *path, raft_node_id node_id, void (*l
         error = creation_check_identity(directory, node_id, &identity, out_message);
     }
     if (error == STORAGE_OK) {
+        table_drop_delete_files(directory);
         space_open(&store->space, directory->descriptor, space_measure_directory);
         store->real_path = realpath(directory->database_path, NULL);
         error = open_parts(store, &identity, &repairs, out_message);

@@ -13,8 +13,6 @@
 #include <string.h>
 #include <unistd.h>
 
-#define DROPPED_SUFFIX ".dropped"
-
 uint64_t table_drop_bytes_min = 64 << 20;
 
 bool table_drop_is_due(const struct database *database, raft_index base) {
@@ -69,7 +67,7 @@ static void rename_table(int descriptor, uint64_t number) {
     char from[DATABASE_FILES_NAME_MAX];
     char to[DATABASE_FILES_NAME_MAX];
     snprintf(from, sizeof from, "%06" PRIu64 ".ldb", number);
-    snprintf(to, sizeof to, "%06" PRIu64 DROPPED_SUFFIX, number);
+    snprintf(to, sizeof to, "%06" PRIu64 DIRECTORY_DROPPED, number);
     (void)renameat(descriptor, from, descriptor, to); /* If this fails or is lost, LevelDB deletes the file. */
 }
 
@@ -97,7 +95,7 @@ enum storage_error table_drop_run(const struct directory *directory, raft_index 
 static void delete_if_dropped(void *context, int directory, const char *name) {
     (void)context;
     const char *suffix = strchr(name, '.');
-    if (suffix != NULL && strcmp(suffix, DROPPED_SUFFIX) == 0) {
+    if (suffix != NULL && strcmp(suffix, DIRECTORY_DROPPED) == 0) {
         (void)unlinkat(directory, name, 0); /* The next compaction tries again. */
     }
 }

@@ -113,7 +113,7 @@ class InspectTest(ClusterTest):
     def test_what_a_start_does_not_read_is_not_copied(self):
         node, _, _ = self.stopped()
         os.mkdir(os.path.join(node.directory, "lost+found"))
-        for name in ("lost+found/1", "snapshots/7.writing"):
+        for name in ("lost+found/1", "snapshots/7.writing", "log.db/000007.dropped"):
             os.symlink("/nowhere", os.path.join(node.directory, name))  # It could not be, as what only root may read.
         answer = inspect("--data-dir", node.directory)
         self.assertEqual((answer.returncode, answer.stderr), (0, ""))

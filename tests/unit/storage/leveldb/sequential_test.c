@@ -51,7 +51,8 @@ static uint64_t sum_file_bytes(const struct fixture *fixture, const char *patter
     char path[FIXTURE_PATH];
     glob_t found;
     fixture_path(path, fixture, pattern);
-    ck_assert_int_eq(glob(path, 0, NULL, &found), 0);
+    int result = glob(path, 0, NULL, &found);
+    ck_assert(result == 0 || result == GLOB_NOMATCH);
     uint64_t bytes = 0;
     for (size_t i = 0; i < found.gl_pathc; i++) {
         struct stat status;
@@ -174,7 +175,12 @@ START_TEST(tables_are_dropped_unread_and_only_up_to_the_base) {
     fixture_compact(twin, base, (struct raft_entry_id){base, 1});
     fixture_compact(storage, base, (struct raft_entry_id){base, 1});
     ck_assert_uint_gt(sum_file_bytes(&fixture, "log.db/*.dropped"), (_i == 0 ? 120 : 60) * (uint64_t)VALUE_BYTES);
-    storage = check_and_reopen(&fixture, storage, twin);
+    if (_i == 0) { /* Either deletes the files. */
+        free_space(storage);
+    } else {
+        storage = check_and_reopen(&fixture, storage, twin);
+    }
+    ck_assert_uint_eq(sum_file_bytes(&fixture, "log.db/*.dropped"), 0);
     free_space(storage);
     storage_close(check_and_reopen(&fixture, storage, twin));
     ck_assert_uint_lt(sum_file_bytes(&fixture, "log.db/*"), (VALUES + 10 - base) * (uint64_t)VALUE_BYTES);
