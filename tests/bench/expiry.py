@@ -5,37 +5,25 @@ import json
 import os
 import time
 
-from bench import Client, cpu_seconds, spread, wait_for
+from bench import Client, spread, wait_for
 from changes import SteadyWriter
-from servers import Raftd, load
+from servers import Raftd, load, wait_until_idle
 
 KEYS, DUE = int(os.environ.get("BENCH_KEYS", "1000000")), int(os.environ.get("BENCH_DUE", "100000"))
 ROUNDS, SECONDS, CONNECTIONS = int(os.environ.get("BENCH_ROUNDS", "3")), float(os.environ.get("BENCH_SECONDS", "5")), 64
-BATCH, IDLE = 5000, 0.05  # Sets in one command; CPU seconds per second below which the cluster is idle.
+BATCH = 5000  # Sets in one command.
 LATER_MS, SOON_MS = 86400000, 3000
 
 
 def set_all(node, count, ttl_ms=None):
-    """Sets thousands of keys in each command, so they expire almost together. Keys without a TTL get an ignored member of equal length."""
+    """Sets thousands of keys in each command, so they expire almost together."""
     client = Client(node.port, timeout=60)
-    more = {"no_ttl": LATER_MS} if ttl_ms is None else {"ttl_ms": ttl_ms}
+    more = {} if ttl_ms is None else {"ttl_ms": ttl_ms}
     for first in range(0, count, BATCH):
         sets = [{"op": "set", "key": f"x{number}", "value": 1, **more} for number in range(first, min(first + BATCH, count))]
         response = client.ask("POST", "/v1/propose?timeout=60s", json.dumps({"op": "txn", "then": sets}))
         assert response.status == 200, response
     client.close()
-
-
-def wait_until_idle(server):
-    """Waits until the background work for the new keys is done: snapshots and LevelDB compactions."""
-    def used():
-        return sum(cpu_seconds(node.process.pid) for node in server.cluster.nodes)
-
-    def idle():
-        before = used()
-        time.sleep(1)
-        return used() - before < IDLE
-    wait_for(idle, "the nodes have nothing to do", 120)
 
 
 def measure_writes(server, found):

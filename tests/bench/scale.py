@@ -4,7 +4,7 @@ of commands."""
 import os
 
 from cells import Cell
-from servers import Raftd, fill, load
+from servers import Raftd, fill, load, wait_until_idle
 
 MOST = int(os.environ.get("BENCH_MOST", "10000000"))  # Entries and keys.
 CONNECTIONS = 64
@@ -42,7 +42,7 @@ def log_length(results, say, seconds):
 
 
 def state_size(results, say, seconds):
-    """New keys, and the snapshots that are due by default."""
+    """Adds keys, and measures once the snapshots that they cause are written."""
     server, there = Raftd().start(), 0
     try:
         for size in sizes():
@@ -50,6 +50,7 @@ def state_size(results, say, seconds):
             fill(server, size - there, first=there)
             there = size
             server.wait_equal()
+            wait_until_idle(server)
             look(results, server, "keys", size, seconds, keys=size, value=16)
     finally:
         server.stop()

@@ -9,11 +9,12 @@ import subprocess
 import tempfile
 import time
 
-from bench import Cluster, free_ports, wait_for
+from bench import Cluster, cpu_seconds, free_ports, wait_for
 
 # Entries of etcd's transactions: a batch of 1,000 must fit. Elections and heartbeats are as they are by default, for both.
 ETCD_OPTIONS = ["--max-txn-ops", "1000", "--max-request-bytes", "67108864", "--quota-backend-bytes", "8589934592"]
 NO_SNAPSHOTS = "100000000"  # So many entries later than any run ends.
+IDLE = 0.05  # CPU seconds per second below which a cluster is idle.
 
 
 @functools.lru_cache(maxsize=None)
@@ -225,6 +226,15 @@ def written_bytes(server):
         with open(f"/proc/{pid}/io", encoding="ascii") as file:
             total += sum(int(line.split()[1]) for line in file if line.startswith("write_bytes:"))
     return total
+
+
+def wait_until_idle(server):
+    """Waits until the background work for new keys is done: snapshots and LevelDB compactions."""
+    def is_idle():
+        before = sum(map(cpu_seconds, server.pids()))
+        time.sleep(1)
+        return sum(map(cpu_seconds, server.pids())) - before < IDLE
+    wait_for(is_idle, "the nodes have nothing to do", 120)
 
 
 def now():

@@ -12,6 +12,7 @@ import xml.dom.minidom
 from unittest import mock
 
 import cells
+import expiry
 import flame
 import gateway
 import goals
@@ -249,6 +250,13 @@ class Cells(unittest.TestCase):
 
     def test_paths_are_compared_with_commands_and_queries(self):
         self.assertEqual({method: len(pairs) for method, pairs in paths.compare("hashmap", 1, 0.05).items()}, {"PUT": 1, "GET": 1})
+
+    def test_keys_are_set_with_and_without_a_ttl(self):
+        with large.running(lambda: Raftd(1)) as server:
+            node = server.cluster.nodes[0]
+            expiry.set_all(node, 2, expiry.LATER_MS)
+            expiry.set_all(node, 3)
+            self.assertEqual(node.query({"op": "count"}).json()["result"]["count"], 3)
 
     def test_raftd_answers_calls_of_grpc(self):
         server = grpc.Grpc().start()
