@@ -47,7 +47,7 @@ class ManualTest(unittest.TestCase):
 
     def test_readme_figures_match_the_performance_page(self):
         cells = re.findall(r"^\| [^|]+ \| ([\d,.]+[^|]*) \| ([\d,.]+[^|]*) \|$", manual.page("README.md", "Figures"), re.MULTILINE)
-        self.assertEqual(len(cells), 5)
+        self.assertEqual(len(cells), 6)
         for raftd_value, other_value in cells:
             self.assertIn(f" | {raftd_value} | {other_value} | ", manual.page("docs/performance.md"))
 
