@@ -1,5 +1,5 @@
 /* What is looked at, and mended, before LevelDB opens its files, because LevelDB itself would take less for all: CURRENT,
- * the MANIFEST it names, and every .log in use. And the one repair that follows the opening. */
+ * the MANIFEST it names, and every .log in use. Only recovery_drop_covered_log runs after LevelDB has opened. */
 #ifndef RAFTD_RECOVERY_H
 #define RAFTD_RECOVERY_H
 
