@@ -263,8 +263,12 @@ bool directory_has_lost_log(int database) {
     return newest == 0;
 }
 
+int directory_open_database(const struct directory *directory) {
+    return openat(directory->descriptor, DIRECTORY_DATABASE, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+}
+
 bool directory_sync_database(const struct directory *directory) {
-    int database = openat(directory->descriptor, DIRECTORY_DATABASE, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    int database = directory_open_database(directory);
     if (database < 0) {
         return false;
     }

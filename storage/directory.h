@@ -46,6 +46,9 @@ bool directory_has_lost_log(int database);
 /* The number of the .log that LevelDB began last; 0: there is none, or the directory cannot be read. */
 uint64_t directory_newest_log(int database);
 
+/* Returns a descriptor of LevelDB's directory, which the caller closes, or -1 with errno. */
+int directory_open_database(const struct directory *directory);
+
 /* Fsyncs LevelDB's directory: the names of its files survive a loss of power from now on. False with errno. */
 bool directory_sync_database(const struct directory *directory);
 

@@ -114,12 +114,11 @@ static enum storage_error check_log(const struct database_files *files, uint64_t
 
 enum storage_error recovery_prepare(const struct directory *directory, void (*log)(void *context, const char *line),
                                     void *log_context, struct storage_message *out_message) {
-    struct database_files files = {
-        .directory = directory,
-        .descriptor = openat(directory->descriptor, DIRECTORY_DATABASE, O_RDONLY | O_DIRECTORY | O_CLOEXEC),
-        .log = log,
-        .log_context = log_context,
-        .message = out_message};
+    struct database_files files = {.directory = directory,
+                                   .descriptor = directory_open_database(directory),
+                                   .log = log,
+                                   .log_context = log_context,
+                                   .message = out_message};
     if (files.descriptor < 0) {
         return errno == ENOENT || errno == ENOTDIR
                    ? failure_tell(out_message, STORAGE_DAMAGED, "%.100s " FAILURE_MISSING FAILURE_CURE,

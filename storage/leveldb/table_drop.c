@@ -6,7 +6,6 @@
 #include "storage/leveldb/manifest_choice.h"
 #include "storage/leveldb/table_list.h"
 
-#include <fcntl.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -26,10 +25,6 @@ bool table_drop_is_due(const struct database *database, raft_index base) {
     free(list.tables);
     leveldb_free(description);
     return bytes >= table_drop_bytes_min;
-}
-
-static int open_database_directory(const struct directory *directory) {
-    return openat(directory->descriptor, DIRECTORY_DATABASE, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 }
 
 /* Removes from the list every table that may hold anything but entries up to `base`. */
@@ -73,7 +68,7 @@ static void rename_table(int descriptor, uint64_t number) {
 
 enum storage_error table_drop_run(const struct directory *directory, raft_index base, struct storage_message *out_message) {
     const struct database_files files = {
-        .directory = directory, .descriptor = open_database_directory(directory), .message = out_message};
+        .directory = directory, .descriptor = directory_open_database(directory), .message = out_message};
     if (files.descriptor < 0) {
         return database_files_failed(&files, "open", "");
     }
@@ -101,7 +96,7 @@ static void delete_if_dropped(void *context, int directory, const char *name) {
 }
 
 void table_drop_delete_files(const struct directory *directory) {
-    int descriptor = open_database_directory(directory);
+    int descriptor = directory_open_database(directory);
     if (descriptor >= 0) {
         (void)file_each_name(descriptor, delete_if_dropped, NULL);
         close(descriptor);
