@@ -46,7 +46,6 @@ class ConsoleOfMachines(PageCase):
             with self.subTest(machine), Cluster(self.raftd, 1, "--machine", machine) as cluster:
                 self.open_page(cluster.url(1), place="#/console")
                 self.wait_for_words("#motion-offer", "unless")
-                self.wait_for_advice()
                 self.browser.click("#motion-start")
                 self.wait_for_words("#motion-words", "from request to response")
                 self.browser.run("document.getElementById('slowly').click()")

@@ -41,7 +41,6 @@ class FailoverOfCluster(ClusterPage):
         summary = wait_for(self.banner_text, PATIENCE, "the sentence on the page that was open")
         new_leader = self.wait_for_new_leader()
         self.assertRegex(summary, rf"^[0-9:]{{8}} Node {old_leader} fell silent\. Node {new_leader} led {DURATION} later\.$")
-        self.wait_for_advice()
         self.browser.click("#failover-line a")
         wait_for(lambda: self.browser.run(IS_VISIBLE, "#failover-picture svg"), PATIENCE, "the drawing")
         link = self.browser.run("return location.href")
@@ -106,7 +105,6 @@ class FailoverOfCluster(ClusterPage):
         self.cluster.kill(self.leader)
         wait_for(self.banner_text, PATIENCE, "the sentence")
         self.cluster.propose(self.wait_for_new_leader(), 1)
-        self.wait_for_advice()
         self.browser.click("#failover-line a")
         self.wait_for_step("responds to its first command")
 

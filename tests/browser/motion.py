@@ -55,7 +55,6 @@ class SlowMotionOfCluster(ClusterPage):
         killed = self.followers[1]
         self.cluster.kill(killed)
         self.wait_for_state("unreachable")
-        self.wait_for_advice()
         self.browser.devtools("Emulation.setEmulatedMedia", features=[{"name": "prefers-reduced-motion", "value": "reduce"}])
         self.propose_in_slow_motion()
         self.assertFalse(self.browser.run(IS_PLAYING))

@@ -152,7 +152,7 @@ class PageCase(unittest.TestCase):
         self.let_draw()
 
     def wait_for_advice(self):
-        """Advice moves everything below it when it appears, so a click before then can miss its target."""
+        """Advice moves everything below it when it appears, and a click that misses its target closes an open menu."""
         wait_for(lambda: self.browser.text("#doctor-age"), PATIENCE, "the advice")
 
     def record_headlines(self):

@@ -20,6 +20,7 @@ sys.dont_write_bytecode = True
 import access  # noqa: E402
 import accessible  # noqa: E402
 import busy  # noqa: E402
+import clicks  # noqa: E402
 import console  # noqa: E402
 import data  # noqa: E402
 import data_parts  # noqa: E402
@@ -41,7 +42,7 @@ from webdriver import Browser  # noqa: E402
 
 STATES = [states.DesignedStates, states.PureParts, accessible.AccessibleStates, places.Places, history.HistoryOfNodes, ring.Ring,
           endurance.HourOfUpdates, data_parts.DataParts]
-STATES += [console.Console, members.Nodes]
+STATES += [console.Console, members.Nodes, clicks.Clicks]
 CLUSTERS = [drawing.Drawing, faults.FaultyCluster, past.PastOfCluster, failover.FailoverOfCluster, motion.SlowMotionOfCluster,
             console.ConsoleOfMachines,
             access.TokenCluster, foreign.ForeignPages, busy.BusyCluster]

@@ -23,6 +23,20 @@ FLAGS = [
     "--disable-back-forward-cache",  # Each test leaves a page, and keeping it costs half a second.
 ]
 ELEMENT = "element-6066-11e4-a52e-4f735466cecf"
+CLICK_ATTEMPTS = 5
+
+# Cancels the events of the next click that land outside the element, and records that miss.
+START_CLICK_GUARD = """
+const [target] = arguments; const guard = (window.clickGuard = new AbortController());
+const check = (event) => {
+    guard.missed ||= !target.contains(event.target);
+    if (guard.missed) { event.preventDefault(); event.stopImmediatePropagation(); }
+    if (event.type === "click") guard.abort();
+};
+for (const type of ["mousedown", "mouseup", "click"]) addEventListener(type, check, { capture: true, signal: guard.signal });
+"""
+# Returns whether the click missed. A click that loaded another page did not.
+STOP_CLICK_GUARD = "window.clickGuard?.abort(); return window.clickGuard?.missed"
 
 
 class BrowserError(Exception):
@@ -112,7 +126,25 @@ class Browser:
         return self.call("POST", "/element", {"using": "css selector", "value": selector})[ELEMENT]
 
     def click(self, selector):
-        self.call("POST", f"/element/{self.find(selector)}/click", {})
+        """The driver locates the element, then clicks at that position. A live page can move the element in between,
+        so a click that misses is cancelled and repeated."""
+        for _ in range(CLICK_ATTEMPTS):
+            if not (miss := self.try_click(self.find(selector))):
+                return
+        raise PageError(f"{CLICK_ATTEMPTS} clicks missed {selector}: {miss}")
+
+    def try_click(self, element):
+        """Returns why the click missed, or None."""
+        self.run(START_CLICK_GUARD, {ELEMENT: element})
+        try:
+            self.call("POST", f"/element/{element}/click", {})
+        except PageError as error:
+            if "click intercepted" not in str(error):
+                raise
+            return str(error)
+        finally:
+            missed = self.run(STOP_CLICK_GUARD)
+        return "it moved" if missed else None
 
     def double_click(self, selector):
         """As a finger does it: at one place, whatever comes up there meanwhile. The second click counts as such however late it is."""
