@@ -157,9 +157,10 @@ static bool is_without_meaning(const char *name) {
 }
 
 static void count_name(struct names *names, const char *name) {
-    /* The node writes the last two even beside a blank store, which storage_renew may replace. */
-    static const char *const parts[] = {DIRECTORY_DATABASE, DIRECTORY_SNAPSHOTS, FLOOR_NAME,         IDENTITY_TEMPORARY,
-                                        BALLAST_NAME,       DIRECTORY_MACHINE,   DIRECTORY_DOWNTIMES};
+    /* The node writes the last four even beside a blank store, which storage_renew may replace. */
+    static const char *const parts[] = {DIRECTORY_DATABASE,    DIRECTORY_SNAPSHOTS, FLOOR_NAME,
+                                        IDENTITY_TEMPORARY,    BALLAST_NAME,        DIRECTORY_MACHINE,
+                                        DIRECTORY_MACHINE_NEW, DIRECTORY_DOWNTIMES, DIRECTORY_RESTORING};
     if (is_without_meaning(name)) {
         return;
     }

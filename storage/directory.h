@@ -4,15 +4,15 @@
 
 #include "storage/storage.h"
 
-#define DIRECTORY_LOCK "lock" /* Locked by the process that uses the directory. */
-#define DIRECTORY_CREATING                                                                                                 \
-    "creating"                       /* There while a store is being made, from before the first file to after the last.   \
-                                      */
-#define DIRECTORY_DATABASE  "log.db" /* LevelDB's directory. */
-#define DIRECTORY_SNAPSHOTS "snapshots" /* Of snapshot files. */
-#define DIRECTORY_MACHINE   "machine"   /* The name of the state machine. */
-#define DIRECTORY_DOWNTIMES "downtimes" /* When the node was not running. */
-#define DIRECTORY_DROPPED   ".dropped"  /* Suffix of a table that waits to be deleted. */
+#define DIRECTORY_LOCK        "lock"        /* Locked by the process that uses the directory. */
+#define DIRECTORY_CREATING    "creating"    /* Exists while a store is being created. */
+#define DIRECTORY_DATABASE    "log.db"      /* LevelDB's directory. */
+#define DIRECTORY_SNAPSHOTS   "snapshots"   /* Of snapshot files. */
+#define DIRECTORY_MACHINE     "machine"     /* The name of the state machine. */
+#define DIRECTORY_MACHINE_NEW "machine.new" /* Replaces that file. */
+#define DIRECTORY_DOWNTIMES   "downtimes"   /* When the node was not running. */
+#define DIRECTORY_RESTORING   "restoring"   /* Marks a cluster that is being restored from a backup. */
+#define DIRECTORY_DROPPED     ".dropped"    /* Suffix of a table that waits to be deleted. */
 
 struct directory {
     int descriptor;

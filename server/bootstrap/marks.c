@@ -13,7 +13,7 @@
 enum { NAME_MAX_BYTES = 100, LINE_MAX_BYTES = 4096, MEMBERS_MAX_BYTES = 1 << 20 };
 
 static const char *const names[] = {
-    [MARK_RENUMBER] = "renumber", [MARK_RECOVERED] = "recovered", [MARK_RESTORING] = "restoring"};
+    [MARK_RENUMBER] = "renumber", [MARK_RECOVERED] = "recovered", [MARK_RESTORING] = DIRECTORY_RESTORING};
 
 static int open_directory(const char *path) {
     return path == NULL ? -1 : open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
@@ -108,7 +108,7 @@ static void read_machine(int directory, char out_name[NAME_MAX_BYTES + 1]) {
 static bool write_machine(int directory, const char *machine) {
     char line[NAME_MAX_BYTES + 2];
     int size = snprintf(line, sizeof line, "%.*s\n", NAME_MAX_BYTES, machine);
-    return file_replace(directory, DIRECTORY_MACHINE, DIRECTORY_MACHINE ".new", line, (size_t)size);
+    return file_replace(directory, DIRECTORY_MACHINE, DIRECTORY_MACHINE_NEW, line, (size_t)size);
 }
 
 bool marks_check_machine(const char *directory, bool has_log, const char *machine, const struct diagnostics *diagnostics,

@@ -1,5 +1,5 @@
 /* LevelDB's directory before LevelDB opens it: reading its files, and putting right what a loss of power has left. Private
- * to recovery.c, manifest_choice.c and table_drop.c. */
+ * to this folder. */
 #ifndef RAFTD_DATABASE_FILES_H
 #define RAFTD_DATABASE_FILES_H
 

@@ -8,6 +8,7 @@
 #include "storage/failure.h"
 #include "storage/floor.h"
 #include "storage/file.h"
+#include "storage/leveldb/manifest_choice.h"
 #include "storage/leveldb/recovery.h"
 #include "storage/leveldb/removal.h"
 #include "storage/leveldb/table_drop.h"
@@ -251,7 +252,10 @@ static enum storage_error open_anew(struct leveldb_store *store, size_t *inout_t
 
 /* Returns false if LevelDB might not open again. While it stays open, the node can still serve reads and backups. */
 static bool may_close_database(const struct leveldb_store *store) {
-    return !store->files_deleted && !directory_has_lost_log(store->names.descriptor) &&
+    struct storage_message ignored;
+    const struct database_files files = {
+        .directory = store->directory, .descriptor = store->names.descriptor, .message = &ignored};
+    return !store->files_deleted && manifest_is_complete(&files) &&
            space_has_slack(store->directory->descriptor, space_measure_directory);
 }
 
@@ -262,6 +266,11 @@ static enum storage_error drop_tables(struct leveldb_store *store, struct storag
     const struct timespec until = {.tv_sec = (time_t)(until_us / 1000000), .tv_nsec = (long)(until_us % 1000000 * 1000)};
     if (!table_drop_is_due(store->database, base) || !may_close_database(store) ||
         pthread_rwlock_timedwrlock(&store->lock, &until) != 0) {
+        return STORAGE_OK;
+    }
+    /* storage_compact may have failed since the batch. Closing LevelDB would hide that from the next write. */
+    if (database_has_failed(store->database, NULL)) {
+        pthread_rwlock_unlock(&store->lock);
         return STORAGE_OK;
     }
     close_database(store);

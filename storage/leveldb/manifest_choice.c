@@ -11,7 +11,7 @@
 #include <string.h>
 #include <unistd.h>
 
-enum { CURRENT_MAX_BYTES = 64 };
+enum { CURRENT_MAX_BYTES = 64, COMPLETE_CHECKS = 3 };
 
 static void name_manifest(uint64_t number, char out_name[DATABASE_FILES_NAME_MAX]) {
     snprintf(out_name, DATABASE_FILES_NAME_MAX, "MANIFEST-%06" PRIu64, number);
@@ -249,4 +249,23 @@ enum storage_error manifest_choose(const struct database_files *files, struct ma
         manifest_free(&candidate.manifest);
     }
     return error;
+}
+
+bool manifest_is_complete(const struct database_files *files) {
+    uint64_t number = 0;
+    if (read_current(files, &number) != STORAGE_OK) {
+        return false;
+    }
+    /* An open LevelDB may append a record and delete a file during one check. */
+    for (size_t i = 0; i < COMPLETE_CHECKS; i++) {
+        struct candidate candidate;
+        if (read_candidate(files, number, &candidate) != STORAGE_OK) {
+            return false;
+        }
+        manifest_free(&candidate.manifest);
+        if (candidate.complete && candidate.end == candidate.size) {
+            return true;
+        }
+    }
+    return false;
 }

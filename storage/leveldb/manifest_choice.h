@@ -19,4 +19,7 @@
 enum storage_error manifest_choose(const struct database_files *files, struct manifest *out_manifest,
                                    char out_name[DATABASE_FILES_NAME_MAX]);
 
+/* Returns true if CURRENT, its MANIFEST and all files that this names exist. Changes nothing, so LevelDB may be open. */
+bool manifest_is_complete(const struct database_files *files);
+
 #endif

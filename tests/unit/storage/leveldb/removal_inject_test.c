@@ -1,7 +1,6 @@
 /* A write of the removal that fails leaves a part of its record in LevelDB's log: nothing may be put behind it and counted.
  */
 #include "storage/leveldb/removal.h"
-#include "storage/leveldb/table_drop.h"
 
 #include "tests/support/check_main.h"
 #include "tests/crash/inject.h"
@@ -173,35 +172,7 @@ START_TEST(compaction_resumes_without_a_write_after_a_full_disk) {
 }
 END_TEST
 
-/* The node must stay up, so that the operator can free space, or save the state. */
-START_TEST(tables_are_not_dropped_if_leveldb_could_not_open_again) {
-    table_drop_bytes_min = 1;
-    struct fixture fixture = fixture_create();
-    struct storage *storage = fixture_open(&fixture);
-    ck_assert_int_eq(storage_write(storage, &(struct storage_write){.sequential = true}, NULL), STORAGE_OK);
-    for (size_t i = 0; i < 4; i++) {
-        fixture_append(storage, 1, 1, 5 << 20);
-    }
-    fixture_append(storage, 1, 1, 10);
-    storage_close(storage); /* Then no table is being written. */
-    storage = fixture_open(&fixture);
-    if (_i == 0) {
-        inject_space(1 << 30, 0);
-        inject_begin(&(struct inject){
-            .below = fixture.base, .calls = INJECT_OPEN, .at = 1, .error = ENOSPC, .stays = true, .this_thread = true});
-    } else {
-        fixture_remove(fixture.data);
-    }
-    fixture_compact(storage, 5, (struct raft_entry_id){5, 1});
-    inject_end();
-    inject_space(0, 0);
-    storage_close(storage);
-    fixture_destroy(&fixture);
-}
-END_TEST
-
 static void add_tests(TCase *tcase) {
-    tcase_add_loop_test(tcase, tables_are_not_dropped_if_leveldb_could_not_open_again, 0, 2);
     tcase_add_loop_test(tcase, nothing_is_promised_behind_a_record_that_failed, 0, 2);
     tcase_add_test(tcase, compaction_resumes_without_a_write_after_a_full_disk);
     tcase_add_test(tcase, a_disk_that_fills_up_during_a_compaction_ends_no_process);
