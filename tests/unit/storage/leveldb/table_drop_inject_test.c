@@ -79,17 +79,47 @@ START_TEST(no_table_is_dropped_if_files_were_deleted) {
 }
 END_TEST
 
-START_TEST(no_table_is_dropped_without_disk_space_or_descriptors) {
+START_TEST(no_table_is_dropped_once_the_floor_is_known_to_be_deleted) {
+    struct storage_room room;
     open_store_with_tables();
-    if (_i == 0) {
-        inject_space(1 << 30, 0);
-    }
-    inject_begin(&(struct inject){.below = fixture.base,
-                                  .calls = INJECT_OPEN,
-                                  .at = 1,
-                                  .error = _i == 0 ? ENOSPC : EMFILE,
-                                  .stays = true,
-                                  .this_thread = true});
+    ck_assert_uint_eq(delete_files("floor"), 1);
+    storage_room(storage, &room);
+    ck_assert(room.files_deleted);
+    ck_assert_uint_eq(move_base(), 0);
+    close_store();
+}
+END_TEST
+
+/* The files that an unfinished record names cannot be checked. */
+START_TEST(no_table_is_dropped_while_the_manifest_ends_within_a_record) {
+    char path[FIXTURE_PATH];
+    glob_t found;
+    open_store_with_tables();
+    fixture_path(path, &fixture, "log.db/MANIFEST-*");
+    ck_assert_int_eq(glob(path, 0, NULL, &found), 0);
+    FILE *manifest = fopen(found.gl_pathv[0], "ab");
+    ck_assert_ptr_nonnull(manifest);
+    ck_assert_int_ge(fputs("abc", manifest), 0);
+    ck_assert_int_eq(fclose(manifest), 0);
+    globfree(&found);
+    ck_assert_uint_eq(move_base(), 0);
+    close_store();
+}
+END_TEST
+
+START_TEST(no_table_is_dropped_without_disk_space) {
+    open_store_with_tables();
+    inject_space(1 << 30, 0);
+    ck_assert_uint_eq(move_base(), 0);
+    close_store();
+}
+END_TEST
+
+START_TEST(no_table_is_dropped_if_files_cannot_be_opened) {
+    const int errors[] = {ENOSPC, EMFILE};
+    open_store_with_tables();
+    inject_begin(&(struct inject){
+        .below = fixture.base, .calls = INJECT_OPEN, .at = 1, .error = errors[_i], .stays = true, .this_thread = true});
     ck_assert_uint_eq(move_base(), 0);
     close_store();
 }
@@ -116,7 +146,10 @@ END_TEST
 static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, an_intact_store_drops_tables);
     tcase_add_loop_test(tcase, no_table_is_dropped_if_files_were_deleted, 0, 5);
-    tcase_add_loop_test(tcase, no_table_is_dropped_without_disk_space_or_descriptors, 0, 2);
+    tcase_add_test(tcase, no_table_is_dropped_once_the_floor_is_known_to_be_deleted);
+    tcase_add_test(tcase, no_table_is_dropped_while_the_manifest_ends_within_a_record);
+    tcase_add_test(tcase, no_table_is_dropped_without_disk_space);
+    tcase_add_loop_test(tcase, no_table_is_dropped_if_files_cannot_be_opened, 0, 2);
     tcase_add_test(tcase, a_write_that_failed_just_before_a_drop_still_fails_the_store);
 }
 
