@@ -12,7 +12,7 @@
 #include <unistd.h>
 
 /* Sweeps are no closer together than this: deadlines are seconds. */
-enum { SWEEP_MS = 100, EVENTS_AT_ONCE = 256 };
+enum { SWEEP_MS = 100, EVENTS_AT_ONCE = 64 };
 
 bool connections_open(struct connections *connections, struct api *api, const struct connections_events *events) {
     *connections = (struct connections){.api = api, .events = events, .next_sweep_ms = UINT64_MAX, .next_ticket = 1};
@@ -168,10 +168,10 @@ static struct connection *add_slot(struct connections *connections, int descript
     return connection;
 }
 
-void connections_expect(struct connections *connections, int descriptor, struct expected_connection expected) {
+void connections_expect(struct connections *connections, int descriptor, enum listener_kind listener) {
     connections->expected = memory_grow(connections->expected, &connections->expected_capacity, (size_t)descriptor + 1,
                                         sizeof *connections->expected);
-    connections->expected[descriptor] = expected;
+    connections->expected[descriptor] = listener;
 }
 
 static void begin_draining(struct connection *connection) {
@@ -185,16 +185,7 @@ static void begin_draining(struct connection *connection) {
 struct connection *connections_add(struct connections *connections, struct MHD_Connection *mhd, int descriptor) {
     struct connection *connection = add_slot(connections, descriptor);
     connection->mhd = mhd;
-    const struct expected_connection *expected = &connections->expected[descriptor];
-    connection->listener = expected->listener;
-    connection->small = expected->small;
-    if (expected->moved) {
-        connection->used = true;
-        connection->deadline_ms = expected->deadline_ms;
-        connection->quiet_since_ms = expected->quiet_since_ms;
-        connection->write_ms = expected->write_ms;
-        sweep_by(connections, connection->deadline_ms);
-    }
+    connection->listener = connections->expected[descriptor];
     if (connections->api->stopping) { /* libmicrohttpd 1.0 adds a connection only in its next run. */
         begin_draining(connection);
     }
@@ -202,12 +193,6 @@ struct connection *connections_add(struct connections *connections, struct MHD_C
     connection->may_be_rejected = session != NULL && connection->listener != LISTENER_ALL;
     if (session != NULL && !tls_policy_prepare_session(api_tls(connections->api, connection->listener), session)) {
         connections_shut(connection);
-    }
-    if (connection->small) {
-        if (!small_pool_add(connections->small_pool, descriptor, connection)) {
-            connections_shut(connection);
-        }
-        return connection;
     }
     /* Edge-triggered and for hang-ups alone: a busy connection costs this set nothing. Without a place in it a hang-up goes
      * unnoticed until the answer is written, which is no reason to refuse the connection. */
@@ -236,9 +221,6 @@ void connections_remove(struct connection *connection) {
         connections->multiplexed--;
     } else {
         (void)epoll_ctl(connections->hang_ups, EPOLL_CTL_DEL, connection->descriptor, NULL);
-    }
-    if (connection->small) {
-        small_pool_remove(connections->small_pool, connection->descriptor);
     }
     if ((connection->unread || (connection->may_be_rejected && !connection->used)) && !connection->closing) {
         connections_linger(connections, connection->descriptor);
@@ -425,12 +407,7 @@ void connections_collect_hang_ups(struct connections *connections) {
                 lingering_hear(&connections->lingering, connections->api->now_ms);
                 continue;
             }
-            if (connection->small) {
-                small_pool_notify(connections->small_pool, connection->descriptor, events[i].events);
-            }
-            if (!connection->small || (events[i].events & (EPOLLRDHUP | EPOLLHUP | EPOLLERR)) != 0) {
-                connections_hang_up(connection);
-            }
+            connections_hang_up(connection);
         }
     } while (count == EVENTS_AT_ONCE);
 }

@@ -11,7 +11,6 @@
 #include "api/http/header_list.h"
 #include "api/limits/lingering.h"
 #include "api/http/request.h"
-#include "api/http/small/small_pool.h"
 #include "server/access/certificate_identity.h"
 
 #include <sys/types.h>
@@ -59,7 +58,6 @@ struct connection {
     bool used;               /* It has had a request. */
     bool draining;           /* No more are taken, and on this one a request may be on its way. */
     bool may_be_rejected;    /* A policy may end its TLS handshake with an alert. */
-    bool small;              /* The connection has a small memory pool (small_pool.h). */
     bool suspended;
     unsigned asked;                /* While it is held: so many times the library has asked for its answer; 0: it is not. */
     unsigned status;               /* Of the answer that a held one gets when the library asks again, */
@@ -85,24 +83,13 @@ struct connections_events {
     void (*refuse_framing)(struct request *request);
 };
 
-/* The state of a connection that libmicrohttpd is about to start. */
-struct expected_connection {
-    enum listener_kind listener;
-    bool small;
-    bool moved; /* It comes from the daemon with small pools, where it had the following values. */
-    uint64_t deadline_ms;
-    uint64_t quiet_since_ms;
-    uint64_t write_ms;
-};
-
 struct connections {
     struct api *api;
     const struct connections_events *events;
     int hang_ups;              /* Our epoll descriptor. */
     struct connection **slots; /* Owned array of owned connections; NULL: free. */
     size_t slot_count;
-    struct small_pool *small_pool;        /* Borrowed; NULL: there is none. */
-    struct expected_connection *expected; /* Owned; the arguments of connections_expect, by descriptor. */
+    enum listener_kind *expected; /* Owned; the arguments of connections_expect, by descriptor. */
     size_t expected_capacity;
     size_t open;
     size_t multiplexed; /* The share of `open` that are requests by HTTP/2. */
@@ -129,8 +116,8 @@ gnutls_session_t connections_session(const struct connection *connection);
 bool connections_open(struct connections *connections, struct api *api, const struct connections_events *events);
 void connections_close(struct connections *connections);
 
-/* Records the state for connections_add, which libmicrohttpd calls later and with only the descriptor. */
-void connections_expect(struct connections *connections, int descriptor, struct expected_connection expected);
+/* Records the kind of listener for connections_add, which libmicrohttpd calls later and with only the descriptor. */
+void connections_expect(struct connections *connections, int descriptor, enum listener_kind listener);
 /* A connection was accepted. One too many closes the one that has been idle for the longest, or, when far too many are
  * busy, the one whose request is oldest; never a peer's, and never a stream. */
 struct connection *connections_add(struct connections *connections, struct MHD_Connection *mhd, int descriptor);

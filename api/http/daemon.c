@@ -3,7 +3,6 @@
 #include "api/http/http.h"
 
 #include <string.h>
-#include <sys/socket.h>
 
 enum { HELD_RUNS_MAX = 32 }; /* A waiting request is held for this many runs of libmicrohttpd, and then suspended. */
 
@@ -157,15 +156,6 @@ static enum MHD_Result on_data(struct connection *connection, const char *data, 
     return MHD_YES;
 }
 
-static void count_request(const struct connection *connection) {
-    if (connection->small) {
-        const struct head *head = &connection->request.head;
-        size_t header_size = MHD_get_connection_info(connection->mhd, MHD_CONNECTION_INFO_REQUEST_HEADER_SIZE)->header_size;
-        small_pool_count_request(connection->all->small_pool, connection->descriptor,
-                                 head->chunked ? UINT64_MAX : header_size + head->body_bytes);
-    }
-}
-
 static enum MHD_Result on_request(void *context, struct MHD_Connection *mhd, const char *url, const char *method,
                                   const char *version, const char *data, size_t *size, void **request_context) {
     (void)url;
@@ -179,7 +169,6 @@ static enum MHD_Result on_request(void *context, struct MHD_Connection *mhd, con
     switch (request->stage) {
     case REQUEST_TARGET:
         head_read(mhd, method, &request->head);
-        count_request(connection);
         /* The version begins one byte after the target, unless a NUL has truncated the target. */
         request_check_head(request, method, version == request->target_end + 1, strcmp(version, "HTTP/1.0") != 0);
         if (request->route != NULL && request->route->changing && request->route->class != ROUTE_CLASS_PEER) {
@@ -217,38 +206,17 @@ static void on_completed(void *context, struct MHD_Connection *mhd, void **reque
 /* -- The daemon -- */
 
 /* The library rejects a header that exceeds its buffer by itself, and reports that only in its log. */
-static bool reports_large_header(const char *format, va_list arguments) {
-    static const char rejection[] = "Error processing request (HTTP response code is %u";
-    unsigned status = strncmp(format, rejection, sizeof rejection - 1) == 0 ? va_arg(arguments, unsigned) : 0;
-    return status == 413 || status == 414 || status == 431;
-}
-
 static void on_library_log(void *context, const char *format, va_list arguments) {
+    static const char rejection[] = "Error processing request (HTTP response code is %u";
     const struct connections *connections = context;
-    if (reports_large_header(format, arguments)) {
+    unsigned status = strncmp(format, rejection, sizeof rejection - 1) == 0 ? va_arg(arguments, unsigned) : 0;
+    if (status == 413 || status == 414 || status == 431) {
         api_record_limit(connections->api, LIMIT_HEADER_BYTES);
-    }
-}
-
-/* Keeps the rejection from being sent, so that the client retries (small_pool.h). The log does not name the connection, but
- * only those that pipeline can be in the middle of a header here. */
-static void on_small_library_log(void *context, const char *format, va_list arguments) {
-    const struct connections *connections = context;
-    if (!reports_large_header(format, arguments)) {
-        return;
-    }
-    for (size_t i = 0; i < connections->slot_count; i++) {
-        struct connection *connection = connections->slots[i];
-        if (connection != NULL && connection->small && connection->request.stage == REQUEST_TARGET) {
-            shutdown(connection->descriptor, SHUT_WR);
-            connection->request.gone = true;
-        }
     }
 }
 
 struct MHD_Daemon *daemon_start(struct connections *connections, enum daemon_kind kind, unsigned limit) {
     bool secured = kind == DAEMON_SECURED;
-    size_t pool_bytes = kind == DAEMON_SMALL ? SMALL_POOL_BYTES : HTTP_POOL_BYTES;
     const struct MHD_OptionItem more[] = {
         /* request.c rejects a malformed header (spaces in the target, no Host) with a problem. libmicrohttpd 1.0 lets such
          * a header through only in its most lenient mode. */
@@ -257,13 +225,12 @@ struct MHD_Daemon *daemon_start(struct connections *connections, enum daemon_kin
         {MHD_OPTION_HTTPS_PRIORITIES, 0, (void *)(uintptr_t)TLS_PRIORITIES},
         {MHD_OPTION_END, 0, NULL},
     };
-    return MHD_start_daemon((kind != DAEMON_SMALL ? MHD_USE_EPOLL : 0) | MHD_ALLOW_SUSPEND_RESUME |
-                                MHD_USE_NO_LISTEN_SOCKET | MHD_USE_ERROR_LOG | (secured ? MHD_USE_TLS : 0),
-                            0, NULL, NULL, on_request, connections, MHD_OPTION_EXTERNAL_LOGGER,
-                            kind == DAEMON_SMALL ? on_small_library_log : on_library_log, connections,
+    return MHD_start_daemon(MHD_USE_EPOLL | MHD_ALLOW_SUSPEND_RESUME | MHD_USE_NO_LISTEN_SOCKET | MHD_USE_ERROR_LOG |
+                                (secured ? MHD_USE_TLS : 0),
+                            0, NULL, NULL, on_request, connections, MHD_OPTION_EXTERNAL_LOGGER, on_library_log, connections,
                             MHD_OPTION_NOTIFY_CONNECTION, on_connection, connections, MHD_OPTION_NOTIFY_COMPLETED,
                             on_completed, connections, MHD_OPTION_URI_LOG_CALLBACK, on_target, connections,
                             MHD_OPTION_UNESCAPE_CALLBACK, leave_encoded, connections, MHD_OPTION_CONNECTION_MEMORY_LIMIT,
-                            pool_bytes, MHD_OPTION_CONNECTION_LIMIT, limit, MHD_OPTION_CONNECTION_TIMEOUT, 0U,
+                            (size_t)HTTP_POOL_BYTES, MHD_OPTION_CONNECTION_LIMIT, limit, MHD_OPTION_CONNECTION_TIMEOUT, 0U,
                             MHD_OPTION_ARRAY, more, MHD_OPTION_END);
 }

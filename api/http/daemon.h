@@ -6,8 +6,8 @@
 
 #include <microhttpd.h>
 
-/* All connections of a daemon have the same size of memory pool, and either all or none have TLS. */
-enum daemon_kind { DAEMON_PLAIN, DAEMON_SECURED, DAEMON_SMALL, DAEMON_KINDS };
+/* Either all connections of a daemon have TLS, or none. */
+enum daemon_kind { DAEMON_PLAIN, DAEMON_SECURED, DAEMON_KINDS };
 
 /* Starts a daemon for at most `limit` connections. Returns NULL on an error. */
 struct MHD_Daemon *daemon_start(struct connections *connections, enum daemon_kind kind, unsigned limit);

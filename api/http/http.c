@@ -35,7 +35,6 @@ struct http {
     int both;                                 /* or one of ours for two of them; -1: there is one. */
     unsigned limit;                           /* The library's own. */
     uint64_t ran_ms;                          /* When the library ran last. */
-    bool has_new_small; /* The daemon with small pools may have a connection that it has not started yet. */
     struct connections connections;
 };
 
@@ -71,61 +70,16 @@ static void stop(struct http *http) {
     if (http->both >= 0) {
         close(http->both);
     }
-    small_pool_destroy(http->connections.small_pool);
     connections_close(&http->connections);
     free(http);
 }
 
 static void run_library(struct http *http) {
-    struct small_pool *small_pool = http->connections.small_pool;
-    if (small_pool != NULL && (http->has_new_small || !small_pool_is_empty(small_pool))) {
-        http->has_new_small = false;
-        connections_collect_hang_ups(&http->connections);
-        small_pool_run(small_pool, http->api->now_ms);
-    }
     for (size_t i = 0; i < DAEMON_KINDS; i++) {
-        if (http->daemons[i] != NULL && i != DAEMON_SMALL) {
+        if (http->daemons[i] != NULL) {
             MHD_run(http->daemons[i]);
         }
     }
-}
-
-static void on_moved(void *context, void *old_connection, int descriptor) {
-    struct http *http = context;
-    struct connection *old = old_connection;
-    struct sockaddr_storage address;
-    socklen_t size = sizeof address;
-    if (old->closing || getpeername(descriptor, (struct sockaddr *)&address, &size) != 0) {
-        close(descriptor);
-        return;
-    }
-    connections_expect(&http->connections, descriptor,
-                       (struct expected_connection){.listener = old->listener,
-                                                    .moved = true,
-                                                    .deadline_ms = old->deadline_ms,
-                                                    .quiet_since_ms = old->quiet_since_ms,
-                                                    .write_ms = old->write_ms});
-    connections_shut(old); /* It must not count toward the limit beside its successor. */
-    http->connections.woken = true;
-    (void)MHD_add_connection(http->daemons[DAEMON_PLAIN], descriptor, (const struct sockaddr *)&address, size);
-}
-
-/* Closing a socket with unread bytes would discard the responses that are still in it. */
-static void on_cut(void *context, void *connection, int descriptor) {
-    struct http *http = context;
-    connections_linger(&http->connections, descriptor);
-    close(descriptor);
-    connections_shut(connection);
-}
-
-/* Starts the daemon with small pools. The server works without it, as it must if its descriptors are too high for select.
- */
-static void start_small_daemon(struct http *http) {
-    const struct small_pool_owner owner = {
-        .context = http, .events = http->connections.hang_ups, .on_moved = on_moved, .on_cut = on_cut};
-    struct MHD_Daemon *daemon = daemon_start(&http->connections, DAEMON_SMALL, http->limit);
-    http->daemons[DAEMON_SMALL] = daemon;
-    http->connections.small_pool = daemon != NULL ? small_pool_create(daemon, &owner) : NULL;
 }
 
 struct http *http_create(struct api *api) {
@@ -158,9 +112,6 @@ struct http *http_create(struct api *api) {
         (plain && secured && !join_descriptors(http))) {
         stop(http);
         return NULL;
-    }
-    if (plain) {
-        start_small_daemon(http);
     }
     if (http->both < 0) {
         http->descriptor = descriptor_of(http->daemons[secured ? DAEMON_SECURED : DAEMON_PLAIN]);
@@ -216,7 +167,7 @@ static uint64_t wait_ms(const struct http *http, uint64_t pause_ms, uint64_t now
  * while somebody is held, or is stuck (connections_end_stuck). */
 static uint64_t run_again_ms(struct http *http, uint64_t now_ms) {
     const struct connections *connections = &http->connections;
-    if (connections->woken || (connections->small_pool != NULL && small_pool_is_ready(connections->small_pool))) {
+    if (connections->woken) {
         return 0;
     }
     if (connections->held > 0) {
@@ -261,18 +212,10 @@ void http_run(struct http *http, unsigned ready) {
 
 void http_take(struct http *http, const struct accepted_connection *guest, bool secured) {
     http->connections.woken = true;
-    bool small = !secured && http->connections.small_pool != NULL &&
-                 http->connections.open + acceptor_pending_count(http->api->acceptor) >= HTTP_MANY_CONNECTIONS &&
-                 small_pool_accepts(guest->descriptor);
-    http->has_new_small = http->has_new_small || small;
-    connections_expect(
-        &http->connections, guest->descriptor,
-        (struct expected_connection){.listener = http->api->listeners[guest->listener].kind, .small = small});
+    connections_expect(&http->connections, guest->descriptor, http->api->listeners[guest->listener].kind);
     /* It closes what it does not take. */
-    (void)MHD_add_connection(http->daemons[small     ? DAEMON_SMALL
-                                           : secured ? DAEMON_SECURED
-                                                     : DAEMON_PLAIN],
-                             guest->descriptor, (const struct sockaddr *)&guest->address, guest->address_size);
+    (void)MHD_add_connection(http->daemons[secured ? DAEMON_SECURED : DAEMON_PLAIN], guest->descriptor,
+                             (const struct sockaddr *)&guest->address, guest->address_size);
 }
 
 size_t http_connections_most(const struct http *http) {

@@ -57,8 +57,6 @@ enum {
     HTTP_FIELD_BYTES = 64,       /* Of it, for each field of the request beside its text, */
     HTTP_HEAD_BYTES = 1024       /* and for all that answers have in their heads but what is as long as clients like. */
 };
-/* With fewer connections, their pools stay in the CPU's cache, and small ones do not pay (small_pool.h). */
-enum { HTTP_MANY_CONNECTIONS = 32 };
 /* Whether something so long may stand in the head of the answer. */
 bool http_has_room(const struct request *request, size_t size);
 

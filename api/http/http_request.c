@@ -65,8 +65,7 @@ bool http_has_room(const struct request *request, size_t size) {
     (void)http_field(request, MHD_HTTP_HEADER_COOKIE, &cookies);
     fields += (size_t)MHD_get_connection_values(mhd, MHD_COOKIE_KIND, NULL, NULL);
     text += cookies;
-    return text + fields * HTTP_FIELD_BYTES + HTTP_HEAD_BYTES + size <=
-           (request->connection->small ? (size_t)SMALL_POOL_BYTES : HTTP_POOL_BYTES);
+    return text + fields * HTTP_FIELD_BYTES + HTTP_HEAD_BYTES + size <= HTTP_POOL_BYTES;
 }
 
 void http_stream(struct request *request, ssize_t (*read)(struct request *request, char *buffer, size_t capacity)) {

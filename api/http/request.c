@@ -321,13 +321,10 @@ static bool is_as_asked(const struct request *request, size_t *out_offset) {
 
 void request_handle(struct request *request) {
     assert(request->stage == REQUEST_BODY);
-    if (!http_has_room(request, 0)) {      /* The library would close without a word, when all is done. */
-        if (!request->connection->small) { /* Otherwise the client shall retry (small_pool.h). */
-            api_record_limit(request->api, LIMIT_HEADER_BYTES);
-            cut(request, PROBLEM_TOO_LARGE,
-                "the header fields of this request are too large: they leave no room for the response's");
-        }
-        request->unread = true;
+    if (!http_has_room(request, 0)) { /* The library would close without a word, when all is done. */
+        api_record_limit(request->api, LIMIT_HEADER_BYTES);
+        cut(request, PROBLEM_TOO_LARGE,
+            "the header fields of this request are too large: they leave no room for the response's");
         request->gone = true;
         return;
     }

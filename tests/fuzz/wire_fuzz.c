@@ -8,7 +8,6 @@
 #include "api/grpc/incoming.h"
 #include "api/grpc/status_text.h"
 #include "api/http/protocol_detection.h"
-#include "api/http/small/small_request.h"
 
 #include "server/base/memory.h"
 
@@ -39,18 +38,6 @@ static void check_detection(const char *bytes, size_t size, size_t chunk_size) {
         found = protocol;
     }
     require(size < PROTOCOL_DETECT_BYTES_MAX || found != PROTOCOL_UNDECIDED, "as many bytes as may be, and no greeting");
-}
-
-/* Checks that neither a part of a small request, nor one with a byte behind it, is small. */
-static void check_small_request(const char *bytes, size_t size) {
-    static const char start[] = "POST /v1/propose";
-    size_t whole = sizeof start - 1 + size;
-    char *request = memory_alloc(whole);
-    memcpy(request, start, sizeof start - 1);
-    memcpy(request + sizeof start - 1, bytes, size);
-    require(!small_request_matches(request, whole) || !small_request_matches(request, whole - 1),
-            "a request is small with and without its last byte");
-    free(request);
 }
 
 /* Reads the next message from unsplit input, as a reference. Returns false if there is none. */
@@ -134,7 +121,6 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
     size_t chunk_size = data[0] != 0 ? data[0] : size;
     check_detection(bytes, size - 1, chunk_size);
     check_messages(bytes, size - 1, chunk_size);
-    check_small_request(bytes, size - 1);
     check_headers(bytes, size - 1);
     check_text(bytes, size - 1);
     return 0;
