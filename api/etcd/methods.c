@@ -27,6 +27,8 @@
             .cancel = gateway_rpc_cancel}
 /* A token that is limited to prefixes may call the method. Its handler checks the keys, or shows none. */
 #define LIMITED .route.allows_limited = true, .rpc.allows_limited = true
+/* The method writes keys each time it is called. */
+#define AT_MOST_ONCE .rpc.at_most_once = true
 /* A method that the state machine serves. */
 #define MACHINE_CALL(json_path, name, min_role, route_class, call)                                                         \
     ENDPOINTS(json_path, name, min_role, route_class), .handle = gateway_call_machine, .write_role = TOKENS_WRITE,         \
@@ -62,8 +64,9 @@
 static const struct gateway_method methods[] = {
     {ENDPOINTS("/kv/range", "etcdserverpb.KV/Range", TOKENS_READ, ROUTE_CLASS_QUERY), LIMITED, .handle = gateway_range,
      .machine_call = ETCD_CALL_RANGE},
-    {MACHINE_CALL("/kv/txn", "etcdserverpb.KV/Txn", TOKENS_READ, ROUTE_CLASS_PROPOSE, ETCD_CALL_TXN), LIMITED},
-    {MACHINE_WRITE("/kv/put", "etcdserverpb.KV/Put", ETCD_CALL_PUT), LIMITED},
+    {MACHINE_CALL("/kv/txn", "etcdserverpb.KV/Txn", TOKENS_READ, ROUTE_CLASS_PROPOSE, ETCD_CALL_TXN), LIMITED,
+     AT_MOST_ONCE},
+    {MACHINE_WRITE("/kv/put", "etcdserverpb.KV/Put", ETCD_CALL_PUT), LIMITED, AT_MOST_ONCE},
     {.route = {.method = "POST",
                .path = "/lease/keepalive",
                .handle = gateway_keepalive,
@@ -104,7 +107,7 @@ static const struct gateway_method methods[] = {
     {ENDPOINTS("/kv/rangestream", "etcdserverpb.KV/RangeStream", TOKENS_READ, ROUTE_CLASS_QUERY), LIMITED,
      .handle = gateway_range, .machine_call = ETCD_CALL_RANGE, .response = &etcd_range_stream_response_schema,
      .streams = true},
-    {MACHINE_WRITE("/kv/deleterange", "etcdserverpb.KV/DeleteRange", ETCD_CALL_DELETE), LIMITED},
+    {MACHINE_WRITE("/kv/deleterange", "etcdserverpb.KV/DeleteRange", ETCD_CALL_DELETE), LIMITED, AT_MOST_ONCE},
     {MACHINE_WRITE("/kv/compaction", "etcdserverpb.KV/Compact", ETCD_CALL_COMPACT)},
     {MACHINE_WRITE("/lease/grant", "etcdserverpb.Lease/LeaseGrant", ETCD_CALL_GRANT), LIMITED},
     {MACHINE_WRITE("/lease/revoke", "etcdserverpb.Lease/LeaseRevoke", ETCD_CALL_REVOKE), LIMITED},
@@ -182,7 +185,7 @@ static const struct gateway_method methods[] = {
      LIMITED, .blocks = true},
     {ELECTION("/election/proclaim", "v3electionpb.Election/Proclaim", TOKENS_WRITE, gateway_proclaim,
               etcd_proclaim_request_schema, etcd_header_response),
-     LIMITED},
+     LIMITED, AT_MOST_ONCE},
     {ELECTION("/election/resign", "v3electionpb.Election/Resign", TOKENS_WRITE, gateway_resign,
               etcd_proclaim_request_schema, etcd_header_response),
      LIMITED},

@@ -27,6 +27,7 @@ void gateway_rpc_send(struct grpc_call *rpc, const struct etcd_message *schema, 
 }
 
 static void end_call(struct gateway_call *call, enum grpc_code code, const char *text) {
+    call->rpc->may_take_effect = call->may_take_effect;
     grpc_end(call->rpc, code, text);
     gateway_call_end(call);
 }

@@ -50,6 +50,7 @@ struct grpc_method {
     bool allows_limited; /* As in struct route. */
     bool streams;        /* The client may send many messages. Otherwise it must send exactly one. */
     bool endless;        /* The responses to its one message never end. */
+    bool at_most_once;   /* A repetition of the call would write keys again (outcome.h). */
     void (*begin)(struct grpc_call *call);
     /* Receives a complete message. `bytes` is valid until the callback returns. */
     void (*message)(struct grpc_call *call, const char *bytes, size_t size);
@@ -73,7 +74,7 @@ struct grpc_call {
     /* Set by the method, at the latest in `cancel`: a command of the call has taken effect, or still may (outcome.h). */
     bool may_take_effect;
     uint64_t begun_us;   /* Start of the call, on the monotonic clock. */
-    uint64_t timeout_ms; /* From "grpc-timeout"; 0: none. */
+    uint64_t timeout_ms; /* "grpc-timeout" plus GRPC_DEADLINE_MARGIN_MS; 0: none. */
     const char *problem; /* Error code for the audit log; NULL: none. */
     void *state;         /* Reserved for the method. */
     uint64_t ticket;     /* Reserved for the method. */
@@ -95,7 +96,7 @@ size_t grpc_unsent(const struct grpc_call *call);
 /* Returns the socket of the call's connection. */
 int grpc_call_socket(const struct grpc_call *call);
 /* Ends the call. The status is sent after all queued messages. `text` is copied, and may be NULL. The server replaces the
- * status if it has dropped a message, or if `may_take_effect` is set and the status implies that nothing happened. */
+ * status if it has dropped a message, or if `may_take_effect` is set and a client would repeat the call. */
 void grpc_end(struct grpc_call *call, enum grpc_code code, const char *text);
 
 enum { GRPC_UNAUTHORIZED_TEXT_SIZE = PROBLEM_DETAIL_SIZE + 64 };

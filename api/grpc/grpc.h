@@ -21,6 +21,7 @@ enum {
     GRPC_STALLED_MS = 60000,       /* Timeout for a client to read any of a stream's unsent bytes. */
     GRPC_SILENCE_MS = 60000,       /* Silence after which the server sends a PING; also the timeout for a blocked write. */
     GRPC_PING_TIMEOUT_MS = 20000,  /* Further silence after which the server closes the connection. */
+    GRPC_DEADLINE_MARGIN_MS = 50,  /* Added to grpc-timeout, so that the client's own timer normally ends the call. */
     GRPC_NOTICE_MS = 500,          /* Longest time between the first GOAWAY and the final one. */
     GRPC_RECONNECT_DELAY_MS = 250, /* Delay of a new connection, after clients were sent away because of an outage. */
     GRPC_OUTAGE_CONNECTION_MS = 10000, /* Time until a connection that begins during an outage gets GOAWAY. */

@@ -84,11 +84,9 @@ static void end_call(struct grpc_stream *stream, enum grpc_code code, const char
         code = changes ? GRPC_UNKNOWN : GRPC_UNAVAILABLE;
         text = changes ? GRPC_RESPONSE_DROPPED : "etcdserver: too many large responses wait to be read";
     }
-    if (stream->call.may_take_effect) {
-        struct grpc_status status = grpc_leave_outcome_open((struct grpc_status){code, text});
-        code = status.code;
-        text = status.text;
-    }
+    struct grpc_status status = grpc_choose_status(&stream->call, (struct grpc_status){code, text});
+    code = status.code;
+    text = status.text;
     if (code == GRPC_PERMISSION_DENIED && stream->call.problem != NULL) {
         grpc_stream_record_rejected(stream, code, stream->call.problem, text);
     } else {
@@ -231,8 +229,8 @@ void grpc_stream_begin(struct grpc_stream *stream, bool has_body) {
     call->inside = method->class == ROUTE_CLASS_STATUS && /* Only these methods return URLs. */
                    guard_host_is_for_members(&call->api->guard, headers->authority, headers->authority_size);
     call->requires_leader = headers->requires_leader;
-    call->timeout_ms = headers->timeout_ms;
-    if (call->timeout_ms > 0) {
+    if (headers->timeout_ms > 0) {
+        call->timeout_ms = headers->timeout_ms + GRPC_DEADLINE_MARGIN_MS;
         stream->deadline_ms = call->api->now_ms + call->timeout_ms;
         grpc_schedule_sweep(stream->connection->grpc, stream->deadline_ms);
     }

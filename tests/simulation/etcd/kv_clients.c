@@ -266,7 +266,7 @@ static void step_keeper(struct world *world, struct keeper *keeper) {
         }
         const struct rpc_status *status = rpc_status(keeper->rpc);
         for (size_t i = 0; status != NULL && i < keeper->pending_count; i++) {
-            keeper->pending[i]->outcome = statuses_classify(status);
+            keeper->pending[i]->outcome = statuses_classify(METHOD_KEEPALIVE, status);
         }
         if (status != NULL || world_must_leave(world, rpc_node(keeper->rpc)) || world_chance(world, 50)) {
             rpc_close(keeper->rpc);

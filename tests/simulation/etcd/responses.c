@@ -153,7 +153,7 @@ static void check_status(struct world *world, struct unary *unary, const struct 
     } else {
         ck_assert_msg(invocation->conflicting || strstr(status->text, "duplicate key") == NULL,
                       "call %zu is a valid transaction, but is rejected", invocation->number);
-        invocation->outcome = statuses_classify(status);
+        invocation->outcome = statuses_classify(invocation->method, status);
     }
     snprintf(unary->error, sizeof unary->error, "%s", status->text);
 }

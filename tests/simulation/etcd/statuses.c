@@ -5,6 +5,7 @@
 
 enum {
     ANY = ONLY(METHOD_COUNT) - 1,
+    WRITING_KEYS = ONLY(METHOD_PUT) | ONLY(METHOD_DELETE) | ONLY(METHOD_TXN) | ONLY(METHOD_PROCLAIM),
     ACQUIRING = ONLY(METHOD_LOCK) | ONLY(METHOD_CAMPAIGN),
     READING = ONLY(METHOD_RANGE) | ONLY(METHOD_LEASES) | ONLY(METHOD_STATUS) | ONLY(METHOD_HASH) | ONLY(METHOD_WATCH) |
               ONLY(METHOD_LEADER) | ONLY(METHOD_OBSERVE) | ONLY(METHOD_RANGE_STREAM),
@@ -20,9 +21,15 @@ static const struct known_error {
     enum outcome outcome;
 } known_errors[] = {
     {CODE_UNKNOWN, "the connection broke", ANY, OUTCOME_OPEN},
-    {CODE_DEADLINE_EXCEEDED, "context deadline exceeded", ANY, OUTCOME_OPEN},
-    {CODE_UNAVAILABLE, "etcdserver: request timed out", ANY, OUTCOME_OPEN},
-    {CODE_UNAVAILABLE, "etcdserver: server stopped", ANY, OUTCOME_OPEN},
+    {CODE_UNKNOWN, "context deadline exceeded", ANY, OUTCOME_OPEN},
+    {CODE_UNKNOWN, "etcdserver: request timed out", WRITING_KEYS, OUTCOME_OPEN},
+    {CODE_UNKNOWN, "etcdserver: server stopped", WRITING_KEYS, OUTCOME_OPEN},
+    {CODE_UNAVAILABLE, "etcdserver: request timed out", ANY & ~WRITING_KEYS, OUTCOME_OPEN},
+    {CODE_UNAVAILABLE, "etcdserver: server stopped", ANY & ~WRITING_KEYS, OUTCOME_OPEN},
+    /* Clients repeat a write after these. */
+    {CODE_DEADLINE_EXCEEDED, "context deadline exceeded", ANY, OUTCOME_REJECTED},
+    {CODE_UNAVAILABLE, "etcdserver: request timed out", WRITING_KEYS, OUTCOME_REJECTED},
+    {CODE_UNAVAILABLE, "etcdserver: server stopped", WRITING_KEYS, OUTCOME_REJECTED},
     {CODE_UNKNOWN, "etcdserver: it is done, but there is no room for the answer", ANY & ~READING, OUTCOME_OPEN},
     {CODE_UNAVAILABLE, "the call was refused", ANY, OUTCOME_REJECTED},
     {CODE_UNAVAILABLE, "etcdserver: no leader", ANY, OUTCOME_REJECTED},
@@ -39,10 +46,11 @@ static const struct known_error {
     {CODE_UNKNOWN, "election: not leader", ONLY(METHOD_PROCLAIM), OUTCOME_OPEN},
 };
 
-static const struct known_error *find_error(const struct rpc_status *status) {
+static const struct known_error *find_error(enum method method, const struct rpc_status *status) {
     for (size_t i = 0; i < sizeof known_errors / sizeof *known_errors; i++) {
         const struct known_error *known = &known_errors[i];
-        if (known->code == status->code && strncmp(status->text, known->prefix, strlen(known->prefix)) == 0) {
+        if ((known->methods & ONLY(method)) != 0 && known->code == status->code &&
+            strncmp(status->text, known->prefix, strlen(known->prefix)) == 0) {
             return known;
         }
     }
@@ -56,12 +64,11 @@ bool statuses_is_allowed(enum method method, const struct rpc_status *status) {
     if (model_find_error(status->code, status->text) != NULL) {
         return (MODELLED & ONLY(method)) != 0;
     }
-    const struct known_error *known = find_error(status);
-    return known != NULL && (known->methods & ONLY(method)) != 0;
+    return find_error(method, status) != NULL;
 }
 
-enum outcome statuses_classify(const struct rpc_status *status) {
-    const struct known_error *known = find_error(status);
+enum outcome statuses_classify(enum method method, const struct rpc_status *status) {
+    const struct known_error *known = find_error(method, status);
     ck_assert_ptr_nonnull(known);
     return known->outcome;
 }

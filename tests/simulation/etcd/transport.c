@@ -130,7 +130,7 @@ static void set_status(struct rpc *rpc, struct grpc_status status) {
 static void end_call(struct rpc *rpc, enum grpc_code code, const char *text) {
     /* A client repeats a refused call, so that must never take effect. */
     struct grpc_status status = {code, rpc->call.unprocessed && !rpc->call.may_take_effect ? "the call was refused" : text};
-    set_status(rpc, rpc->call.may_take_effect ? grpc_leave_outcome_open(status) : status);
+    set_status(rpc, grpc_choose_status(&rpc->call, status));
 }
 
 // NOLINTBEGIN(bugprone-reserved-identifier,cert-dcl37-c,cert-dcl51-cpp): the linker prescribes these names.

@@ -139,7 +139,7 @@ void rpc_close(struct rpc *rpc);
 /* Returns true if a valid call of this method may end with the status. */
 bool statuses_is_allowed(enum method method, const struct rpc_status *status);
 /* Returns the outcome of the pending requests of a call that ended with an allowed error that the model does not know. */
-enum outcome statuses_classify(const struct rpc_status *status);
+enum outcome statuses_classify(enum method method, const struct rpc_status *status);
 
 /* -- ledger.c -- */
 

@@ -1,4 +1,4 @@
-/* No error that promises "no effect" follows a command that has left the node. */
+/* No error that promises "no effect", or that makes a client write twice, follows a command that has left the node. */
 #include "api/grpc/outcome.h"
 #include "server/machine/etcd/service_request.h"
 #include "tests/unit/api/etcd/rpc.h"
@@ -10,13 +10,18 @@ static const struct {
     const char *text;
 } writes[] = {
     {"/etcdserverpb.KV/Put", NULL, ETCD_CALL_PUT, "{\"key\":\"YQ==\"}"},
+    {"/etcdserverpb.KV/DeleteRange", NULL, ETCD_CALL_DELETE, "{\"key\":\"YQ==\"}"},
+    {"/etcdserverpb.KV/Txn", NULL, ETCD_CALL_TXN, "{\"success\":[{\"request_put\":{\"key\":\"YQ==\"}}]}"},
+    {"/v3electionpb.Election/Proclaim", &etcd_proclaim_request_schema, 0, "{\"leader\":{\"key\":\"YQ==\",\"lease\":9}}"},
+    /* A repetition of the following calls does no harm. */
+    {"/etcdserverpb.Lease/LeaseGrant", NULL, ETCD_CALL_GRANT, "{\"TTL\":9}"},
     {"/etcdserverpb.Lease/LeaseKeepAlive", NULL, ETCD_CALL_KEEPALIVE, "{\"ID\":9}"},
     {"/etcdserverpb.Cluster/MemberRemove", &etcd_member_request_schema, 0, "{\"ID\":3}"},
     {"/etcdserverpb.Maintenance/MoveLeader", &etcd_move_leader_request_schema, 0, "{\"targetID\":3}"},
     {"/v3lockpb.Lock/Lock", &etcd_lock_request_schema, 0, "{\"name\":\"YQ==\"}"},
     {"/v3lockpb.Lock/Unlock", &etcd_unlock_request_schema, 0, "{\"key\":\"YQ==\"}"},
 };
-enum { WRITES = sizeof writes / sizeof writes[0], PUT = 0, KEEPALIVE = 1, LOCK = 4, UNLOCK = 5 };
+enum { WRITES = sizeof writes / sizeof writes[0], PUT = 0, GRANT = 4, KEEPALIVE = 5, LOCK = 8, UNLOCK = 9 };
 
 static void post_ok(struct harness *harness, const char *path, const char *body) {
     struct reply reply = post(harness, path, body);
@@ -37,13 +42,14 @@ static void end(struct caller *caller) {
 }
 
 /* Returns once the node has received `requests` requests of the call. */
-static struct call_reply *begin_write(struct caller *caller, size_t row, const char *hasleader, size_t requests) {
+static struct call_reply *begin_with_header(struct caller *caller, size_t row, const char *name, const char *value,
+                                            size_t requests) {
     const struct node *node = caller->harness->node;
     size_t wanted = node->call_count + requests;
     size_t size;
     const struct etcd_message *schema = writes[row].schema;
     char *message = encode(schema != NULL ? schema : etcd_request_schema(writes[row].call), writes[row].text, &size);
-    struct call_reply *reply = caller_begin(caller, writes[row].path, message, size, false, "hasleader", hasleader);
+    struct call_reply *reply = caller_begin(caller, writes[row].path, message, size, false, name, value);
     free(message);
     for (int i = 0; i < 1000 && node->call_count < wanted; i++) {
         caller_turn(caller);
@@ -52,15 +58,44 @@ static struct call_reply *begin_write(struct caller *caller, size_t row, const c
     return reply;
 }
 
+static struct call_reply *begin_write(struct caller *caller, size_t row, const char *hasleader, size_t requests) {
+    return begin_with_header(caller, row, "hasleader", hasleader, requests);
+}
+
 static void lose_leader(struct caller *caller) {
     fake_node_begin_outage(caller->harness->node, NODE_OUTAGE_NO_LEADER, ++caller->harness->now_ms);
 }
 
-static void check_unavailable(struct caller *caller, struct call_reply *reply, const char *text) {
+static void check_status(struct caller *caller, struct call_reply *reply, const char *code, const char *text) {
     caller_await(caller, reply);
-    ck_assert_str_eq(reply->status, "14");
+    ck_assert_str_eq(reply->status, code);
     ck_assert_str_eq(reply->text, text);
 }
+
+static const char *unknown_outcome_code(int row) {
+    return row < GRANT ? "2" : "14";
+}
+
+START_TEST(deadline_exceeded_is_sent_only_for_a_withdrawn_command) {
+    for (int forwarded = 0; forwarded < 2; forwarded++) {
+        struct caller *caller = begin();
+        caller->harness->node->hold = true;
+        caller->harness->node->forwarded = forwarded;
+        struct call_reply *reply = begin_with_header(caller, (size_t)_i, "grpc-timeout", "20999u", 1);
+        caller->harness->now_ms += 1000;
+        check_status(caller, reply, forwarded ? "2" : "4", "context deadline exceeded");
+        end(caller);
+    }
+}
+END_TEST
+
+START_TEST(a_write_that_timed_out_on_this_node_may_be_repeated) {
+    struct caller *caller = begin();
+    problem_set(&caller->harness->node->problem, PROBLEM_TIMEOUT, false, "still queued");
+    check_status(caller, begin_write(caller, PUT, "false", 1), "14", GRPC_TIMED_OUT);
+    end(caller);
+}
+END_TEST
 
 START_TEST(hasleader_reports_no_leader_only_for_a_withdrawn_command) {
     for (int forwarded = 0; forwarded < 2; forwarded++) {
@@ -69,7 +104,8 @@ START_TEST(hasleader_reports_no_leader_only_for_a_withdrawn_command) {
         caller->harness->node->forwarded = forwarded;
         struct call_reply *reply = begin_write(caller, (size_t)_i, "true", 1);
         lose_leader(caller);
-        check_unavailable(caller, reply, forwarded ? GRPC_LEADER_FAILED : "etcdserver: no leader");
+        check_status(caller, reply, forwarded ? unknown_outcome_code(_i) : "14",
+                     forwarded ? GRPC_LEADER_FAILED : "etcdserver: no leader");
         end(caller);
     }
 }
@@ -78,9 +114,9 @@ END_TEST
 START_TEST(a_problem_with_an_unknown_outcome_is_a_timeout) {
     struct caller *caller = begin();
     problem_set(&caller->harness->node->problem, PROBLEM_NOT_READY, true, "the node was removed");
-    check_unavailable(caller, begin_write(caller, (size_t)_i, "false", 1), GRPC_LEADER_FAILED);
+    check_status(caller, begin_write(caller, (size_t)_i, "false", 1), unknown_outcome_code(_i), GRPC_LEADER_FAILED);
     problem_set(&caller->harness->node->problem, PROBLEM_OVERLOADED, true, "too many");
-    check_unavailable(caller, begin_write(caller, (size_t)_i, "false", 1), GRPC_TIMED_OUT);
+    check_status(caller, begin_write(caller, (size_t)_i, "false", 1), unknown_outcome_code(_i), GRPC_TIMED_OUT);
     end(caller);
 }
 END_TEST
@@ -90,7 +126,7 @@ START_TEST(a_lock_that_has_put_its_key_never_reports_no_leader) {
     post_ok(caller->harness, "/v3/lock/lock", writes[LOCK].text);
     struct call_reply *reply = begin_write(caller, LOCK, _i == 0 ? "true" : "false", 3); /* Grant, put, read. */
     lose_leader(caller);
-    check_unavailable(caller, reply, GRPC_LEADER_FAILED);
+    check_status(caller, reply, "14", GRPC_LEADER_FAILED);
     end(caller);
 }
 END_TEST
@@ -136,7 +172,7 @@ START_TEST(lock_fails_if_the_result_of_its_grant_is_omitted) {
     struct node *node = caller->harness->node;
     size_t before = node->call_count;
     node->omitted = true;
-    check_unavailable(caller, begin_write(caller, LOCK, "false", 1), GRPC_TIMED_OUT);
+    check_status(caller, begin_write(caller, LOCK, "false", 1), "14", GRPC_TIMED_OUT);
     ck_assert_uint_eq(node->call_count, before + 1);
     end(caller);
 }
@@ -154,6 +190,8 @@ START_TEST(an_omitted_result_is_reported_as_dropped) {
 END_TEST
 
 static void add_tests(TCase *tcase) {
+    tcase_add_loop_test(tcase, deadline_exceeded_is_sent_only_for_a_withdrawn_command, 0, WRITES);
+    tcase_add_test(tcase, a_write_that_timed_out_on_this_node_may_be_repeated);
     tcase_add_loop_test(tcase, hasleader_reports_no_leader_only_for_a_withdrawn_command, 0, WRITES);
     tcase_add_loop_test(tcase, a_problem_with_an_unknown_outcome_is_a_timeout, 0, WRITES);
     tcase_add_loop_test(tcase, a_lock_that_has_put_its_key_never_reports_no_leader, 0, 2);

@@ -48,10 +48,10 @@ START_TEST(call_ends_at_its_grpc_timeout) {
     struct caller *caller = caller_open(start_server());
     struct call_reply *reply = caller_begin(caller, "/test.Echo/Silent", "", 0, true, "grpc-timeout", "2S");
     caller_until(caller, has_begun);
-    advance_seconds(caller, 1);
-    ck_assert(!reply->closed);
-    ck_assert_uint_eq(calls_seen.last.timeout_ms, 2000);
     advance_seconds(caller, 2);
+    ck_assert_uint_eq(calls_seen.cancelled, 0); /* The client's timer comes first. */
+    ck_assert_uint_eq(calls_seen.last.timeout_ms, 2000 + GRPC_DEADLINE_MARGIN_MS);
+    advance_seconds(caller, 1);
     ck_assert_str_eq(reply->status, "4");
     ck_assert_uint_eq(calls_seen.cancelled, 1);
     check_limit_hits(caller->harness, LIMIT_READ_TIME, 0);

@@ -125,7 +125,7 @@ START_TEST(recorded_etcdctl_put_is_served) {
     }
     ck_assert_uint_eq(calls_seen.messages, 1);
     ck_assert_str_eq(calls_seen.last.method->path, "/etcdserverpb.KV/Put");
-    ck_assert_uint_eq(calls_seen.last.timeout_ms, 4988);
+    ck_assert_uint_eq(calls_seen.last.timeout_ms, 4988 + GRPC_DEADLINE_MARGIN_MS);
     ck_assert_ptr_nonnull(memmem(response, got,
                                  "\0\0\0\0\x06\x0a\1a\x12\1"
                                  "1",
