@@ -240,6 +240,7 @@ static void on_changed(void *context, const struct node_change_answer *result) {
         /* Another request was first. */
         gateway_fail_error(call, state->kind == CHANGE_PROMOTE ? &not_learner : &not_found);
     } else {
+        call->may_take_effect = true;
         state->members = result->members; /* This node may not have received the new configuration yet. */
         if (state->kind == CHANGE_RESERVE || state->kind == CHANGE_RELOCATE) {
             confirm_configuration(call, on_change_visible); /* So that a MemberList at this node shows the change. */

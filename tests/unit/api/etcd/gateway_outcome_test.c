@@ -131,6 +131,28 @@ START_TEST(a_lock_that_has_put_its_key_never_reports_no_leader) {
 }
 END_TEST
 
+START_TEST(a_committed_member_change_is_not_reported_as_withdrawn) {
+    struct caller *caller = begin();
+    struct node *node = caller->harness->node;
+    node->hold = true;
+    node->status.members.list[2].unstarted = true;
+    size_t size;
+    char *message = encode(&etcd_member_update_request_schema, "{\"ID\":3,\"peerURLs\":[\"http://a:1\"]}", &size);
+    struct call_reply *reply =
+        caller_begin(caller, "/etcdserverpb.Cluster/MemberUpdate", message, size, true, "grpc-timeout", "1S");
+    free(message);
+    while (fake_node_last(node)->kind != FAKE_CHANGE) {
+        caller_turn(caller);
+    }
+    struct fake_call *change = &node->calls[node->call_count - 1];
+    change->answered = true;
+    change->change_done(change->context, &(struct node_change_answer){.members = node->status.members});
+    caller->harness->now_ms += 2000; /* The call still waits for this node to apply the change. */
+    check_status(caller, reply, "2", "context deadline exceeded");
+    end(caller);
+}
+END_TEST
+
 START_TEST(a_bad_second_message_does_not_reject_a_forwarded_command) {
     struct caller *caller = begin();
     caller->harness->node->hold = caller->harness->node->forwarded = true;
@@ -195,6 +217,7 @@ static void add_tests(TCase *tcase) {
     tcase_add_loop_test(tcase, hasleader_reports_no_leader_only_for_a_withdrawn_command, 0, WRITES);
     tcase_add_loop_test(tcase, a_problem_with_an_unknown_outcome_is_a_timeout, 0, WRITES);
     tcase_add_loop_test(tcase, a_lock_that_has_put_its_key_never_reports_no_leader, 0, 2);
+    tcase_add_test(tcase, a_committed_member_change_is_not_reported_as_withdrawn);
     tcase_add_loop_test(tcase, a_bad_second_message_does_not_reject_a_forwarded_command, 0, 2);
     tcase_add_test(tcase, a_dropped_response_reports_that_the_command_was_applied);
     tcase_add_test(tcase, lock_fails_if_the_result_of_its_grant_is_omitted);
