@@ -82,6 +82,8 @@ bool grpc_headers_add(struct grpc_headers *headers, const char *name, size_t nam
         headers->bad_timeout = !grpc_parse_timeout(value, value_size, &headers->timeout_ms);
     } else if (equals(name, name_size, "hasleader")) {
         headers->requires_leader = equals(value, value_size, "true");
+    } else if (equals(name, name_size, "user-agent")) {
+        headers->from_java = memmem(value, value_size, "grpc-java", strlen("grpc-java")) != NULL;
     } else if (equals(name, name_size, "token") || equals(name, name_size, "authorization")) {
         store_token(headers, value, value_size);
     }

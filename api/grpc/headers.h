@@ -23,6 +23,7 @@ struct grpc_headers {
     bool is_grpc;
     bool has_origin; /* A browser sends the call. */
     bool requires_leader;
+    bool from_java;
     bool bad_timeout;
     uint64_t timeout_ms; /* 0: none. */
 };

@@ -38,8 +38,8 @@ struct grpc_status grpc_choose_status(const struct grpc_call *call, struct grpc_
         return status;
     }
     status = grpc_leave_outcome_open(status);
-    /* jetcd 0.5.8 to 0.8.4 repeats any call after UNAVAILABLE. The Go client identifies an error by its text alone. */
-    if (status.code == GRPC_UNAVAILABLE && call->method->at_most_once) {
+    /* jetcd 0.5.8 to 0.8.4 repeats any call after UNAVAILABLE. Other clients do not, and expect etcd's code. */
+    if (status.code == GRPC_UNAVAILABLE && call->from_java && call->method->at_most_once) {
         status.code = GRPC_UNKNOWN;
     }
     return status;

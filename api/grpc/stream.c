@@ -229,6 +229,7 @@ void grpc_stream_begin(struct grpc_stream *stream, bool has_body) {
     call->inside = method->class == ROUTE_CLASS_STATUS && /* Only these methods return URLs. */
                    guard_host_is_for_members(&call->api->guard, headers->authority, headers->authority_size);
     call->requires_leader = headers->requires_leader;
+    call->from_java = headers->from_java;
     if (headers->timeout_ms > 0) {
         call->timeout_ms = headers->timeout_ms + GRPC_DEADLINE_MARGIN_MS;
         stream->deadline_ms = call->api->now_ms + call->timeout_ms;

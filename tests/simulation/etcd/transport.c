@@ -325,6 +325,7 @@ static void draw_behaviour(struct rpc *rpc) {
         rpc->deadline_ms = world->cluster->now_ms + rpc->call.timeout_ms + draw(simulation, FAULT_CANCEL, 2);
     }
     rpc->call.requires_leader = world_chance(world, 3);
+    rpc->call.from_java = true; /* The client that repeats most calls. */
 }
 
 /* Gives some calls with a lease a token that is limited to prefixes. These cover all keys of the clients, so the model

@@ -3,6 +3,8 @@
 #include "server/machine/etcd/service_request.h"
 #include "tests/unit/api/etcd/rpc.h"
 
+#define JAVA "shop/2 grpc-java-netty/1.60.0"
+
 static const struct {
     const char *path;
     const struct etcd_message *schema; /* If NULL, the request schema of `call`. */
@@ -72,9 +74,15 @@ static void check_status(struct caller *caller, struct call_reply *reply, const 
     ck_assert_str_eq(reply->text, text);
 }
 
-static const char *unknown_outcome_code(int row) {
-    return row < GRANT ? "2" : "14";
+START_TEST(only_java_clients_get_no_unavailable_for_a_write_of_keys_that_may_take_effect) {
+    struct caller *caller = begin();
+    problem_set(&caller->harness->node->problem, PROBLEM_TIMEOUT, true, "not committed");
+    check_status(caller, begin_with_header(caller, (size_t)_i, "user-agent", JAVA, 1), _i < GRANT ? "2" : "14",
+                 GRPC_TIMED_OUT);
+    check_status(caller, begin_with_header(caller, (size_t)_i, "user-agent", "grpc-go/1.59.0", 1), "14", GRPC_TIMED_OUT);
+    end(caller);
 }
+END_TEST
 
 START_TEST(deadline_exceeded_is_sent_only_for_a_withdrawn_command) {
     for (int forwarded = 0; forwarded < 2; forwarded++) {
@@ -92,7 +100,7 @@ END_TEST
 START_TEST(a_write_that_timed_out_on_this_node_may_be_repeated) {
     struct caller *caller = begin();
     problem_set(&caller->harness->node->problem, PROBLEM_TIMEOUT, false, "still queued");
-    check_status(caller, begin_write(caller, PUT, "false", 1), "14", GRPC_TIMED_OUT);
+    check_status(caller, begin_with_header(caller, PUT, "user-agent", JAVA, 1), "14", GRPC_TIMED_OUT);
     end(caller);
 }
 END_TEST
@@ -104,8 +112,7 @@ START_TEST(hasleader_reports_no_leader_only_for_a_withdrawn_command) {
         caller->harness->node->forwarded = forwarded;
         struct call_reply *reply = begin_write(caller, (size_t)_i, "true", 1);
         lose_leader(caller);
-        check_status(caller, reply, forwarded ? unknown_outcome_code(_i) : "14",
-                     forwarded ? GRPC_LEADER_FAILED : "etcdserver: no leader");
+        check_status(caller, reply, "14", forwarded ? GRPC_LEADER_FAILED : "etcdserver: no leader");
         end(caller);
     }
 }
@@ -114,9 +121,9 @@ END_TEST
 START_TEST(a_problem_with_an_unknown_outcome_is_a_timeout) {
     struct caller *caller = begin();
     problem_set(&caller->harness->node->problem, PROBLEM_NOT_READY, true, "the node was removed");
-    check_status(caller, begin_write(caller, (size_t)_i, "false", 1), unknown_outcome_code(_i), GRPC_LEADER_FAILED);
+    check_status(caller, begin_write(caller, (size_t)_i, "false", 1), "14", GRPC_LEADER_FAILED);
     problem_set(&caller->harness->node->problem, PROBLEM_OVERLOADED, true, "too many");
-    check_status(caller, begin_write(caller, (size_t)_i, "false", 1), unknown_outcome_code(_i), GRPC_TIMED_OUT);
+    check_status(caller, begin_write(caller, (size_t)_i, "false", 1), "14", GRPC_TIMED_OUT);
     end(caller);
 }
 END_TEST
@@ -212,6 +219,7 @@ START_TEST(an_omitted_result_is_reported_as_dropped) {
 END_TEST
 
 static void add_tests(TCase *tcase) {
+    tcase_add_loop_test(tcase, only_java_clients_get_no_unavailable_for_a_write_of_keys_that_may_take_effect, 0, WRITES);
     tcase_add_loop_test(tcase, deadline_exceeded_is_sent_only_for_a_withdrawn_command, 0, WRITES);
     tcase_add_test(tcase, a_write_that_timed_out_on_this_node_may_be_repeated);
     tcase_add_loop_test(tcase, hasleader_reports_no_leader_only_for_a_withdrawn_command, 0, WRITES);
