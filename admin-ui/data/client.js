@@ -14,7 +14,8 @@ export function allowStaleReads(isAllowed) {
 	consistency = isAllowed ? "stale" : "linearizable";
 }
 
-export const readPath = (path) => `${path}?consistency=${consistency}`;
+export const addParameter = (path, parameter) => `${path}${path.includes("?") ? "&" : "?"}${parameter}`;
+export const readPath = (path) => addParameter(path, `consistency=${consistency}`);
 
 function fail(message, status) {
 	throw Object.assign(new Error(message), { status });

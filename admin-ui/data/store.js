@@ -6,7 +6,7 @@
 
 import { may, principal } from "../principal.js";
 import { items, members, reveal, textWords } from "../raw.js";
-import { makeProposal, makeWrite, queryObject, readPath, runQuery, send } from "./client.js";
+import { addParameter, makeProposal, makeWrite, queryObject, readPath, runQuery, send } from "./client.js";
 import { decodeUtf8, encodeUtf8, fromBase64, fromBytes, fromByteString, fromJson, isBinary, toBase64, toBytes, toByteString, toJson } from "./value.js";
 
 export const longestListed = 500; // Bytes of a value in a list.
@@ -21,11 +21,12 @@ class Store {
 		return text === null ? id.replace(/[^ -[\]-~]/g, escapeByte("\\x")) : textWords(text);
 	}
 
-	// Returns the key's path, or null if it has none. Browsers resolve the segments "." and "..".
+	// Returns the key's URL, or null if it has none. Browsers and proxies normalize paths, so only a key that offers them nothing to
+	// change stands there.
 	pathOf(id) {
-		if (/^\.{0,2}$|\0/.test(id) || !id.isWellFormed()) return null;
-		const path = this.toByteString(id).replace(/[^\w.~/:@,=-]/g, escapeByte("%"));
-		return `v1/kv/${/(^|\/)\.\.?(\/|$)/.test(path) ? path.replaceAll("/", "%2F") : path}`;
+		if (/^$|\0/.test(id) || !id.isWellFormed()) return null;
+		if (/^[\w-]+([./:][\w-]+)*$/.test(id)) return `v1/kv/${id}`;
+		return `v1/kv/?key=${this.toByteString(id).replace(/[^\w.~/:@,-]/g, escapeByte("%"))}`;
 	}
 
 	// Returns the ids of the token's prefixes with that access, or undefined if the token is not limited.
@@ -68,9 +69,9 @@ class Store {
 	}
 
 	putRequest(id, value, ttlMs, condition) {
-		const ttl = ttlMs ? `?ttl=${Math.ceil(ttlMs / 1000)}s` : "";
+		const path = this.pathOf(id);
 		const headers = { "Content-Type": value.isJson ? "application/json" : "text/plain", ...condition };
-		return makeWrite("PUT", this.pathOf(id) + ttl, headers, value.text ?? value.bytes);
+		return makeWrite("PUT", ttlMs ? addParameter(path, `ttl=${Math.ceil(ttlMs / 1000)}s`) : path, headers, value.text ?? value.bytes);
 	}
 
 	deleteRequest(id, seen) {
@@ -80,7 +81,7 @@ class Store {
 
 	deleteFolderRequest(prefix) {
 		const path = this.pathOf(prefix);
-		return path ? makeWrite("DELETE", `${path}?prefix`) : makeProposal(this.deleteFolderCommand(prefix));
+		return path ? makeWrite("DELETE", addParameter(path, "prefix")) : makeProposal(this.deleteFolderCommand(prefix));
 	}
 }
 

@@ -37,7 +37,10 @@ const struct raftclient_answer *call_say(struct raftclient *client, enum raftcli
 /* Runs it to its end and sets the answer, whose attempts are counted on from what they are. */
 const struct raftclient_answer *call_run(struct raftclient *client, const struct call *call);
 
-/* One exchange with one node; the answer's head is taken note of. */
+/* Sends the request to one node, and records the leader that its response names.
+ *
+ * Proxies normalize paths, so the key of /v1/kv/KEY is sent as the parameter `key`. If that is rejected, the path is sent,
+ * provided that it reaches the node unchanged. */
 void call_exchange(struct raftclient *client, struct nodes_entry *node, const struct call *call, uint64_t deadline_ms);
 
 #endif

@@ -2,12 +2,17 @@
 
 #include "api/client/clock.h"
 
+#include "server/base/memory.h"
+
 #include <inttypes.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
+#define KEY_PATH "/v1/kv/"
+
 /* A node gets a slightly shorter timeout than the client's, so that its response arrives before the client gives up. */
-enum { GRACE_MS = 500, GRACE_DIVISOR = 10, ATTEMPT_MAX_MS = 60000, PATH_MAX_SIZE = 32 * 1024 };
+enum { GRACE_MS = 500, GRACE_DIVISOR = 10, ATTEMPT_MAX_MS = 60000 };
 
 /* Returns the timeout to send to the node: `left_ms` minus a margin for the response to arrive, but at most
  * ATTEMPT_MAX_MS. */
@@ -17,13 +22,14 @@ static uint32_t node_timeout_ms(uint64_t left_ms) {
     return timeout_ms > 0 ? (uint32_t)timeout_ms : 1;
 }
 
-void call_exchange(struct raftclient *client, struct nodes_entry *node, const struct call *call, uint64_t deadline_ms) {
-    char url[RAFTCLIENT_URL_MAX + PATH_MAX_SIZE + 64];
+static void send_call(struct raftclient *client, struct nodes_entry *node, const struct call *call, uint64_t deadline_ms) {
+    size_t capacity = strlen(node->url) + strlen(call->path) + sizeof "&timeout=60000ms";
+    char *url = memory_alloc(capacity);
     uint64_t now = clock_ms();
     uint64_t left = deadline_ms > now ? deadline_ms - now : 1;
-    int size = snprintf(url, sizeof url, "%s%s", node->url, call->path);
+    int size = snprintf(url, capacity, "%s%s", node->url, call->path);
     if (call->takes_timeout) {
-        snprintf(url + size, sizeof url - (size_t)size, "%ctimeout=%" PRIu32 "ms", strchr(call->path, '?') ? '&' : '?',
+        snprintf(url + size, capacity - (size_t)size, "%ctimeout=%" PRIu32 "ms", strchr(call->path, '?') ? '&' : '?',
                  node_timeout_ms(left));
     }
     struct exchange_request request = {
@@ -40,8 +46,92 @@ void call_exchange(struct raftclient *client, struct nodes_entry *node, const st
         .sink_context = call->sink_context};
     struct exchange_answer *exchange = &client->exchange;
     exchange_run(&client->setting, &request, exchange);
+    free(url);
     if (exchange->end == EXCHANGE_ANSWERED && exchange->has_leader) {
         client->answered = true;
         nodes_answered(&client->nodes, node, exchange->node, exchange->leader);
     }
+}
+
+/* -- Keys -- */
+
+/* Returns the target with the key as a parameter. `key` is the rest of the path. The caller frees the result. */
+static char *move_key_to_query(const char *key, size_t key_size) {
+    char *target = memory_alloc(sizeof KEY_PATH "?key=" + 3 * strlen(key));
+    char *at = stpcpy(target, KEY_PATH "?key=");
+    for (size_t i = 0; i < key_size; i++) {
+        at += snprintf(at, sizeof "%2B", strchr("+&;", key[i]) != NULL ? "%%%02X" : "%c", key[i]);
+    }
+    stpcpy(at, key + key_size);
+    *at = *at == '?' ? '&' : '\0';
+    return target;
+}
+
+/* Returns true if the response may come from a node of 0.3.0, which lacks the parameter `key`, or from a proxy that admits
+ * only some paths. */
+static bool rejects_key_parameter(const struct exchange_answer *response) {
+    bool is_old_node = response->has_leader && response->status == 400 && !response->has_version;
+    bool is_proxy = !response->has_leader && (response->status == 403 || response->status == 404);
+    return response->end == EXCHANGE_ANSWERED && (is_old_node || is_proxy);
+}
+
+/* Sends a GET to which a node responds with `changed_status` if a proxy has changed the path. Returns true if the path has
+ * arrived unchanged. Otherwise sets the end of the exchange. */
+static bool probe_path(struct raftclient *client, struct nodes_entry *node, const char *path, unsigned changed_status,
+                       uint64_t deadline_ms) {
+    struct exchange_answer *response = &client->exchange;
+    send_call(client, node, &(struct call){.method = "GET", .path = path, .takes_timeout = true}, deadline_ms);
+    if (response->end != EXCHANGE_ANSWERED) {
+        response->end = EXCHANGE_NOT_SENT;
+    } else if (!response->has_leader && (response->status >= 500 || response->status == 429)) {
+        response->end = EXCHANGE_NOT_SENT;
+        stpcpy(response->why, "a proxy has not forwarded the request");
+    } else if (response->status == changed_status || (!response->has_leader && changed_status == 400)) {
+        response->end = EXCHANGE_REFUSED;
+        stpcpy(response->why, "a proxy would change this key; bypass it, or use raftd 0.4.0 and let /v1/kv/?key= pass");
+    }
+    return response->end == EXCHANGE_ANSWERED;
+}
+
+/* Reads a key of one byte, which is empty or malformed once a proxy has changed it. */
+static bool probe_byte(struct raftclient *client, struct nodes_entry *node, char byte, uint64_t deadline_ms) {
+    char path[sizeof KEY_PATH "%2F?consistency=stale"];
+    (void)snprintf(path, sizeof path, KEY_PATH "%%%02X?consistency=stale", (unsigned char)byte);
+    return probe_path(client, node, path, 400, deadline_ms);
+}
+
+/* Probes for each part of the key that proxies are known to change. Returns false if a probe fails. */
+static bool probe_key_path(struct raftclient *client, struct nodes_entry *node, const char *key, size_t key_size,
+                           uint64_t deadline_ms) {
+    char *text = curl_easy_unescape(NULL, key - 1, (int)key_size + 1, NULL); /* With the slash before the key. */
+    exchange_check_memory(text);
+    bool has_dot_segment = false;
+    for (const char *at = text; !has_dot_segment && (at = strstr(at, "/.")) != NULL; at++) {
+        char next = at[at[2] == '.' ? 3 : 2];
+        has_dot_segment = next == '/' || next == '\0';
+    }
+    bool is_intact = (strstr(text, "//") == NULL || probe_byte(client, node, '/', deadline_ms)) &&
+                     (!has_dot_segment || probe_byte(client, node, '.', deadline_ms)) &&
+                     (text[strlen(text) - 1] != '/' || probe_path(client, node, "/v1/whoami%2F", 200, deadline_ms));
+    for (const char *byte = "\\;%?# \r\n"; is_intact && *byte != '\0'; byte++) {
+        is_intact = strchr(text, *byte) == NULL || probe_byte(client, node, *byte, deadline_ms);
+    }
+    curl_free(text);
+    return is_intact;
+}
+
+void call_exchange(struct raftclient *client, struct nodes_entry *node, const struct call *call, uint64_t deadline_ms) {
+    const char *key = strncmp(call->path, KEY_PATH, strlen(KEY_PATH)) == 0 ? call->path + strlen(KEY_PATH) : "";
+    size_t key_size = strcspn(key, "?");
+    if (key_size > 0) {
+        char *target = move_key_to_query(key, key_size);
+        struct call by_parameter = *call;
+        by_parameter.path = target;
+        send_call(client, node, &by_parameter, deadline_ms);
+        free(target);
+        if (!rejects_key_parameter(&client->exchange) || !probe_key_path(client, node, key, key_size, deadline_ms)) {
+            return;
+        }
+    }
+    send_call(client, node, call, deadline_ms);
 }

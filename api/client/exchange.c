@@ -108,6 +108,8 @@ static void take_header(struct exchange_answer *answer, const char *name, size_t
         header_number(value, size, &answer->node);
     } else if (name_size == 11 && strncasecmp(name, "Raft-Leader", 11) == 0) {
         answer->has_leader = header_number(value, size, &answer->leader);
+    } else if (name_size == 12 && strncasecmp(name, "Raft-Version", 12) == 0) {
+        answer->has_version = true;
     } else if (name_size == 10 && strncasecmp(name, "Raft-Index", 10) == 0) {
         header_number(value, size, &answer->index);
     } else if (name_size == 12 && strncasecmp(name, "Raft-Cluster", 12) == 0 && size < sizeof answer->cluster / 2) {
@@ -183,7 +185,7 @@ static size_t write_body(char *bytes, size_t one, size_t count, void *context) {
 
 /* -- One exchange -- */
 
-static void check_memory(const void *made) {
+void exchange_check_memory(const void *made) {
     if (made == NULL) {
         fprintf(stderr, "raftclient: out of memory\n");
         abort();
@@ -192,7 +194,7 @@ static void check_memory(const void *made) {
 
 static struct curl_slist *append(struct curl_slist *lines, const char *line) {
     struct curl_slist *longer = curl_slist_append(lines, line);
-    check_memory(longer);
+    exchange_check_memory(longer);
     return longer;
 }
 
@@ -337,7 +339,7 @@ static void clear_handle(struct exchange_setting *setting, bool answered) {
     }
     curl_easy_cleanup(setting->easy);
     setting->easy = curl_easy_init();
-    check_memory(setting->easy);
+    exchange_check_memory(setting->easy);
 }
 
 void exchange_run(struct exchange_setting *setting, const struct exchange_request *request,

@@ -39,7 +39,7 @@ enum exchange_end {
     EXCHANGE_ANSWERED,
     EXCHANGE_NOT_SENT, /* No byte of it has left. */
     EXCHANGE_BROKEN,   /* It left, and no whole answer came. */
-    EXCHANGE_REFUSED,  /* Neither side trusts the other (certificates): no byte of it has left. */
+    EXCHANGE_REFUSED,  /* A certificate is not trusted, or a proxy would change the key. It has had no effect. */
     EXCHANGE_ENOUGH    /* The sink wanted no more. */
 };
 
@@ -51,6 +51,7 @@ struct exchange_answer {
     unsigned status;                     /* 0: no head came. */
     uint64_t node, leader, index;        /* Headers; 0: none. */
     bool has_leader;                     /* There was a Raft-Leader. */
+    bool has_version;                    /* The response has Raft-Version, as a 400 has since 0.4.0. */
     char cluster[EXCHANGE_CLUSTER_SIZE]; /* The line Raft-Cluster, to be sent back; "": none. */
     uint32_t retry_after_ms;
     uint64_t etag; /* The number in the ETag; 0: none. */
@@ -67,6 +68,9 @@ void exchange_close(struct exchange_setting *setting);
 
 /* Blocks until one of its ends. `answer` is zero at first and reused. */
 void exchange_run(struct exchange_setting *setting, const struct exchange_request *request, struct exchange_answer *answer);
+
+/* Aborts if libcurl has returned NULL for lack of memory. */
+void exchange_check_memory(const void *made);
 
 /* From any thread. */
 void exchange_stop(struct exchange_setting *setting);

@@ -71,6 +71,17 @@ static void decode_path(const char *raw, size_t size, char *scratch, struct targ
     target->path_size = length;
 }
 
+static void decode_key(char *scratch, struct target *target) {
+    const char *at = target->query;
+    for (struct target_pair pair;
+         target->key == NULL && target_next_pair(&at, target->query + target->query_size, &pair);) {
+        if (target_is(pair.name, pair.name_size, "key")) {
+            target->key = scratch;
+            target->key_size = target_decode(pair.value, pair.value_size, scratch);
+        }
+    }
+}
+
 bool target_parse(const char *raw, size_t size, char *scratch, struct target *out_target) {
     const char *end = raw + size;
     struct target target = {0};
@@ -82,6 +93,7 @@ bool target_parse(const char *raw, size_t size, char *scratch, struct target *ou
     target.query = question != NULL ? question + 1 : end;
     target.query_size = (size_t)(end - target.query);
     decode_path(target.raw_path, target.raw_path_size, scratch, &target);
+    decode_key(scratch + target.path_size, &target);
     *out_target = target;
     return well_formed(raw, size);
 }

@@ -26,6 +26,12 @@ static bool read_flag(struct json_span text, bool *out_flag) {
     return *out_flag || equals(text, "false");
 }
 
+/* target_parse has decoded the parameter. `call->key` is still the key of the path. */
+static bool read_key(struct json_span text, struct kv_call *call) {
+    (void)text;
+    return call->key.size == 0;
+}
+
 static bool read_prefix(struct json_span text, struct kv_call *call) {
     return read_flag(text, &call->prefix);
 }
@@ -90,6 +96,7 @@ static const struct parameter {
     bool (*read)(struct json_span text, struct kv_call *call);
     const char *rule; /* Completes "the parameter NAME must". */
 } parameters[] = {
+    {"key", FOR(GET) | FOR(PUT) | FOR(DELETE), read_key, "replace the key of the path: /v1/kv/?key=KEY"},
     {"prefix", FOR(GET) | FOR(DELETE), read_prefix, "stand alone; the prefix belongs in the path: /v1/kv/PREFIX?prefix"},
     {"all", FOR(DELETE), read_all, FLAG},
     {"watch", FOR(GET), read_watch, FLAG},
@@ -205,18 +212,23 @@ static const char *find_conflict(enum kv_method method, const struct target *tar
     return pages && !call->prefix ? "the parameters limit and after need the parameter prefix" : NULL;
 }
 
-struct json_span kv_call_key(const struct target *target) {
+static struct json_span find_key_in_path(const struct target *target) {
     size_t skipped = target->path_size < strlen(ROUTE_KEY_PREFIX) ? target->path_size : strlen(ROUTE_KEY_PREFIX);
     return (struct json_span){target->path + skipped, target->path_size - skipped};
+}
+
+struct json_span kv_call_key(const struct target *target) {
+    return target->key != NULL ? (struct json_span){target->key, target->key_size} : find_key_in_path(target);
 }
 
 bool kv_call_parse(enum kv_method method, const struct target *target, unsigned known, const struct head *head,
                    struct kv_call *out_call, struct problem *out_problem) {
     memset(out_call, 0, offsetof(struct kv_call, after));
-    out_call->key = kv_call_key(target);
+    out_call->key = find_key_in_path(target);
     if (!read_parameters(method, target, known, out_call, out_problem)) {
         return false;
     }
+    out_call->key = kv_call_key(target);
     const char *invalid = kv_condition_parse(head, method != KV_GET, &out_call->condition);
     const char *conflict = invalid != NULL ? invalid : find_conflict(method, target, out_call);
     return conflict == NULL || reject(out_problem, conflict);

@@ -23,7 +23,7 @@ struct kv_call {
     struct kv_condition condition;
 };
 
-/* Returns the key or prefix in the path of a request to ROUTE_KEY. */
+/* Returns the key or prefix of a request to ROUTE_KEY: the parameter `key`, or else the rest of the path. */
 struct json_span kv_call_key(const struct target *target);
 
 /* Parses a request to ROUTE_KEY. `known` has the PARAMETER_ bits of the route, which

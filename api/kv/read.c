@@ -124,9 +124,9 @@ static void respond_with_key(struct request *request, const struct node_query_re
         send_representation(request, &response, result->index);
         return;
     }
-    const struct target *target = &request->target;
+    const struct json_span key = kv_call_key(&request->target);
     problem_set(&problem, PROBLEM_KEY_NOT_FOUND, false, "the key does not exist%s",
-                target->path[target->path_size - 1] == '/' ? "; to list the keys that start with it, add ?prefix" : "");
+                key.data[key.size - 1] == '/' ? "; to list the keys that start with it, add ?prefix" : "");
     answer_problem_at(request, &problem, result->index, query_consistency_name(request->parameters.consistency));
 }
 

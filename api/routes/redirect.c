@@ -4,12 +4,43 @@
 #include "api/http/http.h"
 #include "api/routes/node_requests.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
+static bool has_dot_segment(const char *path, size_t size) {
+    for (size_t begin = 0, end = 0; end <= size; end++) {
+        if (end < size && path[end] != '/') {
+            continue;
+        }
+        if (end > begin && end - begin <= 2 && memcmp(path + begin, "..", end - begin) == 0) {
+            return true;
+        }
+        begin = end + 1;
+    }
+    return false;
+}
+
+/* Writes the path as it was sent. Clients resolve "." and ".." in a Location, and some take a backslash for a slash. So a
+ * key that has one of these becomes a single, encoded segment. */
+static void write_path(const struct target *target, struct json_writer *writer) {
+    const char *path = target->raw_path;
+    size_t size = target->raw_path_size;
+    bool is_ambiguous = route_has_key(path, size) && (has_dot_segment(target->path, target->path_size) ||
+                                                      memchr(path, '\\', size) != NULL || memchr(path, '#', size) != NULL);
+    for (size_t i = 0; i < size; i++) {
+        char escape[sizeof "%2F"];
+        if (is_ambiguous && i >= strlen(ROUTE_KEY_PREFIX) && strchr("/.\\#", path[i]) != NULL) {
+            json_write_bytes(writer, escape, (size_t)snprintf(escape, sizeof escape, "%%%02X", (unsigned char)path[i]));
+        } else {
+            json_write_bytes(writer, path + i, 1);
+        }
+    }
+}
+
 /* Path and query as they were sent, less forward: the leader shall not be told to send the client on. */
 static void write_target(const struct target *target, struct json_writer *writer) {
-    json_write_bytes(writer, target->raw_path, target->raw_path_size);
+    write_path(target, writer);
     const char *at = target->query;
     struct target_pair pair;
     bool first = true;

@@ -517,6 +517,15 @@ class EtcdData(DataCase):
         self.assertIn("000000  00 ff 61 20 73", self.browser.text("#data .dump"))
         self.assert_quiet_console()
 
+    def test_a_key_that_a_proxy_would_change_stays_out_of_the_path(self):
+        self.put(b"/a/../b+c", b"old")
+        self.open_data()
+        self.open_key("/a/../b+c")
+        self.edit_text("new")
+        self.confirm("Save", "Save")
+        self.assertEqual(b"new", self.get(b"/a/../b+c")[0])
+        self.assertEqual({"/v1/kv/"}, {urllib.parse.urlsplit(one["url"]).path for one in self.take_requests("/v1/kv")})
+
     def test_a_key_keeps_its_lease_and_earlier_values_can_be_restored(self):
         lease = self.propose({"grant": {"ID": "7587869125434634753", "TTL": 600}})["ID"]
         self.put(b"config/a", b"compacted")

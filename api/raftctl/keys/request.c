@@ -7,7 +7,7 @@
 #include <inttypes.h>
 #include <stdarg.h>
 
-/* Encodes slashes and dots too, so that no proxy merges or resolves them. */
+/* Encodes slashes and dots too, for the nodes that get the key in the path (call_exchange). */
 static void append_encoded(struct request_path *path, struct json_span bytes) {
     static const char plain[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
     for (size_t i = 0; i < bytes.size; i++) {

@@ -366,7 +366,62 @@ START_TEST(requests_that_cannot_be_made_are_not) {
 }
 END_TEST
 
+START_TEST(a_key_is_sent_as_a_parameter) {
+    begin_alone((struct raftclient_options){0});
+    fake_problem(&fakes[0], 400, "bad_request", "rejected", LEADS "Raft-Version: 0.4.0\r\n");
+    is_problem(call("PUT", "/v1/kv//a/../b+&%2F?ttl=1s", false), RAFTCLIENT_REJECTED, "bad_request");
+    ck_assert(fake_asked(&fakes[0], 0, "PUT /v1/kv/?key=/a/../b%2B%26%2F&ttl=1s ", ""));
+    ck_assert_uint_eq(fake_request_count(&fakes[0]), 1);
+    end();
+}
+END_TEST
+
+START_TEST(a_key_without_fragile_parts_falls_back_to_the_path) {
+    begin_alone((struct raftclient_options){0});
+    if (_i == 0) {
+        fake_problem(&fakes[0], 400, "bad_request", "rejected", LEADS);
+    } else {
+        fake_answer(&fakes[0], 403, "", "a proxy's page");
+    }
+    fake_answer(&fakes[0], 200, LEADS, "{}");
+    ck_assert_int_eq(call("PUT", "/v1/kv/a/.b/..c?ttl=1s", false)->outcome, RAFTCLIENT_DONE);
+    ck_assert(fake_asked(&fakes[0], 1, "PUT /v1/kv/a/.b/..c?ttl=1s ", "{}"));
+    end();
+}
+END_TEST
+
+static const struct {
+    const char *path;
+    const char *probe;
+    unsigned changed_status;
+} fragile_keys[] = {{"/v1/kv/%2Fa", "GET /v1/kv/%2F?", 400}, {"/v1/kv/a/%2e./b", "GET /v1/kv/%2E?", 400},
+                    {"/v1/kv/.", "GET /v1/kv/%2E?", 400},    {"/v1/kv/a%2541", "GET /v1/kv/%25?", 400},
+                    {"/v1/kv/a;b", "GET /v1/kv/%3B?", 400},  {"/v1/kv/a%2F?prefix", "GET /v1/whoami%2F?", 200}};
+
+START_TEST(an_old_node_gets_a_fragile_key_only_if_the_path_keeps_it) {
+    begin_alone((struct raftclient_options){0});
+    fake_problem(&fakes[0], 400, "bad_request", "rejected", LEADS);
+    fake_answer(&fakes[0], fragile_keys[_i].changed_status, LEADS, "{}");
+    const struct raftclient_answer *response = call("DELETE", fragile_keys[_i].path, false);
+    is_problem(response, RAFTCLIENT_UNAVAILABLE, "unreachable");
+    ck_assert_ptr_nonnull(strstr(response->detail, "a proxy would change this key"));
+    ck_assert(fake_asked(&fakes[0], 1, fragile_keys[_i].probe, ""));
+    ck_assert_uint_eq(fake_request_count(&fakes[0]), 2);
+
+    fake_problem(&fakes[0], 400, "bad_request", "rejected", LEADS);
+    fake_answer(&fakes[0], 404, LEADS, "{}");
+    fake_answer(&fakes[0], 200, LEADS, "{}");
+    ck_assert_int_eq(call("DELETE", fragile_keys[_i].path, false)->outcome, RAFTCLIENT_DONE);
+    ck_assert(fake_asked(&fakes[0], 4, "DELETE ", fragile_keys[_i].path));
+    end();
+}
+END_TEST
+
 static void add_tests(TCase *tcase) {
+    tcase_add_test(tcase, a_key_is_sent_as_a_parameter);
+    tcase_add_loop_test(tcase, a_key_without_fragile_parts_falls_back_to_the_path, 0, 2);
+    tcase_add_loop_test(tcase, an_old_node_gets_a_fragile_key_only_if_the_path_keeps_it, 0,
+                        sizeof fragile_keys / sizeof fragile_keys[0]);
     tcase_add_test(tcase, the_leader_is_found_by_an_answer_and_asked_from_then_on);
     tcase_add_test(tcase, all_nodes_are_learnt_from_one);
     tcase_add_test(tcase, a_node_that_cannot_tell_of_the_others_is_good_enough);

@@ -99,6 +99,25 @@ START_TEST(the_key_is_the_path_decoded_once) {
 }
 END_TEST
 
+START_TEST(the_key_may_be_a_parameter) {
+    struct harness *harness = begin(_i);
+    put_key(harness, KV "?timeout=1s&key=/a//../b+%2B%2541", "", "v");
+    expect_value(harness, KV "/a//../b%20+%2541", "", TEXT, "v");
+    expect_value(harness, "/v1/kv?key=%2Fa//../b%20%2B%2541", "", TEXT, "v");
+    expect(harness, "GET", KV "?key=/a/", "", NULL, 404, "add ?prefix");
+    expect(harness, "GET", KV "?key=/a/&prefix", "", NULL, 200, "\"value\":\"v\"");
+    expect(harness, "PUT", KV "a?key=b", "", "v", 400, "replace the key of the path");
+    expect(harness, "PUT", KV "?key=a&key=b", "", "v", 400, "given twice");
+    expect(harness, "DELETE", KV "?key=&prefix", "", NULL, 400, "deletes all keys");
+    expect(harness, "DELETE", KV "?key=a/&prefix", "", NULL, 200, "\"deleted\":0");
+    expect(harness, "DELETE", KV "?key=/a/&prefix", "", NULL, 200, "\"deleted\":1");
+    struct reply reply = get(harness, KV "?key=");
+    ck_assert(reply_has(&reply, "Raft-Version", RAFTD_VERSION));
+    check_problem(&reply, 400, "bad_request", NULL);
+    end(harness);
+}
+END_TEST
+
 START_TEST(text_comes_back_byte_for_byte) {
     static const char *const values[] = {"", " a=1&b=\"\\\r\n\x01\n", "{\"a\": 1}", "\xEF\xBB\xBFmarked",
                                          "\xF0\x9F\x98\x80<script>"};
@@ -418,6 +437,7 @@ END_TEST
 
 static void add_tests(TCase *tcase) {
     tcase_add_loop_test(tcase, the_key_is_the_path_decoded_once, 0, 2);
+    tcase_add_loop_test(tcase, the_key_may_be_a_parameter, 0, 2);
     tcase_add_loop_test(tcase, text_comes_back_byte_for_byte, 0, 2);
     tcase_add_test(tcase, hashmap_stores_json_and_text);
     tcase_add_test(tcase, etcd_stores_any_bytes);

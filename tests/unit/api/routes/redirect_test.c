@@ -53,6 +53,23 @@ START_TEST(a_follower_that_is_not_to_forward_sends_the_client_to_the_leader) {
 }
 END_TEST
 
+START_TEST(a_redirect_keeps_the_key) {
+    static const char *const targets[][2] = {{"/v1/kv/a/../b?forward=false", "/v1/kv/a%2F%2E%2E%2Fb"},
+                                             {"/v1/kv/a\\b?forward=false", "/v1/kv/a%5Cb"},
+                                             {"/v1/kv//a/.b?forward=false", "/v1/kv//a/.b"},
+                                             {"/v1/kv/?key=../b&forward=false", "/v1/kv/?key=../b"}};
+    struct pair pair = begin();
+    for (size_t i = 0; i < sizeof targets / sizeof targets[0]; i++) {
+        char location[128];
+        (void)snprintf(location, sizeof location, "http://clients-of-2.test:8002%s", targets[i][1]);
+        struct reply reply = ask(pair.follower, "DELETE", targets[i][0], "", NULL);
+        ck_assert_msg(reply_has(&reply, "Location", location), "%s", reply.head);
+        check_problem(&reply, 307, "not_leader", "rejected");
+    }
+    end(&pair);
+}
+END_TEST
+
 START_TEST(nobody_is_sent_to_another_node_or_cluster_at_the_leaders_url) {
     struct pair pair = begin();
     if (_i == 0) {
@@ -218,6 +235,7 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, a_change_that_may_take_effect_is_not_redirected);
     tcase_add_test(tcase, a_follower_that_is_not_to_forward_sends_the_client_to_the_leader);
     tcase_add_loop_test(tcase, nobody_is_sent_to_another_node_or_cluster_at_the_leaders_url, 0, 2);
+    tcase_add_test(tcase, a_redirect_keeps_the_key);
     tcase_add_test(tcase, a_body_of_lines_is_sent_on_as_a_whole);
     tcase_add_test(tcase, a_target_too_long_for_a_location_is_503_and_not_without_an_answer);
     tcase_add_test(tcase, a_leader_that_does_not_answer_is_named_by_the_url_that_peers_use);
