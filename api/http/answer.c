@@ -86,6 +86,7 @@ static void collect(struct fields *fields, const struct request *request, const 
     add(fields, "Grpc-Message", answer->grpc_message);
     add(fields, "Location", answer->location);
     add(fields, "Allow", answer->allow);
+    add(fields, "Accept-Encoding", answer->status == 415 && request->head.content_encoding.count > 0 ? "identity" : NULL);
     fields->varying[VARYING_ETAG] = answer->etag != NULL ? fields->count : FIELDS_MAX;
     add(fields, "ETag", answer->etag);
     /* Without a word caches keep what they like: old values of queries, and a 410 for ever. */

@@ -16,6 +16,7 @@ static struct head_value *field(struct head *head, const char *name, size_t size
         FIELD("host", host),
         FIELD("origin", origin),
         FIELD("content-type", content_type),
+        FIELD("content-encoding", content_encoding),
         FIELD("content-length", content_length),
         FIELD("transfer-encoding", transfer_encoding),
         FIELD("accept", accept),
@@ -52,12 +53,12 @@ struct head_value *head_add_field(struct head *head, const char *name, size_t na
     return found;
 }
 
-static bool has_prefix(const struct head_value *value, const char *prefix) {
+bool head_has_prefix(const struct head_value *value, const char *prefix) {
     return value->size >= strlen(prefix) && strncasecmp(value->text, prefix, strlen(prefix)) == 0;
 }
 
 void head_complete(struct head *head) {
-    head->has_browser_password = head->accept_language.count > 0 && has_prefix(&head->authorization, "Basic ");
+    head->has_browser_password = head->accept_language.count > 0 && head_has_prefix(&head->authorization, "Basic ");
     head->authorization = head->token.count > 0 ? head->token : head->authorization;
     head->chunked = head->transfer_encoding.count > 0;
     for (size_t i = 0; i < head->content_length.size; i++) {
@@ -133,7 +134,7 @@ static enum MHD_Result take(void *context, enum MHD_ValueKind kind, const char *
     return MHD_YES;
 }
 
-static bool equals(const struct head_value *value, const char *text) {
+bool head_equals(const struct head_value *value, const char *text) {
     return value->size == strlen(text) && strncasecmp(value->text, text, value->size) == 0;
 }
 
@@ -158,7 +159,7 @@ const char *head_ambiguity(const struct head *head) {
         return "the request has a Content-Length and a Transfer-Encoding";
     }
     if (head->transfer_encoding.count > 1 ||
-        (head->transfer_encoding.count == 1 && !equals(&head->transfer_encoding, "chunked"))) {
+        (head->transfer_encoding.count == 1 && !head_equals(&head->transfer_encoding, "chunked"))) {
         return "the only Transfer-Encoding known here is chunked";
     }
     if (head->odd_name) {
@@ -170,7 +171,7 @@ const char *head_ambiguity(const struct head *head) {
     if (head->host.count > 1) {
         return "the request has two Host fields";
     }
-    if (head->expect.count > 0 && head->body_bytes == 0 && !head->chunked && equals(&head->expect, "100-continue")) {
+    if (head->expect.count > 0 && head->body_bytes == 0 && !head->chunked && head_equals(&head->expect, "100-continue")) {
         /* RFC 9110 forbids it, and the library would take what follows, the next request, for the body. */
         return "the request expects 100-continue but has no body";
     }
@@ -178,19 +179,18 @@ const char *head_ambiguity(const struct head *head) {
 }
 
 bool head_is_same_origin(const struct head *head) {
-    return head->fetch_site.count == 1 && equals(&head->fetch_site, "same-origin");
+    return head->fetch_site.count == 1 && head_equals(&head->fetch_site, "same-origin");
 }
 
 bool head_is_embedded(const struct head *head) {
     if (head->fetch_site.count == 0 || head_is_same_origin(head) ||
-        (head->fetch_site.count == 1 && equals(&head->fetch_site, "none"))) {
+        (head->fetch_site.count == 1 && head_equals(&head->fetch_site, "none"))) {
         return false;
     }
-    return head->fetch_dest.count != 1 || !equals(&head->fetch_dest, "document");
+    return head->fetch_dest.count != 1 || !head_equals(&head->fetch_dest, "document");
 }
 
-/* Removes the text up to the first `separator` from `list`, and returns it without the white space around it. */
-static struct head_value take_item(struct head_value *list, char separator) {
+struct head_value head_take_item(struct head_value *list, char separator) {
     const char *end = list->size > 0 ? memchr(list->text, separator, list->size) : NULL;
     struct head_value item = {.text = list->text, .size = end != NULL ? (size_t)(end - list->text) : list->size};
     list->text = end != NULL ? end + 1 : "";
@@ -205,8 +205,8 @@ static struct head_value take_item(struct head_value *list, char separator) {
 }
 
 static bool has_media_type(struct head_value value, const char *media_type) {
-    const struct head_value type = take_item(&value, ';');
-    return equals(&type, media_type);
+    const struct head_value type = head_take_item(&value, ';');
+    return head_equals(&type, media_type);
 }
 
 bool head_is_ndjson(const struct head *head) {
@@ -219,7 +219,7 @@ bool head_is_json(const struct head *head) {
 
 static bool has_zero_quality(struct head_value media_range) {
     while (media_range.size > 0) {
-        const struct head_value parameter = take_item(&media_range, ';');
+        const struct head_value parameter = head_take_item(&media_range, ';');
         if (parameter.size >= strlen("q=0") && parameter.size <= strlen("q=0.000") &&
             strncasecmp(parameter.text, "q=0.000", parameter.size) == 0) {
             return true;
@@ -230,7 +230,7 @@ static bool has_zero_quality(struct head_value media_range) {
 
 bool head_accepts_json(const struct head *head) {
     for (struct head_value list = head->accept; list.size > 0;) {
-        const struct head_value media_range = take_item(&list, ',');
+        const struct head_value media_range = head_take_item(&list, ',');
         if (has_media_type(media_range, "application/json")) {
             return !has_zero_quality(media_range);
         }
@@ -240,8 +240,8 @@ bool head_accepts_json(const struct head *head) {
 
 bool head_is_grpc(const struct head *head) {
     const struct head_value *type = &head->content_type;
-    return equals(type, "application/grpc") || has_prefix(type, "application/grpc+") ||
-           has_prefix(type, "application/grpc;");
+    return head_equals(type, "application/grpc") || head_has_prefix(type, "application/grpc+") ||
+           head_has_prefix(type, "application/grpc;");
 }
 
 bool head_has_etag(const struct head *head, const char *etag) {
@@ -249,5 +249,5 @@ bool head_has_etag(const struct head *head, const char *etag) {
     if (value->count == 0) {
         return false;
     }
-    return equals(value, "*") || memmem(value->text, value->size, etag, strlen(etag)) != NULL;
+    return head_equals(value, "*") || memmem(value->text, value->size, etag, strlen(etag)) != NULL;
 }

@@ -19,6 +19,7 @@ struct head {
     struct head_value host;
     struct head_value origin;
     struct head_value content_type;
+    struct head_value content_encoding;
     struct head_value content_length;
     struct head_value transfer_encoding;
     struct head_value accept;
@@ -55,6 +56,12 @@ struct head_value *head_add_field(struct head *head, const char *name, size_t na
                                   size_t value_size);
 /* Derives the other members, once all fields are added. */
 void head_complete(struct head *head);
+
+/* Return true if the value is the text, or starts with the prefix, in any case. */
+bool head_equals(const struct head_value *value, const char *text);
+bool head_has_prefix(const struct head_value *value, const char *prefix);
+/* Removes the text up to the first `separator` from `list`, and returns it without the white space around it. */
+struct head_value head_take_item(struct head_value *list, char separator);
 
 /* Why the end of this request's body cannot be told for certain (two lengths, length and encoding, an encoding that is not
  * chunked, a name that others might take for one of these), which server is meant (two hosts), or what a field says (a NUL

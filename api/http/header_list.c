@@ -48,8 +48,7 @@ void header_list_reset(struct header_list *list) {
     list->malformed = false;
 }
 
-/* Returns the name or value at `*offset`, and moves the offset past it. */
-static const char *next_text(const struct header_list *list, size_t *offset) {
+const char *header_list_next_text(const struct header_list *list, size_t *offset) {
     const char *text = list->text + *offset;
     *offset += strlen(text) + 1;
     return text;
@@ -58,8 +57,8 @@ static const char *next_text(const struct header_list *list, size_t *offset) {
 struct head_value header_list_find(const struct header_list *list, const char *name) {
     struct head_value found = {0};
     for (size_t offset = 0; offset < list->size;) {
-        const char *field_name = next_text(list, &offset);
-        const char *value = next_text(list, &offset);
+        const char *field_name = header_list_next_text(list, &offset);
+        const char *value = header_list_next_text(list, &offset);
         if (strcasecmp(field_name, name) == 0 && found.count++ == 0) {
             found.text = value;
             found.size = strlen(value);
@@ -71,8 +70,8 @@ struct head_value header_list_find(const struct header_list *list, const char *n
 void header_list_read_head(const struct header_list *list, struct head *out_head) {
     *out_head = (struct head){0};
     for (size_t offset = 0; offset < list->size;) {
-        const char *name = next_text(list, &offset);
-        const char *value = next_text(list, &offset);
+        const char *name = header_list_next_text(list, &offset);
+        const char *value = header_list_next_text(list, &offset);
         head_add_field(out_head, name, strlen(name), value, strlen(value));
     }
     struct head_value authority = header_list_find(list, ":authority");

@@ -18,6 +18,9 @@ void header_list_add(struct header_list *list, const char *name, size_t name_siz
 /* Removes all fields, and keeps the memory for the next request if it is small. */
 void header_list_reset(struct header_list *list);
 
+/* Returns the name or value at `*offset`, and moves the offset past it. */
+const char *header_list_next_text(const struct header_list *list, size_t *offset);
+
 /* Returns the field with this name, in any case. The value is borrowed from the list. */
 struct head_value header_list_find(const struct header_list *list, const char *name);
 

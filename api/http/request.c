@@ -8,6 +8,7 @@
 #include "api/http/parameters.h"
 #include "api/http/request_body.h"
 #include "api/http/extension_api.h"
+#include "api/http/write_fields.h"
 
 #include "server/base/memory.h"
 #include "server/base/text_encoding.h"
@@ -105,7 +106,7 @@ static void judge_sender(struct request *request) {
 static void judge_cluster(struct request *request) {
     const struct head_value *meant = &request->head.cluster;
     struct node_brief brief;
-    if (meant->count == 0 || !request->v1) {
+    if (meant->count == 0 || !(request->v1 || write_fields_apply(request))) {
         return;
     }
     node_brief(request->api->node, &brief);
@@ -344,6 +345,10 @@ void request_handle(struct request *request) {
     size_t offset;
     if (!is_as_asked(request, &offset)) {
         answer_bad_json(request, request->body.data, request->body.size, offset);
+        return;
+    }
+    if (!write_fields_check(request)) {
+        answer_problem(request, &request->problem);
         return;
     }
     request_body_dispatch(request);

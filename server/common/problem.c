@@ -41,6 +41,7 @@ static const struct problem_row rows[PROBLEM_CODE_COUNT] = {
     [PROBLEM_NOT_READY] = {"not_ready", "Not ready", 503},
     [PROBLEM_KEY_NOT_FOUND] = {"key_not_found", "No such key", 404},
     [PROBLEM_CONDITION_FAILED] = {"condition_failed", "Condition failed", 412},
+    [PROBLEM_UNSUPPORTED_ENCODING] = {"unsupported_encoding", "Unsupported encoding", 415},
 };
 
 static const struct problem_row *row_of(enum problem_code code) {

@@ -11,6 +11,7 @@ import unittest
 from comparison import ETCDCTL
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "cluster"))
+from ctl_test import RAFTCTL  # noqa: E402
 from harness import DEADLINE, ROOT, ClusterTest, free_ports, wait_for  # noqa: E402
 from tls_test import SecureClient, context_with, make_certs  # noqa: E402
 
@@ -61,15 +62,15 @@ class ProxiesTest(ClusterTest):
         both = pathlib.Path(self.folder, "both.pem")
         both.write_bytes(pathlib.Path(self.certificate).read_bytes() + pathlib.Path(self.key).read_bytes())
         text = read_configuration("gRPC through HAProxy").replace("/etc/haproxy/raftd.pem", str(both)).replace(old, new)
-        settings = "global\n    maxconn 100\n    max-spread-checks 1\n"
+        settings = "global\n    maxconn 100\n    max-spread-checks 1\n    expose-experimental-directives\n"
         self.start_proxy(settings + text + "    stats uri /stats\n", "/usr/sbin/haproxy", "-db", "-f")
         wait_for(lambda: self.curl("/stats;csv").count(f",{check},") == 3, f"the health checks end with {check}")
 
-    def start_nginx(self, tls):
+    def start_nginx(self, tls, old="", new=""):
         text = read_configuration("gRPC through nginx").replace("/etc/nginx/raftd.pem", self.certificate).replace("/etc/nginx/raftd.key", self.key)
         if not tls:
             text = text.replace("grpcs://", "grpc://").replace("https://", "http://")
-        self.start_proxy(NGINX.format(folder=self.folder, servers=text), "/usr/sbin/nginx", "-e", "stderr", "-c")
+        self.start_proxy(NGINX.format(folder=self.folder, servers=text.replace(old, new)), "/usr/sbin/nginx", "-e", "stderr", "-c")
         wait_for(lambda: self.curl("/healthz").startswith("200"), "nginx listens")
 
     def curl_command(self, path, *options):
@@ -109,6 +110,34 @@ class ProxiesTest(ClusterTest):
         snapshot = self.curl("/v1/snapshot")
         self.assertEqual(snapshot[:4], "200 ")
         self.assertTrue(snapshot[4:].encode("latin-1") == self.node.ask("GET", "/v1/snapshot").body)
+
+    def raftctl(self, *arguments):
+        command = [RAFTCTL, "--endpoints", self.url, "--tls-ca", self.authority, *arguments]
+        return subprocess.run(command, stdout=subprocess.PIPE, text=True, timeout=DEADLINE, check=True).stdout
+
+    def check_keys_arrive_unchanged(self):
+        keys = ["/test/a", "test/a", "test//a", "test/../a", "..", "../members/1", "a\\b;c", "%41 +&?#"]
+        for key in keys:
+            self.raftctl("put", key, key)
+        self.assertEqual(self.raftctl("get", "/test/a"), "/test/a\n")
+        self.assertEqual(json.loads(self.raftctl("export", "/test/"))["key"], "/test/a")
+        self.assertEqual(self.raftctl("del", "--prefix", "/test/"), "1\n")
+        entries = json.loads(self.node.ask("GET", "/v1/kv/?prefix").body)["entries"]
+        self.assertEqual({entry["key"]: entry["value"] for entry in entries}, {key: key for key in keys[1:]})
+
+    def test_nginx_that_normalizes_paths(self):
+        self.start_node(False)
+        self.start_nginx(False, "//raftd_http;", "//raftd_http/;")
+        self.check_keys_arrive_unchanged()
+
+    def test_haproxy_that_normalizes_paths_and_passes_fields_by_http2(self):
+        self.start_node(True)
+        rules = ("percent-decode-unreserved", "path-merge-slashes", "path-strip-dot", "path-strip-dotdot")
+        self.start_haproxy("    option redispatch\n", "".join(f"    http-request normalize-uri {rule}\n" for rule in rules))
+        self.check_keys_arrive_unchanged()
+        self.assertRegex(self.curl("/v1/kv/a", "-XPUT", "-H", "Content-Range: bytes 1-1/2", body="v"), "^400 .*Content-Range")
+        for path, field in ("kv/put", "If-None-Match: *"), ("kv/put", "Raft-Cluster: other"), ("cluster/member/remove", 'If-Match: "1"'):
+            self.assertRegex(self.curl(f"/v3/{path}", "-H", field, body='{"key":"YQ=="}'), "^400 .*" + field.split(":")[0])
 
     def test_haproxy_with_alpn_h2(self):
         self.start_node(True)
