@@ -4,6 +4,7 @@
 #include "api/http/answer.h"
 #include "api/http/http.h"
 #include "api/http/multiplexed.h"
+#include "api/http/write_fields.h"
 
 #include "server/base/memory.h"
 
@@ -204,6 +205,12 @@ void grpc_http_stream_receive(struct grpc_stream *stream, const char *bytes, siz
     multiplexed_receive(request, bytes, size);
     if (request->throttled.state != THROTTLE_WAITING) {
         grpc_stream_open_window(stream, request->throttled.state == THROTTLE_ARRIVING);
+    }
+}
+
+void grpc_http_stream_receive_trailer(const struct grpc_stream *stream) {
+    if (multiplexed_is_accepted(stream->http->request)) {
+        write_fields_check_trailer(stream->http->request, &stream->connection->fields);
     }
 }
 

@@ -268,6 +268,7 @@ void grpc_stream_open_window(struct grpc_stream *stream, bool widen);
 /* Begins the request, and takes connection->fields. The stream never becomes `open`. */
 void grpc_http_stream_begin(struct grpc_stream *stream, bool has_body);
 void grpc_http_stream_receive(struct grpc_stream *stream, const char *bytes, size_t size);
+void grpc_http_stream_receive_trailer(const struct grpc_stream *stream);
 void grpc_http_stream_half_close(const struct grpc_stream *stream);
 void grpc_http_stream_destroy(struct grpc_stream *stream);
 

@@ -79,6 +79,8 @@ static int on_frame(nghttp2_session *session, const nghttp2_frame *frame, void *
     }
     if (headers && frame->headers.cat == NGHTTP2_HCAT_REQUEST) {
         grpc_stream_begin(stream, (frame->hd.flags & NGHTTP2_FLAG_END_STREAM) == 0);
+    } else if (headers && stream->http != NULL) {
+        grpc_http_stream_receive_trailer(stream);
     }
     if ((frame->hd.flags & NGHTTP2_FLAG_END_STREAM) != 0) {
         grpc_stream_half_close(stream);

@@ -346,7 +346,22 @@ START_TEST(grpc_call_by_http_1_gets_an_error_that_names_alpn) {
 }
 END_TEST
 
+START_TEST(a_condition_in_a_trailer_is_rejected) {
+    struct caller *caller = caller_open(gateway_begin());
+    struct call_reply *reply = caller_request(caller, "POST", "/v3/kv/put", NULL, PUT, false);
+    caller_turn(caller);
+    uint8_t name[] = "if-match";
+    uint8_t value[] = "*";
+    const nghttp2_nv field = {name, value, sizeof name - 1, sizeof value - 1, 0};
+    ck_assert_int_eq(nghttp2_submit_trailer(caller->session, reply->id, &field, 1), 0);
+    caller_await(caller, reply);
+    check_response(reply, "400", "not allowed in a trailer");
+    finish(caller);
+}
+END_TEST
+
 static void add_tests(TCase *tcase) {
+    tcase_add_test(tcase, a_condition_in_a_trailer_is_rejected);
     tcase_add_test(tcase, response_and_metrics_equal_those_of_http_1);
     tcase_add_test(tcase, authority_is_checked_like_host);
     tcase_add_test(tcase, grpc_call_from_a_foreign_page_is_rejected);
