@@ -106,13 +106,11 @@ static bool derive_for_blank_store(struct options *options, struct restore_reque
 
 struct search {
     struct members_member self; /* This node, with its incarnation. */
-    bool restores;              /* It has --restore. */
+    bool may_be_awaited;        /* It has --restore or --replace. */
     enum rules_place place;
     raft_node_id id; /* The ID and the URL of the member at that place. */
     char url[MEMBERS_URL_SIZE];
     char source_url[MEMBERS_URL_SIZE]; /* The node that reported it; empty if none has. */
-    bool is_source_listed;             /* That node has the ID that the initial cluster implies. */
-    raft_node_id awaited_id; /* The ID under which a restored cluster waits for this node's URLs; 0 if none does. */
 };
 
 /* Returns true to end the search. A follower may not know yet that this member was added, or that its predecessor was
@@ -122,20 +120,16 @@ static bool on_members(void *context, const struct members_member *source, const
     const struct members_member *member;
     url_aliases_adopt_member(&search->self, &response->probe.members);
     search->place = rules_find_place(&search->self, &response->probe.members, &member);
+    const bool is_awaited = member == NULL && search->may_be_awaited && response->probe.restored &&
+                            rules_find_place(&search->self, &response->probe.list, &member) != RULES_PLACE_NONE;
+    search->place = is_awaited ? RULES_PLACE_OWN : search->place;
     if (member != NULL) {
         search->id = member->id;
         memcpy(search->url, member->url, sizeof search->url);
     }
     memcpy(search->source_url, source->url, sizeof search->source_url);
-    search->is_source_listed = search->is_source_listed || members_find(&response->probe.members, source->id) != NULL;
-    struct members_member urls_only = search->self;
-    urls_only.id = 0;
-    const struct members_member *awaited = members_find_by_urls(&response->probe.list, &urls_only);
-    if (response->probe.restored && awaited != NULL) {
-        search->awaited_id = awaited->id;
-    }
-    if (search->restores && search->place == RULES_PLACE_NONE && !search->is_source_listed && search->awaited_id == 0) {
-        return false; /* Only the founder reports the awaited members, and it may not be the leader. */
+    if (is_awaited || (search->may_be_awaited && search->place == RULES_PLACE_NONE)) {
+        return is_awaited; /* Only the founder reports the awaited members, and it may not be the leader. */
     }
     return response->probe.members_committed &&
            (search->place == RULES_PLACE_OWN || response->probe.leader == response->from);
@@ -148,19 +142,12 @@ static bool take_place(struct options *options, const struct search *search, str
                     "and an empty one must not vote in its place: %s",
                     search->id, search->id, search->url, rules_lost_disk_remedy(true));
     }
-    /* After a restore, the cluster may consist of a founder whose list has only itself. */
-    bool may_add_itself =
-        options->replace || (options->restore_file != NULL && (search->is_source_listed || search->awaited_id != 0));
-    if (search->place == RULES_PLACE_NONE && !may_add_itself) {
+    if (search->place == RULES_PLACE_NONE) {
         return fail(out_message, "the cluster at %.150s has no member with the peer URL %.150s: run `member add` first",
                     search->source_url, search->self.url);
     }
-    if (search->place != RULES_PLACE_NONE) {
-        options->id = search->id;
-        memcpy(options->advertise_url, search->url, sizeof options->advertise_url);
-    } else if (options->restore_file != NULL && search->awaited_id != 0) {
-        options->id = search->awaited_id; /* A member that was added later often lacks the founders' token. */
-    }
+    options->id = search->id;
+    memcpy(options->advertise_url, search->url, sizeof options->advertise_url);
     memcpy(options->join_url, search->source_url, sizeof options->join_url);
     options->cluster = (struct members){0};
     return true;
@@ -168,7 +155,7 @@ static bool take_place(struct options *options, const struct search *search, str
 
 static enum restore_end find_place(struct options *options, const struct restore_request *restore,
                                    struct storage_identity identity, struct storage_message *out_message) {
-    struct search search = {.self = options->member.self, .restores = restore->file != NULL};
+    struct search search = {.self = options->member.self, .may_be_awaited = !options->member.is_reserved};
     memcpy(search.self.incarnation, identity.incarnation, sizeof search.self.incarnation);
     identity.node_id = search.self.id; /* The list has this ID. The store may have that of an earlier attempt. */
     const struct cluster_probe_request request = {.list = &options->cluster,

@@ -12,7 +12,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum { BUCKETS = 4, SESSIONS_CHUNK_BYTES = 32000 };
+enum { BUCKETS = 5, SESSIONS_CHUNK_BYTES = 32000 };
 
 /* A record of the bucket `key`. */
 struct change {
@@ -201,6 +201,22 @@ static bool write_raftd_record(void *context, size_t index, char *out_value) {
     }
 }
 
+/* -- The bucket `raftd_configuration`. It is separate, because raftd 0.3.0 rejects an unknown record in `raftd`. -- */
+
+static void describe_configuration(void *context, size_t index, struct bolt_record *out_record) {
+    const struct etcd_export *export = context;
+    (void)index;
+    *out_record = (struct bolt_record){
+        .key = {'c'}, .key_size = 1, .value_size = snapshot_file_section_size(export->file, SNAPSHOT_CONFIGURATION)};
+}
+
+static bool write_configuration(void *context, size_t index, char *out_value) {
+    const struct etcd_export *export = context;
+    (void)index;
+    return snapshot_file_read_at(export->file, SNAPSHOT_CONFIGURATION, 0, out_value,
+                                 snapshot_file_section_size(export->file, SNAPSHOT_CONFIGURATION));
+}
+
 /* -- The index -- */
 
 static void add_change(struct etcd_export *export, struct change change) {
@@ -272,6 +288,7 @@ struct etcd_export *etcd_export_create(struct snapshot_file *file) {
         {ETCD_BUCKET_LEASES, export->lease_count, export, describe_lease, write_lease},
         {ETCD_BUCKET_META, sizeof compaction_keys / sizeof *compaction_keys, export, describe_compaction, write_compaction},
         {ETCD_BUCKET_RAFTD, 1 + export->lease_count + chunks, export, describe_raftd_record, write_raftd_record},
+        {ETCD_BUCKET_CONFIG, 1, export, describe_configuration, write_configuration},
     };
     memcpy(export->buckets, buckets, sizeof buckets);
     export->writer = bolt_writer_create(export->buckets, BUCKETS);

@@ -302,6 +302,15 @@ static bool on_raftd_record(void *context, struct json_span key, struct json_spa
     return report_damage(importer, "a record of raftd is invalid");
 }
 
+static bool on_configuration(void *context, struct json_span key, struct json_span value) {
+    struct etcd_import *import = ((struct importer *)context)->import;
+    (void)key;
+    if (import->is_from_raftd && import->configuration.size == 0 && value.size <= MEMBERS_BYTES_MAX) {
+        json_write_bytes(&import->configuration, value.data, value.size);
+    }
+    return true;
+}
+
 /* -- The database -- */
 
 static bool require_bucket(struct importer *importer, const char *name) {
@@ -321,6 +330,7 @@ static bool read_buckets(struct importer *importer) {
               bolt_walk(reader, ETCD_BUCKET_USERS, BOLT_ASCENDING, on_user, importer) && read_members(importer) &&
               bolt_walk(reader, ETCD_BUCKET_LEASES, BOLT_ASCENDING, on_lease, importer) &&
               bolt_walk(reader, ETCD_BUCKET_RAFTD, BOLT_ASCENDING, on_raftd_record, importer) &&
+              bolt_walk(reader, ETCD_BUCKET_CONFIG, BOLT_ASCENDING, on_configuration, importer) &&
               bolt_walk(reader, ETCD_BUCKET_KEYS, BOLT_DESCENDING, on_change, importer) &&
               require_bucket(importer, ETCD_BUCKET_KEYS);
     cow_tree_clear(&importer->deleted);
@@ -360,6 +370,7 @@ void etcd_import_destroy(struct etcd_import *import) {
         store_destroy(import->store);
         json_writer_discard(&import->sessions);
         json_writer_discard(&import->members);
+        json_writer_discard(&import->configuration);
         free(import);
     }
 }

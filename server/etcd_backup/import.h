@@ -20,6 +20,8 @@ struct etcd_import {
      * index and term are not below those of a raftd cluster that the data once came from. */
     struct snapshot_head head;
     struct json_writer sessions; /* Owned. The serialized table of sessions; empty unless is_from_raftd. */
+    /* Owned. raftd's members as JSON, not yet validated. Empty unless is_from_raftd, and in a file of raftd 0.3.0. */
+    struct json_writer configuration;
 };
 
 struct etcd_import_options {

@@ -10,6 +10,7 @@
 #define ETCD_BUCKET_META    "meta"
 #define ETCD_BUCKET_MEMBERS "members"
 #define ETCD_BUCKET_RAFTD   "raftd"
+#define ETCD_BUCKET_CONFIG  "raftd_configuration"
 #define ETCD_BUCKET_REMOVED "members_removed"
 #define ETCD_BUCKET_USERS   "authUsers"
 

@@ -4,6 +4,7 @@ import json
 import os
 import shutil
 import unittest
+from unittest import mock
 
 from harness import RAFTD, wait_for
 from kubeadm import Authority, KubeadmTest, encode, request, run
@@ -75,7 +76,7 @@ class MembersTest(KubeadmTest):
         nodes = wait_for(lambda: absent.ask("GET", "/v1/cluster").json()["nodes"], "the member serves")
         self.assertIn((second.client_url, False), [(node["client_url"], node["reachable"]) for node in nodes])
 
-    def test_members_that_the_restored_founder_does_not_list_join_it(self):
+    def test_node_joins_only_after_a_client_has_added_it(self):
         first, = self.start_cluster([self.create_member(2)])
         first.ask("POST", "/v3/kv/put", {"key": encode("a")})
         backup = os.path.join(self.directory, "backup")
@@ -84,11 +85,17 @@ class MembersTest(KubeadmTest):
         first.kill()
         shutil.rmtree(first.directory)
         second = self.create_member(3)
-        # kubeadm lists only the members that a node found when it joined.
-        second.flags.update({"initial-cluster": f"cp2={first.peer_url},cp3={second.peer_url}", "initial-cluster-state": "existing"})
-        for member in (first, second):
-            member.flags["restore"] = backup
-            member.start()
+        second.flags["initial-cluster"] = f"cp2={first.peer_url},cp3={second.peer_url}"
+        first.flags["restore"] = backup
+        wait_for(first.start().ready, "the first member has restored the backup")
+        with mock.patch.dict(os.environ, RAFTD_REPLACE="true"):
+            second.start()
+        wait_for(lambda: "the cluster has no place for it" in second.log(), "the cluster rejects the second node")
+        second.kill()
+        self.assertEqual(len(first.ask("POST", "/v3/cluster/member/list", {}).json()["members"]), 1)
+        self.assertEqual(first.ask("POST", "/v3/cluster/member/add", {"peerURLs": [second.peer_url]}).status, 200)
+        second.flags["initial-cluster-state"] = "existing"
+        second.start()
         wait_for(second.ready, "the second member has joined")
         self.assertEqual(second.ask("POST", "/v3/kv/range", {"key": encode("a")}).json()["count"], "1")
 

@@ -9,6 +9,7 @@ import subprocess
 import tempfile
 import unittest
 from concurrent.futures import ThreadPoolExecutor
+from unittest import mock
 
 from clusters import call_grpc, call_json
 from comparison import ETCD, ETCDCTL
@@ -261,21 +262,18 @@ class MembersTest(unittest.TestCase):
         members.must("one", "MemberRemove", {"ID": added})
         self.wait_log(two, "to add it again, empty its data directory")
 
-    def test_members_with_stale_lists_restore_one_cluster(self):
-        old = Members(self)
-        old.start("one", ["one"])
-        old.must("one", "Put", PUT)
-        backup = os.path.join(old.directory, "backup")
-        old.etcdctl("one", "snapshot", "save", backup)
+    def test_dead_member_is_replaced_in_one_step_unless_it_was_removed(self):
         members = Members(self)
-        members.start("one", ["one"], "--restore", backup)
-        members.list("one")
-        for count, name in ((2, "two"), (3, "three")):
-            members.start(name, NAMES[:count], "--initial-cluster-state=existing", "--restore", backup)
-        members.wait_voters("one", 3)
         for name in NAMES[:3]:
-            members.wait_started("one", name)
-            self.assertEqual(members.must(name, "Range", {"key": PUT["key"]})["kvs"][0]["value"], PUT["value"])
+            members.start(name, NAMES[:3])
+        members.must("one", "Put", PUT)
+        members.lose_disk("three")
+        with mock.patch.dict(os.environ, RAFTD_REPLACE="true"):
+            wait_for(members.start("three", NAMES[:3]).ready, "the member is replaced")
+            members.wait_voters("one", 3)
+            members.must("one", "MemberRemove", {"ID": members.id_of("one", "three")})
+            members.lose_disk("three")
+            self.wait_log(members.start("three", NAMES[:3]), "the cluster has no place for it")
 
 
 class CertificatesTest(KubeadmTest):

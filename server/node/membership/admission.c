@@ -1,5 +1,6 @@
 #include "server/node/membership/admission.h"
 
+#include "server/node/membership/rules.h"
 #include "server/node/node_state.h"
 #include "server/node/outage.h"
 
@@ -90,8 +91,10 @@ void admission_receive(struct node *node, const struct message_request *request)
 }
 
 bool admission_is_overdue(const struct node *node, const struct problem *rejection) {
-    return rejection->code == PROBLEM_NOT_READY && leader_blocks_commands(node) &&
-           node->now_ms - node->admission->leader_since_ms >= NODE_OUTAGE_MS;
+    const bool is_shut_out = node->options.profile.name[0] != '\0' && own_membership_is_removed(node);
+    const bool has_waited =
+        leader_blocks_commands(node) && node->now_ms - node->admission->leader_since_ms >= NODE_OUTAGE_MS;
+    return rejection->code == PROBLEM_NOT_READY && (is_shut_out || has_waited);
 }
 
 void admission_list_missing(const struct node *node, struct node_status *status) {
@@ -107,4 +110,36 @@ void admission_list_missing(const struct node *node, struct node_status *status)
                  node->admission->kind == NODE_FOUNDING_RESTORED ? "restored from a backup"
                                                                  : "recovered from a lost majority");
     }
+}
+
+static bool is_allowed(const struct node *node, const struct message_request *request) {
+    const struct message_address *sender = &request->address;
+    if (request->kind != MESSAGE_CHANGE) {
+        return members_history_self(&node->members_history, sender->from, sender->from_incarnation) != NULL;
+    }
+    const struct members *members = &members_history_current(&node->members_history)->members;
+    const struct change *change = &request->change.change;
+    /* A member that has forwarded its own removal may repeat the request. */
+    return (node_is_leader(node) && !change->own && change_is_done(change, members)) ||
+           rules_may_change(members, admission_is_open(node) ? &node->options.cluster : NULL, sender, change);
+}
+
+bool admission_check_sender(const struct node *node, const struct message_request *request, struct problem *out_problem) {
+    if (node->options.profile.name[0] == '\0' || is_allowed(node, request)) {
+        return true;
+    }
+    const bool is_applicant = request->kind == MESSAGE_CHANGE && request->change.change.own;
+    if (is_applicant && leader_blocks_commands(node) && !admission_is_open(node)) {
+        admission_problem(node, out_problem); /* Only the founder has the list of the awaited members. */
+    } else if (is_applicant && (request->change.forward || node_is_leader(node))) {
+        problem_set(
+            out_problem, PROBLEM_CONFLICT, false,
+            "run `member add`, and start this node with an empty data directory and the state existing: the cluster "
+            "has no place for it at %.100s",
+            change_subject(&request->change.change)->url);
+    } else { /* The sender tries again: this node may be the one whose configuration is outdated. */
+        problem_set(out_problem, PROBLEM_NOT_READY, false, "node %" PRIu64 " does not have node %" PRIu64 " as a member",
+                    node->options.id, request->address.from);
+    }
+    return false;
 }

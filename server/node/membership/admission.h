@@ -1,5 +1,9 @@
-/* Admits the remaining nodes into a cluster that was restored from a backup (server/bootstrap/restore.h) or recovered from
- * a survivor (server/subcommands/recover.h). Such a cluster starts with one member, and adds the other, blank nodes of its
+/* Decides which nodes get into the cluster without a client's request. With raftd's own options, any peer does. With etcd's
+ * options, where nodes have names, rules_may_change decides.
+ *
+ * Also admits the remaining nodes into a cluster that was restored from a backup (server/bootstrap/restore.h) or recovered
+ * from a survivor (server/subcommands/recover.h). Such a cluster starts with one member, and adds the other, blank nodes of
+ * its
  * --cluster list when they request it.
  *
  * Until all of them vote, a restored node serves queries but rejects commands: an acknowledged write would be on one disk
@@ -21,6 +25,10 @@ struct admission {
     uint64_t leader_since_ms; /* When this node first received a reason. */
 };
 
+/* Returns false with a problem if this node must reject the request because of its sender. Takes MESSAGE_CHANGE,
+ * MESSAGE_PROPOSE and MESSAGE_TRANSFER. */
+bool admission_check_sender(const struct node *node, const struct message_request *request, struct problem *out_problem);
+
 void admission_turn(struct node *node);
 /* Returns true if this node is still admitting the listed nodes. */
 bool admission_is_open(const struct node *node);
@@ -33,7 +41,8 @@ void admission_problem(const struct node *node, struct problem *out_problem);
 void admission_announce(const struct node *node, struct message_request *request);
 void admission_receive(struct node *node, const struct message_request *request);
 /* Returns true if the leader's `rejection` of a forwarded command should go to the client, because the missing nodes take
- * longer than joining usually does. Until then the command is forwarded again. */
+ * longer than joining usually does, or because admission_check_sender keeps this node out. Otherwise the command is
+ * forwarded again. */
 bool admission_is_overdue(const struct node *node, const struct problem *rejection);
 /* Adds the missing nodes to `status->waiting`. */
 void admission_list_missing(const struct node *node, struct node_status *status);

@@ -66,7 +66,7 @@ static enum rules_founder classify_exclusion(const struct rules_own *own, const 
     if (response->state != MESSAGE_FORMED) {
         remedy = "bring its old data directory back, or, if none of the listed nodes has ever served, "
                  "empty the data directories of all";
-    } else if (own->replaces) {
+    } else if (own->replaces && (taken || !own->is_named)) {
         remedy = "asking to be added (--replace)";
     }
     snprintf(out_own_why, PROBLEM_DETAIL_SIZE,
@@ -253,6 +253,29 @@ enum rules_place rules_find_place(const struct members_member *self, const struc
         return RULES_PLACE_NONE;
     }
     return (*out_member)->unstarted || is_disk(*out_member, self->incarnation) ? RULES_PLACE_OWN : RULES_PLACE_TAKEN;
+}
+
+static bool has_place(const struct members *members, const struct members_member *wanted) {
+    const struct members_member *member = members_find(members, wanted->id);
+    return member != NULL && strcmp(member->url, wanted->url) == 0;
+}
+
+bool rules_may_change(const struct members *members, const struct members *awaited, const struct message_address *sender,
+                      const struct change *change) {
+    const bool is_member = is_disk(members_find(members, sender->from), sender->from_incarnation);
+    if (!change->own) {
+        return is_member;
+    }
+    const struct members_member *subject = change_subject(change);
+    if (!is_member && subject->id != sender->from) {
+        return false;
+    }
+    /* The leader checks a forwarded replacement again, because it would add a member that has been removed since. */
+    if (change->kind == CHANGE_REPLACE) {
+        return has_place(members, subject);
+    }
+    return is_member || (change->kind == CHANGE_CLAIM && members_find(members, subject->id) != NULL) ||
+           (change->kind == CHANGE_ADD && awaited != NULL && has_place(awaited, subject));
 }
 
 bool rules_is_in_sync(const struct rules_progress *progress, uint64_t requested_ms, raft_index commit_index) {

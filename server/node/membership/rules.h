@@ -86,6 +86,12 @@ enum rules_place {
 enum rules_place rules_find_place(const struct members_member *self, const struct members *members,
                                   const struct members_member **out_member);
 
+/* Returns true if a node with a name may carry out or forward a change that a peer sends. Only a client adds a member to
+ * such a cluster, so any other sender can only take a place that exists in `members`, or in `awaited`: the list of a
+ * restored cluster that is still incomplete, otherwise NULL. */
+bool rules_may_change(const struct members *members, const struct members *awaited, const struct message_address *sender,
+                      const struct change *change);
+
 /* The leader's view of a learner. */
 struct rules_progress {
     bool is_responding;

@@ -204,6 +204,82 @@ START_TEST(removed_reservation_admits_no_node) {
 }
 END_TEST
 
+/* The bits of `_i` select --learner, --replace, and whether the node calls a follower. */
+START_TEST(node_that_no_client_added_stays_out) {
+    struct cluster *cluster = form_named(3, 2);
+    client_await(cluster_transfer(cluster, 0, (size_t)_i / 4));
+    struct node_options *options = &cluster->members[2].options;
+    options->is_reserved = false;
+    options->learner = (_i & 1) != 0;
+    options->replace = (_i & 2) != 0;
+    cluster_start(cluster, 2);
+    cluster_run(cluster, 20 * (uint64_t)ELECTION_MS);
+    assert_members(cluster, 0, "1,2");
+    assert_waits(cluster, 2, "run `member add`");
+    ck_assert_int_eq(reserve(cluster, 2, true), PROBLEM_NONE);
+    members_await(cluster, 2, "1,2,3");
+    cluster_destroy(cluster);
+}
+END_TEST
+
+enum { IN_PLACE, ELSEWHERE, REMOVED, REPLACEMENTS };
+
+START_TEST(only_a_member_is_replaced_and_only_at_its_url) {
+    struct cluster *cluster = form_named(4, 4);
+    client_await(cluster_transfer(cluster, 0, 0));
+    cluster_run(cluster, HEARTBEAT_MS);
+    cluster_kill(cluster, 3);
+    cluster_blank_disk(cluster, 3);
+    cluster_run(cluster, 2 * (uint64_t)ELECTION_MS);
+    if (_i == ELSEWHERE) {
+        strcpy(cluster->members[3].url, "http://elsewhere:2380");
+    } else if (_i == REMOVED) {
+        ck_assert_int_eq(await_code(members_by_id(cluster, 0, CHANGE_REMOVE, 3)), PROBLEM_NONE);
+    }
+    cluster->members[3].options.cluster = (struct members){0};
+    cluster->members[3].options.join_url = cluster->members[1].url;
+    cluster->members[3].options.replace = true;
+    cluster_start(cluster, 3);
+    cluster_run(cluster, 20 * (uint64_t)ELECTION_MS);
+    if (_i == IN_PLACE) {
+        assert_members(cluster, 3, "1,2,3,4");
+    } else {
+        assert_waits(cluster, 3, "run `member add`");
+    }
+    cluster_destroy(cluster);
+}
+END_TEST
+
+/* The member has not learned of its removal, and forwards a command (`_i` 0), a change (1) or a transfer (2). */
+START_TEST(leader_takes_no_request_from_a_removed_member) {
+    struct cluster *cluster = form_named(3, 3);
+    client_await(cluster_transfer(cluster, 0, 0));
+    cluster_run(cluster, HEARTBEAT_MS);
+    cluster->lost[0][2] = true;
+    ck_assert_int_eq(await_code(members_by_id(cluster, 0, CHANGE_REMOVE, 2)), PROBLEM_NONE);
+    const raft_index last = raft_last_index(cluster_node(cluster, 0)->core);
+    struct client *client = _i == 0   ? cluster_propose(cluster, 2, PUT("a", "1"))
+                            : _i == 1 ? members_by_id(cluster, 2, CHANGE_REMOVE, 1)
+                                      : cluster_transfer(cluster, 2, 1);
+    client_await(client);
+    ck_assert_uint_eq(raft_last_index(cluster_node(cluster, 0)->core), last);
+    cluster_destroy(cluster);
+}
+END_TEST
+
+START_TEST(command_that_waits_at_a_removed_member_is_rejected) {
+    struct cluster *cluster = form_named(3, 3);
+    client_await(cluster_transfer(cluster, 0, 0));
+    cluster_set_around(cluster, cluster->lost, 2, true);
+    cluster_run(cluster, 3 * (uint64_t)ELECTION_MS);
+    struct client *client = cluster_propose_with(cluster, 2, PUT("a", "1"), NODE_TIMEOUT_MAX_MS, true);
+    ck_assert_int_eq(await_code(members_by_id(cluster, 0, CHANGE_REMOVE, 2)), PROBLEM_NONE);
+    cluster_set_around(cluster, cluster->lost, 2, false);
+    assert_problem(client_await(client), PROBLEM_NOT_READY, false);
+    cluster_destroy(cluster);
+}
+END_TEST
+
 START_TEST(place_is_claimed_by_one_disk_only) {
     struct cluster *cluster = form_named(2, 1);
     ck_assert_int_eq(reserve(cluster, 1, false), PROBLEM_NONE);
@@ -315,6 +391,10 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, learner_stays_one_until_it_is_promoted);
     tcase_add_loop_test(tcase, learner_that_is_not_in_sync_is_not_promoted, 0, 3);
     tcase_add_test(tcase, removed_reservation_admits_no_node);
+    tcase_add_loop_test(tcase, node_that_no_client_added_stays_out, 0, 8);
+    tcase_add_loop_test(tcase, only_a_member_is_replaced_and_only_at_its_url, 0, REPLACEMENTS);
+    tcase_add_loop_test(tcase, leader_takes_no_request_from_a_removed_member, 0, 3);
+    tcase_add_test(tcase, command_that_waits_at_a_removed_member_is_rejected);
     tcase_add_test(tcase, place_is_claimed_by_one_disk_only);
     tcase_add_loop_test(tcase, first_member_without_its_disk_founds_no_second_cluster, 0, 2);
     tcase_add_loop_test(tcase, client_moves_a_member_with_a_name, 0, 2);

@@ -356,7 +356,46 @@ END_TEST
 
 #define ROWS(cases) (int)(sizeof(cases) / sizeof *(cases))
 
+/* Node 1 is a member, 2 is unstarted, 3 is awaited by a restored cluster, and 4 is unknown. Node N is at http://N:1. */
+static const struct {
+    raft_node_id from;
+    const char *disk;
+    enum change_kind kind;
+    bool own;
+    raft_node_id subject;
+    const char *url;
+    bool is_allowed;
+} change_cases[] = {
+    {1, "old", CHANGE_RESERVE, false, 4, "http://4:1", true}, {1, "old", CHANGE_ADD, true, 3, "http://3:1", true},
+    {1, "old", CHANGE_MOVE, true, 1, "http://9:1", true},     {1, "old", CHANGE_REPLACE, true, 4, "http://4:1", false},
+    {1, "new", CHANGE_REPLACE, true, 1, "http://1:1", true},  {1, "new", CHANGE_REPLACE, true, 1, "http://9:1", false},
+    {1, "new", CHANGE_MOVE, true, 1, "http://9:1", false},    {1, "new", CHANGE_RESERVE, false, 4, "http://4:1", false},
+    {2, "new", CHANGE_CLAIM, true, 2, "http://2:1", true},    {3, "new", CHANGE_ADD, true, 3, "http://3:1", true},
+    {3, "new", CHANGE_ADD, true, 3, "http://9:1", false},     {4, "new", CHANGE_ADD, true, 4, "http://4:1", false},
+    {4, "new", CHANGE_ADD, true, 4, "http://1:1", false},     {4, "new", CHANGE_ADD, false, 4, "http://4:1", false},
+    {4, "new", CHANGE_REPLACE, true, 4, "http://4:1", false}, {4, "new", CHANGE_REPLACE, true, 1, "http://1:1", false},
+    {4, "new", CHANGE_RESERVE, true, 4, "http://4:1", false}, {4, "new", CHANGE_CLAIM, true, 4, "http://4:1", false},
+    {4, "new", CHANGE_CLAIM, true, 2, "http://2:1", false},   {4, "new", CHANGE_REMOVE, false, 1, "", false},
+};
+
+START_TEST(outsider_only_takes_a_place_that_exists) {
+    static const struct members members = {
+        .count = 2,
+        .list = {{.id = 1, .url = "http://1:1", .incarnation = "old"}, {.id = 2, .url = "http://2:1", .unstarted = true}}};
+    static const struct members awaited = {.count = 1, .list = {{.id = 3, .url = "http://3:1"}}};
+    struct message_address sender = {.from = change_cases[_i].from};
+    struct change change = {.kind = change_cases[_i].kind,
+                            .own = change_cases[_i].own,
+                            .members = {.count = 1, .list = {{.id = change_cases[_i].subject}}}};
+    strcpy(sender.from_incarnation, change_cases[_i].disk);
+    strcpy(change.members.list[0].url, change_cases[_i].url);
+    ck_assert(rules_may_change(&members, &awaited, &sender, &change) == change_cases[_i].is_allowed);
+    ck_assert(rules_may_change(&members, NULL, &sender, &change) == (change_cases[_i].is_allowed && sender.from != 3));
+}
+END_TEST
+
 static void add_tests(TCase *tcase) {
+    tcase_add_loop_test(tcase, outsider_only_takes_a_place_that_exists, 0, sizeof change_cases / sizeof *change_cases);
     tcase_add_loop_test(tcase, listed_peer_is_classified_by_its_probe_response, 0, ROWS(founder_cases));
     tcase_add_loop_test(tcase, lowest_id_founds_and_cluster_forms_once_all_hold_the_configuration, 0, ROWS(next_cases));
     tcase_add_test(tcase, a_cluster_begins_at_the_newest_level_that_all_know);
