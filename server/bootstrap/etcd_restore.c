@@ -138,6 +138,24 @@ struct etcd_import *etcd_restore_read(const char *file, const struct machine *ma
     return import;
 }
 
+size_t etcd_restore_read_members(const struct etcd_import *import, struct members *out_members) {
+    struct json_span value;
+    size_t offset;
+    size_t count = 0;
+    if (import->configuration.size == 0 ||
+        !json_scan(import->configuration.data, import->configuration.size, &value, &offset) ||
+        !members_read(value, out_members)) {
+        *out_members = (struct members){0};
+    }
+    if (import->members.size > 0) {
+        struct json_cursor cursor = json_open((struct json_span){import->members.data, import->members.size});
+        while (json_next_element(&cursor, &value)) {
+            count++;
+        }
+    }
+    return count;
+}
+
 /* -- Writing -- */
 
 static bool write_state(void *writer, const void *bytes, size_t size) {

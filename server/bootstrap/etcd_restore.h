@@ -14,6 +14,10 @@ bool etcd_restore_check_directory(const char *directory, struct storage_message 
 struct etcd_import *etcd_restore_read(const char *file, const struct machine *machine, bool requires_tokens,
                                       const struct diagnostics *diagnostics, struct storage_message *out_message);
 
+/* Sets `out_members` if raftd has recorded its members in the file. Returns the number of members that etcd has recorded.
+ */
+size_t etcd_restore_read_members(const struct etcd_import *import, struct members *out_members);
+
 /* Writes the first snapshot of the cluster `cluster_id` into `directory`. Moves the revisions of `import` far ahead, as
  * server/bootstrap/new_revisions.h does. Returns false with a message. */
 bool etcd_restore_write(struct etcd_import *import, const char *cluster_id, const struct members *members,

@@ -3,7 +3,9 @@
 #include "server/base/fail.h"
 #include "server/base/memory.h"
 #include "server/etcd_backup/import.h"
+#include "server/node/membership/rules.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -155,7 +157,7 @@ bool initial_cluster_derive_self(struct options_member *given, struct storage_me
            set_identity(&given->self, urls, given->cluster_token);
 }
 
-/* -- The members in etcd's snapshot -- */
+/* -- The members in a backup -- */
 
 /* Adds a record of etcd's bucket `members`, unless that member has never started. A learner becomes a voter. */
 static bool add_recorded(struct json_span record, const char *token, struct members *list) {
@@ -184,16 +186,32 @@ static bool add_recorded(struct json_span record, const char *token, struct memb
     return set_identity(&member, sorted_urls, token) && add_listed(&member, list, &ignored);
 }
 
-static bool read_recorded(const struct etcd_import *import, const char *token, struct members *out_list) {
-    struct json_cursor cursor = json_open((struct json_span){import->members.data, import->members.size});
-    struct json_span record;
+/* Like add_recorded, for a member of raftd. One without a name has not started, or had raftd's own options. */
+static bool add_configured(const struct members_member *configured, const char *token, struct members *list) {
+    struct members_member member = {0};
+    struct storage_message ignored;
+    char urls[MEMBERS_URLS_SIZE];
+    memcpy(member.profile.name, configured->profile.name, sizeof member.profile.name);
+    memcpy(urls, configured->profile.other_urls, sizeof urls);
+    return member.profile.name[0] == '\0' || (members_urls_add(urls, json_span_of(configured->url)) &&
+                                              set_identity(&member, urls, token) && add_listed(&member, list, &ignored));
+}
+
+/* Reads the members of the backup that have a name. Returns false, with an empty list, if one of them is unusable. */
+static bool read_recorded(const struct restore_check *check, const char *token, struct members *out_list) {
+    bool is_usable = true;
     *out_list = (struct members){0};
-    while (json_next_element(&cursor, &record)) {
-        if (!add_recorded(record, token, out_list)) {
-            return false;
+    for (size_t i = 0; is_usable && i < check->members.count; i++) {
+        is_usable = add_configured(&check->members.list[i], token, out_list);
+    }
+    if (check->import != NULL && check->import->members.size > 0) {
+        struct json_cursor cursor = json_open((struct json_span){check->import->members.data, check->import->members.size});
+        for (struct json_span record; is_usable && json_next_element(&cursor, &record);) {
+            is_usable = add_recorded(record, token, out_list);
         }
     }
-    return true;
+    out_list->count = is_usable ? out_list->count : 0;
+    return is_usable;
 }
 
 static bool has_all(const struct members *list, const struct members *wanted) {
@@ -219,38 +237,97 @@ static void log_list(const struct diagnostics *diagnostics, enum diagnostics_lev
     json_writer_discard(&text);
 }
 
-/* Finds the members of the backup. Returns this node among them, or NULL if they do not apply to it. */
-static const struct members_member *find_recorded(const struct options *options, const struct etcd_import *import,
-                                                  const struct diagnostics *diagnostics, struct members *out_list) {
-    if (import == NULL || import->members.size == 0 || options->member.keeps_list) {
-        return NULL;
+static const struct members_member *find_by_name(const struct members *list, const char *name) {
+    for (size_t i = 0; i < list->count; i++) {
+        if (strcmp(list->list[i].profile.name, name) == 0) {
+            return &list->list[i];
+        }
     }
-    if (!read_recorded(import, options->member.cluster_token, out_list)) {
-        diagnostics_write(diagnostics, DIAGNOSTICS_WARNING, "restore",
-                          "the members in the snapshot are ignored, because raftd cannot use their names or URLs");
-        return NULL;
+    return NULL;
+}
+
+static bool has_all_names(const struct members *list, const struct members *wanted) {
+    for (size_t i = 0; i < wanted->count; i++) {
+        if (find_by_name(list, wanted->list[i].profile.name) == NULL) {
+            return false;
+        }
     }
-    struct members_member self = options->member.self;
-    self.id = 0;
-    return members_find_by_urls(out_list, &self);
+    return list->count >= wanted->count; /* Names in a backup need not differ. */
+}
+
+/* Returns the member whose peer URL is one that this node listens at, or NULL. */
+static const struct members_member *find_by_listener(const struct members *list, const struct options_ports *ports) {
+    const struct members_member *member = NULL;
+    for (size_t i = 0; member == NULL && i < ports->count; i++) {
+        const struct listener *listener = &ports->listeners[i];
+        const bool is_ipv6 = strchr(listener->host, ':') != NULL;
+        struct members_member wanted = {0};
+        snprintf(wanted.url, sizeof wanted.url, "%s://%s%.200s%s:%u", listener->tls ? "https" : "http", is_ipv6 ? "[" : "",
+                 listener->host, is_ipv6 ? "]" : "", listener->port);
+        member = listener->kind == LISTENER_PEER ? members_find_by_urls(list, &wanted) : NULL;
+    }
+    return member;
+}
+
+/* Returns false with a message if this node seems to be one of several members in the backup, but does not advertise that
+ * member's URL. Each of them would found a cluster of its own. `self` is the member at the advertised URL, or NULL. */
+static bool check_advertised_url(const struct options *options, const struct members *recorded,
+                                 const struct members_member *self, struct storage_message *out_message) {
+    const struct options_member *given = &options->member;
+    const struct members_member *meant = self == NULL ? find_by_listener(recorded, &options->ports) : NULL;
+    meant = meant != NULL ? meant : find_by_name(recorded, given->name);
+    const bool is_in_place = self != NULL && (meant == NULL || strcmp(self->profile.name, given->name) == 0);
+    const bool all_move = self == NULL && has_all_names(&options->cluster, recorded);
+    if (recorded->count < 2 || is_in_place || all_move ||
+        (meant == NULL && !(given->existing && options->cluster.count == 1))) {
+        return true;
+    }
+    size_t namesakes = 0;
+    for (size_t i = 0; meant != NULL && i < recorded->count; i++) {
+        namesakes += strcmp(recorded->list[i].profile.name, meant->profile.name) == 0 ? 1 : 0;
+    }
+    const char *others = namesakes == 1 ? meant->profile.other_urls : "";
+    return fail(
+        out_message,
+        "the snapshot has %zu members, and this one must advertise its peer URL from there, not %.80s: set "
+        "--initial-advertise-peer-urls %.80s%s%.80s. To restore other members, or this one alone, give all the same "
+        "--initial-cluster and " KEEP_LIST,
+        recorded->count, given->self.url, namesakes == 1 ? meant->url : "URL", others[0] != '\0' ? "," : "", others);
 }
 
 bool initial_cluster_derive_restored(struct options *options, struct restore_request *request,
                                      const struct diagnostics *diagnostics, struct storage_message *out_message) {
     const struct options_member *given = &options->member;
-    const struct etcd_import *import = request->check->import;
-    struct members recorded;
-    const struct members_member *self = find_recorded(options, import, diagnostics, &recorded);
+    const struct restore_check *check = request->check;
     const bool is_valid = initial_cluster_derive(options, out_message);
+    struct members recorded = {0};
+    if (!given->keeps_list && !read_recorded(check, given->cluster_token, &recorded)) {
+        if (check->member_count > 1 && options->cluster.count == 1) {
+            return fail(out_message,
+                        "raftd cannot use the names or URLs of the %zu members in the snapshot: give all the same "
+                        "--initial-cluster. To restore this one alone, set " KEEP_LIST,
+                        check->member_count);
+        }
+        diagnostics_write(diagnostics, DIAGNOSTICS_WARNING, "restore",
+                          "the members in the snapshot are ignored, because raftd cannot use their names or URLs");
+    }
+    const struct members_member *self;
+    (void)rules_find_place(&given->self, &recorded, &self);
+    if (!check_advertised_url(options, &recorded, self, out_message)) {
+        log_list(diagnostics, DIAGNOSTICS_WARNING, "the members in the snapshot", &recorded);
+        return false;
+    }
     if (self != NULL && self->id != given->self.id) {
         return fail(out_message,
                     "--initial-advertise-peer-urls has only some of the peer URLs of %.100s in the snapshot, or more. Give "
                     "the same URLs, or start all members with the same --initial-cluster and " KEEP_LIST,
                     self->profile.name);
     }
+    const bool has_removed =
+        check->members.removed_count > 0 || (check->import != NULL && check->import->has_removed_members);
     /* If no member was ever removed, further members in the list are not outdated: the operator wants to add them. */
     if (self != NULL && !(is_valid && has_all(&options->cluster, &recorded) &&
-                          (options->cluster.count == recorded.count || !import->has_removed_members))) {
+                          (options->cluster.count == recorded.count || !has_removed))) {
         recorded.list[self - recorded.list] = given->self;
         options->cluster = recorded;
         request->keeps_cluster = true;

@@ -1,5 +1,5 @@
-/* Derives the members that a named node begins with (named_member.h), and their IDs: from its options, or from a snapshot
- * of etcd. All functions return false with a message if the options are invalid. */
+/* Derives the members that a named node begins with (named_member.h), and their IDs: from its options, or from a backup.
+ * All functions return false with a message if the options are invalid. */
 #ifndef RAFTD_INITIAL_CLUSTER_H
 #define RAFTD_INITIAL_CLUSTER_H
 

@@ -6,8 +6,9 @@
  *     blank              existing    the cluster's, for these peer URLs       claims that unstarted member
  *
  * A backup is restored unless a listed node is in a cluster. etcd ignores the initial cluster after its first start, so the
- * lists are often outdated and differ between members. If this node is a member in etcd's snapshot, the members there
- * replace its list. Otherwise a node with the state existing cannot trust its list, and waits for another node to restore.
+ * lists are often missing, or outdated and different. If the backup has a member at this node's peer URL, the members there
+ * replace its list. If it has this node at another URL, the list must name them all. Otherwise a node with the state
+ * existing cannot trust its list, and waits for another node to restore.
  *
  * The store is opened before the ID is final, so a blank store with another ID is replaced. Blocks, and uses only the
  * caller's thread. */

@@ -55,6 +55,7 @@ static bool is_sound(const struct restore_request *request, struct storage_messa
     struct restored restored;
     bool sound = restoring_read(file, request->machine, snapshot_file_head(file)->cluster_id, &restored, out_message);
     if (sound) {
+        request->check->members = restored.members;
         restoring_discard(&restored);
     }
     snapshot_file_close(file);
@@ -247,6 +248,12 @@ static enum restore_end found_cluster(const struct restore_request *request, str
     }
     diagnostics_write(diagnostics, DIAGNOSTICS_INFO, "restore", "creates cluster %s from %s, as of index %" PRIu64,
                       cluster_id, request->file, snapshot.id.index);
+    if (request->cluster->count == 1 && request->check->member_count > 1) {
+        diagnostics_write(diagnostics, DIAGNOSTICS_WARNING, "restore",
+                          "the backup has %zu members, but this node lists no other, so it is a cluster of its own. Any "
+                          "other node that restores the file in this way creates a separate cluster",
+                          request->check->member_count);
+    }
     return RESTORE_WELL;
 }
 
@@ -264,12 +271,14 @@ enum restore_end restore_check_file(const struct restore_request *request, const
         }
         const uint64_t revision = (uint64_t)request->check->import->store->revision;
         request->check->revision = revision <= RAFT_NUMBER_MAX ? revision : 0; /* A probe carries no higher number. */
+        request->check->member_count = etcd_restore_read_members(request->check->import, &request->check->members);
     } else if (!can_be_read(request->file, out_message)) {
         return RESTORE_NO_FILE;
     } else if (!is_sound(request, out_message)) {
         name_option(request->file, out_message);
         return RESTORE_FAILED;
     }
+    request->check->member_count += request->check->members.count;
     request->check->passed = true;
     request->check->duration_s = clock_s() - begun_s;
     return RESTORE_WELL;

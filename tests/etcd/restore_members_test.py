@@ -4,11 +4,13 @@ import os
 import shutil
 import subprocess
 import unittest
+from unittest import mock
 
 import members_test
 from comparison import ETCDCTL
-from harness import wait_for
+from harness import RAFTD, wait_for
 from members_test import NAMES, PUT
+import manual
 
 EXISTING = "--initial-cluster-state=existing"
 
@@ -90,7 +92,64 @@ class RestoreMembersTest(unittest.TestCase):
         self.members.start("two", NAMES[:2], EXISTING, "--restore", path)
         self.wait_log("two", "waits for another member to restore the cluster")
         self.members.start("one", ["one"], "--restore", path)
+        two = self.members.nodes["two"]
+        self.assertEqual(two.wait_exit(), 1)
+        self.assertIn("run `member add` first", two.log())
+        self.members.must("one", "MemberAdd", {"peerURLs": [self.members.url("two")]})
+        two.start()
         self.assert_one_cluster(NAMES[:2])
+
+    def run_guide(self, word, at):
+        """Runs the command of the guide that has `word`. Returns its exit code and its output."""
+        text = manual.page("docs/etcd.md", "Switch from etcd").replace("&&\n", "&&")
+        command, = (line for line in text.splitlines() if line.startswith("etcdctl") and word in line)
+        environment = {**os.environ, "ETCDCTL_ENDPOINTS": self.members.url(at, 0), "PATH": f"{os.path.dirname(ETCDCTL)}:{os.environ['PATH']}"}
+        done = subprocess.run(["sh", "-c", command], cwd=self.members.directory, env=environment, capture_output=True, text=True, check=False)
+        return done.returncode, done.stdout
+
+    def start_bare(self, name, *extra):
+        """Starts a member without the initial options, which etcd needs only at its first start."""
+        members, node = self.members, self.members.nodes[name]
+        node.program, node.arguments = RAFTD, ["etcd", "--name", name, "--data-dir", node.directory, "--listen-peer-urls", members.url(name),
+                                               "--listen-client-urls", members.url(name, 0), *extra]
+        return node.start()
+
+    def test_check_of_the_guide_tells_one_cluster_from_several(self):
+        members, names = self.members, NAMES[:2]
+        self.run_etcd(names)
+        self.assertEqual(self.run_guide(">members.txt", "one")[0], 0)
+        path = self.save("one", "etcd.db")
+        self.remove_etcd()
+        for name in names:
+            self.assertNotEqual(self.start_bare(name, "--restore", path).wait_exit(), 0)
+            self.assertIn(f"set --initial-advertise-peer-urls {members.url(name)}.", members.nodes[name].log())
+
+        for name in names:
+            with mock.patch.dict(os.environ, RAFTD_KEEP_INITIAL_CLUSTER="true"):
+                self.start_bare(name, "--restore", path)
+            self.assert_one_cluster([name])
+            self.assertIn("so it is a cluster of its own", members.nodes[name].log())
+            self.assertNotEqual(self.run_guide("diff", name)[0], 0)
+
+        self.remove_etcd()
+        for name in names:
+            self.start_bare(name, "--restore", path, "--initial-advertise-peer-urls", members.url(name))
+        self.assert_one_cluster(names)
+        for name in names:
+            wait_for(lambda name=name: self.run_guide("diff", name)[0] == 0, f"the check succeeds at {name}")
+
+    def test_backups_of_raftd_have_the_members(self):
+        members, names = self.members, NAMES[:2]
+        members.is_etcd = False
+        self.run_etcd(names)
+        paths = [self.save("one", "etcd.db"), os.path.join(members.directory, "raftd.snapshot")]
+        with open(paths[1], "wb") as file:
+            file.write(members.nodes["one"].ask("GET", "/v1/snapshot").body)
+        for path in paths:
+            self.remove_etcd()
+            for name in names:
+                members.start(name, [name], "--restore", path)
+            self.assert_one_cluster(names)
 
     def test_newer_file_is_not_dropped(self):
         members = self.members

@@ -3,8 +3,7 @@
  *
  * Also admits the remaining nodes into a cluster that was restored from a backup (server/bootstrap/restore.h) or recovered
  * from a survivor (server/subcommands/recover.h). Such a cluster starts with one member, and adds the other, blank nodes of
- * its
- * --cluster list when they request it.
+ * its --cluster list when they request it.
  *
  * Until all of them vote, a restored node serves queries but rejects commands: an acknowledged write would be on one disk
  * only, while the operator expects several. A recovered node accepts commands, because its operator has accepted a single

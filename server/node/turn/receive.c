@@ -157,6 +157,12 @@ void node_receive(struct node *node, const struct message_request *request, stru
         refuse_namesake(node, request, ticket);
         return;
     }
+    struct problem problem;
+    if ((request->kind == MESSAGE_CHANGE || request->kind == MESSAGE_TRANSFER) &&
+        !admission_check_sender(node, request, &problem)) {
+        node_reply_problem(node, ticket, request->kind, request->round, &problem);
+        return;
+    }
     if (node->core == NULL) {
         formation_claimed(node, request->address.cluster_id);
         refuse_for_now(node, request, ticket);

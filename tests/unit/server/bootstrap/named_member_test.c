@@ -1,5 +1,8 @@
 /* The ID, the profile and the cluster list that follow from a member's name and the initial cluster. */
 #include "server/bootstrap/named_member.h"
+#include "server/bootstrap/etcd_restore.h"
+#include "server/bootstrap/initial_cluster.h"
+#include "server/etcd_backup/import.h"
 #include "tests/support/check_main.h"
 
 #include <string.h>
@@ -70,7 +73,68 @@ START_TEST(list_has_at_most_as_many_members_as_a_cluster) {
 }
 END_TEST
 
+#define RECORD(name, host) "{\"name\":\"" name "\",\"peerURLs\":[\"" host ":1\"]}"
+#define THREE              "[" RECORD("a", "http://a") "," RECORD("b", "http://b") "," RECORD("c", "http://c") "]"
+#define NAMESAKES          "[" RECORD("default", "http://a") "," RECORD("default", "http://b") "]"
+#define UNUSABLE           "[" RECORD("a", "unix://a") "," RECORD("b", "unix://b") "]"
+#define LOCAL              "http://localhost:2380"
+
+enum restore_option { PLAIN, EXISTING, KEEPS_LIST, LISTENS_AT_B };
+
+static const struct {
+    const char *records;
+    const char *name;
+    const char *peer_urls;
+    const char *list;
+    enum restore_option option;
+    size_t count; /* The members that the node begins with; 0 if it stops with `error`. */
+    const char *error;
+} restore_cases[] = {
+    {THREE, "b", "http://b:1", NULL, PLAIN, 3, NULL},
+    {THREE, "b", "http://b:1", "a=http://a:1,b=http://b:1", EXISTING, 3, NULL},
+    {THREE, "renamed", "http://b:1", NULL, PLAIN, 3, NULL},
+    {NAMESAKES, "default", "http://b:1", NULL, PLAIN, 2, NULL},
+    {THREE, "b", LOCAL, NULL, PLAIN, 0, "set --initial-advertise-peer-urls http://b:1."},
+    {THREE, "b", LOCAL, "a=http://a:1,b=http://b:1,c=http://c:1", PLAIN, 0, "--initial-advertise-peer-urls http://b:1."},
+    {THREE, "b", "http://a:1", NULL, PLAIN, 0, "--initial-advertise-peer-urls http://b:1."},
+    {THREE, "b", "http://y:1", "b=http://y:1", PLAIN, 0, "--initial-advertise-peer-urls http://b:1."},
+    {THREE, "b", "http://y:1", "a=http://x:1,b=http://y:1", EXISTING, 0, "--initial-advertise-peer-urls http://b:1."},
+    {THREE, "default", LOCAL, NULL, LISTENS_AT_B, 0, "--initial-advertise-peer-urls http://b:1."},
+    {THREE, "default", LOCAL, NULL, EXISTING, 0, "--initial-advertise-peer-urls URL."},
+    {NAMESAKES, "default", LOCAL, NULL, PLAIN, 0, "--initial-advertise-peer-urls URL."},
+    {UNUSABLE, "a", LOCAL, NULL, PLAIN, 0, "give all the same --initial-cluster"},
+    /* Deliberate restores: on other machines, of one member, as a copy, and from a cluster of one. */
+    {THREE, "b", "http://y:1", "a=http://x:1,b=http://y:1,c=http://z:1", PLAIN, 3, NULL},
+    {UNUSABLE, "a", "http://a:1", "a=http://a:1,b=http://b:1", PLAIN, 2, NULL},
+    {THREE, "b", "http://b:1", NULL, KEEPS_LIST, 1, NULL},
+    {THREE, "b", LOCAL, NULL, KEEPS_LIST, 1, NULL},
+    {THREE, "default", LOCAL, NULL, PLAIN, 1, NULL},
+    {"[" RECORD("a", "http://a") "]", "a", LOCAL, NULL, PLAIN, 1, NULL},
+};
+
+START_TEST(member_of_a_snapshot_takes_its_members_or_stops) {
+    static struct options options;
+    static struct restore_check check;
+    struct etcd_import import = {0};
+    struct restore_request request = {.check = &check};
+    json_write_bytes(&import.members, restore_cases[_i].records, strlen(restore_cases[_i].records));
+    check.import = &import;
+    check.member_count = etcd_restore_read_members(&import, &check.members);
+    (void)prepare(&options, restore_cases[_i].name, restore_cases[_i].peer_urls, restore_cases[_i].list, NULL);
+    options.member.existing = restore_cases[_i].option == EXISTING;
+    options.member.keeps_list = restore_cases[_i].option == KEEPS_LIST;
+    options.ports.count = restore_cases[_i].option == LISTENS_AT_B ? 1 : 0;
+    options.ports.listeners[0] = (struct listener){.kind = LISTENER_PEER, .host = "b", .port = 1};
+    const bool starts = initial_cluster_derive_restored(&options, &request, NULL, &message);
+    json_writer_discard(&import.members);
+    ck_assert_uint_eq(starts ? options.cluster.count : 0, restore_cases[_i].count);
+    ck_assert_msg(starts || strstr(message.text, restore_cases[_i].error) != NULL, "%s", message.text);
+}
+END_TEST
+
 static void add_tests(TCase *tcase) {
+    tcase_add_loop_test(tcase, member_of_a_snapshot_takes_its_members_or_stops, 0,
+                        sizeof restore_cases / sizeof *restore_cases);
     tcase_add_test(tcase, ids_depend_on_the_token_and_the_urls_but_not_on_their_order);
     tcase_add_loop_test(tcase, invalid_option_is_named, 0, sizeof invalid_cases / sizeof *invalid_cases);
     tcase_add_test(tcase, list_has_at_most_as_many_members_as_a_cluster);
