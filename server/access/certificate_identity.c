@@ -7,9 +7,11 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 #include <time.h>
 
 enum {
+    COMMON_NAME_SIZE = 2 * TOKENS_TOKEN_MAX + 1,
     SANS_MAX = 1000,
     UNVERIFIED_SANS_MAX = 16 /* Any client can send such a certificate, and its names are only reported. */
 };
@@ -27,25 +29,32 @@ static void add_name(struct certificate_identity *identity, const char *name, si
     identity->names[identity->names_size++] = '\0';
 }
 
-/* GnuTLS returns the name with a backslash before a comma, a plus sign and the like, and with \00 for a NUL. */
-static void read_common_name(struct certificate_identity *identity, gnutls_x509_crt_t certificate) {
-    char escaped[2 * TOKENS_TOKEN_MAX + 1];
-    char name[sizeof escaped];
-    size_t escaped_size = sizeof escaped;
+/* Reads the common name number `index`. Returns its size, or 0 if it cannot be read or has a NUL. GnuTLS returns it with a
+ * backslash before a comma, a plus sign and the like, and with \00 for a NUL. */
+static size_t read_common_name(gnutls_x509_crt_t certificate, unsigned index, char out_name[COMMON_NAME_SIZE],
+                               char out_escaped[COMMON_NAME_SIZE]) {
+    size_t escaped_size = COMMON_NAME_SIZE;
     size_t size = 0;
-    if (gnutls_x509_crt_get_dn_by_oid(certificate, GNUTLS_OID_X520_COMMON_NAME, 0, 0, escaped, &escaped_size) < 0 ||
-        memchr(escaped, '\0', escaped_size) != NULL) {
-        return;
+    if (gnutls_x509_crt_get_dn_by_oid(certificate, GNUTLS_OID_X520_COMMON_NAME, index, 0, out_escaped, &escaped_size) < 0 ||
+        memchr(out_escaped, '\0', escaped_size) != NULL) {
+        return 0;
     }
     for (size_t i = 0; i < escaped_size; i++) {
-        if (escaped[i] == '\\' && (++i == escaped_size || escaped[i] == '0')) {
-            return;
+        if (out_escaped[i] == '\\' && (++i == escaped_size || out_escaped[i] == '0')) {
+            return 0;
         }
-        name[size++] = escaped[i];
+        out_name[size++] = out_escaped[i];
     }
+    return size;
+}
+
+static void add_common_name(struct certificate_identity *identity, gnutls_x509_crt_t certificate) {
+    char name[COMMON_NAME_SIZE];
+    char escaped[COMMON_NAME_SIZE];
+    size_t size = read_common_name(certificate, 0, name, escaped);
     add_name(identity, name, size);
-    if (size != escaped_size) {
-        identity->escaped_name = memory_text(escaped, escaped_size);
+    if (size > 0 && size != strlen(escaped)) {
+        identity->escaped_name = memory_text(escaped, strlen(escaped));
     }
 }
 
@@ -70,6 +79,60 @@ static void read_sans(struct certificate_identity *identity, gnutls_x509_crt_t c
             add_address(identity, bytes, size);
         }
     }
+}
+
+/* -- Matching, by etcd's rules -- */
+
+bool certificate_has_common_name(gnutls_x509_crt_t certificate, const char *name) {
+    unsigned last = 0;
+    for (size_t size = 0; gnutls_x509_crt_get_dn_by_oid(certificate, GNUTLS_OID_X520_COMMON_NAME, last + 1, 1, NULL,
+                                                        &size) == GNUTLS_E_SHORT_MEMORY_BUFFER;
+         size = 0) {
+        last++;
+    }
+    char found[COMMON_NAME_SIZE];
+    char escaped[COMMON_NAME_SIZE];
+    size_t size = read_common_name(certificate, last, found, escaped);
+    return size > 0 && size == strlen(name) && memcmp(found, name, size) == 0;
+}
+
+/* A wildcard stands for the whole first label. */
+static bool matches_dns_name(const char *pattern, size_t size, const char *host) {
+    if (size > 2 && pattern[0] == '*' && pattern[1] == '.') {
+        host += strcspn(host, ".");
+        pattern++;
+        size--;
+    }
+    return size > 0 && strnlen(pattern, size) == size && strncasecmp(pattern, host, size) == 0 &&
+           (host[size] == '\0' || strcmp(host + size, ".") == 0);
+}
+
+bool certificate_has_host(gnutls_x509_crt_t certificate, const char *host) {
+    struct in6_addr address;
+    if (inet_pton(AF_INET, host, &address) == 1 || inet_pton(AF_INET6, host, &address) == 1) {
+        return gnutls_x509_crt_check_hostname2(certificate, host, 0) != 0;
+    }
+    /* For a name, GnuTLS would also accept *1.example.com, and the common name, which is a user's in a client's
+     * certificate.
+     */
+    int type = 0;
+    for (unsigned i = 0; i < SANS_MAX && type != GNUTLS_E_REQUESTED_DATA_NOT_AVAILABLE; i++) {
+        char name[256];
+        size_t size = sizeof name;
+        type = gnutls_x509_crt_get_subject_alt_name(certificate, i, name, &size, NULL);
+        if (type == GNUTLS_SAN_DNSNAME && matches_dns_name(name, size, host)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+void certificate_read_host(const char *url, char *out_host, size_t capacity) {
+    const char *scheme_end = strstr(url, "://");
+    const char *host = scheme_end != NULL ? scheme_end + strlen("://") : "";
+    bool is_ipv6 = host[0] == '[';
+    host += is_ipv6;
+    snprintf(out_host, capacity, "%.*s", (int)strcspn(host, is_ipv6 ? "]" : ":/"), host);
 }
 
 /* -- The connection -- */
@@ -101,18 +164,13 @@ void certificate_identity_verify(struct certificate_identity *identity, const st
     identity->node = identity->verified ? tls_node(certificate) : 0;
     int64_t left_s = (int64_t)gnutls_x509_crt_get_expiration_time(certificate) - (int64_t)time(NULL);
     identity->expires_ms = now_ms + 1000 * (uint64_t)(left_s > 0 ? left_s + 1 : 1); /* Its last second is valid. */
-    read_common_name(identity, certificate);
-    identity->has_common_name = identity->names_size > 0;
+    add_common_name(identity, certificate);
     read_sans(identity, certificate);
     if (identity->verified && tls_files(tls)->by_host) {
         identity->certificate = certificate;
     } else {
         gnutls_x509_crt_deinit(certificate);
     }
-}
-
-bool certificate_identity_has_common_name(const struct certificate_identity *identity, const char *name) {
-    return identity->has_common_name && strcmp(identity->names, name) == 0;
 }
 
 static bool has_san(gnutls_x509_crt_t certificate, int wanted) {
@@ -134,11 +192,7 @@ bool certificate_identity_has_host(struct certificate_identity *identity, const 
     if (identity->valid_host != NULL && strcmp(identity->valid_host, host) == 0) {
         return true;
     }
-    /* Without a DNS name, GnuTLS would compare the common name, which is the name of a user in a client's certificate. */
-    struct in6_addr address;
-    bool is_address = inet_pton(AF_INET, host, &address) == 1 || inet_pton(AF_INET6, host, &address) == 1;
-    if (identity->certificate == NULL || (!is_address && !has_san(identity->certificate, GNUTLS_SAN_DNSNAME)) ||
-        gnutls_x509_crt_check_hostname2(identity->certificate, host, 0) == 0) {
+    if (identity->certificate == NULL || !certificate_has_host(identity->certificate, host)) {
         return false;
     }
     free(identity->valid_host);

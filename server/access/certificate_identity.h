@@ -7,6 +7,13 @@
 #include "server/access/tls.h"
 #include "server/access/tokens.h"
 
+/* Returns true if `name` is the certificate's common name. Of several, the last counts, as in etcd. */
+bool certificate_has_common_name(gnutls_x509_crt_t certificate, const char *name);
+/* Returns true if one of the certificate's SANs matches `host`: a name, or an address without brackets. */
+bool certificate_has_host(gnutls_x509_crt_t certificate, const char *host);
+/* Copies the host of a URL in the form that certificate_has_host takes; "" if it has none. */
+void certificate_read_host(const char *url, char *out_host, size_t capacity);
+
 /* One for each connection. Zero-initialise to begin. */
 struct certificate_identity {
     bool presented;  /* The client has sent a readable certificate. */
@@ -16,7 +23,6 @@ struct certificate_identity {
     char *names;     /* Owned; the common name and the SANs, each followed by a NUL. */
     size_t names_size;
     char *escaped_name;            /* Owned; the common name as RFC 4514 escapes it. NULL: it needs no escapes. */
-    bool has_common_name;          /* The first of `names` is the common name. */
     gnutls_x509_crt_t certificate; /* Owned; kept only if it is verified and certificates name hosts. */
     char *valid_host;              /* Owned; the last host for which the certificate was found valid. May be NULL. */
     uint64_t checked_ms;
@@ -32,9 +38,7 @@ void certificate_identity_clear(struct certificate_identity *identity);
 
 /* Returns the ID of the node that the certificate names, or 0 with the reason, a string literal, in `out_why`. */
 uint64_t certificate_identity_node(const struct certificate_identity *identity, const char **out_why);
-bool certificate_identity_has_common_name(const struct certificate_identity *identity, const char *name);
-/* Returns true if the certificate is verified, and one of its SANs matches `host`: a name, or an address without brackets.
- */
+/* Returns true if the certificate is verified, and certificate_has_host accepts it. */
 bool certificate_identity_has_host(struct certificate_identity *identity, const char *host);
 /* Returns true if the certificate is verified, and has a host name or an address among its SANs. */
 bool certificate_identity_has_any_host(const struct certificate_identity *identity);

@@ -40,17 +40,6 @@ uint64_t tls_node(gnutls_x509_crt_t certificate) {
     }
 }
 
-uint64_t tls_named(const char *pem) {
-    gnutls_datum_t bytes = {(unsigned char *)(uintptr_t)pem, (unsigned)strlen(pem)};
-    gnutls_x509_crt_t certificate = NULL;
-    uint64_t id = 0;
-    if (gnutls_x509_crt_init(&certificate) >= 0) {
-        id = gnutls_x509_crt_import(certificate, &bytes, GNUTLS_X509_FMT_PEM) >= 0 ? tls_node(certificate) : 0;
-        gnutls_x509_crt_deinit(certificate);
-    }
-    return id;
-}
-
 static bool take_chain(struct identity *identity, const gnutls_datum_t *pem, const char *path,
                        struct tls_message *out_message) {
     gnutls_x509_crt_t *list = NULL;
@@ -233,7 +222,8 @@ struct tls *tls_open(const struct tls_files *files, const struct tls_owner *owne
         tls->copied = (struct tls_files){.certificate = tls_copies_path(&tls->copies, 0, files->certificate),
                                          .key = tls_copies_path(&tls->copies, 1, files->key),
                                          .authority = tls_copies_path(&tls->copies, 2, files->authority),
-                                         .by_host = files->by_host};
+                                         .by_host = files->by_host,
+                                         .source = tls};
     }
     file_watch_clear(&read);
     if (tls->identity == NULL) {

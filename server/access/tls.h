@@ -55,11 +55,12 @@ struct tls_message {
 
 /* Where the files are; borrowed for the life of what is opened with them. */
 struct tls_files {
-    const char *certificate; /* The node's own first, then those up to the authority. PEM. */
-    const char *key;         /* PEM, not encrypted. */
-    const char *authority;   /* PEM, one or more; NULL: none. */
-    const char *crl;         /* Revoked certificates of clients, PEM or DER; NULL: none. */
-    bool by_host;            /* Certificates name hosts and no nodes, as those of etcd do. */
+    const char *certificate;  /* The node's own first, then those up to the authority. PEM. */
+    const char *key;          /* PEM, not encrypted. */
+    const char *authority;    /* PEM, one or more; NULL: none. */
+    const char *crl;          /* Revoked certificates, PEM or DER; NULL: none. */
+    bool by_host;             /* Certificates name hosts and no nodes, as those of etcd do. */
+    const struct tls *source; /* Set by tls_files: has the policy and the revoked certificates for requests. */
 };
 
 /* Whom the certificate must name where there is an authority. */
@@ -107,9 +108,13 @@ int64_t tls_expires_s(const struct tls *tls);
  * the certificate is verified, and otherwise to the reason, a literal. */
 gnutls_x509_crt_t tls_client(const struct tls *tls, gnutls_session_t session, const char **out_why);
 
+/* Returns true if a certificate of the chain is in the file of revoked certificates. */
+bool tls_is_revoked(const struct tls *tls, const gnutls_x509_crt_t *chain, unsigned count);
+/* Returns true if the extended key usages of the chain and of its authority all allow `purpose`, an OID. */
+bool tls_allows_purpose(const struct tls *tls, const gnutls_x509_crt_t *chain, unsigned count, const char *purpose);
+
 /* Which node a certificate names; 0: none. */
 uint64_t tls_node(gnutls_x509_crt_t certificate);
-uint64_t tls_named(const char *pem);
 
 /* Makes tls_retrieve present this certificate in a server's session. */
 void tls_attach(struct tls *tls, gnutls_session_t session);

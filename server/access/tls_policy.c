@@ -106,41 +106,64 @@ static void format_priorities(const struct tls_policy *policy, bool has_rsa_key,
     }
 }
 
-/* Rejects a combination of parts that the list does not have. */
-static bool has_listed_suite(const struct tls_policy *policy, gnutls_session_t session) {
-    bool listed = policy->suite_count == 0 || gnutls_protocol_get_version(session) == GNUTLS_TLS1_3;
+static bool allows_suite(const struct tls_policy *policy, struct tls_suite used, gnutls_protocol_t version) {
+    bool listed = policy->suite_count == 0 || version == GNUTLS_TLS1_3;
     for (size_t i = 0; i < policy->suite_count && !listed; i++) {
         const struct tls_suite *suite = &policy->suites[i];
-        listed = suite->key_exchange == gnutls_kx_get(session) && suite->cipher == gnutls_cipher_get(session) &&
-                 suite->mac == gnutls_mac_get(session);
+        listed = suite->key_exchange == used.key_exchange && suite->cipher == used.cipher && suite->mac == used.mac;
     }
     return listed;
 }
 
+/* Rejects a combination of parts that the list does not have. */
 static int on_finished(gnutls_session_t session, unsigned type, unsigned when, unsigned incoming,
                        const gnutls_datum_t *message) {
     (void)type, (void)when, (void)incoming, (void)message;
-    return has_listed_suite(tls_policy(tls_of_session(session)), session) ? 0 : GNUTLS_E_UNKNOWN_CIPHER_SUITE;
+    const struct tls_suite used = {gnutls_kx_get(session), gnutls_cipher_get(session), gnutls_mac_get(session)};
+    const bool allowed = allows_suite(tls_policy(tls_of_session(session)), used, gnutls_protocol_get_version(session));
+    return allowed ? 0 : GNUTLS_E_UNKNOWN_CIPHER_SUITE;
 }
 
-/* -- Clients -- */
+/* -- Certificates -- */
 
-/* Returns NULL if the policy admits the certificate, and otherwise the reason. */
-static const char *check_certificate(const struct tls_policy *policy, struct certificate_identity *certificate) {
-    if (!certificate->verified) {
-        return certificate->why;
+/* Returns true if `allowed` is NULL, or the certificate has one of its names. */
+static bool has_allowed(gnutls_x509_crt_t certificate, const char *const *allowed,
+                        bool (*has_name)(gnutls_x509_crt_t, const char *)) {
+    while (allowed != NULL && *allowed != NULL && !has_name(certificate, *allowed)) {
+        allowed++;
     }
-    bool has_name = policy->allowed_names == NULL;
-    for (const char *const *name = policy->allowed_names; !has_name && *name != NULL; name++) {
-        has_name = certificate_identity_has_common_name(certificate, *name);
+    return allowed == NULL || *allowed != NULL;
+}
+
+/* Returns NULL if the policy admits the certificate's names, and otherwise the reason. */
+static const char *check_names(const struct tls_policy *policy, gnutls_x509_crt_t certificate) {
+    if (!has_allowed(certificate, policy->allowed_names, certificate_has_common_name)) {
+        return "the certificate's common name is not an allowed one";
     }
-    bool has_host = policy->allowed_hosts == NULL;
-    for (const char *const *host = policy->allowed_hosts; !has_host && *host != NULL; host++) {
-        has_host = certificate_identity_has_host(certificate, *host);
+    return has_allowed(certificate, policy->allowed_hosts, certificate_has_host)
+               ? NULL
+               : "the certificate is not valid for an allowed host name";
+}
+
+const char *tls_policy_check_server(const struct tls *tls, const gnutls_x509_crt_t *chain, unsigned count, const char *host,
+                                    const char *suite) {
+    if (tls_is_revoked(tls, chain, count)) {
+        return "its certificate is revoked";
     }
-    return !has_name   ? "the certificate's common name is not an allowed one"
-           : !has_host ? "the certificate is not valid for an allowed host name"
-                       : NULL;
+    if (!tls_allows_purpose(tls, chain, count, GNUTLS_KP_TLS_WWW_SERVER)) {
+        return "its certificate is not for servers: extendedKeyUsage lacks serverAuth";
+    }
+    if (!certificate_has_host(chain[0], host)) {
+        return "its certificate has no SAN for the host in its URL";
+    }
+    const struct tls_policy *policy = tls_policy(tls);
+    struct tls_suite used;
+    gnutls_protocol_t version;
+    if (policy->suite_count > 0 &&
+        (suite == NULL || !find_suite(suite, &used, &version) || !allows_suite(policy, used, version))) {
+        return "it chose a suite that is not in --cipher-suites";
+    }
+    return check_names(policy, chain[0]);
 }
 
 static void log_rejection(struct tls_policy *policy, gnutls_session_t session,
@@ -166,7 +189,7 @@ static int on_client_certificate(gnutls_session_t session) {
     const struct tls *tls = tls_of_session(session);
     struct certificate_identity certificate = {0};
     certificate_identity_verify(&certificate, tls, session, 0);
-    const char *why = check_certificate(tls_policy(tls), &certificate);
+    const char *why = certificate.verified ? check_names(tls_policy(tls), certificate.certificate) : certificate.why;
     if (why != NULL) {
         bool can_name_absence = gnutls_protocol_get_version(session) == GNUTLS_TLS1_3 && !certificate.presented;
         log_rejection(tls_policy(tls), session, &certificate, why);

@@ -1,4 +1,4 @@
-/* The rules of a TLS handshake: which versions and cipher suites a listener accepts, and which clients. */
+/* The rules of a TLS handshake: which versions, cipher suites and certificates a node accepts, as server and as client. */
 #ifndef RAFTD_TLS_POLICY_H
 #define RAFTD_TLS_POLICY_H
 
@@ -34,6 +34,11 @@ bool tls_policy_set_suites(struct tls_policy *policy, const char *const *names, 
 /* Prepares a server's session to present the certificate of `tls`, and to follow its policy if it has one. Call it before
  * the handshake. Returns false if the session cannot be used. */
 bool tls_policy_prepare_session(struct tls *tls, gnutls_session_t session);
+/* Checks the server of an outgoing connection against the policy of `tls`, which must have one. The caller has verified the
+ * signatures and dates of `chain`. `suite` is IANA's name of the negotiated suite. Returns NULL if the server may get
+ * requests, and otherwise the reason, a literal. */
+const char *tls_policy_check_server(const struct tls *tls, const gnutls_x509_crt_t *chain, unsigned count, const char *host,
+                                    const char *suite);
 /* Returns false if the policy of `tls` leaves no cipher suite for its key. */
 bool tls_policy_is_usable(const struct tls *tls);
 

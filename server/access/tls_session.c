@@ -1,5 +1,9 @@
-/* The part of tls.h that serves handshakes: presents the certificate, and verifies that of the client. */
+/* The part of tls.h that serves handshakes: presents the certificate, and verifies that of the other side. */
 #include "server/access/tls_state.h"
+
+#include <string.h>
+
+enum { SERIAL_BYTES_MAX = 128 };
 
 void tls_set_policy(struct tls *tls, struct tls_policy *policy) {
     tls->policy = policy;
@@ -42,6 +46,46 @@ int tls_retrieve(gnutls_session_t session, const struct gnutls_cert_retr_st *inf
     return 0;
 }
 
+static bool lists_serial(gnutls_x509_crl_t crl, gnutls_x509_crt_t certificate) {
+    unsigned char serial[SERIAL_BYTES_MAX];
+    size_t serial_size = sizeof serial;
+    bool listed = false;
+    gnutls_x509_crl_iter_t iterator = NULL;
+    int error = gnutls_x509_crt_get_serial(certificate, serial, &serial_size);
+    while (error >= 0 && !listed) {
+        unsigned char entry[SERIAL_BYTES_MAX];
+        size_t size = sizeof entry;
+        error = gnutls_x509_crl_iter_crt_serial(crl, &iterator, entry, &size, NULL);
+        listed = error >= 0 && size == serial_size && memcmp(entry, serial, size) == 0;
+    }
+    gnutls_x509_crl_iter_deinit(iterator);
+    return listed || error != GNUTLS_E_REQUESTED_DATA_NOT_AVAILABLE;
+}
+
+/* etcd reads one list, and ignores its issuer. Further lists apply only to the certificates of their issuers. */
+bool tls_is_revoked(const struct tls *tls, const gnutls_x509_crt_t *chain, unsigned count) {
+    const struct identity *identity = tls->identity;
+    for (unsigned i = 0; i < count && identity->crl_count > 0; i++) {
+        if (lists_serial(identity->crls[0], chain[i]) ||
+            gnutls_x509_crt_check_revocation(chain[i], identity->crls + 1, identity->crl_count - 1) != 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+bool tls_allows_purpose(const struct tls *tls, const gnutls_x509_crt_t *chain, unsigned count, const char *purpose) {
+    for (unsigned i = 0; i < count; i++) {
+        if (gnutls_x509_crt_check_key_purpose(chain[i], purpose, 0) == 0) {
+            return false;
+        }
+    }
+    gnutls_x509_crt_t authority;
+    return tls->identity->trusted == NULL ||
+           gnutls_x509_trust_list_get_issuer(tls->identity->trusted, chain[count - 1], &authority, 0) < 0 ||
+           gnutls_x509_crt_check_key_purpose(authority, purpose, 0) != 0;
+}
+
 /* Returns NULL if the chain is valid for a client, and otherwise the reason. */
 static const char *verify_client_chain(const struct tls *tls, gnutls_x509_crt_t *list, unsigned count) {
     static const struct {
@@ -62,10 +106,11 @@ static const char *verify_client_chain(const struct tls *tls, gnutls_x509_crt_t 
     if ((status & GNUTLS_CERT_SIGNER_NOT_FOUND) != 0 && tls->files.by_host) {
         return "the certificate is not signed by an authority in this port's trusted-ca-file";
     }
-    for (unsigned i = 0; i < count && tls->identity->crl_count > 0; i++) {
-        if (gnutls_x509_crt_check_revocation(list[i], tls->identity->crls, tls->identity->crl_count) != 0) {
-            return "the certificate is revoked";
-        }
+    if (tls_is_revoked(tls, list, count)) {
+        return "the certificate is revoked";
+    }
+    if (tls->files.by_host && !tls_allows_purpose(tls, list, count, GNUTLS_KP_TLS_WWW_CLIENT)) {
+        status |= GNUTLS_CERT_PURPOSE_MISMATCH; /* GnuTLS does not check that of the authority. */
     }
     for (size_t i = 0; i < sizeof reasons / sizeof reasons[0]; i++) {
         if ((status & reasons[i].status) != 0) {

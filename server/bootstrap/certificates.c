@@ -16,17 +16,20 @@ static const char *const *list_or_null(char *const *list) {
 }
 
 /* As in etcd, an authority alone makes certificates mandatory, with or without client-cert-auth. */
-static bool set_policy(struct tls *tls, struct tls_policy *policy, const struct options_ports *ports,
-                       const struct options_tls *settings, struct tls_message *out_message) {
+static bool fill_policy(struct tls_policy *policy, const struct options_ports *ports, const struct options_tls *settings,
+                        struct tls_message *out_message) {
     policy->version_min = ports->tls_version_min;
     policy->version_max = ports->tls_version_max;
     policy->requires_certificate = settings->ca != NULL;
     policy->allowed_names = list_or_null(settings->allowed_names);
     policy->allowed_hosts = list_or_null(settings->allowed_hosts);
     struct tls_message why;
-    if (!tls_policy_set_suites(policy, list_or_null(ports->cipher_suites), &why)) {
-        return fail(out_message, "--cipher-suites: %.400s", why.text);
-    }
+    return tls_policy_set_suites(policy, list_or_null(ports->cipher_suites), &why) ||
+           fail(out_message, "--cipher-suites: %.400s", why.text);
+}
+
+static bool set_policy(struct tls *tls, struct tls_policy *policy, const struct options_tls *settings,
+                       struct tls_message *out_message) {
     tls_set_policy(tls, policy);
     return tls_policy_is_usable(tls) ||
            fail(out_message, "--cipher-suites: none of them fits the key in %s", settings->key);
@@ -46,20 +49,27 @@ static bool open_for_ports(struct certificates *certificates, const struct optio
     struct tls **list = certificates->list;
     if (has_https(ports, false)) {
         list[TLS_MAIN] = open_by_host(client->cert, client->key, client, out_message);
-        if (list[TLS_MAIN] == NULL ||
-            !set_policy(list[TLS_MAIN], &certificates->client_policy, ports, client, out_message)) {
+        if (list[TLS_MAIN] == NULL || !fill_policy(&certificates->client_policy, ports, client, out_message) ||
+            !set_policy(list[TLS_MAIN], &certificates->client_policy, client, out_message)) {
             return false;
         }
     }
+    if ((peer->cert != NULL || peer->client_cert != NULL) &&
+        !fill_policy(&certificates->peer_policy, ports, peer, out_message)) {
+        return false;
+    }
     if (peer->cert != NULL) { /* Even without https here, because other members may have it. */
         list[TLS_PEER] = open_by_host(peer->cert, peer->key, peer, out_message);
-        if (list[TLS_PEER] == NULL || !set_policy(list[TLS_PEER], &certificates->peer_policy, ports, peer, out_message)) {
+        if (list[TLS_PEER] == NULL || !set_policy(list[TLS_PEER], &certificates->peer_policy, peer, out_message)) {
             return false;
         }
     }
     if (peer->client_cert != NULL) {
         list[TLS_PEER_CLIENT] = open_by_host(peer->client_cert, peer->client_key, peer, out_message);
-        return list[TLS_PEER_CLIENT] != NULL;
+        if (list[TLS_PEER_CLIENT] == NULL) {
+            return false;
+        }
+        tls_set_policy(list[TLS_PEER_CLIENT], &certificates->peer_policy);
     }
     return true;
 }

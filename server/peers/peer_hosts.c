@@ -104,14 +104,11 @@ void peer_hosts_destroy(struct peer_hosts *hosts) {
 /* -- Matching -- */
 
 bool peer_hosts_match_url(struct certificate_identity *certificate, const char *url) {
-    const char *scheme_end = url != NULL ? strstr(url, "://") : NULL;
-    if (scheme_end == NULL) {
+    if (url == NULL) {
         return false;
     }
-    bool is_ipv6 = scheme_end[3] == '[';
-    const char *begin = scheme_end + (is_ipv6 ? 4 : 3);
     char host[MEMBERS_URL_SIZE];
-    snprintf(host, sizeof host, "%.*s", (int)strcspn(begin, is_ipv6 ? "]" : ":"), begin);
+    certificate_read_host(url, host, sizeof host);
     return certificate_identity_has_host(certificate, host);
 }
 

@@ -1,8 +1,10 @@
 #include "server/peers/peers_exchange.h"
 
+#include "server/access/tls_policy.h"
 #include "server/base/fatal_message.h"
 #include "server/base/expired.h"
 #include "server/base/memory.h"
+#include "server/peers/server_check.h"
 
 #include <assert.h>
 #include <errno.h>
@@ -58,23 +60,18 @@ static size_t keep_answer(char *from, size_t size, size_t count, void *context) 
     return given;
 }
 
-/* The name in the URL is not enough: whatever else runs on that machine may have a certificate for it. Before the first
- * request of a connection, so nothing is told to anybody but a node; later ones bring no certificate. */
-static int look_at_node(void *context, char *address, char *own_address, int port, int own_port) {
-    const struct peers_exchange *exchange = context;
+/* Checks the server of a new connection before the request is sent. libcurl closes a connection that fails the check, and
+ * resumes no session, so a connection that is reused has passed it. */
+static int on_connected(void *context, char *address, char *own_address, int port, int own_port) {
+    struct peers_exchange *exchange = context;
     (void)address, (void)own_address, (void)port, (void)own_port;
-    struct curl_certinfo *chain = NULL;
     long connects = 0;
     check(curl_easy_getinfo(exchange->handle, CURLINFO_NUM_CONNECTS, &connects));
-    check(curl_easy_getinfo(exchange->handle, CURLINFO_CERTINFO, &chain));
-    if (connects == 0 || strncmp(peers_exchange_url(exchange), "http:", 5) == 0) {
-        return CURL_PREREQFUNC_OK;
+    const char *url = peers_exchange_url(exchange);
+    if (connects > 0 && strncmp(url, "http:", 5) != 0) {
+        exchange->rejection = server_check(exchange->handle, exchange->tls, url, exchange->to);
     }
-    uint64_t id = 0;
-    for (struct curl_slist *at = chain->num_of_certs > 0 ? chain->certinfo[0] : NULL; at != NULL; at = at->next) {
-        id = strncmp(at->data, "Cert:", 5) == 0 ? tls_named(at->data + 5) : id;
-    }
-    return id != 0 && (exchange->to == 0 || id == exchange->to) ? CURL_PREREQFUNC_OK : CURL_PREREQFUNC_ABORT;
+    return exchange->rejection == NULL ? CURL_PREREQFUNC_OK : CURL_PREREQFUNC_ABORT;
 }
 
 /* -- Life -- */
@@ -111,7 +108,10 @@ static void set_manners(CURL *handle, const struct peers_options *options) {
 
 /* The files are read for each new connection, so none lives for long; and none is a continuation of an earlier one. */
 static void set_tls(CURL *handle, const struct tls_files *files) {
-    check(curl_easy_setopt(handle, CURLOPT_SSLVERSION, (long)CURL_SSLVERSION_TLSv1_2));
+    const struct tls_policy *policy = files->by_host ? tls_policy(files->source) : NULL;
+    long minimum = policy != NULL && policy->version_min == 13 ? CURL_SSLVERSION_TLSv1_3 : CURL_SSLVERSION_TLSv1_2;
+    long maximum = policy != NULL && policy->version_max == 12 ? CURL_SSLVERSION_MAX_TLSv1_2 : CURL_SSLVERSION_MAX_NONE;
+    check(curl_easy_setopt(handle, CURLOPT_SSLVERSION, minimum | maximum));
     check(curl_easy_setopt(handle, CURLOPT_MAXLIFETIME_CONN, (long)TLS_CONNECTION_MS / 1000));
     check(curl_easy_setopt(handle, CURLOPT_SSL_SESSIONID_CACHE, 0L));
     if (files->authority != NULL || files->by_host) {
@@ -141,11 +141,10 @@ struct peers_exchange *peers_exchange_create(const struct peers_options *options
             exchange->error = memory_zalloc(CURL_ERROR_SIZE);
             check(curl_easy_setopt(exchange->handle, CURLOPT_ERRORBUFFER, exchange->error));
         }
-        if (options->tls->authority != NULL &&
-            !options->tls->by_host) { /* Otherwise the host in the URL identifies the node. */
-            exchange->is_certified = true;
-            check(curl_easy_setopt(exchange->handle, CURLOPT_CERTINFO, 1L));
-            check(curl_easy_setopt(exchange->handle, CURLOPT_PREREQFUNCTION, look_at_node));
+        if (options->tls->authority != NULL || options->tls->by_host) {
+            exchange->tls = options->tls;
+            check(server_check_prepare(exchange->handle));
+            check(curl_easy_setopt(exchange->handle, CURLOPT_PREREQFUNCTION, on_connected));
             check(curl_easy_setopt(exchange->handle, CURLOPT_PREREQDATA, exchange));
         }
     }
@@ -175,7 +174,8 @@ static void set_request(struct peers_exchange *exchange, const char *url, uint32
     /* To libcurl 0 means for ever. */
     check(curl_easy_setopt(exchange->handle, CURLOPT_TIMEOUT_MS, timeout_ms > 0 ? (long)timeout_ms : 1L));
     /* Who is asked for its id may be any node, and later requests of a connection look at no certificate. */
-    check(curl_easy_setopt(exchange->handle, CURLOPT_FORBID_REUSE, exchange->is_certified && exchange->to == 0 ? 1L : 0L));
+    bool names_nodes = exchange->tls != NULL && !exchange->tls->by_host;
+    check(curl_easy_setopt(exchange->handle, CURLOPT_FORBID_REUSE, names_nodes && exchange->to == 0 ? 1L : 0L));
 }
 
 void peers_exchange_post(struct peers_exchange *exchange, const char *url, struct curl_slist *headers,
@@ -219,7 +219,7 @@ void peers_exchange_clear(struct peers_exchange *exchange) {
     buffer_release(exchange->buffer);
     free(exchange->answer);
     *exchange = (struct peers_exchange){.handle = exchange->handle,
-                                        .is_certified = exchange->is_certified,
+                                        .tls = exchange->tls,
                                         .error = exchange->error,
                                         .answer_max = exchange->answer_max,
                                         .token_number = exchange->token_number};
@@ -315,6 +315,9 @@ static const char *find_host_tls_failure(const struct peers_exchange *exchange, 
 }
 
 const char *peers_exchange_why(const struct peers_exchange *exchange, CURLcode result) {
+    if (exchange->rejection != NULL) {
+        return exchange->rejection;
+    }
     const char *tls_failure = exchange->error != NULL ? find_host_tls_failure(exchange, result) : NULL;
     if (tls_failure != NULL) {
         return tls_failure;
@@ -339,8 +342,6 @@ const char *peers_exchange_why(const struct peers_exchange *exchange, CURLcode r
         return exchange->answer_too_large ? "answer too large" : "answer not understood";
     case CURLE_PEER_FAILED_VERIFICATION:
         return why_not_trusted(exchange);
-    case CURLE_ABORTED_BY_CALLBACK:
-        return "its certificate does not name that node (URI:raftd://node/ID)";
     case CURLE_SSL_CONNECT_ERROR:
         return no_tls;
     case CURLE_UNSUPPORTED_PROTOCOL:

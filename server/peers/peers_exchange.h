@@ -18,8 +18,10 @@ struct peers_exchange {
     enum message_kind kind;
     uint64_t to;        /* The node that is meant; 0: any. */
     bool is_connecting; /* It only makes a connection, for others to use. */
-    bool is_certified;  /* Nodes show certificates of an authority. */
     char *error;        /* Owned; libcurl's text of the last failure. NULL unless certificates name hosts. */
+
+    const struct tls_files *tls; /* Borrowed; for server_check. NULL: libcurl's own check of the server is enough. */
+    const char *rejection;       /* The reason why server_check has failed, a literal; NULL: it has not. */
 
     struct buffer *buffer; /* One reference. What is posted lies in it; NULL when nothing is. */
     const char *body;

@@ -21,7 +21,7 @@ class MembersTest(KubeadmTest):
         members = [self.create_member(number) for number in (2, 3, 4)]
         calling = self.peer_authority.issue("calling", "calling", members[0].sans)
         members[0].flags.update({"peer-client-cert-file": calling[0], "peer-client-key-file": calling[1]})
-        self.start_cluster(members, peer_cert_allowed_cn="calling,cp3,cp4")
+        self.start_cluster(members, peer_cert_allowed_cn="calling,cp2,cp3,cp4")
         leader = self.find_leader(members)
         follower = next(member for member in members if member is not leader)
         self.assertEqual(follower.ask("POST", "/v3/kv/put", {"key": encode("a"), "value": encode("1")}).status, 200)

@@ -22,6 +22,34 @@ struct reader {
     const char *path;
     yaml_document_t document;
     struct etcd_settings *settings;
+    struct key {
+        const char *map; /* The name of the nested map; "": the top level. */
+        const char *name;
+    } keys[ETCD_FLAGS_MAX]; /* The spelling with which each flag was set. The texts belong to `document`. */
+};
+
+/* etcd also decodes the fields of its Go structures that have no key of their own. These restrict access. */
+static const struct field {
+    const char *key;
+    const char *flag;
+    bool is_alias; /* The key sets the flag. Otherwise it stops the start, and the flag is the remedy. */
+} fields[] = {
+    {"ClientTLSInfo.CRLFile", "client-crl-file", true},
+    {"ClientTLSInfo.AllowedCN", "client-cert-allowed-cn", true},
+    {"ClientTLSInfo.AllowedHostname", "client-cert-allowed-hostname", true},
+    {"ClientTLSInfo.CipherSuites", "cipher-suites", false},
+    {"PeerTLSInfo.CRLFile", "peer-crl-file", true},
+    {"PeerTLSInfo.AllowedCN", "peer-cert-allowed-cn", true},
+    {"PeerTLSInfo.AllowedHostname", "peer-cert-allowed-hostname", true},
+    {"PeerTLSInfo.CipherSuites", "cipher-suites", false},
+    {"PeerTLSInfo.ServerName", "peer-cert-allowed-hostname", false},
+    {"ListenClientUrls", "listen-client-urls", false},
+    {"ListenClientHttpUrls", "listen-client-http-urls", false},
+    {"ListenPeerUrls", "listen-peer-urls", false},
+    {"AdvertisePeerUrls", "initial-advertise-peer-urls", false},
+    {"LCUrls", "listen-client-urls", false},
+    {"LPUrls", "listen-peer-urls", false},
+    {"APUrls", "initial-advertise-peer-urls", false},
 };
 
 static bool reject_at(const struct reader *reader, yaml_mark_t mark, const char *subject, const char *problem) {
@@ -88,55 +116,111 @@ static bool check_misplaced(struct reader *reader, const struct etcd_flag *flag,
     return reject_at(reader, mark, flag->name, problem);
 }
 
-static bool read_value(struct reader *reader, const char *key, const yaml_node_t *node) {
-    const struct etcd_flag *flag = find_flag(key);
-    if (flag == NULL) {
-        etcd_settings_note(reader->settings, DIAGNOSTICS_WARNING,
-                           "%s in the configuration file is ignored: it is not an option of etcd", key);
-        return true;
+static const struct field *find_field(const char *key) {
+    for (size_t i = 0; i < sizeof fields / sizeof *fields; i++) {
+        if (strcasecmp(fields[i].key, key) == 0) {
+            return &fields[i];
+        }
     }
-    char value[VALUE_BYTES_MAX];
-    if (!format_value(reader, node, value)) {
-        return reject_at(reader, node->start_mark, key, " must be a value or a list of values, of less than 64 KiB");
+    return NULL;
+}
+
+/* Returns true if the node has a name that etcd takes literally, while the flag's syntax would drop or split it. */
+static bool has_ambiguous_name(struct reader *reader, const yaml_node_t *node, bool is_one_name) {
+    if (node->type != YAML_SEQUENCE_NODE) {
+        return is_one_name && strchr(get_scalar(node), ',') != NULL;
+    }
+    for (const yaml_node_item_t *item = node->data.sequence.items.start; item < node->data.sequence.items.top; item++) {
+        const char *name = get_scalar(yaml_document_get_node(&reader->document, *item));
+        if (name[0] == '\0' || strchr(name, ',') != NULL) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* A repeated key replaces its value, as in etcd. But etcd does not read different spellings in the order of the file, and
+ * an empty value may remove a protection. */
+static bool set_flag(struct reader *reader, const struct etcd_flag *flag, struct key key, const char *value,
+                     yaml_mark_t mark) {
+    struct key *earlier = &reader->keys[flag - etcd_flags];
+    if (earlier->name != NULL && strcmp(value, etcd_settings_text(reader->settings, flag->name)) != 0 &&
+        (value[0] == '\0' || strcmp(earlier->map, key.map) != 0 || strcmp(earlier->name, key.name) != 0)) {
+        return reject_at(reader, mark, key.name, " has another value elsewhere in the file: remove one of them");
     }
     if (value[0] == '\0') {
         return true;
     }
-    if (flag->file_key != NULL && strcasecmp(flag->file_key, key) != 0) {
-        return check_misplaced(reader, flag, value, node->start_mark);
-    }
+    *earlier = key;
     /* YAML 1.1 makes a boolean of `proxy: off`, which tools then write as false. */
     bool proxy_off = strcmp(flag->name, "proxy") == 0 && strcasecmp(value, "false") == 0;
     return etcd_settings_set(reader->settings, flag, proxy_off ? "off" : value, ETCD_FROM_FILE);
 }
 
-/* Returns the prefix for the keys of a nested map, or NULL if `key` does not name one. */
-static const char *get_nested_prefix(const char *key) {
-    if (strcasecmp(key, "client-transport-security") == 0) {
-        return "client-transport-security.";
+static bool read_value(struct reader *reader, struct key key, const char *path, const yaml_node_t *node) {
+    const struct field *field = find_field(path);
+    const struct etcd_flag *flag = find_flag(field != NULL ? field->flag : path);
+    if (flag == NULL) {
+        etcd_settings_note(reader->settings, DIAGNOSTICS_WARNING,
+                           "%s in the configuration file is ignored: it is not an option of etcd", path);
+        return true;
     }
-    if (strcasecmp(key, "peer-transport-security") == 0) {
-        return "peer-transport-security.";
+    char value[VALUE_BYTES_MAX];
+    const bool is_valid = format_value(reader, node, value);
+    if (field != NULL && !field->is_alias) {
+        char problem[KEY_SIZE];
+        snprintf(problem, sizeof problem, " is not supported: use %s", flag->file_key != NULL ? flag->file_key : flag->name);
+        return (is_valid && value[0] == '\0') || reject_at(reader, node->start_mark, path, problem);
     }
-    return strcasecmp(key, "discovery-config") == 0 ? "" : NULL;
+    if (!is_valid) {
+        return reject_at(reader, node->start_mark, path, " must be a value or a list of values, of less than 64 KiB");
+    }
+    if (flag->use == ETCD_USE_LIST && flag->file_key != NULL && has_ambiguous_name(reader, node, field != NULL)) {
+        return reject_at(reader, node->start_mark, path, " has a name that is empty or has a comma: list other names");
+    }
+    if (field == NULL && flag->file_key != NULL && strcasecmp(flag->file_key, path) != 0) {
+        return value[0] == '\0' || check_misplaced(reader, flag, value, node->start_mark);
+    }
+    return set_flag(reader, flag, key, value, node->start_mark);
+}
+
+static bool is_nested_map(const char *name) {
+    static const char *const maps[] = {"client-transport-security", "peer-transport-security", "discovery-config",
+                                       "ClientTLSInfo", "PeerTLSInfo"};
+    for (size_t i = 0; i < sizeof maps / sizeof *maps; i++) {
+        if (strcasecmp(maps[i], name) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Returns the text of a key, or NULL if etcd may read it as another key: by a merge, by a tag like !!binary, or because Go
+ * takes the long s and the Kelvin sign for s and k. */
+static const char *get_key(const yaml_node_t *node) {
+    const char *name = get_scalar(node);
+    const bool is_plain = name != NULL && strcmp((const char *)node->tag, YAML_STR_TAG) == 0 && strcmp(name, "<<") != 0 &&
+                          strstr(name, "\xC5\xBF") == NULL && strstr(name, "\xE2\x84\xAA") == NULL;
+    return is_plain ? name : NULL;
 }
 
 /* Reads the values of a map, except its nested maps. An empty value counts as an empty map. */
-static bool read_map(struct reader *reader, const yaml_node_t *map, const char *prefix) {
+static bool read_map(struct reader *reader, const yaml_node_t *map, const char *map_name) {
     if (map->type != YAML_MAPPING_NODE) {
         const char *text = get_scalar(map);
         return (text != NULL && text[0] == '\0') || reject_at(reader, map->start_mark, "", "expected lines `key: value`");
     }
+    const bool has_prefix = map_name[0] != '\0' && strcasecmp(map_name, "discovery-config") != 0;
     for (const yaml_node_pair_t *pair = map->data.mapping.pairs.start; pair < map->data.mapping.pairs.top; pair++) {
         const yaml_node_t *key_node = yaml_document_get_node(&reader->document, pair->key);
-        const char *name = get_scalar(key_node);
-        if (name == NULL || strcmp(name, "<<") == 0) {
-            return reject_at(reader, key_node->start_mark, "", "a key must be a name; write out the keys of a `<<`");
+        const struct key key = {map_name, get_key(key_node)};
+        if (key.name == NULL) {
+            return reject_at(reader, key_node->start_mark, "",
+                             "a key must be a name in ASCII, without a tag; write out the keys of a `<<`");
         }
-        char key[KEY_SIZE];
-        snprintf(key, sizeof key, "%s%s", prefix, name);
-        if (get_nested_prefix(key) == NULL &&
-            !read_value(reader, key, yaml_document_get_node(&reader->document, pair->value))) {
+        char path[KEY_SIZE];
+        snprintf(path, sizeof path, "%s%s%s", has_prefix ? map_name : "", has_prefix ? "." : "", key.name);
+        if (!is_nested_map(path) && !read_value(reader, key, path, yaml_document_get_node(&reader->document, pair->value))) {
             return false;
         }
     }
@@ -154,8 +238,7 @@ static bool read_document(struct reader *reader) {
     for (ptrdiff_t i = 0; i < count; i++) {
         const yaml_node_pair_t *pair = &root->data.mapping.pairs.start[i];
         const char *key = get_scalar(yaml_document_get_node(&reader->document, pair->key));
-        const char *prefix = key != NULL ? get_nested_prefix(key) : NULL;
-        if (prefix != NULL && !read_map(reader, yaml_document_get_node(&reader->document, pair->value), prefix)) {
+        if (key != NULL && is_nested_map(key) && !read_map(reader, yaml_document_get_node(&reader->document, pair->value), key)) {
             return false;
         }
     }

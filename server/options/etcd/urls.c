@@ -76,6 +76,36 @@ static bool add_listeners(struct etcd_settings *settings, const char *name, enum
     return valid;
 }
 
+static bool is_open(const struct listener *listener, const struct options_ports *ports) {
+    return !listener->tls || ports->client_tls.ca == NULL;
+}
+
+/* Without the gateway, etcd's HTTP URLs serve no keys. Here they do, so they must admit nobody whom the gRPC URLs, which are
+ * the listeners so far, keep out. */
+static bool add_http_listeners(struct etcd_settings *settings, struct options_ports *ports) {
+    static const char name[] = "listen-client-http-urls";
+    const size_t grpc_count = ports->count;
+    if (!add_listeners(settings, name, LISTENER_CLIENT, ports)) {
+        return false;
+    }
+    const bool has_gateway = strcmp(etcd_settings_text(settings, "enable-grpc-gateway"), "true") == 0;
+    for (size_t i = grpc_count; i < ports->count && !has_gateway; i++) {
+        const struct listener *http = &ports->listeners[i];
+        bool is_covered = !is_open(http, ports);
+        for (const struct listener *grpc = ports->listeners; grpc < ports->listeners + grpc_count; grpc++) {
+            is_covered |= is_open(grpc, ports) && (option_value_loopback(http->host) || option_value_wildcard(grpc->host) ||
+                                                   strcmp(grpc->host, http->host) == 0);
+        }
+        if (!is_covered) {
+            return etcd_settings_reject(settings, name,
+                                        "port %u would serve all keys without a certificate, despite --enable-grpc-gateway="
+                                        "false; move its URL to --listen-metrics-urls",
+                                        http->port);
+        }
+    }
+    return true;
+}
+
 /* Returns the first listener of that kind. The defaults ensure one for clients and one for peers. */
 static const struct listener *find_listener(const struct options_ports *ports, enum listener_kind kind) {
     const struct listener *listener = ports->listeners;
@@ -190,7 +220,7 @@ static bool translate_client_urls(struct etcd_settings *settings, struct options
 bool etcd_urls_translate(struct etcd_settings *settings, struct options *options) {
     drop_default_cluster(settings, &options->member);
     return add_listeners(settings, "listen-client-urls", LISTENER_CLIENT, &options->ports) &&
-           add_listeners(settings, "listen-client-http-urls", LISTENER_CLIENT, &options->ports) &&
+           add_http_listeners(settings, &options->ports) &&
            add_listeners(settings, "listen-peer-urls", LISTENER_PEER, &options->ports) &&
            add_listeners(settings, "listen-metrics-urls", LISTENER_METRICS, &options->ports) &&
            translate_peer_urls(settings, options) && translate_client_urls(settings, options);
