@@ -145,7 +145,8 @@ static bool set_flag(struct reader *reader, const struct etcd_flag *flag, struct
                      yaml_mark_t mark) {
     struct key *earlier = &reader->keys[flag - etcd_flags];
     if (earlier->name != NULL && strcmp(value, etcd_settings_text(reader->settings, flag->name)) != 0 &&
-        (value[0] == '\0' || strcmp(earlier->map, key.map) != 0 || strcmp(earlier->name, key.name) != 0)) {
+        (value[0] == '\0' ? strcasecmp(earlier->name, key.name) == 0
+                          : strcmp(earlier->map, key.map) != 0 || strcmp(earlier->name, key.name) != 0)) {
         return reject_at(reader, mark, key.name, " has another value elsewhere in the file: remove one of them");
     }
     if (value[0] == '\0') {
@@ -169,7 +170,8 @@ static bool read_value(struct reader *reader, struct key key, const char *path, 
     const bool is_valid = format_value(reader, node, value);
     if (field != NULL && !field->is_alias) {
         char problem[KEY_SIZE];
-        snprintf(problem, sizeof problem, " is not supported: use %s", flag->file_key != NULL ? flag->file_key : flag->name);
+        snprintf(problem, sizeof problem, " is not supported: use %s",
+                 flag->file_key != NULL ? flag->file_key : flag->name);
         return (is_valid && value[0] == '\0') || reject_at(reader, node->start_mark, path, problem);
     }
     if (!is_valid) {
@@ -220,7 +222,8 @@ static bool read_map(struct reader *reader, const yaml_node_t *map, const char *
         }
         char path[KEY_SIZE];
         snprintf(path, sizeof path, "%s%s%s", has_prefix ? map_name : "", has_prefix ? "." : "", key.name);
-        if (!is_nested_map(path) && !read_value(reader, key, path, yaml_document_get_node(&reader->document, pair->value))) {
+        if (!is_nested_map(path) &&
+            !read_value(reader, key, path, yaml_document_get_node(&reader->document, pair->value))) {
             return false;
         }
     }
@@ -238,7 +241,8 @@ static bool read_document(struct reader *reader) {
     for (ptrdiff_t i = 0; i < count; i++) {
         const yaml_node_pair_t *pair = &root->data.mapping.pairs.start[i];
         const char *key = get_scalar(yaml_document_get_node(&reader->document, pair->key));
-        if (key != NULL && is_nested_map(key) && !read_map(reader, yaml_document_get_node(&reader->document, pair->value), key)) {
+        if (key != NULL && is_nested_map(key) &&
+            !read_map(reader, yaml_document_get_node(&reader->document, pair->value), key)) {
             return false;
         }
     }

@@ -80,8 +80,8 @@ static bool is_open(const struct listener *listener, const struct options_ports 
     return !listener->tls || ports->client_tls.ca == NULL;
 }
 
-/* Without the gateway, etcd's HTTP URLs serve no keys. Here they do, so they must admit nobody whom the gRPC URLs, which are
- * the listeners so far, keep out. */
+/* Without the gateway, etcd's HTTP URLs serve no keys. Here they do, so they must not be more open than the gRPC URLs,
+ * which are the listeners so far. */
 static bool add_http_listeners(struct etcd_settings *settings, struct options_ports *ports) {
     static const char name[] = "listen-client-http-urls";
     const size_t grpc_count = ports->count;

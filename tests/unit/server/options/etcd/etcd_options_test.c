@@ -138,6 +138,31 @@ START_TEST(file_has_the_syntax_of_yaml) {
 }
 END_TEST
 
+START_TEST(fields_without_a_key_of_their_own_restrict_access) {
+    expect_run("", "",
+               "clienttlsinfo: {crlfile: a, AllowedCN: b, AllowedHostname: c, CipherSuites: []}\nclient-crl-file: a\n"
+               "PeerTLSInfo: {CRLFile: d, AllowedCN: e, AllowedHostname: f, SkipClientSANVerify: true}\n"
+               "peer-transport-security: {allowed-cn: }\nname: first\nname: last\n");
+    const struct options_tls *client = &options->ports.client_tls;
+    const struct options_tls *peer = &options->ports.peer_tls;
+    ck_assert(client->crl[0] == 'a' && client->allowed_names[0][0] == 'b' && client->allowed_hosts[0][0] == 'c');
+    ck_assert(peer->crl[0] == 'd' && peer->allowed_names[0][0] == 'e' && peer->allowed_hosts[0][0] == 'f');
+    ck_assert_str_eq(options->member.name, "last");
+    ck_assert_int_eq(count_notes("PeerTLSInfo.SkipClientSANVerify"), 1);
+}
+END_TEST
+
+START_TEST(http_urls_without_the_gateway_may_be_as_open_as_the_client_urls) {
+    expect_run("--enable-grpc-gateway=false --listen-client-http-urls=http://127.0.0.1:1", "", NULL);
+    expect_run("--enable-grpc-gateway=false --listen-client-urls=http://0.0.0.0:1 --listen-client-http-urls=http://a:2", "",
+               NULL);
+    expect_run(
+        "--enable-grpc-gateway=false --listen-client-http-urls=https://a:2 --cert-file=c --key-file=k --trusted-ca-file=t",
+        "", NULL);
+    expect_run("--listen-client-http-urls=http://0.0.0.0:1", "", NULL);
+}
+END_TEST
+
 START_TEST(each_tls_flag_has_its_own_field) {
     expect_run(
         "--cert-file=a --key-file=b --trusted-ca-file=c --client-crl-file=d --client-cert-allowed-hostname=e "
@@ -304,6 +329,21 @@ static const struct {
     {"", "", "client-cert-auth: true", ETCD_WRONG_SETTING, "as client-cert-auth below client-transport-security"},
     {"", "", "peer-transport-security: {auto-tls: true}", ETCD_WRONG_SETTING, "peer-transport-security.auto-tls"},
     {"", "", "discovery-config: {discovery-token: t}", ETCD_WRONG_SETTING, "discovery-token"},
+    {"", "", "PeerTLSInfo: {ServerName: a}", ETCD_WRONG_SETTING, "PeerTLSInfo.ServerName is not supported"},
+    {"", "", "ClientTLSInfo: {CipherSuites: [49199]}", ETCD_WRONG_SETTING, "use cipher-suites"},
+    {"", "", "ListenClientUrls: [{Scheme: https, Host: 'a:1'}]", ETCD_WRONG_SETTING, "use listen-client-urls"},
+    {"", "", "PeerTLSInfo: {AllowedCN: 'a,b'}", ETCD_WRONG_SETTING, "PeerTLSInfo.AllowedCN has a name"},
+    {"", "", "peer-transport-security: {allowed-cn: ['a,b']}", ETCD_WRONG_SETTING, "allowed-cn has a name"},
+    {"", "", "client-transport-security: {allowed-hostname: ['']}", ETCD_WRONG_SETTING, "allowed-hostname has a name"},
+    {"", "", "tls-min-version: TLS1.3\nTLS-min-version: TLS1.2", ETCD_WRONG_SETTING, "line 2: TLS-min-version has another"},
+    {"", "", "listen-client-urls: http://a:1\nlisten-client-urls: ''", ETCD_WRONG_SETTING, "has another value"},
+    {"", "", "ClientTLSInfo: {CRLFile: a}\nclient-crl-file: b", ETCD_WRONG_SETTING, "client-crl-file has another"},
+    {"", "", "tl\xC5\xBF-min-version: TLS1.3", ETCD_WRONG_SETTING, "ASCII"},
+    {"", "", "!!binary bmFtZQ==: a", ETCD_WRONG_SETTING, "without a tag"},
+    {"--enable-grpc-gateway=false --listen-client-http-urls=http://0.0.0.0:1", "", NULL, ETCD_WRONG_SETTING,
+     "--listen-client-http-urls: port 1"},
+    {"--enable-grpc-gateway=false --listen-client-http-urls=http://localhost:1 --listen-client-urls=https://localhost:2 --trusted-ca-file=t",
+     "", NULL, ETCD_WRONG_SETTING, "--listen-metrics-urls"},
 };
 
 START_TEST(errors_name_the_option) {
@@ -321,6 +361,8 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, variables_count_unless_they_are_empty);
     tcase_add_test(tcase, file_replaces_flags_and_variables);
     tcase_add_test(tcase, file_has_the_syntax_of_yaml);
+    tcase_add_test(tcase, fields_without_a_key_of_their_own_restrict_access);
+    tcase_add_test(tcase, http_urls_without_the_gateway_may_be_as_open_as_the_client_urls);
     tcase_add_test(tcase, each_tls_flag_has_its_own_field);
     tcase_add_test(tcase, urls_become_listeners);
     tcase_add_test(tcase, missing_client_url_has_the_host_of_the_peer_url);
