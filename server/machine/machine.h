@@ -121,8 +121,9 @@ struct machine_keys_output {
 enum {
     MACHINE_LEVEL_TIME = 1,   /* Time; `hashmap`: set, touch, txn, and the index of a key's last change. */
     MACHINE_LEVEL_LIMITS = 2, /* `etcd`: a longer history, and more keys on a lease. */
-    MACHINE_LEVEL_EVENTS = 3  /* `etcd`: a compaction keeps all events of its revision; larger txns and deletions;
+    MACHINE_LEVEL_EVENTS = 3, /* `etcd`: a compaction keeps all events of its revision; larger txns and deletions;
                                * putexpiring and deleteprefix. `hashmap`: add, and delete by prefix. */
+    MACHINE_LEVEL_LEASES = 4  /* `etcd`: lease IDs that no client can compute. */
 };
 
 struct machine {

@@ -28,6 +28,9 @@ const char *cluster_level_adds(const struct node *node) {
     if (reached < MACHINE_LEVEL_EVENTS && known >= MACHINE_LEVEL_EVENTS && machine == machine_etcd()) {
         return "larger txns and deletions, and watches that start at the compacted revision";
     }
+    if (reached < MACHINE_LEVEL_LEASES && known >= MACHINE_LEVEL_LEASES && machine == machine_etcd()) {
+        return "lease IDs that no client can compute";
+    }
     return NULL;
 }
 

@@ -10,10 +10,9 @@ struct row {
 
 /* These texts are part of the log's format, and must never change. */
 static const struct row rows[] = {
-    {{CLUSTER_ENTRY_TIME, 0}, "{\"time\":true}"},
-    {{CLUSTER_ENTRY_LEVEL, 1}, "{\"level\":1}"},
-    {{CLUSTER_ENTRY_LEVEL, 2}, "{\"level\":2}"},
-    {{CLUSTER_ENTRY_LEVEL, 3}, "{\"level\":3}"},
+    {{CLUSTER_ENTRY_TIME, 0}, "{\"time\":true}"}, {{CLUSTER_ENTRY_LEVEL, 1}, "{\"level\":1}"},
+    {{CLUSTER_ENTRY_LEVEL, 2}, "{\"level\":2}"},  {{CLUSTER_ENTRY_LEVEL, 3}, "{\"level\":3}"},
+    {{CLUSTER_ENTRY_LEVEL, 4}, "{\"level\":4}"},
 };
 
 enum { ROW_COUNT = sizeof rows / sizeof *rows };

@@ -26,7 +26,7 @@ struct snapshot_directory;
 
 enum {
     SNAPSHOT_MACHINE_NAME_SIZE = 64, /* With its NUL. */
-    SNAPSHOT_LEVEL_MAX = 3           /* The newest level that this program can read; the file's version tells which. */
+    SNAPSHOT_LEVEL_MAX = 4           /* The newest level that this program can read; the file's version tells which. */
 };
 
 /* The same file, byte for byte. */

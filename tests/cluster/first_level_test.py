@@ -103,6 +103,8 @@ class FirstLevelTest(ClusterTest):
 
     @needs_previous
     def test_commands_of_level_3_wait_for_the_last_earlier_node(self):
+        if self.founding_level() >= 3:
+            self.skipTest("the earlier version has level 3")
         cluster = self.create_cluster([PREVIOUS, RAFTD, RAFTD]).start()
         self.wait_level(cluster, level(cluster.nodes[0])[1])
         new = cluster.nodes[1]
@@ -122,8 +124,8 @@ class FirstLevelTest(ClusterTest):
 
     @needs_previous
     def test_names_and_unstarted_members_wait_for_the_last_earlier_node(self):
-        if self.founding_level() < 2:
-            self.skipTest("the earlier version has no --machine etcd")
+        if self.founding_level() != 2:
+            self.skipTest("the earlier version has no --machine etcd, or has level 3")
         cluster = self.create_cluster([PREVIOUS] * 3, extra=["--machine", "etcd"]).start()
         old, named = cluster.nodes[:2]
         url = f"http://127.0.0.1:{named.port}"
@@ -146,7 +148,7 @@ class FirstLevelTest(ClusterTest):
             self.assertEqual(named.ask("PUT", "/v1/kv/a", "1").status, 200)
             self.assertNotIn(b"two", named.ask("GET", "/v1/members").body)
         self.restart_all_with(cluster, RAFTD)
-        wait_for(lambda: old.ask("POST", "/v1/upgrade").status == 200, "level 3")
+        wait_for(lambda: old.ask("POST", "/v1/upgrade").status == 200, "the upgrade is finished")
         wait_for(lambda: b'"name":"two"' in old.ask("GET", "/v1/members").body, "the configuration has the name")
         self.assertEqual(add_member().status, 200)
 

@@ -12,7 +12,7 @@
 static const char format_name[] = "raftdetc";
 enum {
     VERSION_OLDEST = 1,
-    VERSION_NEWEST = MACHINE_LEVEL_EVENTS,
+    VERSION_NEWEST = MACHINE_LEVEL_LEASES,
     KEY_SIZE_WIDTH = 2,
     WIDTH = 8,
     KEY_HEADER_SIZE = KEY_SIZE_WIDTH + (5 * WIDTH), /* The numbers of a `key` record. */

@@ -12,7 +12,8 @@ START_TEST(each_entry_round_trips_through_its_fixed_text) {
     } rows[] = {{{CLUSTER_ENTRY_TIME, 0}, "{\"time\":true}"},
                 {{CLUSTER_ENTRY_LEVEL, 1}, "{\"level\":1}"},
                 {{CLUSTER_ENTRY_LEVEL, 2}, "{\"level\":2}"},
-                {{CLUSTER_ENTRY_LEVEL, 3}, "{\"level\":3}"}};
+                {{CLUSTER_ENTRY_LEVEL, 3}, "{\"level\":3}"},
+                {{CLUSTER_ENTRY_LEVEL, 4}, "{\"level\":4}"}};
     for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
         struct json_span text = cluster_entry_text(&rows[i].entry);
         struct cluster_entry read;
@@ -26,7 +27,7 @@ START_TEST(each_entry_round_trips_through_its_fixed_text) {
 END_TEST
 
 START_TEST(unknown_text_is_rejected) {
-    static const char *const texts[] = {"{\"level\":4}", "{\"level\": 1}", "{\"time\":false}", "null", ""};
+    static const char *const texts[] = {"{\"level\":5}", "{\"level\": 1}", "{\"time\":false}", "null", ""};
     for (size_t i = 0; i < sizeof texts / sizeof *texts; i++) {
         struct cluster_entry read;
         ck_assert_msg(!cluster_entry_read((struct json_span){texts[i], strlen(texts[i])}, &read), "%s", texts[i]);

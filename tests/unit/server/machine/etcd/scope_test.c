@@ -79,7 +79,7 @@ START_TEST(grant_does_not_adopt_foreign_orphan) {
 END_TEST
 
 /* Older versions reject the command, so it must wait for the level, and be rejected below it. */
-START_TEST(scope_needs_the_newest_level) {
+START_TEST(scope_needs_level_3) {
     struct driver etcd = create_with_own_lease(MACHINE_LEVEL_LIMITS);
     ck_assert_uint_eq(etcd.machine->level(lease_writes[3], strlen(lease_writes[3])), MACHINE_LEVEL_EVENTS);
     check_rejected(&etcd, lease_writes[3], "this must be an object like");
@@ -91,7 +91,7 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, lease_with_own_keys_is_usable);
     tcase_add_loop_test(tcase, lease_with_foreign_key_is_rejected, 0, 4);
     tcase_add_test(tcase, grant_does_not_adopt_foreign_orphan);
-    tcase_add_test(tcase, scope_needs_the_newest_level);
+    tcase_add_test(tcase, scope_needs_level_3);
 }
 
 CHECK_MAIN(add_tests)
