@@ -103,13 +103,17 @@ bool permission_check_request(const struct api *api, const struct access_princip
     return !check.denied && (is_query || access_check_role(api->options.tokens, principal, TOKENS_WRITE, out_problem));
 }
 
-bool permission_confine(const struct api *api, const struct access_principal *principal, struct buffer **io_body,
-                        struct json_span *io_requests, size_t count, struct problem *out_problem) {
+static bool needs_scope(const struct api *api, struct json_span request, bool is_query) {
+    return is_query ? etcd_read_needs_scope(node_machine_state(api->node), request) : etcd_needs_scope(request);
+}
+
+static bool confine_requests(const struct api *api, const struct access_principal *principal, struct buffer **io_body,
+                             struct json_span *io_requests, size_t count, bool are_queries, struct problem *out_problem) {
     if (principal->prefixes == NULL || !can_confine(api)) {
         return true;
     }
     size_t first = 0;
-    while (first < count && !etcd_needs_scope(io_requests[first])) {
+    while (first < count && !needs_scope(api, io_requests[first], are_queries)) {
         first++;
     }
     if (first == count) {
@@ -119,7 +123,7 @@ bool permission_confine(const struct api *api, const struct access_principal *pr
     size_t added = 0;
     for (size_t i = 0; i < count && added <= api->options.ndjson_bytes_max; i++) {
         size_t begin = writer.size;
-        if (i == first || (i > first && etcd_needs_scope(io_requests[i]))) {
+        if (i == first || (i > first && needs_scope(api, io_requests[i], are_queries))) {
             etcd_write_with_scope(io_requests[i], principal->prefixes, &writer);
         } else {
             json_write_bytes(&writer, io_requests[i].data, io_requests[i].size);
@@ -143,10 +147,15 @@ bool permission_confine(const struct api *api, const struct access_principal *pr
     return true;
 }
 
+bool permission_confine(const struct api *api, const struct access_principal *principal, struct buffer **io_body,
+                        struct json_span *io_requests, size_t count, struct problem *out_problem) {
+    return confine_requests(api, principal, io_body, io_requests, count, false, out_problem);
+}
+
 bool permission_admit(const struct api *api, const struct access_principal *principal, struct buffer **io_body,
                       struct json_span *io_request, bool is_query, struct problem *out_problem) {
     return permission_check_request(api, principal, *io_request, is_query, out_problem) &&
-           permission_confine(api, principal, io_body, io_request, 1, out_problem);
+           confine_requests(api, principal, io_body, io_request, 1, is_query, out_problem);
 }
 
 /* -- Requests that stay open -- */

@@ -11,6 +11,7 @@ from restore_test import download, restoring
 
 PREVIOUS = os.environ.get("RAFTD_PREVIOUS")
 needs_previous = unittest.skipUnless(PREVIOUS, "RAFTD_PREVIOUS names no earlier raftd (tests/cluster/upgrade/run builds one)")
+LEASE_OF_A = "6319093600277820999"  # The ID that follows from the key "a" at level 3.
 
 
 def level(node):
@@ -151,6 +152,31 @@ class FirstLevelTest(ClusterTest):
         wait_for(lambda: old.ask("POST", "/v1/upgrade").status == 200, "the upgrade is finished")
         wait_for(lambda: b'"name":"two"' in old.ask("GET", "/v1/members").body, "the configuration has the name")
         self.assertEqual(add_member().status, 200)
+
+    @needs_previous
+    def test_leases_get_secret_ids_only_when_the_upgrade_is_finished(self):
+        if self.founding_level() != 3:
+            self.skipTest("the earlier version derives no lease IDs from keys")
+        cluster = self.create_cluster([PREVIOUS, RAFTD, RAFTD], extra=["--machine", "etcd"]).start()
+        old, new, _ = cluster.nodes
+
+        def put(node, key):
+            headers = {"Idempotency-Key": key}
+            grant = node.ask("POST", "/v1/propose", '{"grant":{"TTL":600}}', {"Idempotency-Key": "grant-" + key})
+            self.assertEqual((grant.status, node.ask("PUT", "/v1/kv/a?ttl=1h", "1", headers).status), (200, 200))
+            return node.query({"range": {"key": "YQ=="}}).json()["result"]["kvs"][0]["lease"]
+
+        for leader in (old, new):
+            body = json.dumps({"to": leader.number})
+            wait_for(lambda body=body: new.ask("POST", "/v1/leader/transfer", body).status == 200, "it leads")
+            self.assertEqual({put(node, f"led-by-{leader.number}") for node in (new, old)}, {LEASE_OF_A})
+        cluster.wait_equal()
+        self.restart_all_with(cluster, RAFTD)
+        self.assertEqual((put(new, "unfinished"), level(new)[0]), (LEASE_OF_A, 3))
+        wait_for(lambda: new.ask("POST", "/v1/upgrade").status == 200, "the upgrade is finished")
+        self.assertEqual(put(new, "unfinished"), LEASE_OF_A)  # Both commands are retries.
+        self.assertNotEqual(put(new, "finished"), LEASE_OF_A)
+        cluster.wait_equal()
 
     def make_backup(self, reached):
         """Creates a cluster of the earlier version at feature level `reached`. Returns the path of its backup."""

@@ -296,6 +296,7 @@ class PermissionsTest(AuditChecks, LimitedChecks, ClusterTest):
         self.check_limited(self.calls)
         self.check_invalid_queries([{"rang": {}}, {"range": {"key": 1}}, {"compaction": {"revision": 1}}], {"leases": {}})
         self.check_retry_with_other_prefixes()
+        self.check_lease_ids()
         self.check_outcomes_of_etcd()
         self.check_denials_of_etcd()
         self.check_writer(self.by_token["write"])  # It comes last, because it leaves leases that expire.

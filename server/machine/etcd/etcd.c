@@ -7,6 +7,7 @@
 
 #include "server/machine/etcd/codec/base64.h"
 #include "server/machine/etcd/events.h"
+#include "server/machine/etcd/lease_id.h"
 #include "server/machine/etcd/limits.h"
 #include "server/machine/etcd/range.h"
 #include "server/machine/etcd/scope.h"
@@ -48,24 +49,6 @@ static uint64_t expiry_time(const struct store *store, int64_t ttl_s) {
     return store->now_ms + (uint64_t)ttl_s * 1000;
 }
 
-/* Returns an unused lease ID. The ID depends on the cluster, so that it does not collide with an ID that a client got from
- * another cluster at the same log index. */
-static int64_t generate_lease_id(const struct store *store, uint64_t index) {
-    uint64_t mixed = 0xCBF29CE484222325U;
-    for (size_t i = 0; i < store->cluster_size; i++) {
-        mixed = (mixed ^ (unsigned char)store->cluster[i]) * 0x100000001B3U;
-    }
-    struct lease existing;
-    int64_t id;
-    do {
-        mixed += index * 0x9E3779B97F4A7C15U + 1;
-        uint64_t bits = (mixed ^ mixed >> 30) * 0xBF58476D1CE4E5B9U;
-        bits = (bits ^ bits >> 27) * 0x94D049BB133111EBU;
-        id = (int64_t)((bits ^ bits >> 31) >> 1);
-    } while (id == 0 || leases_find(&store->leases, id, &existing));
-    return id;
-}
-
 static void write_lease(const struct store *store, int64_t id, int64_t ttl_s, struct json_writer *writer) {
     json_write_object_begin(writer);
     reply_header(writer, store->revision);
@@ -83,7 +66,7 @@ static const struct etcd_error *grant_lease(struct store *store, uint64_t index,
     if (request->id != 0 && leases_find(&store->leases, request->id, &existing)) {
         return &etcd_error_lease_exists;
     }
-    int64_t id = request->id != 0 ? request->id : generate_lease_id(store, index);
+    int64_t id = request->id != 0 ? request->id : lease_id_for_grant(store, index);
     int64_t ttl_s = request->ttl < LEASE_TTL_MIN_S ? LEASE_TTL_MIN_S : request->ttl;
     leases_set(&store->leases, id, ttl_s, expiry_time(store, ttl_s));
     store_attach_orphans(store);
@@ -120,7 +103,7 @@ static void write_key(void *context, struct json_span key) {
 static void write_time_to_live(const struct store *store, const struct etcd_lease_request *request,
                                struct json_writer *writer) {
     struct lease lease;
-    bool found = leases_find(&store->leases, request->id, &lease);
+    bool found = !request->is_hidden && leases_find(&store->leases, request->id, &lease);
     /* Whole seconds, not counting the current one. */
     int64_t left_s = found && lease.ends_ms > store->now_ms ? (int64_t)((lease.ends_ms - store->now_ms - 1) / 1000) : 0;
     json_write_object_begin(writer);
@@ -230,6 +213,10 @@ static void emit_result(const struct etcd_error *error, struct json_writer *writ
 static enum machine_verdict apply(void *state, uint64_t index, const char *command, size_t size,
                                   struct machine_output result) {
     struct store *store = state;
+    if (lease_id_apply_secret(store, (struct json_span){command, size})) {
+        result.append(result.context, "{}", 2);
+        return MACHINE_DONE;
+    }
     struct etcd_arena arena = {0};
     struct etcd_request request;
     struct etcd_why why;

@@ -105,6 +105,7 @@ struct etcd_lease_request {
     int64_t ttl;
     int64_t id;
     bool keys;
+    bool is_hidden; /* The lease counts as absent (etcd_check_scope). Not part of the request. */
 };
 
 /* Bits of `filters`: the kinds of events that a watch does not receive. */

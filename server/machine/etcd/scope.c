@@ -2,7 +2,7 @@
 
 #include "server/machine/btree/cow_cursor.h"
 #include "server/machine/etcd/codec/base64.h"
-#include "server/machine/etcd/store.h"
+#include "server/machine/etcd/lease_id.h"
 #include "server/machine/registry.h"
 
 #include <inttypes.h>
@@ -175,6 +175,12 @@ bool etcd_needs_scope(struct json_span text) {
     return visit_text(&(struct visitor){.on_lease = note_lease, .context = &has_lease}, text) && has_lease;
 }
 
+bool etcd_read_needs_scope(const struct store *store, struct json_span text) {
+    struct json_span body;
+    return etcd_needs_scope(text) ||
+           (store->level >= MACHINE_LEVEL_LEASES && json_member(text, etcd_call_name(ETCD_CALL_TIMETOLIVE), &body));
+}
+
 static void write_prefixes(const struct prefixes *prefixes, bool writable, struct json_writer *writer) {
     json_write_name(writer, writable ? "write" : "read");
     json_write_array_begin(writer);
@@ -277,7 +283,14 @@ static void add_prefixes(struct prefixes *prefixes, const struct etcd_list *list
     }
 }
 
-bool etcd_check_scope(const struct store *store, const struct etcd_request *request, struct etcd_why *out_why) {
+static bool must_hide_lease(const struct scope_check *check, int64_t id) {
+    struct json_span key;
+    return check->store->level >= MACHINE_LEVEL_LEASES &&
+           leases_seek_key(&check->store->leases, id, json_span_of(""), &key) && lease_id_reveals_key(id, key) &&
+           prefixes_find(check->prefixes, key, false) == NULL;
+}
+
+bool etcd_check_scope(const struct store *store, struct etcd_request *request, struct etcd_why *out_why) {
     if (request->scope == NULL) {
         return true;
     }
@@ -285,7 +298,11 @@ bool etcd_check_scope(const struct store *store, const struct etcd_request *requ
         .store = store, .prefixes = prefixes_create(), .grants = request->call == ETCD_CALL_GRANT, .why = out_why};
     add_prefixes(check.prefixes, &request->scope->write, true);
     add_prefixes(check.prefixes, &request->scope->read, false);
-    (void)visit_request(&(struct visitor){.on_lease = check_lease, .context = &check}, request);
+    if (request->call == ETCD_CALL_TIMETOLIVE && must_hide_lease(&check, request->lease.id)) {
+        request->lease.is_hidden = true;
+    } else {
+        (void)visit_request(&(struct visitor){.on_lease = check_lease, .context = &check}, request);
+    }
     prefixes_destroy(check.prefixes);
     return !check.denied;
 }

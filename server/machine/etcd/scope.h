@@ -26,10 +26,15 @@ struct machine_keys etcd_keys_of_range(struct json_span key, struct json_span ra
 
 /* Returns true if a valid request uses the keys of a lease. */
 bool etcd_needs_scope(struct json_span text);
+/* Like etcd_needs_scope, for a request that only reads. From MACHINE_LEVEL_LEASES on, every TimeToLive needs a scope. */
+bool etcd_read_needs_scope(const struct store *store, struct json_span text);
 /* Appends a valid request, with the prefixes as its scope. */
 void etcd_write_with_scope(struct json_span text, const struct prefixes *prefixes, struct json_writer *writer);
 /* Returns true if the request has no scope, or its leases have no key outside it. Otherwise the reason is in `out_why`; it
- * begins with PREFIXES_DENIED, and names the lease, not the key. */
-bool etcd_check_scope(const struct store *store, const struct etcd_request *request, struct etcd_why *out_why);
+ * begins with PREFIXES_DENIED, and names the lease, not the key.
+ *
+ * A lease from below MACHINE_LEVEL_LEASES may have an ID that follows from its key. If that key is outside the scope, marks
+ * a TimeToLive with `is_hidden` instead. */
+bool etcd_check_scope(const struct store *store, struct etcd_request *request, struct etcd_why *out_why);
 
 #endif

@@ -30,6 +30,8 @@ struct etcd_frozen {
     uint32_t level;
     size_t cluster_size;
     char cluster[STORE_CLUSTER_SIZE_MAX];
+    bool has_secret;
+    char secret[STORE_SECRET_SIZE];
 };
 
 struct etcd_frozen *etcd_snapshot_freeze(struct store *store) {
@@ -43,6 +45,8 @@ struct etcd_frozen *etcd_snapshot_freeze(struct store *store) {
     frozen->level = store->level;
     frozen->cluster_size = store->cluster_size;
     memcpy(frozen->cluster, store->cluster, sizeof frozen->cluster);
+    frozen->has_secret = store->has_secret;
+    memcpy(frozen->secret, store->secret, sizeof frozen->secret);
     return frozen;
 }
 
@@ -132,6 +136,10 @@ bool etcd_snapshot_write(const struct etcd_frozen *frozen, struct machine_output
     snapshot_write_bytes(writer, frozen->cluster, frozen->cluster_size);
     if (frozen->level >= MACHINE_LEVEL_EVENTS) {
         snapshot_write_number(writer, frozen->compacted_lossy, 1);
+    }
+    if (frozen->level >= MACHINE_LEVEL_LEASES) {
+        snapshot_write_number(writer, frozen->has_secret, 1);
+        snapshot_write_bytes(writer, frozen->secret, frozen->has_secret ? sizeof frozen->secret : 0);
     }
     write_keys(writer, &frozen->keys);
     write_changes(writer, &frozen->history);
@@ -370,10 +378,25 @@ static const char *read_lossy_flag(struct loader *loader) {
     return lossy > (uint64_t)(store->compacted > 0) ? "its revisions are inconsistent" : NULL;
 }
 
+static const char *read_secret(struct loader *loader) {
+    struct store *store = loader->store;
+    uint64_t flag = 0;
+    if (store->level >= MACHINE_LEVEL_LEASES && !snapshot_read_number(loader->reader, 1, &flag)) {
+        return too_short;
+    }
+    if (flag > 1) {
+        return "the flag of the secret is invalid";
+    }
+    store->has_secret = flag == 1;
+    return !store->has_secret || snapshot_read_bytes(loader->reader, store->secret, sizeof store->secret) ? NULL
+                                                                                                          : too_short;
+}
+
 bool etcd_snapshot_read(struct store *store, struct machine_input snapshot, struct machine_output why) {
     struct loader loader = {.store = store, .reader = snapshot_reader_create(snapshot)};
     const char *error = read_head(&loader);
     error = error != NULL ? error : read_lossy_flag(&loader);
+    error = error != NULL ? error : read_secret(&loader);
     error = error != NULL ? error : read_keys(&loader);
     error = error != NULL ? error : read_changes(&loader);
     error = error != NULL ? error : read_leases(&loader);
@@ -453,7 +476,7 @@ static bool scan_leases(struct loader *loader, const struct etcd_snapshot_visito
 bool etcd_snapshot_scan(struct machine_input snapshot, const char *cluster, const struct etcd_snapshot_visitor *visitor,
                         int64_t *out_revision) {
     struct loader loader = {.store = store_create(), .reader = snapshot_reader_create(snapshot)};
-    bool ok = read_head(&loader) == NULL && read_lossy_flag(&loader) == NULL;
+    bool ok = read_head(&loader) == NULL && read_lossy_flag(&loader) == NULL && read_secret(&loader) == NULL;
     struct json_span owner = {loader.store->cluster, loader.store->cluster_size};
     bool jumps = owner.size > 0 && key_compare(owner, json_span_of(cluster)) != 0; /* See store_adopt. */
     *out_revision = loader.store->revision + (ok && jumps ? STORE_REVISION_JUMP : 0);

@@ -5,6 +5,7 @@
  *
  *     "raftdetc"  version:4  revision:8  compacted:8  cluster_size:1  cluster
  *     lossy:1                     from version 3 on; 1: events of revision `compacted` may be missing
+ *     has_secret:1  secret:32     from version 4 on; the secret for lease IDs follows only a 1
  *     keys:8      key*
  *     changes:8   change*         in descending order of revision
  *     leases:8    lease*

@@ -19,6 +19,7 @@
 enum {
     STORE_LEVEL = MACHINE_LEVEL_LIMITS, /* The feature level that raises the limits. */
     STORE_CLUSTER_SIZE_MAX = 64,
+    STORE_SECRET_SIZE = 32,
     /* A deletion blocks the node. These are the keys that one operation may delete below MACHINE_LEVEL_EVENTS, and the keys
      * that all operations of a request may delete together from that level on. */
     STORE_DELETED_MAX = 100000,
@@ -65,6 +66,8 @@ struct store {
     const struct key_observer *observer; /* Borrowed; may be NULL. */
     size_t cluster_size;
     char cluster[STORE_CLUSTER_SIZE_MAX]; /* The cluster that adopted the state; empty if none has. */
+    bool has_secret;
+    char secret[STORE_SECRET_SIZE]; /* The secret for lease IDs (lease_id.h). */
 };
 
 struct store *store_create(void);

@@ -5,6 +5,7 @@
 
 #include "server/machine/btree/cow_cursor.h"
 #include "server/machine/btree/key_walk.h"
+#include "server/machine/etcd/lease_id.h"
 #include "server/machine/etcd/listing.h"
 #include "server/machine/etcd/range.h"
 
@@ -316,28 +317,12 @@ const struct etcd_error *etcd_txn_run(struct store *store, struct etcd_txn *txn,
 
 /* -- raftd's own commands -- */
 
-/* Returns a positive lease ID. Logs replay with this function, so it must never change. */
-static int64_t derive_lease_id(struct json_span key, uint64_t salt) {
-    uint64_t bits = 0xCBF29CE484222325U ^ salt;
-    for (size_t i = 0; i < key.size; i++) {
-        bits = (bits ^ (unsigned char)key.data[i]) * 0x100000001B3U;
-    }
-    return (int64_t)(bits >> 1 | 1);
-}
-
-/* Returns the ID of a lease that no other key has. The ID depends only on the key if possible, so that a key which is
- * written again and again, or deleted in between, does not leave a lease behind each time. */
-static int64_t choose_own_lease(const struct store *store, uint64_t index, struct json_span key) {
-    const struct pair *current = store_get(store, key);
-    int64_t id = derive_lease_id(key, 0);
+/* Removes the lease that a key has just left, if it is empty and its ID would reveal the key. */
+static void remove_revealing_lease(struct store *store, int64_t id, struct json_span key) {
     struct lease lease;
-    if (!leases_find(&store->leases, id, &lease) || lease.keys == (current != NULL && kv_of(current).lease == id ? 1 : 0)) {
-        return id;
+    if (store->has_secret && lease_id_reveals_key(id, key) && leases_find(&store->leases, id, &lease) && lease.keys == 0) {
+        leases_remove(&store->leases, id);
     }
-    for (uint64_t salt = index << 16; leases_find(&store->leases, id, &lease); salt++) {
-        id = derive_lease_id(key, salt);
-    }
-    return id;
 }
 
 void etcd_expiring_put_run(struct store *store, uint64_t index, const struct etcd_expiring_put *put,
@@ -348,13 +333,15 @@ void etcd_expiring_put_run(struct store *store, uint64_t index, const struct etc
     bool succeeded = conditions.succeeded != put->negate;
     if (succeeded) {
         int64_t ttl_s = (put->ttl_ms + 999) / 1000; /* For keep-alives. The first expiry is exact. */
-        id = choose_own_lease(store, index, put->key);
+        id = lease_id_for_key(store, index, put->key);
         leases_set(&store->leases, id, ttl_s < LEASE_TTL_MIN_S ? LEASE_TTL_MIN_S : ttl_s,
                    store->now_ms + (uint64_t)put->ttl_ms);
         store_attach_orphans(store);
         store_begin(store);
-        (void)store_put(store, put->key, put->value, id);
+        const struct pair *previous = store_put(store, put->key, put->value, id);
+        int64_t previous_lease = previous != NULL ? kv_of(previous).lease : 0;
         store_end(store);
+        remove_revealing_lease(store, previous_lease, put->key);
     }
     json_write_object_begin(writer);
     reply_header(writer, store->revision);

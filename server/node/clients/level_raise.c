@@ -1,5 +1,6 @@
 #include "server/node/clients/level_raise.h"
 
+#include "server/machine/lease_secret.h"
 #include "server/node/clients/cluster_time.h"
 #include "server/node/clients/member_levels.h"
 #include "server/node/clients/proposals.h"
@@ -83,6 +84,46 @@ static void reject_unsupported(struct node *node, uint32_t wanted) {
     reject_held(node, wanted, &problem);
 }
 
+/* -- The secret for lease IDs -- */
+
+static bool any_needs_secret(const struct proposal_list *list) {
+    for (const struct proposal *proposal = list->head; proposal != NULL; proposal = proposal->next) {
+        for (size_t i = proposal->resolved; i < proposal->count; i++) {
+            if (lease_secret_is_needed(proposal->commands[i])) {
+                return true;
+            }
+        }
+    }
+    return false;
+}
+
+/* Appends a secret if a queued command needs one. `level` is the newest in the log: the command is applied at that level,
+ * whatever has been applied so far. An earlier term may have left a secret in the log; the state machine keeps the first.
+ */
+static void append_secret_if_needed(struct node *node, uint32_t level) {
+    if (level < MACHINE_LEVEL_LEASES || !node_is_leader(node) ||
+        !lease_secret_is_missing(node->options.machine, node->applier.state) ||
+        node->level_raise->secret_term == raft_current_term(node->core) || disk_space_is_full(node) ||
+        !any_needs_secret(&node->proposals->queued)) {
+        return;
+    }
+    char random[LEASE_SECRET_RANDOM_BYTES];
+    struct json_writer command = {0};
+    node->io.random(node->io.random_context, random, sizeof random);
+    lease_secret_write_command(random, &command);
+    struct buffer *buffer = buffer_copy(command.data, command.size);
+    struct raft_entry entry = {.type = RAFT_COMMAND,
+                               .time_ms = cluster_time_stamp(node),
+                               .size = (uint32_t)buffer->size,
+                               .data = buffer->data,
+                               .buffer = buffer};
+    if (raft_accepts(node->core) && raft_propose(node->core, &entry, 1)) {
+        node->level_raise->secret_term = entry.id.term;
+    }
+    buffer_release(buffer);
+    json_writer_discard(&command);
+}
+
 /* -- The leader -- */
 
 static void start_probing(struct node *node, uint32_t wanted) {
@@ -122,6 +163,7 @@ static void append_level_entry(struct node *node) {
         reject_held(node, entry.level, &no_space);
     } else {
         cluster_time_append(node, &entry);
+        append_secret_if_needed(node, entry.level); /* cluster_level_newest has the entry only after this turn. */
     }
 }
 
@@ -200,13 +242,13 @@ static void raise_as_follower(struct node *node) {
 }
 
 void level_raise_turn(struct node *node) {
-    if (node->proposals->held.head == NULL && node->level_raise->probed_level == 0) {
-        return;
+    if (node->proposals->held.head != NULL || node->level_raise->probed_level != 0) {
+        release_reached(node);
+        if (node_is_leader(node)) {
+            raise_as_leader(node);
+        } else {
+            raise_as_follower(node);
+        }
     }
-    release_reached(node);
-    if (node_is_leader(node)) {
-        raise_as_leader(node);
-    } else {
-        raise_as_follower(node);
-    }
+    append_secret_if_needed(node, cluster_level_newest(node));
 }

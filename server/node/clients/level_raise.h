@@ -10,7 +10,10 @@
  * another command needs a higher level.
  *
  * A follower requests the raise with a proposal of its own, and forwards the held commands only after it has applied the
- * level. A leader of an older version would misinterpret them. */
+ * level. A leader of an older version would misinterpret them.
+ *
+ * From MACHINE_LEVEL_LEASES on, the leader also appends the secret for lease IDs (server/machine/lease_secret.h), ahead of
+ * the first command that needs it. */
 #ifndef RAFTD_LEVEL_RAISE_H
 #define RAFTD_LEVEL_RAISE_H
 
@@ -32,12 +35,15 @@ struct level_raise {
     raft_term term;
     raft_index members_index;
     uint64_t give_up_ms;
+
+    raft_term secret_term; /* The term in which this node last appended a secret. */
 };
 
 /* Proposes to raise the level, for a client (node_upgrade) or for this node itself. This version must support `level`.
  * Returns the proposal's ticket. */
 uint64_t level_raise_add(struct node *node, uint32_t level, struct node_wait wait, node_propose_done done, void *context);
-/* Processes the proposals that are held for a level (struct proposals). Call it before proposals_turn. */
+/* Processes the proposals that are held for a level (struct proposals). Call it before proposals_turn, and queue no
+ * proposal in between. */
 void level_raise_turn(struct node *node);
 
 #endif

@@ -237,6 +237,21 @@ class LimitedChecks:
             self.assertEqual(self.call_as(team, "GET", f"/v1/sessions/{session}")[0], session_status)
         self.assertEqual(self.call_as(team, "POST", "/v1/propose", {"put": {**put, "value": b"1"}}, key)[1]["code"], "key_reused")
 
+    def check_lease_ids(self):
+        """The lease of a foreign key looks absent under the ID that follows from the key below level 4."""
+        team, = self.create_limited(ELSEWHERE)
+        writer, derived = self.by_token["write"], {"ID": "6319093600277820999"}  # The key is "a".
+        self.assertEqual(self.call_as(writer, "PUT", f"/v1/kv/a?ttl={TTL_S}s", b"1")[0], 200)
+        self.assertEqual(self.call_as(writer, "POST", "/v3/lease/timetolive", derived)[1]["TTL"], "-1")
+        self.call_as(writer, "POST", "/v3/lease/grant", {**derived, "TTL": TTL_S})
+        self.call_as(writer, "POST", "/v3/kv/put", {"key": b"a", "lease": derived["ID"]})
+        for principal, is_hidden in ((team, True), (writer, False)):
+            call = self.call_as(principal, "POST", "/v3/lease/timetolive", derived)[1]
+            query = self.call_as(principal, "POST", "/v1/query", {"timetolive": derived})[1]["result"]
+            self.assertEqual((call["TTL"] == "-1", query["TTL"] == "-1"), (is_hidden, is_hidden))
+        self.assertEqual(self.call_as(writer, "POST", "/v3/lease/revoke", derived)[0], 200)
+        self.assertEqual(self.call_as(writer, "POST", "/v1/propose", {"leasesecret": "A" * 32})[0], 422)
+
     def check_invalid_queries(self, invalid, about_all_keys):
         """A limited token gets the same error for a malformed query as any other."""
         team, = self.create_limited(ELSEWHERE)

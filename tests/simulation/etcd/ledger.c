@@ -2,6 +2,7 @@
 #include "world.h"
 
 #include "server/machine/etcd/codec/protobuf.h"
+#include "server/machine/etcd/lease_id.h"
 #include "server/machine/etcd/request.h"
 #include "server/sessions/cluster_entry.h"
 
@@ -62,6 +63,11 @@ static int64_t generate_lease_id(struct ledger *ledger, const struct raft_entry 
 /* Converts a command to protobuf, and applies it. raftd's codec does the conversion, but cannot hide an error: the result
  * must equal the bytes that a client sent. */
 static void apply_command(struct world *world, const struct raft_entry *entry, struct record *record) {
+    if (lease_id_apply_secret(world->ledger.id_source, (struct json_span){entry->data, entry->size})) {
+        const struct store *store = world->ledger.id_source;
+        world->model.secret = (struct bytes){store->secret, sizeof store->secret};
+        return;
+    }
     struct etcd_arena arena = {0};
     struct etcd_request request;
     struct etcd_why why;
@@ -69,6 +75,10 @@ static void apply_command(struct world *world, const struct raft_entry *entry, s
                   "entry %" PRIu64 " is not a valid request: %s", entry->id.index, why.text);
     bool generates = request.call == ETCD_CALL_ADOPT || (request.call == ETCD_CALL_GRANT && request.lease.id == 0);
     int64_t id = generates ? generate_lease_id(&world->ledger, entry) : 0;
+    if (request.call == ETCD_CALL_GRANT || request.call == ETCD_CALL_PUT_EXPIRING) {
+        ck_assert_msg(record->level < MACHINE_LEVEL_LEASES || world->model.secret.size > 0,
+                      "entry %" PRIu64 " creates a lease before the log has a secret", entry->id.index);
+    }
     record->method = method_of(request.call);
     if (path_client_has_sent(&request)) {
         record->method = METHOD_COUNT;
@@ -92,6 +102,7 @@ static void apply_cluster_entry(struct world *world, const struct raft_entry *en
     ck_assert(cluster_entry_read((struct json_span){entry->data, entry->size}, &parsed));
     if (parsed.kind == CLUSTER_ENTRY_LEVEL) {
         record->level = parsed.level > record->level ? parsed.level : record->level;
+        machine_etcd()->raise(ledger->id_source, record->level, entry->id.index);
         return;
     }
     for (struct model_lease lease; model_expire(&world->model, &lease);) {

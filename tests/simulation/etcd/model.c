@@ -3,6 +3,8 @@
 #include "server/base/memory.h"
 
 #include <check.h>
+#include <endian.h>
+#include <gnutls/crypto.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
@@ -589,6 +591,40 @@ static int64_t hash_key(struct bytes key, uint64_t salt) {
     return (int64_t)(hash / 2 | 1);
 }
 
+/* With a secret, they are the HMAC-SHA256 of a counter and the key. */
+static int64_t sign_key(struct bytes secret, struct bytes key, uint64_t counter) {
+    uint64_t digest[4];
+    counter = htobe64(counter);
+    struct wire input = {0};
+    wire_append(&input, (struct bytes){(const char *)&counter, sizeof counter});
+    wire_append(&input, key);
+    ck_assert_int_eq(gnutls_hmac_fast(GNUTLS_MAC_SHA256, secret.data, secret.size, input.data, input.size, digest), 0);
+    free(input.data);
+    return (int64_t)(be64toh(digest[0]) / 2 | 1);
+}
+
+/* Returns the number of keys that have the lease, besides `except`. */
+static size_t count_other_keys(const struct model_state *state, int64_t id, struct bytes except) {
+    size_t count = 0;
+    for (size_t i = 0; i < state->keys.count; i++) {
+        count += state->keys.list[i].lease == id && !bytes_equal(state->keys.list[i].key, except) ? 1 : 0;
+    }
+    return count;
+}
+
+static int64_t choose_lease(const struct model *model, struct bytes key) {
+    size_t index = model->state_count - 1;
+    const struct model_state *state = &model->states[index];
+    if (model->secret.size == 0) {
+        return hash_key(key, count_other_keys(state, hash_key(key, 0), key) == 0 ? 0 : (uint64_t)index << 16);
+    }
+    uint64_t counter = 0;
+    while (count_other_keys(state, sign_key(model->secret, key, counter), key) > 0) {
+        counter++;
+    }
+    return sign_key(model->secret, key, counter);
+}
+
 int64_t model_put_expiring(struct model *model, struct bytes conditions, bool negate, struct bytes key, struct bytes value,
                            uint64_t ttl_ms) {
     size_t index = model->state_count - 1;
@@ -597,11 +633,11 @@ int64_t model_put_expiring(struct model *model, struct bytes conditions, bool ne
     if (txn_succeeds(&run, conditions) == negate) {
         return 0;
     }
-    int64_t id = hash_key(key, 0);
-    for (size_t i = 0; i < state->keys.count; i++) {
-        if (state->keys.list[i].lease == hash_key(key, 0) && !bytes_equal(state->keys.list[i].key, key)) {
-            id = hash_key(key, (uint64_t)index << 16);
-        }
+    int64_t id = choose_lease(model, key);
+    const int64_t old_id = hash_key(key, 0);
+    bool is_last_key = count_other_keys(state, old_id, key) == 0 && count_other_keys(state, old_id, bytes_of("")) == 1;
+    if (model->secret.size > 0 && is_last_key) {
+        replace_lease(&run, old_id, NULL);
     }
     const struct model_lease *reused = model_find_lease(state, id);
     int64_t ttl_s = (int64_t)(ttl_ms + 999) / 1000;

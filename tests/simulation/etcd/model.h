@@ -56,6 +56,7 @@ struct model {
     void **allocations; /* Owned, and so is each item. */
     size_t allocation_count;
     size_t allocation_capacity;
+    struct bytes secret; /* The first secret for lease IDs in the log; empty if there is none. */
 };
 
 struct model_error {

@@ -254,6 +254,70 @@ START_TEST(unknown_level_is_reported_as_a_newer_version) {
 }
 END_TEST
 
+/* -- The secret for lease IDs -- */
+
+#define GRANT "{\"grant\":{\"TTL\":600}}"
+
+/* Returns the number of secrets in the log, and checks that no lease is created at level 4 before the first. */
+static size_t count_secrets(struct cluster *cluster, size_t at) {
+    struct client *log = client_await(cluster_read_log(cluster, at, 0, NODE_LOG_LIMIT_MAX));
+    bool is_raised = false;
+    size_t count = 0;
+    for (size_t i = 0; i < log->count; i++) {
+        is_raised = is_raised || strcmp(log->lines[i].text, RAISE) == 0;
+        count += strstr(log->lines[i].text, "leasesecret") != NULL ? 1 : 0;
+        ck_assert(!is_raised || count > 0 || strstr(log->lines[i].text, "\"grant\"") == NULL);
+        ck_assert(is_raised || count == 0);
+    }
+    return count;
+}
+
+static struct cluster *create_etcd_cluster(void) {
+    struct cluster *cluster = cluster_create(3, 13);
+    for (size_t i = 0; i < cluster->count; i++) {
+        cluster->members[i].options.machine = machine_etcd();
+    }
+    return cluster;
+}
+
+START_TEST(leader_appends_one_secret_before_the_first_lease) {
+    static const char *const commands[] = {GRANT, "{\"within\":{},\"gr\\u0061nt\":{}}",
+                                           "{\"put\":{\"key\":\"YQ==\"}}\n" GRANT,
+                                           "{\"putexpiring\":{\"key\":\"YQ==\",\"ttl_ms\":600000}}"};
+    struct cluster *cluster = create_etcd_cluster();
+    size_t leader = cluster_form(cluster);
+    client_await(cluster_propose(cluster, leader, "{\"put\":{\"key\":\"YQ==\"}}"));
+    ck_assert_uint_eq(count_secrets(cluster, leader), 0);
+    cluster_propose(cluster, cluster_other(cluster, leader), commands[_i]);
+    client_await(cluster_propose(cluster, leader, commands[_i]));
+    ck_assert_uint_eq(count_secrets(cluster, leader), 1);
+    cluster_kill(cluster, leader);
+    leader = cluster_await_leader(cluster);
+    client_await(cluster_propose(cluster, leader, "{\"put\":{\"key\":\"YQ==\"}}"));
+    client_await(cluster_propose(cluster, leader, commands[_i]));
+    ck_assert_uint_eq(count_secrets(cluster, leader), 1);
+    cluster_destroy(cluster);
+}
+END_TEST
+
+/* A single node appends the level and the grant in one turn. */
+START_TEST(grant_keeps_the_level_and_gets_a_secret_right_after_a_raise) {
+    struct cluster *cluster = cluster_create(1, 14);
+    cluster->members[0].options.machine = machine_etcd();
+    cluster->members[0].options.founding_level = CLUSTER_LEVEL_NEWEST;
+    cluster_form_old(cluster);
+    client_await(cluster_propose(cluster, 0, "{\"putexpiring\":{\"key\":\"YQ==\",\"ttl_ms\":600000}}"));
+    client_await(cluster_propose(cluster, 0, GRANT));
+    assert_level(cluster, MACHINE_LEVEL_EVENTS);
+    upgrade(cluster, 0);
+    node_turn(cluster_node(cluster, 0), member_now_ms(&cluster->members[0]));
+    client_await(cluster_propose(cluster, 0, GRANT));
+    assert_level(cluster, CLUSTER_LEVEL_NEWEST);
+    ck_assert_uint_eq(count_secrets(cluster, 0), 1);
+    cluster_destroy(cluster);
+}
+END_TEST
+
 static void add_tests(TCase *tcase) {
     tcase_add_loop_test(tcase, upgrade_through_any_node_raises_the_level_once, 0, 3);
     tcase_add_test(tcase, level_is_not_raised_until_a_command_needs_it);
@@ -266,6 +330,8 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, level_is_restored_from_log_and_snapshot);
     tcase_add_test(tcase, restored_state_gets_the_level_of_its_snapshot);
     tcase_add_test(tcase, unknown_level_is_reported_as_a_newer_version);
+    tcase_add_loop_test(tcase, leader_appends_one_secret_before_the_first_lease, 0, 4);
+    tcase_add_test(tcase, grant_keeps_the_level_and_gets_a_secret_right_after_a_raise);
 }
 
 CHECK_MAIN(add_tests)
