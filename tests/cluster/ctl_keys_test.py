@@ -158,6 +158,18 @@ class KeysTest(ClusterTest):
         self.ctl("import", "-", "--timeout", "1s", given=lines_of((f"z{number}", "") for number in range(1000)), code=FAILED)
         self.assertLess(measure_state(), 1.02 * (1 << 20))
 
+    def test_etcd_import_has_lease_ids_that_only_its_token_derives(self):
+        self.begin("etcd")
+        text = b"".join(b'{"op":"set","key":"k%d","value":"","ttl_ms":3600000,"lease":"%d"}\n' % (number, number) for number in (1, 2))
+        leases = []
+        for token in ("a" * 20, "a" * 20, "b" * 20):
+            self.environment["RAFTCTL_TOKEN"] = token
+            self.ctl("import", "-", given=text)
+            leases.append([int(line["lease"]) for line in self.exported()])
+        self.assertEqual(leases[0], leases[1])
+        self.assertFalse(set(leases[0]) & set(leases[2]))
+        self.assertGreater(abs(leases[0][0] - leases[0][1]), 1)
+
     def test_files_json_output_and_completion(self):
         cluster = self.begin("hashmap")
         path = os.path.join(cluster.directory, "value")

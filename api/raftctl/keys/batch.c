@@ -71,8 +71,8 @@ uint64_t batcher_state_bytes(const struct batcher *batcher) {
     return batcher->state_bytes;
 }
 
-uint64_t batcher_lease_offset(const struct batcher *batcher) {
-    return lease_plan_offset(&batcher->plan);
+uint64_t batcher_lease_hash(const struct batcher *batcher) {
+    return batcher->plan.hash;
 }
 
 /* -- Commands -- */

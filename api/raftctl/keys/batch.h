@@ -38,7 +38,7 @@ void batcher_flush(struct batcher *batcher);
 
 /* Returns the bytes that the entries so far would count towards the quota of an empty cluster, if their keys differ. */
 uint64_t batcher_state_bytes(const struct batcher *batcher);
-/* Returns the offset for the IDs of all leases, once all entries are added. */
-uint64_t batcher_lease_offset(const struct batcher *batcher);
+/* Returns a hash of the entries with a lease, once all entries are added. */
+uint64_t batcher_lease_hash(const struct batcher *batcher);
 
 #endif

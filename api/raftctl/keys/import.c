@@ -35,7 +35,7 @@ struct import {
     uint64_t key_count;
     uint64_t state_bytes; /* Approximate size of the keys in the cluster's state. */
     uint64_t first_line;  /* Line of the first key. */
-    uint64_t lease_offset;
+    uint64_t lease_hash;
 };
 
 static void on_batch(void *context, const struct batch *batch) {
@@ -122,7 +122,7 @@ static bool check_file(struct import *import, FILE *file) {
     bool is_valid = key_file_read(&import->reader) && check_values(import);
     if (is_valid) {
         batcher_flush(import->batcher);
-        import->lease_offset = batcher_lease_offset(import->batcher);
+        import->lease_hash = batcher_lease_hash(import->batcher);
     }
     progress_end(&import->progress);
     batcher_destroy(import->batcher);
@@ -172,7 +172,7 @@ static int import_file(struct import *import, FILE *file) {
     }
     print_warnings(import);
     code =
-        options->dry_run ? CTL_DONE : import_write_all(import->ctl, import->spool, import->key_count, import->lease_offset);
+        options->dry_run ? CTL_DONE : import_write_all(import->ctl, import->spool, import->key_count, import->lease_hash);
     if (code == CTL_DONE) {
         print_summary(import);
     }

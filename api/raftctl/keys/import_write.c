@@ -9,7 +9,9 @@
 #include "api/client/clock.h"
 
 #include "server/base/memory.h"
+#include "server/machine/etcd/lease_id.h"
 
+#include <gnutls/gnutls.h>
 #include <inttypes.h>
 #include <stdlib.h>
 
@@ -24,7 +26,7 @@ struct writing {
     struct batch batch; /* The current one. */
     struct planned_lease leases[BATCH_KEYS_MAX];
     struct entry_bytes command;
-    uint64_t lease_offset;
+    uint64_t lease_secret;
     bool is_repeated;                             /* Most leases of the previous batch existed already. */
     struct planned_lease pending[BATCH_KEYS_MAX]; /* Leases of the batch that are not yet granted or renewed. */
     size_t pending_count;
@@ -50,7 +52,7 @@ static bool read_batch(struct writing *writing, FILE *spool) {
         return false;
     }
     if (batch->lease_count > 0) {
-        lease_plan_apply_offset(writing->command.data, batch->command.size, writing->lease_offset);
+        lease_plan_finalize(writing->command.data, batch->command.size, writing->lease_secret);
     }
     return true;
 }
@@ -81,7 +83,7 @@ static const struct raftclient_answer *send_leases(struct writing *writing, bool
     struct json_writer body = {0};
     for (size_t i = 0; i < writing->pending_count; i++) {
         char line[sizeof "{\"grant\":{\"ID\":\"18446744073709551615\",\"TTL\":\"18446744073709551615\"}}\n"];
-        uint64_t id = writing->pending[i].id + writing->lease_offset;
+        uint64_t id = lease_plan_final_id(writing->pending[i].id, writing->lease_secret);
         int size = renews ? snprintf(line, sizeof line, "{\"keepalive\":{\"ID\":\"%" PRIu64 "\"}}\n", id)
                           : snprintf(line, sizeof line, "{\"grant\":{\"ID\":\"%" PRIu64 "\",\"TTL\":\"%" PRIu64 "\"}}\n",
                                      id, writing->pending[i].ttl_s + extra_s);
@@ -192,12 +194,26 @@ static void report_position(const struct writing *writing, bool is_unknown) {
     fprintf(stderr, "\nraftctl: it is safe to repeat the import\n");
 }
 
-int import_write_all(struct ctl *ctl, FILE *spool, uint64_t key_count, uint64_t lease_offset) {
+/* Returns a secret that only the holder of the same token, or else of the same private key, derives from this file. */
+static uint64_t derive_lease_secret(const struct ctl *ctl, uint64_t lease_hash) {
+    const struct options *options = ctl->options;
+    const char *token = options->token_file != NULL ? ctl->token : options->token;
+    struct json_span credential = json_span_of(token != NULL ? token : "");
+    gnutls_datum_t key = {0};
+    if (credential.size == 0 && options->tls_key != NULL && gnutls_load_file(options->tls_key, &key) == 0) {
+        credential = (struct json_span){(const char *)key.data, key.size};
+    }
+    uint64_t secret = lease_id_hmac(credential, lease_hash, json_span_of(""));
+    gnutls_free(key.data);
+    return secret;
+}
+
+int import_write_all(struct ctl *ctl, FILE *spool, uint64_t key_count, uint64_t lease_hash) {
     struct writing *writing = memory_zalloc(sizeof *writing);
     int code = CTL_DONE;
     writing->ctl = ctl;
     writing->key_count = key_count;
-    writing->lease_offset = lease_offset;
+    writing->lease_secret = derive_lease_secret(ctl, lease_hash);
     ctl->client->on_retry = propose_report_full_storage;
     progress_begin(&writing->progress, "importing");
     interrupt_hold(ctl->client);

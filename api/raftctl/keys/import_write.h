@@ -9,6 +9,6 @@ void import_write_spool(FILE *spool, const struct batch *batch);
 
 /* Proposes the batches of a rewound spool, which have `key_count` keys together. Returns an exit code. After a failure or a
  * signal, it prints which keys were written. */
-int import_write_all(struct ctl *ctl, FILE *spool, uint64_t key_count, uint64_t lease_offset);
+int import_write_all(struct ctl *ctl, FILE *spool, uint64_t key_count, uint64_t lease_hash);
 
 #endif

@@ -1,5 +1,9 @@
 #include "api/raftctl/keys/lease_plan.h"
 
+#include "server/machine/etcd/lease_id.h"
+
+#include <endian.h>
+
 #define FIRST_ID    UINT64_C(1000000000000000000)
 #define OFFSETS_MAX UINT64_C(8000000000000000000) /* The highest ID stays below 2^63. */
 
@@ -43,18 +47,20 @@ struct planned_lease lease_plan_assign(struct lease_plan *plan, const struct ent
     return lease;
 }
 
-uint64_t lease_plan_offset(const struct lease_plan *plan) {
-    return plan->hash % OFFSETS_MAX;
+uint64_t lease_plan_final_id(uint64_t id, uint64_t secret) {
+    const uint64_t key = htobe64(secret);
+    return FIRST_ID +
+           (lease_id_hmac((struct json_span){(const char *)&key, sizeof key}, id, json_span_of("")) % OFFSETS_MAX);
 }
 
-void lease_plan_apply_offset(char *command, size_t size, uint64_t offset) {
+void lease_plan_finalize(char *command, size_t size, uint64_t secret) {
     static const char name[] = "\"lease\":\"";
     const char *end = command + size;
     for (char *at = command; (at = memmem(at, (size_t)(end - at), name, sizeof name - 1)) != NULL;) {
         at += sizeof name - 1;
         uint64_t id = 0;
         json_number_uint64((struct json_span){at, LEASE_PLAN_ID_DIGITS}, UINT64_MAX, &id);
-        id += offset;
+        id = lease_plan_final_id(id, secret);
         for (size_t i = LEASE_PLAN_ID_DIGITS; i-- > 0; id /= 10) {
             at[i] = (char)('0' + id % 10);
         }

@@ -1,6 +1,7 @@
 /* Assigns the leases of `etcd` for an import. The ID in a file may belong to another client in this cluster, so it only
- * decides which keys share a lease. The new IDs depend on the file alone: a repeated import finds its leases again, and
- * leaves none behind. The first pass hands out provisional IDs, and the second pass adds an offset to each. */
+ * decides which keys share a lease. The new IDs depend on the file and on the user's credential: a repeated import finds
+ * its leases again and leaves none behind, and no other client can compute them. The first pass hands out provisional IDs,
+ * and the second pass replaces them. */
 #ifndef RAFTCTL_LEASE_PLAN_H
 #define RAFTCTL_LEASE_PLAN_H
 
@@ -8,7 +9,7 @@
 
 #include "server/machine/btree/cow_tree.h"
 
-enum { LEASE_PLAN_ID_DIGITS = 19 /* Every ID has this many, with or without the offset. */ };
+enum { LEASE_PLAN_ID_DIGITS = 19 /* Every ID has this many, provisional or final. */ };
 
 struct planned_lease {
     uint64_t id;
@@ -28,9 +29,9 @@ void lease_plan_free(struct lease_plan *plan);
 /* Returns the lease for an entry with a TTL. Entries without a lease in the file share one if they expire in the same
  * second. */
 struct planned_lease lease_plan_assign(struct lease_plan *plan, const struct entry *entry);
-/* Returns the offset for the IDs, once all entries are assigned. */
-uint64_t lease_plan_offset(const struct lease_plan *plan);
-/* Adds the offset to each "lease" in a command whose keys and values are base64. */
-void lease_plan_apply_offset(char *command, size_t size, uint64_t offset);
+/* Returns the final ID for a provisional one. */
+uint64_t lease_plan_final_id(uint64_t id, uint64_t secret);
+/* Replaces each "lease" with its final ID, in a command whose keys and values are base64. */
+void lease_plan_finalize(char *command, size_t size, uint64_t secret);
 
 #endif
