@@ -187,6 +187,7 @@ static bool start_node(struct reactor *reactor, uint64_t now_ms, struct storage_
         .queued_bytes_max = options->queued_bytes_max,
         .queued_commands_max = (uint32_t)options->queued_commands_max,
         .state_bytes_max = options->state_bytes_max,
+        .has_default_quota = options->has_default_quota,
         .txn_operations_max = (uint32_t)options->txn_operations_max,
         .snapshot_entries = options->snapshot_entries,
     };

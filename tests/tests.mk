@@ -125,7 +125,7 @@ units: $(ARCHIVES:%=unit-%) unit-thesis unit-crash unit-linear ## run all unit t
 thread-units: $(THREAD_TESTS:%.c=$(BUILD)/%) ## run the unit tests that have threads (for SANITIZE=thread)
 	@TSAN_OPTIONS="suppressions='$(CURDIR)/tests/tsan.supp'" tests/run-units $^
 
-# Libraries that are preloaded into a node, to make its disk slow or full.
+# Libraries that are preloaded into a node, to simulate its disk, memory or network.
 PRELOADS := $(patsubst %.c,$(BUILD)/%.so,$(wildcard tests/cluster/*.c))
 $(BUILD)/tests/cluster/%.so: tests/cluster/%.c $(BUILD)/flags | $(SETUP)-test
 	@mkdir -p $(@D)

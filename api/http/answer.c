@@ -20,7 +20,7 @@
 /* Of other origins: what they may read and send. `*` would not cover Authorization. */
 #define EXPOSED                                                                                                            \
     "Raft-Cluster, Raft-Node, Raft-Leader, Raft-Term, Raft-Index, Raft-Consistency, Retry-After, Location, Allow, ETag, "  \
-    "Content-Disposition, WWW-Authenticate"
+    "Content-Disposition, WWW-Authenticate, Raft-Ignored"
 #define SENT_BY_PAGES                                                                                                      \
     "Authorization, Content-Type, Idempotency-Key, If-Match, If-None-Match, Last-Event-ID, Raft-Cluster, Raft-Token"
 
@@ -59,6 +59,7 @@ static void add_raft_fields(struct fields *fields, const struct request *request
     add(fields, "Raft-Consistency", answer->consistency);
     /* Lets a client distinguish its own mistake from a parameter that an older node lacks. */
     add(fields, "Raft-Version", answer->status == 400 ? RAFTD_VERSION : NULL);
+    add(fields, "Raft-Ignored", answer->status < 400 && request->ignored.text[0] != '\0' ? request->ignored.text : NULL);
 }
 
 /* Returns true if the client's certificate is invalid or about to expire. A client presents a renewed certificate
@@ -333,9 +334,13 @@ void answer_problem(struct request *request, const struct problem *problem) {
     answer_problem_with(request, problem, NULL, 0);
 }
 
+void answer_describe_bad_json(const char *body, size_t size, size_t offset, struct problem *out_problem) {
+    problem_set(out_problem, PROBLEM_BAD_JSON, false, "the body stops being JSON at byte %zu%s%s", offset,
+                json_reason(body, size, offset), json_has_second_value(body, size, offset) ? ANSWER_BATCH_HINT : "");
+}
+
 void answer_bad_json(struct request *request, const char *body, size_t size, size_t offset) {
     struct problem problem;
-    problem_set(&problem, PROBLEM_BAD_JSON, false, "the body stops being JSON at byte %zu%s%s", offset,
-                json_reason(body, size, offset), json_has_second_value(body, size, offset) ? ANSWER_BATCH_HINT : "");
+    answer_describe_bad_json(body, size, offset, &problem);
     answer_problem_with(request, &problem, "offset", offset);
 }

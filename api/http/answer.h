@@ -76,6 +76,8 @@ void answer_problem_at(struct request *request, const struct problem *problem, r
 
 /* The error of a body, these bytes, that stops being JSON there. */
 void answer_bad_json(struct request *request, const char *body, size_t size, size_t offset);
+/* Sets the problem that answer_bad_json responds with. */
+void answer_describe_bad_json(const char *body, size_t size, size_t offset, struct problem *out_problem);
 
 /* The body of a problem, with one more member unless `member` is NULL. `status` is the answer's: most often problem_status
  * of its code. */

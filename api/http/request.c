@@ -200,10 +200,19 @@ static enum limit name_body_limit(const struct request *request) {
                                                        : LIMIT_COUNT;
 }
 
+/* Returns the limit for the body of a possible retry, which a node with a higher limit may have applied. propose_command
+ * rejects the command if it is new. Escapes can make a command six times as large as its body. */
+static size_t raise_limit_for_retry(const struct request *request, size_t limit) {
+    size_t raised = request->api->options.ndjson_bytes_max / 8;
+    bool may_be_retry = !request->body.drop && (request->route->parameters & PARAMETER_SESSION) != 0 &&
+                        (request->parameters.session != 0 || request->head.idempotency_key.count > 0);
+    return may_be_retry && raised > limit && request->head.body_bytes <= raised ? raised : limit;
+}
+
 static void judge_body(struct request *request) {
     struct request_body *body = &request->body;
-    body->limit = body_limit(request);
     body->drop = request->refused || request->preflight || request->route->body == ROUTE_NO_BODY;
+    body->limit = raise_limit_for_retry(request, body_limit(request));
     if (request->head.body_bytes > body->limit && !request->refused) {
         bool is_command = request->route != NULL && request->route->body == ROUTE_COMMAND;
         api_record_limit(request->api, name_body_limit(request));
@@ -389,6 +398,7 @@ void request_end(struct request *request) {
     request->gone = false;
     request->listed_origin = false;
     request->ticket = 0;
+    request->ignored.text[0] = '\0';
     request->revoke = NULL;
     request->recheck = NULL;
     free(request->held);

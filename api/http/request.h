@@ -15,6 +15,7 @@
 #include "api/http/parameters.h"
 #include "api/http/route.h"
 #include "api/http/target.h"
+#include "server/machine/ignored_members.h"
 
 struct connection;
 
@@ -65,6 +66,7 @@ struct request {
     bool gone;      /* The client has hung up: there is nobody to answer. */
     bool listed_origin;
     struct problem problem;
+    struct ignored_members ignored; /* The value of Raft-Ignored. */
     /* While waiting or streaming: */
     void (*cancel)(struct request *request);
     void (*due)(struct request *request);

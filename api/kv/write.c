@@ -86,6 +86,8 @@ static void respond_to_delete(struct request *request, const struct message_outc
 
 /* -- Commands -- */
 
+static const struct propose_format put_format = {.respond = respond_to_put};
+
 static void propose_written(struct request *request, struct json_writer *writer, const struct propose_format *format) {
     size_t size;
     char *text = json_writer_take(writer, &size);
@@ -99,9 +101,8 @@ static void propose_written(struct request *request, struct json_writer *writer,
 
 static void reject_value(struct request *request, enum problem_code code, const char *detail) {
     struct problem problem;
-    request->api->http_metrics.commands[HTTP_METRICS_INVALID]++;
     problem_set(&problem, code, false, "%s", detail);
-    answer_problem(request, &problem);
+    propose_reject(request, &problem, PROPOSE_NO_OFFSET, &put_format);
 }
 
 /* Finds the value in the body. If the state machine cannot store it, responds with an error and returns false. */
@@ -115,11 +116,10 @@ static bool read_value(struct request *request, const struct kv_dialect *dialect
     }
     if (is_json && !json_scan(body.data, body.size, out_value, &offset)) {
         struct problem problem;
-        request->api->http_metrics.commands[HTTP_METRICS_INVALID]++;
         problem_set(&problem, PROBLEM_BAD_JSON, false,
                     "the body stops being JSON at byte %zu%s; to store text, send another Content-Type than " ANSWER_JSON,
                     offset, json_reason(body.data, body.size, offset));
-        answer_problem_with(request, &problem, "offset", offset);
+        propose_reject(request, &problem, offset, &put_format);
         return false;
     }
     if (dialect->is_json && !is_json && !json_is_utf8(body)) {
@@ -140,7 +140,6 @@ static bool is_too_deep(struct json_span value, const struct json_writer *comman
 }
 
 void kv_put(struct request *request, const struct kv_dialect *dialect, const struct kv_call *call) {
-    static const struct propose_format format = {.respond = respond_to_put};
     bool is_json = dialect->is_json && head_is_json(&request->head);
     struct json_span value;
     if (!read_value(request, dialect, is_json, &value)) {
@@ -150,13 +149,12 @@ void kv_put(struct request *request, const struct kv_dialect *dialect, const str
     json_writer_reserve(&writer, COMMAND_OVERHEAD_BYTES + call->key.size + value.size);
     dialect->write_put(call, value, is_json, &writer);
     if (writer.size > ENCODED_BYTES_MAX && writer.size > request->api->options.command_bytes_max) {
-        api_record_limit(request->api, LIMIT_COMMAND_BYTES);
         reject_value(request, PROBLEM_TOO_LARGE, "encoded as JSON, the value is larger than --max-command-bytes allows");
     } else if (is_json && is_too_deep(value, &writer)) {
         reject_value(request, PROBLEM_BAD_JSON, "the value is nested too deeply: with its command it may have 512 levels");
     } else {
         buffer_release(request_take_body(request)); /* The command has a copy. */
-        propose_written(request, &writer, &format);
+        propose_written(request, &writer, &put_format);
     }
     json_writer_discard(&writer);
 }

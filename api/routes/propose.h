@@ -17,4 +17,11 @@ struct propose_format {
 void propose_command(struct request *request, struct buffer *body, struct json_span command,
                      const struct propose_format *format);
 
+#define PROPOSE_NO_OFFSET SIZE_MAX
+
+/* Rejects a request whose body yields no valid command. If its session has applied its seq, responds with that result
+ * instead. `offset` is where the body stops being JSON, or PROPOSE_NO_OFFSET. */
+void propose_reject(struct request *request, const struct problem *problem, size_t offset,
+                    const struct propose_format *format);
+
 #endif

@@ -9,6 +9,7 @@
 
 #include "server/base/memory.h"
 #include "server/base/text_encoding.h"
+#include "server/machine/registry.h"
 
 #include <assert.h>
 #include <stdlib.h>
@@ -101,7 +102,7 @@ static struct verdict judge(const struct request *request, const char *line, siz
 }
 
 /* False: there are more lines than one body may have. */
-static bool read_lines(const struct request *request, const struct buffer *body, struct batch *batch) {
+static bool read_lines(struct request *request, const struct buffer *body, struct batch *batch) {
     struct lines lines = lines_open(body->data, body->size);
     const char *line;
     size_t size;
@@ -117,6 +118,7 @@ static bool read_lines(const struct request *request, const struct buffer *body,
             batch->commands =
                 memory_grow(batch->commands, &batch->command_capacity, batch->command_count + 1, sizeof command);
             batch->commands[batch->command_count++] = command;
+            machine_list_ignored(request->api->options.machine_name, command, &request->ignored);
         }
     }
     return true;

@@ -133,6 +133,12 @@ static const char *choose_hint(const struct form *form, enum spelling_meaning me
     return hint != NULL ? hint : form->usage;
 }
 
+/* Returns true for a member that an entry of a list has beside "modified". Clients send such entries back whole. */
+static bool belongs_to_entry(const struct operation *operation, struct json_span literal) {
+    return operation_has(operation, OPERATION_MODIFIED) &&
+           (json_string_is(literal, "value") || json_string_is(literal, "expires_ms"));
+}
+
 static enum machine_verdict check_member(const struct form *form, struct json_span literal, struct json_span value,
                                          struct machine_output why) {
     char bytes[OPERATION_ESCAPE_SIZE * SPELLING_NAME_MAX + 2];
@@ -143,7 +149,7 @@ static enum machine_verdict check_member(const struct form *form, struct json_sp
         return MACHINE_DONE;
     }
     const struct json_span name = {bytes, json_string_decode(literal, bytes)};
-    enum spelling_meaning meaning = spelling_classify(name, json_type(value), form->place);
+    enum spelling_meaning meaning = spelling_classify(name, value, form->place);
     if (meaning == SPELLING_NOTE) {
         return MACHINE_DONE;
     }
@@ -160,7 +166,7 @@ enum machine_verdict form_check(const struct form *form, const struct operation 
     }
     struct json_cursor cursor = json_open(operation->object);
     for (struct json_span name, value; json_next_member(&cursor, &name, &value);) {
-        if (check_member(form, name, value, why) == MACHINE_REFUSED) {
+        if (!belongs_to_entry(operation, name) && check_member(form, name, value, why) == MACHINE_REFUSED) {
             return MACHINE_REFUSED;
         }
     }

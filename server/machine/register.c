@@ -1,6 +1,7 @@
 /* The machine `register`: one value, which is absent before the first write. */
 #include "server/base/buffer.h"
 #include "server/base/memory.h"
+#include "server/machine/ignored_members.h"
 #include "server/machine/operation.h"
 #include "server/machine/registry.h"
 #include "server/machine/snapshot_stream.h"
@@ -31,11 +32,11 @@ static const struct form write_form = {
     .name = "write", .members = FORM_MEMBER(OP) | FORM_MEMBER(VALUE), .place = SPELLING_IN_WRITE, .usage = command_usage};
 static const struct form cas_form = {.name = "cas",
                                      .members = FORM_MEMBER(OP) | FORM_MEMBER(VALUE) | FORM_MEMBER(EXPECTED),
-                                     .place = SPELLING_IN_WRITE,
+                                     .place = SPELLING_IN_COMPARISON,
                                      .usage = command_usage};
 static const struct form read_form = {.name = "read",
                                       .members = FORM_MEMBER(OP),
-                                      .place = SPELLING_IN_LOOKUP,
+                                      .place = SPELLING_IN_GET,
                                       .usage = "A register is one value without key or TTL. Use {\"op\":\"read\"}"};
 
 static void *create(void) {
@@ -76,6 +77,13 @@ static enum machine_verdict check(const char *command, size_t size, struct machi
         return is_query ? operation_refuse(why, OPERATION_IS_QUERY) : read_command(command, size, &parsed, why);
     }
     return form_check(parsed.kind == COMMAND_CAS ? &cas_form : &write_form, &parsed.operation, why);
+}
+
+void register_list_ignored(const struct operation *request, struct ignored_members *ignored) {
+    const struct form *form = operation_is(request, "read")  ? &read_form
+                              : operation_is(request, "cas") ? &cas_form
+                                                             : &write_form;
+    ignored_members_add(ignored, request, form->members);
 }
 
 static struct json_span value_of(const struct state *state) {

@@ -1,6 +1,8 @@
 #include "server/machine/registry.h"
 
 #include "server/base/fatal_message.h"
+#include "server/machine/ignored_members.h"
+#include "server/machine/operation.h"
 
 #include <inttypes.h>
 #include <stdlib.h>
@@ -69,6 +71,15 @@ uint64_t machine_history_bytes(const struct machine *machine, const void *state)
 bool machine_write_compaction(const struct machine *machine, const void *state, uint64_t keep_bytes,
                               struct json_writer *writer) {
     return is_etcd(machine) && etcd_write_compaction(state, keep_bytes, writer);
+}
+
+void machine_list_ignored(const char *machine_name, struct json_span request, struct ignored_members *ignored) {
+    bool is_hashmap = strcmp(machine_name, machine_hashmap()->name) == 0;
+    struct operation operation;
+    if ((is_hashmap || strcmp(machine_name, machine_register()->name) == 0) &&
+        operation_read(request.data, request.size, &operation)) {
+        (is_hashmap ? hashmap_list_ignored : register_list_ignored)(&operation, ignored);
+    }
 }
 
 uint32_t machine_founding_level(const struct machine *machine) {

@@ -35,6 +35,10 @@ enum machine_verdict machine_query(const struct machine *machine, const void *st
  * (etcd/scope.h), which may change between two attempts. */
 struct json_span machine_skip_scope(const struct machine *machine, struct json_span command);
 
+struct ignored_members;
+/* Adds the members of a command or query that have no effect. Only `hashmap` and `register` report any. */
+void machine_list_ignored(const char *machine_name, struct json_span request, struct ignored_members *ignored);
+
 /* -- Limits that only `etcd` has. For other state machines these functions do nothing. -- */
 
 enum {

@@ -3,10 +3,10 @@
 #include <string.h>
 
 enum {
-    ANYWHERE = SPELLING_IN_WRITE | SPELLING_IN_LOOKUP | SPELLING_IN_LIST | SPELLING_IN_CONDITION,
+    ANYWHERE = 2 * SPELLING_IN_CONDITION - 1,
+    NO_WRITE = ANYWHERE & ~(SPELLING_IN_WRITE | SPELLING_IN_COMPARISON),
     ANY_TYPE = (1 << (JSON_OBJECT + 1)) - 1,
     NUMBER = 1 << JSON_NUMBER,
-    BOOLEAN = 1 << JSON_TRUE | 1 << JSON_FALSE,
     CONTAINER = 1 << JSON_ARRAY | 1 << JSON_OBJECT,
 };
 
@@ -19,43 +19,48 @@ static const struct vocabulary {
     const char *words;
 } vocabularies[] = {
     /* raftd */
-    {SPELLING_CONDITION, ANYWHERE, ANY_TYPE, 5,
-     "if ifs iff then else els expected expect excepted equals eq absent modified "},
+    {SPELLING_CONDITION, ANYWHERE, ANY_TYPE, 5, "if ifs iff then else els expected expect excepted equals eq absent "},
     {SPELLING_TTL, ANYWHERE, ANY_TYPE, 5, "ttlms ttl tll "},
-    {SPELLING_RANGE, ANYWHERE, ANY_TYPE, 5, "prefix prefixes after afterkey limit folders contains longest keys "},
-    {SPELLING_OTHER, ANYWHERE, ANY_TYPE, 5, "op key value "},
-    {SPELLING_OTHER, ANYWHERE, BOOLEAN, 5, "meta "},
+    {SPELLING_RANGE, ANYWHERE, ANY_TYPE, 5, "prefix prefixes keys "},
+    {SPELLING_RANGE, SPELLING_IN_LIST, ANY_TYPE, 5, "after afterkey limit folders contains longest "},
+    {SPELLING_OTHER, ANYWHERE, ANY_TYPE, 5, "key "},
+    {SPELLING_OTHER, NO_WRITE & ~SPELLING_IN_GET, ANY_TYPE, 5, "value "},
     /* etcd */
-    {SPELLING_CONDITION, ANYWHERE, ANY_TYPE, 6,
-     "compare cmp success failure version revision rev modrevision modrev createrevision createrev modifiedindex "
-     "prevvalue previndex prevexist ignorevalue "},
-    {SPELLING_CONDITION, SPELLING_IN_CONDITION, ANY_TYPE, 6, "target result not ne greater less create mod "},
-    {SPELLING_TTL, ANYWHERE, ANY_TYPE, 6, "lease leaseid ignorelease refresh "},
-    {SPELLING_RANGE, ANYWHERE, ANY_TYPE, 6,
-     "range rangeend fromkey withprefix recursive keysonly countonly sortorder sorttarget sortby minmodrevision "
-     "maxmodrevision mincreaterevision maxcreaterevision startkey endkey startafter "},
+    {SPELLING_CONDITION, ANYWHERE, ANY_TYPE, 6, "compare cmp prevvalue previndex prevexist ignorevalue "},
+    {SPELLING_CONDITION, SPELLING_IN_COMPARISON, CONTAINER, 6, "success failure "},
+    {SPELLING_CONDITION, SPELLING_IN_GET | SPELLING_IN_LIST, NUMBER, 6, "revision rev "},
+    {SPELLING_CONDITION, SPELLING_IN_CONDITION, ANY_TYPE, 6, "op target result not ne gt lt greater less create mod "},
+    {SPELLING_TTL, ANYWHERE, ANY_TYPE, 6, "lease leaseid ignorelease "},
+    {SPELLING_RANGE, NO_WRITE, ANY_TYPE, 6, "range rangeend fromkey withprefix recursive startkey endkey end "},
+    {SPELLING_RANGE, SPELLING_IN_LIST, ANY_TYPE, 6,
+     "keysonly countonly sortorder sorttarget sortby minmodrevision maxmodrevision mincreaterevision maxcreaterevision "
+     "startafter "},
     /* Consul */
-    {SPELLING_CONDITION, ANYWHERE, ANY_TYPE, 6,
-     "cas index modifyindex createindex lockindex checkindex checksession checknotexists acquire release session "},
-    {SPELLING_RANGE, ANYWHERE, ANY_TYPE, 6, "recurse separator "},
+    {SPELLING_CONDITION, ANYWHERE, ANY_TYPE, 6, "cas checkindex checksession checknotexists acquire "},
+    {SPELLING_RANGE, NO_WRITE, ANY_TYPE, 6, "recurse "},
     /* Redis */
-    {SPELLING_CONDITION, ANYWHERE, ANY_TYPE, 6, "nx xx gt lt ifeq ifne ifdeq ifdne setnx exists watch "},
-    {SPELLING_TTL, ANYWHERE, ANY_TYPE, 6, "ex px exat pxat setex psetex expire expires expiry expiration pexpire persist "},
-    {SPELLING_TTL, ANYWHERE, NUMBER, 13, "seconds milliseconds "},
-    {SPELLING_RANGE, ANYWHERE, ANY_TYPE, 6, "match pattern cursor "},
-    {SPELLING_RANGE, SPELLING_IN_LOOKUP | SPELLING_IN_LIST, ANY_TYPE, 7, "start stop end min max count offset "},
+    {SPELLING_CONDITION, ANYWHERE, ANY_TYPE, 7, "nx xx ifeq ifne ifdeq ifdne setnx exists "},
+    {SPELLING_TTL, ANYWHERE, ANY_TYPE, 6, "ex px exat pxat setex psetex keepttl expire expires expiry expiration pexpire "},
+    {SPELLING_RANGE, NO_WRITE, ANY_TYPE, 6, "match pattern "},
+    {SPELLING_RANGE, SPELLING_IN_LIST, ANY_TYPE, 7, "cursor start stop min max count offset "},
     /* Common synonyms */
     {SPELLING_CONDITION, ANYWHERE, ANY_TYPE, 6, "condition cond precondition onlyif ifmatch ifnonematch "},
     {SPELLING_CONDITION, ANYWHERE, CONTAINER, 7, "when where unless otherwise "},
-    {SPELLING_TTL, ANYWHERE, ANY_TYPE, 6, "timetolive lifetime maxage "},
-    {SPELLING_RANGE, SPELLING_IN_LIST, ANY_TYPE, 7, "from to before reverse order sort filter delimiter begin startswith "},
+    {SPELLING_CONDITION, SPELLING_IN_COMPARISON, ANY_TYPE, 7, "oldvalue "},
+    {SPELLING_TTL, ANYWHERE, ANY_TYPE, 6, "timetolive lifetime maxage setttl withttl "},
+    {SPELLING_RANGE, SPELLING_IN_LIST, ANY_TYPE, 7,
+     "from to before reverse order sort filter delimiter separator begin startswith "},
 };
 
 /* Ordinary words that are one typo away from a word above. */
-static const char notes[] = "modifier alter valve assent exits expert ";
-static const char condition_prefixes[] = "if ifnot onlyif onlyifnot not expect expected prev old ";
+static const char notes[] = "alter valve assent expert expired empire acquired acquirer compared express manage holder ";
+static const char condition_prefixes[] = "if ifnot onlyif onlyifnot not expect expected ";
+/* These words are conditions behind a prefix. Alone, most of them are notes. */
+static const char condition_subjects[] =
+    "value version revision rev index session modified modrevision modrev createrevision modifyindex modifiedindex ";
 static const char ttl_suffixes[] =
-    "ms msec millis milliseconds s sec secs second seconds m min mins minutes h hours days us ns at atms in inms inseconds after afterms time ";
+    "ms msec millis milliseconds s sec secs second seconds m min mins minutes h hours days us "
+    "ns at atms in inms inseconds after afterms time ";
 
 /* Takes the next word from a list. Returns false at its end. */
 static bool next_word(const char **list, struct json_span *out_word) {
@@ -129,7 +134,7 @@ static bool is_compound_condition(struct json_span name, enum json_type type, en
     for (struct json_span prefix; next_word(&list, &prefix);) {
         if (has_prefix(name, prefix)) {
             struct json_span rest = {name.data + prefix.size, name.size - prefix.size};
-            if (is_near(rest, json_span_of("value"), 0) || find_meaning(rest, type, place) == SPELLING_CONDITION) {
+            if (has_near_word(condition_subjects, rest, 5) || find_meaning(rest, type, place) == SPELLING_CONDITION) {
                 return true;
             }
         }
@@ -137,12 +142,8 @@ static bool is_compound_condition(struct json_span name, enum json_type type, en
     return false;
 }
 
-/* Recognizes compounds such as "keep_ttl" and "expires_in". */
+/* Recognizes compounds such as "ttl_seconds" and "expires_in". */
 static bool is_compound_ttl(struct json_span name, enum json_type type, enum spelling_place place) {
-    if (has_prefix(name, json_span_of("ttl")) || has_suffix(name, json_span_of("ttl")) ||
-        has_suffix(name, json_span_of("ttlms"))) {
-        return true;
-    }
     const char *list = ttl_suffixes;
     for (struct json_span suffix; next_word(&list, &suffix);) {
         if (has_suffix(name, suffix) &&
@@ -153,7 +154,19 @@ static bool is_compound_ttl(struct json_span name, enum json_type type, enum spe
     return false;
 }
 
-enum spelling_meaning spelling_classify(struct json_span name, enum json_type type, enum spelling_place place) {
+/* Returns true for the values that a serializer writes for an unset field of a struct. */
+static bool is_zero(struct json_span value) {
+    const char *list = "0 0.0 false \"\" [] {} ";
+    for (struct json_span zero; next_word(&list, &zero);) {
+        if (value.size == zero.size && has_prefix(value, zero)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+enum spelling_meaning spelling_classify(struct json_span name, struct json_span value, enum spelling_place place) {
+    enum json_type type = json_type(value);
     char letters[SPELLING_NAME_MAX];
     struct json_span plain = {letters, 0};
     if (name.size > sizeof letters) {
@@ -171,10 +184,11 @@ enum spelling_meaning spelling_classify(struct json_span name, enum json_type ty
         return SPELLING_NOTE;
     }
     enum spelling_meaning meaning = find_meaning(plain, type, place);
-    if (meaning != SPELLING_NOTE) {
-        return meaning;
+    if (meaning == SPELLING_NOTE) {
+        meaning = is_compound_ttl(plain, type, place)         ? SPELLING_TTL
+                  : is_compound_condition(plain, type, place) ? SPELLING_CONDITION
+                                                              : SPELLING_NOTE;
     }
-    return is_compound_ttl(plain, type, place)         ? SPELLING_TTL
-           : is_compound_condition(plain, type, place) ? SPELLING_CONDITION
-                                                       : SPELLING_NOTE;
+    /* A condition may compare with zero: Consul's "cas":0 requires that the key is absent. */
+    return meaning != SPELLING_CONDITION && is_zero(value) ? SPELLING_NOTE : meaning;
 }

@@ -1,5 +1,6 @@
-/* Classifies the name of a JSON member by what the client probably means. It recognizes the member names of the built-in
- * state machines, those of etcd, Consul and Redis, and misspellings of them. */
+/* Recognizes the JSON members that a client can only mean as an instruction: those of the built-in state machines, of etcd,
+ * Consul and Redis, and misspellings of them. Version 0.2.0 accepted nearly any member, so a name that may also be a note,
+ * such as "version" or "session", must stay a note. */
 #ifndef RAFTD_MACHINE_SPELLING_H
 #define RAFTD_MACHINE_SPELLING_H
 
@@ -16,14 +17,16 @@ enum spelling_meaning {
 /* The kind of object that has the member. Some words depend on it: "from" is a note in a write, and a range in a list. */
 enum spelling_place {
     SPELLING_IN_WRITE = 1,
-    SPELLING_IN_LOOKUP = 2, /* Reads or deletes one key. */
-    SPELLING_IN_LIST = 4,
-    SPELLING_IN_CONDITION = 8,
+    SPELLING_IN_COMPARISON = 2, /* cas and txn. */
+    SPELLING_IN_DELETE = 4,     /* Deletes or renews one key, and takes no value. */
+    SPELLING_IN_GET = 8,
+    SPELLING_IN_LIST = 16,
+    SPELLING_IN_CONDITION = 32,
 };
 
 enum { SPELLING_NAME_MAX = 40 }; /* A longer name is a note. */
 
-/* Returns the meaning of the member with the decoded name `name` and a value of that type. */
-enum spelling_meaning spelling_classify(struct json_span name, enum json_type type, enum spelling_place place);
+/* Returns the meaning of the member with the decoded name `name` and this value. */
+enum spelling_meaning spelling_classify(struct json_span name, struct json_span value, enum spelling_place place);
 
 #endif

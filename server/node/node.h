@@ -81,6 +81,7 @@ struct node_options {
     uint64_t queued_bytes_max; /* Commands proposed here and not yet answered; beyond: 429 overloaded. */
     uint32_t queued_commands_max;
     uint64_t state_bytes_max;    /* The quota (server/node/clients/state_quota.h); 0: none. */
+    bool has_default_quota;      /* The user has not set state_bytes_max. */
     uint32_t txn_operations_max; /* Operations in a txn of `etcd`; 0: the default. */
     uint64_t snapshot_entries;   /* At least 1. A snapshot is due after so many (server/node/snapshots/snapshots.h), */
     uint64_t snapshot_log_bytes; /* or after so much of the log, or as much as the state; 0: as said there. */

@@ -43,7 +43,9 @@ struct node_quota_status {
     uint64_t bytes;         /* Without the history. */
     uint64_t history_bytes; /* History that the leader drops to stay within the quota. */
     uint64_t max_bytes;     /* 0: no quota. */
-    uint64_t rejected;      /* Commands that this node has rejected as the leader since it started. */
+    /* The default quota if `max_bytes` extends it; otherwise 0. */
+    uint64_t default_max_bytes;
+    uint64_t rejected; /* Commands that this node has rejected as the leader since it started. */
 };
 
 struct node_status {

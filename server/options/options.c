@@ -295,7 +295,8 @@ static void settle_memory(const struct given *given, struct options *options) {
     if (given_for(given, "max-ndjson-bytes")->text == NULL && options->ndjson_bytes_max > body) {
         options->ndjson_bytes_max = body;
     }
-    if (given_for(given, "max-state-bytes")->text == NULL) {
+    options->has_default_quota = given_for(given, "max-state-bytes")->text == NULL;
+    if (options->has_default_quota) {
         options->state_bytes_max = memory_limit_state_bytes(memory_limit_bytes(""), memory_limit_machine_bytes());
     }
     if (options->machine == machine_etcd() && given_for(given, "max-connections")->text == NULL) {

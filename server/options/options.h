@@ -108,6 +108,7 @@ struct options {
     uint64_t rpc_write_bytes_max; /* A write request over gRPC: --max-command-bytes if given, else 0 for the default. */
     uint64_t txn_operations_max;
     uint64_t state_bytes_max; /* 0: no quota. */
+    bool has_default_quota;   /* --max-state-bytes was not given. */
     uint64_t query_bytes_max;
     uint64_t ndjson_bytes_max;
     uint64_t connections_max;

@@ -107,7 +107,7 @@ static enum sessions_verdict begin_in_session(struct sessions *sessions, const s
     return SESSIONS_DUPLICATE;
 }
 
-static enum sessions_verdict begin_with_key(struct sessions *sessions, const struct sessions_origin *origin,
+static enum sessions_verdict begin_with_key(const struct sessions *sessions, const struct sessions_origin *origin,
                                             struct json_span command, struct sessions_answer *out_answer) {
     assert(origin->key_size > 0 && origin->key_size <= SESSIONS_KEY_SIZE_MAX);
     struct sessions_key record;
@@ -139,6 +139,15 @@ bool sessions_would_apply(const struct sessions *sessions, const struct sessions
     }
     return origin->key == NULL ||
            !sessions_keys_find(&sessions->keys, origin->key, origin->key_size, sessions->now_ms, &record);
+}
+
+bool sessions_find_first(const struct sessions *sessions, const struct sessions_origin *origin, struct json_span command,
+                         struct sessions_answer *out_answer) {
+    if (origin->session != 0) {
+        return sessions_last(sessions, origin->session, out_answer) && origin->sequence != 0 &&
+               out_answer->sequence == origin->sequence;
+    }
+    return origin->key != NULL && begin_with_key(sessions, origin, command, out_answer) == SESSIONS_DUPLICATE;
 }
 
 static void end_in_session(struct sessions *sessions, const struct sessions_origin *origin, struct raft_entry_id id,

@@ -91,6 +91,9 @@ enum sessions_verdict sessions_begin(struct sessions *sessions, const struct ses
                                      struct json_span command, struct sessions_answer *out_answer);
 /* Returns true if sessions_begin would return SESSIONS_APPLY at the table's current time. Changes nothing. */
 bool sessions_would_apply(const struct sessions *sessions, const struct sessions_origin *origin);
+/* Returns true, and sets `out_answer`, if sessions_begin would return SESSIONS_DUPLICATE. Changes nothing. */
+bool sessions_find_first(const struct sessions *sessions, const struct sessions_origin *origin, struct json_span command,
+                         struct sessions_answer *out_answer);
 /* Remembers the answer of a command that SESSIONS_APPLY was said of, with no other change in between. `refused` commands
  * leave no trace. */
 void sessions_end(struct sessions *sessions, const struct sessions_origin *origin, struct json_span command,

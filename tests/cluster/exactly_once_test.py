@@ -2,6 +2,7 @@
 
 import http.client
 import json
+import os
 import threading
 import time
 import unittest
@@ -181,6 +182,35 @@ class ExactlyOnceTest(ClusterTest):
                          (422, "invalid_command", "rejected"))
         answer = send(follower, put("a", 5), f"?session={session}&seq=6")
         self.assertEqual((answer.status, answer.json()["result"]), (200, {"previous": 3}))
+
+    def test_no_check_rejects_a_retry_and_no_stranger_gets_its_result(self):
+        cluster = self.cluster()
+        tokens = os.path.join(cluster.directory, "tokens")
+        with open(tokens, "w", encoding="utf-8") as file:
+            file.write("peer p\nadmin a\nread r\nwrite:k ann ann\nwrite:k bob bob\n")
+        for node in cluster.nodes:
+            node.arguments += ["--token-file", tokens]
+            node.headers = {"Authorization": "Bearer a"}
+        lax, strict = cluster.nodes[:2]
+        strict.arguments += ["--max-command-bytes", "1024"]
+        cluster.start()
+        ann = {"Authorization": "Bearer ann"}
+        session = lax.ask("POST", "/v1/sessions", None, ann).json()["session"]
+        large, numbered = put("k", "v" * 2000), f"?session={session}&seq="
+        # Each row has the method, the target, the idempotency key, the body of the retry, and the status of a stranger.
+        for method, target, key, body, status in [
+                ("POST", "/v1/propose", "a", large, 413), ("PUT", "/v1/kv/k", "b", large, 413),
+                ("POST", f"/v1/propose{numbered}1", None, large, 413), ("POST", f"/v1/propose{numbered}2", None, '{"op":"no"}', 422),
+                ("POST", f"/v1/propose{numbered}3", None, "{", 400), ("PUT", f"/v1/kv/k{numbered}4", None, b"\xc3(", 400)]:
+            with self.subTest(target):
+                headers = {**ann, **({"Idempotency-Key": key} if key else {})}
+                first = lax.ask(method, target, large, headers).json()
+                self.assertEqual(strict.ask(method, target, body, headers).json(), {**first, "duplicate": True})
+                for token, expected in (("bob", status), ("a", status), ("r", 403), ("nobody", 401)):
+                    self.assertEqual(strict.ask(method, target, body, {**headers, "Authorization": f"Bearer {token}"}).status, expected)
+        self.assertEqual(strict.ask("POST", "/v1/propose", large + " " + large, {**ann, "Idempotency-Key": "a"}).status, 413)
+        self.assertEqual(strict.ask("POST", "/v1/propose", put("k", "w" * 2000), {**ann, "Idempotency-Key": "a"}).status, 413)
+        self.assertEqual([entry["type"] for entry in lax.committed()].count("command"), 6)
 
     def test_sessions_are_opened_looked_at_and_closed(self):
         cluster = self.cluster().start()

@@ -103,10 +103,13 @@ class FullDiskTest(ClusterTest):
 
     def test_a_cluster_that_is_full_reads_on_restarts_elects_and_mends_itself(self):
         cluster = self.small_disks()
-        self.assertEqual(self.put(cluster.nodes[0], "x", 1).status, 200)
+        command = {"op": "put", "key": "x", "value": 1}
+        first = cluster.nodes[0].propose(command, headers={"Idempotency-Key": "first"}).json()
         cluster.wait_equal()
         self.fill_and_wait(*cluster.nodes)
         for number, node in enumerate(cluster.nodes):
+            self.assertEqual(node.propose(command, headers={"Idempotency-Key": "first"}).json(), {**first, "duplicate": True})
+            self.check_refused(node.propose(command, headers={"Idempotency-Key": "second"}))
             self.check_refused(self.put(node, f"refused{number}"))
         for node in cluster.nodes:
             answer = node.ask("GET", "/readyz")

@@ -91,6 +91,8 @@ struct checkup_node {
     uint64_t storage_bytes;
     uint64_t state_bytes;
     uint64_t state_max_bytes; /* 0: the node has no quota, or does not report it. */
+    /* The default quota if state_max_bytes extends it; otherwise 0. */
+    uint64_t state_default_max_bytes;
     bool state_nearly_full;
     uint64_t diverged_since;
     bool divergence_alarm;

@@ -163,6 +163,26 @@ static void check_quota(const struct checkup *checkup, struct checkup_findings *
                 "delete data; or give each node more memory, and restart it with a higher --max-state-bytes");
 }
 
+/* Reports the first node that has extended its default quota. */
+static void check_extended_quota(const struct checkup *checkup, struct checkup_findings *findings) {
+    const double mib = 1024 * 1024;
+    for (size_t i = 0; i < checkup->count; i++) {
+        const struct checkup_node *node = &checkup->nodes[i];
+        if (checkup_is_ours(checkup, node) && node->state_default_max_bytes != 0) {
+            struct checkup_finding *found = checkup_add(findings, CHECKUP_WARNING, "quota_extended", node->id);
+            checkup_say(found->problem, "the default quota was extended for data that was stored without it: "
+                                        "a node may run out of memory during a snapshot");
+            checkup_say(found->evidence,
+                        "the state has %.1f MiB; node %" PRIu64 " allows %.1f MiB instead of the default of %.1f MiB",
+                        (double)node->state_bytes / mib, node->id, (double)node->state_max_bytes / mib,
+                        (double)node->state_default_max_bytes / mib);
+            checkup_say(found->command,
+                        "give each node more memory, delete data, or set --max-state-bytes; then restart it");
+            return;
+        }
+    }
+}
+
 static void look_at_state(const struct checkup *checkup, const struct checkup_node *node,
                           struct checkup_findings *findings) {
     if (node->diverged_since != 0) {
@@ -338,4 +358,5 @@ void checkup_nodes(const struct checkup *checkup, struct checkup_findings *findi
         }
     }
     check_quota(checkup, findings);
+    check_extended_quota(checkup, findings);
 }

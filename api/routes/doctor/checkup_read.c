@@ -45,6 +45,7 @@ static void read_disk(const cJSON *status, struct checkup_node *node) {
     if (part != NULL) {
         response_json_number(part, "bytes", &node->state_bytes);
         response_json_number(part, "max_bytes", &node->state_max_bytes);
+        response_json_number(part, "default_max_bytes", &node->state_default_max_bytes);
         node->state_nearly_full = response_json_is_true(part, "nearly_full");
     }
 }

@@ -193,8 +193,8 @@ bool hashmap_keys(const char *request, size_t size, bool is_query, struct machin
 
 /* -- hashmap_query.c -- */
 
-/* Returns true if "op" names a query. */
-bool hashmap_is_query(const struct operation *operation);
+/* Returns the form of the query that "op" names, or NULL. */
+const struct form *hashmap_find_query(const struct operation *operation);
 enum machine_verdict hashmap_query(const struct hashmap_view *view, const char *query, size_t size,
                                    struct machine_output result);
 bool hashmap_may_have_changed(const struct hashmap *map, const char *query, size_t size, uint64_t since);

@@ -142,7 +142,7 @@ const struct hashmap_kind hashmap_kinds[] = {
      .run = put_value},
     {.form = {.name = "cas",
               .members = KEYED | FORM_MEMBER(VALUE) | FORM_MEMBER(EXPECTED),
-              .place = SPELLING_IN_WRITE,
+              .place = SPELLING_IN_COMPARISON,
               .usage = "It writes one key: {\"op\":\"cas\",\"key\":\"k\",\"expected\":1,\"value\":2}",
               .condition = "Use {\"op\":\"cas\",\"key\":\"k\",\"expected\":1,\"value\":2}, or "
                            "{\"op\":\"set\",\"key\":\"k\",\"value\":2,\"if\":{\"modified\":7}}",
@@ -160,7 +160,7 @@ const struct hashmap_kind hashmap_kinds[] = {
      .run = remove_prefix},
     {.form = {.name = "delete",
               .members = KEYED,
-              .place = SPELLING_IN_LOOKUP,
+              .place = SPELLING_IN_DELETE,
               .usage =
                   "Use {\"op\":\"delete\",\"key\":\"k\"}, or with a condition "
                   "{\"op\":\"txn\",\"if\":[{\"key\":\"k\",\"equals\":1}],\"then\":[{\"op\":\"delete\",\"key\":\"k\"}]}",
@@ -178,7 +178,7 @@ const struct hashmap_kind hashmap_kinds[] = {
      .run = set_value},
     {.form = {.name = "touch",
               .members = KEYED | FORM_MEMBER(TTL),
-              .place = SPELLING_IN_WRITE,
+              .place = SPELLING_IN_DELETE,
               .usage = "It renews one key: {\"op\":\"touch\",\"key\":\"k\",\"ttl_ms\":60000}",
               .condition = "Use txn: {\"op\":\"txn\",\"if\":[{\"key\":\"k\",\"equals\":1}],"
                            "\"then\":[{\"op\":\"touch\",\"key\":\"k\",\"ttl_ms\":60000}]}"},
@@ -187,7 +187,7 @@ const struct hashmap_kind hashmap_kinds[] = {
      .run = touch_key},
     {.form = {.name = "txn",
               .members = FORM_MEMBER(OP) | FORM_MEMBER(IF) | FORM_MEMBER(THEN) | FORM_MEMBER(ELSE),
-              .place = SPELLING_IN_WRITE,
+              .place = SPELLING_IN_COMPARISON,
               .usage = "Use {\"op\":\"txn\",\"if\":[{\"key\":\"k\",\"equals\":1}],"
                        "\"then\":[{\"op\":\"set\",\"key\":\"k\",\"value\":2,\"ttl_ms\":60000}],\"else\":[]}"},
      .level = 1},

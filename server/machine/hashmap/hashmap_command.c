@@ -1,6 +1,8 @@
 /* Commands of `hashmap`: read the same way before they enter the log and when they are applied. */
 #include "server/machine/hashmap/hashmap.h"
 
+#include "server/machine/ignored_members.h"
+
 #include <stdio.h>
 
 /* Returns the row of a command, or NULL. A "key" wins over a "prefix", which earlier versions ignored in their logs. */
@@ -266,10 +268,11 @@ static enum machine_verdict check_txn_condition(struct json_span element, struct
     return operation_read(element.data, element.size, &condition) ? form_check(&form, &condition, why) : MACHINE_DONE;
 }
 
-/* Returns the error for a delete with both a key and a prefix, or with a null prefix alone; otherwise NULL. */
+/* Returns the error for a delete with a key and a prefix that is not empty, or with a null prefix alone; otherwise NULL. */
 static const char *check_deletion(const struct operation *operation) {
     if (!operation_is(operation, "delete") || !operation_has(operation, OPERATION_PREFIX) ||
-        operation_is_set(operation, OPERATION_KEY) != operation_is_set(operation, OPERATION_PREFIX)) {
+        operation_is_set(operation, OPERATION_KEY) != operation_is_set(operation, OPERATION_PREFIX) ||
+        json_string_is(operation->members[OPERATION_PREFIX], "")) {
         return NULL;
     }
 #define DELETE_FORMS "{\"op\":\"delete\",\"key\":\"k\"} or {\"op\":\"delete\",\"prefix\":\"p\"}"
@@ -322,12 +325,63 @@ enum machine_verdict hashmap_check(const char *command, size_t size, struct mach
     struct hashmap_command parsed;
     if (read_kind(command, size, &operation, &parsed, operation_nowhere()) == MACHINE_REFUSED) {
         return operation_read(command, size, &operation)
-                   ? operation_refuse(why, hashmap_is_query(&operation) ? OPERATION_IS_QUERY : unknown_op)
+                   ? operation_refuse(why, hashmap_find_query(&operation) != NULL ? OPERATION_IS_QUERY : unknown_op)
                    : read_kind(command, size, &operation, &parsed, why);
     }
     enum machine_verdict verdict =
         hashmap_is_txn(parsed.kind) ? check_txn(parsed.kind, &operation, why) : check_single(parsed.kind, &operation, why);
     return verdict == MACHINE_DONE ? read_arguments(&operation, &parsed, why) : MACHINE_REFUSED;
+}
+
+/* -- Members that are ignored -- */
+
+static void list_in_condition(struct json_span text, struct ignored_members *ignored) {
+    struct operation condition;
+    if (text.data != NULL && operation_read(text.data, text.size, &condition)) {
+        ignored_members_add(ignored, &condition, FORM_MEMBER(KEY) | CONDITION_MEMBERS);
+    }
+}
+
+static void list_in_single(const struct hashmap_kind *kind, const struct operation *command,
+                           struct ignored_members *ignored) {
+    ignored_members_add(ignored, command, kind->form.members | (operation_is(command, "delete") ? FORM_MEMBER(QUIET) : 0));
+    if ((kind->form.members & FORM_MEMBER(IF)) != 0) {
+        list_in_condition(command->members[OPERATION_IF], ignored);
+    }
+}
+
+static void list_in_txn_command(struct json_span text, struct ignored_members *ignored) {
+    struct operation command;
+    const struct hashmap_kind *kind =
+        operation_read(text.data, text.size, &command) ? find_kind(hashmap_kinds, &command) : NULL;
+    if (kind != NULL) {
+        list_in_single(kind, &command, ignored);
+    }
+}
+
+static void list_in_array(struct json_span array, void (*list)(struct json_span, struct ignored_members *),
+                          struct ignored_members *ignored) {
+    if (array.data != NULL && json_type(array) == JSON_ARRAY) {
+        struct json_cursor cursor = json_open(array);
+        for (struct json_span element; json_next_element(&cursor, &element);) {
+            list(element, ignored);
+        }
+    }
+}
+
+void hashmap_list_ignored(const struct operation *request, struct ignored_members *ignored) {
+    const struct hashmap_kind *kind = find_kind(hashmap_kinds, request);
+    const struct form *query = kind == NULL ? hashmap_find_query(request) : NULL;
+    if (query != NULL) {
+        ignored_members_add(ignored, request, query->members);
+    } else if (kind != NULL) {
+        list_in_single(kind, request, ignored);
+    }
+    if (kind != NULL && hashmap_is_txn(kind)) {
+        list_in_array(request->members[OPERATION_IF], list_in_condition, ignored);
+        list_in_array(request->members[OPERATION_THEN], list_in_txn_command, ignored);
+        list_in_array(request->members[OPERATION_ELSE], list_in_txn_command, ignored);
+    }
 }
 
 /* -- Feature levels -- */

@@ -226,7 +226,7 @@ static const struct {
 } queries[] = {
     {{.name = "get",
       .members = FORM_MEMBER(OP) | FORM_MEMBER(KEY) | FORM_MEMBER(META),
-      .place = SPELLING_IN_LOOKUP,
+      .place = SPELLING_IN_GET,
       .usage = "It reads the current value of one key: {\"op\":\"get\",\"key\":\"k\",\"meta\":true}",
       .ttl = "To read when a key expires, use {\"op\":\"get\",\"key\":\"k\",\"meta\":true}. To renew it, propose "
              "{\"op\":\"touch\",\"key\":\"k\",\"ttl_ms\":60000}",
@@ -246,13 +246,13 @@ static const struct {
      count},
 };
 
-bool hashmap_is_query(const struct operation *operation) {
+const struct form *hashmap_find_query(const struct operation *operation) {
     for (size_t i = 0; i < sizeof queries / sizeof queries[0]; i++) {
         if (operation_is(operation, queries[i].form.name)) {
-            return true;
+            return &queries[i].form;
         }
     }
-    return false;
+    return NULL;
 }
 
 enum machine_verdict hashmap_query(const struct hashmap_view *view, const char *text, size_t size,

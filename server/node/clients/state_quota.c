@@ -7,6 +7,7 @@
 #include "server/node/disk_space.h"
 #include "server/node/membership/admission.h"
 #include "server/node/node_state.h"
+#include "server/node/retries.h"
 
 #include <inttypes.h>
 
@@ -22,8 +23,12 @@ static bool is_enforced(const struct node *node) {
     return node->options.state_bytes_max > 0 && node->options.machine->size != NULL;
 }
 
+static uint64_t get_max_bytes(const struct node *node) {
+    return node->options.state_bytes_max * (node->state_quota->is_extended ? STATE_QUOTA_EXTENSION : 1);
+}
+
 bool state_quota_is_full(const struct node *node) {
-    return is_enforced(node) && node->options.machine->size(node->applier.state) >= node->options.state_bytes_max;
+    return is_enforced(node) && node->options.machine->size(node->applier.state) >= get_max_bytes(node);
 }
 
 struct node_quota_status state_quota_status(const struct node *node) {
@@ -40,7 +45,8 @@ struct node_quota_status state_quota_status(const struct node *node) {
         .keys = source != NULL ? cow_tree_count(source->tree(node->applier.state)) : 0,
         .bytes = machine->size != NULL ? machine->size(node->applier.state) : 0,
         .history_bytes = machine_history_bytes(machine, node->applier.state),
-        .max_bytes = node->options.state_bytes_max,
+        .max_bytes = get_max_bytes(node),
+        .default_max_bytes = quota->is_extended ? node->options.state_bytes_max : 0,
         .rejected = quota->rejected,
     };
 }
@@ -55,7 +61,7 @@ void state_quota_set_problem(const struct node *node, struct problem *out_proble
     problem_set(out_problem, PROBLEM_STORAGE_FULL, false,
                 "the state has %" PRIu64 " bytes, and --max-state-bytes of the leader, node %" PRIu64 ", is %" PRIu64
                 ": delete data, or raise the quota",
-                node->state_quota->bytes, node->options.id, node->options.state_bytes_max);
+                node->state_quota->bytes, node->options.id, get_max_bytes(node));
 }
 
 /* -- Unapplied entries -- */
@@ -88,6 +94,7 @@ void state_quota_record(struct node *node, uint64_t growth) {
         quota->newer.bytes += growth;
         quota->admitted_at_bytes = quota->bytes;
         quota->admitted_ms = node->now_ms;
+        quota->admitted_term = quota->term;
     }
 }
 
@@ -96,19 +103,6 @@ void state_quota_applied(struct node *node) {
 }
 
 /* -- Retries -- */
-
-/* Returns true if the table of sessions would keep the command from the state machine. */
-static bool is_known_retry(const struct node *node, const struct origin *origin) {
-    struct origin_key key = {.size = 0};
-    if (origin->key.size > 0 && origin->session == 0) {
-        key = origin_read_key(origin->key);
-    }
-    const struct sessions_origin known = {.session = origin_session_id(origin, node->applier.applied.index),
-                                          .sequence = origin->sequence,
-                                          .key = key.size == 0 ? NULL : key.bytes,
-                                          .key_size = key.size};
-    return !sessions_would_apply(node->applier.sessions, &known);
-}
 
 static void on_read_done(void *context, const struct node_query_answer *response) {
     struct node *node = context;
@@ -138,7 +132,7 @@ static void start_read(struct node *node) {
 /* Returns the estimated growth of a command, at most the quota. `used` includes all entries before it. */
 static uint64_t estimate_growth(const struct node *node, struct json_span command, uint64_t used) {
     const struct machine *machine = node->options.machine;
-    uint64_t max_bytes = node->options.state_bytes_max;
+    uint64_t max_bytes = get_max_bytes(node);
     uint64_t growth = ASSUMED_BYTES + (ASSUMED_FACTOR * (uint64_t)command.size);
     if (used + growth > max_bytes / 2) {
         growth = machine->growth != NULL ? machine->growth(node->applier.state, command.data, command.size)
@@ -177,15 +171,15 @@ static enum state_quota_verdict judge_command(struct node *node, const struct pr
     uint64_t used = quota->bytes + quota->history_bytes + ahead;
     bool is_command = origin == NULL || origin->type == RAFT_COMMAND;
     *out_growth = is_command ? estimate_growth(node, proposal->commands[line], used) : 0;
-    if (*out_growth == 0 || used < node->options.state_bytes_max) {
+    if (*out_growth == 0 || used < get_max_bytes(node)) {
         return STATE_QUOTA_ADMIT;
     }
     bool may_be_retry = origin != NULL && !origin_is_plain(origin);
-    if (may_be_retry && is_known_retry(node, origin)) {
+    if (may_be_retry && node_is_known_retry(node, origin)) {
         *out_growth = 0;
         return STATE_QUOTA_ADMIT;
     }
-    if (quota->bytes >= node->options.state_bytes_max) {
+    if (quota->bytes >= get_max_bytes(node)) {
         return judge_when_full(node, proposal, may_be_retry, ahead == 0);
     }
     if (ahead == 0 && node->applier.applied.index >= quota->compaction) {
@@ -224,7 +218,7 @@ void state_quota_decide(struct node *node, struct proposal *proposal, struct sta
 /* Proposes a compaction if the history takes more than 7/8 of the space that the state leaves. It keeps 3/4. */
 static void compact_if_due(struct node *node) {
     struct state_quota *quota = node->state_quota;
-    uint64_t max_bytes = node->options.state_bytes_max;
+    uint64_t max_bytes = get_max_bytes(node);
     uint64_t space = quota->bytes < max_bytes ? max_bytes - quota->bytes : 0;
     if (quota->history_bytes <= space / 8 * 7 || node->applier.applied.index < quota->compaction ||
         !raft_accepts(node->core) || node->shutting_down || admission_blocks_commands(node)) {
@@ -249,6 +243,31 @@ static void compact_if_due(struct node *node) {
     json_writer_discard(&command);
 }
 
+/* Returns true if the state is large, and the default quota cannot have limited its growth. */
+static bool predates_quota(const struct node *node) {
+    const struct state_quota *quota = node->state_quota;
+    uint64_t max_bytes = node->options.state_bytes_max;
+    if (node->applier.level < STATE_QUOTA_LEVEL && quota->bytes * 100 >= max_bytes * STATE_QUOTA_WARNING_PERCENT) {
+        return true;
+    }
+    /* One SQL statement can exceed any margin. A leader must not extend its quota because of a command that it admitted. */
+    bool has_admitted = node_is_leader(node) && quota->admitted_term == raft_current_term(node->core);
+    return !has_admitted && quota->bytes > max_bytes + STATE_QUOTA_MARGIN_BYTES;
+}
+
+static void extend_if_due(struct node *node) {
+    struct state_quota *quota = node->state_quota;
+    if (quota->is_extended || !node->options.has_default_quota || !predates_quota(node)) {
+        return;
+    }
+    quota->is_extended = true;
+    diagnostics_write(node->io.diagnostics, DIAGNOSTICS_WARNING, "quota",
+                      "the state has %" PRIu64 " bytes, and was stored without the default quota of %" PRIu64
+                      ", so it may grow to %" PRIu64 "; the node may run out of memory during a snapshot: add memory, "
+                      "delete data, or set --max-state-bytes",
+                      quota->bytes, node->options.state_bytes_max, get_max_bytes(node));
+}
+
 static void log_usage(struct node *node) {
     static const char *const consequences[] = {
         [STATE_QUOTA_NORMAL] = "there is enough space again",
@@ -257,7 +276,7 @@ static void log_usage(struct node *node) {
             "while this node leads, commands that would grow it are rejected; delete data, or raise the quota",
     };
     struct state_quota *quota = node->state_quota;
-    uint64_t max_bytes = node->options.state_bytes_max;
+    uint64_t max_bytes = get_max_bytes(node);
     enum state_quota_usage usage = quota->bytes >= max_bytes ? STATE_QUOTA_FULL : STATE_QUOTA_NORMAL;
     if (usage == STATE_QUOTA_NORMAL && quota->bytes * 100 >= max_bytes * STATE_QUOTA_WARNING_PERCENT) {
         usage = STATE_QUOTA_HIGH;
@@ -280,6 +299,7 @@ void state_quota_turn(struct node *node) {
     quota->history_bytes = machine_history_bytes(node->options.machine, node->applier.state);
     quota->has_waiters = false;
     quota->lacks_space = false;
+    extend_if_due(node);
     log_usage(node);
     if (!node_is_leader(node)) {
         return;

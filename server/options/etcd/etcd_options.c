@@ -196,6 +196,7 @@ static bool translate_quota(struct translation *translation) {
     if (wanted > 0 && (wanted <= fitting || fitting == 0)) {
         add_number(translation, "max-state-bytes", wanted, "");
     } else if (given != 0) {
+        add_number(translation, "max-state-bytes", fitting, ""); /* Unlike the default, it is never extended. */
         etcd_settings_note(settings, DIAGNOSTICS_WARNING,
                            "%s is lowered to %" PRId64 " MiB, because raftd holds the state in memory; add memory, or set "
                            "RAFTD_MAX_STATE_BYTES",

@@ -2,6 +2,7 @@
 
 #include "server/base/memory.h"
 #include "server/node/node_disk_job.h"
+#include "server/node/retries.h"
 
 #include <assert.h>
 #include <stdio.h>
@@ -302,6 +303,14 @@ bool node_check(const struct node *node, struct json_span command, struct proble
         return false;
     }
     return true;
+}
+
+bool node_find_first_outcome(const struct node *node, const struct origin *origin, struct json_span command,
+                             struct message_outcome *out_outcome) {
+    (void)origin;
+    (void)command;
+    *out_outcome = (struct message_outcome){.id = {12, 3}, .result = json_span_of(node->result), .duplicate = true};
+    return node->duplicate;
 }
 
 static struct fake_call *add_query(struct node *node, enum fake_call_kind kind, const struct node_query *query,

@@ -115,7 +115,8 @@ START_TEST(a_bad_command_uses_nothing_up) {
     check_problem(&reply, 422, "invalid_command", "rejected");
     reply = post(harness, "/v1/propose?session=1&seq=1", "{");
     check_problem(&reply, 400, "bad_json", "rejected");
-    ck_assert_uint_eq(harness->node->call_count, 0);
+    ck_assert_uint_eq(harness->node->call_count, 2);
+    ck_assert(harness->node->calls[0].kind == FAKE_QUERY && harness->node->calls[1].kind == FAKE_QUERY);
     harness_end(harness);
 }
 END_TEST

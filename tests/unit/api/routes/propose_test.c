@@ -4,6 +4,7 @@
 #include "tests/unit/api/harness.h"
 
 #include <string.h>
+#include <unistd.h>
 
 START_TEST(a_command_is_answered_with_index_term_and_the_results_bytes) {
     struct harness *harness = harness_begin();
@@ -26,6 +27,62 @@ START_TEST(the_commands_bytes_go_on_without_the_white_space_around_them) {
     ck_assert_str_eq(call->texts[0], "{\"b\": 10000000000000000001 , \"a\":1e2}");
     ck_assert_uint_eq(call->timeout_ms, 5000);
     ck_assert(call->forward);
+    harness_end(harness);
+}
+END_TEST
+
+START_TEST(ignored_members_are_named_for_their_own_request) {
+    struct harness *harness = harness_begin();
+    struct reply reply = ask(harness, "POST", "/v1/propose", "Content-Type: application/x-ndjson\r\n",
+                             "{\"op\":\"put\",\"a\":1}\n{\"op\":\"put\",\"b\":1,\"a\":1}");
+    ck_assert(reply_has(&reply, "Raft-Ignored", "a, b"));
+    reply_free(&reply);
+    int client = client_open(harness);
+    for (int i = 0; i < 2; i++) {
+        client_send_text(harness, client, "POST /v1/propose HTTP/1.1\r\nHost: localhost\r\nContent-Length: 18\r\n\r\n");
+        client_send_text(harness, client, i == 0 ? "{\"op\":\"put\",\"a\":1}" : "{\"op\":\"put\",\"b\":1}");
+        reply = client_read(harness, client);
+        ck_assert(reply_has(&reply, "Raft-Ignored", i == 0 ? "a" : "b"));
+        reply_free(&reply);
+    }
+    close(client);
+    harness_end(harness);
+}
+END_TEST
+
+START_TEST(invalid_retry_waits_for_a_linearizable_read) {
+    struct harness *harness = harness_begin();
+    harness->node->result = "1";
+    harness->node->duplicate = true;
+    struct reply reply = post(harness, "/v1/propose?session=1&seq=1", "\"bad\"");
+    check_reply(&reply, 200, "{\"index\":12,\"term\":3,\"result\":1,\"duplicate\":true}");
+    const struct fake_call *read = fake_node_last(harness->node);
+    ck_assert(harness->node->call_count == 1 && read->kind == FAKE_QUERY && read->consistency == NODE_LINEARIZABLE);
+
+    harness->node->duplicate = false; /* Without a leader, a miss proves nothing. */
+    problem_set(&harness->node->problem, PROBLEM_NO_LEADER, false, "no leader");
+    reply = post(harness, "/v1/propose?session=1&seq=1", "\"bad\"");
+    check_problem(&reply, 503, "no_leader", "rejected");
+    harness_end(harness);
+}
+END_TEST
+
+static void on_call_clear_problem(void *context, enum fake_call_kind kind) {
+    struct node *node = context;
+    if (kind == FAKE_QUERY) {
+        node->problem.code = PROBLEM_NONE;
+    }
+}
+
+START_TEST(retry_is_looked_up_after_the_leader_rejects_it) {
+    struct harness *harness = harness_begin();
+    harness->node->result = "1";
+    harness->node->duplicate = true;
+    problem_set(&harness->node->problem, _i == 0 ? PROBLEM_STORAGE_FULL : PROBLEM_LEVEL_TOO_LOW, false, "no");
+    harness->node->called = on_call_clear_problem;
+    harness->node->called_context = harness->node;
+    struct reply reply = post(harness, "/v1/propose?session=1&seq=1", "1");
+    check_reply(&reply, 200, "{\"index\":12,\"term\":3,\"result\":1,\"duplicate\":true}");
     harness_end(harness);
 }
 END_TEST
@@ -157,6 +214,9 @@ END_TEST
 static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, a_command_is_answered_with_index_term_and_the_results_bytes);
     tcase_add_test(tcase, the_commands_bytes_go_on_without_the_white_space_around_them);
+    tcase_add_test(tcase, ignored_members_are_named_for_their_own_request);
+    tcase_add_test(tcase, invalid_retry_waits_for_a_linearizable_read);
+    tcase_add_loop_test(tcase, retry_is_looked_up_after_the_leader_rejects_it, 0, 2);
     tcase_add_test(tcase, parameters_reach_the_node);
     tcase_add_test(tcase, a_command_is_traced_when_that_is_asked_for_and_lines_are_not);
     tcase_add_test(tcase, what_is_not_json_is_400_and_says_where);

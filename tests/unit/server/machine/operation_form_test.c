@@ -1,6 +1,7 @@
 /* Members that a command or query would ignore, and the table of commands of `hashmap`. */
 #include "server/machine/hashmap/hashmap.h"
 
+#include "server/machine/ignored_members.h"
 #include "tests/support/check_main.h"
 #include "tests/unit/server/machine/driver.h"
 
@@ -13,7 +14,9 @@
 
 static const char notes[] = "comment note notes id request_id user reason ts trace by source timestamp time at created_at "
                             "modified_by modified_at modifier metadata meta batch patch owner holder container tls tag "
-                            "type name message least client seq author division extra example notice text data";
+                            "type name message least client seq author division extra example notice text data "
+                            "version index session release no_ttl dns_ttl modified mod_revision ModifyIndex expired "
+                            "success refresh persist seconds prev_version";
 
 /* `text` has a %s for the name. The error for each of the `rejected` names contains `hint`. */
 static const struct {
@@ -24,15 +27,15 @@ static const struct {
     const char *hint;
 } cases[] = {
     {machine_hashmap, false, PUT,
-     "expected Expected EXPECTED expect expcted expceted xpected equal equals absent modified If nx NX xx cas version "
-     "mod_revision modRevision ModifyIndex prevValue if_absent ifNotExists if-match expected_value old_value conditions "
+     "expected Expected EXPECTED expect expcted expceted xpected equal equals absent If nx NX xx cas compare "
+     "if_version expected_index ifModified prevValue if_absent ifNotExists if-match expected_value conditions "
      "acquire exp\\u0065cted",
      "\"if\":{\"equals\":1}"},
     {machine_hashmap, false, PUT,
      "ttl TTL ttlMs ttl-ms ttl_ms ttl_s ttlSeconds ttls tll_ms tlt ex PX keepttl lease expires_in expireAt expiry_ms "
-     "exprie_seconds seconds milliseconds refresh expires_ms time_to_live",
+     "exprie_seconds expires_ms time_to_live",
      "\"ttl_ms\":60000"},
-    {machine_hashmap, false, PUT, "prefix limit keys values Key vlaue", "{\"op\":\"put\","},
+    {machine_hashmap, false, PUT, "prefix keys Key", "{\"op\":\"put\","},
     {machine_hashmap, false, "{\"op\":\"cas\",\"key\":\"k\",\"value\":1,\"%s\":1}", "Expected expect old_value",
      "\"expected\":1"},
     {machine_hashmap, false, SET, "absent expected ttl ttlMs iff nx", "\"if\":{\"absent\":true}"},
@@ -42,11 +45,11 @@ static const struct {
      "all keys with the prefix"},
     {machine_hashmap, false, "{\"op\":\"touch\",\"key\":\"k\",\"ttl_ms\":1,\"%s\":1}", "value ttl absent",
      "\"op\":\"touch\""},
-    {machine_hashmap, false, TXN, "compare success failure ifs esle key ttl_ms", "{\"op\":\"txn\",\"if\""},
+    {machine_hashmap, false, TXN, "compare ifs esle key ttl_ms", "{\"op\":\"txn\",\"if\""},
     {machine_hashmap, false, "{\"op\":\"txn\",\"then\":[" DELETE "]}", "expected prefix", "number 1 of \"then\": delete"},
     {machine_hashmap, false, "{\"op\":\"txn\",\"else\":[" SET "]}", "absent", "number 1 of \"else\": set"},
     {machine_hashmap, false, "{\"op\":\"txn\",\"then\":[],\"if\":[{\"key\":\"k\",\"absent\":false,\"%s\":1}]}",
-     "value expected equal version result target range_end prefix op", "number 1 of \"if\": a condition"},
+     "value expected equal result target range_end prefix op", "number 1 of \"if\": a condition"},
     {machine_hashmap, false,
      "{\"op\":\"txn\",\"then\":[{\"op\":\"set\",\"key\":\"k\",\"value\":1,\"if\":{\"absent\":false,\"%s\":1}}]}",
      "key value Equals ttl_ms", "For other keys, use txn"},
@@ -94,6 +97,49 @@ START_TEST(ignored_members_are_rejected_and_notes_accepted) {
         ck_assert_msg(is_own || check_name(&driver, _i, name) == MACHINE_DONE, "%s", driver.why.data);
     }
     driver_destroy(&driver);
+}
+END_TEST
+
+/* `ignored` is NULL if the command is rejected. */
+static const struct {
+    const char *text;
+    const char *ignored;
+} spare_members[] = {
+    {"{\"op\":\"delete\",\"key\":\"k\",\"quiet\":true}", ""},
+    {"{\"op\":\"delete\",\"key\":\"k\",\"value\":\"\",\"prefix\":\"\",\"ttl\":0,\"if\":null}", "value, prefix, ttl, if"},
+    {"{\"op\":\"delete\",\"key\":\"k\",\"value\":\"mine\"}", NULL},
+    {"{\"op\":\"delete\",\"key\":\"k\",\"expected\":\"\"}", NULL},
+    {"{\"op\":\"delete\",\"key\":\"\",\"prefix\":\"p\"}", NULL},
+    {"{\"op\":\"put\",\"key\":\"k\",\"value\":1,\"cas\":0}", NULL},
+    {"{\"op\":\"put\",\"key\":\"k\",\"value\":1,\"modified\":4,\"expires_ms\":9}", "modified, expires_ms"},
+    {"{\"op\":\"txn\",\"then\":[],\"success\":[1]}", NULL},
+    {"{\"op\":\"txn\",\"ab\":1,\"if\":[{\"key\":\"k\",\"absent\":true,\"a\":1}],\"else\":[{\"op\":\"set\",\"key\":\"k\","
+     "\"value\":{\"z\":1},\"a\":1,\"abc\":1,\"if\":{\"absent\":true,\"d\":1}}]}",
+     "ab, a, abc, d"},
+    {"{\"op\":\"delete\",\"key\":\"k\",\"a\\r\\n, *%\\u0000\\u00e9\":1,\"\":1,\"b\":1}", "a%0D%0A%2C%20%2A%25%00%C3%A9, *"},
+};
+
+START_TEST(spare_members_are_listed) {
+    const struct json_span text = driver_scan(spare_members[_i].text);
+    const char *expected = spare_members[_i].ignored;
+    ck_assert_int_eq(hashmap_check(text.data, text.size, operation_nowhere()),
+                     expected != NULL ? MACHINE_DONE : MACHINE_REFUSED);
+    struct ignored_members ignored = {""};
+    machine_list_ignored("hashmap", text, &ignored);
+    ck_assert_str_eq(ignored.text, expected != NULL ? expected : ignored.text);
+}
+END_TEST
+
+START_TEST(list_of_ignored_members_is_bounded) {
+    for (int width = 1; width < 2 * IGNORED_MEMBERS_SIZE; width++) {
+        struct ignored_members ignored = {""};
+        for (int number = 0; number < 100; number++) {
+            char text[3 * IGNORED_MEMBERS_SIZE];
+            snprintf(text, sizeof text, "{\"op\":\"read\",\"%0*d\":1}", width, number);
+            machine_list_ignored("register", driver_scan(text), &ignored);
+        }
+        ck_assert_str_eq(strchr(ignored.text, '*'), "*");
+    }
 }
 END_TEST
 
@@ -186,6 +232,8 @@ END_TEST
 
 static void add_tests(TCase *tcase) {
     tcase_add_loop_test(tcase, ignored_members_are_rejected_and_notes_accepted, 0, sizeof cases / sizeof cases[0]);
+    tcase_add_loop_test(tcase, spare_members_are_listed, 0, sizeof spare_members / sizeof spare_members[0]);
+    tcase_add_test(tcase, list_of_ignored_members_is_bounded);
     tcase_add_loop_test(tcase, check_explains_an_unknown_command_and_apply_keeps_its_error, 0,
                         sizeof not_commands / sizeof not_commands[0]);
     tcase_add_loop_test(tcase, a_command_sent_as_a_query_is_told_its_path, 0, 3);

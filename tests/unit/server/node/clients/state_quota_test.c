@@ -202,6 +202,101 @@ START_TEST(machine_without_growth_is_throttled_and_can_still_delete) {
 }
 END_TEST
 
+static void use_default_quota(struct cluster *cluster, uint64_t bytes) {
+    for (size_t i = 0; i < 3; i++) {
+        cluster->members[i].options.state_bytes_max = bytes;
+        cluster->members[i].options.has_default_quota = true;
+    }
+}
+
+static void restart_all(struct setting *setting) {
+    for (size_t i = 0; i < 3; i++) {
+        cluster_restart(setting->cluster, i);
+    }
+    setting->leader = cluster_await_leader(setting->cluster);
+}
+
+static void replace_leader(struct setting *setting) {
+    cluster_kill(setting->cluster, setting->leader);
+    setting->leader = cluster_await_leader(setting->cluster);
+}
+
+START_TEST(default_quota_of_a_new_cluster_holds_after_a_restart) {
+    struct setting setting = start_cluster(machine_hashmap());
+    use_default_quota(setting.cluster, QUOTA - 1);
+    restart_all(&setting);
+    fill(setting, 0, 10);
+    restart_all(&setting);
+    ck_assert_int_eq(propose(setting, setting.leader, PUT("a", "1")), PROBLEM_STORAGE_FULL);
+    cluster_destroy(setting.cluster);
+}
+END_TEST
+
+START_TEST(cluster_of_an_earlier_release_extends_only_a_default_quota) {
+    struct setting setting = {.cluster = cluster_create(3, 1)};
+    bool is_default = _i == 0;
+    use_default_quota(setting.cluster, QUOTA);
+    for (size_t i = 0; i < 3; i++) {
+        setting.cluster->members[i].options.has_default_quota = is_default;
+    }
+    setting.leader = cluster_form_old(setting.cluster);
+    fill(setting, 0, 7);
+    ck_assert_uint_eq(get_quota(setting, setting.leader).max_bytes, QUOTA);
+    fill(setting, 7, 10);
+    replace_leader(&setting);
+    fill(setting, 10, is_default ? 20 : 10);
+    ck_assert_int_eq(propose(setting, setting.leader, PUT("a", "1")), PROBLEM_STORAGE_FULL);
+    ck_assert_uint_eq(get_quota(setting, setting.leader).default_max_bytes, is_default ? QUOTA : 0);
+    cluster_destroy(setting.cluster);
+}
+END_TEST
+
+/* Lets each key count as 1 MiB. */
+static uint64_t inflate_size(const void *state) {
+    return machine_hashmap()->size(state) / KEY_BYTES << 20;
+}
+
+START_TEST(state_far_beyond_the_default_quota_grows_under_any_leader) {
+    static struct machine machine;
+    machine = *machine_hashmap();
+    machine.size = inflate_size;
+    struct setting setting = start_cluster(&machine);
+    use_default_quota(setting.cluster, 0);
+    for (size_t i = 0; i < 3; i++) {
+        setting.cluster->members[i].options.snapshot_entries = 2;
+    }
+    restart_all(&setting);
+    size_t late = cluster_other(setting.cluster, setting.leader);
+    cluster_kill(setting.cluster, late);
+    fill(setting, 0, 15);
+    use_default_quota(setting.cluster, 10 << 20);
+    cluster_start(setting.cluster, late);
+    cluster_run(setting.cluster, 5000);
+    ck_assert_uint_eq(get_quota(setting, late).max_bytes, 20 << 20);
+    restart_all(&setting);
+    fill(setting, 15, 17);
+    replace_leader(&setting);
+    fill(setting, 17, 20);
+    ck_assert_int_eq(propose(setting, setting.leader, PUT("a", "1")), PROBLEM_STORAGE_FULL);
+    cluster_destroy(setting.cluster);
+}
+END_TEST
+
+START_TEST(leader_does_not_extend_its_quota_for_a_command_that_it_admitted) {
+    static struct machine machine;
+    machine = *machine_hashmap();
+    machine.size = inflate_size;
+    struct setting setting = start_cluster(&machine);
+    use_default_quota(setting.cluster, 10 << 20);
+    restart_all(&setting);
+    static char text[16 * KEY_BYTES];
+    snprintf(text, sizeof text, "{\"op\":\"put\",\"key\":\"k\",\"value\":\"%0*d\"}", 15 * KEY_BYTES, 0);
+    ck_assert_int_eq(propose(setting, setting.leader, text), PROBLEM_NONE);
+    ck_assert_int_eq(propose(setting, setting.leader, PUT("a", "1")), PROBLEM_STORAGE_FULL);
+    cluster_destroy(setting.cluster);
+}
+END_TEST
+
 static enum problem_code put_in_etcd(struct setting setting, int number) {
     char text[1100];
     snprintf(text, sizeof text, "{\"put\":{\"key\":\"%04d\",\"value\":\"%01000d\"}}", number, 0);
@@ -243,6 +338,10 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, quota_applies_in_session_with_owner);
     tcase_add_test(tcase, deposed_leader_does_not_reject_a_retry);
     tcase_add_test(tcase, machine_without_growth_is_throttled_and_can_still_delete);
+    tcase_add_test(tcase, default_quota_of_a_new_cluster_holds_after_a_restart);
+    tcase_add_loop_test(tcase, cluster_of_an_earlier_release_extends_only_a_default_quota, 0, 2);
+    tcase_add_test(tcase, state_far_beyond_the_default_quota_grows_under_any_leader);
+    tcase_add_test(tcase, leader_does_not_extend_its_quota_for_a_command_that_it_admitted);
     tcase_add_test(tcase, etcd_drops_history_before_it_rejects_a_put);
 }
 

@@ -221,6 +221,7 @@ START_TEST(quota_never_exceeds_the_memory) {
     for (size_t i = 0; i < 2; i++) {
         expect_run(flags[i], "", NULL);
         ck_assert(options->state_bytes_max == fitting && count_notes("--quota-backend-bytes is lowered") == 1);
+        ck_assert(!options->has_default_quota);
     }
     expect_run("--quota-backend-bytes=1000", "RAFTD_MAX_STATE_BYTES=60000GiB", NULL);
     ck_assert_uint_eq(options->state_bytes_max, UINT64_C(60000) * 1024 * MIB);

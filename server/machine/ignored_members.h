@@ -1,0 +1,25 @@
+/* Lists the members of commands and queries that have no effect, for the response header Raft-Ignored. */
+#ifndef RAFTD_MACHINE_IGNORED_MEMBERS_H
+#define RAFTD_MACHINE_IGNORED_MEMBERS_H
+
+#include <stdint.h>
+
+struct operation;
+
+enum { IGNORED_MEMBERS_SIZE = 200 };
+
+/* Must be zero-initialized. */
+struct ignored_members {
+    /* Distinct names, separated by ", " and terminated by NUL. All bytes but letters, digits and "-._" are percent-encoded.
+     * A last "*" stands for the names that are empty or do not fit. */
+    char text[IGNORED_MEMBERS_SIZE];
+};
+
+/* Adds the members of `operation` that are not in `used`, a set of FORM_MEMBER. */
+void ignored_members_add(struct ignored_members *ignored, const struct operation *operation, uint32_t used);
+
+/* The implementations of machine_list_ignored. */
+void hashmap_list_ignored(const struct operation *request, struct ignored_members *ignored);
+void register_list_ignored(const struct operation *request, struct ignored_members *ignored);
+
+#endif
