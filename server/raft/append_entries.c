@@ -5,6 +5,8 @@
 
 #include <inttypes.h>
 
+enum { HOLD_BYTES_PER_MS = 512 };
+
 /* Only who took the request for one of its leader's has promised anything by it (election_leader_heard). */
 static uint32_t promise_ms(const struct raft *raft, const struct raft_message *request) {
     bool heard = raft->role == RAFT_FOLLOWER && raft->leader == request->from && request->term == raft->hard_state.term;
@@ -149,13 +151,23 @@ void append_entries_take_held(struct raft *raft) {
     }
 }
 
+/* Returns how long a request waits for its predecessor. Large requests share a slow link, and so arrive far apart. They
+ * are also the most expensive to send again. */
+static uint64_t hold_ms(const struct raft *raft, const struct raft_message *request) {
+    uint64_t bytes = 0;
+    for (size_t i = 0; i < request->append_entries.entry_count; i++) {
+        bytes += request->append_entries.entries[i].size;
+    }
+    return raft->options.heartbeat_ms + bytes / HOLD_BYTES_PER_MS;
+}
+
 void append_entries_receive(struct raft *raft, const struct raft_message *request) {
     if (!is_well_formed(request) || !append_entries_hear_leader(raft, request->from, request->term)) {
         refuse(raft, request);
         return;
     }
     bool gap = request->append_entries.prev.index > log_last_index(&raft->log);
-    if (gap && raft->stream_begun && reorder_hold(&raft->reorder, request, raft->now_ms + raft->options.heartbeat_ms)) {
+    if (gap && raft->stream_begun && reorder_hold(&raft->reorder, request, raft->now_ms + hold_ms(raft, request))) {
         return;
     }
     accept_or_refuse(raft, request);

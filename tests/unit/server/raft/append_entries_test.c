@@ -300,6 +300,26 @@ START_TEST(what_is_held_is_refused_after_a_heartbeat) {
 }
 END_TEST
 
+START_TEST(large_request_is_held_longer) {
+    struct harness *h = start_stream();
+    const struct raft_entry entry = {.id = ID(3, 2), .type = RAFT_COMMAND, .size = 1024 * 1024};
+    raft_receive(h->raft,
+                 &(struct raft_message){.type = RAFT_APPEND_ENTRIES,
+                                        .from = 2,
+                                        .to = 1,
+                                        .term = 2,
+                                        .round = 100,
+                                        .ticket = 100,
+                                        .append_entries = {.prev = ID(2, 2), .entry_count = 1, .entries = &entry}});
+    harness_pass(h, ELECTION_MS - 1);
+    ck_assert_uint_eq(h->sent_count, 0);
+    RECEIVE(h, .term = 2, .prev = ID(1, 1), .entries = "2");
+    harness_turn(h);
+    harness_assert_log(h, "122");
+    harness_stop(h);
+}
+END_TEST
+
 START_TEST(what_is_held_contradicts_the_log_that_came_meanwhile_and_is_refused) {
     struct harness *h = start_stream();
     RECEIVE(h, .term = 2, .prev = ID(2, 1), .entries = "2"); /* 2 will be of another term. */
@@ -451,6 +471,7 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, a_request_that_overtook_is_held_and_taken_in_order);
     tcase_add_test(tcase, many_that_overtook_come_in_any_order);
     tcase_add_test(tcase, what_is_held_is_refused_after_a_heartbeat);
+    tcase_add_test(tcase, large_request_is_held_longer);
     tcase_add_test(tcase, what_is_held_contradicts_the_log_that_came_meanwhile_and_is_refused);
     tcase_add_test(tcase, a_new_term_refuses_what_is_held);
     tcase_add_test(tcase, before_the_leader_has_matched_a_gap_is_a_gap);
