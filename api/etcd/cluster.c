@@ -168,7 +168,7 @@ static void confirm_configuration(struct gateway_call *call, node_query_done don
 void gateway_members(struct gateway_call *call, const void *message) {
     const struct etcd_member_list_request *request = message;
     (void)create_member_call(call, CHANGE_KIND_COUNT, 0);
-    if (request->linearizable) {
+    if (request->linearizable || node_is_new(call->api->node)) { /* The configuration of a new member is outdated. */
         confirm_configuration(call, on_list_readable);
     } else {
         read_own_configuration(call);

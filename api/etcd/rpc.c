@@ -215,14 +215,14 @@ static struct gateway_call *create_call(struct grpc_call *rpc) {
 }
 
 /* Returns true if the call waits for the leader or for the log. A stale read does so only if this node has responded to a
- * write that it has not applied yet. */
+ * write that it has not applied yet, or is new. */
 static bool needs_cluster(const struct grpc_call *rpc, const void *message) {
     const struct gateway_method *method = gateway_method_of_rpc(rpc->method);
     if (method->handle == gateway_members) {
-        return ((const struct etcd_member_list_request *)message)->linearizable;
+        return ((const struct etcd_member_list_request *)message)->linearizable || node_is_new(rpc->api->node);
     }
     if (gateway_is_serializable(method, message)) {
-        return node_is_behind(rpc->api->node);
+        return node_is_behind(rpc->api->node) || node_is_new(rpc->api->node);
     }
     return rpc->method->class == ROUTE_CLASS_PROPOSE || rpc->method->class == ROUTE_CLASS_QUERY;
 }

@@ -32,6 +32,10 @@ void member_list_handle(struct request *request) {
         struct problem problem;
         problem_set(&problem, PROBLEM_NOT_READY, false, "this node is not in a cluster yet: there is no configuration");
         answer_problem(request, &problem);
+    } else if (node_is_new(request->api->node)) {
+        struct problem problem;
+        problem_set(&problem, PROBLEM_NOT_READY, false, "this node is catching up as a new member; use another node");
+        answer_problem(request, &problem);
     } else {
         struct json_writer writer = {0};
         member_list_write(status, &writer);

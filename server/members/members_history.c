@@ -117,3 +117,14 @@ bool members_history_was_member(const struct members_history *history, raft_node
     }
     return false;
 }
+
+bool members_history_has_added(const struct members_history *history, raft_node_id id, const char *incarnation,
+                               raft_index through) {
+    for (size_t i = 0; i < history->count && history->list[i].index <= through; i++) {
+        const struct members_history_at *at = &history->list[i];
+        if (find_incarnation(at, id, incarnation) != NULL || members_was_removed(&at->members, id, incarnation)) {
+            return true;
+        }
+    }
+    return false;
+}

@@ -45,5 +45,8 @@ const struct members_member *members_history_self(const struct members_history *
 /* Returns true if a known configuration up to `through` has this incarnation as a member that is not just joining. */
 bool members_history_was_member(const struct members_history *history, raft_node_id id, const char *incarnation,
                                 raft_index through);
+/* Returns true if a known configuration up to `through` lists this incarnation: as a member of any kind, or as removed. */
+bool members_history_has_added(const struct members_history *history, raft_node_id id, const char *incarnation,
+                               raft_index through);
 
 #endif

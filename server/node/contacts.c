@@ -118,6 +118,11 @@ bool contacts_is_anyone_silent(const struct node *node) {
     return false;
 }
 
+bool contacts_is_absent(const struct node *node, raft_node_id id, uint64_t since) {
+    const struct contact *contact = find(node->contacts, id);
+    return contact != NULL && contact->absent_number > since;
+}
+
 size_t contacts_count_voters(const struct node *node, size_t *out_answering) {
     const struct members *members = &members_history_current(&node->members_history)->members;
     size_t count = 0;
@@ -139,6 +144,7 @@ void contacts_answered(struct node *node, raft_node_id id) {
     }
     contact->silent = false;
     contact->missed = false;
+    contact->absent_number = 0;
     contact->answered_ms = node->now_ms;
 }
 
@@ -197,6 +203,9 @@ bool contacts_next_news(struct node *node, raft_node_id *out_id, bool *out_silen
 /* Several requests may fail at once: each says only something about the place that it went to. */
 void contacts_missed(struct node *node, raft_node_id id, bool elsewhere, bool absent) {
     struct contact *contact = find(node->contacts, id);
+    if (absent) {
+        contact->absent_number = node_new_number(node);
+    }
     if (elsewhere) {
         contact->elsewhere = false;
     } else if (absent || is_long_silent(node, contact)) {

@@ -19,6 +19,7 @@ struct contact {
     char why[CONTACTS_WHY_SIZE]; /* It gives this reason, */
     uint64_t told_ms;            /* since then. */
     uint64_t answered_ms;        /* The last answer, or when it was first asked. */
+    uint64_t absent_number;      /* The node's number when a request last found it absent; 0 if it has responded since. */
     bool missed;                 /* A request of this node, which leads, failed while it was silent; */
     bool noted;                  /* and the time line says so. */
     bool elsewhere;              /* It is called where it said that it is, or else where --cluster has it. */
@@ -48,6 +49,8 @@ const char *contacts_elsewhere(const struct node *node, const struct members_mem
 raft_node_id contacts_gone(const struct node *node, const struct members *members, const struct members_member *mover);
 /* A member of the configuration does not answer, and that was reported. */
 bool contacts_is_anyone_silent(const struct node *node);
+/* Returns true if a request found the member absent after the node's number was `since`, and it has not responded again. */
+bool contacts_is_absent(const struct node *node, raft_node_id id, uint64_t since);
 /* How many voters there are, and how many of them are not silent, this node among them. */
 size_t contacts_count_voters(const struct node *node, size_t *out_answering);
 /* It answered, or the request failed; `why` is a few words. */

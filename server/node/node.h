@@ -229,6 +229,9 @@ enum node_catch_up {
 };
 /* Returns true if this node has not yet applied a write that it has responded to. */
 bool node_is_behind(const struct node *node);
+/* Returns true until this node has applied the entry that added it to its cluster. Its state may lack what was written
+ * before that entry, so it is not ready: queries and watches wait, and backups are rejected. */
+bool node_is_new(const struct node *node);
 
 struct node_query_answer {
     struct problem problem; /* PROBLEM_NONE: done. */
@@ -459,7 +462,8 @@ void node_shut_down(struct node *node);
  * committed what it needed this node for; or none of that will be. Until then other nodes must be able to reach this one.
  */
 bool node_may_end(const struct node *node);
-/* Writes the commit index, so that the next start restores the state that was served. Call it after the last turn. */
+/* Writes the commit index, so that the next start restores the state that was served. Call it after the last turn, or
+ * after the actions of a turn. */
 void node_store_commit_index(struct node *node);
 
 #endif

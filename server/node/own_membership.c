@@ -6,6 +6,26 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+void own_membership_check_added(struct node *node) {
+    /* The first entry lists the founding members. Nothing precedes it, so they need not wait for it. */
+    const raft_index through = node->applier.applied.index > 1 ? node->applier.applied.index : 1;
+    if (!node->own_membership.is_added && node->core != NULL &&
+        members_history_has_added(&node->members_history, node->options.id, node->identity.incarnation, through)) {
+        node->own_membership.is_added = true;
+        node_store_commit_index(node); /* After a crash, the node gets this far without a leader. */
+    }
+}
+
+bool node_is_new(const struct node *node) {
+    return !node->own_membership.is_added;
+}
+
+void own_membership_new_problem(const struct node *node, enum problem_code code, struct problem *out_problem) {
+    problem_set(out_problem, code, false,
+                "node %" PRIu64 " is catching up as a new member, and has applied index %" PRIu64 "; use another node",
+                node->options.id, node->applier.applied.index);
+}
+
 bool own_membership_was_member(const struct node *node) {
     /* A node that joined in this run counts only committed configurations: a leader change may discard the entry. */
     raft_index through = node->own_membership.joined && node->core != NULL ? raft_commit_index(node->core) : UINT64_MAX;

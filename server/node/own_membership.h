@@ -12,7 +12,8 @@ struct own_membership {
     uint64_t led_ms; /* When a leader was last known, or when the node started. */
     /* The node has been a member in this run. A joining node first receives old configurations that do not contain it. */
     bool was_member;
-    bool joined; /* This node was blank in this run, and a member of a running cluster responded to it. */
+    bool is_added; /* The node has applied the entry that added it; see node_is_new. */
+    bool joined;   /* This node was blank in this run, and a member of a running cluster responded to it. */
     char cluster_id[STORAGE_CLUSTER_ID_SIZE + 1]; /* The ID of the cluster that this node is joining. */
     bool retired;                                 /* Another node has reported that this node was removed. */
     bool was_removed;                             /* The node started from its own snapshot, which does not list it. */
@@ -20,6 +21,10 @@ struct own_membership {
     raft_term leader_term;
 };
 
+/* Records whether the node has applied the entry that added it. Call it after entries have been applied. */
+void own_membership_check_added(struct node *node);
+/* Sets a problem with `code` that explains why a new member serves no reads. */
+void own_membership_new_problem(const struct node *node, enum problem_code code, struct problem *out_problem);
 /* Returns true if, as far as this node knows, it was removed from the cluster. */
 bool own_membership_is_removed(const struct node *node);
 /* Returns true if, as far as this node knows, some configuration has included it. */

@@ -175,6 +175,20 @@ static bool have_caught_up(struct raft *raft, const struct configuration_at *cur
     return all;
 }
 
+/* Returns a silent voter if the voters that the change leads to have no majority without the silent ones, otherwise 0. */
+static raft_node_id find_missing_voter(const struct raft *raft, const struct raft_configuration *current) {
+    raft_node_id silent = 0;
+    size_t heard = 0;
+    for (size_t i = 0; i < current->next_voter_count; i++) {
+        if (heard_of(raft, current->next_voters[i]) != 0) {
+            heard++;
+        } else {
+            silent = current->next_voters[i];
+        }
+    }
+    return 2 * heard > current->next_voter_count ? 0 : silent;
+}
+
 /* -- The next step -- */
 
 static void find_step(struct raft *raft) {
@@ -187,6 +201,10 @@ static void find_step(struct raft *raft) {
     raft_node_id given_up_on = 0;
     /* §4.3: what is joint leads on as soon as it is committed, also by a leader that finds it so. */
     bool goes_on = current->configuration.outgoing_count > 0 || have_caught_up(raft, current, &given_up_on);
+    if (goes_on && current->configuration.outgoing_count == 0) { /* Voters may have stopped during the catch-up. */
+        given_up_on = find_missing_voter(raft, &current->configuration);
+        goes_on = given_up_on == 0;
+    }
     if ((!goes_on && given_up_on == 0) || raft->transfer_to != 0) {
         return;
     }
@@ -196,7 +214,8 @@ static void find_step(struct raft *raft) {
     raft->offer.gives_up = !goes_on;
     raft->offer.given_up_on = goes_on ? 0 : given_up_on;
     if (!goes_on && !(before.after == current->index && before.gives_up)) {
-        raft_trace(raft, true, "gives up on new voter node=%" PRIu64 ", which makes no progress", given_up_on);
+        raft_trace(raft, true, "gives up on %svoter node=%" PRIu64 ", which makes no progress",
+                   quorum_has_voter(&current->configuration, given_up_on) ? "" : "new ", given_up_on);
     }
 }
 

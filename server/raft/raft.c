@@ -228,6 +228,17 @@ bool raft_hears_majority(const struct raft *raft, const struct raft_configuratio
     return membership_hears_majority(raft, target);
 }
 
+raft_round raft_send_heartbeats(struct raft *raft) {
+    assert(raft->role == RAFT_LEADER);
+    replication_want_heartbeats(raft);
+    return raft->next_round;
+}
+
+bool raft_has_responded(const struct raft *raft, raft_node_id id, raft_round round) {
+    const struct progress *peer = raft_progress((struct raft *)raft, id);
+    return raft->role == RAFT_LEADER && peer != NULL && peer->confirmed_round >= round;
+}
+
 void raft_set_unfit(struct raft *raft, bool unfit) {
     if (raft->unfit == unfit) {
         return;

@@ -369,6 +369,12 @@ enum raft_change_verdict raft_change(struct raft *raft, const struct raft_config
 /* Whether `target` would have a majority of voters that this leader has heard within an election time-out; new ones count
  * as heard. What RAFT_CHANGE_NO_MAJORITY denies, for a change that another server will begin. */
 bool raft_hears_majority(const struct raft *raft, const struct raft_configuration *target);
+/* Sends a heartbeat to every follower with the next actions. Returns the round of the next request. Leader only.
+ * A server that responded a moment ago may have stopped since. A host therefore calls this before raft_change, and before
+ * it appends a due configuration that ends a catch-up, and waits until a majority of the future voters has responded. */
+raft_round raft_send_heartbeats(struct raft *raft);
+/* Returns true if follower `id` has responded to an AppendEntries of this leader's term, of `round` or a later one. */
+bool raft_has_responded(const struct raft *raft, raft_node_id id, raft_round round);
 
 /* -- What the host notices -- */
 
@@ -425,7 +431,8 @@ struct raft_actions {
     /* The next step of a change may be appended (leader only): hand it in by raft_propose. Said again in the next actions
      * until it is, or is superseded. NULL: none. */
     const struct raft_configuration *configuration_due;
-    bool change_given_up;     /* configuration_due takes back what was begun: a new voter made no progress. */
+    bool change_given_up;     /* configuration_due takes back what was begun: a new voter made no progress, or a
+                                 voter that the new majority needs is silent. */
     raft_node_id given_up_on; /* Which. */
 };
 

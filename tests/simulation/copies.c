@@ -96,6 +96,7 @@ static bool on_event(void *context, const struct key_event *event) {
     if (copy->broken) {
         return true;
     }
+    truth_check_read(simulation->truth, copy->member);
     struct copy_event seen = {.copy = copy, .index = event->position.seen, .kind = event->kind};
     if (event->kind == KEY_EVENT_PUT || event->kind == KEY_EVENT_DELETE) {
         seen.key = to_copy_key(&event->entry);

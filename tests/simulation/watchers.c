@@ -26,6 +26,7 @@ static bool record_index(struct watcher *watcher, raft_index index) {
     if (watcher->member->dying) {
         return false;
     }
+    truth_check_read(watcher->simulation->truth, watcher->member);
     ck_assert_msg(index >= watcher->index, "watcher %zu heard of index %" PRIu64 " after %" PRIu64, number_of(watcher),
                   index, watcher->index);
     ck_assert_msg(index >= watcher->floor, "watcher %zu hears first of index %" PRIu64 ", and %" PRIu64 " was over",

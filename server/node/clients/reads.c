@@ -310,6 +310,8 @@ static void query_machine(struct node *node, const struct reads_query *query) {
 static void overdue_problem(const struct node *node, const struct reads_query *query, struct problem *out_problem) {
     if (node->shutting_down) {
         waiting_shutting_down_problem(node, false, out_problem);
+    } else if (node->core != NULL && query->state == READS_WAITING && node_is_new(node)) {
+        own_membership_new_problem(node, PROBLEM_TIMEOUT, out_problem);
     } else if (node->core != NULL && query->state == READS_WAITING) {
         problem_set(out_problem, PROBLEM_TIMEOUT, false,
                     "node %" PRIu64 " has applied index %" PRIu64 " and did not reach %" PRIu64 " in time",
@@ -336,7 +338,7 @@ static bool is_over(const struct node *node, const struct reads_query *query, st
         state_differs_problem(node, out_problem);
         return true;
     }
-    if (query->state == READS_NEW && own_membership_is_removed(node)) {
+    if ((query->state == READS_NEW || node_is_new(node)) && own_membership_is_removed(node)) {
         own_membership_removed_problem(node, out_problem);
         return true;
     }
@@ -374,10 +376,10 @@ static bool give_up_on_served(struct node *node, const struct reads_query *query
     return true;
 }
 
-/* Outside a cluster nothing is served, not even what is stale: an empty machine would pass for lost data. Nor from a state
- * that differs from the majority's. */
+/* A new node serves nothing, not even what is stale: its incomplete state would pass for lost data. Nor does a node whose
+ * state differs from the majority's. */
 static bool is_ready(struct node *node, const struct reads_query *query) {
-    return node->core != NULL && !state_differs_differs(node) && query->state == READS_WAITING &&
+    return !node_is_new(node) && !state_differs_differs(node) && query->state == READS_WAITING &&
            query->index <= node->applier.applied.index &&
            (query->served <= node->applier.applied.index || give_up_on_served(node, query));
 }

@@ -123,6 +123,11 @@ static bool must_end(struct node *node, size_t at, raft_index first, struct prob
         own_membership_removed_problem(node, out_problem);
         return true;
     }
+    const struct node_outage *outage = node_outage(node);
+    if (node_is_new(node) && outage != NULL) { /* A watch has no timeout of its own. */
+        *out_problem = outage->problem;
+        return true;
+    }
     raft_index next = watch_at(node, at)->next;
     if (next != 0 && next < first) {
         problem_set(out_problem, PROBLEM_COMPACTED, false, "the log begins at index %" PRIu64, first);
@@ -151,7 +156,8 @@ static void move_on(struct node *node, size_t at, raft_index first) {
         return;
     }
     struct watches_watch *watch = watch_at(node, at);
-    if (watch->state == WATCHES_NEW && watch->mark != 0 && reads_is_catching_up(node->reads, watch->mark)) {
+    if (node_is_new(node) ||
+        (watch->state == WATCHES_NEW && watch->mark != 0 && reads_is_catching_up(node->reads, watch->mark))) {
         return;
     }
     if (watch->state == WATCHES_NEW) {

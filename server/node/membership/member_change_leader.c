@@ -30,6 +30,7 @@ static void reset(struct node *node) {
     lead->state = MEMBER_CHANGE_LEADER_IDLE;
     lead->found = lead->replacing = false;
     lead->index = lead->given_up_on = 0;
+    lead->majority.round = 0;
     node->work = true;
 }
 
@@ -90,6 +91,7 @@ static bool append(struct node *node, const struct raft_configuration *configura
     if (appended && node->member_change_leader->index == 0) {
         node->member_change_leader->index = entry.id.index;
     }
+    node->member_change_leader->majority.round = 0; /* The next step needs responses of its own. */
     buffer_release(buffer);
     node->work = true;
     return appended;
@@ -101,9 +103,18 @@ void member_change_leader_note_due(struct node *node, const struct raft_actions 
     if (lead->due) {
         lead->due_configuration = *actions->configuration_due;
     }
-    if (actions->change_given_up) {
+    if (!lead->due && lead->state == MEMBER_CHANGE_LEADER_RUNNING) {
+        lead->majority.round = 0;
+    }
+    lead->gives_up = actions->change_given_up;
+    if (lead->gives_up) {
         lead->given_up_on = actions->given_up_on;
     }
+}
+
+/* Returns true if the step that is due gives new voters their votes. Others may have stopped while those caught up. */
+static bool ends_catch_up(const struct node *node) {
+    return raft_current_configuration(node->core, NULL)->outgoing_count == 0 && !node->member_change_leader->gives_up;
 }
 
 void member_change_leader_append_due(struct node *node) {
@@ -116,6 +127,10 @@ void member_change_leader_append_due(struct node *node) {
     if (lead->state == MEMBER_CHANGE_LEADER_BEGINNING) {
         return; /* Another end is wanted now (server/node/membership/member_requests.c). */
     }
+    if (ends_catch_up(node) &&
+        majority_check_poll(node, &lead->majority, &lead->due_configuration).verdict != MAJORITY_CHECK_PASSED) {
+        return; /* The core repeats the step, or gives the change up if the silence lasts. */
+    }
     bool known = members_of_configuration(&lead->due_configuration, current(node), NULL, &members);
     assert(known); /* A step names nobody whom the configuration before did not. */
     if (known && append(node, &lead->due_configuration, &members)) {
@@ -125,22 +140,29 @@ void member_change_leader_append_due(struct node *node) {
 
 /* -- Beginning -- */
 
-static void tell_silent(const struct node *node, struct problem *out_problem) {
-    struct raft_status status;
-    raft_status(node->core, &status);
-    char silent[PROBLEM_DETAIL_SIZE] = "";
-    size_t size = 0;
-    for (size_t i = 0; i < status.peer_count; i++) {
-        const struct raft_peer_status *peer = &status.peers[i];
-        const struct members_member *voter = members_find(&node->member_change_leader->target, peer->id);
-        bool heard = node->now_ms - peer->last_contact_ms < node->options.election_timeout_ms;
-        if (voter != NULL && voter->voter && !heard && size < sizeof silent) {
-            int written = snprintf(silent + size, sizeof silent - size, "%s%" PRIu64, size == 0 ? "" : ", ", peer->id);
-            size += written > 0 ? (size_t)written : 0;
-        }
+/* Returns true if the change may enter the log. Rejects it if no majority of its voters responds. A leader that is to be
+ * removed hands over instead, and the next leader removes it. */
+static bool check_majority(struct node *node, const struct raft_configuration *target) {
+    struct member_change_leader *lead = node->member_change_leader;
+    if (change_is_edit(&lead->change) || lead->index != 0) {
+        return true; /* The voters stay the same. A member that has moved cannot respond before its edit. */
     }
-    problem_set(out_problem, PROBLEM_CONFLICT, false,
-                "after the change, no majority of the voters would respond; silent: %s", silent);
+    const struct majority_check_result result = majority_check_poll(node, &lead->majority, target);
+    if (result.verdict == MAJORITY_CHECK_FAILED) {
+        struct problem problem;
+        majority_check_problem(result.silent, result.silent_count, &problem);
+        end(node, &problem);
+    }
+    if (result.verdict != MAJORITY_CHECK_PASSED) {
+        return false;
+    }
+    if (lead->change.kind == CHANGE_REMOVE && change_subject(&lead->change)->id == node->options.id) {
+        (void)raft_transfer(node->core, result.furthest); /* It fails if a transfer is in progress, which does as well. */
+        lead->state = MEMBER_CHANGE_LEADER_HANDING_OVER;
+        node->work = true;
+        return false;
+    }
+    return true;
 }
 
 static void begin(struct node *node) {
@@ -152,6 +174,9 @@ static void begin(struct node *node) {
     raft_status(node->core, &status);
     if (!status.has_committed_in_term) {
         return; /* The erratum of 2015 to §4.1. */
+    }
+    if (!check_majority(node, &target)) {
+        return;
     }
     struct problem problem;
     struct members members;
@@ -174,15 +199,12 @@ static void begin(struct node *node) {
         problem_set(&problem, PROBLEM_CHANGE_IN_PROGRESS, false, "another change of the members is under way");
         end(node, &problem);
         break;
-    case RAFT_CHANGE_NO_MAJORITY:
-        tell_silent(node, &problem);
-        end(node, &problem);
-        break;
     case RAFT_CHANGE_TOO_MANY:
         problem_set(&problem, PROBLEM_CONFLICT, false, "during the change there would be more than %d members",
                     RAFT_MEMBERS_MAX);
         end(node, &problem);
         break;
+    case RAFT_CHANGE_NO_MAJORITY: /* The voters stay the same (check_majority), so this leader is about to step down. */
     case RAFT_CHANGE_NOT_YET:
     case RAFT_CHANGE_NOT_LEADER: /* Handing over: it is given up, or the next leader is asked. */
         break;
@@ -314,25 +336,6 @@ static bool may_be_replaced(const struct node *node, const struct members_member
     return silent;
 }
 
-/* To whoever will remove this leader. The next one would refuse a change that leaves no majority, but leadership would have
- * moved for nothing. */
-static void hand_over(struct node *node, struct problem *out_problem) {
-    struct member_change_leader *lead = node->member_change_leader;
-    struct raft_configuration target;
-    members_configuration(&lead->target, &target);
-    if (!raft_hears_majority(node->core, &target)) {
-        tell_silent(node, out_problem);
-    } else if (raft_transferring(node->core) != 0 || raft_transfer(node->core, 0)) {
-        lead->state = MEMBER_CHANGE_LEADER_HANDING_OVER;
-        lead->term = raft_current_term(node->core);
-    } else {
-        problem_set(out_problem, PROBLEM_CONFLICT, false,
-                    "node %" PRIu64 " leads, and no other voter that could take over has responded recently",
-                    node->options.id);
-    }
-    node->work = true;
-}
-
 /* A node that asks to get in was in already, with this disk, and is not on its way out by being given up: somebody removed
  * it. It may not know: while it catches up it reads the past, in which it does not occur. */
 static bool was_removed(const struct node *node, const struct change *change, struct problem *out_problem) {
@@ -381,10 +384,6 @@ bool member_change_leader_take(struct node *node, const struct change *change, s
     lead->term = raft_current_term(node->core);
     const struct members_member *lost =
         change->kind == CHANGE_REPLACE ? members_find(&lead->origin, change_subject(change)->id) : NULL;
-    if (change->kind == CHANGE_REMOVE && change_subject(change)->id == node->options.id) {
-        hand_over(node, out_problem);
-        return member_change_leader_is_busy(node);
-    }
     if (lost != NULL && !may_be_replaced(node, lost, out_problem)) {
         return false;
     }
@@ -427,8 +426,12 @@ static void end_given_up(struct node *node) {
     struct member_change_leader *lead = node->member_change_leader;
     struct problem problem;
     const struct members_member *member = members_history_find(&node->members_history, lead->given_up_on);
-    problem_set(&problem, PROBLEM_CATCH_UP_FAILED, false, "%s made no progress; the members are as before",
-                member == NULL ? "a new member" : member->url);
+    if (member != NULL && member->voter) {
+        majority_check_problem(&member->id, 1, &problem);
+    } else {
+        problem_set(&problem, PROBLEM_CATCH_UP_FAILED, false, "%s made no progress; the members are as before",
+                    member == NULL ? "a new member" : member->url);
+    }
     end(node, &problem);
 }
 

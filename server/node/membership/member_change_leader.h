@@ -2,13 +2,14 @@
  * that the consensus module says are due, and sees the end.
  *
  *     IDLE --- new nodes ---> ASKING --- all answered ---> BEGINNING --- appended ---> RUNNING --- settled ---> IDLE
- *     IDLE --- the leader itself is to go ---> HANDING_OVER --- another leads ---> IDLE
+ *     BEGINNING --- the leader itself is to go ---> HANDING_OVER --- another leads ---> IDLE
  *
  * RUNNING is also what a leader finds in its log, begun by another. A node whose place is taken by its blank successor is
  * removed first and then added: twice through BEGINNING and RUNNING. */
 #ifndef RAFTD_MEMBER_CHANGE_LEADER_H
 #define RAFTD_MEMBER_CHANGE_LEADER_H
 
+#include "server/node/membership/majority_check.h"
 #include "server/node/node.h"
 
 enum {
@@ -19,7 +20,7 @@ enum {
 enum member_change_leader_state {
     MEMBER_CHANGE_LEADER_IDLE,
     MEMBER_CHANGE_LEADER_ASKING,
-    MEMBER_CHANGE_LEADER_BEGINNING, /* As soon as an entry of this term is committed. */
+    MEMBER_CHANGE_LEADER_BEGINNING, /* Until an entry of this term is committed, and a majority has responded. */
     MEMBER_CHANGE_LEADER_RUNNING,
     MEMBER_CHANGE_LEADER_HANDING_OVER
 };
@@ -45,8 +46,11 @@ struct member_change_leader {
     uint64_t requested_ms;   /* When ASKING began. */
     raft_index commit_index; /* The commit index at that time. */
 
+    struct majority_check majority; /* The check before the next entry. */
+
     bool due; /* The consensus module wants `due_configuration` appended. */
     struct raft_configuration due_configuration;
+    bool gives_up;            /* `due_configuration` reverts the change. */
     raft_node_id given_up_on; /* 0: nobody. */
 };
 

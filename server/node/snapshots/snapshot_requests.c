@@ -159,6 +159,11 @@ static void advance_request(struct node *node, struct snapshot_request *request)
     if (request->index == 0 && reads_is_catching_up(node->reads, request->mark)) {
         return;
     }
+    if (request->open && node_is_new(node)) {
+        own_membership_new_problem(node, PROBLEM_NOT_READY, &problem);
+        fail_request(request, &problem);
+        return;
+    }
     if (request->index == 0) {
         request->index = node->applier.applied.index;
         request->response.is_stale = node->now_ms >= request->mark_deadline_ms;

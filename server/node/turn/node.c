@@ -51,6 +51,7 @@ struct node *node_create(const struct node_options *options, const struct node_i
     proposals_init(node);
     if (state.identity.formed) {
         node_start_core(node, core);
+        own_membership_check_added(node);
     } else {
         raft_destroy(core);
         bool holding = state.identity.cluster_id[0] != '\0';
@@ -282,6 +283,7 @@ void node_turn(struct node *node, uint64_t now_ms) {
     if (node->core != NULL) {
         raft_hint_committed(node->core, node->served.committed);
         perform_actions(node);
+        own_membership_check_added(node);
         learn_ready_index(node);
         snapshot_sends_turn(node);
     }

@@ -279,6 +279,10 @@ bool node_ready(const struct node *node, char *out_why, size_t why_size) {
                  node->ready_index);
         return false;
     }
+    if (node_is_new(node)) {
+        snprintf(out_why, why_size, "catching up: the entry that added this node is not applied yet");
+        return false;
+    }
     if (disk_space_lacks(node)) {
         snprintf(out_why, why_size, "no room is left on its disk for newly committed entries");
         return false;

@@ -20,7 +20,7 @@ static enum node_outage_cause find_cause(const struct node *node) {
     if (node_is_leader(node)) { /* Every other node depends on this one. */
         return NODE_OUTAGE_NONE;
     }
-    if (!node->ready_known || node->applier.applied.index < node->ready_index) {
+    if (node_is_new(node) || !node->ready_known || node->applier.applied.index < node->ready_index) {
         return NODE_OUTAGE_NOT_READY;
     }
     return disk_space_is_full(node) && !disk_space_majority_is_full(node) ? NODE_OUTAGE_DISK_LOW : NODE_OUTAGE_NONE;

@@ -110,8 +110,16 @@ static void record_served(struct rpc *rpc, struct bytes message, struct sender s
     check_sender(rpc, message, sender);
 }
 
+static bool is_read(enum method method) {
+    return method == METHOD_RANGE || method == METHOD_RANGE_STREAM || method == METHOD_LEASES || method == METHOD_HASH ||
+           method == METHOD_WATCH || method == METHOD_LEADER || method == METHOD_OBSERVE;
+}
+
 static void enqueue_message(struct rpc *rpc, struct queued_message message) {
     ck_assert_msg(rpc->open, "the gateway sends on a call that has ended");
+    if (is_read(rpc->method)) {
+        truth_check_read(rpc->world->simulation->truth, &rpc->world->cluster->members[rpc->at]);
+    }
     rpc->queue = memory_grow(rpc->queue, &rpc->queue_capacity, rpc->queue_count + 1, sizeof *rpc->queue);
     rpc->queue[rpc->queue_count++] = message;
     rpc->unsent += message.size;

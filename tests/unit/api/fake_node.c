@@ -452,6 +452,10 @@ bool node_is_behind(const struct node *node) {
     return node->behind;
 }
 
+bool node_is_new(const struct node *node) {
+    return node->is_new;
+}
+
 struct node_state_hold *node_hold_state(struct node *node) {
     node->state_holds++;
     node->state_holds_taken++;

@@ -75,6 +75,7 @@ struct node {
     struct node_outage outage;        /* The result of node_outage, unless its cause is NODE_OUTAGE_NONE. */
     raft_node_id full_member;         /* Another member whose disk is full; 0: none. */
     bool behind;                      /* The result of node_is_behind. */
+    bool is_new;                      /* The result of node_is_new. */
     bool forwarded;                   /* Pending commands have left the node, so node_withdraw cannot drop them. */
     bool full;                        /* No command finds room. */
     uint64_t queued_bytes_max;        /* 0: the default. */

@@ -145,6 +145,9 @@ struct cluster {
     /* Told of every answer to a peer; NULL: nobody. */
     void (*replied)(void *context, const struct member *member, size_t to, const struct message_answer *answer);
     void *replied_context;
+    /* Called for every successful query of a client; may be NULL. */
+    void (*read)(void *context, const struct member *member);
+    void *read_context;
 
     struct client **clients; /* Owned. */
     size_t client_count;

@@ -163,6 +163,10 @@ static inline void client_queried(void *context, const struct node_query_answer 
     client->lines[0].id = (struct raft_entry_id){answer->index, answer->term};
     if (answer->problem.code == PROBLEM_NONE) {
         client->lines[0].text = memory_text(answer->result.data, answer->result.size);
+        const struct cluster *cluster = client->member->cluster;
+        if (cluster->read != NULL) {
+            cluster->read(cluster->read_context, client->member);
+        }
     }
 }
 

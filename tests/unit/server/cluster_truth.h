@@ -38,8 +38,15 @@ struct truth_seen {
     raft_index commit;
     raft_index applied;
     raft_term led;
+    raft_round idle_round; /* The next round when the node last had no step of a membership change to make. */
     struct members members;
     struct copies_seen copies;
+};
+
+/* The newest AppendEntries that a follower has responded to. */
+struct truth_response {
+    raft_term term;
+    raft_round round;
 };
 
 struct truth {
@@ -53,7 +60,8 @@ struct truth {
     size_t vote_capacity;
     char leader_of[TRUTH_TERMS_MAX][STORAGE_INCARNATION_SIZE + 1];
     struct truth_seen seen[CLUSTER_MAX];
-    size_t installed; /* Logs that gave way to a snapshot. */
+    struct truth_response responses[CLUSTER_MAX][CLUSTER_MAX]; /* By leader and follower. */
+    size_t installed;                                          /* Logs that gave way to a snapshot. */
     size_t configurations;
     size_t joint;
     uint64_t trace; /* All that happened, as a hash. */
@@ -179,6 +187,32 @@ static inline void truth_check_reservation(const struct node *node, const struct
                   "a configuration has fields that its feature level does not allow");
 }
 
+static inline bool truth_has_responded(struct truth *truth, const struct members_member *member, uint64_t leader_id,
+                                       uint64_t term) {
+    const struct truth_response *response = &truth->responses[leader_id - 1][member->id - 1];
+    return member->id == leader_id || (response->term == term && response->round >= truth->seen[leader_id - 1].idle_round);
+}
+
+/* The voters change only after a majority of the future ones has responded to requests that were sent after the leader
+ * took the change, or after the new voters had caught up. The end of a joint configuration needs no further responses. */
+static inline void truth_check_future_majority(struct truth *truth, const struct node *leader, const struct members *before,
+                                               const struct members *members) {
+    struct raft_configuration old;
+    struct raft_configuration next;
+    members_configuration(before, &old);
+    members_configuration(members, &next);
+    if (old.outgoing_count > 0 || (old.voter_count == next.voter_count &&
+                                   memcmp(old.voters, next.voters, old.voter_count * sizeof *old.voters) == 0)) {
+        return;
+    }
+    struct members future = *members;
+    for (size_t i = 0; i < future.count; i++) {
+        future.list[i].outgoing = false;
+    }
+    ck_assert_msg(truth_majority(truth, &future, truth_has_responded, leader->options.id, raft_current_term(leader->core)),
+                  "node %" PRIu64 " changes the voters before a majority of them has responded", leader->options.id);
+}
+
 /* A configuration comes after a committed one, and after its leader has committed in its term (the erratum of 2015). */
 static inline void truth_check_configuration(struct truth *truth, const struct node *node, const struct raft_entry *entry) {
     struct members members;
@@ -200,6 +234,7 @@ static inline void truth_check_configuration(struct truth *truth, const struct n
     if (node_is_leader(node) && raft_current_term(node->core) == entry->id.term) { /* Else it was, until this turn. */
         ck_assert_uint_le(before->index, commit);
         ck_assert(raft_term_at(node->core, commit) == entry->id.term);
+        truth_check_future_majority(truth, node, &before->members, &members);
     }
     for (size_t i = 0; i < members.count; i++) {
         truth->joint += members.list[i].outgoing && i == 0 ? 1 : 0;
@@ -271,6 +306,11 @@ static inline void truth_replied(void *context, const struct member *member, siz
     struct truth *truth = context;
     if (answer->problem.code != PROBLEM_NONE || member->node->core == NULL) {
         return;
+    }
+    struct truth_response *newest = &truth->responses[to][member->at];
+    if (answer->kind == MESSAGE_APPEND_ENTRIES &&
+        (answer->term > newest->term || (answer->term == newest->term && answer->round > newest->round))) {
+        *newest = (struct truth_response){answer->term, answer->round};
     }
     if (answer->kind == MESSAGE_REQUEST_VOTE && !answer->raft.vote_answer.pre_vote &&
         answer->raft.vote_answer.vote_granted) {
@@ -467,6 +507,11 @@ static inline void truth_turned(void *context, const struct member *member) {
     const struct raft_configuration *current = raft_current_configuration(node->core, &index);
     ck_assert(index != members_history_current(&node->members_history)->index || configuration_equal(&listed, current));
     ck_assert_uint_le(node->applier.applied.index, raft_commit_index(node->core));
+    const enum member_change_leader_state state = node->member_change_leader->state;
+    if (index == members_history_current(&node->members_history)->index && node->core->offer.after == 0 &&
+        (state == MEMBER_CHANGE_LEADER_IDLE || state == MEMBER_CHANGE_LEADER_RUNNING)) {
+        seen->idle_round = node->core->next_round;
+    }
     truth_check_hard_state(member);
     truth_check_candidate(member);
     lease_check_promises(member);
@@ -482,7 +527,38 @@ static inline void truth_turned(void *context, const struct member *member) {
     truth->trace = truth_hash(truth->trace, facts, sizeof facts);
 }
 
+/* -- Reads -- */
+
+static inline bool truth_lists_disk(const struct raft_entry *entry, const struct member *member) {
+    struct members members;
+    ck_assert(members_history_read(entry, &members));
+    const struct members_member *listed = members_find(&members, member->at + 1);
+    return listed != NULL && strcmp(listed->incarnation, member->incarnation) == 0;
+}
+
+/* Checks a read or an event of a watch that `member` serves now: the node must have applied the entry that added its disk.
+ * Founding members are in the first entry, and need not have applied it. */
+static inline void truth_check_read(struct truth *truth, const struct member *member) {
+    const struct node *node = member->node;
+    const struct raft_entry_id applied = node->applier.applied;
+    struct raft_entry_id id = applied.index > 0 ? applied : (struct raft_entry_id){1, 1};
+    while (id.index > 0) {
+        const struct truth_entry *known = truth_find(truth, id.index, id.term);
+        ck_assert_ptr_nonnull(known);
+        if (known->entry.type == RAFT_CONFIGURATION && truth_lists_disk(&known->entry, member)) {
+            return;
+        }
+        id = (struct raft_entry_id){id.index - 1, known->before};
+    }
+    ck_abort_msg("node %zu serves a read at index %" PRIu64 ", before the entry that added it", member->at + 1,
+                 applied.index);
+}
+
 /* -- All -- */
+
+static inline void truth_on_read(void *context, const struct member *member) {
+    truth_check_read(context, member);
+}
 
 static inline struct truth *truth_watch(struct cluster *cluster) {
     struct truth *truth = memory_zalloc(sizeof *truth);
@@ -493,6 +569,8 @@ static inline struct truth *truth_watch(struct cluster *cluster) {
     cluster->turned_context = truth;
     cluster->replied = truth_replied;
     cluster->replied_context = truth;
+    cluster->read = truth_on_read;
+    cluster->read_context = truth;
     return truth;
 }
 

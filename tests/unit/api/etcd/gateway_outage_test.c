@@ -200,7 +200,8 @@ START_TEST(calls_that_need_the_cluster_are_refused_on_every_connection) {
     caller = reconnect(caller);
     check_refused(caller, range(caller, KEY_A));
     caller = reconnect(caller);
-    harness->node->behind = true;
+    harness->node->behind = _i != 0;
+    harness->node->is_new = _i == 0;
     check_refused(caller, range(caller, STALE_KEY_A));
     ck_assert_uint_eq(harness->node->call_count, calls);
     stop(caller);

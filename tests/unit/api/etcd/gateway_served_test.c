@@ -105,7 +105,19 @@ START_TEST(a_progress_request_waits_for_the_acknowledged_revision) {
 }
 END_TEST
 
+START_TEST(member_list_of_a_new_member_waits_for_a_read) {
+    struct harness *harness = begin();
+    harness->node->is_new = true;
+    problem_set(&harness->node->problem, PROBLEM_TIMEOUT, false, "still new");
+    struct reply reply = post(harness, "/v3/cluster/member/list", "{}");
+    ck_assert_uint_eq(reply.status, 503);
+    reply_free(&reply);
+    gateway_end(harness);
+}
+END_TEST
+
 static void add_tests(TCase *tcase) {
+    tcase_add_test(tcase, member_list_of_a_new_member_waits_for_a_read);
     tcase_add_loop_test(tcase, reads_of_the_local_state_require_acknowledged_writes, 0,
                         (int)(sizeof reads / sizeof reads[0]));
     tcase_add_test(tcase, status_reports_the_acknowledged_revision_even_if_the_wait_fails);

@@ -24,7 +24,17 @@ START_TEST(outside_a_cluster_there_is_none) {
 }
 END_TEST
 
+START_TEST(new_member_is_not_ready) {
+    struct harness *harness = harness_begin();
+    harness->node->is_new = true;
+    struct reply reply = get(harness, "/v1/members");
+    check_problem(&reply, 503, "not_ready", NULL);
+    harness_end(harness);
+}
+END_TEST
+
 static void add_tests(TCase *tcase) {
+    tcase_add_test(tcase, new_member_is_not_ready);
     tcase_add_test(tcase, the_configuration_lists_voters_and_learners);
     tcase_add_test(tcase, outside_a_cluster_there_is_none);
 }

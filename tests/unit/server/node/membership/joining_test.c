@@ -62,6 +62,14 @@ START_TEST(the_members_it_has_heard_of_are_asked_when_the_first_is_gone) {
 }
 END_TEST
 
+/* Cuts the first node off from the other founders in the turn in which it appends a change. */
+static void isolate_before_change(void *context, const struct member *member) {
+    (void)context;
+    for (size_t i = 1; i < 3 && member->node->member_change_leader->state == MEMBER_CHANGE_LEADER_RUNNING; i++) {
+        member->cluster->lost[0][i] = member->cluster->lost[i][0] = true;
+    }
+}
+
 /* The first node leads, hears nobody but the fourth, which asks it to get in, and dies: the entry that took the fourth in
  * dies with it. `claimed`: the fourth has not even got that. */
 static struct cluster *die_with_the_entry(bool learner, bool claimed) {
@@ -70,12 +78,11 @@ static struct cluster *die_with_the_entry(bool learner, bool claimed) {
     ck_assert_uint_eq(cluster_await_leader(cluster), 0);
     cluster->members[3].options.learner = learner;
     cluster_run(cluster, HEARTBEAT_MS);
-    for (size_t i = 1; i < 3; i++) {
-        cluster->lost[0][i] = cluster->lost[i][0] = true;
-    }
+    cluster->turned = isolate_before_change;
     cluster_start(cluster, 3);
     cluster->members[3].hold_writes = claimed;
     cluster_run(cluster, ELECTION_MS / 2);
+    cluster->turned = NULL;
     ck_assert_uint_gt(cluster_status(cluster, 0).members_index, cluster_status(cluster, 0).raft.commit_index);
     cluster_kill(cluster, 0);
     cluster->members[3].hold_writes = false;

@@ -296,14 +296,23 @@ START_TEST(a_client_that_waits_too_long_is_told_that_it_goes_on) {
 }
 END_TEST
 
+/* Cuts the leader off in the turn in which it appends a change. */
+static void isolate_before_change(void *context, const struct member *member) {
+    (void)context;
+    if (member->node->member_change_leader->state == MEMBER_CHANGE_LEADER_RUNNING) {
+        cluster_set_around(member->cluster, member->cluster->lost, member->at, true);
+    }
+}
+
 /* The entry of the change is cut off, and its index committed by another leader, within one turn. */
 START_TEST(a_change_of_which_another_leader_knows_nothing_was_not_done) {
     struct cluster *cluster = members_cluster(3, 3, 14);
     size_t leader = cluster_leader(cluster);
     size_t left = cluster_other(cluster, leader);
-    cluster_set_around(cluster, cluster->lost, leader, true);
+    cluster->turned = isolate_before_change;
     struct client *client = members_by_id(cluster, leader, CHANGE_REMOVE, left);
     cluster_settle(cluster);
+    cluster->turned = NULL;
     raft_index index = members_history_current(&cluster_node(cluster, leader)->members_history)->index;
     ck_assert_uint_eq(index, raft_last_index(cluster_node(cluster, leader)->core));
     cluster->members[leader].paused = true;

@@ -1,0 +1,149 @@
+/* A change of the members needs responses that are newer than its request. */
+#include "tests/unit/server/cluster_members.h"
+#include "tests/support/check_main.h"
+
+enum request { REMOVE_FOLLOWER, REMOVE_LEADER, DEMOTE_FOLLOWER, PUT_TWO, REQUEST_COUNT };
+
+static void assert_conflict(struct client *client, size_t silent) {
+    char part[32];
+    assert_problem(client_await(client), PROBLEM_CONFLICT, false);
+    snprintf(part, sizeof part, "silent: %zu", silent + 1);
+    const char *found = strstr(client->problem.detail, part);
+    ck_assert_msg(found != NULL && strcmp(found, part) == 0, "%s", client->problem.detail);
+}
+
+/* Requests exactly the voters in the bit set `voters`. */
+static struct client *put_voters(struct cluster *cluster, size_t at, unsigned voters) {
+    struct change change = {.kind = CHANGE_PUT};
+    for (size_t i = 0; i < cluster->count; i++) {
+        const struct members_member member = members_at(cluster, i, true);
+        if ((voters >> i & 1) != 0) {
+            members_add(&change.members, &member);
+        }
+    }
+    return members_change(cluster, at, &change, NODE_TIMEOUT_MAX_MS, true);
+}
+
+static struct client *send_request(struct cluster *cluster, enum request request, size_t leader, size_t healthy) {
+    switch (request) {
+    case REMOVE_FOLLOWER:
+        return members_by_id(cluster, healthy, CHANGE_REMOVE, healthy);
+    case REMOVE_LEADER:
+        return members_by_id(cluster, leader, CHANGE_REMOVE, leader);
+    case DEMOTE_FOLLOWER:
+        return members_add_node(cluster, leader, healthy, false);
+    default:
+        return put_voters(cluster, leader, 7U & ~(1U << healthy));
+    }
+}
+
+START_TEST(change_just_after_a_failure_is_rejected) {
+    struct cluster *cluster = members_cluster(3, 3, 1);
+    const size_t leader = cluster_leader(cluster);
+    const size_t failed = (leader + 1) % 3;
+    const bool is_killed = _i % 2 == 0;
+    if (is_killed) {
+        cluster_kill(cluster, failed);
+    } else {
+        cluster_set_around(cluster, cluster->lost, failed, true);
+    }
+    struct client *client = send_request(cluster, (enum request)(_i / 2), leader, (leader + 2) % 3);
+    assert_conflict(client, failed);
+    ck_assert_uint_le(client->answered_ms - client->asked_ms, is_killed ? 0 : ELECTION_MS + HEARTBEAT_MS);
+    ck_assert_uint_eq(cluster_leader(cluster), leader);
+    assert_members(cluster, leader, "1,2,3");
+    assert_result(client_await(cluster_propose(cluster, leader, PUT("a", "1"))), "{}");
+    cluster_destroy(cluster);
+}
+END_TEST
+
+START_TEST(response_to_an_earlier_heartbeat_does_not_count) {
+    struct cluster *cluster = members_cluster(3, 3, 1);
+    const size_t leader = cluster_leader(cluster);
+    const size_t failed = (leader + 1) % 3;
+    cluster->held[failed][leader] = true;
+    cluster_run(cluster, HEARTBEAT_MS);
+    cluster->lost[leader][failed] = true;
+    struct client *client = members_by_id(cluster, leader, CHANGE_REMOVE, (leader + 2) % 3);
+    cluster_settle(cluster);
+    cluster->held[failed][leader] = false;
+    assert_conflict(client, failed);
+    cluster_destroy(cluster);
+}
+END_TEST
+
+START_TEST(member_that_has_just_failed_is_removed_at_once) {
+    struct cluster *cluster = members_cluster(3, 3, 1);
+    const size_t leader = cluster_leader(cluster);
+    const size_t failed = (leader + 1) % 3;
+    cluster_set_around(cluster, cluster->lost, failed, true);
+    struct client *client = members_by_id(cluster, leader, CHANGE_REMOVE, failed);
+    cluster_settle(cluster);
+    assert_problem(client, PROBLEM_NONE, false);
+    cluster_destroy(cluster);
+}
+END_TEST
+
+START_TEST(refused_connection_before_the_request_does_not_count) {
+    struct cluster *cluster = members_cluster(3, 3, 1);
+    const size_t leader = cluster_leader(cluster);
+    const size_t restarted = (leader + 1) % 3;
+    cluster_kill(cluster, restarted);
+    cluster_run(cluster, 2 * HEARTBEAT_MS);
+    cluster_start(cluster, restarted);
+    assert_problem(client_await(members_by_id(cluster, leader, CHANGE_REMOVE, (leader + 2) % 3)), PROBLEM_NONE, false);
+    cluster_destroy(cluster);
+}
+END_TEST
+
+START_TEST(removed_leader_hands_over_to_a_voter_that_responds) {
+    struct cluster *cluster = members_cluster(5, 5, 1);
+    const size_t leader = cluster_leader(cluster);
+    cluster_kill(cluster, leader == 0 ? 1 : 0);
+    assert_problem(client_await(members_by_id(cluster, leader, CHANGE_REMOVE, leader)), PROBLEM_NONE, false);
+    cluster_destroy(cluster);
+}
+END_TEST
+
+START_TEST(learner_that_has_just_failed_is_not_promoted) {
+    struct cluster *cluster = members_cluster(2, 1, 1);
+    cluster->members[1].options.learner = true;
+    cluster_start(cluster, 1);
+    members_await(cluster, 1, "1+2");
+    cluster_kill(cluster, 1);
+    assert_conflict(members_by_id(cluster, 0, CHANGE_PROMOTE, 1), 1);
+    cluster_destroy(cluster);
+}
+END_TEST
+
+/* The future voters are a follower and a new node. The follower fails just before the new node has caught up. */
+START_TEST(failure_during_catch_up_reverts_the_change) {
+    struct cluster *cluster = members_cluster(4, 3, 1);
+    const size_t leader = cluster_leader(cluster);
+    const size_t failed = (leader + 1) % 3;
+    cluster->members[3].options.learner = true;
+    cluster_start(cluster, 3);
+    members_await(cluster, 3, "1,2,3+4");
+    cluster->members[3].hold_writes = true;
+    struct client *client = put_voters(cluster, leader, 1U << failed | 1U << 3);
+    cluster_run(cluster, HEARTBEAT_MS);
+    cluster_kill(cluster, failed);
+    cluster->members[3].hold_writes = false;
+    assert_conflict(client, failed);
+    assert_members(cluster, leader, "1,2,3+4");
+    assert_result(client_await(cluster_propose(cluster, leader, PUT("a", "1"))), "{}");
+    cluster_destroy(cluster);
+}
+END_TEST
+
+static void add_tests(TCase *tcase) {
+    tcase_add_loop_test(tcase, change_just_after_a_failure_is_rejected, 0, 2 * REQUEST_COUNT);
+    tcase_add_test(tcase, response_to_an_earlier_heartbeat_does_not_count);
+    tcase_add_test(tcase, member_that_has_just_failed_is_removed_at_once);
+    tcase_add_test(tcase, refused_connection_before_the_request_does_not_count);
+    tcase_add_test(tcase, removed_leader_hands_over_to_a_voter_that_responds);
+    tcase_add_test(tcase, learner_that_has_just_failed_is_not_promoted);
+    tcase_add_test(tcase, failure_during_catch_up_reverts_the_change);
+}
+
+CHECK_MAIN(add_tests)
