@@ -158,6 +158,12 @@ const char *node_member_url(const struct node *node, raft_node_id id) {
     return NULL;
 }
 
+const void *node_machine_state(const struct node *node) {
+    (void)node;
+    require(false, "the handler reads the state");
+    return NULL;
+}
+
 /* From the first line that is refused on, all are. */
 static size_t refused_from(void) {
     return (world.way & 2) == 0 ? world.good : (size_t)(world.way >> 2) % (world.good + 1);
