@@ -102,7 +102,7 @@ static bool start(struct api *api, struct storage_message *out_message) {
     }
     api->http = http_create(api);
     api->grpc = grpc_create(api, other_api != NULL ? other_api->find_method : NULL);
-    options.pending_max = api->options.connections_max; /* http_create may have lowered it. */
+    options.pending_max = api->options.limits.connections_max; /* http_create may have lowered it. */
     api->acceptor = acceptor_open(&options);
     if (api->http != NULL && api->acceptor != NULL && api->grpc != NULL) {
         return true;
@@ -139,10 +139,10 @@ struct api *api_create(const struct api_options *options, const struct api_host 
         .allow_hosts = options->allow_hosts,
         .allow_origins = options->allow_origins,
     };
-    api->bodies.max = limit_of(options->unread_bytes_max, API_BODIES_MAX);
+    api->bodies.max = limit_of(options->limits.unread_bytes_max, API_BODIES_MAX);
     api->throttle = (struct throttle){
         .node = node, .bodies = &api->bodies, .capacity = node_queued_bytes_max(node) / THROTTLE_QUEUE_PART};
-    api->responses.max = limit_of(options->unread_bytes_max, API_RESPONSES_MAX);
+    api->responses.max = limit_of(options->limits.unread_bytes_max, API_RESPONSES_MAX);
     api->now_ms = options->started_ms;
     api->started_wall_ms = now_us(CLOCK_REALTIME) / 1000;
     api->find_route = route_find;

@@ -148,7 +148,7 @@ static bool start_io(struct reactor *reactor, struct storage_message *out_messag
         .connect_timeout_ms = REACTOR_CONNECT_TIMEOUT_MS,
         .tls = certificates_for_requests(reactor->certificates, options),
         .tls_optional = options->tls_optional,
-        .answer_bytes_max = options->ndjson_bytes_max + REACTOR_FRAMING_BYTES,
+        .answer_bytes_max = options->limits.ndjson_bytes_max + REACTOR_FRAMING_BYTES,
     };
     reactor->peers = peers_create(&peers_options);
     reactor->disk = disk_threads_create(reactor->storage, options->election_timeout_ms / REACTOR_STEPS, wake, reactor);
@@ -184,11 +184,7 @@ static bool start_node(struct reactor *reactor, uint64_t now_ms, struct storage_
         .heartbeat_ms = options->heartbeat_ms,
         .election_timeout_ms = options->election_timeout_ms,
         .cache_bytes = options->cache_bytes,
-        .queued_bytes_max = options->queued_bytes_max,
-        .queued_commands_max = (uint32_t)options->queued_commands_max,
-        .state_bytes_max = options->state_bytes_max,
-        .has_default_quota = options->has_default_quota,
-        .txn_operations_max = (uint32_t)options->txn_operations_max,
+        .limits = options->limits,
         .snapshot_entries = options->snapshot_entries,
     };
     fill_random(NULL, &node_options.seed, sizeof node_options.seed);
@@ -267,17 +263,10 @@ static bool start_api(struct reactor *reactor, uint64_t now_ms, struct storage_m
         .diagnostics = reactor->diagnostics,
         .backups = reactor->backups,
         .downtimes = &reactor->downtimes,
-        .command_bytes_max = options->command_bytes_max,
-        .rpc_write_bytes_max = options->rpc_write_bytes_max,
-        .txn_operations_max = (uint32_t)options->txn_operations_max,
+        .limits = options->limits,
         .learners_max = options->member.learners_max,
-        .query_bytes_max = options->query_bytes_max,
-        .ndjson_bytes_max = options->ndjson_bytes_max,
-        .unread_bytes_max = options->unread_bytes_max,
-        .peer_bytes_max = options->ndjson_bytes_max + REACTOR_FRAMING_BYTES,
-        .connections_max = (unsigned)options->connections_max,
+        .peer_bytes_max = options->limits.ndjson_bytes_max + REACTOR_FRAMING_BYTES,
         .prefer_http2 = options->prefer_http2,
-        .idle_timeout_ms = options->idle_timeout_ms,
         .machine_name = options->machine->name,
         .machine_keys = options->machine->keys,
         .key_source = machine_key_source(options->machine),

@@ -159,8 +159,9 @@ void gateway_call_machine(struct gateway_call *call, const void *message) {
     struct etcd_request request = {.call = method->machine_call};
     struct problem problem;
     memcpy(&request.range, message, schema->size);
-    const char *error =
-        request.call == ETCD_CALL_TXN ? etcd_txn_check_count(&request.txn, call->api->options.txn_operations_max) : NULL;
+    const char *error = request.call == ETCD_CALL_TXN
+                            ? etcd_txn_check_count(&request.txn, (uint32_t)call->api->options.limits.txn_operations_max)
+                            : NULL;
     error = error != NULL ? error : etcd_request_validate(&request);
     bool reads = etcd_is_query(node_machine_state(call->api->node), &request);
     if (error != NULL) { /* An invalid request is not worth a log entry. */
@@ -185,7 +186,7 @@ void gateway_call_machine(struct gateway_call *call, const void *message) {
         gateway_fail_problem(call, &problem);
         return;
     }
-    if (!reads && encoded->body->size > call->api->options.ndjson_bytes_max + ENCODING_MARGIN_BYTES) {
+    if (!reads && encoded->body->size > call->api->options.limits.ndjson_bytes_max + ENCODING_MARGIN_BYTES) {
         api_record_limit(call->api, LIMIT_NDJSON_BYTES);
         gateway_fail_invalid(call, "etcdserver: request is too large");
         return;

@@ -72,7 +72,7 @@ static struct grpc_connection *find_longest_idle(const struct grpc *grpc, bool e
 /* Closes an idle connection if the limit is reached. Returns false if the limit is reached and none is idle. */
 static bool make_space(struct grpc *grpc) {
     const struct api *api = grpc->api;
-    if (api->grpc_connections < api->options.connections_max + api->grpc_extra_connections &&
+    if (api->grpc_connections < api->options.limits.connections_max + api->grpc_extra_connections &&
         api_admits_lasting_connection(api)) {
         return true;
     }

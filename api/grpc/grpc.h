@@ -46,7 +46,7 @@ struct grpc;
 /* Returns the limit on the open calls of all clients, except anonymous ones. It leaves space for other calls when each
  * connection holds a watch. */
 static inline size_t grpc_calls_max(const struct api *api) {
-    size_t calls = (size_t)GRPC_CALLS_PER_CONNECTION * api->options.connections_max;
+    size_t calls = (size_t)GRPC_CALLS_PER_CONNECTION * api->options.limits.connections_max;
     return calls > GRPC_STREAMS_MAX ? calls : GRPC_STREAMS_MAX;
 }
 

@@ -7,7 +7,7 @@
 enum { TEXT_SIZE = 256 };
 
 size_t grpc_write_limit(const struct api *api) {
-    return api->options.rpc_write_bytes_max > 0 ? api->options.rpc_write_bytes_max : GRPC_WRITE_DEFAULT;
+    return api->options.limits.rpc_write_bytes_max > 0 ? api->options.limits.rpc_write_bytes_max : GRPC_WRITE_DEFAULT;
 }
 
 /* As in etcd, a message may be somewhat larger than a write, so that a write just beyond its limit gets the better error.

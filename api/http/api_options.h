@@ -1,4 +1,4 @@
-/* Configuration of the API server: its limits, and the callbacks that report on the host's disk. */
+/* Configuration of the API server: its settings, and the callbacks that report on the host's disk. */
 #ifndef RAFTD_API_OPTIONS_H
 #define RAFTD_API_OPTIONS_H
 
@@ -13,8 +13,7 @@
 struct downtimes;
 struct extension_api;
 
-/* Each limit has its unit in its name, and its default in options_table.c; see also the flags and docs/limits.md. Pointers
- * are borrowed for the lifetime of the api. */
+/* Pointers are borrowed for the lifetime of the api. */
 struct api_options {
     const char *listen_host; /* As in --listen: an address or a name; "" and "*" are not accepted. */
     uint16_t listen_port;
@@ -34,17 +33,10 @@ struct api_options {
     struct tls *peer_tls;                  /* For the ports of peers; may be NULL. */
     struct tls *peer_client_tls;           /* For requests to peers, if it is not `peer_tls`; may be NULL. */
     const struct diagnostics *diagnostics; /* NULL: nothing is logged. */
-    size_t command_bytes_max;              /* 1 MiB. */
-    size_t rpc_write_bytes_max;            /* A write request over gRPC; 0: GRPC_WRITE_DEFAULT. */
-    uint32_t txn_operations_max;           /* Operations in a txn of `etcd`; 0: the default. */
-    uint64_t learners_max;                 /* Learners that MemberAdd allows at a time; 0: one. */
-    size_t query_bytes_max;                /* 64 KiB. */
-    size_t ndjson_bytes_max;               /* 64 MiB. */
-    size_t unread_bytes_max;  /* Lowers API_BODIES_MAX and API_RESPONSES_MAX if memory is short; 0: does not. */
-    size_t peer_bytes_max;    /* Bodies on /raft/: an AppendEntries or a forwarded batch with its framing. */
-    unsigned connections_max; /* Client connections; beyond it the longest idle one is closed. */
-    uint32_t idle_timeout_ms; /* 75 s: longer than load balancers keep a connection, mostly 60 s. */
-    bool prefer_http2;        /* Selects HTTP/2 for a client that offers both protocols, if gRPC is served. */
+    struct limits limits;
+    uint64_t learners_max; /* Learners that MemberAdd allows at a time; 0: one. */
+    size_t peer_bytes_max; /* Bodies on /raft/: an AppendEntries or a forwarded batch with its framing. */
+    bool prefer_http2;     /* Selects HTTP/2 for a client that offers both protocols, if gRPC is served. */
     const char *machine_name;
     /* The function `keys` of the state machine; NULL: it has none. */
     bool (*machine_keys)(const char *request, size_t size, bool is_query, struct machine_keys_output output);

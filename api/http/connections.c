@@ -138,7 +138,7 @@ static struct connection *quietest(struct connections *connections, bool served,
 }
 
 static void make_room(struct connections *connections, const struct connection *newcomer) {
-    size_t maximum = connections->api->options.connections_max;
+    size_t maximum = connections->api->options.limits.connections_max;
     size_t open = connections->open - connections->closing + connections->api->grpc_connections;
     if (open <= maximum) {
         return;

@@ -41,7 +41,7 @@ static void complete_request(struct connection *connection) {
         connection->all->busy--;
     }
     connection->quiet_since_ms = connection->all->api->now_ms;
-    uint64_t idle_ms = connection->all->api->options.idle_timeout_ms;
+    uint64_t idle_ms = connection->all->api->options.limits.idle_timeout_ms;
     connections_await(connection,
                       connection->peer && idle_ms < CONNECTIONS_PEER_IDLE_MS ? CONNECTIONS_PEER_IDLE_MS : idle_ms);
 }

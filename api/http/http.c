@@ -88,10 +88,10 @@ struct http *http_create(struct api *api) {
     /* Room is made at this, and at twice as many at any cost: with few descriptors before the library takes no more. */
     http->limit = connection_limit();
     unsigned most = (http->limit - 1) / 2;
-    if (api->options.connections_max > most) {
-        unsigned excess = api->options.connections_max - most;
+    if (api->options.limits.connections_max > most) {
+        unsigned excess = (unsigned)api->options.limits.connections_max - most;
         api->grpc_extra_connections = excess < most / 2 ? excess : most / 2;
-        api->options.connections_max = most;
+        api->options.limits.connections_max = most;
     }
     static const struct connections_events events = {request_hung_up, request_due, request_refuse_framing};
     if (!connections_open(&http->connections, api, &events)) {
@@ -250,7 +250,7 @@ struct connections *http_connections(struct http *http) {
 /* -- For requests -- */
 
 bool http_reserve_stream(struct http *http) {
-    if (http->api->http_streams >= http->api->options.connections_max || !api_admits_lasting_connection(http->api)) {
+    if (http->api->http_streams >= http->api->options.limits.connections_max || !api_admits_lasting_connection(http->api)) {
         api_record_limit(http->api, LIMIT_WATCHES);
         return false;
     }

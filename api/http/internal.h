@@ -74,8 +74,8 @@ struct api {
     unsigned downloads;       /* Snapshot downloads in progress: each holds a file open. */
 
     size_t http_streams; /* Responses by HTTP that have no end, such as watches. */
-    /* If few file descriptors have lowered options.connections_max, gRPC may exceed it by this many connections: unlike
-     * HTTP/1, it needs no reserve of the same size. */
+    /* If few file descriptors have lowered options.limits.connections_max, gRPC may exceed it by this many connections:
+     * unlike HTTP/1, it needs no reserve of the same size. */
     size_t grpc_extra_connections;
 
     uint64_t tokens_generation; /* Version of the token file against which open requests were last checked. */
@@ -87,7 +87,7 @@ struct api {
 /* Returns true if one more busy gRPC connection or endless response leaves file descriptors for peers. The server never
  * closes these two kinds to admit others. */
 static inline bool api_admits_lasting_connection(const struct api *api) {
-    return api->grpc_connections + api->http_streams < 2 * (size_t)api->options.connections_max;
+    return api->grpc_connections + api->http_streams < 2 * (size_t)api->options.limits.connections_max;
 }
 
 /* Returns the certificate for a listener of this kind, or NULL. */

@@ -174,12 +174,12 @@ static size_t body_limit(const struct request *request) {
     }
     switch (request->route->body) {
     case ROUTE_COMMAND:
-        return head_is_ndjson(&request->head) ? options->ndjson_bytes_max : options->command_bytes_max;
+        return head_is_ndjson(&request->head) ? options->limits.ndjson_bytes_max : options->limits.command_bytes_max;
     case ROUTE_MESSAGE:
-        return request->route->role == TOKENS_NO_ROLE ? API_ANONYMOUS_BODY_MAX : options->command_bytes_max;
+        return request->route->role == TOKENS_NO_ROLE ? API_ANONYMOUS_BODY_MAX : options->limits.command_bytes_max;
     case ROUTE_QUERY:
     case ROUTE_WISH:
-        return options->query_bytes_max;
+        return options->limits.query_bytes_max;
     case ROUTE_PEER:
         return options->peer_bytes_max;
     case ROUTE_CHUNK:
@@ -203,7 +203,7 @@ static enum limit name_body_limit(const struct request *request) {
 /* Returns the limit for the body of a possible retry, which a node with a higher limit may have applied. propose_command
  * rejects the command if it is new. Escapes can make a command six times as large as its body. */
 static size_t raise_limit_for_retry(const struct request *request, size_t limit) {
-    size_t raised = request->api->options.ndjson_bytes_max / 8;
+    size_t raised = request->api->options.limits.ndjson_bytes_max / 8;
     bool may_be_retry = !request->body.drop && (request->route->parameters & PARAMETER_SESSION) != 0 &&
                         (request->parameters.session != 0 || request->head.idempotency_key.count > 0);
     return may_be_retry && raised > limit && request->head.body_bytes <= raised ? raised : limit;

@@ -148,7 +148,7 @@ void kv_put(struct request *request, const struct kv_dialect *dialect, const str
     struct json_writer writer = {0};
     json_writer_reserve(&writer, COMMAND_OVERHEAD_BYTES + call->key.size + value.size);
     dialect->write_put(call, value, is_json, &writer);
-    if (writer.size > ENCODED_BYTES_MAX && writer.size > request->api->options.command_bytes_max) {
+    if (writer.size > ENCODED_BYTES_MAX && writer.size > request->api->options.limits.command_bytes_max) {
         reject_value(request, PROBLEM_TOO_LARGE, "encoded as JSON, the value is larger than --max-command-bytes allows");
     } else if (is_json && is_too_deep(value, &writer)) {
         reject_value(request, PROBLEM_BAD_JSON, "the value is nested too deeply: with its command it may have 512 levels");

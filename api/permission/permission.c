@@ -121,7 +121,7 @@ static bool confine_requests(const struct api *api, const struct access_principa
     }
     struct json_writer writer = {0};
     size_t added = 0;
-    for (size_t i = 0; i < count && added <= api->options.ndjson_bytes_max; i++) {
+    for (size_t i = 0; i < count && added <= api->options.limits.ndjson_bytes_max; i++) {
         size_t begin = writer.size;
         if (i == first || (i > first && needs_scope(api, io_requests[i], are_queries))) {
             etcd_write_with_scope(io_requests[i], principal->prefixes, &writer);
@@ -131,7 +131,7 @@ static bool confine_requests(const struct api *api, const struct access_principa
         added += writer.size - begin - io_requests[i].size;
         io_requests[i].size = writer.size - begin;
     }
-    if (added > api->options.ndjson_bytes_max) {
+    if (added > api->options.limits.ndjson_bytes_max) {
         json_writer_discard(&writer);
         problem_set(out_problem, PROBLEM_TOO_LARGE, false,
                     "each command with a lease carries the token's prefixes, which makes this batch too large; split it");

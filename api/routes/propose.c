@@ -116,7 +116,7 @@ static void reject_unless_applied(struct request *request, struct attempt *attem
 
 /* Returns false if the body is too large. api/http/request.c lets such a body pass only if it may be a retry. */
 static bool check_size(const struct request *request, struct problem *out_problem) {
-    size_t limit = request->api->options.command_bytes_max;
+    size_t limit = request->api->options.limits.command_bytes_max;
     if (request->body.drop || request->body.size <= limit) {
         return true;
     }

@@ -87,7 +87,7 @@ static struct verdict judge(const struct request *request, const char *line, siz
     struct verdict verdict = {PROBLEM_NONE, 0, "", NULL};
     struct problem problem;
     size_t mark = text_encoding_bom_size(line, size); /* Of a file that was put behind another one. */
-    if (command_size(line, size) > request->api->options.command_bytes_max) {
+    if (command_size(line, size) > request->api->options.limits.command_bytes_max) {
         verdict.code = PROBLEM_TOO_LARGE;
     } else if (!json_scan(line + mark, size - mark, out_command, &verdict.offset)) {
         verdict.code = PROBLEM_BAD_JSON;
@@ -136,7 +136,7 @@ static void write_verdict(const struct request *request, const struct verdict *v
     if (verdict->code == PROBLEM_TOO_LARGE) {
         api_record_limit(request->api, LIMIT_COMMAND_BYTES);
         problem_set(&problem, verdict->code, false, "the command is longer than the allowed %zu bytes",
-                    request->api->options.command_bytes_max);
+                    (size_t)request->api->options.limits.command_bytes_max);
     } else {
         problem_set(&problem, verdict->code, false, "%s", verdict->detail);
         api_record_limit_of_problem(request->api, &problem);

@@ -213,11 +213,11 @@ bool query_read(struct request *request, struct buffer **out_body, struct json_s
     }
     char *text = memory_alloc(parameters->query_size);
     size_t size = target_decode(parameters->query, parameters->query_size, text);
-    if (size > request->api->options.query_bytes_max) {
+    if (size > request->api->options.limits.query_bytes_max) {
         free(text);
         api_record_limit(request->api, LIMIT_QUERY_BYTES);
         problem_set(&problem, PROBLEM_TOO_LARGE, false, "q has %zu bytes, but at most %zu are allowed here", size,
-                    request->api->options.query_bytes_max);
+                    (size_t)request->api->options.limits.query_bytes_max);
         answer_problem(request, &problem);
         return false;
     }

@@ -266,10 +266,10 @@ static void write_accepts(const struct request *request, struct json_writer *wri
     const struct prefixes *prefixes = request->who.prefixes;
     json_write_name(writer, "accepts");
     json_write_object_begin(writer);
-    json_write_member_uint64(writer, "command_bytes", options->command_bytes_max);
+    json_write_member_uint64(writer, "command_bytes", options->limits.command_bytes_max);
     json_write_member_uint64(writer, "txn_operations",
-                             options->txn_operations_max > 0 ? options->txn_operations_max
-                                                             : MACHINE_TXN_OPERATIONS_DEFAULT);
+                             options->limits.txn_operations_max > 0 ? options->limits.txn_operations_max
+                                                                    : MACHINE_TXN_OPERATIONS_DEFAULT);
     if (prefixes != NULL || request->who.role == TOKENS_READ) {
         json_write_name(writer, "writable_prefixes");
         json_write_array_begin(writer);

@@ -20,6 +20,7 @@
 #ifndef RAFTD_NODE_H
 #define RAFTD_NODE_H
 
+#include "server/base/limits.h"
 #include "server/members/change.h"
 #include "server/node/events.h"
 #include "server/node/failovers.h"
@@ -76,13 +77,9 @@ struct node_options {
     uint32_t levels_unknown; /* For tests: stands in for a program that knows so many levels of the cluster less. */
     uint32_t heartbeat_ms;
     uint32_t election_timeout_ms;
-    uint64_t seed;             /* Of election time-outs and of the cluster id. */
-    uint64_t cache_bytes;      /* Recent entries kept in memory once they are on disk and applied (entry_cache.h). */
-    uint64_t queued_bytes_max; /* Commands proposed here and not yet answered; beyond: 429 overloaded. */
-    uint32_t queued_commands_max;
-    uint64_t state_bytes_max;    /* The quota (server/node/clients/state_quota.h); 0: none. */
-    bool has_default_quota;      /* The user has not set state_bytes_max. */
-    uint32_t txn_operations_max; /* Operations in a txn of `etcd`; 0: the default. */
+    uint64_t seed;        /* Of election time-outs and of the cluster id. */
+    uint64_t cache_bytes; /* Recent entries kept in memory once they are on disk and applied (entry_cache.h). */
+    struct limits limits;
     uint64_t snapshot_entries;   /* At least 1. A snapshot is due after so many (server/node/snapshots/snapshots.h), */
     uint64_t snapshot_log_bytes; /* or after so much of the log, or as much as the state; 0: as said there. */
     uint32_t batch_entries;      /* In one AppendEntries; 0: NODE_BATCH_ENTRIES_MAX, which is the most. */

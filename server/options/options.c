@@ -274,35 +274,38 @@ static bool settle_tls(const struct options *options, struct options_message *ou
 /* etcd's clients write up to 1.5 MiB at once. In base64 that is 2 MiB, beside names and keys. */
 static void settle_command_bytes(const struct given *given, struct options *options) {
     const uint64_t wanted = UINT64_C(2112) * 1024;
-    uint64_t room =
-        options->ndjson_bytes_max < options->queued_bytes_max ? options->ndjson_bytes_max : options->queued_bytes_max;
+    uint64_t room = options->limits.ndjson_bytes_max < options->limits.queued_bytes_max ? options->limits.ndjson_bytes_max
+                                                                                        : options->limits.queued_bytes_max;
     if (options->machine == machine_etcd() && given_for(given, "max-command-bytes")->text == NULL &&
-        options->command_bytes_max < room) {
-        options->command_bytes_max = wanted < room ? wanted : room;
+        options->limits.command_bytes_max < room) {
+        options->limits.command_bytes_max = wanted < room ? wanted : room;
     }
-    options->rpc_write_bytes_max = given_for(given, "max-command-bytes")->text != NULL ? options->command_bytes_max : 0;
+    options->limits.rpc_write_bytes_max =
+        given_for(given, "max-command-bytes")->text != NULL ? options->limits.command_bytes_max : 0;
 }
 
 /* With the defaults, all that is sent and not yet answered takes up to 2 GiB (docs/limits.md). Where there is less memory,
  * the system would end the process first. */
 static void settle_memory(const struct given *given, struct options *options) {
     const uint64_t part = memory_limit_bytes("") / 16;
-    const uint64_t queued = part > options->command_bytes_max ? part : options->command_bytes_max;
+    const uint64_t queued = part > options->limits.command_bytes_max ? part : options->limits.command_bytes_max;
     const uint64_t body = 2 * queued;
-    if (given_for(given, "max-queued-bytes")->text == NULL && options->queued_bytes_max > queued) {
-        options->queued_bytes_max = queued;
+    if (given_for(given, "max-queued-bytes")->text == NULL && options->limits.queued_bytes_max > queued) {
+        options->limits.queued_bytes_max = queued;
     }
-    if (given_for(given, "max-ndjson-bytes")->text == NULL && options->ndjson_bytes_max > body) {
-        options->ndjson_bytes_max = body;
+    if (given_for(given, "max-ndjson-bytes")->text == NULL && options->limits.ndjson_bytes_max > body) {
+        options->limits.ndjson_bytes_max = body;
     }
-    options->has_default_quota = given_for(given, "max-state-bytes")->text == NULL;
-    if (options->has_default_quota) {
-        options->state_bytes_max = memory_limit_state_bytes(memory_limit_bytes(""), memory_limit_machine_bytes());
+    options->limits.has_default_quota = given_for(given, "max-state-bytes")->text == NULL;
+    if (options->limits.has_default_quota) {
+        options->limits.state_bytes_max = memory_limit_state_bytes(memory_limit_bytes(""), memory_limit_machine_bytes());
     }
     if (options->machine == machine_etcd() && given_for(given, "max-connections")->text == NULL) {
-        options->connections_max = memory_limit_etcd_connections(memory_limit_bytes(""), memory_limit_machine_bytes());
+        options->limits.connections_max =
+            memory_limit_etcd_connections(memory_limit_bytes(""), memory_limit_machine_bytes());
     }
-    options->unread_bytes_max = 2 * part > options->ndjson_bytes_max ? 2 * part : options->ndjson_bytes_max;
+    options->limits.unread_bytes_max =
+        2 * part > options->limits.ndjson_bytes_max ? 2 * part : options->limits.ndjson_bytes_max;
 }
 
 static bool settle(const struct given *given, struct options *options, struct options_message *out_message) {
@@ -328,7 +331,8 @@ static bool settle(const struct given *given, struct options *options, struct op
         return fail(out_message, "--election-timeout %" PRIu32 "ms must be at least two heartbeats of %" PRIu32 "ms",
                     options->election_timeout_ms, options->heartbeat_ms);
     }
-    if (options->command_bytes_max > options->ndjson_bytes_max || options->command_bytes_max > options->queued_bytes_max) {
+    if (options->limits.command_bytes_max > options->limits.ndjson_bytes_max ||
+        options->limits.command_bytes_max > options->limits.queued_bytes_max) {
         return fail(out_message, "--max-command-bytes must not be above --max-ndjson-bytes and --max-queued-bytes");
     }
     if (options->audit_writes && options->audit_log == NULL) {

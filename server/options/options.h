@@ -7,6 +7,7 @@
 #ifndef RAFTD_OPTIONS_H
 #define RAFTD_OPTIONS_H
 
+#include "server/base/limits.h"
 #include "server/common/diagnostics.h"
 #include "server/common/listener.h"
 #include "server/machine/machine.h"
@@ -104,19 +105,7 @@ struct options {
     bool insecure;
     char **allow_hosts;   /* Owned, NULL-terminated; so is each text. */
     char **allow_origins; /* The same. */
-    uint64_t command_bytes_max;
-    uint64_t rpc_write_bytes_max; /* A write request over gRPC: --max-command-bytes if given, else 0 for the default. */
-    uint64_t txn_operations_max;
-    uint64_t state_bytes_max; /* 0: no quota. */
-    bool has_default_quota;   /* --max-state-bytes was not given. */
-    uint64_t query_bytes_max;
-    uint64_t ndjson_bytes_max;
-    uint64_t connections_max;
-    uint32_t idle_timeout_ms;
-    uint64_t queued_bytes_max;
-    uint64_t
-        unread_bytes_max; /* Of all large bodies that arrive, and of all large answers: what the machine's memory allows. */
-    uint64_t queued_commands_max;
+    struct limits limits;
     uint64_t cache_bytes;
     uint64_t snapshot_entries;
 };

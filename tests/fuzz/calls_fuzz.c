@@ -203,7 +203,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
     struct api api = {.node = fake_node_create(),
                       .now_ms = 1000000,
                       .find_route = find_route,
-                      .options = {.connections_max = 2, .command_bytes_max = 300},
+                      .options = {.limits.connections_max = 2, .limits.command_bytes_max = 300},
                       .bodies = {.max = 100000},
                       .responses = {.max = 100000}};
     int sockets[2];

@@ -59,7 +59,7 @@ static void check_accepted(const struct options *options) {
     require(members_url_valid(options->advertise_url, strlen(options->advertise_url)), "an invalid peer URL");
     require(members_url_valid(options->client_url, strlen(options->client_url)), "an invalid client URL");
     require(options->heartbeat_ms >= 10 && options->election_timeout_ms >= 2 * options->heartbeat_ms, "unusable timeouts");
-    require(options->rpc_write_bytes_max <= options->command_bytes_max, "a write that fits into no command");
+    require(options->limits.rpc_write_bytes_max <= options->limits.command_bytes_max, "a write that fits into no command");
 }
 
 /* The initial cluster becomes the first configuration, which every member must be able to read. */

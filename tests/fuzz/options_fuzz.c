@@ -50,10 +50,12 @@ static void check_taken(const struct options *options) {
     require(options->heartbeat_ms >= 10 && options->heartbeat_ms <= 60000, "a heartbeat out of range");
     require(options->election_timeout_ms >= 50 && options->election_timeout_ms <= 600000, "an election out of range");
     require(options->election_timeout_ms >= 2 * options->heartbeat_ms, "an election within two heartbeats");
-    require(options->command_bytes_max >= 1024 && options->command_bytes_max <= options->ndjson_bytes_max &&
-                options->command_bytes_max <= options->queued_bytes_max,
+    require(options->limits.command_bytes_max >= 1024 &&
+                options->limits.command_bytes_max <= options->limits.ndjson_bytes_max &&
+                options->limits.command_bytes_max <= options->limits.queued_bytes_max,
             "a command that is larger than what it goes through");
-    require(options->connections_max >= 1 && options->snapshot_entries >= 1 && options->queued_commands_max >= 1,
+    require(options->limits.connections_max >= 1 && options->snapshot_entries >= 1 &&
+                options->limits.queued_commands_max >= 1,
             "a limit of 0");
     if (options->cluster.count > 0) {
         const struct members_member *self = members_find(&options->cluster, options->id);
@@ -89,9 +91,12 @@ static bool same(const struct options *left, const struct options *right) {
            left->log_level == right->log_level && left->log_json == right->log_json &&
            same_text(left->token_file, right->token_file) && left->insecure == right->insecure &&
            same_list(left->allow_hosts, right->allow_hosts) && same_list(left->allow_origins, right->allow_origins) &&
-           left->command_bytes_max == right->command_bytes_max && left->query_bytes_max == right->query_bytes_max &&
-           left->ndjson_bytes_max == right->ndjson_bytes_max && left->connections_max == right->connections_max &&
-           left->queued_bytes_max == right->queued_bytes_max && left->queued_commands_max == right->queued_commands_max &&
+           left->limits.command_bytes_max == right->limits.command_bytes_max &&
+           left->limits.query_bytes_max == right->limits.query_bytes_max &&
+           left->limits.ndjson_bytes_max == right->limits.ndjson_bytes_max &&
+           left->limits.connections_max == right->limits.connections_max &&
+           left->limits.queued_bytes_max == right->limits.queued_bytes_max &&
+           left->limits.queued_commands_max == right->limits.queued_commands_max &&
            left->cache_bytes == right->cache_bytes && left->snapshot_entries == right->snapshot_entries;
 }
 

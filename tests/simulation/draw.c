@@ -119,7 +119,7 @@ static void draw_options(struct simulation *simulation, struct node_options *opt
     }
     options->batch_entries = pick(simulation, 2) == 0 ? 0 : 1 + (uint32_t)pick(simulation, 4);
     if (pick(simulation, 10) == 0) {
-        options->queued_commands_max = 1 + (uint32_t)pick(simulation, 8);
+        options->limits.queued_commands_max = 1 + (uint32_t)pick(simulation, 8);
     }
 }
 
@@ -182,7 +182,7 @@ static void draw_extremes(struct simulation *simulation) {
         uint32_t queued = 2 + (uint32_t)extreme(simulation, 8);
         struct node_options *options = &simulation->cluster->members[i].options;
         options->snapshot_log_bytes = extreme(simulation, 3) == 0 ? log_bytes : 0;
-        options->queued_commands_max = plan->long_batches && brief ? queued : options->queued_commands_max;
+        options->limits.queued_commands_max = plan->long_batches && brief ? queued : options->limits.queued_commands_max;
     }
 }
 

@@ -6,9 +6,9 @@ enum { HASHMAP_QUOTA_MAX = 300, REGISTER_QUOTA_MAX = 4, ETCD_QUOTA_SCALE = 2000 
 
 /* Also changes a running node, as if it had been restarted with another option. */
 static void set_quota(struct member *member, uint64_t bytes) {
-    member->options.state_bytes_max = bytes;
+    member->options.limits.state_bytes_max = bytes;
     if (member->node != NULL) {
-        member->node->options.state_bytes_max = bytes;
+        member->node->options.limits.state_bytes_max = bytes;
     }
 }
 

@@ -20,15 +20,15 @@ static uint64_t fraction_of(uint64_t limit, unsigned parts, uint64_t minimum) {
 }
 
 static uint64_t min_commands_window(const struct node *node) {
-    return fraction_of(node->options.queued_commands_max, PROPOSALS_SLOW_PART, PROPOSALS_COMMANDS_MIN);
+    return fraction_of(node->options.limits.queued_commands_max, PROPOSALS_SLOW_PART, PROPOSALS_COMMANDS_MIN);
 }
 
 size_t proposals_piece_commands(const struct node *node) {
-    return (size_t)fraction_of(node->options.queued_commands_max, PROPOSALS_PIECE_PART, PROPOSALS_COMMANDS_MIN);
+    return (size_t)fraction_of(node->options.limits.queued_commands_max, PROPOSALS_PIECE_PART, PROPOSALS_COMMANDS_MIN);
 }
 
 uint64_t proposals_piece_bytes(const struct node *node) {
-    return fraction_of(node->options.queued_bytes_max, PROPOSALS_PIECE_PART, PROPOSALS_PIECE_BYTES_MIN);
+    return fraction_of(node->options.limits.queued_bytes_max, PROPOSALS_PIECE_PART, PROPOSALS_PIECE_BYTES_MIN);
 }
 
 static uint64_t grow_window(uint64_t window, uint64_t more, uint64_t limit) {
@@ -36,7 +36,7 @@ static uint64_t grow_window(uint64_t window, uint64_t more, uint64_t limit) {
 }
 
 void proposals_init(struct node *node) {
-    node->proposals->commands_window = node->options.queued_commands_max;
+    node->proposals->commands_window = node->options.limits.queued_commands_max;
 }
 
 /* Returns true if the oldest appended proposal is already slow. While nothing is applied, no proposal finishes that could
@@ -64,11 +64,11 @@ bool proposals_has_room(const struct node *node, size_t commands, uint64_t bytes
     uint64_t chunk_commands = proposals_piece_commands(node);
     uint64_t chunk_bytes = proposals_piece_bytes(node);
     return fits_window(proposals->commands_ahead, commands, chunk_commands, commands_window) &&
-           fits_window(proposals->bytes_ahead, bytes, chunk_bytes, node->options.queued_bytes_max) &&
+           fits_window(proposals->bytes_ahead, bytes, chunk_bytes, node->options.limits.queued_bytes_max) &&
            (commands <= chunk_commands ||
-            fits_limit(proposals->commands_waiting, commands, chunk_commands, node->options.queued_commands_max)) &&
+            fits_limit(proposals->commands_waiting, commands, chunk_commands, node->options.limits.queued_commands_max)) &&
            (bytes <= PROPOSALS_SMALL_BYTES ||
-            fits_limit(proposals->bytes_waiting, bytes, chunk_bytes, node->options.queued_bytes_max));
+            fits_limit(proposals->bytes_waiting, bytes, chunk_bytes, node->options.limits.queued_bytes_max));
 }
 
 void proposals_count_in(struct node *node, const struct proposal *proposal) {
@@ -99,7 +99,7 @@ void proposals_learn(struct node *node, const struct proposal *proposal) {
         proposals->commands_window = min_commands_window(node);
     } else if (took_ms <= PROPOSALS_QUICK_MS) {
         proposals->commands_window =
-            grow_window(proposals->commands_window, proposal->count, node->options.queued_commands_max);
+            grow_window(proposals->commands_window, proposal->count, node->options.limits.queued_commands_max);
     }
 }
 
@@ -114,12 +114,12 @@ static bool is_leader_slow(const struct node *node) {
 }
 
 bool node_has_room(const struct node *node, uint64_t bytes) {
-    uint64_t slow_window = fraction_of(node->options.queued_bytes_max, PROPOSALS_SLOW_PART, PROPOSALS_BYTES_MIN);
+    uint64_t slow_window = fraction_of(node->options.limits.queued_bytes_max, PROPOSALS_SLOW_PART, PROPOSALS_BYTES_MIN);
     return proposals_has_room(node, 1, bytes) &&
            (fits_window(node->proposals->bytes_ahead, bytes, proposals_piece_bytes(node), slow_window) ||
             !(is_stuck(node) || is_leader_slow(node)));
 }
 
 uint64_t node_queued_bytes_max(const struct node *node) {
-    return node->options.queued_bytes_max;
+    return node->options.limits.queued_bytes_max;
 }

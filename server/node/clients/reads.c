@@ -284,8 +284,8 @@ static void query_session(struct node *node, const struct reads_query *query) {
 
 bool reads_ask_machine(const struct node *node, struct json_span query, struct json_writer *out_result,
                        struct problem *out_problem) {
-    enum machine_verdict verdict = machine_check_operations(node->options.machine, query, node->options.txn_operations_max,
-                                                            applier_output(out_result));
+    enum machine_verdict verdict = machine_check_operations(
+        node->options.machine, query, (uint32_t)node->options.limits.txn_operations_max, applier_output(out_result));
     if (verdict == MACHINE_DONE) {
         verdict = machine_query(node->options.machine, node->applier.state, query, applier_output(out_result));
     }

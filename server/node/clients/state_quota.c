@@ -20,11 +20,11 @@ enum {
 };
 
 static bool is_enforced(const struct node *node) {
-    return node->options.state_bytes_max > 0 && node->options.machine->size != NULL;
+    return node->options.limits.state_bytes_max > 0 && node->options.machine->size != NULL;
 }
 
 static uint64_t get_max_bytes(const struct node *node) {
-    return node->options.state_bytes_max * (node->state_quota->is_extended ? STATE_QUOTA_EXTENSION : 1);
+    return node->options.limits.state_bytes_max * (node->state_quota->is_extended ? STATE_QUOTA_EXTENSION : 1);
 }
 
 bool state_quota_is_full(const struct node *node) {
@@ -46,7 +46,7 @@ struct node_quota_status state_quota_status(const struct node *node) {
         .bytes = machine->size != NULL ? machine->size(node->applier.state) : 0,
         .history_bytes = machine_history_bytes(machine, node->applier.state),
         .max_bytes = get_max_bytes(node),
-        .default_max_bytes = quota->is_extended ? node->options.state_bytes_max : 0,
+        .default_max_bytes = quota->is_extended ? node->options.limits.state_bytes_max : 0,
         .rejected = quota->rejected,
     };
 }
@@ -246,7 +246,7 @@ static void compact_if_due(struct node *node) {
 /* Returns true if the state is large, and the default quota cannot have limited its growth. */
 static bool predates_quota(const struct node *node) {
     const struct state_quota *quota = node->state_quota;
-    uint64_t max_bytes = node->options.state_bytes_max;
+    uint64_t max_bytes = node->options.limits.state_bytes_max;
     if (node->applier.level < STATE_QUOTA_LEVEL && quota->bytes * 100 >= max_bytes * STATE_QUOTA_WARNING_PERCENT) {
         return true;
     }
@@ -257,7 +257,7 @@ static bool predates_quota(const struct node *node) {
 
 static void extend_if_due(struct node *node) {
     struct state_quota *quota = node->state_quota;
-    if (quota->is_extended || !node->options.has_default_quota || !predates_quota(node)) {
+    if (quota->is_extended || !node->options.limits.has_default_quota || !predates_quota(node)) {
         return;
     }
     quota->is_extended = true;
@@ -265,7 +265,7 @@ static void extend_if_due(struct node *node) {
                       "the state has %" PRIu64 " bytes, and was stored without the default quota of %" PRIu64
                       ", so it may grow to %" PRIu64 "; the node may run out of memory during a snapshot: add memory, "
                       "delete data, or set --max-state-bytes",
-                      quota->bytes, node->options.state_bytes_max, get_max_bytes(node));
+                      quota->bytes, node->options.limits.state_bytes_max, get_max_bytes(node));
 }
 
 static void log_usage(struct node *node) {

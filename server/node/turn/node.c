@@ -155,7 +155,8 @@ static void evict(struct node *node) {
         raft_index unapplied = node->applier.applied.index + 1;
         raft_index wanted = first_wanted(node);
         uint64_t queued = node->proposals->bytes_waiting;
-        uint64_t unused = queued < node->options.queued_bytes_max ? node->options.queued_bytes_max - queued : 0;
+        uint64_t unused =
+            queued < node->options.limits.queued_bytes_max ? node->options.limits.queued_bytes_max - queued : 0;
         entry_cache_evict(&node->cache, persisted < committed ? persisted : committed,
                           wanted < unapplied ? wanted : unapplied, entry_cache_wanted_bytes_max(&node->cache, unused));
     }
@@ -356,8 +357,8 @@ bool node_check(const struct node *node, struct json_span command, struct proble
         return true;
     }
     struct json_writer why = {0};
-    enum machine_verdict verdict =
-        machine_check_operations(node->options.machine, command, node->options.txn_operations_max, applier_output(&why));
+    enum machine_verdict verdict = machine_check_operations(
+        node->options.machine, command, (uint32_t)node->options.limits.txn_operations_max, applier_output(&why));
     if (verdict == MACHINE_DONE) {
         verdict = node->options.machine->check(command.data, command.size, applier_output(&why));
     }

@@ -337,7 +337,7 @@ static bool translate(struct translation *translation, struct options *out_optio
     if (!valid) {
         etcd_counterparts_substitute(translation->settings->error.text, sizeof translation->settings->error.text);
     } else if (translation->write_bytes != 0) {
-        out_options->rpc_write_bytes_max = translation->write_bytes;
+        out_options->limits.rpc_write_bytes_max = translation->write_bytes;
     }
     return valid;
 }

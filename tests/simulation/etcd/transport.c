@@ -236,7 +236,7 @@ static void start_server(struct world *world, size_t at) {
     api->node = member->node;
     api->options.extension_api = &gateway_api;
     api->options.machine_keys = etcd_keys;
-    api->options.ndjson_bytes_max = SCOPE_BYTES_MAX;
+    api->options.limits.ndjson_bytes_max = SCOPE_BYTES_MAX;
     api->host.storage_bytes = measure_storage;
     api->responses.max = API_RESPONSES_MAX;
     api->now_ms = member_now_ms(member);

@@ -259,8 +259,8 @@ static inline struct cluster *cluster_create(size_t count, uint64_t seed) {
             .heartbeat_ms = HEARTBEAT_MS,
             .election_timeout_ms = ELECTION_MS,
             .cache_bytes = 1024 * 1024,
-            .queued_bytes_max = 1024 * 1024,
-            .queued_commands_max = 1000,
+            .limits.queued_bytes_max = 1024 * 1024,
+            .limits.queued_commands_max = 1000,
             .snapshot_entries = 1000000, /* None by themselves, unless a test wants them. */
         };
         cluster_blank_disk(cluster, i);

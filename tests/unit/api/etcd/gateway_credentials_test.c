@@ -39,7 +39,7 @@ static void set_up(void) {
     tokens = tokens_open(path, &message);
     harness = gateway_create();
     harness->options.tokens = tokens;
-    harness->options.connections_max = 16;
+    harness->options.limits.connections_max = 16;
     harness_start(harness);
 }
 

@@ -70,7 +70,7 @@ END_TEST
 
 START_TEST(renewals_per_request_are_limited) {
     struct harness *harness = gateway_create();
-    harness->options.command_bytes_max = 3 * API_NDJSON_LINES_MAX;
+    harness->options.limits.command_bytes_max = 3 * API_NDJSON_LINES_MAX;
     harness_start(harness);
     char *body = malloc(2 * API_NDJSON_LINES_MAX + 3);
     for (size_t i = 0; i <= API_NDJSON_LINES_MAX; i++) {

@@ -175,7 +175,7 @@ END_TEST
 
 START_TEST(a_dropped_response_reports_that_the_command_was_applied) {
     struct harness *harness = gateway_create();
-    harness->options.command_bytes_max = 1024 * 1024;
+    harness->options.limits.command_bytes_max = 1024 * 1024;
     harness_start(harness);
     struct caller *caller = caller_open(harness);
     char body[100000];

@@ -102,7 +102,7 @@ START_TEST(write_size_limit_and_its_error_match_etcd) {
     struct caller *caller = caller_open(harness);
     const size_t limits[] = {1536 * 1024, 3 * 1024 * 1024, 100000}; /* The default, and two of --max-command-bytes. */
     const size_t limit = limits[_i];
-    harness->api->options.rpc_write_bytes_max = _i > 0 ? limit : 0;
+    harness->api->options.limits.rpc_write_bytes_max = _i > 0 ? limit : 0;
     struct etcd_put request = {.key = {"a", 1}};
     char *value = memory_zalloc(limit + 1);
     for (size_t size = limit - 8; size <= limit + 1; size += 9) {

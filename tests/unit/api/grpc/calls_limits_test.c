@@ -266,7 +266,7 @@ END_TEST
 
 START_TEST(connection_beyond_the_limit_evicts_an_idle_one) {
     struct harness *harness = calls_create();
-    harness->options.connections_max = 3;
+    harness->options.limits.connections_max = 3;
     harness_start(harness);
     struct caller *callers[3];
     for (int i = 0; i < 3; i++) {
@@ -303,14 +303,14 @@ END_TEST
 
 START_TEST(with_few_descriptors_grpc_gets_three_quarters_and_leaves_space_for_others) {
     struct harness *harness = calls_create();
-    harness->options.connections_max = 1000;
+    harness->options.limits.connections_max = 1000;
     struct rlimit before;
     ck_assert_int_eq(getrlimit(RLIMIT_NOFILE, &before), 0);
     ck_assert_int_eq(setrlimit(RLIMIT_NOFILE, &(struct rlimit){280, before.rlim_max}), 0);
     harness_start(harness);
     ck_assert_int_eq(setrlimit(RLIMIT_NOFILE, &before), 0);
     enum { HALF = 56, ADMITTED = HALF + HALF / 2 };
-    ck_assert_uint_eq(harness->api->options.connections_max, HALF);
+    ck_assert_uint_eq(harness->api->options.limits.connections_max, HALF);
     struct caller *callers[ADMITTED];
     for (size_t i = 0; i < ADMITTED; i++) {
         callers[i] = caller_open(harness);
@@ -341,7 +341,7 @@ END_TEST
 START_TEST(limit_of_open_calls_grows_with_the_connections) {
     struct harness *harness = start_server();
     ck_assert_uint_eq(grpc_calls_max(harness->api), GRPC_STREAMS_MAX);
-    harness->api->options.connections_max = 10000;
+    harness->api->options.limits.connections_max = 10000;
     ck_assert_uint_eq(grpc_calls_max(harness->api), 40000);
     harness_end(harness);
 }

@@ -163,8 +163,8 @@ START_TEST(malformed_or_large_request_does_not_reach_the_node) {
         check_response(fetch(caller, "POST", "/v3/kv/put", FIELDS(malformed[i][0], malformed[i][1]), PUT), "400", "error");
     }
     check_response(fetch(caller, "P T", "/v1/propose", NULL, PUT), "400", ":method");
-    char *large = memory_zalloc(harness->options.command_bytes_max + 2);
-    memset(large, '1', harness->options.command_bytes_max + 1);
+    char *large = memory_zalloc(harness->options.limits.command_bytes_max + 2);
+    memset(large, '1', harness->options.limits.command_bytes_max + 1);
     check_response(fetch(caller, "POST", "/v1/propose", NULL, large), "413", "too_large");
     check_response(fetch(caller, "POST", "/v1/propose", FIELDS("content-length", "1001"), large), "413", "1001 bytes");
     free(large);
@@ -244,7 +244,7 @@ END_TEST
 
 START_TEST(requests_count_toward_the_limit_on_connections) {
     struct harness *harness = gateway_create();
-    harness->options.connections_max = 4;
+    harness->options.limits.connections_max = 4;
     harness_start(harness);
     struct caller *caller = caller_open(harness);
     for (int i = 0; i < 30; i++) {

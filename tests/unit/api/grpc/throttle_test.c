@@ -39,7 +39,7 @@ static void start_with_tokens(enum carrier transport, struct tokens *tokens) {
     test.transport = transport;
     test.harness = calls_create();
     test.harness->options.tokens = tokens;
-    test.harness->options.command_bytes_max = 2 * (size_t)LARGE;
+    test.harness->options.limits.command_bytes_max = 2 * (size_t)LARGE;
     test.harness->node->queued_bytes_max = (uint64_t)THROTTLE_QUEUE_PART * AT_ONCE * MEDIUM;
     test.harness->node->hold = true;
     harness_start(test.harness);

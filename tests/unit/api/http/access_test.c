@@ -180,7 +180,7 @@ START_TEST(a_write_that_waits_in_line_is_rejected_if_its_token_is_removed) {
     struct tokens *tokens = tokens_open(path, &message);
     struct harness *harness = harness_create();
     harness->options.tokens = tokens;
-    harness->options.command_bytes_max = THROTTLE_MEDIUM_BYTES;
+    harness->options.limits.command_bytes_max = THROTTLE_MEDIUM_BYTES;
     harness_start(harness);
     harness->node->full = true;
     char request[2 * THROTTLE_SMALL_BYTES];

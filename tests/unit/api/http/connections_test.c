@@ -70,7 +70,7 @@ END_TEST
 
 START_TEST(a_kept_connection_may_be_idle_for_as_long_as_told) {
     struct harness *harness = harness_create();
-    harness->options.idle_timeout_ms = 620000;
+    harness->options.limits.idle_timeout_ms = 620000;
     harness_start(harness);
     int client = client_open(harness);
     client_send_text(harness, client, "GET /healthz HTTP/1.1\r\nHost: localhost\r\n\r\n");
@@ -370,7 +370,7 @@ static bool exchange(struct harness *harness, int client, const char *text) {
 
 START_TEST(beyond_the_limit_the_longest_idle_client_goes) {
     struct harness *harness = harness_create();
-    harness->options.connections_max = 3;
+    harness->options.limits.connections_max = 3;
     harness_start(harness);
     int clients[4];
     for (int i = 0; i < 3; i++) {
@@ -397,7 +397,7 @@ END_TEST
 /* Requests that are refused, whose bodies come slowly, are no reason to close who has not come to its request yet. */
 START_TEST(beyond_the_limit_who_is_refused_goes_before_newcomers) {
     struct harness *harness = harness_create();
-    harness->options.connections_max = 3;
+    harness->options.limits.connections_max = 3;
     harness_start(harness);
     int clients[4];
     for (int i = 0; i < 4; i++) {
@@ -494,7 +494,7 @@ END_TEST
 
 START_TEST(a_peer_is_never_closed_to_make_room_and_may_be_idle_for_longer) {
     struct harness *harness = harness_create();
-    harness->options.connections_max = 2;
+    harness->options.limits.connections_max = 2;
     harness_start(harness);
     int peer = client_open(harness);
     send_vote(harness, peer);
@@ -523,7 +523,7 @@ END_TEST
 
 START_TEST(when_all_are_busy_twice_the_limit_is_where_waiting_clients_go) {
     struct harness *harness = harness_create();
-    harness->options.connections_max = 2;
+    harness->options.limits.connections_max = 2;
     harness_start(harness);
     harness->node->hold = true;
     int clients[5];
@@ -554,7 +554,7 @@ END_TEST
 START_TEST(with_few_descriptors_newcomers_are_served_all_the_same) {
     enum { CLIENTS = 120, DESCRIPTORS = 280 };
     struct harness *harness = harness_create();
-    harness->options.connections_max = 1000;
+    harness->options.limits.connections_max = 1000;
     struct rlimit before;
     ck_assert_int_eq(getrlimit(RLIMIT_NOFILE, &before), 0);
     ck_assert_int_eq(setrlimit(RLIMIT_NOFILE, &(struct rlimit){DESCRIPTORS, before.rlim_max}), 0);
@@ -582,7 +582,7 @@ END_TEST
 
 START_TEST(three_hundred_idle_connections_slow_nobody) {
     struct harness *harness = harness_create();
-    harness->options.connections_max = 1000;
+    harness->options.limits.connections_max = 1000;
     harness_start(harness);
     int clients[300];
     for (int i = 0; i < 300; i++) {

@@ -739,8 +739,8 @@ static bool is_half_of_memory_used(void *context) {
 
 START_TEST(large_bodies_together_are_bounded) {
     struct harness *harness = harness_create();
-    harness->options.command_bytes_max = 2 * (size_t)API_SMALL_BODY;
-    harness->options.unread_bytes_max = 2 * (size_t)1024 * 1024;
+    harness->options.limits.command_bytes_max = 2 * (size_t)API_SMALL_BODY;
+    harness->options.limits.unread_bytes_max = 2 * (size_t)1024 * 1024;
     harness_start(harness);
     static char bytes[4 * API_SMALL_BODY], command[2 * API_SMALL_BODY + 1];
     memset(bytes, '1', sizeof bytes);
@@ -782,7 +782,7 @@ END_TEST
 
 START_TEST(a_large_command_that_would_find_no_room_is_refused_before_it_is_sent) {
     struct harness *harness = harness_create();
-    harness->options.command_bytes_max = 2 * (size_t)THROTTLE_MEDIUM_BYTES;
+    harness->options.limits.command_bytes_max = 2 * (size_t)THROTTLE_MEDIUM_BYTES;
     harness_start(harness);
     harness->node->full = true;
     harness->api->throttle.large.stalled = true;

@@ -18,7 +18,7 @@ static struct harness *begin_at(int kind, uint32_t level) {
     const struct machine *machine = kind == HASHMAP ? machine_hashmap() : machine_etcd();
     harness->options.machine_name = machine->name;
     harness->options.key_source = machine_key_source(machine);
-    harness->options.command_bytes_max = (size_t)2 << 20;
+    harness->options.limits.command_bytes_max = (size_t)2 << 20;
     harness->options.allow_origins = origins;
     harness->node->machine = machine;
     harness->node->machine_state = machine->create();

@@ -283,7 +283,7 @@ END_TEST
 
 START_TEST(the_body_has_a_limit_of_its_own) {
     struct harness *harness = harness_create();
-    harness->options.ndjson_bytes_max = 2000;
+    harness->options.limits.ndjson_bytes_max = 2000;
     harness_start(harness);
     char *body = many_lines(1000);
     struct reply reply = propose(harness, body);
@@ -319,7 +319,7 @@ END_TEST
 
 START_TEST(room_for_the_answers_lines_is_there_before_anything_is_appended) {
     struct harness *harness = harness_create();
-    harness->options.ndjson_bytes_max = (size_t)3 * API_NDJSON_LINES_MAX;
+    harness->options.limits.ndjson_bytes_max = (size_t)3 * API_NDJSON_LINES_MAX;
     harness_start(harness);
     harness->node->hold = true;
     enum { FIT = API_RESPONSES_MAX / (API_NDJSON_LINES_MAX * API_LINE_BYTES) };

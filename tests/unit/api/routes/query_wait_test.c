@@ -166,7 +166,7 @@ END_TEST
 
 START_TEST(disconnect_cancels_wait_and_frees_slot) {
     struct harness *harness = harness_create();
-    harness->options.connections_max = 4;
+    harness->options.limits.connections_max = 4;
     harness_start(harness);
     struct stream streams[4];
     for (size_t i = 0; i < 4; i++) {

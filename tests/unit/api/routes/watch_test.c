@@ -398,7 +398,7 @@ END_TEST
 
 START_TEST(there_are_as_many_watches_as_connections_may_be_and_none_makes_room) {
     struct harness *harness = harness_create();
-    harness->options.connections_max = 3;
+    harness->options.limits.connections_max = 3;
     harness_start(harness);
     struct stream streams[3];
     for (size_t i = 0; i < 3; i++) {

@@ -197,7 +197,7 @@ END_TEST
 START_TEST(commands_that_nobody_waits_for_any_more_take_up_room_until_they_are_applied) {
     struct cluster *cluster = cluster_create(1, 7);
     cluster->members[0].options.cache_bytes = 0;
-    cluster->members[0].options.queued_commands_max = 3;
+    cluster->members[0].options.limits.queued_commands_max = 3;
     cluster_form(cluster);
     client_await(cluster_propose(cluster, 0, PUT("a", "1")));
     cluster_restart_after_power_loss(cluster, 0);

@@ -71,11 +71,11 @@ START_TEST(without_an_argument_it_is_a_cluster_of_one_on_loopback) {
     ck_assert(!options.insecure);
     ck_assert_ptr_null(options.allow_hosts[0]);
     ck_assert_ptr_null(options.allow_origins[0]);
-    ck_assert_uint_eq(options.command_bytes_max, 1048576);
-    ck_assert_uint_eq(options.query_bytes_max, 65536);
-    ck_assert_uint_eq(options.ndjson_bytes_max, 64 * 1048576);
-    ck_assert_uint_eq(options.connections_max, 1024);
-    ck_assert_uint_eq(options.idle_timeout_ms, 75000);
+    ck_assert_uint_eq(options.limits.command_bytes_max, 1048576);
+    ck_assert_uint_eq(options.limits.query_bytes_max, 65536);
+    ck_assert_uint_eq(options.limits.ndjson_bytes_max, 64 * 1048576);
+    ck_assert_uint_eq(options.limits.connections_max, 1024);
+    ck_assert_uint_eq(options.limits.idle_timeout_ms, 75000);
     options_clear(&options);
 }
 END_TEST
@@ -120,12 +120,12 @@ START_TEST(every_option_is_read) {
         "--max-command-bytes 2MiB --max-query-bytes 1KiB --max-ndjson-bytes 3MiB --max-connections 5 --max-queued-bytes "
         "4MiB --max-queued-commands 6 --cache-bytes 0 --snapshot-entries 1",
         "");
-    ck_assert_uint_eq(options.command_bytes_max, 2097152);
-    ck_assert_uint_eq(options.query_bytes_max, 1024);
-    ck_assert_uint_eq(options.ndjson_bytes_max, 3145728);
-    ck_assert_uint_eq(options.connections_max, 5);
-    ck_assert_uint_eq(options.queued_bytes_max, 4194304);
-    ck_assert_uint_eq(options.queued_commands_max, 6);
+    ck_assert_uint_eq(options.limits.command_bytes_max, 2097152);
+    ck_assert_uint_eq(options.limits.query_bytes_max, 1024);
+    ck_assert_uint_eq(options.limits.ndjson_bytes_max, 3145728);
+    ck_assert_uint_eq(options.limits.connections_max, 5);
+    ck_assert_uint_eq(options.limits.queued_bytes_max, 4194304);
+    ck_assert_uint_eq(options.limits.queued_commands_max, 6);
     ck_assert_uint_eq(options.cache_bytes, 0);
     ck_assert_uint_eq(options.snapshot_entries, 1);
     options_clear(&options);
@@ -470,7 +470,7 @@ START_TEST(etcd_takes_larger_commands) {
                 {"--machine etcd --max-ndjson-bytes 1MiB", 1048576}};
     for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
         struct options options = good(rows[i].arguments, "");
-        ck_assert_uint_eq(options.command_bytes_max, rows[i].bytes);
+        ck_assert_uint_eq(options.limits.command_bytes_max, rows[i].bytes);
         options_clear(&options);
     }
 }
@@ -478,14 +478,14 @@ END_TEST
 
 START_TEST(quota_has_a_default_and_grpc_follows_a_given_command_limit) {
     struct options options = good("--machine etcd", "");
-    ck_assert_uint_gt(options.state_bytes_max, 0);
-    ck_assert_uint_eq(options.rpc_write_bytes_max, 0);
-    ck_assert_uint_eq(options.txn_operations_max, 128);
+    ck_assert_uint_gt(options.limits.state_bytes_max, 0);
+    ck_assert_uint_eq(options.limits.rpc_write_bytes_max, 0);
+    ck_assert_uint_eq(options.limits.txn_operations_max, 128);
     options_clear(&options);
     options = good("--machine etcd --max-state-bytes 0 --max-command-bytes 8MiB --max-txn-ops 100000", "");
-    ck_assert_uint_eq(options.state_bytes_max, 0);
-    ck_assert_uint_eq(options.rpc_write_bytes_max, 8388608);
-    ck_assert_uint_eq(options.txn_operations_max, 100000);
+    ck_assert_uint_eq(options.limits.state_bytes_max, 0);
+    ck_assert_uint_eq(options.limits.rpc_write_bytes_max, 8388608);
+    ck_assert_uint_eq(options.limits.txn_operations_max, 100000);
     options_clear(&options);
 }
 END_TEST

@@ -335,7 +335,7 @@ END_TEST
 START_TEST(more_than_fits_into_one_request_goes_in_several) {
     struct setting now = begin(12);
     for (size_t i = 0; i < 3; i++) {
-        cluster_node(now.cluster, i)->options.queued_bytes_max = UINT64_MAX;
+        cluster_node(now.cluster, i)->options.limits.queued_bytes_max = UINT64_MAX;
     }
     /* Given four commands of which two together are just as large as allowed, or one byte larger. */
     size_t size = FORWARDS_BYTES_MAX / 2 + (_i == 0 ? 0 : 1);
@@ -401,7 +401,7 @@ START_TEST(a_command_that_had_to_wait_for_the_others_tells_that_the_leader_is_sl
     struct node *follower = cluster_node(now.cluster, now.follower);
     const struct proposals *proposals = follower->proposals;
     uint32_t window = 4 * PROPOSALS_COMMANDS_MIN;
-    follower->proposals->commands_window = follower->options.queued_commands_max = window;
+    follower->proposals->commands_window = follower->options.limits.queued_commands_max = window;
     for (size_t i = 0; i <= FORWARDS_AT_ONCE; i++) {
         struct client *client = cluster_propose(now.cluster, now.follower, PUT("a", "1"));
         cluster_run(now.cluster, 1);
@@ -427,7 +427,7 @@ static struct cluster_fate responses_take_5_s(void *context, size_t from, size_t
 START_TEST(large_commands_wait_at_a_follower_while_the_leader_is_slow) {
     struct setting now = begin(19);
     struct node *follower = cluster_node(now.cluster, now.follower);
-    follower->options.queued_bytes_max = 8 * (uint64_t)PROPOSALS_BYTES_MIN;
+    follower->options.limits.queued_bytes_max = 8 * (uint64_t)PROPOSALS_BYTES_MIN;
     now.cluster->fate = responses_take_5_s;
     cluster_propose_with(now.cluster, now.follower, PUT("a", "1"), 60000, true);
     follower->proposals->bytes_ahead += PROPOSALS_BYTES_MIN;
@@ -458,7 +458,7 @@ END_TEST
 START_TEST(a_leader_that_is_full_refuses_forwards) {
     struct setting now = begin(13);
     struct node *leader = cluster_node(now.cluster, now.leader);
-    leader->proposals->commands_ahead = leader->options.queued_commands_max;
+    leader->proposals->commands_ahead = leader->options.limits.queued_commands_max;
     struct client *client = cluster_propose(now.cluster, now.follower, PUT("a", "1") "\n" PUT("a", "2"));
     cluster_settle(now.cluster);
     assert_problem(client, PROBLEM_OVERLOADED, false);

@@ -83,7 +83,7 @@ START_TEST(large_entries_come_fewer_at_a_time) {
     /* Given commands of which four together are a little more than one answer carries. */
     struct cluster *cluster = begin(0, _i == 0 ? 0 : 1000000);
     size_t size = LOG_READS_BYTES_MAX / 4 + 1;
-    cluster_node(cluster, 0)->options.queued_bytes_max = UINT64_MAX;
+    cluster_node(cluster, 0)->options.limits.queued_bytes_max = UINT64_MAX;
     char *command = memory_alloc(size + 1);
     size_t head = (size_t)snprintf(command, size + 1, "{\"op\":\"put\",\"key\":\"a\",\"value\":\"");
     memset(command + head, 'x', size - head);
@@ -104,7 +104,7 @@ END_TEST
 START_TEST(an_entry_larger_than_an_answer_comes_alone) {
     struct cluster *cluster = begin(0, _i == 0 ? 0 : 1000000);
     size_t size = LOG_READS_BYTES_MAX + 1;
-    cluster_node(cluster, 0)->options.queued_bytes_max = UINT64_MAX;
+    cluster_node(cluster, 0)->options.limits.queued_bytes_max = UINT64_MAX;
     char *command = memory_alloc(size + 1);
     size_t head = (size_t)snprintf(command, size + 1, "{\"op\":\"put\",\"key\":\"a\",\"value\":\"");
     memset(command + head, 'x', size - head);

@@ -236,7 +236,7 @@ END_TEST
 START_TEST(commands_beyond_the_limit_are_refused_until_others_are_answered) {
     struct cluster *cluster = cluster_create(3, 13);
     for (size_t i = 0; i < 3; i++) {
-        cluster->members[i].options.queued_commands_max = 3;
+        cluster->members[i].options.limits.queued_commands_max = 3;
     }
     size_t leader = cluster_form(cluster);
     size_t at = _i == 0 ? leader : cluster_other(cluster, leader);
@@ -257,7 +257,7 @@ END_TEST
 START_TEST(bytes_beyond_the_limit_are_refused_until_others_are_answered) {
     struct cluster *cluster = cluster_create(3, 14);
     for (size_t i = 0; i < 3; i++) {
-        cluster->members[i].options.queued_bytes_max = 2 * strlen(PUT("a", "1"));
+        cluster->members[i].options.limits.queued_bytes_max = 2 * strlen(PUT("a", "1"));
     }
     size_t leader = cluster_form(cluster);
     size_t at = _i == 0 ? leader : cluster_other(cluster, leader);
@@ -282,7 +282,7 @@ END_TEST
 START_TEST(results_of_one_request_beyond_64_mib_are_left_out_and_the_commands_count) {
     enum { VALUE = 1024 * 1024, COMMANDS = PROPOSALS_RESULTS_MAX / VALUE + 1 };
     struct cluster *cluster = cluster_create(1, 29);
-    cluster->members[0].options.queued_bytes_max = UINT64_MAX;
+    cluster->members[0].options.limits.queued_bytes_max = UINT64_MAX;
     size_t leader = cluster_form(cluster);
     char *put = memory_alloc(VALUE + 64);
     int head = sprintf(put, "{\"op\":\"put\",\"key\":\"a\",\"value\":\"");

@@ -13,8 +13,8 @@ static struct node *make_node(uint32_t commands, uint64_t bytes) {
     struct node *node = &parts->node;
     node->proposals = &parts->proposals;
     node->forwards = &parts->forwards;
-    node->options.queued_commands_max = commands;
-    node->options.queued_bytes_max = bytes;
+    node->options.limits.queued_commands_max = commands;
+    node->options.limits.queued_bytes_max = bytes;
     node->now_ms = 100000;
     proposals_init(node);
     return node;
@@ -37,7 +37,7 @@ static void check_window(struct node *node, size_t commands) {
     ck_assert(proposals_has_room(node, 1, 1));
     set_waiting(node, commands, 1);
     ck_assert(!proposals_has_room(node, 1, 1));
-    set_waiting(node, 1, node->options.queued_bytes_max - 1);
+    set_waiting(node, 1, node->options.limits.queued_bytes_max - 1);
     ck_assert(proposals_has_room(node, 1, 1));
     ck_assert(!proposals_has_room(node, 1, 2));
 }

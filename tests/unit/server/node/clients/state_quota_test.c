@@ -16,7 +16,7 @@ struct setting {
 static struct setting start_cluster(const struct machine *machine) {
     struct cluster *cluster = cluster_create(3, 1);
     for (size_t i = 0; i < 3; i++) {
-        cluster->members[i].options.state_bytes_max = QUOTA;
+        cluster->members[i].options.limits.state_bytes_max = QUOTA;
         cluster->members[i].options.machine = machine;
     }
     size_t leader = cluster_form(cluster);
@@ -73,7 +73,7 @@ END_TEST
 
 START_TEST(follower_with_a_lower_quota_applies_everything) {
     struct setting setting = start_cluster(machine_hashmap());
-    cluster_node(setting.cluster, setting.follower)->options.state_bytes_max = 1;
+    cluster_node(setting.cluster, setting.follower)->options.limits.state_bytes_max = 1;
     fill(setting, 0, 3);
     cluster_run(setting.cluster, 2 * HEARTBEAT_MS);
     ck_assert_int_eq(propose(setting, setting.follower, PUT("a", "1")), PROBLEM_NONE);
@@ -204,8 +204,8 @@ END_TEST
 
 static void use_default_quota(struct cluster *cluster, uint64_t bytes) {
     for (size_t i = 0; i < 3; i++) {
-        cluster->members[i].options.state_bytes_max = bytes;
-        cluster->members[i].options.has_default_quota = true;
+        cluster->members[i].options.limits.state_bytes_max = bytes;
+        cluster->members[i].options.limits.has_default_quota = true;
     }
 }
 
@@ -237,7 +237,7 @@ START_TEST(cluster_of_an_earlier_release_extends_only_a_default_quota) {
     bool is_default = _i == 0;
     use_default_quota(setting.cluster, QUOTA);
     for (size_t i = 0; i < 3; i++) {
-        setting.cluster->members[i].options.has_default_quota = is_default;
+        setting.cluster->members[i].options.limits.has_default_quota = is_default;
     }
     setting.leader = cluster_form_old(setting.cluster);
     fill(setting, 0, 7);

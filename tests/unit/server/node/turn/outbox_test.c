@@ -181,7 +181,7 @@ START_TEST(a_large_command_gets_over_a_slow_line_and_so_do_those_behind_it) {
     } lines[] = {{1, 400}, {24, 10000}}; /* 3.2 and 80 Mbit/s. */
     struct cluster *cluster = cluster_create(3, 1);
     for (size_t i = 0; i < 3; i++) {
-        cluster->members[i].options.queued_bytes_max = 128 * MIB;
+        cluster->members[i].options.limits.queued_bytes_max = 128 * MIB;
     }
     size_t leader = cluster_form(cluster);
     cluster->bytes_per_ms = lines[_i].bytes_per_ms;

@@ -77,7 +77,7 @@ START_TEST(defaults_are_those_of_etcd) {
     ck_assert(options->machine == machine_etcd() && options->ports.open && !options->member.existing);
     ck_assert(options->member.initial_cluster == NULL && options->allow_origins[0] == NULL);
     ck_assert(options->heartbeat_ms == 100 && options->election_timeout_ms == 1000);
-    ck_assert(options->state_bytes_max > 0 && options->state_bytes_max <= UINT64_C(2048) * MIB);
+    ck_assert(options->limits.state_bytes_max > 0 && options->limits.state_bytes_max <= UINT64_C(2048) * MIB);
     ck_assert_uint_eq(etcd.settings.note_count, 0);
 }
 END_TEST
@@ -88,7 +88,8 @@ START_TEST(flags_have_the_syntax_of_go) {
                "", NULL);
     ck_assert_str_eq(options->member.name, "b");
     ck_assert_str_eq(options->data_dir, "--odd");
-    ck_assert(options->heartbeat_ms == 32 && options->election_timeout_ms == 1000 && options->txn_operations_max == 3);
+    ck_assert(options->heartbeat_ms == 32 && options->election_timeout_ms == 1000 &&
+              options->limits.txn_operations_max == 3);
     ck_assert(options->ports.client_tls.client_cert_auth && options->ports.peer_tls.client_cert_auth);
     ck_assert_int_eq(options->log_level, DIAGNOSTICS_INFO);
     ck_assert_int_eq(parse("--name a -h --unknown", "", NULL), ETCD_HELP);
@@ -128,7 +129,7 @@ START_TEST(file_has_the_syntax_of_yaml) {
         "peer-transport-security:\n  trusted-ca-file: ca\n  allowed-cn:\n    - x\n    - y\n  allowed-hostname:\n");
     const struct options_ports *ports = &options->ports;
     ck_assert_str_eq(options->data_dir, "a b");
-    ck_assert_uint_eq(options->state_bytes_max, MIB);
+    ck_assert_uint_eq(options->limits.state_bytes_max, MIB);
     ck_assert_str_eq(ports->cipher_suites[1], "B");
     ck_assert(ports->client_tls.client_cert_auth && ports->client_tls.ca == NULL && ports->peer_tls.cert == NULL);
     ck_assert_str_eq(ports->client_tls.cert, "c");
@@ -220,23 +221,24 @@ START_TEST(quota_never_exceeds_the_memory) {
     const char *const flags[] = {"--quota-backend-bytes=99999999999999999999", "--quota-backend-bytes=-1"};
     for (size_t i = 0; i < 2; i++) {
         expect_run(flags[i], "", NULL);
-        ck_assert(options->state_bytes_max == fitting && count_notes("--quota-backend-bytes is lowered") == 1);
-        ck_assert(!options->has_default_quota);
+        ck_assert(options->limits.state_bytes_max == fitting && count_notes("--quota-backend-bytes is lowered") == 1);
+        ck_assert(!options->limits.has_default_quota);
     }
     expect_run("--quota-backend-bytes=1000", "RAFTD_MAX_STATE_BYTES=60000GiB", NULL);
-    ck_assert_uint_eq(options->state_bytes_max, UINT64_C(60000) * 1024 * MIB);
+    ck_assert_uint_eq(options->limits.state_bytes_max, UINT64_C(60000) * 1024 * MIB);
 }
 END_TEST
 
 START_TEST(limits_are_adjusted_with_a_warning) {
     expect_run("--max-request-bytes=3000", "", NULL);
-    ck_assert(options->rpc_write_bytes_max == 3000 && options->command_bytes_max > 4000 &&
-              options->command_bytes_max < 6000);
+    ck_assert(options->limits.rpc_write_bytes_max == 3000 && options->limits.command_bytes_max > 4000 &&
+              options->limits.command_bytes_max < 6000);
     expect_run("--max-request-bytes=10485760", "", NULL);
-    ck_assert(options->rpc_write_bytes_max == 10 * MIB && options->command_bytes_max > 10 * MIB / 3 * 4);
+    ck_assert(options->limits.rpc_write_bytes_max == 10 * MIB && options->limits.command_bytes_max > 10 * MIB / 3 * 4);
     expect_run("--max-request-bytes=1000000000 --max-txn-ops=1000000 --heartbeat-interval=1 --election-timeout=5", "",
                NULL);
-    ck_assert(options->rpc_write_bytes_max == 47 * MIB && options->txn_operations_max == MACHINE_TXN_OPERATIONS_MAX);
+    ck_assert(options->limits.rpc_write_bytes_max == 47 * MIB &&
+              options->limits.txn_operations_max == MACHINE_TXN_OPERATIONS_MAX);
     ck_assert(options->heartbeat_ms == 10 && options->election_timeout_ms == 50 && count_notes("raftd's limit") == 4);
 }
 END_TEST

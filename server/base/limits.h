@@ -1,0 +1,24 @@
+/* The limits that an operator can set (docs/limits.md). server/options fills them in; the node and the API each get a copy.
+ */
+#ifndef RAFTD_LIMITS_H
+#define RAFTD_LIMITS_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+struct limits {
+    uint64_t command_bytes_max;
+    uint64_t rpc_write_bytes_max; /* A write request over gRPC; 0: GRPC_WRITE_DEFAULT. */
+    uint64_t txn_operations_max;  /* Operations in a txn of `etcd`; 0: the default. */
+    uint64_t query_bytes_max;
+    uint64_t ndjson_bytes_max;
+    uint64_t unread_bytes_max;    /* Lowers API_BODIES_MAX and API_RESPONSES_MAX if memory is short; 0: does not. */
+    uint64_t connections_max;     /* Client connections; beyond it the longest idle one is closed. */
+    uint32_t idle_timeout_ms;     /* An idle client connection is closed after this long. */
+    uint64_t queued_bytes_max;    /* Size of the commands that await a response; beyond it: 429. */
+    uint64_t queued_commands_max; /* Number of the commands that await a response; beyond it: 429. */
+    uint64_t state_bytes_max;     /* The quota (server/node/clients/state_quota.h); 0: none. */
+    bool has_default_quota;       /* The operator has not set state_bytes_max. */
+};
+
+#endif
