@@ -27,11 +27,13 @@ static bool equals(const char *text, size_t size, const char *word) {
 
 static bool read_timeout(const char *text, size_t size, struct parameters *parameters) {
     parameters->has_timeout = true;
-    return duration_parse(text, size, NODE_TIMEOUT_MAX_MS, &parameters->wait.timeout_ms);
+    parameters->wait.timeout_ms = (uint32_t)duration_parse(text, size, NODE_TIMEOUT_MAX_MS);
+    return parameters->wait.timeout_ms > 0;
 }
 
 static bool read_wait(const char *text, size_t size, struct parameters *parameters) {
-    return duration_parse(text, size, NODE_TIMEOUT_MAX_MS, &parameters->poll_ms);
+    parameters->poll_ms = (uint32_t)duration_parse(text, size, NODE_TIMEOUT_MAX_MS);
+    return parameters->poll_ms > 0;
 }
 
 static bool read_forward(const char *text, size_t size, struct parameters *parameters) {

@@ -2,6 +2,7 @@
 
 #include "api/http/parameters.h"
 #include "api/http/route.h"
+#include "server/base/duration.h"
 #include "server/base/memory.h"
 #include "server/machine/etcd/codec/base64.h"
 #include "server/machine/hashmap/hashmap.h"
@@ -49,21 +50,7 @@ static bool read_meta(struct json_span text, struct kv_call *call) {
 }
 
 static bool read_ttl(struct json_span text, struct kv_call *call) {
-    static const struct {
-        const char *name;
-        uint64_t ms;
-    } units[] = {{"ms", 1}, {"s", 1000}, {"m", 60000}, {"h", 3600000}, {"d", 86400000}};
-    struct json_span digits = {text.data, 0};
-    while (digits.size < text.size && text.data[digits.size] >= '0' && text.data[digits.size] <= '9') {
-        digits.size++;
-    }
-    for (size_t i = 0; i < sizeof units / sizeof units[0]; i++) {
-        uint64_t number;
-        if (equals((struct json_span){text.data + digits.size, text.size - digits.size}, units[i].name) &&
-            json_number_uint64(digits, HASHMAP_TTL_MS_MAX / units[i].ms, &number)) {
-            call->ttl_ms = number * units[i].ms;
-        }
-    }
+    call->ttl_ms = duration_parse(text.data, text.size, HASHMAP_TTL_MS_MAX);
     return call->ttl_ms > 0;
 }
 

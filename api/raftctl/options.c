@@ -3,6 +3,7 @@
 #include "api/raftctl/words/suggestion.h"
 
 #include "server/base/command_line.h"
+#include "server/base/duration.h"
 #include "server/json/json.h"
 #include "server/json/word.h"
 
@@ -18,7 +19,6 @@ enum {
     DESCRIPTION_MAX = 128,
     MESSAGE_TEXT_MAX = 200,
     SECONDS_MAX = 3600,
-    FRACTION_SCALE_MAX = 1000000000,
     CONNECTIONS_MAX = 1024,
     VALUE_BYTES_MAX = 1 << 20
 };
@@ -39,53 +39,6 @@ bool options_number(const char *text, uint64_t minimum, uint64_t maximum, uint64
         return false;
     }
     *out_number = number;
-    return true;
-}
-
-/* Parses one number with its unit, such as "1.5s", and advances `*io_text`. Returns false above `maximum_ms`. */
-static bool parse_duration_part(const char **io_text, uint64_t maximum_ms, uint64_t *out_ms) {
-    static const struct {
-        const char *name;
-        uint64_t ms;
-    } units[] = {{"ms", 1}, {"s", 1000}, {"m", 60000}, {"h", 3600000}, {"d", 86400000}};
-    const struct json_span whole = {*io_text, strspn(*io_text, "0123456789")};
-    const char *unit = whole.data + whole.size;
-    uint64_t number, fraction = 0, scale = 1;
-    if (unit[0] == '.' && json_is_digit(unit[1])) {
-        for (unit++; json_is_digit(*unit) && scale < FRACTION_SCALE_MAX; unit++, scale *= 10) {
-            fraction = 10 * fraction + (uint64_t)(*unit - '0');
-        }
-    }
-    for (size_t i = 0; i < sizeof units / sizeof units[0]; i++) {
-        size_t size = strlen(units[i].name);
-        if (strncmp(unit, units[i].name, size) == 0 && json_number_uint64(whole, maximum_ms / units[i].ms, &number)) {
-            *io_text = unit + size;
-            *out_ms = number * units[i].ms + (fraction * units[i].ms + scale - 1) / scale;
-            return true;
-        }
-    }
-    return false;
-}
-
-/* Parses a duration such as 7d, 1.5s or 1h30m. Returns false if it is 0 or above `maximum_ms`. */
-static bool parse_lifetime(const char *text, uint64_t maximum_ms, uint64_t *out_ms) {
-    uint64_t sum_ms = 0;
-    for (uint64_t part_ms; *text != '\0' && sum_ms <= maximum_ms; sum_ms += part_ms) {
-        if (!parse_duration_part(&text, maximum_ms, &part_ms)) {
-            return false;
-        }
-    }
-    *out_ms = sum_ms;
-    return sum_ms > 0 && sum_ms <= maximum_ms;
-}
-
-/* Like parse_lifetime, for a `maximum_ms` of 32 bits. */
-static bool parse_duration(const char *text, uint64_t maximum_ms, uint32_t *out_ms) {
-    uint64_t ms;
-    if (!parse_lifetime(text, maximum_ms, &ms)) {
-        return false;
-    }
-    *out_ms = (uint32_t)ms;
     return true;
 }
 
@@ -181,12 +134,15 @@ static bool set(struct options *options, const struct row *row, const char *valu
         memcpy(at, &value, sizeof value);
         return value[0] != '\0' || row->kind == ANY_TEXT;
     case LIFETIME:
-        return parse_lifetime(value, row->maximum, (uint64_t *)(void *)at);
+        *(uint64_t *)(void *)at = duration_parse(value, strlen(value), row->maximum);
+        return *(uint64_t *)(void *)at > 0;
     case DURATION:
-        return parse_duration(value, row->maximum, (uint32_t *)(void *)at);
+        *(uint32_t *)(void *)at = (uint32_t)duration_parse(value, strlen(value), row->maximum);
+        return *(uint32_t *)(void *)at > 0;
     case TIMEOUT:
         options->once = choose(value, nothing, 3, &choice);
-        return options->once || parse_duration(value, row->maximum, &options->timeout_ms);
+        options->timeout_ms = (uint32_t)duration_parse(value, strlen(value), row->maximum);
+        return options->once || options->timeout_ms > 0;
     case NUMBER32:
         if (!options_number(value, row->minimum, row->maximum, &number)) {
             return false;

@@ -1,13 +1,12 @@
-/* Durations as query strings and the options of raftctl have them: `250ms`, `5s`, `1m`. */
+/* Durations in query strings and options: `250ms`, `1.5s`, `1h30m`, `7d`. */
 #ifndef RAFTD_DURATION_H
 #define RAFTD_DURATION_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
-/* Digits and a unit, nothing around them. False, `out_ms` untouched: a bare number, zero, an unknown unit, more than
- * `maximum_ms`, anything else. */
-bool duration_parse(const char *text, size_t size, uint32_t maximum_ms, uint32_t *out_ms);
+/* Parses one or more numbers, each with a unit, and rounds fractions of a millisecond up. Returns the milliseconds, or 0
+ * for a bare number, zero, more than `maximum_ms` and any other text. `maximum_ms` is below 2^60. */
+uint64_t duration_parse(const char *text, size_t size, uint64_t maximum_ms);
 
 #endif

@@ -41,11 +41,6 @@ bool option_value_number(const char *text, uint64_t maximum, uint64_t *out_numbe
     return parse_with_unit(text, units, 1, maximum, out_number);
 }
 
-bool option_value_duration(const char *text, uint64_t maximum_ms, uint64_t *out_ms) {
-    const struct unit units[] = {{"ms", 1}, {"s", 1000}, {"m", 60000}, {"h", 3600000}};
-    return parse_with_unit(text, units, sizeof units / sizeof units[0], maximum_ms, out_ms);
-}
-
 bool option_value_size(const char *text, uint64_t maximum, uint64_t *out_bytes) {
     const struct unit units[] = {
         {"", 1}, {"KiB", UINT64_C(1) << 10}, {"MiB", UINT64_C(1) << 20}, {"GiB", UINT64_C(1) << 30}};

@@ -1,4 +1,4 @@
-/* The values of options: text to number, duration, size, address. Pure; each answers false for text that is not exactly one
+/* The values of options: text to number, size, address. Pure; each answers false for text that is not exactly one
  * such value. */
 #ifndef RAFTD_OPTION_VALUE_H
 #define RAFTD_OPTION_VALUE_H
@@ -7,9 +7,6 @@
 
 /* A whole number in decimal digits, at most `maximum`. */
 bool option_value_number(const char *text, uint64_t maximum, uint64_t *out_number);
-
-/* `250ms`, `1s`, `1m`, `1h`: in milliseconds. */
-bool option_value_duration(const char *text, uint64_t maximum_ms, uint64_t *out_ms);
 
 /* `1048576`, `64KiB`, `1MiB`, `2GiB`: in bytes. */
 bool option_value_size(const char *text, uint64_t maximum, uint64_t *out_bytes);

@@ -1,6 +1,7 @@
 #include "server/options/options.h"
 
 #include "server/base/command_line.h"
+#include "server/base/duration.h"
 #include "server/base/fail.h"
 #include "server/base/memory.h"
 #include "server/machine/registry.h"
@@ -52,7 +53,8 @@ static bool read_number(const struct option *option, const struct given *given, 
     char expected[128];
     bool valid;
     if (option->kind == OPTION_DURATION) {
-        valid = option_value_duration(given->text, option->maximum, out_number);
+        *out_number = duration_parse(given->text, strlen(given->text), option->maximum);
+        valid = *out_number > 0;
         snprintf(expected, sizeof expected, "a duration like 250ms, 1s or 1m, from %" PRIu64 "ms to %" PRIu64 "m",
                  option->minimum, option->maximum / 60000);
     } else if (option->kind == OPTION_SIZE) {

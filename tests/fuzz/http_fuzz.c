@@ -175,10 +175,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
     check_host(text, size);
     check_authorization(text, size);
     check_answer_head(text, size);
-    uint32_t ms = 0;
-    if (duration_parse(text, size, 60000, &ms)) {
-        require(ms >= 1 && ms <= 60000, "a duration out of range");
-    }
+    require(duration_parse(text, size, 60000) <= 60000, "a duration out of range");
     free(text);
     return 0;
 }

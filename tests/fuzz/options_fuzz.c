@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "server/base/duration.h"
 #include "server/base/memory.h"
 #include "server/options/option_value.h"
 #include "server/options/options.h"
@@ -138,7 +139,7 @@ static void check_values(const char *text) {
         snprintf(again, sizeof again, "%llu", (unsigned long long)number);
         require(strcmp(again, text + strspn(text, "0")) == 0 || number == 0, "a number was read as another");
     }
-    require(!option_value_duration(text, 1000, &number) || number <= 1000, "a duration above its maximum");
+    require(duration_parse(text, strlen(text), 1000) <= 1000, "a duration above its maximum");
     require(!option_value_size(text, 1000, &number) || number <= 1000, "a size above its maximum");
     struct options_address address;
     if (option_value_address(text, &address)) {

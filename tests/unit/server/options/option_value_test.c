@@ -22,21 +22,6 @@ START_TEST(a_number_is_digits_up_to_its_maximum) {
 }
 END_TEST
 
-START_TEST(a_duration_has_a_unit) {
-    uint64_t ms = 0;
-    ck_assert(option_value_duration("250ms", 60000, &ms) && ms == 250);
-    ck_assert(option_value_duration("5s", 60000, &ms) && ms == 5000);
-    ck_assert(option_value_duration("1m", 60000, &ms) && ms == 60000);
-    ck_assert(option_value_duration("1h", 3600000, &ms) && ms == 3600000);
-    ms = 7;
-    const char *const wrong[] = {"250", "", "ms", "s", "1h", "1.5s", "1 s", "60001ms", "61s", "2m", "1m1s", "1S", "-1s"};
-    for (size_t i = 0; i < sizeof wrong / sizeof wrong[0]; i++) {
-        ck_assert_msg(!option_value_duration(wrong[i], 60000, &ms), "'%s'", wrong[i]);
-    }
-    ck_assert_uint_eq(ms, 7);
-}
-END_TEST
-
 START_TEST(a_size_may_have_a_unit) {
     uint64_t bytes = 0;
     ck_assert(option_value_size("65536", UINT64_MAX, &bytes) && bytes == 65536);
@@ -130,7 +115,6 @@ END_TEST
 
 static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, a_number_is_digits_up_to_its_maximum);
-    tcase_add_test(tcase, a_duration_has_a_unit);
     tcase_add_test(tcase, a_size_may_have_a_unit);
     tcase_add_test(tcase, an_address_is_host_and_port);
     tcase_add_test(tcase, a_host_of_255_bytes_is_taken_and_one_of_256_refused);
