@@ -1,6 +1,5 @@
 /* raftctl: reads the command line and runs the command. */
 #include "api/raftctl/ctl.h"
-#include "api/raftctl/help.h"
 #include "api/raftctl/closed_output.h"
 
 #include "server/base/end_by_signal.h"
@@ -59,7 +58,7 @@ int main(int argc, char **argv) {
     signal(SIGCHLD, SIG_DFL); /* Who was started to ignore it would never hear that a command has ended. */
     switch (options_read((const char *const *)argv + 1, (const char *const *)environ, &options, message, sizeof message)) {
     case OPTIONS_HELP:
-        help_print(stdout, options.command);
+        options_print_help(stdout, options.command);
         return finish(CTL_DONE, false);
     case OPTIONS_VERSION:
         printf("raftctl %s\n", RAFTD_VERSION);

@@ -17,18 +17,104 @@
 
 enum {
     DESCRIPTION_MAX = 128,
+    HELP_OPTION_WIDTH = 22, /* Columns for the name of an option and that of its value. */
     MESSAGE_TEXT_MAX = 200,
     SECONDS_MAX = 3600,
     CONNECTIONS_MAX = 1024,
     VALUE_BYTES_MAX = 1 << 20
 };
 
-static const char *const names[OPTIONS_COMMANDS] = {"propose", "query",    "put",    "get",   "del",     "ls",
-                                                    "import",  "export",   "status", "watch", "members", "transfer",
-                                                    "upgrade", "snapshot", "doctor", "bench", "lock",    "failover"};
+/* -- The table of commands, in the order of enum options_command -- */
+
+static const struct command {
+    const char *name;
+    const char *usage;   /* One line for each form of the command. */
+    const char *details; /* Shown only by the command's own --help. */
+} commands[OPTIONS_COMMANDS] = {
+    {"propose",
+     "  raftctl propose COMMAND            propose a command (JSON) and print its result\n"
+     "  raftctl propose -                  propose the commands on standard input, one a line, in order\n"
+     "  raftctl propose --file FILE        propose those in a file\n",
+     "A single command is sent with an idempotency key, a random one unless --key names it. If the outcome is unknown, the\n"
+     "message says with which --key to retry. Many commands go through a session, in order. At the first that fails, raftctl\n"
+     "stops and names the line. With --key KEY, line 7 has the key KEY-7 instead: you can repeat the whole file, and what was\n"
+     "applied is not applied again. Each line waits for the disk: to load many keys, use raftctl import.\n"},
+    {"query",
+     "  raftctl query QUERY                query the state machine (JSON) and print the answer\n"
+     "  raftctl query -                    send the queries on standard input, one a line\n"
+     "  raftctl query --watch QUERY        print the answer, and each new one as it changes\n",
+     "With --watch, intermediate results may be skipped, but never the last one. It ends if no node answers within\n"
+     "--timeout.\n"},
+    {"put",
+     "  raftctl put KEY VALUE              store a value\n"
+     "  raftctl put KEY [-]                store the bytes of standard input\n"
+     "  raftctl put KEY --file FILE        store the bytes of a file\n",
+     "Prints OK. If a condition fails, the exit code is 1. Before a value that may begin with a dash or @, write --.\n"},
+    {"get",
+     "  raftctl get KEY                    print a value\n"
+     "  raftctl get --prefix PREFIX        print the keys that begin with PREFIX, each followed by its value\n"
+     "  raftctl get --watch KEY            print the value, and each new one; also with --prefix\n",
+     "If the key does not exist, the exit code is 1. --watch prints an empty line when the key is deleted or expires. With\n"
+     "--prefix it prints the lines PUT, key and value, or DELETE and key. It may skip values, but never the last one.\n"},
+    {"del",
+     "  raftctl del KEY                    delete a key\n"
+     "  raftctl del --prefix PREFIX        delete all keys that begin with PREFIX, atomically\n",
+     "Prints the number of deleted keys. If KEY does not exist, or the condition fails, the exit code is 1.\n"},
+    {"ls", "  raftctl ls [PREFIX]                list the keys that begin with PREFIX, one a line\n",
+     "Control characters and bytes that are not UTF-8 are printed as \\xNN. --output json has the exact keys.\n"},
+    {"import", "  raftctl import FILE                store the keys of a file; - is standard input\n",
+     "FILE is the output of raftctl export, of the web page's export, of consul kv export or of etcdctl get -w json; or one\n"
+     "JSON object; or .env. The whole file is checked before the first write. Existing keys are overwritten, and others stay,\n"
+     "so an import is safe to repeat. --timeout applies to each batch of keys.\n"},
+    {"export", "  raftctl export [PREFIX]            print one consistent state of the keys, for import\n",
+     "Each line is a JSON object with a key, its value, and the time that it has left if it expires.\n"},
+    {"status", "  raftctl status                     show all nodes: roles, terms, indexes\n", ""},
+    {"watch", "  raftctl watch                      print every command as it is committed, also while nodes fail\n",
+     "It ends if no node answers within --timeout, or with exit code 1 if no node's log goes back that far.\n"},
+    {"members",
+     "  raftctl members [list]             show the members\n"
+     "  raftctl members add ID URL         add a node that runs with --join, as a voter\n"
+     "  raftctl members promote ID         make a learner a voter\n"
+     "  raftctl members remove ID          remove a node, also the leader\n",
+     "Each returns when the change is committed. --timeout is 60s by default.\n"},
+    {"transfer", "  raftctl transfer [ID]              transfer leadership to node ID, or to the most up-to-date voter\n",
+     ""},
+    {"upgrade", "  raftctl upgrade                    finish an upgrade: enable the features of this version\n",
+     "First install this version on every node, learners too. Afterwards no node can go back to an older one.\n"},
+    {"snapshot",
+     "  raftctl snapshot save FILE         download a consistent backup; - is standard output\n"
+     "  raftctl snapshot verify FILE       check a backup, and print the commands that restore it\n"
+     "  raftctl snapshot restore FILE      another name for snapshot verify\n",
+     "FILE is created, or replaced, only once the whole backup is on disk. It holds the whole state,\n"
+     "so only its owner may read it.\n"},
+    {"doctor", "  raftctl doctor                     what is wrong with the cluster, and what to do\n",
+     "One node of --endpoints answers. It may see the cluster differently from the others: ask each in turn. Exit code 0:\n"
+     "nothing found, but perhaps hints. 1: a problem or a warning.\n"},
+    {"bench", "  raftctl bench                      measure requests a second, and how long each takes\n",
+     "Without --command each client writes a key of its own, \"raftctl-bench-...\", and deletes it at the end.\n"},
+    {"lock", "  raftctl lock NAME -- COMMAND       run a command while holding an exclusive, cluster-wide lock\n",
+     "The lock is the key NAME of the state machine hashmap. raftctl renews it while the command runs, and releases it\n"
+     "afterwards. If the cluster cannot be reached for four fifths of --ttl, the lock is lost: the command gets SIGTERM, and\n"
+     "SIGKILL when --ttl expires. RAFTCTL_LOCK_TOKEN holds a fencing token, higher for each later holder. Whatever the\n"
+     "command writes to should reject a token that is lower than one it has seen.\n"
+     "--timeout limits how long to wait for the lock; 0s tries once. The exit code is the command's; 3 if the lock was lost;\n"
+     "4 if it was not acquired and the command was not run; 127 or 126 if there is no such command or it cannot be run. If a\n"
+     "signal ended the command, the same signal ends raftctl.\n"},
+    {"failover", "  raftctl failover                   show the last failover, step by step\n",
+     "Each node uses its own clock, so times of two nodes can differ by some milliseconds.\n"},
+};
 
 const char *options_command_name(enum options_command command) {
-    return names[command];
+    return commands[command].name;
+}
+
+/* Returns the command of that name, or OPTIONS_COMMANDS. */
+static enum options_command find_command(const char *word) {
+    enum options_command command = 0;
+    while (command < OPTIONS_COMMANDS && strcmp(word, commands[command].name) != 0) {
+        command++;
+    }
+    return command;
 }
 
 /* -- Values -- */
@@ -61,52 +147,74 @@ enum kind {
 
 #define OF(command) (1 << OPTIONS_##command)
 
-enum { ALL = (1 << OPTIONS_COMMANDS) - 1, READERS = OF(QUERY) | OF(GET) | OF(LS) };
+enum { ALL = (1 << OPTIONS_COMMANDS) - 1 };
 
 struct row {
     const char *name;
-    int of; /* The commands that know it. Rows of different commands may have the same name. */
+    const char
+        *value_name; /* "" for a switch. The completion offers files for FILE, and the help's words for FORMAT and LEVEL. */
+    int of;          /* The commands that know it. Rows of different commands may have the same name. */
     enum kind kind;
     size_t offset;
     uint64_t minimum, maximum;
+    const char *help; /* NULL: not shown. It follows "for COMMAND: ", unless it begins with "for " or is of all commands. */
 };
 
 #define AT(member) offsetof(struct options, member)
+#define LEVELS     "linearizable (the default), lease or stale"
 
+/* In the order of the help. */
 static const struct row table[] = {
-    {"endpoints", ALL, TEXT, AT(endpoints), 0, 0},
-    {"token-file", ALL, TEXT, AT(token_file), 0, 0},
-    {"tls-ca", ALL, TEXT, AT(tls_ca), 0, 0},
-    {"tls-cert", ALL, TEXT, AT(tls_cert), 0, 0},
-    {"tls-key", ALL, TEXT, AT(tls_key), 0, 0},
-    {"timeout", ALL, TIMEOUT, AT(timeout_ms), 0, OPTIONS_TIMEOUT_MAX_MS},
-    {"output", ALL, OUTPUT, AT(json), 0, 0},
-    {"file", OF(PROPOSE) | OF(PUT), TEXT, AT(file), 0, 0},
-    {"key", OF(PROPOSE) | OF(PUT) | OF(DEL), TEXT, AT(key), 0, 0},
-    {"consistency", READERS | OF(BENCH), CONSISTENCY, AT(consistency), 0, 0},
-    {"min-index", READERS, NUMBER64, AT(min_index), 0, ID_MAX},
-    {"watch", OF(QUERY) | OF(GET), SWITCH, AT(watch), 0, 0},
-    {"from", OF(WATCH), FROM, AT(from), 1, ID_MAX},
-    {"count", OF(WATCH), NUMBER64, AT(count), 1, ID_MAX},
-    {"learner", OF(MEMBERS), SWITCH, AT(learner), 0, 0},
-    {"connections", OF(BENCH), NUMBER32, AT(connections), 1, CONNECTIONS_MAX},
-    {"seconds", OF(BENCH), NUMBER32, AT(seconds), 1, SECONDS_MAX},
-    {"reads", OF(BENCH), NUMBER32, AT(reads), 0, 100},
-    {"value-bytes", OF(BENCH), NUMBER32, AT(value_bytes), 0, VALUE_BYTES_MAX},
-    {"command", OF(BENCH), TEXT, AT(bench_command), 0, 0},
-    {"query", OF(BENCH), TEXT, AT(bench_query), 0, 0},
-    {"ttl", OF(LOCK), DURATION, AT(ttl_ms), 0, OPTIONS_TIMEOUT_MAX_MS},
-    {"ttl", OF(PUT), LIFETIME, AT(key_ttl_ms), 0, KEY_TTL_MAX_MS},
-    {"json", OF(PUT), STRICT_SWITCH, AT(is_json_value), 0, 0},
-    {"if-absent", OF(PUT), STRICT_SWITCH, AT(if_absent), 0, 0},
-    {"if-exists", OF(PUT), STRICT_SWITCH, AT(if_exists), 0, 0},
-    {"if-match", OF(PUT) | OF(DEL), NUMBER64, AT(if_match), 1, INT64_MAX},
-    {"prefix", OF(GET) | OF(DEL) | OF(LS) | OF(EXPORT), STRICT_SWITCH, AT(prefix), 0, 0},
-    {"prefix", OF(IMPORT), ANY_TEXT, AT(key_prefix), 0, 0},
-    {"all", OF(DEL), STRICT_SWITCH, AT(all), 0, 0},
-    {"raw", OF(GET), STRICT_SWITCH, AT(raw), 0, 0},
-    {"dry-run", OF(IMPORT), STRICT_SWITCH, AT(dry_run), 0, 0},
-    {"empty-values", OF(IMPORT), STRICT_SWITCH, AT(empty_values), 0, 0},
+    {"endpoints", "URL,URL", ALL, TEXT, AT(endpoints), 0, 0,
+     "one node or more; raftctl learns the others from them (http://127.0.0.1:8001)"},
+    {"token-file", "FILE", ALL, TEXT, AT(token_file), 0, 0,
+     "a file that holds only the token; or set the variable RAFTCTL_TOKEN"},
+    {"tls-ca", "FILE", ALL, TEXT, AT(tls_ca), 0, 0, "the certificate authority to trust, instead of the system's"},
+    {"tls-cert", "FILE", ALL, TEXT, AT(tls_cert), 0, 0, "the client certificate; requires --tls-key"},
+    {"tls-key", "FILE", ALL, TEXT, AT(tls_key), 0, 0, "the private key of the client certificate"},
+    {"timeout", "DURATION", ALL, TIMEOUT, AT(timeout_ms), 0, OPTIONS_TIMEOUT_MAX_MS,
+     "how long to try, retries included (30s; 60s for changes of members, transfer and snapshot save)"},
+    {"output", "FORMAT", ALL, OUTPUT, AT(json), 0, 0, "table (the default) or json"},
+    {"file", "FILE", OF(PROPOSE), TEXT, AT(file), 0, 0, "a file of commands, one a line (NDJSON)"},
+    {"key", "KEY", OF(PROPOSE), TEXT, AT(key), 0, 0,
+     "an idempotency key; a retry with it within an hour applies nothing twice"},
+    {"prefix", "", OF(GET) | OF(DEL), STRICT_SWITCH, AT(prefix), 0, 0, "all keys that begin with the argument"},
+    {"prefix", "", OF(LS) | OF(EXPORT), STRICT_SWITCH, AT(prefix), 0, 0, NULL},
+    {"watch", "", OF(GET), SWITCH, AT(watch), 0, 0, "print each change, also while nodes fail"},
+    {"raw", "", OF(GET), STRICT_SWITCH, AT(raw), 0, 0, "print exactly the bytes of the value, and add no line end"},
+    {"consistency", "LEVEL", OF(QUERY) | OF(BENCH), CONSISTENCY, AT(consistency), 0, 0, "for query and bench: " LEVELS},
+    {"consistency", "LEVEL", OF(GET) | OF(LS), CONSISTENCY, AT(consistency), 0, 0, LEVELS},
+    {"min-index", "N", OF(QUERY) | OF(GET) | OF(LS), NUMBER64, AT(min_index), 0, ID_MAX,
+     "wait until the node has applied this log index"},
+    {"watch", "", OF(QUERY), SWITCH, AT(watch), 0, 0, "print each new answer, also while nodes fail"},
+    {"file", "FILE", OF(PUT), TEXT, AT(file), 0, 0, "the file with the value"},
+    {"json", "", OF(PUT), STRICT_SWITCH, AT(is_json_value), 0, 0, "the value is JSON, not text"},
+    {"ttl", "DURATION", OF(LOCK), DURATION, AT(ttl_ms), 0, OPTIONS_TIMEOUT_MAX_MS,
+     "if this host dies, the lock expires after this long (10s)"},
+    {"ttl", "DURATION", OF(PUT), LIFETIME, AT(key_ttl_ms), 0, KEY_TTL_MAX_MS,
+     "the key expires after this long, such as 30s, 5m, 12h or 7d"},
+    {"if-absent", "", OF(PUT), STRICT_SWITCH, AT(if_absent), 0, 0, "only if the key does not exist"},
+    {"if-exists", "", OF(PUT), STRICT_SWITCH, AT(if_exists), 0, 0, "only if the key exists"},
+    {"if-match", "N", OF(PUT), NUMBER64, AT(if_match), 1, INT64_MAX,
+     "only if N is the key's last change, \"modified\" in get --output json"},
+    {"all", "", OF(DEL), STRICT_SWITCH, AT(all), 0, 0, "for del --prefix: allow the empty prefix, which deletes every key"},
+    {"if-match", "N", OF(DEL), NUMBER64, AT(if_match), 1, INT64_MAX, "only if N is the key's last change"},
+    {"key", "KEY", OF(PUT) | OF(DEL), TEXT, AT(key), 0, 0, "an idempotency key, as for propose"},
+    {"prefix", "PREFIX", OF(IMPORT), ANY_TEXT, AT(key_prefix), 0, 0, "put PREFIX before each key"},
+    {"dry-run", "", OF(IMPORT), STRICT_SWITCH, AT(dry_run), 0, 0, "check the file, and write nothing"},
+    {"empty-values", "", OF(IMPORT), STRICT_SWITCH, AT(empty_values), 0, 0,
+     "accept a file of etcdctl in which no key has a value"},
+    {"from", "INDEX", OF(WATCH), FROM, AT(from), 1, ID_MAX, "begin with this log index, or \"now\" (the default)"},
+    {"count", "N", OF(WATCH), NUMBER64, AT(count), 1, ID_MAX, "end after this many commands"},
+    {"learner", "", OF(MEMBERS), SWITCH, AT(learner), 0, 0, "for members add: it receives the log, but does not vote"},
+    {"connections", "N", OF(BENCH), NUMBER32, AT(connections), 1, CONNECTIONS_MAX,
+     "how many clients at the same time (16)"},
+    {"seconds", "N", OF(BENCH), NUMBER32, AT(seconds), 1, SECONDS_MAX, "how long to measure (5)"},
+    {"reads", "PERCENT", OF(BENCH), NUMBER32, AT(reads), 0, 100, "the percentage of requests that are queries (0)"},
+    {"value-bytes", "N", OF(BENCH), NUMBER32, AT(value_bytes), 0, VALUE_BYTES_MAX, "the size of the values written (64)"},
+    {"command", "JSON", OF(BENCH), TEXT, AT(bench_command), 0, 0,
+     "propose this command, for state machines other than hashmap"},
+    {"query", "JSON", OF(BENCH), TEXT, AT(bench_query), 0, 0, "send this query"},
 };
 
 enum { ROWS = sizeof table / sizeof table[0] };
@@ -211,12 +319,76 @@ static void describe(const struct row *row, char *out, size_t size) {
     }
 }
 
+/* -- The help -- */
+
+static bool knows(enum options_command command, int of) {
+    return (of & (1 << command)) != 0;
+}
+
+static void print_row(FILE *file, const struct row *row, const char *command) {
+    fprintf(file, "  --%s %-*s", row->name, HELP_OPTION_WIDTH - (int)strlen(row->name), row->value_name);
+    if (command != NULL) {
+        fprintf(file, "for %s: ", command);
+    }
+    fprintf(file, "%s\n", row->help);
+}
+
+static void print_common_options(FILE *file) {
+    for (const struct row *row = table; row->of == ALL; row++) {
+        print_row(file, row, NULL);
+    }
+    fputs("  --help                   show this help, or that of a command\n"
+          "  --version                show the version\n",
+          file);
+}
+
+/* Prints the command's own options. In the overview, a row that names its commands appears only under the first one. */
+static void print_own_options(FILE *file, enum options_command command, bool is_overview) {
+    const char *separator = is_overview ? "" : "\n";
+    for (const struct row *row = table; row < table + ROWS; row++) {
+        const bool names_commands = row->help != NULL && strncmp(row->help, "for ", 4) == 0;
+        const bool is_repeated = is_overview && names_commands && (row->of & ((1 << command) - 1)) != 0;
+        if (row->help != NULL && row->of != ALL && knows(command, row->of) && !is_repeated) {
+            fputs(separator, file);
+            separator = "";
+            print_row(file, row, names_commands ? NULL : commands[command].name);
+        }
+    }
+}
+
+void options_print_help(FILE *file, enum options_command command) {
+    if (command != OPTIONS_COMMANDS) {
+        const char *details = commands[command].details;
+        fputs(commands[command].usage, file);
+        print_own_options(file, command, false);
+        fprintf(file, "%s%s\nOptions of all commands:\n", details[0] != '\0' ? "\n" : "", details);
+        print_common_options(file);
+    } else {
+        fputs("raftctl [OPTION...] COMMAND: a client for a cluster of raftd nodes.\n\n", file);
+        for (command = 0; command < OPTIONS_COMMANDS; command++) {
+            fputs(commands[command].usage, file);
+        }
+        fputs("\nOptions:\n", file);
+        print_common_options(file);
+        for (command = 0; command < OPTIONS_COMMANDS; command++) {
+            print_own_options(file, command, true);
+        }
+        fputs(
+            "\nThe options of all commands are also variables: RAFTCTL_ENDPOINTS, RAFTCTL_TLS_CA and so on. There is no option for the\n"
+            "token itself, because other users of the machine can read command lines.",
+            file);
+    }
+    fputs(
+        "\nExit codes: 0 done; 1 rejected or failed (also a missing key or a failed condition; doctor: something is wrong); 2 usage\n"
+        "error; 3 the outcome is unknown: it may have taken effect; 4 no node could do it in time: it will never take effect.\n",
+        file);
+}
+
 /* -- The command line -- */
 
 struct reading {
     struct options options;
     bool given[ROWS];
-    bool has_command;
     char *message;
     size_t message_size;
 };
@@ -229,30 +401,32 @@ __attribute__((format(printf, 2, 3))) static enum options_end wrong(struct readi
     return OPTIONS_WRONG;
 }
 
-static bool knows(enum options_command command, int of) {
-    return (of & (1 << command)) != 0;
+/* Returns the command's row with the name of `row`, or else `row`. */
+static size_t find_own_row(size_t row, enum options_command command) {
+    for (size_t i = 0; i < ROWS; i++) {
+        if (strcmp(table[i].name, table[row].name) == 0 && knows(command, table[i].of)) {
+            return i;
+        }
+    }
+    return row;
 }
 
 /* Returns the row of the option at `at`, or ROWS. Of two rows with its name, it prefers the command's, even if the command
  * is one of the later words. */
 static size_t find_row(const struct reading *reading, const char *const *at, const char **out_value) {
-    size_t first = command_line_find(*at, table, sizeof table[0], ROWS, out_value), command = reading->options.command;
+    const size_t first = command_line_find(*at, table, sizeof table[0], ROWS, out_value);
+    enum options_command command = reading->options.command;
     while (command == OPTIONS_COMMANDS && *++at != NULL) {
-        choose(*at, names, OPTIONS_COMMANDS, &command);
+        command = find_command(*at);
     }
-    for (size_t i = first; i < ROWS; i++) {
-        if (strcmp(table[i].name, table[first].name) == 0 && knows((enum options_command)command, table[i].of)) {
-            return i;
-        }
-    }
-    return first;
+    return first < ROWS ? find_own_row(first, command) : ROWS;
 }
 
 static enum options_end reject_option(struct reading *reading, const char *word) {
     const char *known[ROWS];
     size_t count = 0;
     for (size_t i = 0; i < ROWS; i++) {
-        if (!reading->has_command || knows(reading->options.command, table[i].of)) {
+        if (reading->options.command == OPTIONS_COMMANDS || knows(reading->options.command, table[i].of)) {
             known[count++] = table[i].name;
         }
     }
@@ -266,12 +440,26 @@ static enum options_end reject_option(struct reading *reading, const char *word)
 }
 
 static enum options_end reject_command(struct reading *reading, const char *word) {
+    const char *names[OPTIONS_COMMANDS];
+    for (size_t i = 0; i < OPTIONS_COMMANDS; i++) {
+        names[i] = commands[i].name;
+    }
     const char *meant = suggestion_for_command(word, names, OPTIONS_COMMANDS);
     if (meant != NULL) {
         return wrong(reading, "unknown command '%.*s'; did you mean '%s'? See raftctl --help", MESSAGE_TEXT_MAX, word,
                      meant);
     }
     return wrong(reading, "unknown command '%.*s'; see raftctl --help", MESSAGE_TEXT_MAX, word);
+}
+
+/* `dashes` and `name` form the name of the option or variable, for the message. */
+static enum options_end read_value(struct reading *reading, const struct row *row, const char *dashes, const char *name,
+                                   const char *value) {
+    char takes[DESCRIPTION_MAX];
+    describe(row, takes, sizeof takes);
+    return set(&reading->options, row, value)
+               ? OPTIONS_RUN
+               : wrong(reading, "%s%s: '%.*s' is not valid: %s", dashes, name, MESSAGE_TEXT_MAX, value, takes);
 }
 
 static enum options_end read_option(struct reading *reading, const char *const **at) {
@@ -286,7 +474,7 @@ static enum options_end read_option(struct reading *reading, const char *const *
     if (found == ROWS) {
         return reject_option(reading, word);
     }
-    if (value == NULL && (row->kind == SWITCH || row->kind == STRICT_SWITCH)) {
+    if (value == NULL && row->value_name[0] == '\0') {
         value = "true";
     }
     if (value == NULL && (*at)[1] != NULL) {
@@ -296,24 +484,14 @@ static enum options_end read_option(struct reading *reading, const char *const *
         return wrong(reading, "--%s needs a value", row->name);
     }
     reading->given[found] = true;
-    if (!set(&reading->options, row, value)) {
-        char takes[DESCRIPTION_MAX];
-        describe(row, takes, sizeof takes);
-        return wrong(reading, "--%s: '%.*s' is not valid: %s", row->name, MESSAGE_TEXT_MAX, value, takes);
-    }
-    return OPTIONS_RUN;
+    return read_value(reading, row, "--", row->name, value);
 }
 
 static enum options_end read_word(struct reading *reading, const char *word) {
     struct options *options = &reading->options;
-    if (!reading->has_command) {
-        size_t command;
-        if (!choose(word, names, OPTIONS_COMMANDS, &command)) {
-            return reject_command(reading, word);
-        }
-        options->command = (enum options_command)command;
-        reading->has_command = true;
-        return OPTIONS_RUN;
+    if (options->command == OPTIONS_COMMANDS) {
+        options->command = find_command(word);
+        return options->command != OPTIONS_COMMANDS ? OPTIONS_RUN : reject_command(reading, word);
     }
     if (options->argument_count == OPTIONS_ARGUMENTS_MAX) {
         return wrong(reading, "unexpected argument '%.*s'", MESSAGE_TEXT_MAX, word);
@@ -323,12 +501,15 @@ static enum options_end read_word(struct reading *reading, const char *word) {
 }
 
 static enum options_end check(struct reading *reading) {
-    if (!reading->has_command) {
+    const enum options_command command = reading->options.command;
+    if (command == OPTIONS_COMMANDS) {
         return wrong(reading, "a command is missing; see raftctl --help");
     }
     for (size_t i = 0; i < ROWS; i++) {
-        if (reading->given[i] && !knows(reading->options.command, table[i].of)) {
-            return wrong(reading, "--%s is not an option of %s", table[i].name, names[reading->options.command]);
+        /* find_row may have mistaken a value for the command, and chosen another row for the same member. */
+        const struct row *own = &table[find_own_row(i, command)];
+        if (reading->given[i] && (!knows(command, own->of) || own->offset != table[i].offset)) {
+            return wrong(reading, "--%s is not an option of %s", table[i].name, commands[command].name);
         }
     }
     return OPTIONS_RUN;
@@ -339,10 +520,8 @@ static enum options_end read_environment(struct reading *reading, const char *co
         char name[COMMAND_LINE_VARIABLE_SIZE];
         command_line_variable("RAFTCTL", table[i].name, name);
         const char *value = table[i].of == ALL ? command_line_environment(environment, name) : NULL;
-        if (value != NULL && !reading->given[i] && !set(&reading->options, &table[i], value)) {
-            char takes[DESCRIPTION_MAX];
-            describe(&table[i], takes, sizeof takes);
-            return wrong(reading, "%s: '%.*s' is not valid: %s", name, MESSAGE_TEXT_MAX, value, takes);
+        if (value != NULL && !reading->given[i] && read_value(reading, &table[i], "", name, value) != OPTIONS_RUN) {
+            return OPTIONS_WRONG;
         }
     }
     if (reading->options.token_file == NULL) {

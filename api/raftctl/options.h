@@ -7,6 +7,7 @@
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <stdio.h>
 
 enum {
     OPTIONS_ARGUMENTS_MAX = 4,        /* Of a command. */
@@ -82,6 +83,10 @@ enum options_end { OPTIONS_RUN, OPTIONS_HELP, OPTIONS_VERSION, OPTIONS_WRONG };
  * `command` is the one that help is wanted of, or OPTIONS_COMMANDS. With OPTIONS_WRONG a sentence is in `message`. */
 enum options_end options_read(const char *const *arguments, const char *const *environment, struct options *out_options,
                               char *message, size_t message_size);
+
+/* Prints the help of a command, or with OPTIONS_COMMANDS the overview, from which the man page and the completion are made.
+ */
+void options_print_help(FILE *file, enum options_command command);
 
 /* "propose". */
 const char *options_command_name(enum options_command command);

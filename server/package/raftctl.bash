@@ -23,22 +23,23 @@ _raftctl_keys() {
     _raftctl_run "$1" ls -- "$2" | head -n 5000 | grep -x '[[:alnum:]_./:@%+=,-]*' | sed -E "s|^(.{${#2}}[^/]*/).*|\1|" | uniq
 }
 
-# POSITION: succeeds if the words after the command at POSITION are only options with their values, so that a key comes next.
+# POSITION HELP: succeeds if the words after the command at POSITION are only options with their values, so that a key comes next.
 _raftctl_expects_key() {
     local i
     for ((i = $1 + 1; i < COMP_CWORD; i++)); do
         case ${COMP_WORDS[i]} in
         = | :) ((++i < COMP_CWORD)) || return ;; # bash cuts a value at these characters.
-        --prefix | --watch | --raw | --json | --if-absent | --if-exists | --all | -- | --*=*) ;;
-        -*) [ "${COMP_WORDS[i + 1]}" = = ] || ((++i < COMP_CWORD)) || return ;;
+        -- | --*=*) ;;
+        -*) [[ $2 == *$'\n'"  ${COMP_WORDS[i]}  "* ]] || [ "${COMP_WORDS[i + 1]}" = = ] || ((++i < COMP_CWORD)) || return ;;
         *) return 1 ;;
         esac
     done
 }
 
 _raftctl() {
-    local program=${COMP_WORDS[0]} word=${COMP_WORDS[COMP_CWORD]} before=${COMP_WORDS[COMP_CWORD - 1]} help commands command='' i
-    help=$("$program" --help 2>/dev/null) || return
+    local program=${COMP_WORDS[0]} word=${COMP_WORDS[COMP_CWORD]} before=${COMP_WORDS[COMP_CWORD - 1]} overview help commands command='' i value text
+    overview=$("$program" --help 2>/dev/null) || return
+    help=$overview
     commands=$(sed -n 's/^  raftctl \([a-z][a-z]*\) .*/\1/p' <<<"$help" | sort -u)
     for ((i = 1; i < COMP_CWORD; i++)); do
         if grep -qxF -- "${COMP_WORDS[i]}" <<<"$commands"; then
@@ -47,14 +48,14 @@ _raftctl() {
             break
         fi
     done
-    case $before in
-    --token-file | --tls-cert | --tls-key | --tls-ca | --file | save | verify | restore)
-        mapfile -t COMPREPLY < <(compgen -f -- "$word")
-        return
-        ;;
-    --output) mapfile -t COMPREPLY < <(compgen -W 'table json' -- "$word") && return ;;
-    --consistency) mapfile -t COMPREPLY < <(compgen -W 'linearizable lease stale' -- "$word") && return ;;
-    --from) mapfile -t COMPREPLY < <(compgen -W 'now' -- "$word") && return ;;
+    # The line of the option or subcommand before the cursor names its value, and lists the choices.
+    read -r value text < <(awk -v name="$before" '
+        /^  --/ && $1 == name { $1 = ""; print; exit }
+        /^  raftctl / && $3 == name && $3 ~ /^[a-z]/ { print $4; exit }' <<<"$overview")
+    case $value in
+    FILE) mapfile -t COMPREPLY < <(compgen -f -- "$word") && return ;;
+    FORMAT | LEVEL) mapfile -t COMPREPLY < <(compgen -W "$(sed -E 's/.*:|\(.*\)|,| or / /g' <<<"$text")" -- "$word") && return ;;
+    INDEX) mapfile -t COMPREPLY < <(compgen -W "$(cut -s -d '"' -f 2 <<<"$text")" -- "$word") && return ;;
     esac
     if [[ $word == -* ]]; then
         mapfile -t COMPREPLY < <(compgen -W "$(sed -n 's/^  \(--[a-z][a-z-]*\).*/\1/p' <<<"$help")" -- "$word")
@@ -68,7 +69,7 @@ _raftctl() {
         mapfile -t COMPREPLY < <(compgen -W "$(_raftctl_ids "$program" voter)" -- "$word")
     elif [ "$command" = import ] && [ "$before" != --prefix ]; then
         mapfile -t COMPREPLY < <(compgen -f -- "$word")
-    elif [[ $command =~ ^(put|get|del|ls|export)$ ]] && _raftctl_expects_key "$i"; then
+    elif [[ $command =~ ^(put|get|del|ls|export)$ ]] && _raftctl_expects_key "$i" "$overview"; then
         mapfile -t COMPREPLY < <(_raftctl_keys "$program" "$word")
         [[ ${COMPREPLY[0]-} != */ ]] || compopt -o nospace 2>/dev/null
     elif ((COMP_CWORD == i + 1)); then

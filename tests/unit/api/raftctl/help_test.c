@@ -1,4 +1,4 @@
-#include "api/raftctl/help.h"
+#include "api/raftctl/options.h"
 
 #include "tests/support/check_main.h"
 
@@ -9,7 +9,7 @@ static char *printed(enum options_command command) {
     char *text;
     size_t size;
     FILE *file = open_memstream(&text, &size);
-    help_print(file, command);
+    options_print_help(file, command);
     fclose(file);
     return text;
 }
@@ -73,7 +73,15 @@ START_TEST(the_help_of_a_command_has_its_usage_and_only_options_that_it_knows) {
 }
 END_TEST
 
+START_TEST(bench_lists_the_option_that_it_shares_with_query) {
+    char *text = printed(OPTIONS_BENCH);
+    ck_assert_ptr_nonnull(strstr(text, "\n  --consistency LEVEL "));
+    free(text);
+}
+END_TEST
+
 static void add_tests(TCase *tcase) {
+    tcase_add_test(tcase, bench_lists_the_option_that_it_shares_with_query);
     tcase_add_test(tcase, every_option_in_the_help_is_one);
     tcase_add_test(tcase, the_help_of_a_command_has_its_usage_and_only_options_that_it_knows);
 }

@@ -41,6 +41,7 @@ START_TEST(prefix_and_ttl_depend_on_the_command) {
     RUNS("put", "k", "-5", "--ttl", "90d");
     ck_assert_uint_eq(options.key_ttl_ms, 7776000000);
     ck_assert_str_eq(options.arguments[1], "-5");
+    RUNS("--key", "put", "propose", "1");
     RUNS("put", "k", "v", "--ttl", "1h30m", "--timeout", "1.5s");
     ck_assert(options.key_ttl_ms == 5400000 && options.timeout_ms == 1500);
     WRONG("with a unit", "put", "k", "v", "--ttl", "1h30");
