@@ -1,12 +1,10 @@
 #include "api/etcd/election.h"
 
-#include "api/etcd/call_access.h"
-#include "api/etcd/election_cleanup.h"
-#include "api/etcd/election_commands.h"
-#include "api/grpc/outcome.h"
+#include "api/permission/permission.h"
 #include "server/base/list.h"
 #include "server/base/memory.h"
 #include "server/machine/etcd/candidate.h"
+#include "server/machine/etcd/etcd.h"
 #include "server/machine/etcd/service_request.h"
 
 #include <stdlib.h>
@@ -36,6 +34,122 @@ struct gateway_candidate {
     struct json_span prefix_end; /* The exclusive end of the range of keys with that prefix. */
     char bytes[];
 };
+
+/* -- The commands of a client -- */
+
+/* Proposes the request. If this cluster has not adopted the state (gateway.h), the adoption precedes it in the same
+ * proposal. The request's outcome is therefore the last one that `done` receives. If this node has no cluster yet, or the
+ * client may not send the request, fails the call and does not call `done`. */
+static void propose_request(struct gateway_call *call, const struct etcd_request *request, node_propose_done done,
+                            void *context) {
+    struct node *node = call->api->node;
+    struct node_brief brief;
+    node_brief(node, &brief);
+    if (brief.cluster_id[0] == '\0') {
+        gateway_fail(call, GRPC_UNAVAILABLE, "etcdserver: no leader");
+        return;
+    }
+    struct json_writer writer = {0};
+    bool adopts = !etcd_belongs_to(node_machine_state(node), brief.cluster_id);
+    if (adopts) {
+        etcd_write_adoption(brief.cluster_id, &writer);
+        writer.need_comma = false;
+    }
+    size_t first = writer.size;
+    etcd_request_write(request, &writer);
+    size_t size;
+    char *text = json_writer_take(&writer, &size);
+    struct buffer *body = buffer_take(text, size);
+    struct json_span both[] = {{text, first}, {text + first, size - first}};
+    struct json_span *commands = adopts ? both : both + 1;
+    size_t count = adopts ? 2 : 1;
+    struct problem problem;
+    if (permission_check_request(call->api, &call->principal, both[1], false, &problem) &&
+        permission_confine(call->api, &call->principal, &body, commands, count, &problem)) {
+        const struct node_proposal proposal = {.body = body, .commands = commands, .count = count};
+        call->pending.ticket =
+            write_audit_propose(call->api, gateway_write_source(call), &proposal, call->pending.wait, done, context);
+    } else {
+        gateway_fail_problem(call, &problem);
+    }
+    buffer_release(body);
+}
+
+/* Proposes an operation that runs only if `key` has the create revision `created` (0: if the key does not exist). */
+static void propose_if(struct gateway_call *call, struct json_span key, int64_t created, struct etcd_operation operation,
+                       node_propose_done done, void *context) {
+    struct etcd_compare compare = {.target = ETCD_CREATE, .key = key, .create_revision = created};
+    const struct etcd_request request = {
+        .call = ETCD_CALL_TXN,
+        .txn = {.compare = {.items = &compare, .count = 1}, .success = {.items = &operation, .count = 1}}};
+    propose_request(call, &request, done, context);
+}
+
+/* Returns true if the command was applied and its result is no error or was omitted; otherwise fails the call. State
+ * machine errors get the code Unknown, as in etcd, which calls itself as a client here and loses the code. */
+static bool check_outcome(struct gateway_call *call, const struct message_outcome *outcome) {
+    char text[PROBLEM_DETAIL_SIZE];
+    struct gateway_error error;
+    if (outcome->problem.code != PROBLEM_NONE) {
+        gateway_fail_problem(call, &outcome->problem);
+        return false;
+    }
+    if (!outcome->omitted && gateway_read_error(outcome->result, text, &error)) {
+        gateway_fail(call, GRPC_UNKNOWN, error.text);
+        return false;
+    }
+    call->may_take_effect = true; /* A later step may fail, but the lease or the key stays. */
+    return true;
+}
+
+/* -- Commands that undo a cancelled Lock or Campaign. No client waits for them, and they are not repeated if they fail: the
+ * key then ends with its lease. -- */
+
+static void ignore_outcome(void *context, const struct message_outcome *outcomes, size_t count) {
+    (void)context;
+    (void)outcomes;
+    (void)count;
+}
+
+/* Proposes the command in `writer`, for which no client waits. The context of `done` is the node. */
+static void propose_cleanup(struct node *node, struct json_writer *writer, node_propose_done done) {
+    size_t size;
+    char *text = json_writer_take(writer, &size);
+    const struct json_span command = {text, size};
+    const struct node_proposal proposal = {.body = buffer_take(text, size), .commands = &command, .count = 1};
+    (void)node_propose(node, &proposal, (struct node_wait){GATEWAY_TIMEOUT_MS, true}, done, node);
+    buffer_release(proposal.body);
+}
+
+static void on_key_looked_up(void *context, const struct message_outcome *outcomes, size_t count) {
+    const struct message_outcome *outcome = &outcomes[count - 1];
+    struct json_writer writer = {0};
+    if (outcome->problem.code == PROBLEM_NONE && !outcome->omitted &&
+        etcd_candidate_write_withdrawal(outcome->result, &writer)) {
+        propose_cleanup(context, &writer, ignore_outcome);
+    }
+}
+
+/* Deletes the key of a call that was waiting. See etcd_candidate_write_removal. */
+static void remove_candidate(struct node *node, struct json_span key, int64_t created, bool is_creator) {
+    struct json_writer writer = {0};
+    etcd_candidate_write_removal(key, created, is_creator, &writer);
+    propose_cleanup(node, &writer, ignore_outcome);
+}
+
+/* Deletes the key of a call that has not yet read it, unless that key holds the lock. */
+static void withdraw_candidate(struct node *node, struct json_span key) {
+    struct json_writer writer = {0};
+    etcd_candidate_write_lookup(key, &writer);
+    propose_cleanup(node, &writer, on_key_looked_up);
+}
+
+/* Revokes the lease that a call granted for itself. */
+static void revoke_candidate_lease(struct node *node, int64_t lease) {
+    struct json_writer writer = {0};
+    etcd_request_write(&(struct etcd_request){.call = ETCD_CALL_REVOKE, .lease = {.id = lease}}, &writer);
+    propose_cleanup(node, &writer, ignore_outcome);
+}
 
 /* -- Candidates -- */
 
@@ -112,14 +226,14 @@ static bool check_access(struct gateway_candidate *candidate) {
 /* Grants a lease for a request that has none. `done` passes the outcome to read_granted_lease. */
 static void grant_lease(struct gateway_candidate *candidate, node_propose_done done) {
     const struct etcd_request request = {.call = ETCD_CALL_GRANT, .lease = {.ttl = LEASE_TTL_S}};
-    gateway_propose_request(candidate->call, &request, done, candidate);
+    propose_request(candidate->call, &request, done, candidate);
 }
 
 /* Stores the ID of the new lease in the candidate. Returns false if the call has failed instead. */
 static bool read_granted_lease(struct gateway_candidate *candidate, const struct message_outcome *outcome) {
     struct json_span id;
     uint64_t number = 0;
-    if (!gateway_check_outcome(candidate->call, outcome)) {
+    if (!check_outcome(candidate->call, outcome)) {
         return false;
     }
     if (outcome->omitted) { /* The lease's ID is unknown. The lease expires unused. */
@@ -140,7 +254,7 @@ static void put_candidate_key(struct gateway_candidate *candidate);
 
 static void on_value_updated(void *context, const struct message_outcome *outcomes, size_t count) {
     struct gateway_candidate *candidate = context;
-    if (gateway_check_outcome(candidate->call, &outcomes[count - 1])) {
+    if (check_outcome(candidate->call, &outcomes[count - 1])) {
         put_candidate_key(candidate);
     }
 }
@@ -148,8 +262,7 @@ static void on_value_updated(void *context, const struct message_outcome *outcom
 static void update_key(struct gateway_candidate *candidate, int64_t created, struct json_span value) {
     struct etcd_put put = {.key = candidate->key, .value = value, .lease = candidate->lease};
     stop_waiting(candidate);
-    gateway_propose_if(candidate->call, put.key, created, (struct etcd_operation){.put = &put}, on_value_updated,
-                       candidate);
+    propose_if(candidate->call, put.key, created, (struct etcd_operation){.put = &put}, on_value_updated, candidate);
 }
 
 /* As in etcd, the header has the revision of the put, except for a lock that had to wait. */
@@ -168,7 +281,7 @@ static bool recheck_access(struct gateway_candidate *candidate) {
     struct gateway_call *call = candidate->call;
     struct problem ignored;
     if (candidate->key.size > 0 && !gateway_allows_range(call, candidate->prefix, candidate->prefix_end, true, &ignored)) {
-        gateway_withdraw_candidate(call->api->node, candidate->key);
+        withdraw_candidate(call->api->node, candidate->key);
     }
     return check_access(candidate);
 }
@@ -220,7 +333,7 @@ static void on_key_applied(void *context, const struct node_query_answer *respon
 static void on_key_committed(void *context, const struct message_outcome *outcomes, size_t count) {
     struct gateway_candidate *candidate = context;
     struct gateway_call *call = candidate->call;
-    if (gateway_check_outcome(call, &outcomes[count - 1])) {
+    if (check_outcome(call, &outcomes[count - 1])) {
         if (!outcomes[count - 1].omitted) {
             bool put = json_member(outcomes[count - 1].result, "succeeded", &(struct json_span){0});
             if (put || is_lock(candidate) || candidate->put_revision == 0) { /* A Campaign ignores its later update. */
@@ -238,8 +351,7 @@ static void on_key_committed(void *context, const struct message_outcome *outcom
 
 static void put_candidate_key(struct gateway_candidate *candidate) {
     struct etcd_put own = {.key = candidate->key, .value = candidate->value, .lease = candidate->lease};
-    gateway_propose_if(candidate->call, candidate->key, 0, (struct etcd_operation){.put = &own}, on_key_committed,
-                       candidate);
+    propose_if(candidate->call, candidate->key, 0, (struct etcd_operation){.put = &own}, on_key_committed, candidate);
 }
 
 static void on_lease_granted(void *context, const struct message_outcome *outcomes, size_t count) {
@@ -256,14 +368,14 @@ static void cancel_campaign(struct gateway_call *call) {
     struct gateway_candidate *candidate = call->state;
     struct node *node = call->api->node;
     if (candidate->waiting) {
-        gateway_remove_candidate(node, candidate->key, candidate->created, candidate->created == candidate->put_created);
+        remove_candidate(node, candidate->key, candidate->created, candidate->created == candidate->put_created);
         return;
     }
     gateway_withdraw(call);
     if (candidate->owns_lease) {
-        gateway_revoke_candidate_lease(node, candidate->lease);
+        revoke_candidate_lease(node, candidate->lease);
     } else if (call->may_take_effect && candidate->key.size > 0) {
-        gateway_withdraw_candidate(node, candidate->key);
+        withdraw_candidate(node, candidate->key);
     }
 }
 
@@ -293,7 +405,7 @@ static void on_key_changed(void *context, const struct message_outcome *outcomes
     struct gateway_call *call = context;
     struct json_span succeeded;
     bool must_succeed = call->method->handle == gateway_proclaim;
-    if (!gateway_check_outcome(call, &outcomes[count - 1])) {
+    if (!check_outcome(call, &outcomes[count - 1])) {
         return;
     }
     if (outcomes[count - 1].omitted) {
@@ -311,8 +423,8 @@ void gateway_unlock(struct gateway_call *call, const void *message) {
         gateway_fail(call, GRPC_UNKNOWN, "etcdserver: key is not provided");
         return;
     }
-    gateway_propose_request(call, &(struct etcd_request){.call = ETCD_CALL_DELETE, .delete_range = {.key = request->key}},
-                            on_key_changed, call);
+    propose_request(call, &(struct etcd_request){.call = ETCD_CALL_DELETE, .delete_range = {.key = request->key}},
+                    on_key_changed, call);
 }
 
 /* Returns false if the request names no key; the call has then failed. */
@@ -327,8 +439,8 @@ static bool check_leader_key(struct gateway_call *call, const struct etcd_leader
 
 static void put_leader_value(struct gateway_candidate *leader) {
     struct etcd_put put = {.key = leader->key, .value = leader->value, .lease = leader->lease};
-    gateway_propose_if(leader->call, leader->key, leader->created, (struct etcd_operation){.put = &put}, on_key_changed,
-                       leader->call);
+    propose_if(leader->call, leader->key, leader->created, (struct etcd_operation){.put = &put}, on_key_changed,
+               leader->call);
 }
 
 static void on_leader_lease_granted(void *context, const struct message_outcome *outcomes, size_t count) {
@@ -359,8 +471,7 @@ void gateway_resign(struct gateway_call *call, const void *message) {
     const struct etcd_leader_key *leader = ((const struct etcd_proclaim_request *)message)->leader;
     if (check_leader_key(call, leader)) {
         struct etcd_delete end = {.key = leader->key};
-        gateway_propose_if(call, leader->key, leader->rev, (struct etcd_operation){.delete_range = &end}, on_key_changed,
-                           call);
+        propose_if(call, leader->key, leader->rev, (struct etcd_operation){.delete_range = &end}, on_key_changed, call);
     }
 }
 

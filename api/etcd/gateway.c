@@ -1,4 +1,3 @@
-#include "api/etcd/call_access.h"
 #include "api/etcd/election.h"
 #include "api/etcd/methods.h"
 

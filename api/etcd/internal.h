@@ -10,6 +10,7 @@
 #include "api/etcd/gateway.h"
 #include "api/grpc/outcome.h"
 #include "api/http/answer.h"
+#include "api/permission/write_audit.h"
 #include "server/machine/etcd/candidate_index.h"
 #include "server/machine/etcd/watcher_index.h"
 #include "server/machine/etcd/range.h"
@@ -188,6 +189,18 @@ struct etcd_header gateway_header(const struct api *api, uint64_t revision);
 /* Returns the revision of the state here, or of a newer write that this node has responded to. */
 uint64_t gateway_revision(const struct api *api);
 
+/* Returns true if the client may access this range of keys by the present token file. */
+bool gateway_allows_range(const struct gateway_call *call, struct json_span key, struct json_span range_end, bool written,
+                          struct problem *out_problem);
+/* Like gateway_allows_range, but fails the call if the client may not. */
+bool gateway_check_range(struct gateway_call *call, struct json_span key, struct json_span range_end, bool written);
+/* Audits the denial of one message of a stream that continues. */
+void gateway_rpc_audit_denial(const struct grpc_call *rpc, const struct problem *problem);
+
+/* Returns the client of the call, for write_audit_propose. */
+struct write_source gateway_write_source(const struct gateway_call *call);
+struct write_source gateway_rpc_write_source(const struct grpc_call *rpc);
+
 /* -- error.c -- */
 
 extern const struct gateway_error gateway_response_dropped;
@@ -216,13 +229,10 @@ void gateway_call_machine(struct gateway_call *call, const void *message);
 /* Counts the outcomes of commands in the metrics. If the first one succeeded, records the latency since `begun_us`. */
 void gateway_count_commands(struct api *api, uint64_t begun_us, const struct message_outcome *outcomes, size_t count);
 
-/* -- range.c, range_stream.c -- */
+/* -- range.c -- */
 
 /* Handles Range and RangeStream. */
 void gateway_range(struct gateway_call *call, const void *message);
-/* Responds to RangeStream. Takes ownership of the listing. */
-void gateway_stream_listing(struct gateway_call *call, struct etcd_listing *listing, const struct etcd_listing_head *head,
-                            bool keys_only);
 
 /* Returns a stored pair as a message, which borrows its bytes. */
 static inline struct etcd_key_value gateway_describe_pair(const struct pair *pair, bool keys_only) {
@@ -286,6 +296,8 @@ void gateway_watch_drained(struct grpc_call *call);
 void gateway_watch_cancel(struct grpc_call *call);
 /* Advances the watches whose keys have changed. First ends the streams to which `ending` applies, unless it is NULL. */
 void gateway_watches_turn(struct gateway *gateway, const struct gateway_ending *ending);
+/* Ends the streams that have a watch outside their token's present prefixes. */
+void gateway_watches_recheck(struct gateway *gateway);
 
 /* -- health.c -- */
 

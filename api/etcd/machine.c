@@ -1,7 +1,6 @@
 /* Calls that the state machine serves. It receives the request as JSON, wrapped in an object under the name of the call. */
 #include "api/etcd/internal.h"
 
-#include "api/etcd/call_access.h"
 #include "api/permission/permission.h"
 #include "server/base/memory.h"
 #include "server/machine/etcd/etcd.h"

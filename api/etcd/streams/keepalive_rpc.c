@@ -1,7 +1,6 @@
 /* Lease/LeaseKeepAlive over gRPC: each message on the stream renews a lease and gets its own response. */
 #include "api/etcd/internal.h"
 
-#include "api/etcd/call_access.h"
 #include "api/permission/permission.h"
 #include "server/base/list.h"
 #include "server/base/memory.h"

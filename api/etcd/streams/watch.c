@@ -1,11 +1,12 @@
 #include "api/etcd/streams/watch.h"
 
-#include "api/etcd/call_access.h"
-#include "api/etcd/streams/watch_access.h"
+#include "api/permission/permission.h"
 #include "server/base/list.h"
 #include "server/base/memory.h"
 #include "server/machine/etcd/etcd.h"
+#include "server/machine/etcd/scope.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -294,6 +295,31 @@ static void on_adopted(void *context, const struct problem *problem, raft_index 
     }
 }
 
+/* -- Permissions -- */
+
+/* Returns true if the stream's client may read the keys of the watch. */
+static bool check_access(const struct gateway_stream *stream, const struct etcd_watch_create *create,
+                         struct problem *out_problem) {
+    const struct machine_keys keys = etcd_keys_of_range(create->key, create->range_end, false);
+    return permission_check_keys(stream->principal, &keys, out_problem);
+}
+
+/* Ends the stream with the problem, and frees it. */
+static void deny_stream(struct gateway_stream *stream, const struct problem *problem) {
+    struct gateway_error error = gateway_error_of(problem, stream->principal, stream->has_token);
+    stream->transport->end(stream, &error);
+}
+
+/* Audits a denial on a stream that has other watches. Returns the watch's cancel_reason, which the caller frees. It begins
+ * with etcd's, which clients search for. */
+static char *deny_watch(const struct gateway_stream *stream, const struct problem *problem) {
+    char reason[2 * PROBLEM_DETAIL_SIZE];
+    (void)snprintf(reason, sizeof reason, "rpc error: code = PermissionDenied desc = %s",
+                   gateway_error_of(problem, stream->principal, stream->has_token).text);
+    stream->transport->audit_denial(stream, problem);
+    return memory_text(reason, strlen(reason));
+}
+
 /* -- Streams -- */
 
 static void register_stream(struct gateway_stream *stream) {
@@ -356,13 +382,13 @@ static void copy_keys(struct gateway_watch *watch, const struct etcd_watch_creat
 
 void gateway_stream_create_watch(struct gateway_stream *stream, const struct etcd_watch_create *create) {
     struct problem problem;
-    bool allowed = gateway_stream_check_access(stream, create, &problem);
+    bool allowed = check_access(stream, create, &problem);
     if (!allowed && stream->watches == NULL) { /* With other watches, the stream goes on, as in etcd. */
-        gateway_stream_deny(stream, &problem);
+        deny_stream(stream, &problem);
         return;
     }
     const char *invalid = allowed ? check_create_request(stream, create) : NULL;
-    char *rejection = !allowed          ? gateway_stream_deny_watch(stream, &problem)
+    char *rejection = !allowed          ? deny_watch(stream, &problem)
                       : invalid != NULL ? memory_text(invalid, strlen(invalid))
                                         : NULL;
     struct gateway_watch *watch = memory_zalloc(sizeof *watch + create->key.size + create->range_end.size + 1);
@@ -464,12 +490,11 @@ void gateway_watches_recheck(struct gateway *gateway) {
         following = stream->next;
         struct problem problem;
         const struct gateway_watch *watch = stream->watches;
-        while (watch != NULL &&
-               (watch->rejection != NULL || gateway_stream_check_access(stream, &watch->create, &problem))) {
+        while (watch != NULL && (watch->rejection != NULL || check_access(stream, &watch->create, &problem))) {
             watch = watch->next;
         }
         if (watch != NULL) {
-            gateway_stream_deny(stream, &problem);
+            deny_stream(stream, &problem);
         }
     }
 }

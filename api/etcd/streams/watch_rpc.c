@@ -1,7 +1,6 @@
 /* Watch/Watch over gRPC: many watches on one stream. */
 #include "api/etcd/streams/watch.h"
 
-#include "api/etcd/call_access.h"
 #include "server/base/memory.h"
 #include "server/machine/etcd/codec/protobuf.h"
 
