@@ -2,6 +2,7 @@
 #include "api/grpc/internal.h"
 
 #include "api/http/access.h"
+#include "server/base/memory.h"
 
 #include <string.h>
 
@@ -56,6 +57,26 @@ static void audit_call(const struct grpc_stream *stream, unsigned status, const 
         .role = access_role_name(&call->principal),
     };
     auditing_write(call->api, stream->connection->channel.descriptor, &line);
+}
+
+struct grpc_method_counts *grpc_counters_find(struct grpc_counters *counters, const struct grpc_method *method) {
+    for (size_t i = 0; i < counters->count; i++) {
+        if (counters->methods[i].method == method) {
+            return &counters->methods[i];
+        }
+    }
+    counters->methods = memory_grow(counters->methods, &counters->capacity, counters->count + 1, sizeof *counters->methods);
+    counters->methods[counters->count] = (struct grpc_method_counts){.method = method};
+    return &counters->methods[counters->count++];
+}
+
+const char *grpc_code_name(enum grpc_code code) {
+    static const char *const names[GRPC_CODE_COUNT] = {
+        "OK",       "Canceled",       "Unknown",          "InvalidArgument",   "DeadlineExceeded",
+        "NotFound", "AlreadyExists",  "PermissionDenied", "ResourceExhausted", "FailedPrecondition",
+        "Aborted",  "OutOfRange",     "Unimplemented",    "Internal",          "Unavailable",
+        "DataLoss", "Unauthenticated"};
+    return names[code];
 }
 
 void grpc_stream_count_start(struct grpc_stream *stream, const struct grpc_method *method) {

@@ -71,7 +71,7 @@ struct grpc_call {
     bool has_token;         /* The call carries a token. */
     bool from_java;         /* The user agent is grpc-java, which jetcd uses (outcome.c). */
     bool requires_leader;   /* Metadata "hasleader: true": the call ends if the node has an outage without a leader. */
-    bool has_no_other_node; /* The client has repeated a refused call at this node (api/grpc/refusal.c). */
+    bool has_no_other_node; /* The client has repeated a refused call at this node (api/grpc/failover.c). */
     /* Set by the method, at the latest in `cancel`: a command of the call has taken effect, or still may (outcome.h). */
     bool may_take_effect;
     uint64_t begun_us;   /* Start of the call, on the monotonic clock. */

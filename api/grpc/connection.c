@@ -1,4 +1,5 @@
-/* The life cycle of a gRPC connection: reading, writing, timeouts and closing. */
+/* Runs the connections of the gRPC server: admits them, gives them turns to read and write, and closes those that time out
+ * or exceed a budget. */
 #include "api/grpc/internal.h"
 
 #include "api/http/connections.h"
@@ -7,18 +8,60 @@
 #include "server/base/fatal_message.h"
 #include "server/base/list.h"
 #include "server/base/memory.h"
+#include "server/base/now.h"
 
+#include <assert.h>
 #include <stdlib.h>
 #include <sys/epoll.h>
+#include <unistd.h>
 
-enum { WRITES_AT_ONCE = 8 }; /* Limits one turn, because other connections wait for theirs. */
+enum {
+    WRITES_AT_ONCE = 8, /* Limits one turn, because other connections wait for theirs. */
+    SWEEP_MS = 50,      /* Minimum interval between sweeps. */
+    EVENTS_AT_ONCE = 64,
+    TURNS_US = 5000, /* Time limit for the turns of one run: peers are waiting for responses. */
+    POLL_US = 1000   /* Time limit for polling again in one run, while polls find events. */
+};
+
+/* -- The run queue and the next sweep -- */
+
+void grpc_connection_wake(struct grpc_connection *connection) {
+    struct grpc *grpc = connection->grpc;
+    if (!connection->busy) {
+        connection->busy = true;
+        connection->next_busy = NULL;
+        *(grpc->last_busy != NULL ? &grpc->last_busy->next_busy : &grpc->busy) = connection;
+        grpc->last_busy = connection;
+    }
+}
+
+/* Removes the connection from the run queue, if it is there. */
+static void unschedule_connection(struct grpc_connection *connection) {
+    if (!connection->busy) {
+        return;
+    }
+    struct grpc *grpc = connection->grpc;
+    struct grpc_connection *previous = NULL;
+    for (struct grpc_connection *at = grpc->busy; at != connection; at = at->next_busy) {
+        previous = at;
+    }
+    *(previous != NULL ? &previous->next_busy : &grpc->busy) = connection->next_busy;
+    if (grpc->last_busy == connection) {
+        grpc->last_busy = previous;
+    }
+    connection->busy = false;
+}
+
+void grpc_schedule_sweep(struct grpc *grpc, uint64_t at_ms) {
+    grpc->next_sweep_ms = at_ms < grpc->next_sweep_ms ? at_ms : grpc->next_sweep_ms;
+}
 
 void grpc_connection_destroy(struct grpc_connection *connection) {
     struct grpc *grpc = connection->grpc;
     while (connection->streams != NULL) {
         grpc_stream_destroy(connection->streams);
     }
-    grpc_connection_unschedule(connection);
+    unschedule_connection(connection);
     nghttp2_session_del(connection->session);
     LIST_UNLINK(grpc->connections, connection);
     grpc->api->grpc_connections--;
@@ -155,16 +198,6 @@ static bool read_input(struct grpc_connection *connection) {
     return result >= 0;
 }
 
-/* -- Closing -- */
-
-void grpc_connection_evict(struct grpc_connection *connection) {
-    if (!connection->channel.handshaking) {
-        grpc_connection_drain(connection, GRPC_DRAIN_FINAL, "grpc: too many connections");
-        (void)write_output(connection);
-    }
-    grpc_connection_destroy(connection);
-}
-
 /* -- Turns and timeouts -- */
 
 /* Returns true if the connection can be closed. The caller has checked that nothing is left to write. */
@@ -202,7 +235,9 @@ static bool is_held(struct grpc_connection *connection) {
     return !connection->released;
 }
 
-void grpc_connection_turn(struct grpc_connection *connection) {
+/* Writes and reads a bounded amount. Responses to the input go out in the connection's next turn, together with those that
+ * the node has produced by then. May free the connection. */
+static void run_turn(struct grpc_connection *connection) {
     struct grpc_channel *channel = &connection->channel;
     bool alive = !channel->handshaking || grpc_channel_handshake(channel);
     if (!alive && connection->listener != LISTENER_ALL) { /* Its policy may have sent an alert. */
@@ -255,7 +290,8 @@ static enum limit name_deadline(const struct grpc_connection *connection) {
                                                                     : LIMIT_PING_TIME;
 }
 
-uint64_t grpc_connection_sweep(struct grpc_connection *connection, uint64_t now_ms) {
+/* Handles the expired deadlines of the connection and its calls. Returns the next deadline. May free the connection. */
+static uint64_t sweep_connection(struct grpc_connection *connection, uint64_t now_ms) {
     if (!connection->released && connection->release_ms != 0) {
         grpc_connection_wake(connection); /* Its turn releases it, or schedules the next sweep. */
     }
@@ -280,8 +316,29 @@ uint64_t grpc_connection_sweep(struct grpc_connection *connection, uint64_t now_
     return due < next ? due : next;
 }
 
-struct grpc_connection *grpc_connection_create(struct grpc *grpc, int descriptor, enum listener_kind listener,
-                                               bool secured) {
+static void sweep_deadlines(struct grpc *grpc) {
+    uint64_t now_ms = grpc->api->now_ms;
+    if (now_ms < grpc->next_sweep_ms) {
+        return;
+    }
+    grpc->next_sweep_ms = UINT64_MAX;
+    uint64_t next = UINT64_MAX;
+    struct grpc_connection *following;
+    for (struct grpc_connection *connection = grpc->connections; connection != NULL; connection = following) {
+        following = connection->next;
+        uint64_t due = sweep_connection(connection, now_ms);
+        next = due < next ? due : next;
+    }
+    grpc_schedule_sweep(grpc, next);
+    if (grpc->next_sweep_ms < now_ms + SWEEP_MS) {
+        grpc->next_sweep_ms = now_ms + SWEEP_MS;
+    }
+}
+
+/* -- New connections -- */
+
+static struct grpc_connection *create_connection(struct grpc *grpc, int descriptor, enum listener_kind listener,
+                                                 bool secured) {
     struct grpc_connection *connection = memory_zalloc(sizeof *connection);
     static const nghttp2_settings_entry settings[] = {
         {NGHTTP2_SETTINGS_MAX_CONCURRENT_STREAMS, GRPC_STREAMS_MAX},
@@ -301,4 +358,188 @@ struct grpc_connection *grpc_connection_create(struct grpc *grpc, int descriptor
     LIST_PUSH(grpc->connections, connection);
     grpc->api->grpc_connections++;
     return connection;
+}
+
+/* Returns the longest silent connection that has no calls except anonymous ones, or NULL. Considers only connections whose
+ * `established` equals the argument. */
+static struct grpc_connection *find_longest_idle(const struct grpc *grpc, bool established) {
+    struct grpc_connection *found = NULL;
+    for (struct grpc_connection *at = grpc->connections; at != NULL; at = at->next) {
+        if (at->established == established && at->stream_count == at->anonymous.streams &&
+            (found == NULL || at->received_ms < found->received_ms)) {
+            found = at;
+        }
+    }
+    return found;
+}
+
+/* Closes an idle connection if the limit is reached. Returns false if the limit is reached and none is idle. */
+static bool make_space(struct grpc *grpc) {
+    const struct api *api = grpc->api;
+    if (api->grpc_connections < api->options.limits.connections_max + api->grpc_extra_connections &&
+        api_admits_lasting_connection(api)) {
+        return true;
+    }
+    struct grpc_connection *victim = find_longest_idle(grpc, false);
+    victim = victim != NULL ? victim : find_longest_idle(grpc, true);
+    api_record_limit(grpc->api, victim != NULL ? LIMIT_IDLE_CONNECTIONS : LIMIT_CONNECTIONS);
+    if (victim != NULL) {
+        if (!victim->channel.handshaking) {
+            grpc_connection_drain(victim, GRPC_DRAIN_FINAL, "grpc: too many connections");
+            (void)write_output(victim);
+        }
+        grpc_connection_destroy(victim);
+    }
+    return victim != NULL;
+}
+
+void grpc_add_connection(struct grpc *grpc, const struct accepted_connection *accepted, bool secured) {
+    if (!make_space(grpc)) {
+        close(accepted->descriptor);
+        return;
+    }
+    struct grpc_connection *connection =
+        create_connection(grpc, accepted->descriptor, grpc->api->listeners[accepted->listener].kind, secured);
+    struct epoll_event event = {.events = EPOLLIN | EPOLLOUT | EPOLLRDHUP | EPOLLET, .data.ptr = connection};
+    if (epoll_ctl(grpc->events, EPOLL_CTL_ADD, accepted->descriptor, &event) != 0) {
+        grpc_connection_destroy(connection);
+        return;
+    }
+    grpc_schedule_sweep(grpc, connection->begun_ms + GRPC_HANDSHAKE_MS);
+    grpc_connection_wake(connection);
+}
+
+/* -- The budget of anonymous calls -- */
+
+/* When the budget of calls without valid credentials is used up, the connection that holds most of it pays, not the newest
+ * call: probes and logins are anonymous too, and must get through. */
+
+void grpc_anonymous_add(struct grpc_stream *stream) {
+    stream->anonymous = true;
+    stream->connection->anonymous.streams++;
+    stream->connection->grpc->anonymous.streams++;
+}
+
+bool grpc_anonymous_admit(struct grpc_stream *stream) {
+    if (stream->connection->anonymous.open >= GRPC_ANONYMOUS_CONNECTION_MAX) {
+        return false;
+    }
+    stream->admitted = true;
+    stream->connection->anonymous.open++;
+    stream->connection->grpc->anonymous.open++;
+    return true;
+}
+
+void grpc_anonymous_close(struct grpc_stream *stream) {
+    if (stream->admitted) {
+        stream->admitted = false;
+        stream->connection->anonymous.open--;
+        stream->connection->grpc->anonymous.open--;
+    }
+}
+
+void grpc_anonymous_remove(struct grpc_stream *stream) {
+    grpc_anonymous_close(stream);
+    if (stream->anonymous) {
+        stream->anonymous = false;
+        stream->connection->anonymous.streams--;
+        stream->connection->grpc->anonymous.streams--;
+    }
+}
+
+/* Returns the call that must end because too many are open: the oldest of the connection that has most. NULL: none must. */
+static struct grpc_stream *find_excess_call(const struct grpc *grpc) {
+    if (grpc->anonymous.open <= GRPC_ANONYMOUS_OPEN_MAX) {
+        return NULL;
+    }
+    /* The list begins with the newest connection, so a tie goes to the oldest. */
+    const struct grpc_connection *largest = grpc->connections;
+    assert(largest != NULL);
+    for (const struct grpc_connection *at = largest; at != NULL; at = at->next) {
+        largest = at->anonymous.open >= largest->anonymous.open ? at : largest;
+    }
+    struct grpc_stream *oldest = NULL;
+    for (struct grpc_stream *stream = largest->streams; stream != NULL; stream = stream->next) {
+        oldest = stream->admitted ? stream : oldest;
+    }
+    return oldest;
+}
+
+/* Returns the connection that must be closed because too many responses are unread. NULL: none must. */
+static struct grpc_connection *find_excess_connection(const struct grpc *grpc) {
+    if (grpc->anonymous.streams <= GRPC_ANONYMOUS_STREAMS_MAX) {
+        return NULL;
+    }
+    struct grpc_connection *largest = grpc->connections;
+    for (struct grpc_connection *at = largest; at != NULL; at = at->next) {
+        largest = at->anonymous.streams >= largest->anonymous.streams ? at : largest;
+    }
+    return largest;
+}
+
+struct allowance *grpc_stream_budget(const struct grpc_stream *stream, struct allowance *shared) {
+    return stream->anonymous ? &stream->connection->grpc->anonymous_bytes : shared;
+}
+
+static void enforce_anonymous_budget(const struct grpc *grpc) {
+    struct grpc_connection *connection;
+    while ((connection = find_excess_connection(grpc)) != NULL) {
+        api_record_limit(grpc->api, LIMIT_ANONYMOUS_CALLS);
+        grpc_connection_destroy(connection);
+    }
+    struct grpc_stream *stream;
+    while ((stream = find_excess_call(grpc)) != NULL) {
+        api_record_limit(grpc->api, LIMIT_ANONYMOUS_CALLS);
+        grpc_stream_fail(stream, GRPC_UNAVAILABLE, GRPC_TOO_MANY_ANONYMOUS);
+    }
+}
+
+/* -- One run of the server -- */
+
+/* Polls the sockets, and wakes the connections that have events. Returns false if there were none. */
+static bool poll_events(const struct grpc *grpc) {
+    struct epoll_event events[EVENTS_AT_ONCE];
+    int count;
+    bool any = false;
+    do {
+        count = epoll_wait(grpc->events, events, EVENTS_AT_ONCE, 0);
+        for (int i = 0; i < count; i++) {
+            struct grpc_connection *connection = events[i].data.ptr;
+            uint32_t ends = events[i].events & (EPOLLRDHUP | EPOLLHUP | EPOLLERR);
+            struct grpc_channel *channel = &connection->channel;
+            channel->hung_up = channel->hung_up || ends != 0;
+            channel->readable = channel->readable || ends != 0 || (events[i].events & EPOLLIN) != 0;
+            channel->writable = channel->writable || (events[i].events & EPOLLOUT) != 0;
+            grpc_connection_wake(connection);
+        }
+        any = any || count > 0;
+    } while (count == EVENTS_AT_ONCE);
+    return any;
+}
+
+/* Gives one turn to each connection that is in the run queue now, until `end_us`. A connection with more work joins the end
+ * of the queue again. */
+static void run_busy_connections(const struct grpc *grpc, uint64_t end_us) {
+    const struct grpc_connection *last = grpc->last_busy;
+    bool more = grpc->busy != NULL;
+    while (more) {
+        struct grpc_connection *connection = grpc->busy;
+        more = connection != last && now_us(CLOCK_BOOTTIME) < end_us;
+        unschedule_connection(connection);
+        run_turn(connection);
+    }
+}
+
+void grpc_run(struct grpc *grpc, bool ready) {
+    if (ready) {
+        poll_events(grpc);
+    }
+    sweep_deadlines(grpc);
+    grpc_failover_turn(grpc);
+    /* The more requests a run accepts, the more of them share one disk write. */
+    const uint64_t begin_us = now_us(CLOCK_BOOTTIME);
+    do {
+        run_busy_connections(grpc, begin_us + TURNS_US);
+    } while (now_us(CLOCK_BOOTTIME) < begin_us + POLL_US && poll_events(grpc));
+    enforce_anonymous_budget(grpc);
 }

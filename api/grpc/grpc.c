@@ -1,22 +1,15 @@
+/* Creates the gRPC server, and shuts it down. */
 #include "api/grpc/internal.h"
 
 #include "api/grpc/outcome.h"
 
 #include "server/base/memory.h"
-#include "server/base/now.h"
 
-#include <assert.h>
 #include <stdlib.h>
 #include <sys/epoll.h>
 #include <unistd.h>
 
-enum {
-    SWEEP_MS = 50, /* Minimum interval between sweeps. */
-    EVENTS_AT_ONCE = 64,
-    TURNS_US = 5000,                    /* Time limit for the turns of one run: peers are waiting for responses. */
-    POLL_US = 1000,                     /* Time limit for polling again in one run, while polls find events. */
-    ACKS_MAX = 2 * GRPC_INPUT_BYTES / 9 /* Most acknowledgements that a client can cause before the next write. */
-};
+enum { ACKS_MAX = 2 * GRPC_INPUT_BYTES / 9 /* Most acknowledgements that a client can cause before the next write. */ };
 
 struct grpc *grpc_create(struct api *api, grpc_find_method find) {
     struct grpc *grpc = memory_zalloc(sizeof *grpc);
@@ -52,53 +45,8 @@ void grpc_destroy(struct grpc *grpc) {
     if (grpc->events >= 0) {
         close(grpc->events);
     }
-    grpc_counters_clear(&grpc->counters);
+    free(grpc->counters.methods);
     free(grpc);
-}
-
-/* Returns the longest silent connection that has no calls except anonymous ones, or NULL. Considers only connections whose
- * `established` equals the argument. */
-static struct grpc_connection *find_longest_idle(const struct grpc *grpc, bool established) {
-    struct grpc_connection *found = NULL;
-    for (struct grpc_connection *at = grpc->connections; at != NULL; at = at->next) {
-        if (at->established == established && at->stream_count == at->anonymous.streams &&
-            (found == NULL || at->received_ms < found->received_ms)) {
-            found = at;
-        }
-    }
-    return found;
-}
-
-/* Closes an idle connection if the limit is reached. Returns false if the limit is reached and none is idle. */
-static bool make_space(struct grpc *grpc) {
-    const struct api *api = grpc->api;
-    if (api->grpc_connections < api->options.limits.connections_max + api->grpc_extra_connections &&
-        api_admits_lasting_connection(api)) {
-        return true;
-    }
-    struct grpc_connection *victim = find_longest_idle(grpc, false);
-    victim = victim != NULL ? victim : find_longest_idle(grpc, true);
-    api_record_limit(grpc->api, victim != NULL ? LIMIT_IDLE_CONNECTIONS : LIMIT_CONNECTIONS);
-    if (victim != NULL) {
-        grpc_connection_evict(victim);
-    }
-    return victim != NULL;
-}
-
-void grpc_add_connection(struct grpc *grpc, const struct accepted_connection *accepted, bool secured) {
-    if (!make_space(grpc)) {
-        close(accepted->descriptor);
-        return;
-    }
-    struct grpc_connection *connection =
-        grpc_connection_create(grpc, accepted->descriptor, grpc->api->listeners[accepted->listener].kind, secured);
-    struct epoll_event event = {.events = EPOLLIN | EPOLLOUT | EPOLLRDHUP | EPOLLET, .data.ptr = connection};
-    if (epoll_ctl(grpc->events, EPOLL_CTL_ADD, accepted->descriptor, &event) != 0) {
-        grpc_connection_destroy(connection);
-        return;
-    }
-    grpc_schedule_sweep(grpc, connection->begun_ms + GRPC_HANDSHAKE_MS);
-    grpc_connection_wake(connection);
 }
 
 struct grpc_counters *grpc_counters(struct grpc *grpc) {
@@ -117,86 +65,6 @@ uint64_t grpc_timeout_ms(const struct grpc *grpc, uint64_t now_ms) {
         return UINT64_MAX;
     }
     return grpc->next_sweep_ms > now_ms ? grpc->next_sweep_ms - now_ms : 0;
-}
-
-/* Polls the sockets, and wakes the connections that have events. Returns false if there were none. */
-static bool poll_events(const struct grpc *grpc) {
-    struct epoll_event events[EVENTS_AT_ONCE];
-    int count;
-    bool any = false;
-    do {
-        count = epoll_wait(grpc->events, events, EVENTS_AT_ONCE, 0);
-        for (int i = 0; i < count; i++) {
-            struct grpc_connection *connection = events[i].data.ptr;
-            uint32_t ends = events[i].events & (EPOLLRDHUP | EPOLLHUP | EPOLLERR);
-            struct grpc_channel *channel = &connection->channel;
-            channel->hung_up = channel->hung_up || ends != 0;
-            channel->readable = channel->readable || ends != 0 || (events[i].events & EPOLLIN) != 0;
-            channel->writable = channel->writable || (events[i].events & EPOLLOUT) != 0;
-            grpc_connection_wake(connection);
-        }
-        any = any || count > 0;
-    } while (count == EVENTS_AT_ONCE);
-    return any;
-}
-
-static void sweep_deadlines(struct grpc *grpc) {
-    uint64_t now_ms = grpc->api->now_ms;
-    if (now_ms < grpc->next_sweep_ms) {
-        return;
-    }
-    grpc->next_sweep_ms = UINT64_MAX;
-    uint64_t next = UINT64_MAX;
-    struct grpc_connection *following;
-    for (struct grpc_connection *connection = grpc->connections; connection != NULL; connection = following) {
-        following = connection->next;
-        uint64_t due = grpc_connection_sweep(connection, now_ms);
-        next = due < next ? due : next;
-    }
-    grpc_schedule_sweep(grpc, next);
-    if (grpc->next_sweep_ms < now_ms + SWEEP_MS) {
-        grpc->next_sweep_ms = now_ms + SWEEP_MS;
-    }
-}
-
-/* Gives one turn to each connection that is in the run queue now, until `end_us`. A connection with more work joins the end
- * of the queue again. */
-static void run_busy_connections(const struct grpc *grpc, uint64_t end_us) {
-    const struct grpc_connection *last = grpc->last_busy;
-    bool more = grpc->busy != NULL;
-    while (more) {
-        struct grpc_connection *connection = grpc->busy;
-        more = connection != last && now_us(CLOCK_BOOTTIME) < end_us;
-        grpc_connection_unschedule(connection);
-        grpc_connection_turn(connection);
-    }
-}
-
-static void enforce_anonymous_budget(const struct grpc *grpc) {
-    struct grpc_connection *connection;
-    while ((connection = grpc_anonymous_excess_connection(grpc)) != NULL) {
-        api_record_limit(grpc->api, LIMIT_ANONYMOUS_CALLS);
-        grpc_connection_destroy(connection);
-    }
-    struct grpc_stream *stream;
-    while ((stream = grpc_anonymous_excess_call(grpc)) != NULL) {
-        api_record_limit(grpc->api, LIMIT_ANONYMOUS_CALLS);
-        grpc_stream_fail(stream, GRPC_UNAVAILABLE, GRPC_TOO_MANY_ANONYMOUS);
-    }
-}
-
-void grpc_run(struct grpc *grpc, bool ready) {
-    if (ready) {
-        poll_events(grpc);
-    }
-    sweep_deadlines(grpc);
-    grpc_failover_turn(grpc);
-    /* The more requests a run accepts, the more of them share one disk write. */
-    const uint64_t begin_us = now_us(CLOCK_BOOTTIME);
-    do {
-        run_busy_connections(grpc, begin_us + TURNS_US);
-    } while (now_us(CLOCK_BOOTTIME) < begin_us + POLL_US && poll_events(grpc));
-    enforce_anonymous_budget(grpc);
 }
 
 void grpc_recheck_access(struct grpc *grpc) {

@@ -10,7 +10,7 @@
 #ifndef RAFTD_API_GRPC_H
 #define RAFTD_API_GRPC_H
 
-#include "api/grpc/counters.h"
+#include "api/grpc/call.h"
 #include "api/http/acceptor.h"
 
 enum {
@@ -41,6 +41,26 @@ enum {
     GRPC_ANONYMOUS_FRAMES_MAX = 1024     /* Queued frames for a client that does not read, and has never authenticated. */
 };
 
+/* etcd's default limits. --max-command-bytes replaces the second, and raises the first with it. */
+enum { GRPC_MESSAGE_MAX = 2 * 1024 * 1024, GRPC_WRITE_DEFAULT = 1536 * 1024 };
+
+enum { GRPC_CODE_COUNT = GRPC_UNAUTHENTICATED + 1 };
+
+struct grpc_method_counts {
+    const struct grpc_method *method;
+    uint64_t started;
+    uint64_t handled[GRPC_CODE_COUNT]; /* Ended calls, by their status. */
+};
+
+/* The calls by method and status, and the bytes of their messages. */
+struct grpc_counters {
+    struct grpc_method_counts *methods; /* Owned; in the order of their first call. */
+    size_t count;
+    size_t capacity;
+    uint64_t sent_bytes;
+    uint64_t received_bytes;
+};
+
 struct grpc;
 
 /* Returns the limit on the open calls of all clients, except anonymous ones. It leaves space for other calls when each
@@ -61,6 +81,10 @@ void grpc_add_connection(struct grpc *grpc, const struct accepted_connection *ac
 
 /* Returns the counts of all calls. Another transport of the same methods may add its calls. */
 struct grpc_counters *grpc_counters(struct grpc *grpc);
+/* Returns the counts of a method, and adds them if they are missing. The pointer is valid until the next call. */
+struct grpc_method_counts *grpc_counters_find(struct grpc_counters *counters, const struct grpc_method *method);
+/* Returns gRPC's name of a status code, such as "DeadlineExceeded". */
+const char *grpc_code_name(enum grpc_code code);
 
 int grpc_descriptor(const struct grpc *grpc);
 uint64_t grpc_timeout_ms(const struct grpc *grpc, uint64_t now_ms);

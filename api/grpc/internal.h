@@ -5,7 +5,6 @@
 #include "api/grpc/channel.h"
 #include "api/grpc/grpc.h"
 #include "api/grpc/headers.h"
-#include "api/grpc/incoming.h"
 #include "api/http/header_list.h"
 
 #include <nghttp2/nghttp2.h>
@@ -16,7 +15,27 @@ enum {
     GRPC_FRAME_BYTES = 16 * 1024 + 9,
     GRPC_FIRST_WINDOW_BYTES = THROTTLE_MEDIUM_BYTES, /* Flow control window of a new stream. */
     GRPC_WINDOW_BYTES = 2 * 1024 * 1024, /* The window of a stream with a large request, and of each connection. */
-    GRPC_REFUSALS_MAX = 1024             /* Refused calls that the server remembers. */
+    GRPC_STATUS_TEXT_SIZE = 1024,
+    GRPC_REFUSALS_MAX = 1024 /* Refused calls that the server remembers. */
+};
+
+/* The request message that is arriving. Must be zero-initialized. */
+struct grpc_incoming {
+    unsigned char prefix[5];
+    size_t prefix_size; /* Bytes of `prefix` received so far. */
+    char *bytes;        /* Owned; buffer for a message that spans frames. */
+    size_t size;
+    size_t capacity;
+    size_t held; /* Bytes reserved in the budget. */
+    bool paused; /* The message waits, so its buffer must not grow ahead of its bytes. */
+};
+
+enum grpc_incoming_result {
+    GRPC_INCOMING_PARTIAL, /* More bytes are needed. */
+    GRPC_INCOMING_MESSAGE,
+    GRPC_INCOMING_COMPRESSED,
+    GRPC_INCOMING_TOO_LARGE,
+    GRPC_INCOMING_NO_SPACE
 };
 
 /* A queued response message. */
@@ -178,29 +197,25 @@ static inline enum grpc_code grpc_code_for_retry(const struct grpc_method *metho
     return method != NULL && method->streams ? GRPC_UNAVAILABLE : code;
 }
 
-/* -- scheduler.c -- */
+/* -- connection.c: the run queue, and the budget of anonymous calls -- */
 
 /* Adds the connection to the run queue. It gets its turn in this run of the loop, or in the next. */
 void grpc_connection_wake(struct grpc_connection *connection);
-/* Removes the connection from the run queue, if it is there. */
-void grpc_connection_unschedule(struct grpc_connection *connection);
 /* Schedules a sweep, which checks all deadlines, for `at_ms` unless an earlier one is scheduled. */
 void grpc_schedule_sweep(struct grpc *grpc, uint64_t at_ms);
-
-/* -- connection.c -- */
-
-/* Writes and reads a bounded amount. Responses to the input go out in the connection's next turn, together with those that
- * the node has produced by then. May free the connection. */
-void grpc_connection_turn(struct grpc_connection *connection);
-struct grpc_connection *grpc_connection_create(struct grpc *grpc, int descriptor, enum listener_kind listener,
-                                               bool secured);
 void grpc_connection_destroy(struct grpc_connection *connection);
-/* Tries to send GOAWAY, and frees the connection at once. */
-void grpc_connection_evict(struct grpc_connection *connection);
-/* Handles the expired deadlines of the connection and its calls. Returns the next deadline. May free the connection. */
-uint64_t grpc_connection_sweep(struct grpc_connection *connection, uint64_t now_ms);
+/* Counts a new stream. Every stream is anonymous until its headers are checked. */
+void grpc_anonymous_add(struct grpc_stream *stream);
+/* Counts an anonymous call as open. Returns false if its connection has too many. */
+bool grpc_anonymous_admit(struct grpc_stream *stream);
+/* Stops counting a call as open. */
+void grpc_anonymous_close(struct grpc_stream *stream);
+/* Stops counting a stream as anonymous, and as open. */
+void grpc_anonymous_remove(struct grpc_stream *stream);
+/* Returns the budget for the bytes of this stream: `shared`, unless it is anonymous. */
+struct allowance *grpc_stream_budget(const struct grpc_stream *stream, struct allowance *shared);
 
-/* -- draining.c: GOAWAY and refused calls -- */
+/* -- failover.c: GOAWAY, refused calls and outages -- */
 
 /* Advances the graceful close to `step`, in the connection's next turn. Streaming calls then end with `reason`, a literal
  * of which the first one counts. Unary calls continue. */
@@ -214,20 +229,12 @@ void grpc_connection_on_ping_ack(struct grpc_connection *connection, const uint8
 uint64_t grpc_connection_sweep_drain(struct grpc_connection *connection, uint64_t now_ms);
 /* Reports a call that is not open as never processed, and sends the final GOAWAY. */
 void grpc_stream_refuse(struct grpc_stream *stream, const char *reason);
-
-/* -- failover.c: outages of this node -- */
-
 /* Sends clients away during an outage. Call it in every run. */
 void grpc_failover_turn(struct grpc *grpc);
 /* Returns how long a new connection is held back. */
 uint64_t grpc_failover_delay_ms(const struct grpc *grpc);
-
-/* -- refusal.c -- */
-
 /* Returns true if this node has an outage because it knows no leader. */
 bool grpc_is_leaderless(const struct grpc *grpc);
-/* Makes grpc_failover_delay_ms hold back the connections that clients open in the next moments. */
-void grpc_delay_reconnections(struct grpc *grpc);
 /* Checks whether the first request of a call repeats a refused one. Call it before the method receives the request. */
 void grpc_stream_check_repetition(struct grpc_stream *stream, const char *bytes, size_t size);
 /* Refuses a call that is ending, if another node should serve it. Returns false if the call needs its status instead. */
@@ -257,9 +264,12 @@ uint64_t grpc_stream_sweep(struct grpc_stream *stream, uint64_t now_ms);
 
 void grpc_stream_receive(struct grpc_stream *stream, const char *bytes, size_t size);
 void grpc_stream_half_close(struct grpc_stream *stream);
-
-/* -- window.c -- */
-
+/* Reads the next message from `*inout_bytes`, and advances the input past the consumed bytes. With GRPC_INCOMING_MESSAGE,
+ * `*out_message` is valid until the next call. */
+enum grpc_incoming_result grpc_incoming_next(struct grpc_incoming *incoming, struct allowance *allowance, size_t limit,
+                                             const char **inout_bytes, size_t *inout_size, const char **out_message,
+                                             size_t *out_size);
+void grpc_incoming_clear(struct grpc_incoming *incoming, struct allowance *allowance);
 /* Lets the client send more on the stream if its window is nearly used up, or if `widen` is set. */
 void grpc_stream_open_window(struct grpc_stream *stream, bool widen);
 
@@ -288,23 +298,6 @@ bool grpc_connection_close_if_lapsed(struct grpc_connection *connection);
 enum grpc_code grpc_stream_record_denied(struct grpc_stream *stream, const struct problem *problem,
                                          char buffer[GRPC_UNAUTHORIZED_TEXT_SIZE], const char **out_text);
 
-/* -- anonymous.c: the budget of anonymous calls -- */
-
-/* Counts a new stream. Every stream is anonymous until its headers are checked. */
-void grpc_anonymous_add(struct grpc_stream *stream);
-/* Counts an anonymous call as open. Returns false if its connection has too many. */
-bool grpc_anonymous_admit(struct grpc_stream *stream);
-/* Stops counting a call as open. */
-void grpc_anonymous_close(struct grpc_stream *stream);
-/* Stops counting a stream as anonymous, and as open. */
-void grpc_anonymous_remove(struct grpc_stream *stream);
-/* Returns the call that must end because too many are open: the oldest of the connection that has most. NULL: none must. */
-struct grpc_stream *grpc_anonymous_excess_call(const struct grpc *grpc);
-/* Returns the connection that must be closed because too many responses are unread. NULL: none must. */
-struct grpc_connection *grpc_anonymous_excess_connection(const struct grpc *grpc);
-/* Returns the budget for the bytes of this stream: `shared`, unless it is anonymous. */
-struct allowance *grpc_stream_budget(const struct grpc_stream *stream, struct allowance *shared);
-
 /* -- accounting.c: metrics and audit log -- */
 
 /* Records the outcome when the response begins, or when the call ends without one. Does nothing if it is already recorded.
@@ -320,6 +313,9 @@ void grpc_stream_count_end(struct grpc_stream *stream, enum grpc_code code);
 
 /* -- outgoing.c: responses -- */
 
+/* Encodes '%' and each byte that is not printable ASCII as %XX, for the trailer "grpc-message". Truncates what does not
+ * fit, and writes no terminating NUL. Returns the encoded length. */
+size_t grpc_status_text_encode(const char *text, char out[GRPC_STATUS_TEXT_SIZE]);
 /* Sends the status: in trailers after the queued messages, or as a trailers-only response if there was no message. */
 void grpc_stream_finish(struct grpc_stream *stream);
 /* Moves the next `size` queued bytes into `bytes`. At least that many must be queued. */

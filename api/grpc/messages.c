@@ -2,9 +2,135 @@
  * stream's window stays closed while it waits, so the other streams of the connection continue. */
 #include "api/grpc/internal.h"
 
+#include "server/base/memory.h"
+
 #include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
 
 enum { TEXT_SIZE = 256 };
+
+/* -- Reassembly -- */
+
+/* Each message has a prefix: one byte for the compression flag and four for the length. A frame may end anywhere. A message
+ * that lies within one frame is not copied. For the others, memory grows with the bytes received, and counts in a shared
+ * budget. */
+
+/* Returns the length that the current message's prefix declares, as needed after GRPC_INCOMING_TOO_LARGE. */
+static size_t declared_length(const struct grpc_incoming *incoming) {
+    const unsigned char *at = incoming->prefix;
+    return (size_t)at[1] << 24 | (size_t)at[2] << 16 | (size_t)at[3] << 8 | at[4];
+}
+
+void grpc_incoming_clear(struct grpc_incoming *incoming, struct allowance *allowance) {
+    free(incoming->bytes);
+    allowance_release(allowance, &incoming->held);
+    *incoming = (struct grpc_incoming){0};
+}
+
+/* Returns true if no message is partly received. */
+static bool is_between_messages(const struct grpc_incoming *incoming) {
+    return incoming->prefix_size == 0 || (incoming->prefix_size == sizeof incoming->prefix && incoming->bytes != NULL &&
+                                          incoming->size == declared_length(incoming));
+}
+
+static bool read_prefix(struct grpc_incoming *incoming, const char **inout_bytes, size_t *inout_size) {
+    size_t missing = sizeof incoming->prefix - incoming->prefix_size;
+    size_t taken = *inout_size < missing ? *inout_size : missing;
+    memcpy(incoming->prefix + incoming->prefix_size, *inout_bytes, taken);
+    incoming->prefix_size += taken;
+    *inout_bytes += taken;
+    *inout_size -= taken;
+    return taken == missing;
+}
+
+/* Makes space for `needed` bytes of a message of that `length`. Returns false if the budget is used up. */
+static bool grow_buffer(struct grpc_incoming *incoming, struct allowance *allowance, size_t needed, size_t length) {
+    if (needed <= incoming->capacity) {
+        return true;
+    }
+    size_t capacity = throttle_buffer_size(incoming->paused, needed, length);
+    if (!allowance_grow(allowance, &incoming->held, capacity)) {
+        return false;
+    }
+    incoming->bytes = memory_realloc(incoming->bytes, capacity);
+    incoming->capacity = capacity;
+    return true;
+}
+
+enum grpc_incoming_result grpc_incoming_next(struct grpc_incoming *incoming, struct allowance *allowance, size_t limit,
+                                             const char **inout_bytes, size_t *inout_size, const char **out_message,
+                                             size_t *out_size) {
+    if (incoming->bytes != NULL && is_between_messages(incoming)) {
+        grpc_incoming_clear(incoming, allowance); /* The caller has borrowed the previous message until now. */
+    }
+    if (!read_prefix(incoming, inout_bytes, inout_size)) {
+        return GRPC_INCOMING_PARTIAL;
+    }
+    size_t length = declared_length(incoming);
+    if (incoming->prefix[0] != 0) {
+        return GRPC_INCOMING_COMPRESSED;
+    }
+    if (length > limit) {
+        return GRPC_INCOMING_TOO_LARGE;
+    }
+    size_t missing = length - incoming->size;
+    size_t taken = *inout_size < missing ? *inout_size : missing;
+    const char *bytes = *inout_bytes;
+    *inout_bytes += taken;
+    *inout_size -= taken;
+    *out_size = length;
+    if (incoming->size == 0 && taken == length) {
+        incoming->prefix_size = 0;
+        *out_message = bytes;
+        return GRPC_INCOMING_MESSAGE;
+    }
+    if (taken > 0) {
+        if (!grow_buffer(incoming, allowance, incoming->size + taken, length)) {
+            return GRPC_INCOMING_NO_SPACE;
+        }
+        memcpy(incoming->bytes + incoming->size, bytes, taken);
+        incoming->size += taken;
+    }
+    *out_message = incoming->bytes;
+    return incoming->size == length ? GRPC_INCOMING_MESSAGE : GRPC_INCOMING_PARTIAL;
+}
+
+/* Keeps the message that grpc_incoming_next has just returned in `bytes`. It must not be empty. Returns false if the budget
+ * is used up. */
+static bool keep_message(struct grpc_incoming *incoming, struct allowance *allowance, const char *message) {
+    size_t length = declared_length(incoming);
+    if (message == incoming->bytes) {
+        return true;
+    }
+    if (!grow_buffer(incoming, allowance, length, length)) {
+        return false;
+    }
+    memcpy(incoming->bytes, message, length);
+    incoming->size = length;
+    incoming->prefix_size = sizeof incoming->prefix;
+    return true;
+}
+
+/* -- Flow control -- */
+
+/* A window begins small, so that a request that must wait holds little memory. */
+void grpc_stream_open_window(struct grpc_stream *stream, bool widen) {
+    nghttp2_session *session = stream->connection->session;
+    int32_t left = nghttp2_session_get_stream_local_window_size(session, stream->id);
+    bool is_low = left < (stream->widened ? GRPC_WINDOW_BYTES / 4 : GRPC_FRAME_BYTES);
+    if (!is_low && (!widen || stream->widened)) {
+        return;
+    }
+    /* The window is smaller until the client has acknowledged the server's SETTINGS. */
+    stream->widened =
+        stream->widened || widen ||
+        nghttp2_session_get_local_settings(session, NGHTTP2_SETTINGS_INITIAL_WINDOW_SIZE) == GRPC_FIRST_WINDOW_BYTES;
+    int32_t window = stream->widened ? GRPC_WINDOW_BYTES : GRPC_FIRST_WINDOW_BYTES / 2;
+    nghttp2_submit_window_update(session, NGHTTP2_FLAG_NONE, stream->id, window - left);
+    grpc_connection_wake(stream->connection);
+}
+/* -- Limits and delivery -- */
 
 size_t grpc_write_limit(const struct api *api) {
     return api->options.limits.rpc_write_bytes_max > 0 ? api->options.limits.rpc_write_bytes_max : GRPC_WRITE_DEFAULT;
@@ -27,7 +153,7 @@ static void reject_message(struct grpc_stream *stream, enum grpc_incoming_result
     case GRPC_INCOMING_TOO_LARGE:
         api_record_limit(stream->call.api, stream->anonymous ? LIMIT_ANONYMOUS_BYTES : LIMIT_COMMAND_BYTES);
         snprintf(text, sizeof text, "grpc: received message larger than max (%zu vs. %zu)",
-                 grpc_incoming_length(&stream->incoming), message_limit(stream));
+                 declared_length(&stream->incoming), message_limit(stream));
         grpc_stream_fail(stream, GRPC_RESOURCE_EXHAUSTED, text);
         break;
     case GRPC_INCOMING_NO_SPACE:
@@ -109,7 +235,7 @@ static void receive_message(struct grpc_stream *stream, const char *message, siz
         reject_overloaded(stream);
     } else if (state != THROTTLE_WAITING) {
         deliver_message(stream, message, length);
-    } else if (grpc_incoming_keep(&stream->incoming, budget_of(stream), message)) {
+    } else if (keep_message(&stream->incoming, budget_of(stream), message)) {
         stream->call.needs_cluster = true;
     } else {
         reject_message(stream, GRPC_INCOMING_NO_SPACE);
@@ -125,7 +251,7 @@ static void await_rest(struct grpc_stream *stream) {
         return;
     }
     enum throttle_state state =
-        throttle_receive(&api->throttle, entry_of(stream), incoming->size, grpc_incoming_length(incoming), api->now_ms);
+        throttle_receive(&api->throttle, entry_of(stream), incoming->size, declared_length(incoming), api->now_ms);
     incoming->paused = state == THROTTLE_WAITING;
     if (state == THROTTLE_REJECTED) {
         reject_overloaded(stream);
@@ -156,7 +282,7 @@ void grpc_stream_receive(struct grpc_stream *stream, const char *bytes, size_t s
             grpc_incoming_clear(&stream->incoming, budget_of(stream));
         }
     }
-    if (stream->open && !grpc_incoming_is_empty(&stream->incoming)) {
+    if (stream->open && !is_between_messages(&stream->incoming)) {
         await_rest(stream);
     }
     if (!stream->open) {
@@ -174,7 +300,7 @@ void grpc_stream_half_close(struct grpc_stream *stream) {
     if (!stream->open) {
         return;
     }
-    if (!grpc_incoming_is_empty(&stream->incoming) || (!stream->call.method->streams && !stream->has_message)) {
+    if (!is_between_messages(&stream->incoming) || (!stream->call.method->streams && !stream->has_message)) {
         grpc_stream_fail(stream, GRPC_INTERNAL, "grpc: the request ends before its message does");
     } else if (stream->throttled.state != THROTTLE_WAITING) {
         notify_half_closed(stream);

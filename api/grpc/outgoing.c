@@ -1,8 +1,6 @@
 /* Sends the response of a call: its messages, from a buffer or a grpc_source, and then its status. */
 #include "api/grpc/internal.h"
 
-#include "api/grpc/status_text.h"
-
 #include "server/base/memory.h"
 
 #include <assert.h>
@@ -30,6 +28,22 @@ static struct grpc_stream *stream_of(const struct grpc_call *call) {
 static const nghttp2_nv response_headers[] = {FIELD(":status", "200", 3), FIELD("content-type", "application/grpc", 16)};
 
 enum { RESPONSE_HEADER_COUNT = sizeof response_headers / sizeof response_headers[0] };
+
+size_t grpc_status_text_encode(const char *text, char out[GRPC_STATUS_TEXT_SIZE]) {
+    static const char digits[] = "0123456789ABCDEF";
+    size_t size = 0;
+    for (; *text != '\0' && size + 3 <= GRPC_STATUS_TEXT_SIZE; text++) {
+        unsigned char byte = (unsigned char)*text;
+        if (byte >= ' ' && byte <= '~' && byte != '%') {
+            out[size++] = *text;
+        } else {
+            out[size++] = '%';
+            out[size++] = digits[byte >> 4];
+            out[size++] = digits[byte & 15];
+        }
+    }
+    return size;
+}
 
 static void submit_trailers(struct grpc_stream *stream) {
     const char code[] = {(char)('0' + stream->code / 10), (char)('0' + stream->code % 10)};

@@ -5,8 +5,7 @@
  *     others   the input, passed unchanged to each parser
  */
 #include "api/grpc/headers.h"
-#include "api/grpc/incoming.h"
-#include "api/grpc/status_text.h"
+#include "api/grpc/internal.h"
 #include "api/http/protocol_detection.h"
 
 #include "server/base/memory.h"

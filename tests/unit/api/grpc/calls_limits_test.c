@@ -1,5 +1,5 @@
 /* Tests the timeouts and resource limits for gRPC clients. */
-#include "api/grpc/incoming.h"
+#include "api/grpc/grpc.h"
 #include "api/http/http.h"
 #include "tests/support/check_main.h"
 #include "tests/unit/api/grpc/calls.h"

@@ -1,5 +1,5 @@
 /* Tests basic gRPC calls over loopback sockets, with a libnghttp2 client. */
-#include "api/grpc/incoming.h"
+#include "api/grpc/grpc.h"
 #include "tests/support/check_main.h"
 #include "tests/unit/api/grpc/calls.h"
 

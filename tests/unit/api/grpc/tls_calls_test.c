@@ -1,5 +1,5 @@
 /* Tests gRPC over TLS: protocol selection, fragmented handshakes and client certificates. */
-#include "api/grpc/incoming.h"
+#include "api/grpc/grpc.h"
 #include "tests/support/check_main.h"
 #include "tests/unit/api/grpc/calls.h"
 #include "tests/unit/server/access/certificates.h"
