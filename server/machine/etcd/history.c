@@ -14,6 +14,15 @@ static uint64_t change_size(const struct etcd_change *change) {
     return change->previous != NULL ? kv_size(change->previous) : change->pair != NULL ? change->pair->key_size : 0;
 }
 
+static void retain_change(const struct etcd_change *change) {
+    if (change->pair != NULL) {
+        pair_retain(change->pair);
+    }
+    if (change->previous != NULL) {
+        pair_retain(change->previous);
+    }
+}
+
 static void release_change(const struct etcd_change *change) {
     pair_release(change->pair);
     pair_release(change->previous);
@@ -41,13 +50,7 @@ static struct history_block *unshare_block(struct history_block **slot) {
     struct history_block *copy = memory_copy(shared, sizeof *shared);
     copy->references = 1;
     for (size_t i = 0; i < HISTORY_BLOCK_SIZE; i++) {
-        const struct etcd_change *change = &copy->list[i];
-        if (change->pair != NULL) {
-            pair_retain(change->pair);
-        }
-        if (change->previous != NULL) {
-            pair_retain(change->previous);
-        }
+        retain_change(&copy->list[i]);
     }
     shared->references--;
     *slot = copy;
@@ -279,4 +282,27 @@ int64_t history_newest_old_revision(const struct history *history, uint64_t now_
         revision = history->steps[i].revision;
     }
     return revision;
+}
+
+/* -- The tail -- */
+
+void history_tail_extend(struct history_tail *tail, const struct history *history, int64_t begin, int64_t end) {
+    struct history *changes = &tail->changes;
+    size_t stop = history_find(history, end);
+    if (stop - history_find(history, begin) > HISTORY_TAIL_CHANGES_MAX) {
+        begin = history_at(history, stop - HISTORY_TAIL_CHANGES_MAX - 1)->revision + 1;
+    }
+    if (tail->end != begin) {
+        history_clear(changes);
+        tail->begin = begin;
+    }
+    tail->end = end;
+    for (size_t at = history_find(history, begin); at < stop; at++) {
+        retain_change(history_at(history, at));
+        history_add(changes, *history_at(history, at));
+        while (changes->count > HISTORY_TAIL_CHANGES_MAX || changes->bytes > HISTORY_TAIL_BYTES_MAX) {
+            tail->begin = history_at(changes, 0)->revision + 1; /* Readers skip the rest of that revision. */
+            history_drop_oldest(changes, 1);
+        }
+    }
 }

@@ -9,7 +9,7 @@
 #ifndef RAFTD_MACHINE_ETCD_STORE_H
 #define RAFTD_MACHINE_ETCD_STORE_H
 
-#include "server/machine/etcd/history_tail.h"
+#include "server/machine/etcd/history.h"
 #include "server/machine/etcd/key_range.h"
 #include "server/machine/etcd/lease.h"
 #include "server/machine/etcd/checkpoints.h"
