@@ -5,7 +5,6 @@
 #include "api/routes/snapshot.h"
 #include "server/etcd_backup/export.h"
 #include "server/etcd_backup/records.h"
-#include "server/node/node_disk_job.h"
 
 #include "server/base/memory.h"
 

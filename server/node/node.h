@@ -442,6 +442,9 @@ const char *node_ignored_option(const struct node *node);
 /* The URL of member `id`, from the configuration or the --cluster list; NULL when unknown. */
 const char *node_member_url(const struct node *node, raft_node_id id);
 
+/* Queues blocking work for the disk threads, and never calls its `done` itself. Returns false if the threads have ended. */
+bool node_run_disk_job(struct node *node, enum disk_lane lane, const struct disk_job *job);
+
 /* -- The end -- */
 
 enum node_departure {

@@ -30,7 +30,9 @@ struct node_metrics {
 };
 
 /* Returns the name of an RPC for metric labels. */
-const char *node_metrics_rpc_name(size_t rpc);
+static inline const char *node_metrics_rpc_name(size_t rpc) {
+    return rpc == NODE_METRICS_HEARTBEAT ? "heartbeat" : message_kind_name((enum message_kind)rpc);
+}
 
 void node_metrics_clear(struct node_metrics *metrics);
 

@@ -1,5 +1,12 @@
-/* Basic accessors for all parts of the node: numbers, wake-up times and the leader. Calls no other part. */
+/* The services that all parts of the node use: numbers, wake-up times, disk jobs and the consensus core. Calls no other
+ * part. */
 #include "server/node/node_state.h"
+
+#include <assert.h>
+
+/* The size limit of one AppendEntries, and how many may be in flight to one follower. With a round trip of 100 ms, 4 in
+ * flight make one command in ten wait for a second round trip. On a fast network, 4 and 8 perform the same. */
+enum { BATCH_BYTES_MAX = 1024 * 1024, IN_FLIGHT_MAX = 8 };
 
 uint64_t node_new_number(struct node *node) {
     return node->next_number++;
@@ -17,14 +24,6 @@ void node_wake(const struct node *node, uint64_t when_ms) {
     *node->wake_ms = when_ms < *node->wake_ms ? when_ms : *node->wake_ms;
 }
 
-bool node_is_leader(const struct node *node) {
-    return node->core != NULL && raft_role(node->core) == RAFT_LEADER;
-}
-
-raft_node_id node_leader(const struct node *node) {
-    return node->core == NULL ? 0 : raft_leader(node->core);
-}
-
 const struct node_outage *node_outage(const struct node *node) {
     return node->outage.cause != NODE_OUTAGE_NONE ? &node->outage : NULL;
 }
@@ -35,4 +34,50 @@ const char *node_member_url(const struct node *node, raft_node_id id) {
         member = members_find(&node->options.cluster, id);
     }
     return member == NULL ? NULL : member->url;
+}
+
+bool node_run_disk_job(struct node *node, enum disk_lane lane, const struct disk_job *job) {
+    if (node->disk_ended) {
+        return false;
+    }
+    node->io.disk.run(node->io.disk.context, lane, job);
+    return true;
+}
+
+/* -- The consensus core -- */
+
+static void on_core_trace(void *context, bool important, const char *line) {
+    const struct node *node = context;
+    diagnostics_write(node->io.diagnostics, important ? DIAGNOSTICS_INFO : DIAGNOSTICS_DEBUG, "raft", "%s", line);
+}
+
+struct raft *node_make_core(struct node *node, struct raft_hard_state hard_state) {
+    struct raft_options options = {
+        .id = node->options.id,
+        .seed = node->options.seed,
+        .heartbeat_ms = node->options.heartbeat_ms,
+        .election_timeout_ms = node->options.election_timeout_ms,
+        .max_in_flight = IN_FLIGHT_MAX,
+        .max_batch_entries = node->options.batch_entries == 0 ? NODE_BATCH_ENTRIES_MAX : node->options.batch_entries,
+        .max_batch_bytes = BATCH_BYTES_MAX,
+        .trace = on_core_trace,
+        .trace_context = node,
+    };
+    return raft_create(&options, hard_state, node->now_ms);
+}
+
+void node_start_core(struct node *node, struct raft *core) {
+    assert(node->core == NULL);
+    node->core = core;
+    raft_hint_gone(core, 0);
+    node->core_write_offset = node->writes_begun;
+    node->work = true;
+}
+
+bool node_is_leader(const struct node *node) {
+    return node->core != NULL && raft_role(node->core) == RAFT_LEADER;
+}
+
+raft_node_id node_leader(const struct node *node) {
+    return node->core == NULL ? 0 : raft_leader(node->core);
 }

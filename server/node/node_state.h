@@ -61,7 +61,6 @@ struct node {
     struct state_quota *state_quota;
     struct cluster_time *cluster_time;
     struct level_raise *level_raise;
-    struct first_level *first_level;
     struct reads *reads;
     struct log_reads *log_reads;
     struct watches *watches;

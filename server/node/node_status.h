@@ -8,7 +8,16 @@
 #include "storage/storage.h"
 
 enum node_role { NODE_LEADER, NODE_FOLLOWER, NODE_CANDIDATE, NODE_PRE_CANDIDATE, NODE_LEARNER, NODE_WAITING, NODE_REMOVED };
-const char *node_role_name(enum node_role role);
+
+static inline const char *node_role_name(enum node_role role) {
+    static const char *const names[] = {
+        [NODE_LEADER] = "leader",       [NODE_FOLLOWER] = "follower",
+        [NODE_CANDIDATE] = "candidate", [NODE_PRE_CANDIDATE] = "pre_candidate",
+        [NODE_LEARNER] = "learner",     [NODE_WAITING] = "waiting",
+        [NODE_REMOVED] = "removed",
+    };
+    return names[role];
+}
 
 struct node_waiting {
     raft_node_id id;

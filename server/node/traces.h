@@ -41,7 +41,17 @@ enum trace_step_kind {
     TRACE_CUT,      /* Another entry replaced it in the log. */
     TRACE_COVERED   /* A snapshot was installed in its place, before it was applied. */
 };
-const char *trace_step_name(enum trace_step_kind kind);
+
+static inline const char *trace_step_name(enum trace_step_kind kind) {
+    static const char *const names[] = {
+        [TRACE_ASKED] = "asked",     [TRACE_PASSED_ON] = "passed_on", [TRACE_APPENDED] = "appended",
+        [TRACE_SENT] = "sent",       [TRACE_RECEIVED] = "received",   [TRACE_WRITING] = "writing",
+        [TRACE_STORED] = "stored",   [TRACE_CONFIRMED] = "confirmed", [TRACE_COMMITTED] = "committed",
+        [TRACE_APPLIED] = "applied", [TRACE_TOLD] = "told",           [TRACE_ANSWERED] = "answered",
+        [TRACE_CUT] = "cut",         [TRACE_COVERED] = "covered",
+    };
+    return names[kind];
+}
 
 struct trace_step {
     uint64_t at_us;

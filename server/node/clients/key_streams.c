@@ -1,7 +1,10 @@
+/* Sends the changes of keys to their streams. key_streams.h describes the parts. */
 #include "server/node/clients/key_streams.h"
 
 #include "server/base/list.h"
 #include "server/base/memory.h"
+#include "server/machine/btree/cow_cursor.h"
+#include "server/machine/btree/cow_garbage.h"
 #include "server/machine/registry.h"
 #include "server/node/clients/query_watches.h"
 #include "server/node/clients/reads.h"
@@ -10,6 +13,369 @@
 
 #include <assert.h>
 #include <stdlib.h>
+
+enum {
+    KEY_STREAMS_TURN_US = 2000, /* The time budget for sending in one turn, and that for freeing views. */
+    KEY_STREAMS_SLICE = 512,    /* The steps of a round after which the next stream proceeds. */
+    /* The memory that all views but the oldest may keep alive. The oldest is limited by the size of its state. */
+    KEY_VIEWS_BYTES_MAX = 64 * 1024 * 1024,
+    KEY_VIEWS_CHANGE_BYTES = 512, /* An estimate for the tree nodes that a change copies. */
+    COLLECTED_NODES = 64,         /* Tree nodes that one call frees, with at most 2,000 pairs. */
+    CHECKS_PER_BUDGET = 64
+};
+
+/* A client's position, and the progress of its current round. */
+struct key_round {
+    struct key_position position;
+    struct json_writer last_key; /* Owns the bytes of position.last_key. */
+    uint64_t next;               /* The number of the next change in the journal. */
+    uint64_t end;                /* The number after the last change that the round needs. */
+    struct cow_cursor cursor;    /* The next key to list. */
+};
+
+enum key_stream_state {
+    KEY_STREAM_READING, /* Waits for its initial read. */
+    KEY_STREAM_OPEN,
+    KEY_STREAM_PAUSED, /* The watcher has no buffer space. */
+    KEY_STREAM_GONE    /* Cancelled or ended. It is freed when it leaves the ready queue. */
+};
+
+struct key_stream {
+    struct node *node;
+    struct key_topic *topic; /* NULL once the stream is gone. */
+    struct key_stream *next; /* The other streams of the topic. */
+    struct key_stream *previous;
+    struct key_stream *next_ready;
+    bool is_ready; /* The stream is in the ready queue. */
+    enum key_stream_state state;
+    uint64_t ticket;
+    uint64_t read; /* The ticket of the initial read. */
+    bool stale;    /* The stream allows stale reads, so it needs no leader. */
+    uint64_t added_ms;
+    bool behind;             /* Another round is needed, after the current one if there is one. */
+    raft_index behind_since; /* The position's `since` for that round. */
+    struct key_view *view;   /* The view of the current round; NULL between rounds. */
+    struct key_round round;
+    struct key_watcher watcher;
+};
+
+struct key_streams_slot {
+    uint64_t ticket;
+    struct key_stream *stream; /* Owned. */
+};
+
+/* The tree of a view that is being freed. */
+struct key_view_remains {
+    struct key_view_remains *next;
+    struct cow_garbage garbage;
+    struct node_state_hold *hold; /* The tree shares reference counts with this state. */
+};
+
+/* -- The journal -- */
+
+_Static_assert((KEY_JOURNAL_KEY_BYTES & (KEY_JOURNAL_KEY_BYTES - 1)) == 0, "offsets must stay valid when they overflow");
+
+/* Returns true if the next change, whose key ends at `key_end`, would overwrite the oldest change or its key. */
+static bool is_full(const struct key_journal *journal, uint32_t key_end) {
+    uint64_t count = journal->end - journal->first;
+    return count == journal->capacity ||
+           (count > 0 && key_end - key_journal_at(journal, journal->first)->key_at > KEY_JOURNAL_KEY_BYTES);
+}
+
+void key_journal_append(struct key_journal *journal, raft_index index, const struct key_change *change) {
+    if (journal->changes == NULL) {
+        journal->changes = memory_alloc(journal->capacity * sizeof *journal->changes);
+        journal->keys = memory_alloc(KEY_JOURNAL_KEY_BYTES);
+    }
+    uint16_t key_size = (uint16_t)change->key.size;
+    uint32_t space = KEY_JOURNAL_KEY_BYTES - journal->key_end % KEY_JOURNAL_KEY_BYTES;
+    uint32_t key_at = journal->key_end + (key_size > space ? space : 0);
+    journal->key_end = key_at + key_size;
+    while (is_full(journal, journal->key_end)) {
+        journal->horizon = key_journal_at(journal, journal->first++)->index;
+    }
+    memcpy(journal->keys + key_at % KEY_JOURNAL_KEY_BYTES, change->key.data, key_size);
+    journal->changes[journal->end++ & (journal->capacity - 1)] = (struct key_journal_change){
+        .index = index,
+        .modified = change->modified,
+        .key_at = key_at,
+        .key_size = key_size,
+        .is_deletion = change->kind == KEY_CHANGE_DELETE,
+    };
+}
+
+uint64_t key_journal_find(const struct key_journal *journal, raft_index index) {
+    uint64_t low = journal->first;
+    uint64_t high = journal->end;
+    while (low < high) {
+        uint64_t middle = low + (high - low) / 2;
+        if (key_journal_at(journal, middle)->index <= index) {
+            low = middle + 1;
+        } else {
+            high = middle;
+        }
+    }
+    return low;
+}
+
+/* -- Topics -- */
+
+static int compare_keys(struct json_span left, struct json_span right) {
+    int order = memcmp(left.data, right.data, left.size < right.size ? left.size : right.size);
+    return order != 0 ? order : (left.size > right.size) - (left.size < right.size);
+}
+
+static int compare_topic(const struct key_topic *topic, struct json_span key, bool is_prefix) {
+    int order = compare_keys(topic->key, key);
+    return order != 0 ? order : is_prefix - topic->is_prefix;
+}
+
+/* Returns how many of the first `count` topics do not sort after the given one. */
+static size_t count_up_to(const struct key_topics *topics, size_t count, struct json_span key, bool is_prefix) {
+    size_t low = 0;
+    while (low < count) {
+        size_t middle = low + (count - low) / 2;
+        if (compare_topic(topics->list[middle], key, is_prefix) <= 0) {
+            low = middle + 1;
+        } else {
+            count = middle;
+        }
+    }
+    return low;
+}
+
+struct key_topic *key_topics_add(struct key_topics *topics, struct json_span key, bool is_prefix) {
+    size_t at = count_up_to(topics, topics->count, key, is_prefix);
+    if (at > 0 && compare_topic(topics->list[at - 1], key, is_prefix) == 0) {
+        return topics->list[at - 1];
+    }
+    struct key_topic *topic = memory_zalloc(sizeof *topic + key.size);
+    memcpy(topic->bytes, key.data, key.size);
+    topic->key = (struct json_span){topic->bytes, key.size};
+    topic->is_prefix = is_prefix;
+    topics->list =
+        (struct key_topic **)memory_grow((void *)topics->list, &topics->capacity, topics->count + 1, sizeof(void *));
+    memmove((void *)&topics->list[at + 1], (void *)&topics->list[at], (topics->count++ - at) * sizeof(void *));
+    topics->list[at] = topic;
+    return topic;
+}
+
+void key_topics_remove(struct key_topics *topics, struct key_topic *topic) {
+    size_t at = count_up_to(topics, topics->count, topic->key, topic->is_prefix) - 1;
+    assert(topics->list[at] == topic);
+    memmove((void *)&topics->list[at], (void *)&topics->list[at + 1], (--topics->count - at) * sizeof(void *));
+    free(topic);
+}
+
+static size_t common_size(struct json_span left, struct json_span right) {
+    size_t size = 0;
+    while (size < left.size && size < right.size && left.data[size] == right.data[size]) {
+        size++;
+    }
+    return size;
+}
+
+/* Every topic that covers the key sorts before it, and is a prefix of all topics in between. So the search moves backwards,
+ * and each topic that it finds limits the length of the remaining matches. */
+void key_topics_match(const struct key_topics *topics, struct json_span key,
+                      void (*visit)(void *context, struct key_topic *topic), void *context) {
+    size_t count = count_up_to(topics, topics->count, key, false);
+    while (count > 0) {
+        struct key_topic *topic = topics->list[count - 1];
+        if (key_topic_covers(topic, key)) {
+            visit(context, topic);
+        }
+        count = count_up_to(topics, count - 1, (struct json_span){key.data, common_size(topic->key, key)}, true);
+    }
+}
+
+/* -- Views -- */
+
+/* Returns a view of `tree`, which must be that of the node's current state. The caller must release it. */
+static struct key_view *acquire_view(struct key_views *views, struct node *node, const struct cow_tree *tree) {
+    struct key_view *view = views->newest;
+    if (view == NULL || view->index != node->applier.applied.index) {
+        view = memory_alloc(sizeof *view);
+        *view = (struct key_view){.tree = cow_tree_share(tree),
+                                  .index = node->applier.applied.index,
+                                  .state_bytes = node->options.machine->size(node->applier.state),
+                                  .churn_bytes = views->churn_bytes,
+                                  .hold = node_hold_state(node)};
+        QUEUE_APPEND(views->oldest, views->newest, view);
+    }
+    view->readers++;
+    return view;
+}
+
+static void revoke_view(struct key_views *views, struct key_view *view) {
+    struct key_view_remains *remains = memory_alloc(sizeof *remains);
+    *remains = (struct key_view_remains){.next = views->remains, .hold = view->hold};
+    cow_garbage_add(&remains->garbage, &view->tree);
+    views->remains = remains;
+    view->hold = NULL;
+    view->revoked = true;
+    QUEUE_UNLINK(views->oldest, views->newest, view);
+}
+
+static void release_view(struct key_stream *stream) {
+    struct key_view *view = stream->view;
+    stream->view = NULL;
+    if (view != NULL && --view->readers == 0) {
+        if (!view->revoked) {
+            revoke_view(&stream->node->key_streams->views, view);
+        }
+        free(view);
+    }
+}
+
+/* Returns an upper estimate of the memory that the view has, and neither the next view nor the current state. */
+static uint64_t retained_bytes(const struct key_views *views, const struct key_view *view) {
+    uint64_t churn_bytes = (view->next != NULL ? view->next->churn_bytes : views->churn_bytes) - view->churn_bytes;
+    return churn_bytes < view->state_bytes ? churn_bytes : view->state_bytes;
+}
+
+/* Returns the view to revoke, or NULL if the views are within their budget. */
+static struct key_view *find_excess(const struct key_views *views, uint64_t bytes_max) {
+    struct key_view *largest = views->oldest->next;
+    uint64_t total = 0;
+    for (struct key_view *view = largest; view != NULL; view = view->next) {
+        total += retained_bytes(views, view);
+        largest = retained_bytes(views, view) > retained_bytes(views, largest) ? view : largest;
+    }
+    return total > bytes_max ? largest : NULL;
+}
+
+/* Revokes views until the others keep at most `bytes_max` alive. Spares the oldest, so that even a slow reader finishes. */
+static void trim_views(struct key_views *views, uint64_t bytes_max) {
+    if (views->oldest == NULL || views->churn_bytes - views->checked_bytes <= bytes_max / CHECKS_PER_BUDGET) {
+        return;
+    }
+    views->checked_bytes = views->churn_bytes;
+    for (struct key_view *view; (view = find_excess(views, bytes_max)) != NULL;) {
+        revoke_view(views, view);
+    }
+}
+
+/* Frees a part of the remains. Returns true if more are left. */
+static bool collect_remains(struct key_views *views) {
+    struct key_view_remains *remains = views->remains;
+    if (remains == NULL) {
+        return false;
+    }
+    cow_garbage_collect(&remains->garbage, COLLECTED_NODES);
+    if (remains->garbage.count == 0) {
+        views->remains = remains->next;
+        cow_garbage_clear(&remains->garbage);
+        node_release_state(remains->hold);
+        free(remains);
+    }
+    return views->remains != NULL;
+}
+
+/* -- Rounds -- */
+
+/* A round is the events that bring one client's copy from its position to the state of a view:
+ *
+ *     [reset] ---> the journal's changes to keys that the copy has ---> the keys that it has not had yet ---> synced
+ *
+ * The journal names the keys, and all values come from the view. So a round is finite and exact, even during
+ * writes. The position is valid after every step: the client can continue with a new round on any node. */
+
+static void set_last_key(struct key_round *round, struct json_span key) {
+    round->last_key.size = 0;
+    json_write_bytes(&round->last_key, key.data, key.size);
+    round->position.copy = KEY_COPY_PARTIAL;
+    round->position.last_key = (struct json_span){key.size > 0 ? round->last_key.data : "", key.size};
+}
+
+/* Begins a round with a view of the current state, which must not be older than the position. */
+static void begin_round(struct key_stream *stream) {
+    struct node *node = stream->node;
+    struct key_streams *streams = node->key_streams;
+    struct key_round *round = &stream->round;
+    struct key_position *position = &round->position;
+    position->since = stream->behind_since;
+    stream->behind = false;
+    stream->topic->has_current = true;
+    stream->view = acquire_view(&streams->views, node, streams->source->tree(node->applier.state));
+    assert(stream->view->index >= position->seen);
+    bool has_keys = position->copy == KEY_COPY_PARTIAL || position->copy == KEY_COPY_WHOLE;
+    if (has_keys && position->since < streams->journal.horizon) {
+        position->copy = KEY_COPY_UNKNOWN;
+        has_keys = false;
+        streams->resets++;
+    }
+    round->end = stream->topic->journal_end;
+    round->next = has_keys ? key_journal_find(&streams->journal, position->since) : round->end;
+    if (position->copy != KEY_COPY_WHOLE) {
+        bool is_partial = position->copy == KEY_COPY_PARTIAL;
+        struct json_span from = is_partial ? position->last_key : stream->topic->key;
+        round->cursor = cow_cursor_seek(&stream->view->tree, from.data, from.size, is_partial);
+    }
+}
+
+static bool is_in_copy(const struct key_round *round, const struct key_topic *topic, struct json_span key) {
+    return key_topic_covers(topic, key) &&
+           (round->position.copy == KEY_COPY_WHOLE || compare_keys(key, round->position.last_key) <= 0);
+}
+
+/* Examines the next change. It gives no event if the view shows that a later change in this round supersedes it. */
+static bool replay_change(struct key_stream *stream, struct key_event *out_event) {
+    struct key_round *round = &stream->round;
+    const struct key_journal *journal = &stream->node->key_streams->journal;
+    const struct key_journal_change *change = key_journal_at(journal, round->next++);
+    struct json_span key = key_journal_key(journal, change);
+    round->position.since =
+        round->next < round->end ? key_journal_at(journal, round->next)->index - 1 : stream->view->index;
+    if (!is_in_copy(round, stream->topic, key)) {
+        return false;
+    }
+    const struct pair *pair = cow_tree_get(&stream->view->tree, key.data, key.size);
+    if (pair == NULL) {
+        out_event->kind = KEY_EVENT_DELETE;
+        out_event->entry = (struct key_entry){.key = key};
+        return change->is_deletion;
+    }
+    out_event->kind = KEY_EVENT_PUT;
+    out_event->entry = stream->node->key_streams->source->decode(stream->node->applier.state, pair);
+    return !change->is_deletion && change->modified == out_event->entry.modified;
+}
+
+/* Gives the next event after the journal's changes: a reset, a key of the listing, or the end of the round. */
+static void list_key(struct key_stream *stream, struct key_event *out_event) {
+    struct key_round *round = &stream->round;
+    struct key_position *position = &round->position;
+    position->since = stream->view->index;
+    out_event->entry = (struct key_entry){0};
+    if (position->copy == KEY_COPY_UNKNOWN) {
+        position->copy = KEY_COPY_EMPTY;
+        out_event->kind = KEY_EVENT_RESET;
+        return;
+    }
+    const struct pair *pair = position->copy == KEY_COPY_WHOLE ? NULL : cow_cursor_next(&round->cursor);
+    if (pair == NULL || !key_topic_covers(stream->topic, (struct json_span){pair->bytes, pair->key_size})) {
+        position->copy = KEY_COPY_WHOLE;
+        out_event->kind = KEY_EVENT_SYNCED;
+        return;
+    }
+    out_event->kind = KEY_EVENT_PUT;
+    out_event->entry = stream->node->key_streams->source->decode(stream->node->applier.state, pair);
+    set_last_key(round, out_event->entry.key);
+}
+
+/* Examines one change or key. Returns true if that gives an event, which is borrowed until the next step. The round ends
+ * with KEY_EVENT_SYNCED. */
+static bool step_round(struct key_stream *stream, struct key_event *out_event) {
+    struct key_round *round = &stream->round;
+    round->position.seen = stream->view->index;
+    if (round->next >= round->end) {
+        list_key(stream, out_event);
+    } else if (!replay_change(stream, out_event)) {
+        return false;
+    }
+    out_event->position = round->position;
+    return true;
+}
 
 /* -- The ready queue -- */
 
@@ -41,13 +407,6 @@ static void wake_stream(struct key_stream *stream) {
 }
 
 /* -- Changes of the state -- */
-
-static void release_view(struct key_stream *stream) {
-    if (stream->view != NULL) {
-        key_views_release(&stream->node->key_streams->views, stream->view);
-        stream->view = NULL;
-    }
-}
 
 /* Returns the newest index up to which the client has all changes to the keys of its copy. */
 static raft_index complete_index(const struct key_stream *stream) {
@@ -90,7 +449,8 @@ static void on_key_changed(void *context, const struct key_change *change) {
 /* A stream that waits for its initial read keeps its position, which may be at or after `index`. */
 static void on_keys_invalidated(void *context, uint64_t index) {
     struct key_streams *streams = ((struct node *)context)->key_streams;
-    key_journal_restart(&streams->journal, index);
+    streams->journal.first = streams->journal.end;
+    streams->journal.horizon = index;
     for (size_t i = 0; i < streams->count; i++) {
         struct key_stream *stream = streams->slots[i].stream;
         if (stream->state != KEY_STREAM_READING) {
@@ -105,7 +465,8 @@ static void on_keys_invalidated(void *context, uint64_t index) {
 void key_streams_init(struct node *node) {
     struct key_streams *streams = node->key_streams;
     const struct node_options *options = &node->options;
-    key_journal_init(&streams->journal, options->journal_changes != 0 ? options->journal_changes : KEY_JOURNAL_CHANGES);
+    streams->journal.capacity = options->journal_changes != 0 ? options->journal_changes : KEY_JOURNAL_CHANGES;
+    assert((streams->journal.capacity & (streams->journal.capacity - 1)) == 0);
     streams->view_bytes_max = options->view_bytes_max != 0 ? options->view_bytes_max : KEY_VIEWS_BYTES_MAX;
     streams->source = machine_key_source(options->machine);
     if (streams->source != NULL) {
@@ -137,7 +498,7 @@ static void close_stream(struct key_streams *streams, struct key_streams_slot *s
 }
 
 static void free_stream(struct key_stream *stream) {
-    key_round_clear(&stream->round);
+    json_writer_discard(&stream->round.last_key);
     free(stream);
 }
 
@@ -149,9 +510,12 @@ void key_streams_clear(struct key_streams *streams) {
         free_stream(pop_ready(streams));
     }
     free(streams->slots);
-    key_views_clear(&streams->views);
-    key_topics_clear(&streams->topics);
-    key_journal_clear(&streams->journal);
+    assert(streams->views.oldest == NULL && streams->topics.count == 0);
+    while (collect_remains(&streams->views)) {
+    }
+    free((void *)streams->topics.list);
+    free(streams->journal.changes);
+    free(streams->journal.keys);
 }
 
 static struct key_position current_position(const struct key_stream *stream) {
@@ -189,15 +553,19 @@ uint64_t node_watch_keys(struct node *node, const struct key_watch *watch, const
     struct key_streams *streams = node->key_streams;
     assert(streams->source != NULL && watch->position.since <= watch->position.seen);
     struct key_stream *stream = memory_alloc(sizeof *stream);
-    *stream = (struct key_stream){.node = node,
-                                  .topic = key_topics_add(&streams->topics, watch->key, watch->is_prefix),
-                                  .ticket = node_new_number(node),
-                                  .stale = watch->consistency == NODE_STALE,
-                                  .added_ms = node->now_ms,
-                                  .behind = true,
-                                  .behind_since = watch->position.since,
-                                  .watcher = *watcher};
-    key_round_set_position(&stream->round, &watch->position);
+    *stream =
+        (struct key_stream){.node = node,
+                            .topic = key_topics_add(&streams->topics, watch->key, watch->is_prefix),
+                            .ticket = node_new_number(node),
+                            .stale = watch->consistency == NODE_STALE,
+                            .added_ms = node->now_ms,
+                            .behind = true,
+                            .behind_since = watch->position.since,
+                            .round.position = {watch->position.copy, watch->position.since, watch->position.seen, {0}},
+                            .watcher = *watcher};
+    if (watch->position.copy == KEY_COPY_PARTIAL) {
+        set_last_key(&stream->round, watch->position.last_key);
+    }
     if (stream->topic->streams == NULL) {
         stream->topic->journal_end = streams->journal.end;
     }
@@ -239,41 +607,18 @@ struct key_position node_watch_keys_position(const struct node *node, uint64_t t
 
 /* -- Sending -- */
 
-static struct key_round_input round_input(const struct key_stream *stream) {
-    const struct key_streams *streams = stream->node->key_streams;
-    return (struct key_round_input){.journal = &streams->journal,
-                                    .topic = stream->topic,
-                                    .view = stream->view,
-                                    .source = streams->source,
-                                    .state = stream->node->applier.state};
-}
-
-static void begin_round(struct key_stream *stream) {
-    struct node *node = stream->node;
-    struct key_streams *streams = node->key_streams;
-    struct key_position *position = &stream->round.position;
-    bool had_copy = position->copy != KEY_COPY_UNKNOWN;
-    position->since = stream->behind_since;
-    stream->behind = false;
-    stream->topic->has_current = true;
-    stream->view = key_views_acquire(&streams->views, node, streams->source->tree(node->applier.state));
-    const struct key_round_input input = round_input(stream);
-    key_round_begin(&stream->round, &input);
-    streams->resets += had_copy && position->copy == KEY_COPY_UNKNOWN;
-}
-
 static void send_slice(struct key_stream *stream) {
-    const struct key_journal *journal = &stream->node->key_streams->journal;
-    if (stream->view != NULL && (stream->view->revoked || key_round_is_lost(&stream->round, journal))) {
+    const struct key_round *round = &stream->round;
+    bool has_lost_changes = round->next < round->end && round->next < stream->node->key_streams->journal.first;
+    if (stream->view != NULL && (stream->view->revoked || has_lost_changes)) {
         restart_round(stream);
     }
     if (stream->view == NULL) {
         begin_round(stream);
     }
-    const struct key_round_input input = round_input(stream);
     for (int i = 0; i < KEY_STREAMS_SLICE && stream->state == KEY_STREAM_OPEN && stream->view != NULL; i++) {
         struct key_event event;
-        if (!key_round_step(&stream->round, &input, &event)) {
+        if (!step_round(stream, &event)) {
             continue;
         }
         if (event.kind == KEY_EVENT_SYNCED) {
@@ -316,7 +661,7 @@ static void serve_streams(struct node *node) {
 
 static void free_views(struct node *node) {
     const uint64_t begun_us = node_metrics_now_us(node);
-    while (key_views_collect(&node->key_streams->views)) {
+    while (collect_remains(&node->key_streams->views)) {
         if (node_metrics_now_us(node) - begun_us >= KEY_STREAMS_TURN_US) {
             node->work = true;
             return;
@@ -338,7 +683,7 @@ static void end_unservable_streams(struct node *node) {
 
 void key_streams_turn(struct node *node) {
     struct key_streams *streams = node->key_streams;
-    key_views_trim(&streams->views, streams->view_bytes_max);
+    trim_views(&streams->views, streams->view_bytes_max);
     if (streams->first_ready != NULL) {
         serve_streams(node);
     }

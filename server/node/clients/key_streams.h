@@ -1,51 +1,119 @@
 /* Runs the streams of server/node/key_stream.h.
  *
- * The state machine reports each change of a key. It goes into the journal (key_journal.h), and wakes the streams of the
- * topics that cover it (key_topics.h). A stream that is behind freezes a view of the keys (key_views.h), and sends a round
- * of events that ends with that view's state (key_round.h). No events are queued: a stream without buffer space pauses.
+ * The state machine reports each change of a key. It goes into the journal, and wakes the streams of the topics that cover
+ * it. A stream that is behind freezes a view of the keys, and sends a round of events that ends with that view's state. No
+ * events are queued: a stream without buffer space pauses.
  *
  * The streams that can proceed take turns, within a time budget for each turn of the node. Nothing is sent while the state
  * differs from the majority's. If the state is replaced, all streams begin again with a reset. */
 #ifndef RAFTD_KEY_STREAMS_H
 #define RAFTD_KEY_STREAMS_H
 
-#include "server/node/clients/key_round.h"
+#include "server/machine/btree/cow_tree.h"
+#include "server/node/key_stream.h"
 
-enum {
-    KEY_STREAMS_TURN_US = 2000, /* The time budget for sending in one turn, and that for freeing views. */
-    KEY_STREAMS_SLICE = 512     /* The steps of a round after which the next stream proceeds. */
+#include <string.h>
+
+/* -- The journal -- */
+
+/* The keys of the latest changes on this node, in log order and without values. The journal has a fixed size, and drops its
+ * oldest changes. Changes are numbered consecutively; the numbers are local to this process. */
+
+enum { KEY_JOURNAL_CHANGES = 128 * 1024, KEY_JOURNAL_KEY_BYTES = 4 * 1024 * 1024 };
+
+struct key_journal_change {
+    raft_index index;
+    uint64_t modified;
+    uint32_t key_at; /* The offset in the ring of keys. It keeps counting when the ring wraps. */
+    uint16_t key_size;
+    bool is_deletion;
 };
 
-enum key_stream_state {
-    KEY_STREAM_READING, /* Waits for its initial read. */
-    KEY_STREAM_OPEN,
-    KEY_STREAM_PAUSED, /* The watcher has no buffer space. */
-    KEY_STREAM_GONE    /* Cancelled or ended. It is freed when it leaves the ready queue. */
+struct key_journal {
+    struct key_journal_change *changes; /* Owned; a ring of `capacity` changes. Allocated on first use. */
+    char *keys;                         /* Owned; a ring of KEY_JOURNAL_KEY_BYTES, in which no key wraps. */
+    uint32_t capacity;                  /* A power of two. */
+    uint32_t key_end;                   /* The offset of the next key. */
+    uint64_t first;                     /* The number of the oldest change. */
+    uint64_t end;                       /* The number of the next change. */
+    raft_index horizon;                 /* The journal has all changes after this index. */
 };
 
-struct key_stream {
-    struct node *node;
-    struct key_topic *topic; /* NULL once the stream is gone. */
-    struct key_stream *next; /* The other streams of the topic. */
-    struct key_stream *previous;
-    struct key_stream *next_ready;
-    bool is_ready; /* The stream is in the ready queue. */
-    enum key_stream_state state;
-    uint64_t ticket;
-    uint64_t read; /* The ticket of the initial read. */
-    bool stale;    /* The stream allows stale reads, so it needs no leader. */
-    uint64_t added_ms;
-    bool behind;             /* Another round is needed, after the current one if there is one. */
-    raft_index behind_since; /* The position's `since` for that round. */
-    struct key_view *view;   /* The view of the current round; NULL between rounds. */
-    struct key_round round;
-    struct key_watcher watcher;
+void key_journal_append(struct key_journal *journal, raft_index index, const struct key_change *change);
+/* Returns the number of the first change after `index`, or `end` if there is none. */
+uint64_t key_journal_find(const struct key_journal *journal, raft_index index);
+
+/* Returns a change from `first` to before `end`. It and its key are borrowed until the next append. */
+static inline const struct key_journal_change *key_journal_at(const struct key_journal *journal, uint64_t number) {
+    return &journal->changes[number & (journal->capacity - 1)];
+}
+
+static inline struct json_span key_journal_key(const struct key_journal *journal, const struct key_journal_change *change) {
+    return (struct json_span){journal->keys + change->key_at % KEY_JOURNAL_KEY_BYTES, change->key_size};
+}
+
+/* -- Topics -- */
+
+/* The keys and prefixes that streams watch. Finding those that a write affects takes a few binary searches, and does not
+ * visit the others. */
+
+/* Shared by all streams of one key or prefix. */
+struct key_topic {
+    struct json_span key; /* Points to `bytes`. */
+    bool is_prefix;
+    bool has_current;           /* Some stream may have no change pending, so the next change must wake it. */
+    uint64_t journal_end;       /* No change in the journal from this number on affects the topic. */
+    struct key_stream *streams; /* A list; borrowed. */
+    char bytes[];
 };
 
-struct key_streams_slot {
-    uint64_t ticket;
-    struct key_stream *stream; /* Owned. */
+/* Zero-initialise before use. */
+struct key_topics {
+    struct key_topic **list; /* Owned. Sorted by key; a prefix precedes the equal key. */
+    size_t count;
+    size_t capacity;
 };
+
+/* Returns the topic, which is created if it does not exist. */
+struct key_topic *key_topics_add(struct key_topics *topics, struct json_span key, bool is_prefix);
+/* Removes and frees the topic. */
+void key_topics_remove(struct key_topics *topics, struct key_topic *topic);
+/* Calls `visit` for each topic that covers `key`. The callback must not add or remove topics. */
+void key_topics_match(const struct key_topics *topics, struct json_span key,
+                      void (*visit)(void *context, struct key_topic *topic), void *context);
+
+static inline bool key_topic_covers(const struct key_topic *topic, struct json_span key) {
+    return (topic->is_prefix ? key.size >= topic->key.size : key.size == topic->key.size) &&
+           memcmp(key.data, topic->key.data, topic->key.size) == 0;
+}
+
+/* -- Views -- */
+
+/* Frozen versions of the state machine's keys, from which streams read. Freezing takes constant time, but a view keeps all
+ * pairs alive that are replaced later. So the views have a budget, and are freed a few nodes at a time. */
+
+struct key_view {
+    struct key_view *next;
+    struct key_view *previous;
+    struct cow_tree tree;
+    raft_index index;
+    size_t readers;
+    bool revoked;         /* The tree is gone. Readers must release the view. */
+    uint64_t state_bytes; /* The size of the state at `index`. */
+    uint64_t churn_bytes; /* The value of `churn_bytes` in struct key_views at `index`. */
+    struct node_state_hold *hold;
+};
+
+/* Zero-initialise before use. */
+struct key_views {
+    struct key_view *oldest; /* A queue of the views that are not revoked. */
+    struct key_view *newest;
+    struct key_view_remains *remains; /* Owned; a stack. */
+    uint64_t churn_bytes;             /* The memory that all changes so far have replaced. */
+    uint64_t checked_bytes;           /* `churn_bytes` at the last check of the budget. */
+};
+
+/* -- Streams -- */
 
 struct key_streams {
     const struct key_source *source; /* NULL if the state machine has no keys. */

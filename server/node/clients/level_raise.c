@@ -2,18 +2,31 @@
 
 #include "server/machine/lease_secret.h"
 #include "server/node/clients/cluster_time.h"
-#include "server/node/clients/member_levels.h"
 #include "server/node/clients/proposals.h"
 #include "server/node/disk_space.h"
+#include "server/node/membership/admission.h"
 #include "server/node/membership/member_change_leader.h"
 #include "server/node/node_state.h"
+#include "server/node/peer_table.h"
 
 #include <inttypes.h>
 #include <stdio.h>
+#include <string.h>
+
+enum {
+    LEVEL_RAISE_TIMEOUT_MS = 2000, /* A member that has not responded by then counts as too old. */
+    LEVEL_RAISE_GRACE_MS = 200,    /* The time left for the others once a member has reported a level that is too low. */
+    LEVEL_RAISE_RETRY_MS = 200,
+    FIRST_LEVEL_RETRY_MS = 1000, /* The delay after the request for the first level failed. */
+    MEMBER_LEVELS_RETRY_MS = 200 /* The interval between probes of one member. */
+};
 
 /* -- Waiting proposals -- */
 
-uint64_t level_raise_add(struct node *node, uint32_t level, struct node_wait wait, node_propose_done done, void *context) {
+/* Proposes to raise the level, for a client (node_upgrade) or for this node itself. This version must support `level`.
+ * Returns the proposal's ticket. */
+static uint64_t propose_raise(struct node *node, uint32_t level, struct node_wait wait, node_propose_done done,
+                              void *context) {
     const struct cluster_entry entry = {.kind = CLUSTER_ENTRY_LEVEL, .level = level};
     const struct origin origin = {.type = RAFT_SESSION};
     struct json_span text = cluster_entry_text(&entry);
@@ -26,7 +39,7 @@ uint64_t level_raise_add(struct node *node, uint32_t level, struct node_wait wai
 }
 
 uint64_t node_upgrade(struct node *node, struct node_wait wait, node_propose_done done, void *context) {
-    return level_raise_add(node, CLUSTER_LEVEL_NEWEST, wait, done, context);
+    return propose_raise(node, CLUSTER_LEVEL_NEWEST, wait, done, context);
 }
 
 static bool is_reached(const struct node *node, const struct proposal *proposal) {
@@ -124,6 +137,42 @@ static void append_secret_if_needed(struct node *node, uint32_t level) {
     json_writer_discard(&command);
 }
 
+/* -- The levels that the members support, including learners -- */
+
+struct member_levels {
+    size_t count; /* The number of members, not counting this node. */
+    struct member_levels_member {
+        raft_node_id id;
+        bool responded;
+        uint64_t level; /* The newest level that the member supports. */
+    } list[RAFT_MEMBERS_MAX];
+    bool known;      /* All members have responded. */
+    uint32_t common; /* The newest level that this node and all responding members support. */
+};
+
+/* Probes the members and reports their responses to probes numbered above `since` (peer_table.h). Call it in every turn for
+ * as long as the result is needed. */
+static void probe_members(struct node *node, uint64_t since, struct member_levels *out_levels) {
+    const struct members *members = &members_history_current(&node->members_history)->members;
+    uint64_t common = cluster_level_known(node);
+    out_levels->count = 0;
+    out_levels->known = true;
+    for (size_t i = 0; i < members->count; i++) {
+        const struct members_member *member = &members->list[i];
+        if (member->id == node->options.id || member->unstarted) {
+            continue; /* The level of an unstarted member is checked when it starts. */
+        }
+        const struct peer *peer = peer_table_probe(node, member->url, since, MEMBER_LEVELS_RETRY_MS);
+        bool responded =
+            peer->response_number > since && peer->id == member->id && strcmp(peer->incarnation, member->incarnation) == 0;
+        out_levels->list[out_levels->count++] = (struct member_levels_member){
+            .id = member->id, .responded = responded, .level = responded ? peer->response.level : 0};
+        out_levels->known = out_levels->known && responded;
+        common = responded && peer->response.level < common ? peer->response.level : common;
+    }
+    out_levels->common = (uint32_t)common;
+}
+
 /* -- The leader -- */
 
 static void start_probing(struct node *node, uint32_t wanted) {
@@ -171,7 +220,7 @@ static void continue_probing(struct node *node) {
     struct level_raise *raise = node->level_raise;
     const uint32_t wanted = raise->probed_level;
     struct member_levels levels;
-    member_levels_probe(node, raise->since, &levels);
+    probe_members(node, raise->since, &levels);
     bool unsupported = levels.common < wanted;
     bool all = wanted <= node->options.founding_level || (levels.known && !unsupported);
     if (unsupported && node->now_ms + LEVEL_RAISE_GRACE_MS < raise->give_up_ms) {
@@ -236,12 +285,48 @@ static void raise_as_follower(struct node *node) {
         reject_unsupported(node, wanted);
     } else if (wanted != 0 && raise->ticket == 0 && !node->shutting_down && node_is_due(node, raise->retry_ms)) {
         raise->requested_level = wanted;
-        raise->ticket =
-            level_raise_add(node, wanted, (struct node_wait){NODE_TIMEOUT_DEFAULT_MS, true}, on_raise_done, node);
+        raise->ticket = propose_raise(node, wanted, (struct node_wait){NODE_TIMEOUT_DEFAULT_MS, true}, on_raise_done, node);
+    }
+}
+
+/* -- The first level of a new cluster -- */
+
+static bool needs_first_level(const struct node *node) {
+    return node->admission->must_raise_level && node->core != NULL && node->level_raise->first.ticket == 0 &&
+           !node->shutting_down && !own_membership_is_removed(node);
+}
+
+static void on_first_raise_done(void *context, const struct message_outcome *outcomes, size_t count) {
+    struct node *node = context;
+    (void)count;
+    node->level_raise->first.ticket = 0;
+    node->level_raise->first.next_ms = node->now_ms + FIRST_LEVEL_RETRY_MS;
+    node->admission->must_raise_level = outcomes[0].problem.code != PROBLEM_NONE;
+    node->work = true;
+}
+
+static void raise_first_level(struct node *node) {
+    struct first_level *first = &node->level_raise->first;
+    if (!needs_first_level(node) || !node_is_due(node, first->next_ms)) {
+        return;
+    }
+    struct member_levels levels;
+    first->since = first->since == 0 ? node_new_number(node) : first->since;
+    probe_members(node, first->since, &levels);
+    if (!levels.known) {
+        return;
+    }
+    first->since = 0;
+    if (levels.common > node->applier.level) {
+        first->ticket = propose_raise(node, levels.common, (struct node_wait){NODE_TIMEOUT_DEFAULT_MS, true},
+                                      on_first_raise_done, node);
+    } else {
+        node->admission->must_raise_level = false;
     }
 }
 
 void level_raise_turn(struct node *node) {
+    raise_first_level(node);
     if (node->proposals->held.head != NULL || node->level_raise->probed_level != 0) {
         release_reached(node);
         if (node_is_leader(node)) {

@@ -13,16 +13,21 @@
  * level. A leader of an older version would misinterpret them.
  *
  * From MACHINE_LEVEL_LEASES on, the leader also appends the secret for lease IDs (server/machine/lease_secret.h), ahead of
- * the first command that needs it. */
+ * the first command that needs it.
+ *
+ * A new cluster is not founded with a level (server/node/membership/founding_log.h) if it was restored from a backup or a
+ * founding member runs an older version. The restored node, and each founding member that runs this version, then probes
+ * all members until each has reported its level, and requests the newest common one from the leader. An unreachable member
+ * or a leader failure only delays this. A restored node resumes after a restart. */
 #ifndef RAFTD_LEVEL_RAISE_H
 #define RAFTD_LEVEL_RAISE_H
 
 #include "server/node/node.h"
 
-enum {
-    LEVEL_RAISE_TIMEOUT_MS = 2000, /* A member that has not responded by then counts as too old. */
-    LEVEL_RAISE_GRACE_MS = 200,    /* The time left for the others once a member has reported a level that is too low. */
-    LEVEL_RAISE_RETRY_MS = 200
+struct first_level {
+    uint64_t since;  /* Only probes with a higher number count (peer_table.h); 0 if none are in progress. */
+    uint64_t ticket; /* The ticket of the pending proposal to the leader; 0 if there is none. */
+    uint64_t next_ms;
 };
 
 struct level_raise {
@@ -37,11 +42,9 @@ struct level_raise {
     uint64_t give_up_ms;
 
     raft_term secret_term; /* The term in which this node last appended a secret. */
+    struct first_level first;
 };
 
-/* Proposes to raise the level, for a client (node_upgrade) or for this node itself. This version must support `level`.
- * Returns the proposal's ticket. */
-uint64_t level_raise_add(struct node *node, uint32_t level, struct node_wait wait, node_propose_done done, void *context);
 /* Processes the proposals that are held for a level (struct proposals). Call it before proposals_turn, and queue no
  * proposal in between. */
 void level_raise_turn(struct node *node);

@@ -17,7 +17,7 @@
 
 struct admission {
     enum node_founding kind; /* NODE_FOUNDING_NONE once all listed nodes are voters in a committed configuration. */
-    bool must_raise_level;   /* The level of the new cluster still has to be raised (server/node/clients/first_level.h). */
+    bool must_raise_level;   /* The level of the new cluster still has to be raised (server/node/clients/level_raise.h). */
 
     char leader_reason[PROBLEM_DETAIL_SIZE]; /* Why the leader of `leader_term` rejects commands; otherwise empty. */
     raft_term leader_term;

@@ -3,7 +3,7 @@
  * from its first command on.
  *
  * Older versions write only the first entry. If a founder runs one, no founder writes the second entry, and the level is
- * raised later, as far as that version supports (server/node/clients/first_level.h). */
+ * raised later, as far as that version supports (server/node/clients/level_raise.h). */
 #ifndef RAFTD_FOUNDING_LOG_H
 #define RAFTD_FOUNDING_LOG_H
 

@@ -264,7 +264,6 @@ void node_turn(struct node *node, uint64_t now_ms) {
         raft_set_unfit(node->core, must_not_lead(node));
     }
     disk_space_turn(node);
-    first_level_turn(node);
     level_raise_turn(node);
     state_quota_turn(node);
     proposals_turn(node);

@@ -19,7 +19,6 @@ struct node *node_parts_create(void) {
     node->state_quota = &parts->state_quota;
     node->cluster_time = &parts->cluster_time;
     node->level_raise = &parts->level_raise;
-    node->first_level = &parts->first_level;
     node->reads = &parts->reads;
     node->log_reads = &parts->log_reads;
     node->watches = &parts->watches;

@@ -4,7 +4,6 @@
 
 #include "server/node/clients/level_raise.h"
 #include "server/node/clients/cluster_time.h"
-#include "server/node/clients/first_level.h"
 #include "server/node/clients/forwards.h"
 #include "server/node/clients/key_streams.h"
 #include "server/node/clients/log_reads.h"
@@ -54,7 +53,6 @@ struct node_parts {
     struct state_quota state_quota;
     struct cluster_time cluster_time;
     struct level_raise level_raise;
-    struct first_level first_level;
     struct reads reads;
     struct log_reads log_reads;
     struct watches watches;

@@ -1,7 +1,6 @@
 #include "tests/unit/api/fake_node.h"
 
 #include "server/base/memory.h"
-#include "server/node/node_disk_job.h"
 #include "server/node/retries.h"
 
 #include <assert.h>

@@ -1,4 +1,4 @@
-#include "server/node/clients/first_level.h"
+#include "server/node/clients/level_raise.h"
 
 #include "tests/unit/server/cluster_forming.h"
 #include "tests/unit/server/cluster_members.h"

@@ -287,8 +287,7 @@ END_TEST
 
 START_TEST(journal_keeps_long_keys_intact_within_its_bytes) {
     static char bytes[PAIR_KEY_SIZE_MAX];
-    struct key_journal journal;
-    key_journal_init(&journal, KEY_JOURNAL_CHANGES);
+    struct key_journal journal = {.capacity = KEY_JOURNAL_CHANGES};
     journal.key_end = UINT32_MAX - KEY_JOURNAL_KEY_BYTES; /* The offsets overflow during the test. */
     for (raft_index index = 1; index <= 5000; index++) {
         memset(bytes, (char)index, sizeof bytes);
@@ -300,7 +299,8 @@ START_TEST(journal_keeps_long_keys_intact_within_its_bytes) {
     }
     ck_assert_uint_ge(journal.end - journal.first, KEY_JOURNAL_KEY_BYTES / PAIR_KEY_SIZE_MAX - 1);
     ck_assert_uint_eq(key_journal_at(&journal, key_journal_find(&journal, 4500))->index, 4501);
-    key_journal_clear(&journal);
+    free(journal.changes);
+    free(journal.keys);
 }
 END_TEST
 
@@ -334,7 +334,10 @@ START_TEST(topics_match_exactly_those_that_cover_a_key) {
         }
         ck_assert_uint_eq(wrong, 0);
     }
-    key_topics_clear(&topics);
+    while (topics.count > 0) {
+        key_topics_remove(&topics, topics.list[0]);
+    }
+    free((void *)topics.list);
 }
 END_TEST
 
