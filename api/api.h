@@ -9,6 +9,9 @@
 
 struct api;
 
+/* Sets the state machine, and the interfaces that serve it. */
+void api_select_machine(struct api_options *options, const struct machine *machine);
+
 /* Binds and listens. NULL with a sentence in `out_message` when the address cannot be had (in use, not ours, not
  * permitted). */
 struct api *api_create(const struct api_options *options, const struct api_host *host, struct node *node,

@@ -1,6 +1,5 @@
 #include "server/reactor_parts.h"
 
-#include "api/etcd/gateway.h"
 #include "server/base/fatal_message.h"
 #include "server/base/memory.h"
 #include "server/base/now.h"
@@ -180,7 +179,7 @@ static bool start_node(struct reactor *reactor, uint64_t now_ms, struct storage_
         .backup_version = options->backup_version,
         .founding = reactor->founding,
         .machine = options->machine,
-        .founding_level = machine_founding_level(options->machine),
+        .founding_level = machine_traits_of(options->machine)->founding_level,
         .heartbeat_ms = options->heartbeat_ms,
         .election_timeout_ms = options->election_timeout_ms,
         .cache_bytes = options->cache_bytes,
@@ -243,7 +242,7 @@ static bool start_api(struct reactor *reactor, uint64_t now_ms, struct storage_m
     const struct options *options = reactor->options;
     start_backups(reactor); /* The API tells of them. */
     open_downtimes(reactor);
-    const struct api_options api_options = {
+    struct api_options api_options = {
         .listen_host = options->listen.host,
         .listen_port = options->listen.port,
         .listeners = options->ports.listeners,
@@ -267,12 +266,9 @@ static bool start_api(struct reactor *reactor, uint64_t now_ms, struct storage_m
         .learners_max = options->member.learners_max,
         .peer_bytes_max = options->limits.ndjson_bytes_max + REACTOR_FRAMING_BYTES,
         .prefer_http2 = options->prefer_http2,
-        .machine_name = options->machine->name,
-        .machine_keys = options->machine->keys,
-        .key_source = machine_key_source(options->machine),
-        .extension_api = options->machine == machine_etcd() ? &gateway_api : NULL,
         .started_ms = now_ms,
     };
+    api_select_machine(&api_options, options->machine);
     const struct api_host host = {.context = reactor,
                                   .storage_bytes = storage_bytes,
                                   .snapshots_bytes = snapshots_bytes,

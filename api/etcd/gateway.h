@@ -8,7 +8,7 @@
  * A cluster that was restored or recovered from another cluster's state must not continue that cluster's revisions: clients
  * have seen them, and they may mean something else here. So the state records its cluster ID, and the first request that
  * finds a foreign ID waits until the state is adopted (server/machine/etcd/store.h). This happens only if an earlier
- * version created the cluster; this version adopts the state at once (server/bootstrap/new_revisions.h). */
+ * version created the cluster; this version adopts the state at once (server/bootstrap/new_cluster.h). */
 #ifndef RAFTD_API_ETCD_GATEWAY_H
 #define RAFTD_API_ETCD_GATEWAY_H
 

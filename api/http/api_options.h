@@ -12,6 +12,7 @@
 
 struct downtimes;
 struct extension_api;
+struct kv_dialect;
 
 /* Pointers are borrowed for the lifetime of the api. */
 struct api_options {
@@ -34,14 +35,13 @@ struct api_options {
     struct tls *peer_client_tls;           /* For requests to peers, if it is not `peer_tls`; may be NULL. */
     const struct diagnostics *diagnostics; /* NULL: nothing is logged. */
     struct limits limits;
-    uint64_t learners_max; /* Learners that MemberAdd allows at a time; 0: one. */
-    size_t peer_bytes_max; /* Bodies on /raft/: an AppendEntries or a forwarded batch with its framing. */
-    bool prefer_http2;     /* Selects HTTP/2 for a client that offers both protocols, if gRPC is served. */
-    const char *machine_name;
-    /* The function `keys` of the state machine; NULL: it has none. */
-    bool (*machine_keys)(const char *request, size_t size, bool is_query, struct machine_keys_output output);
-    bool audit_writes;                         /* --audit-writes. */
-    const struct key_source *key_source;       /* The keys of a built-in state machine; NULL: it has none. */
+    uint64_t learners_max;               /* Learners that MemberAdd allows at a time; 0: one. */
+    size_t peer_bytes_max;               /* Bodies on /raft/: an AppendEntries or a forwarded batch with its framing. */
+    bool prefer_http2;                   /* Selects HTTP/2 for a client that offers both protocols, if gRPC is served. */
+    bool audit_writes;                   /* --audit-writes. */
+    const struct machine *machine;       /* api_select_machine sets it, and the three members below. */
+    const struct key_source *key_source; /* The keys of a built-in state machine; NULL: it has none. */
+    const struct kv_dialect *kv_dialect; /* The translation for /v1/kv (api/kv/dialect.h); NULL: none. */
     const struct extension_api *extension_api; /* The state machine's own routes (api/http/extension_api.h); NULL: none. */
     uint64_t started_ms;
 };

@@ -1,6 +1,7 @@
 #include "api/http/write_fields.h"
 
 #include "api/http/connections.h"
+#include "server/machine/traits.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -73,7 +74,7 @@ static void check_type(struct request *request, const char *name, struct head_va
     }
     const struct head_value type = head_take_item(&value, ';');
     bool is_json = head_equals(&type, "application/json");
-    bool stores_text = strcmp(request->api->options.machine_name, "hashmap") == 0;
+    bool stores_text = machine_traits_of(request->api->options.machine)->stores_text;
     if (head_equals(&type, "multipart/byteranges")) {
         reject(request, PROBLEM_BAD_REQUEST, name, "names parts, but raftd writes no parts; send the whole value");
     } else if (stores_text && is_json != head_is_json(&request->head)) {

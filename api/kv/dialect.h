@@ -20,7 +20,6 @@ struct kv_scratch {
 };
 
 struct kv_dialect {
-    const char *machine_name;
     bool is_json; /* Keys are text, and values are JSON. Otherwise both are any bytes. */
     size_t key_size_max;
 
@@ -42,12 +41,5 @@ struct kv_dialect {
 
 extern const struct kv_dialect kv_dialect_hashmap;
 extern const struct kv_dialect kv_dialect_etcd;
-
-/* Returns the dialect of a state machine, or NULL if it has no /v1/kv. */
-static inline const struct kv_dialect *kv_dialect_find(const char *machine_name) {
-    return strcmp(machine_name, kv_dialect_hashmap.machine_name) == 0 ? &kv_dialect_hashmap
-           : strcmp(machine_name, kv_dialect_etcd.machine_name) == 0  ? &kv_dialect_etcd
-                                                                      : NULL;
-}
 
 #endif

@@ -162,7 +162,6 @@ static bool read_get(struct json_span result, struct kv_scratch *scratch, struct
 }
 
 const struct kv_dialect kv_dialect_etcd = {
-    .machine_name = "etcd",
     .key_size_max = ETCD_KEY_SIZE_MAX,
     .write_put = write_put,
     .write_delete = write_delete,

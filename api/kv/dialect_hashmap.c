@@ -138,7 +138,6 @@ static bool read_get(struct json_span result, struct kv_scratch *scratch, struct
 }
 
 const struct kv_dialect kv_dialect_hashmap = {
-    .machine_name = "hashmap",
     .is_json = true,
     .key_size_max = PAIR_KEY_SIZE_MAX,
     .write_put = write_put,

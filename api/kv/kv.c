@@ -26,13 +26,12 @@ static bool check_key(const struct kv_dialect *dialect, struct json_span key, co
 /* Parses the request, and returns the dialect of the node's state machine. If either fails, responds with an error and
  * returns NULL. */
 static const struct kv_dialect *parse_request(struct request *request, enum kv_method method, struct kv_call *out_call) {
-    const char *machine_name = request->api->options.machine_name;
-    const struct kv_dialect *dialect = kv_dialect_find(machine_name);
+    const struct kv_dialect *dialect = request->api->options.kv_dialect;
     struct problem problem;
     if (dialect == NULL) {
         problem_set(&problem, PROBLEM_NOT_FOUND, false,
                     "/v1/kv needs --machine hashmap or etcd, but this node runs %s; use /v1/propose and /v1/query",
-                    machine_name);
+                    request->api->options.machine->name);
     } else if (kv_call_parse(method, &request->target, request->route->parameters, &request->head, out_call, &problem) &&
                check_key(dialect, out_call->key, out_call->prefix ? "the prefix" : "the key", &problem) &&
                check_key(dialect, (struct json_span){out_call->after, out_call->after_size}, "after", &problem)) {

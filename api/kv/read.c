@@ -19,10 +19,6 @@ struct representation {
     bool mismatch; /* If-Match does not hold. The version is then `missing`. */
 };
 
-static const struct kv_dialect *dialect_of(const struct request *request) {
-    return kv_dialect_find(request->api->options.machine_name);
-}
-
 static void check_match(const struct request *request, uint64_t version, struct representation *response) {
     response->mismatch = !kv_condition_allows_read(&request->head, version);
     response->version.missing = response->mismatch;
@@ -75,7 +71,7 @@ static const char *write_value(const struct request *request, const struct kv_en
 static bool find_entry(const struct request *request, const struct node_query_result *result, struct kv_scratch *scratch,
                        struct kv_entry *out_entry) {
     const struct query_format *format = request->format;
-    const struct kv_dialect *dialect = dialect_of(request);
+    const struct kv_dialect *dialect = request->api->options.kv_dialect;
     if (!format->reads_state) {
         return result->result.size > 0 && dialect->read_get(result->result, scratch, out_entry);
     }
@@ -160,7 +156,7 @@ static struct representation represent_list(const struct request *request, const
     json_write_object_begin(body);
     json_write_member_uint64(body, "index", result->index);
     size_t page_begin = body->size;
-    write_page(dialect_of(request), result->result, body);
+    write_page(request->api->options.kv_dialect, result->result, body);
     json_write_object_end(body);
     json_write_bytes(body, "\n", 1);
     const struct json_span page = {body->data + page_begin, body->size - page_begin};

@@ -42,7 +42,7 @@ static void respond_unknown(struct request *request, raft_index index) {
 }
 
 static void respond(struct request *request, const struct message_outcome *outcome, enum kv_method method) {
-    const struct kv_dialect *dialect = kv_dialect_find(request->api->options.machine_name);
+    const struct kv_dialect *dialect = request->api->options.kv_dialect;
     bool conditional = request->head.if_match.count > 0 || request->head.if_none_match.count > 0;
     if (outcome->omitted && conditional) {
         respond_unknown(request, outcome->id.index);

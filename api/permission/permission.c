@@ -2,8 +2,7 @@
 
 #include "api/permission/key_text.h"
 #include "server/base/memory.h"
-#include "server/machine/etcd/scope.h"
-#include "server/machine/registry.h"
+#include "server/machine/traits.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -39,7 +38,7 @@ bool permission_check_keys(const struct access_principal *principal, const struc
 
 /* Returns true if the state machine can check a MACHINE_GROUP itself. */
 static bool can_confine(const struct api *api) {
-    return api->options.machine_keys == etcd_keys;
+    return machine_traits_of(api->options.machine)->needs_scope != NULL;
 }
 
 struct check {
@@ -63,8 +62,8 @@ static bool append_bytes(void *writer, const void *bytes, size_t size) {
 /* Returns true, with the state machine's own error, if a built-in state machine rejects the query. It runs on an empty
  * state, so that the error cannot reveal anything. */
 static bool explain_invalid_query(const struct api *api, struct json_span query, struct problem *out_problem) {
-    const struct machine *machine = can_confine(api) ? machine_etcd() : machine_hashmap();
-    if (machine->keys != api->options.machine_keys) {
+    const struct machine *machine = machine_traits_of(api->options.machine)->machine;
+    if (machine == NULL) {
         return false;
     }
     struct json_writer why = {0};
@@ -84,15 +83,15 @@ bool permission_check_request(const struct api *api, const struct access_princip
     if (principal->prefixes == NULL) {
         return true;
     }
-    if (api->options.machine_keys == NULL) {
+    if (api->options.machine->keys == NULL) {
         problem_set(out_problem, PROBLEM_FORBIDDEN, false,
                     PREFIXES_DENIED "use the state machine %s, which does not report the keys of a request",
-                    api->options.machine_name);
+                    api->options.machine->name);
         return false;
     }
     struct check check = {.api = api, .principal = principal, .problem = out_problem};
     const struct machine_keys_output output = {.add = check_reported_keys, .context = &check};
-    if (!api->options.machine_keys(request.data, request.size, is_query, output)) {
+    if (!api->options.machine->keys(request.data, request.size, is_query, output)) {
         if (!is_query || !explain_invalid_query(api, request, out_problem)) {
             problem_set(out_problem, PROBLEM_FORBIDDEN, false,
                         PREFIXES_DENIED "send this %s: the state machine cannot confine it to certain keys",
@@ -104,7 +103,8 @@ bool permission_check_request(const struct api *api, const struct access_princip
 }
 
 static bool needs_scope(const struct api *api, struct json_span request, bool is_query) {
-    return is_query ? etcd_read_needs_scope(node_machine_state(api->node), request) : etcd_needs_scope(request);
+    const struct machine_traits *traits = machine_traits_of(api->options.machine);
+    return is_query ? traits->read_needs_scope(node_machine_state(api->node), request) : traits->needs_scope(request);
 }
 
 static bool confine_requests(const struct api *api, const struct access_principal *principal, struct buffer **io_body,
@@ -124,7 +124,7 @@ static bool confine_requests(const struct api *api, const struct access_principa
     for (size_t i = 0; i < count && added <= api->options.limits.ndjson_bytes_max; i++) {
         size_t begin = writer.size;
         if (i == first || (i > first && needs_scope(api, io_requests[i], are_queries))) {
-            etcd_write_with_scope(io_requests[i], principal->prefixes, &writer);
+            machine_traits_of(api->options.machine)->write_with_scope(io_requests[i], principal->prefixes, &writer);
         } else {
             json_write_bytes(&writer, io_requests[i].data, io_requests[i].size);
         }
@@ -202,7 +202,8 @@ bool permission_hold_keys(struct request *request, const struct machine_keys *ke
 static bool recheck_query(const struct request *request, struct problem *out_problem) {
     const struct held *held = request->held;
     const struct prefixes *prefixes = request->who.prefixes;
-    if (prefixes != NULL && prefixes != held->prefixes && can_confine(request->api) && etcd_needs_scope(held->query)) {
+    if (prefixes != NULL && prefixes != held->prefixes && can_confine(request->api) &&
+        needs_scope(request->api, held->query, false)) {
         problem_set(out_problem, PROBLEM_FORBIDDEN, false, "the token's prefixes have changed; send the query again");
         return false;
     }

@@ -2,9 +2,8 @@
 
 #include "api/http/connections.h"
 #include "api/permission/key_text.h"
-#include "api/permission/write_outcome.h"
 #include "server/base/memory.h"
-#include "server/machine/etcd/scope.h"
+#include "server/machine/traits.h"
 
 #include <net/if.h>
 #include <netinet/in.h>
@@ -70,8 +69,12 @@ static void add_keys(void *context, const struct machine_keys *keys) {
 static void audit_command(const struct record *record, struct json_span command, const struct message_outcome *outcome) {
     const struct api_options *options = &record->api->options;
     bool is_applied = outcome->problem.code == PROBLEM_NONE;
-    const struct write_outcome effect = is_applied ? write_outcome_read(options->machine_name, command, outcome->result)
-                                                   : (struct write_outcome){.name = "unknown"};
+    const struct machine_traits *traits = machine_traits_of(options->machine);
+    struct machine_outcome effect = {.name = is_applied ? NULL : "unknown"};
+    if (is_applied && traits->read_outcome != NULL && outcome->result.size > 0 &&
+        json_type(outcome->result) == JSON_OBJECT) {
+        effect = traits->read_outcome(command, outcome->result);
+    }
     struct listing listing = {.audit = options->audit,
                               .line = {.request = record->request,
                                        .who = record->principal.name,
@@ -81,9 +84,9 @@ static void audit_command(const struct record *record, struct json_span command,
                                        .outcome = effect.name,
                                        .error = effect.error}};
     const struct machine_keys_output output = {.add = add_keys, .context = &listing};
-    bool known = options->machine_keys != NULL && options->machine_keys(command.data, command.size, false, output);
+    bool known = options->machine->keys != NULL && options->machine->keys(command.data, command.size, false, output);
     if (effect.lease != 0) {
-        etcd_report_lease(effect.lease, true, output);
+        traits->report_lease(effect.lease, true, output);
     }
     if (!known || listing.keys.size > 0) {
         write_line(&listing);

@@ -27,7 +27,7 @@ static void write_identity(struct exposition *text, const struct api *api, const
                      "Always 1; the labels identify the node, its cluster and its state machine. cluster is empty while "
                      "the node belongs to none.");
     snprintf(labels, sizeof labels, "node=\"%" PRIu64 "\",cluster=\"%s\",machine=\"%s\"", status->id, status->cluster_id,
-             exposition_value(api->options.machine_name, value));
+             exposition_value(api->options.machine->name, value));
     exposition_number(text, labels, 1);
 }
 

@@ -214,7 +214,7 @@ void propose_handle(struct request *request) {
     struct json_span command;
     size_t offset;
     if (json_scan(body->data, body->size, &command, &offset)) {
-        machine_list_ignored(request->api->options.machine_name, command, &request->ignored);
+        machine_list_ignored(request->api->options.machine, command, &request->ignored);
         propose_command(request, body, command, &format);
     } else {
         answer_describe_bad_json(body->data, body->size, offset, &problem);

@@ -118,7 +118,7 @@ static bool read_lines(struct request *request, const struct buffer *body, struc
             batch->commands =
                 memory_grow(batch->commands, &batch->command_capacity, batch->command_count + 1, sizeof command);
             batch->commands[batch->command_count++] = command;
-            machine_list_ignored(request->api->options.machine_name, command, &request->ignored);
+            machine_list_ignored(request->api->options.machine, command, &request->ignored);
         }
     }
     return true;

@@ -296,7 +296,7 @@ static void write_members(const struct api *api, const struct node_status *statu
     }
     json_write_member_text(writer, "incarnation", status->incarnation);
     json_write_member_text(writer, "version", RAFTD_VERSION);
-    json_write_member_text(writer, "machine", api->options.machine_name);
+    json_write_member_text(writer, "machine", api->options.machine->name);
     json_write_member_text(writer, "role", node_role_name(status->role));
     json_write_member_uint64(writer, "term", status->raft.hard_state.term);
     json_write_member_uint64(writer, "voted_for", status->raft.hard_state.voted_for);

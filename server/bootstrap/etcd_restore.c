@@ -3,7 +3,6 @@
 #include "server/base/told_to_end.h"
 #include "server/bootstrap/new_cluster.h"
 #include "server/common/heap.h"
-#include "server/machine/etcd/snapshot.h"
 #include "server/machine/registry.h"
 #include "server/node/applier.h"
 #include "server/options/memory_limit.h"
@@ -101,7 +100,7 @@ static uint64_t find_state_limit(void) {
 
 struct etcd_import *etcd_restore_read(const char *file, const struct machine *machine, bool requires_tokens,
                                       const struct diagnostics *diagnostics, struct storage_message *out_message) {
-    if (machine != machine_etcd() && !etcd_is_data_directory(file)) {
+    if (!machine_traits_of(machine)->reads_etcd_snapshots && !etcd_is_data_directory(file)) {
         failure_tell(out_message, STORAGE_UNUSABLE,
                      "--restore %.200s is a snapshot of etcd, but this node runs --machine %.64s. Start it with --machine "
                      "etcd",
@@ -158,13 +157,9 @@ size_t etcd_restore_read_members(const struct etcd_import *import, struct member
 
 /* -- Writing -- */
 
-static bool write_state(void *writer, const void *bytes, size_t size) {
-    return snapshot_file_write(writer, SNAPSHOT_STATE, bytes, size);
-}
-
-bool etcd_restore_write(struct etcd_import *import, const char *cluster_id, const struct members *members,
-                        struct snapshot_directory *directory, struct storage_snapshot *out_snapshot,
-                        struct storage_message *out_message) {
+bool etcd_restore_write(struct etcd_import *import, const struct machine *machine, const char *cluster_id,
+                        const struct members *members, struct snapshot_directory *directory,
+                        struct storage_snapshot *out_snapshot, struct storage_message *out_message) {
     struct snapshot_writer_file *writer;
     if (new_cluster_create_file(import->head, cluster_id, members, directory, &writer, out_message) != STORAGE_OK) {
         return false;
@@ -173,8 +168,6 @@ bool etcd_restore_write(struct etcd_import *import, const char *cluster_id, cons
     store_adopt(import->store, json_span_of("previous"));
     store_adopt(import->store, json_span_of(cluster_id));
     snapshot_file_write(writer, SNAPSHOT_SESSIONS, import->sessions.data, import->sessions.size);
-    struct etcd_frozen *frozen = etcd_snapshot_freeze(import->store);
-    (void)etcd_snapshot_write(frozen, (struct machine_output){write_state, writer});
-    etcd_snapshot_release(frozen);
+    new_cluster_write_state(machine, import->store, writer);
     return snapshot_file_finish(writer, out_snapshot, out_message) == STORAGE_OK;
 }

@@ -19,9 +19,9 @@ struct etcd_import *etcd_restore_read(const char *file, const struct machine *ma
 size_t etcd_restore_read_members(const struct etcd_import *import, struct members *out_members);
 
 /* Writes the first snapshot of the cluster `cluster_id` into `directory`. Moves the revisions of `import` far ahead, as
- * server/bootstrap/new_revisions.h does. Returns false with a message. */
-bool etcd_restore_write(struct etcd_import *import, const char *cluster_id, const struct members *members,
-                        struct snapshot_directory *directory, struct storage_snapshot *out_snapshot,
-                        struct storage_message *out_message);
+ * new_cluster_snapshot does. Returns false with a message. */
+bool etcd_restore_write(struct etcd_import *import, const struct machine *machine, const char *cluster_id,
+                        const struct members *members, struct snapshot_directory *directory,
+                        struct storage_snapshot *out_snapshot, struct storage_message *out_message);
 
 #endif

@@ -1,7 +1,7 @@
 #include "server/bootstrap/new_cluster.h"
 
-#include "server/machine/registry.h"
-#include "server/bootstrap/new_revisions.h"
+#include "server/machine/traits.h"
+#include "server/node/applier.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -43,6 +43,38 @@ static void copy_section(struct snapshot_file *from, enum snapshot_section secti
     }
 }
 
+static size_t read_state(void *file, void *bytes, size_t capacity) {
+    return snapshot_file_read(file, SNAPSHOT_STATE, bytes, capacity);
+}
+
+static bool write_state(void *writer, const void *bytes, size_t size) {
+    return snapshot_file_write(writer, SNAPSHOT_STATE, bytes, size);
+}
+
+void new_cluster_write_state(const struct machine *machine, void *state, struct snapshot_writer_file *writer) {
+    void *frozen = machine->freeze(state);
+    (void)machine->write(frozen, (struct machine_output){write_state, writer});
+    machine->release(state, frozen);
+}
+
+/* Copies the state as adopted by `cluster_id`. Returns false with a message if the state is invalid. */
+static bool copy_adopted_state(const struct machine *machine, struct snapshot_file *from, const char *cluster_id,
+                               struct snapshot_writer_file *to, struct storage_message *out_message) {
+    struct json_writer why = {0};
+    void *state = machine->create();
+    bool valid = machine->restore(state, (struct machine_input){read_state, from}, applier_output(&why));
+    if (valid) {
+        machine_traits_of(machine)->adopt(state, cluster_id);
+        new_cluster_write_state(machine, state, to);
+    } else {
+        snprintf(out_message->text, sizeof out_message->text, "the state in the snapshot cannot be read: %.*s",
+                 (int)why.size, why.size == 0 ? "" : why.data);
+    }
+    json_writer_discard(&why);
+    machine->destroy(state);
+    return valid;
+}
+
 enum storage_error new_cluster_create_file(struct snapshot_head head, const char *cluster_id, const struct members *members,
                                            struct snapshot_directory *directory, struct snapshot_writer_file **out_writer,
                                            struct storage_message *out_message) {
@@ -76,9 +108,9 @@ enum storage_error new_cluster_snapshot(struct snapshot_file *file, const char *
         copy_section(file, SNAPSHOT_CONFIGURATION, writer);
     }
     copy_section(file, SNAPSHOT_SESSIONS, writer);
-    if (machine != machine_etcd()) {
+    if (machine == NULL || machine_traits_of(machine)->adopt == NULL) {
         copy_section(file, SNAPSHOT_STATE, writer);
-    } else if (!new_revisions_write(file, cluster_id, writer, out_message)) {
+    } else if (!copy_adopted_state(machine, file, cluster_id, writer, out_message)) {
         snapshot_file_abandon(writer);
         return STORAGE_DAMAGED;
     }

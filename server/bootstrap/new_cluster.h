@@ -16,9 +16,12 @@ enum storage_error new_cluster_create_file(struct snapshot_head head, const char
                                            struct snapshot_directory *directory, struct snapshot_writer_file **out_writer,
                                            struct storage_message *out_message);
 
+/* Writes the state section. snapshot_file_finish reports write errors. */
+void new_cluster_write_state(const struct machine *machine, void *state, struct snapshot_writer_file *writer);
+
 /* Copies `file` into `directory` with the given cluster ID. The copy takes effect with the storage_write that names it.
  * Unless `members` is NULL, the snapshot's index moves far ahead, and `members` is the configuration from that index on.
- * If `machine` is `etcd`, the revisions move ahead (server/bootstrap/new_revisions.h). Pass NULL for both if log entries
+ * If `machine` has the trait `adopt`, the revisions move ahead. Pass NULL for both if log entries
  * follow the snapshot. */
 enum storage_error new_cluster_snapshot(struct snapshot_file *file, const char *cluster_id, const struct members *members,
                                         const struct machine *machine, struct snapshot_directory *directory,

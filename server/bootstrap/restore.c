@@ -70,7 +70,8 @@ static bool copy_backup(const struct restore_request *request, const struct stor
     members.list[0].voter = true;
     memcpy(members.list[0].incarnation, state->identity.incarnation, sizeof members.list[0].incarnation);
     if (request->check->import != NULL) {
-        return etcd_restore_write(request->check->import, cluster_id, &members, directory, out_snapshot, out_message);
+        return etcd_restore_write(request->check->import, request->machine, cluster_id, &members, directory, out_snapshot,
+                                  out_message);
     }
     struct snapshot_file *backup;
     struct storage_snapshot read;

@@ -18,8 +18,4 @@ struct ignored_members {
 /* Adds the members of `operation` that are not in `used`, a set of FORM_MEMBER. */
 void ignored_members_add(struct ignored_members *ignored, const struct operation *operation, uint32_t used);
 
-/* The implementations of machine_list_ignored. */
-void hashmap_list_ignored(const struct operation *request, struct ignored_members *ignored);
-void register_list_ignored(const struct operation *request, struct ignored_members *ignored);
-
 #endif

@@ -172,3 +172,29 @@ enum machine_verdict form_check(const struct form *form, const struct operation 
     }
     return MACHINE_DONE;
 }
+
+/* The first member of a result shows the outcome. */
+static const char *name_outcome(struct json_span result) {
+    struct json_span name;
+    struct json_span value;
+    struct json_cursor cursor = json_open(result);
+    if (!json_next_member(&cursor, &name, &value)) {
+        return "done";
+    }
+    bool is_false = json_type(value) == JSON_FALSE;
+    if (is_false && json_string_is(name, "succeeded") && json_member(result, "results", &value)) {
+        cursor = json_open(value);
+        return json_next_element(&cursor, &value) ? "else_branch" : "condition_failed";
+    }
+    if (is_false && (json_string_is(name, "swapped") || json_string_is(name, "done"))) {
+        return "condition_failed";
+    }
+    bool is_zero = value.size == 1 && value.data[0] == '0';
+    return (is_false || is_zero) && (json_string_is(name, "deleted") || json_string_is(name, "found")) ? "not_found"
+                                                                                                       : "done";
+}
+
+struct machine_outcome operation_read_outcome(struct json_span command, struct json_span result) {
+    (void)command;
+    return (struct machine_outcome){.name = name_outcome(result)};
+}

@@ -3,8 +3,7 @@
 #ifndef RAFTD_MACHINE_OPERATION_H
 #define RAFTD_MACHINE_OPERATION_H
 
-#include "server/json/json.h"
-#include "server/machine/machine.h"
+#include "server/machine/traits.h"
 #include "server/machine/btree/pair.h"
 #include "server/machine/spelling.h"
 
@@ -99,5 +98,8 @@ struct form {
  * delete with "expected" would delete any value. Accepts the client's own notes. Returns MACHINE_REFUSED with the error in
  * `why`. For `check` and `query` only: `apply` must ignore such members, because logs of earlier versions contain them. */
 enum machine_verdict form_check(const struct form *form, const struct operation *operation, struct machine_output why);
+
+/* Implements the trait `read_outcome` for `hashmap` and `register`. */
+struct machine_outcome operation_read_outcome(struct json_span command, struct json_span result);
 
 #endif

@@ -79,7 +79,7 @@ static enum machine_verdict check(const char *command, size_t size, struct machi
     return form_check(parsed.kind == COMMAND_CAS ? &cas_form : &write_form, &parsed.operation, why);
 }
 
-void register_list_ignored(const struct operation *request, struct ignored_members *ignored) {
+static void list_ignored(const struct operation *request, struct ignored_members *ignored) {
     const struct form *form = operation_is(request, "read")  ? &read_form
                               : operation_is(request, "cas") ? &cas_form
                                                              : &write_form;
@@ -235,27 +235,35 @@ static uint64_t estimate_growth(const void *state, const char *command, size_t s
     return after > measure_size(state) ? after - measure_size(state) : 0;
 }
 
-uint64_t register_revision(const void *opaque) {
+static uint64_t get_revision(const void *opaque) {
     const struct state *state = opaque;
     return state->changes;
 }
 
+static const struct machine table = {
+    .abi_version = MACHINE_ABI_VERSION,
+    .table_size = sizeof(struct machine),
+    .name = "register",
+    .create = create,
+    .destroy = destroy,
+    .check = check,
+    .apply = apply,
+    .query = query,
+    .freeze = freeze,
+    .write = write,
+    .release = release,
+    .restore = restore,
+    .size = measure_size,
+    .growth = estimate_growth,
+};
+
+const struct machine_traits register_traits = {
+    .machine = &table,
+    .revision = get_revision,
+    .list_ignored = list_ignored,
+    .read_outcome = operation_read_outcome,
+};
+
 const struct machine *machine_register(void) {
-    static const struct machine machine = {
-        .abi_version = MACHINE_ABI_VERSION,
-        .table_size = sizeof(struct machine),
-        .name = "register",
-        .create = create,
-        .destroy = destroy,
-        .check = check,
-        .apply = apply,
-        .query = query,
-        .freeze = freeze,
-        .write = write,
-        .release = release,
-        .restore = restore,
-        .size = measure_size,
-        .growth = estimate_growth,
-    };
-    return &machine;
+    return &table;
 }

@@ -1,39 +1,56 @@
 #include "server/machine/registry.h"
 
 #include "server/base/fatal_message.h"
-#include "server/machine/ignored_members.h"
 #include "server/machine/operation.h"
 
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
 
+static const struct machine_traits *const built_in[] = {&hashmap_traits, &etcd_traits, &register_traits};
+
 const struct machine *machine_by_name(const char *name) {
-    const struct machine *shipped[] = {machine_hashmap(), machine_register(), machine_etcd()};
-    for (size_t i = 0; i < sizeof shipped / sizeof shipped[0]; i++) {
-        if (strcmp(name, shipped[i]->name) == 0) {
-            return shipped[i];
+    for (size_t i = 0; i < sizeof built_in / sizeof built_in[0]; i++) {
+        if (strcmp(name, built_in[i]->machine->name) == 0) {
+            return built_in[i]->machine;
         }
     }
     return NULL;
 }
 
-/* Returns 0 for a state machine that is not built in. `create` determines the type of the state. */
-static uint64_t revision_of(const struct machine *machine, const void *state) {
-    if (machine->create == machine_hashmap()->create) {
-        return hashmap_revision(state);
+/* `create` determines the type of the state, so a copy of a built-in table has the same traits. */
+const struct machine_traits *machine_traits_of(const struct machine *machine) {
+    static const struct machine_traits none;
+    for (size_t i = 0; i < sizeof built_in / sizeof built_in[0]; i++) {
+        if (machine->create == built_in[i]->machine->create) {
+            return built_in[i];
+        }
     }
-    if (machine->create == machine_register()->create) {
-        return register_revision(state);
+    return &none;
+}
+
+bool machine_is_shipped_library(const char *name) {
+    return strcmp(name, "sqlite") == 0;
+}
+
+const char *machine_find_option(const char *name) {
+    static const char *const options[][2] = {
+        {"etcd", " --machine etcd"}, {"register", " --machine register"}, {"sqlite", " --machine sqlite"}};
+    const size_t length = strcspn(name, "-"); /* A version may follow, as in "sqlite-2". */
+    for (size_t i = 0; i < sizeof options / sizeof options[0]; i++) {
+        if (strlen(options[i][0]) == length && strncmp(name, options[i][0], length) == 0) {
+            return options[i][1];
+        }
     }
-    return machine->create == machine_etcd()->create ? etcd_revision(state) : 0;
+    return "";
 }
 
 enum machine_verdict machine_query(const struct machine *machine, const void *state, struct json_span query,
                                    struct machine_output result) {
-    uint64_t before = revision_of(machine, state);
+    const struct machine_traits *traits = machine_traits_of(machine);
+    uint64_t before = traits->revision != NULL ? traits->revision(state) : 0;
     enum machine_verdict verdict = machine->query(state, query.data, query.size, result);
-    uint64_t after = revision_of(machine, state);
+    uint64_t after = traits->revision != NULL ? traits->revision(state) : 0;
     if (after != before) {
         fatal_message_print(
             "raftd: a query changed the state machine %s from revision %" PRIu64 " to %" PRIu64
@@ -44,46 +61,34 @@ enum machine_verdict machine_query(const struct machine *machine, const void *st
     return verdict;
 }
 
-static bool is_etcd(const struct machine *machine) {
-    return machine->create == machine_etcd()->create;
-}
-
-const struct key_source *machine_key_source(const struct machine *machine) {
-    if (machine->create == machine_hashmap()->create) {
-        return &hashmap_key_source;
-    }
-    return is_etcd(machine) ? &etcd_key_source : NULL;
-}
-
 struct json_span machine_skip_scope(const struct machine *machine, struct json_span command) {
-    return is_etcd(machine) ? etcd_skip_scope(command) : command;
+    const struct machine_traits *traits = machine_traits_of(machine);
+    return traits->skip_scope != NULL ? traits->skip_scope(command) : command;
 }
 
 enum machine_verdict machine_check_operations(const struct machine *machine, struct json_span request, uint32_t limit,
                                               struct machine_output why) {
-    return is_etcd(machine) ? etcd_check_operations(request, limit, why) : MACHINE_DONE;
+    const struct machine_traits *traits = machine_traits_of(machine);
+    return traits->check_operations != NULL ? traits->check_operations(request, limit, why) : MACHINE_DONE;
 }
 
 uint64_t machine_history_bytes(const struct machine *machine, const void *state) {
-    return is_etcd(machine) ? etcd_history_bytes(state) : 0;
+    const struct machine_traits *traits = machine_traits_of(machine);
+    return traits->history_bytes != NULL ? traits->history_bytes(state) : 0;
 }
 
 bool machine_write_compaction(const struct machine *machine, const void *state, uint64_t keep_bytes,
                               struct json_writer *writer) {
-    return is_etcd(machine) && etcd_write_compaction(state, keep_bytes, writer);
+    const struct machine_traits *traits = machine_traits_of(machine);
+    return traits->write_compaction != NULL && traits->write_compaction(state, keep_bytes, writer);
 }
 
-void machine_list_ignored(const char *machine_name, struct json_span request, struct ignored_members *ignored) {
-    bool is_hashmap = strcmp(machine_name, machine_hashmap()->name) == 0;
+void machine_list_ignored(const struct machine *machine, struct json_span request, struct ignored_members *ignored) {
+    const struct machine_traits *traits = machine_traits_of(machine);
     struct operation operation;
-    if ((is_hashmap || strcmp(machine_name, machine_register()->name) == 0) &&
-        operation_read(request.data, request.size, &operation)) {
-        (is_hashmap ? hashmap_list_ignored : register_list_ignored)(&operation, ignored);
+    if (traits->list_ignored != NULL && operation_read(request.data, request.size, &operation)) {
+        traits->list_ignored(&operation, ignored);
     }
-}
-
-uint32_t machine_founding_level(const struct machine *machine) {
-    return machine == machine_etcd() ? 1 : 0;
 }
 
 bool machine_name_valid(const char *name) {

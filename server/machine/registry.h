@@ -2,29 +2,11 @@
 #ifndef RAFTD_MACHINE_REGISTRY_H
 #define RAFTD_MACHINE_REGISTRY_H
 
-#include "server/json/json.h"
-#include "server/machine/machine.h"
+#include "server/machine/traits.h"
 
 const struct machine *machine_hashmap(void);
 const struct machine *machine_register(void);
 const struct machine *machine_etcd(void);
-
-/* Each returns a number that increases whenever a key or value of the state changes. */
-uint64_t hashmap_revision(const void *state);
-uint64_t register_revision(const void *state);
-uint64_t etcd_revision(const void *state);
-
-struct key_source;
-extern const struct key_source hashmap_key_source;
-extern const struct key_source etcd_key_source;
-/* Returns the access to the state machine's keys (key_source.h), or NULL if it has none. */
-const struct key_source *machine_key_source(const struct machine *machine);
-
-/* The implementations of the functions below for `etcd` (limits.c and scope.c in server/machine/etcd). */
-struct json_span etcd_skip_scope(struct json_span command);
-enum machine_verdict etcd_check_operations(struct json_span request, uint32_t limit, struct machine_output why);
-uint64_t etcd_history_bytes(const void *state);
-bool etcd_write_compaction(const void *state, uint64_t keep_bytes, struct json_writer *writer);
 
 /* Calls machine->query. Aborts if that changes the revision of a built-in state machine: the change is not in the log, so
  * the state would differ from that of the other nodes. */
@@ -35,11 +17,10 @@ enum machine_verdict machine_query(const struct machine *machine, const void *st
  * (etcd/scope.h), which may change between two attempts. */
 struct json_span machine_skip_scope(const struct machine *machine, struct json_span command);
 
-struct ignored_members;
-/* Adds the members of a command or query that have no effect. Only `hashmap` and `register` report any. */
-void machine_list_ignored(const char *machine_name, struct json_span request, struct ignored_members *ignored);
+/* Adds the members of a command or query that have no effect, if the state machine reports them. */
+void machine_list_ignored(const struct machine *machine, struct json_span request, struct ignored_members *ignored);
 
-/* -- Limits that only `etcd` has. For other state machines these functions do nothing. -- */
+/* -- Limits. For a state machine without the trait, these functions do nothing. -- */
 
 enum {
     MACHINE_TXN_OPERATIONS_DEFAULT = 128, /* etcd's default, and the limit of `apply` below MACHINE_LEVEL_EVENTS. */
@@ -59,8 +40,11 @@ bool machine_write_compaction(const struct machine *machine, const void *state, 
 /* The shipped machine of that name; NULL when there is none. */
 const struct machine *machine_by_name(const char *name);
 
-/* The level (machine.h) that every raftd knows which has this machine: its members need not be asked for that. */
-uint32_t machine_founding_level(const struct machine *machine);
+/* Returns true if `--machine NAME` selects a library that is installed with raftd (plugin/shipped.h). */
+bool machine_is_shipped_library(const char *name);
+/* Returns the option, after a space, that selects the state machine which reports `name`. Returns "" for the default and
+ * for a user's library. */
+const char *machine_find_option(const char *name);
 
 enum { MACHINE_NAME_SIZE_MAX = 64 }; /* Bytes of a name: letters, digits, '.', '_' and '-'; at least one. */
 bool machine_name_valid(const char *name);

@@ -6,30 +6,24 @@
 #include <inttypes.h>
 
 _Static_assert((int)CLUSTER_LEVEL_NEWEST == (int)SNAPSHOT_LEVEL_MAX, "a snapshot can tell every level");
+_Static_assert((int)CLUSTER_LEVEL_NEWEST == (int)MACHINE_LEVEL_LEASES, "`level_adds` has a row for every level");
 
 uint32_t cluster_level_known(const struct node *node) {
     return CLUSTER_LEVEL_NEWEST - node->options.levels_unknown;
 }
 
 const char *cluster_level_adds(const struct node *node) {
-    const struct machine *machine = node->options.machine;
-    const uint32_t reached = cluster_level_newest(node);
-    const uint32_t known = cluster_level_known(node);
+    const struct machine_traits *traits = machine_traits_of(node->options.machine);
     if (node->core == NULL || node->applier.applied.index == 0) {
         return NULL; /* The cluster's level is not known yet. */
     }
-    if (reached < MACHINE_LEVEL_TIME && known >= MACHINE_LEVEL_TIME) {
-        return machine == machine_hashmap() ? "keys that expire, conditions, transactions and faster batches"
-                                            : "faster batches";
-    }
-    if (reached < MACHINE_LEVEL_LIMITS && known >= MACHINE_LEVEL_LIMITS && machine == machine_etcd()) {
-        return "a longer history for watches and more keys on a lease";
-    }
-    if (reached < MACHINE_LEVEL_EVENTS && known >= MACHINE_LEVEL_EVENTS && machine == machine_etcd()) {
-        return "larger txns and deletions, and watches that start at the compacted revision";
-    }
-    if (reached < MACHINE_LEVEL_LEASES && known >= MACHINE_LEVEL_LEASES && machine == machine_etcd()) {
-        return "lease IDs that no client can compute";
+    for (uint32_t level = cluster_level_newest(node) + 1; level <= cluster_level_known(node); level++) {
+        if (traits->level_adds[level] != NULL) {
+            return traits->level_adds[level];
+        }
+        if (level == MACHINE_LEVEL_TIME) {
+            return "faster batches";
+        }
     }
     return NULL;
 }

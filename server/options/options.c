@@ -109,7 +109,7 @@ static bool read_value(const struct option *option, const struct given *given, s
         }
         return true;
     case OPTION_MACHINE:
-        if (strchr(text, '/') != NULL || strcmp(text, "sqlite") == 0) {
+        if (strchr(text, '/') != NULL || machine_is_shipped_library(text)) {
             options->machine_path = memory_text(text, strlen(text));
             return true;
         }
@@ -273,13 +273,11 @@ static bool settle_tls(const struct options *options, struct options_message *ou
                                  tls ? "" : "not ");
 }
 
-/* etcd's clients write up to 1.5 MiB at once. In base64 that is 2 MiB, beside names and keys. */
 static void settle_command_bytes(const struct given *given, struct options *options) {
-    const uint64_t wanted = UINT64_C(2112) * 1024;
+    const uint64_t wanted = options->machine != NULL ? machine_traits_of(options->machine)->command_bytes_default : 0;
     uint64_t room = options->limits.ndjson_bytes_max < options->limits.queued_bytes_max ? options->limits.ndjson_bytes_max
                                                                                         : options->limits.queued_bytes_max;
-    if (options->machine == machine_etcd() && given_for(given, "max-command-bytes")->text == NULL &&
-        options->limits.command_bytes_max < room) {
+    if (wanted > 0 && given_for(given, "max-command-bytes")->text == NULL && options->limits.command_bytes_max < room) {
         options->limits.command_bytes_max = wanted < room ? wanted : room;
     }
     options->limits.rpc_write_bytes_max =
@@ -302,7 +300,8 @@ static void settle_memory(const struct given *given, struct options *options) {
     if (options->limits.has_default_quota) {
         options->limits.state_bytes_max = memory_limit_state_bytes(memory_limit_bytes(""), memory_limit_machine_bytes());
     }
-    if (options->machine == machine_etcd() && given_for(given, "max-connections")->text == NULL) {
+    if (options->machine != NULL && machine_traits_of(options->machine)->has_many_clients &&
+        given_for(given, "max-connections")->text == NULL) {
         options->limits.connections_max =
             memory_limit_etcd_connections(memory_limit_bytes(""), memory_limit_machine_bytes());
     }

@@ -12,6 +12,7 @@
 #include "api/routes/watch.h"
 
 #include "server/base/memory.h"
+#include "server/machine/registry.h"
 #include "tests/unit/api/fake_node.h"
 
 #include <stdio.h>
@@ -200,12 +201,13 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
         return 0;
     }
     static const char hello[] = "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n\0\0\0\4\0\0\0\0\0";
-    struct api api = {.node = fake_node_create(),
-                      .now_ms = 1000000,
-                      .find_route = find_route,
-                      .options = {.limits.connections_max = 2, .limits.command_bytes_max = 300},
-                      .bodies = {.max = 100000},
-                      .responses = {.max = 100000}};
+    struct api api = {
+        .node = fake_node_create(),
+        .now_ms = 1000000,
+        .find_route = find_route,
+        .options = {.machine = machine_hashmap(), .limits.connections_max = 2, .limits.command_bytes_max = 300},
+        .bodies = {.max = 100000},
+        .responses = {.max = 100000}};
     int sockets[2];
     require(socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0, sockets) == 0, "no sockets");
     struct world world = {.api = &api, .client = sockets[0]};

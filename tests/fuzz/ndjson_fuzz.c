@@ -8,6 +8,7 @@
 #include "api/routes/redirect.h"
 
 #include "server/base/memory.h"
+#include "server/machine/registry.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -297,7 +298,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
         return 0;
     }
     memset(&world, 0, sizeof world);
-    struct api api = {.options = {.limits.command_bytes_max = data[0], .machine_name = "hashmap"}};
+    struct api api = {.options = {.limits.command_bytes_max = data[0], .machine = machine_hashmap()}};
     struct connection connection = {.descriptor = -1};
     const struct route route = {.method = "POST", .path = "/v1/propose"};
     struct request request = {

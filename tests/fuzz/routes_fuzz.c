@@ -24,7 +24,9 @@
 #include <unistd.h>
 
 #include "api/api.h"
+#include "api/kv/dialect.h"
 #include "server/base/memory.h"
+#include "server/machine/registry.h"
 #include "tests/fuzz/tokens_held.h"
 #include "tests/unit/api/fake_node.h"
 
@@ -218,7 +220,8 @@ static void begin(struct world *world, const uint8_t *data, size_t size) {
         .limits.ndjson_bytes_max = 1000,
         .peer_bytes_max = 2000,
         .limits.connections_max = 4,
-        .machine_name = "hashmap",
+        .machine = machine_hashmap(),
+        .kv_dialect = &kv_dialect_hashmap,
         .started_ms = world->now_ms,
     };
     struct api_host host = {.context = world,

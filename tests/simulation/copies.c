@@ -225,7 +225,8 @@ void copies_step(struct simulation *simulation) {
 void copies_create(struct simulation *simulation) {
     static const char *const keys[] = {"", "a", "a/", "a/1", "b", "k", "k0"};
     struct cluster *cluster = simulation->cluster;
-    if (simulation->plan.rate[FAULT_STREAM] == 0 || machine_key_source(cluster->members[0].options.machine) == NULL) {
+    if (simulation->plan.rate[FAULT_STREAM] == 0 ||
+        machine_traits_of(cluster->members[0].options.machine)->key_source == NULL) {
         return;
     }
     struct copies *copies = simulation->copies = memory_zalloc(sizeof *copies);
@@ -318,9 +319,9 @@ void copies_check_hashmap(struct simulation *simulation, raft_index index, const
     }
     struct key_entry entries[COPY_KEYS_MAX];
     size_t count = 0;
-    struct cow_cursor cursor = cow_cursor_seek(hashmap_key_source.tree(state), "", 0, false);
+    struct cow_cursor cursor = cow_cursor_seek(hashmap_traits.key_source->tree(state), "", 0, false);
     for (const struct pair *pair; (pair = cow_cursor_next(&cursor)) != NULL;) {
-        entries[count++] = hashmap_key_source.decode(state, pair);
+        entries[count++] = hashmap_traits.key_source->decode(state, pair);
     }
     copies_check(simulation, index, entries, count);
 }

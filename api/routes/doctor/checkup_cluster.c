@@ -1,5 +1,6 @@
 #include "api/routes/doctor/checkup.h"
 
+#include "server/machine/registry.h"
 #include "server/options/option_value.h"
 
 #include <inttypes.h>
@@ -133,18 +134,9 @@ static bool is_loopback(const char *url) {
     return parse_url(url, &address) && option_value_loopback(address.host);
 }
 
-/* Returns the option that selects the cluster's state machine, or "" for the default and for a user's library. */
 static const char *machine_option(const struct checkup *checkup) {
-    static const char *const options[][2] = {
-        {"etcd", " --machine etcd"}, {"register", " --machine register"}, {"sqlite", " --machine sqlite"}};
     const struct checkup_node *self = checkup_find(checkup, checkup->self);
-    for (size_t i = 0; self != NULL && i < sizeof options / sizeof *options; i++) {
-        const size_t length = strlen(options[i][0]);
-        if (strcspn(self->machine, "-") == length && strncmp(self->machine, options[i][0], length) == 0) {
-            return options[i][1];
-        }
-    }
-    return "";
+    return self != NULL ? machine_find_option(self->machine) : "";
 }
 
 /* Writes the command that starts the `nth` new node, counted from 1. Only this machine can reach a cluster on loopback,

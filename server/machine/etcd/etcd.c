@@ -364,6 +364,98 @@ static void raise_level(void *state, uint32_t level, uint64_t index) {
     store_raise(state, level);
 }
 
+/* -- Outcomes, for the audit log. A result omits members that are false or 0. -- */
+
+static bool has_member(struct json_span object, const char *name) {
+    struct json_span value;
+    return json_member(object, name, &value);
+}
+
+static bool has_write(const struct etcd_list *branch) {
+    const struct etcd_operation *operations = branch->items;
+    for (size_t i = 0; i < branch->count; i++) {
+        if (operations[i].range == NULL) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* The state machine chooses only positive IDs, and writes them as strings. */
+static int64_t read_chosen_lease(struct json_span result) {
+    struct json_span text;
+    uint64_t id = 0;
+    if (json_member(result, "ID", &text)) {
+        (void)json_number_uint64((struct json_span){text.data + 1, text.size - 2}, INT64_MAX, &id);
+    }
+    return (int64_t)id;
+}
+
+static struct machine_outcome read_call(const struct etcd_request *request, struct json_span result) {
+    struct machine_outcome outcome = {.name = "done"};
+    if (json_member(result, "error", &outcome.error)) {
+        outcome.name = "failed";
+    } else if (request->call == ETCD_CALL_TXN && !has_member(result, "succeeded")) {
+        outcome.name = has_write(&request->txn.failure) ? "else_branch" : "condition_failed";
+    } else if (request->call == ETCD_CALL_PUT_EXPIRING) {
+        outcome.name = has_member(result, "succeeded") ? "done" : "condition_failed";
+        outcome.lease = read_chosen_lease(result);
+    } else if (request->call == ETCD_CALL_GRANT && request->lease.id == 0) {
+        outcome.lease = read_chosen_lease(result);
+    } else if (request->call == ETCD_CALL_DELETE || request->call == ETCD_CALL_DELETE_PREFIX) {
+        outcome.name = has_member(result, "deleted") ? "done" : "not_found";
+    } else if (request->call == ETCD_CALL_KEEPALIVE) {
+        outcome.name = has_member(result, "TTL") ? "done" : "not_found";
+    }
+    return outcome;
+}
+
+static struct machine_outcome read_outcome(struct json_span command, struct json_span result) {
+    struct etcd_arena arena = {0};
+    struct etcd_request request;
+    struct etcd_why why;
+    bool valid = etcd_request_read(command.data, command.size, &request, &arena, &why);
+    const struct machine_outcome outcome = valid ? read_call(&request, result) : (struct machine_outcome){0};
+    etcd_arena_free(&arena);
+    return outcome;
+}
+
+/* -- Keys, for streams. store.c reports the changes. -- */
+
+static void set_observer(void *state, const struct key_observer *observer) {
+    struct store *store = state;
+    store->observer = observer;
+}
+
+static const struct cow_tree *get_tree(const void *state) {
+    const struct store *store = state;
+    return &store->keys;
+}
+
+static struct key_entry decode_pair(const void *state, const struct pair *pair) {
+    const struct store *store = state;
+    struct kv kv = kv_of(pair);
+    struct key_entry entry = {.key = kv.key, .value = kv.value, .modified = (uint64_t)kv.mod_revision, .lease = kv.lease};
+    if (kv.lease != 0) {
+        struct lease lease; /* The lease of an earlier pair may have ended. */
+        entry.ttl_ms = key_time_left_ms(leases_find(&store->leases, kv.lease, &lease) ? lease.ends_ms : 0, store->now_ms);
+    }
+    return entry;
+}
+
+static const struct key_source key_source = {.observe = set_observer, .tree = get_tree, .decode = decode_pair};
+
+/* -- Restored clusters -- */
+
+/* Revisions jump only when the owner changes, so a state without an owner first gets a placeholder. */
+static void adopt_state(void *state, const char *cluster_id) {
+    struct store *store = state;
+    if (store->cluster_size == 0) {
+        store_adopt(store, json_span_of("previous"));
+    }
+    store_adopt(store, json_span_of(cluster_id));
+}
+
 /* -- For the API -- */
 
 uint64_t etcd_revision(const void *state) {
@@ -399,29 +491,57 @@ void etcd_write_adoption(const char *cluster, struct json_writer *writer) {
     json_write_object_end(writer);
 }
 
+static const struct machine table = {
+    .abi_version = MACHINE_ABI_VERSION,
+    .table_size = sizeof(struct machine),
+    .name = "etcd",
+    .create = create,
+    .destroy = destroy,
+    .check = check,
+    .apply = apply,
+    .query = query,
+    .freeze = freeze,
+    .write = write,
+    .release = release,
+    .restore = restore,
+    .may_have_changed = may_have_changed,
+    .advance = advance,
+    .due = due,
+    .expire = expire,
+    .level = etcd_level,
+    .raise = raise_level,
+    .size = etcd_size,
+    .growth = etcd_growth,
+    .keys = etcd_keys,
+};
+
+const struct machine_traits etcd_traits = {
+    .machine = &table,
+    .revision = etcd_revision,
+    .key_source = &key_source,
+    .reads_etcd_snapshots = true,
+    .read_outcome = read_outcome,
+    .report_lease = etcd_report_lease,
+    .adopt = adopt_state,
+    .needs_scope = etcd_needs_scope,
+    .read_needs_scope = etcd_read_needs_scope,
+    .write_with_scope = etcd_write_with_scope,
+    .skip_scope = etcd_skip_scope,
+    .lacks_secret = lease_id_lacks_secret,
+    .needs_secret = lease_id_needs_secret,
+    .write_secret = lease_id_write_secret,
+    .check_operations = etcd_check_operations,
+    .history_bytes = etcd_history_bytes,
+    .write_compaction = etcd_write_compaction,
+    /* etcd's clients write up to 1.5 MiB at once. In base64 that is 2 MiB, beside names and keys. */
+    .command_bytes_default = UINT64_C(2112) * 1024,
+    .has_many_clients = true,
+    .founding_level = MACHINE_LEVEL_TIME,
+    .level_adds = {[MACHINE_LEVEL_LIMITS] = "a longer history for watches and more keys on a lease",
+                   [MACHINE_LEVEL_EVENTS] = "larger txns and deletions, and watches that start at the compacted revision",
+                   [MACHINE_LEVEL_LEASES] = "lease IDs that no client can compute"},
+};
+
 const struct machine *machine_etcd(void) {
-    static const struct machine etcd = {
-        .abi_version = MACHINE_ABI_VERSION,
-        .table_size = sizeof(struct machine),
-        .name = "etcd",
-        .create = create,
-        .destroy = destroy,
-        .check = check,
-        .apply = apply,
-        .query = query,
-        .freeze = freeze,
-        .write = write,
-        .release = release,
-        .restore = restore,
-        .may_have_changed = may_have_changed,
-        .advance = advance,
-        .due = due,
-        .expire = expire,
-        .level = etcd_level,
-        .raise = raise_level,
-        .size = etcd_size,
-        .growth = etcd_growth,
-        .keys = etcd_keys,
-    };
-    return &etcd;
+    return &table;
 }

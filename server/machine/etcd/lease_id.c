@@ -3,8 +3,6 @@
 #include "server/base/fatal_message.h"
 #include "server/machine/etcd/codec/base64.h"
 #include "server/machine/etcd/request.h"
-#include "server/machine/lease_secret.h"
-#include "server/machine/registry.h"
 
 #include <endian.h>
 #include <gnutls/crypto.h>
@@ -15,13 +13,13 @@
 
 /* The command is {"leasesecret":"BASE64"}. The secret is that text, not decoded. */
 static const char command_begin[] = "{\"leasesecret\":\"";
-_Static_assert(LEASE_SECRET_RANDOM_BYTES / 3 * 4 == STORE_SECRET_SIZE, "the secret is the random bytes in base64");
+_Static_assert(MACHINE_SECRET_RANDOM_BYTES / 3 * 4 == STORE_SECRET_SIZE, "the secret is the random bytes in base64");
 
-bool lease_secret_is_missing(const struct machine *machine, const void *state) {
-    return machine->create == machine_etcd()->create && !((const struct store *)state)->has_secret;
+bool lease_id_lacks_secret(const void *state) {
+    return !((const struct store *)state)->has_secret;
 }
 
-bool lease_secret_is_needed(struct json_span command) {
+bool lease_id_needs_secret(struct json_span command) {
     if (command.size == 0 || json_type(command) != JSON_OBJECT) {
         return false;
     }
@@ -35,10 +33,10 @@ bool lease_secret_is_needed(struct json_span command) {
     return false;
 }
 
-void lease_secret_write_command(const char random[LEASE_SECRET_RANDOM_BYTES], struct json_writer *writer) {
+void lease_id_write_secret(const char random[MACHINE_SECRET_RANDOM_BYTES], struct json_writer *writer) {
     json_write_object_begin(writer);
     json_write_name(writer, "leasesecret");
-    base64_write(writer, (struct json_span){random, LEASE_SECRET_RANDOM_BYTES});
+    base64_write(writer, (struct json_span){random, MACHINE_SECRET_RANDOM_BYTES});
     json_write_object_end(writer);
 }
 

@@ -1,5 +1,5 @@
 /* Chooses the IDs of leases. Any client may query a lease by its ID, and take over one that has no key. An ID is
- * therefore an HMAC under the store's secret (server/machine/lease_secret.h).
+ * therefore an HMAC under the store's secret (server/machine/traits.h).
  *
  * Below MACHINE_LEVEL_LEASES there is no secret, and any client can compute the IDs. Logs replay with these functions, so
  * neither kind of ID must ever change. */
@@ -7,7 +7,13 @@
 #define RAFTD_MACHINE_ETCD_LEASE_ID_H
 
 #include "server/machine/etcd/store.h"
+#include "server/machine/traits.h"
 
+bool lease_id_lacks_secret(const void *state);
+/* Returns true if the command may create a lease. */
+bool lease_id_needs_secret(struct json_span command);
+/* Writes the command that sets the secret. */
+void lease_id_write_secret(const char random[MACHINE_SECRET_RANDOM_BYTES], struct json_writer *writer);
 /* Returns true if `command` is the one that sets the secret. Stores the secret unless the store has one. */
 bool lease_id_apply_secret(struct store *store, struct json_span command);
 

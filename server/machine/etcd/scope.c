@@ -3,7 +3,6 @@
 #include "server/machine/btree/cow_cursor.h"
 #include "server/machine/etcd/codec/base64.h"
 #include "server/machine/etcd/lease_id.h"
-#include "server/machine/registry.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -175,7 +174,8 @@ bool etcd_needs_scope(struct json_span text) {
     return visit_text(&(struct visitor){.on_lease = note_lease, .context = &has_lease}, text) && has_lease;
 }
 
-bool etcd_read_needs_scope(const struct store *store, struct json_span text) {
+bool etcd_read_needs_scope(const void *state, struct json_span text) {
+    const struct store *store = state;
     struct json_span body;
     return etcd_needs_scope(text) ||
            (store->level >= MACHINE_LEVEL_LEASES && json_member(text, etcd_call_name(ETCD_CALL_TIMETOLIVE), &body));

@@ -27,9 +27,11 @@ struct machine_keys etcd_keys_of_range(struct json_span key, struct json_span ra
 /* Returns true if a valid request uses the keys of a lease. */
 bool etcd_needs_scope(struct json_span text);
 /* Like etcd_needs_scope, for a request that only reads. From MACHINE_LEVEL_LEASES on, every TimeToLive needs a scope. */
-bool etcd_read_needs_scope(const struct store *store, struct json_span text);
+bool etcd_read_needs_scope(const void *state, struct json_span text);
 /* Appends a valid request, with the prefixes as its scope. */
 void etcd_write_with_scope(struct json_span text, const struct prefixes *prefixes, struct json_writer *writer);
+/* Returns the bytes of a command that follow its scope. */
+struct json_span etcd_skip_scope(struct json_span command);
 /* Returns true if the request has no scope, or its leases have no key outside it. Otherwise the reason is in `out_why`; it
  * begins with PREFIXES_DENIED, and names the lease, not the key.
  *

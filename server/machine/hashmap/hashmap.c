@@ -121,34 +121,45 @@ static void raise_level(void *state, uint32_t level, uint64_t index) {
     }
 }
 
-uint64_t hashmap_revision(const void *state) {
+static uint64_t get_revision(const void *state) {
     const struct hashmap *map = state;
     return map->changes;
 }
 
+static const struct machine table = {
+    .abi_version = MACHINE_ABI_VERSION,
+    .table_size = sizeof(struct machine),
+    .name = "hashmap",
+    .create = create,
+    .destroy = destroy,
+    .check = hashmap_check,
+    .apply = apply,
+    .query = query,
+    .freeze = freeze,
+    .write = write,
+    .release = release,
+    .restore = restore,
+    .may_have_changed = may_have_changed,
+    .advance = advance,
+    .due = due,
+    .expire = expire,
+    .level = command_level,
+    .raise = raise_level,
+    .size = hashmap_size,
+    .growth = hashmap_growth,
+    .keys = hashmap_keys,
+};
+
+const struct machine_traits hashmap_traits = {
+    .machine = &table,
+    .revision = get_revision,
+    .key_source = &hashmap_key_source,
+    .stores_text = true,
+    .list_ignored = hashmap_list_ignored,
+    .read_outcome = operation_read_outcome,
+    .level_adds = {[MACHINE_LEVEL_TIME] = "keys that expire, conditions, transactions and faster batches"},
+};
+
 const struct machine *machine_hashmap(void) {
-    static const struct machine hashmap = {
-        .abi_version = MACHINE_ABI_VERSION,
-        .table_size = sizeof(struct machine),
-        .name = "hashmap",
-        .create = create,
-        .destroy = destroy,
-        .check = hashmap_check,
-        .apply = apply,
-        .query = query,
-        .freeze = freeze,
-        .write = write,
-        .release = release,
-        .restore = restore,
-        .may_have_changed = may_have_changed,
-        .advance = advance,
-        .due = due,
-        .expire = expire,
-        .level = command_level,
-        .raise = raise_level,
-        .size = hashmap_size,
-        .growth = hashmap_growth,
-        .keys = hashmap_keys,
-    };
-    return &hashmap;
+    return &table;
 }

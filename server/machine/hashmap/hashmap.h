@@ -204,4 +204,9 @@ bool hashmap_may_have_changed(const struct hashmap *map, const char *query, size
 bool hashmap_write(const struct hashmap_view *view, struct machine_output snapshot);
 bool hashmap_restore(struct hashmap *map, struct machine_input snapshot, struct machine_output why);
 
+/* The implementations of traits (server/machine/traits.h). */
+struct ignored_members;
+extern const struct key_source hashmap_key_source;
+void hashmap_list_ignored(const struct operation *request, struct ignored_members *ignored);
+
 #endif

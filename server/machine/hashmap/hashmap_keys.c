@@ -3,7 +3,6 @@
 
 #include "server/base/memory.h"
 #include "server/machine/btree/key_walk.h"
-#include "server/machine/registry.h"
 
 #include <assert.h>
 #include <stdlib.h>

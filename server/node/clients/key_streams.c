@@ -468,7 +468,7 @@ void key_streams_init(struct node *node) {
     streams->journal.capacity = options->journal_changes != 0 ? options->journal_changes : KEY_JOURNAL_CHANGES;
     assert((streams->journal.capacity & (streams->journal.capacity - 1)) == 0);
     streams->view_bytes_max = options->view_bytes_max != 0 ? options->view_bytes_max : KEY_VIEWS_BYTES_MAX;
-    streams->source = machine_key_source(options->machine);
+    streams->source = machine_traits_of(options->machine)->key_source;
     if (streams->source != NULL) {
         streams->observer =
             (struct key_observer){.context = node, .changed = on_key_changed, .invalidated = on_keys_invalidated};

@@ -1,6 +1,6 @@
 #include "server/node/clients/level_raise.h"
 
-#include "server/machine/lease_secret.h"
+#include "server/machine/traits.h"
 #include "server/node/clients/cluster_time.h"
 #include "server/node/clients/proposals.h"
 #include "server/node/disk_space.h"
@@ -99,10 +99,10 @@ static void reject_unsupported(struct node *node, uint32_t wanted) {
 
 /* -- The secret for lease IDs -- */
 
-static bool any_needs_secret(const struct proposal_list *list) {
+static bool any_needs_secret(const struct machine_traits *traits, const struct proposal_list *list) {
     for (const struct proposal *proposal = list->head; proposal != NULL; proposal = proposal->next) {
         for (size_t i = proposal->resolved; i < proposal->count; i++) {
-            if (lease_secret_is_needed(proposal->commands[i])) {
+            if (traits->needs_secret(proposal->commands[i])) {
                 return true;
             }
         }
@@ -114,16 +114,16 @@ static bool any_needs_secret(const struct proposal_list *list) {
  * whatever has been applied so far. An earlier term may have left a secret in the log; the state machine keeps the first.
  */
 static void append_secret_if_needed(struct node *node, uint32_t level) {
-    if (level < MACHINE_LEVEL_LEASES || !node_is_leader(node) ||
-        !lease_secret_is_missing(node->options.machine, node->applier.state) ||
-        node->level_raise->secret_term == raft_current_term(node->core) || disk_space_is_full(node) ||
-        !any_needs_secret(&node->proposals->queued)) {
+    const struct machine_traits *traits = machine_traits_of(node->options.machine);
+    if (level < MACHINE_LEVEL_LEASES || traits->lacks_secret == NULL || !node_is_leader(node) ||
+        !traits->lacks_secret(node->applier.state) || node->level_raise->secret_term == raft_current_term(node->core) ||
+        disk_space_is_full(node) || !any_needs_secret(traits, &node->proposals->queued)) {
         return;
     }
-    char random[LEASE_SECRET_RANDOM_BYTES];
+    char random[MACHINE_SECRET_RANDOM_BYTES];
     struct json_writer command = {0};
     node->io.random(node->io.random_context, random, sizeof random);
-    lease_secret_write_command(random, &command);
+    traits->write_secret(random, &command);
     struct buffer *buffer = buffer_copy(command.data, command.size);
     struct raft_entry entry = {.type = RAFT_COMMAND,
                                .time_ms = cluster_time_stamp(node),

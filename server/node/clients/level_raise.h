@@ -12,7 +12,7 @@
  * A follower requests the raise with a proposal of its own, and forwards the held commands only after it has applied the
  * level. A leader of an older version would misinterpret them.
  *
- * From MACHINE_LEVEL_LEASES on, the leader also appends the secret for lease IDs (server/machine/lease_secret.h), ahead of
+ * From MACHINE_LEVEL_LEASES on, the leader also appends the secret for lease IDs (server/machine/traits.h), ahead of
  * the first command that needs it.
  *
  * A new cluster is not founded with a level (server/node/membership/founding_log.h) if it was restored from a backup or a

@@ -34,7 +34,7 @@ bool state_quota_is_full(const struct node *node) {
 struct node_quota_status state_quota_status(const struct node *node) {
     const struct machine *machine = node->options.machine;
     const struct state_quota *quota = node->state_quota;
-    const struct key_source *source = machine_key_source(machine);
+    const struct key_source *source = machine_traits_of(machine)->key_source;
     bool full = state_quota_is_full(node);
     bool reported = quota->leader_full_term != 0 && quota->leader_full_term == raft_current_term(node->core);
     return (struct node_quota_status){

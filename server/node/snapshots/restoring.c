@@ -106,7 +106,7 @@ static bool judge_head(const struct restored *restored, const char *cluster_id, 
  * version for which that level changed nothing in it. These machines ignore a level that they already have. */
 static void raise_built_in(const struct restored *restored) {
     const struct machine *machine = restored->machine;
-    if (machine->raise != NULL && machine == machine_by_name(machine->name)) {
+    if (machine->raise != NULL && machine_traits_of(machine)->machine == machine) {
         machine->raise(restored->state, restored->head.level, restored->head.id.index);
     }
 }

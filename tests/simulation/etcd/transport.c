@@ -1,4 +1,6 @@
 /* gRPC calls in memory. The linker redirects the gateway's calls of api/grpc/call.h to this file (tests/tests.mk). */
+#include "api/api.h"
+#include "server/machine/registry.h"
 #include "world.h"
 
 #include "api/etcd/streams/watch.h"
@@ -234,8 +236,7 @@ static void start_server(struct world *world, size_t at) {
     struct server *server = &world->servers[at];
     struct api *api = memory_zalloc(sizeof *api);
     api->node = member->node;
-    api->options.extension_api = &gateway_api;
-    api->options.machine_keys = etcd_keys;
+    api_select_machine(&api->options, machine_etcd());
     api->options.limits.ndjson_bytes_max = SCOPE_BYTES_MAX;
     api->host.storage_bytes = measure_storage;
     api->responses.max = API_RESPONSES_MAX;

@@ -131,7 +131,7 @@ void world_create(struct simulation *simulation) {
     world->cluster->turned_context = world;
     for (size_t i = 0; i < world->cluster->count; i++) {
         world->cluster->members[i].options.machine = machine_etcd();
-        world->cluster->members[i].options.founding_level = machine_founding_level(machine_etcd());
+        world->cluster->members[i].options.founding_level = machine_traits_of(machine_etcd())->founding_level;
     }
     draw_levels(world);
     model_init(&world->model);

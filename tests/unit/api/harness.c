@@ -3,8 +3,10 @@
 #include "api/http/internal.h"
 #include "api/http/connections.h"
 
+#include "api/kv/dialect.h"
 #include "server/base/memory.h"
 
+#include "server/machine/registry.h"
 #include "tests/support/check_main.h"
 
 #include <arpa/inet.h>
@@ -59,7 +61,8 @@ struct harness *harness_create(void) {
         .peer_bytes_max = 100000,
         .limits.connections_max = 100,
         .limits.idle_timeout_ms = 75000,
-        .machine_name = "hashmap",
+        .machine = machine_hashmap(),
+        .kv_dialect = &kv_dialect_hashmap,
         .started_ms = harness->now_ms,
     };
     return harness;

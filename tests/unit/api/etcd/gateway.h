@@ -12,8 +12,7 @@
 
 static inline struct harness *gateway_create(void) {
     struct harness *harness = harness_create();
-    harness->options.extension_api = &gateway_api;
-    harness->options.machine_name = "etcd";
+    api_select_machine(&harness->options, machine_etcd());
     harness->node->machine = machine_etcd();
     harness->node->machine_state = machine_etcd()->create();
     return harness;

@@ -48,7 +48,6 @@ static const struct {
 
 static struct harness *begin(void) {
     struct harness *harness = harness_create();
-    harness->options.machine_name = machine_hashmap()->name;
     harness->node->machine = machine_hashmap();
     harness->node->machine_state = machine_hashmap()->create();
     machine_hashmap()->raise(harness->node->machine_state, MACHINE_LEVEL_EVENTS, 1);

@@ -16,8 +16,7 @@ static struct harness *begin_at(int kind, uint32_t level) {
     static const char *const origins[] = {"https://app.test", NULL};
     struct harness *harness = harness_create();
     const struct machine *machine = kind == HASHMAP ? machine_hashmap() : machine_etcd();
-    harness->options.machine_name = machine->name;
-    harness->options.key_source = machine_key_source(machine);
+    api_select_machine(&harness->options, machine);
     harness->options.limits.command_bytes_max = (size_t)2 << 20;
     harness->options.allow_origins = origins;
     harness->node->machine = machine;
@@ -356,7 +355,7 @@ START_TEST(invalid_requests_do_not_reach_the_node) {
     for (size_t i = 0; i < sizeof invalid / sizeof invalid[0]; i++) {
         expect(harness, invalid[i].method, invalid[i].target, invalid[i].head, "", 400, invalid[i].part);
     }
-    harness->api->options.machine_name = "register";
+    harness->api->options.kv_dialect = NULL;
     expect(harness, "PUT", KV "k", "", "v", 404, "/v1/propose");
     ck_assert_uint_eq(harness->node->call_count, 0);
     end(harness);

@@ -10,9 +10,9 @@ END_TEST
 
 /* Programs from before levels have the first two. */
 START_TEST(only_a_machine_that_no_older_program_has_begins_with_a_level) {
-    ck_assert_uint_eq(machine_founding_level(machine_hashmap()), 0);
-    ck_assert_uint_eq(machine_founding_level(machine_register()), 0);
-    ck_assert_uint_eq(machine_founding_level(machine_etcd()), 1);
+    ck_assert_uint_eq(machine_traits_of(machine_hashmap())->founding_level, 0);
+    ck_assert_uint_eq(machine_traits_of(machine_register())->founding_level, 0);
+    ck_assert_uint_eq(machine_traits_of(machine_etcd())->founding_level, 1);
 }
 END_TEST
 

@@ -21,7 +21,7 @@ struct run {
 };
 
 static bool is_etcd(const struct run *run) {
-    return run->source == &etcd_key_source;
+    return run->source == etcd_traits.key_source;
 }
 
 /* -- Other clients -- */
@@ -236,9 +236,9 @@ static void check_keys(const struct machine *machine, const struct key_source *s
 }
 
 void check_hashmap_keys(unsigned seed) {
-    check_keys(machine_hashmap(), &hashmap_key_source, seed);
+    check_keys(machine_hashmap(), hashmap_traits.key_source, seed);
 }
 
 void check_etcd_keys(unsigned seed) {
-    check_keys(machine_etcd(), &etcd_key_source, seed);
+    check_keys(machine_etcd(), etcd_traits.key_source, seed);
 }

@@ -1,0 +1,73 @@
+/* The abilities of a built-in state machine beyond machine.h, which is installed and must stay stable. The node tests these
+ * instead of a state machine's name. A member is NULL or 0 if the state machine lacks the ability. */
+#ifndef RAFTD_MACHINE_TRAITS_H
+#define RAFTD_MACHINE_TRAITS_H
+
+#include "server/json/json.h"
+#include "server/machine/machine.h"
+
+struct ignored_members;
+struct operation;
+struct prefixes;
+
+enum { MACHINE_SECRET_RANDOM_BYTES = 24 };
+
+/* The effect of an applied command, for the audit log. */
+struct machine_outcome {
+    const char *name;       /* As in docs/tokens.md, a string literal. NULL: unknown. */
+    struct json_span error; /* For "failed": a JSON string in the result. */
+    int64_t lease;          /* The lease whose ID the state machine has chosen for the command; 0: none. */
+};
+
+struct machine_traits {
+    const struct machine *machine;
+    /* Returns a number that increases whenever a key or value of the state changes. */
+    uint64_t (*revision)(const void *state);
+    const struct key_source *key_source;
+    bool stores_text;          /* Values are JSON or UTF-8, so /v1/kv depends on the Content-Type. */
+    bool reads_etcd_snapshots; /* The state is the one that server/etcd_backup imports. */
+
+    /* Adds the members of a command or query that have no effect. */
+    void (*list_ignored)(const struct operation *request, struct ignored_members *ignored);
+    /* Returns the effect of a command. `result` is a JSON object. */
+    struct machine_outcome (*read_outcome)(struct json_span command, struct json_span result);
+    /* Reports the lease of an outcome, as `keys` in machine.h does. */
+    void (*report_lease)(int64_t id, bool written, struct machine_keys_output output);
+    /* Moves the revisions far ahead for a restored or recovered cluster, whose clients may have seen later ones. A state
+     * that already belongs to that cluster keeps its revisions. */
+    void (*adopt)(void *state, const char *cluster_id);
+
+    /* Scopes, all or none: the state machine checks a MACHINE_GROUP itself, against the prefixes that a request carries
+     * (etcd/scope.h). */
+    bool (*needs_scope)(struct json_span request);
+    bool (*read_needs_scope)(const void *state, struct json_span query);
+    void (*write_with_scope)(struct json_span request, const struct prefixes *prefixes, struct json_writer *writer);
+    struct json_span (*skip_scope)(struct json_span command);
+
+    /* A secret, all or none. A state machine has no randomness, so the leader draws the secret and appends it as a command,
+     * from MACHINE_LEVEL_LEASES on. The first such command counts. `check` rejects it, so no client can send one. */
+    bool (*lacks_secret)(const void *state);
+    bool (*needs_secret)(struct json_span command);
+    void (*write_secret)(const char random[MACHINE_SECRET_RANDOM_BYTES], struct json_writer *writer);
+
+    /* Limits; registry.h describes the functions that call these. */
+    enum machine_verdict (*check_operations)(struct json_span request, uint32_t limit, struct machine_output why);
+    uint64_t (*history_bytes)(const void *state);
+    bool (*write_compaction)(const void *state, uint64_t keep_bytes, struct json_writer *writer);
+    uint64_t command_bytes_default; /* Raises the default of --max-command-bytes. */
+    bool has_many_clients;          /* The default of --max-connections follows the memory. */
+
+    /* The feature level that every raftd with this state machine supports, so that no member must be probed for it. */
+    uint32_t founding_level;
+    /* The benefit of each feature level for the state machine's users. */
+    const char *level_adds[MACHINE_LEVEL_LEASES + 1];
+};
+
+extern const struct machine_traits hashmap_traits;
+extern const struct machine_traits register_traits;
+extern const struct machine_traits etcd_traits;
+
+/* Returns the traits of a built-in state machine, and empty ones for a library or a program. */
+const struct machine_traits *machine_traits_of(const struct machine *machine);
+
+#endif
