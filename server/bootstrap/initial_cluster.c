@@ -324,7 +324,7 @@ bool initial_cluster_derive_restored(struct options *options, struct restore_req
                     self->profile.name);
     }
     const bool has_removed =
-        check->members.removed_count > 0 || (check->import != NULL && check->import->has_removed_members);
+        check->members.removed_count > 0 || (check->import != NULL && check->import->removed_count > 0);
     /* If no member was ever removed, further members in the list are not outdated: the operator wants to add them. */
     if (self != NULL && !(is_valid && has_all(&options->cluster, &recorded) &&
                           (options->cluster.count == recorded.count || !has_removed))) {

@@ -1,7 +1,7 @@
 #include "server/etcd_backup/export.h"
 
 #include "server/base/memory.h"
-#include "server/etcd_backup/bolt_writer.h"
+#include "server/etcd_backup/bolt.h"
 #include "server/etcd_backup/records.h"
 #include "server/machine/etcd/codec/protobuf.h"
 #include "server/machine/etcd/response.h"

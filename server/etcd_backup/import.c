@@ -2,10 +2,10 @@
 
 #include "server/base/error_text.h"
 #include "server/base/memory.h"
-#include "server/etcd_backup/bolt_reader.h"
-#include "server/etcd_backup/bolt_writer.h"
+#include "server/etcd_backup/bolt.h"
 #include "server/etcd_backup/records.h"
 #include "server/machine/btree/cow_cursor.h"
+#include "server/machine/etcd/codec/message_table.h"
 #include "server/machine/etcd/codec/protobuf.h"
 #include "server/machine/etcd/limits.h"
 #include "server/machine/etcd/response.h"
@@ -14,10 +14,14 @@
 #include "storage/failure.h"
 #include "storage/snapshot/snapshot_format.h"
 
+#include <errno.h>
 #include <gnutls/crypto.h>
 #include <inttypes.h>
+#include <limits.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 
 #define REVISION_MAX (INT64_MAX / 2) /* Leaves space for the jumps of later restores. */
 enum { QUOTED_KEY_SIZE = 60, MEMBERS_BYTES_MAX = 256 * 1024 };
@@ -165,6 +169,13 @@ static bool on_change(void *context, struct json_span key, struct json_span valu
 
 /* -- Leases -- */
 
+static const struct etcd_field lease_fields[] = {
+    ETCD_FIELD(1, etcd_lease_record, id, ETCD_INT64),
+    ETCD_FIELD(2, etcd_lease_record, ttl_s, ETCD_INT64),
+    ETCD_FIELD(3, etcd_lease_record, remaining_s, ETCD_INT64),
+};
+const struct etcd_message etcd_lease_record_schema = ETCD_MESSAGE_OF(etcd_lease_record, lease_fields);
+
 static bool on_lease(void *context, struct json_span key, struct json_span value) {
     struct importer *importer = context;
     struct etcd_lease_record record;
@@ -213,19 +224,10 @@ static bool on_auth(void *context, struct json_span key, struct json_span value)
     return true;
 }
 
-static bool on_user(void *context, struct json_span key, struct json_span value) {
-    struct importer *importer = context;
+static bool count_record(void *count, struct json_span key, struct json_span value) {
     (void)key;
     (void)value;
-    importer->import->user_count++;
-    return true;
-}
-
-static bool on_removed_member(void *context, struct json_span key, struct json_span value) {
-    struct importer *importer = context;
-    (void)key;
-    (void)value;
-    importer->import->has_removed_members = true;
+    ++*(uint64_t *)count;
     return true;
 }
 
@@ -252,7 +254,8 @@ static bool read_members(struct importer *importer) {
     if (importer->has_unusable_member || members->size == strlen("[]")) {
         json_writer_discard(members);
     }
-    return ok && bolt_walk(&importer->reader, ETCD_BUCKET_REMOVED, BOLT_ASCENDING, on_removed_member, importer);
+    return ok && bolt_walk(&importer->reader, ETCD_BUCKET_REMOVED, BOLT_ASCENDING, count_record,
+                           &importer->import->removed_count);
 }
 
 static bool read_head(struct importer *importer, struct json_span value) {
@@ -313,6 +316,11 @@ static bool on_configuration(void *context, struct json_span key, struct json_sp
 
 /* -- The database -- */
 
+static void describe_read_error(int error, struct storage_message *out_message) {
+    char why[ERROR_TEXT_SIZE];
+    failure_tell(out_message, STORAGE_FAILED, "cannot be read: %s", error_text(error, why));
+}
+
 static bool require_bucket(struct importer *importer, const char *name) {
     struct bolt_reader *reader = &importer->reader;
     if (!reader->found_bucket) {
@@ -327,8 +335,8 @@ static bool read_buckets(struct importer *importer) {
     bool ok = bolt_walk(reader, ETCD_BUCKET_META, BOLT_ASCENDING, on_meta, importer) &&
               require_bucket(importer, ETCD_BUCKET_META) &&
               bolt_walk(reader, ETCD_BUCKET_AUTH, BOLT_ASCENDING, on_auth, importer) &&
-              bolt_walk(reader, ETCD_BUCKET_USERS, BOLT_ASCENDING, on_user, importer) && read_members(importer) &&
-              bolt_walk(reader, ETCD_BUCKET_LEASES, BOLT_ASCENDING, on_lease, importer) &&
+              bolt_walk(reader, ETCD_BUCKET_USERS, BOLT_ASCENDING, count_record, &importer->import->user_count) &&
+              read_members(importer) && bolt_walk(reader, ETCD_BUCKET_LEASES, BOLT_ASCENDING, on_lease, importer) &&
               bolt_walk(reader, ETCD_BUCKET_RAFTD, BOLT_ASCENDING, on_raftd_record, importer) &&
               bolt_walk(reader, ETCD_BUCKET_CONFIG, BOLT_ASCENDING, on_configuration, importer) &&
               bolt_walk(reader, ETCD_BUCKET_KEYS, BOLT_DESCENDING, on_change, importer) &&
@@ -355,9 +363,8 @@ struct etcd_import *etcd_import_database(struct snapshot_blob *file, uint64_t si
     if (bolt_open(&importer.reader, file, size) && read_buckets(&importer)) {
         return import;
     }
-    char why[ERROR_TEXT_SIZE];
     if (importer.reader.read_error != 0) {
-        failure_tell(out_message, STORAGE_FAILED, "cannot be read: %s", error_text(importer.reader.read_error, why));
+        describe_read_error(importer.reader.read_error, out_message);
     } else if (importer.reader.damage != NULL) {
         failure_tell(out_message, STORAGE_DAMAGED, "is damaged: %s. Use another snapshot", importer.reader.damage);
     }
@@ -373,4 +380,105 @@ void etcd_import_destroy(struct etcd_import *import) {
         json_writer_discard(&import->configuration);
         free(import);
     }
+}
+
+/* -- Files -- */
+
+enum { CHUNK_BYTES = 256 * 1024, SECTOR_BYTES = 512 };
+
+#define SAVE_ADVICE "Start etcd, run `etcdctl snapshot save FILE`, and use that file"
+
+static bool has_entry(const char *directory, const char *name) {
+    char path[PATH_MAX];
+    struct stat status;
+    return snprintf(path, sizeof path, "%s/%s", directory, name) < (int)sizeof path && stat(path, &status) == 0;
+}
+
+bool etcd_is_data_directory(const char *path) {
+    return has_entry(path, "member/snap") || has_entry(path, "member/wal") || has_entry(path, "snap/db");
+}
+
+bool etcd_import_recognizes(const char *path) {
+    struct stat status;
+    if (stat(path, &status) != 0 || !S_ISREG(status.st_mode)) { /* Opening a named pipe would block. */
+        return etcd_is_data_directory(path);
+    }
+    struct snapshot_blob *file = snapshot_files_open_path(path);
+    if (file == NULL) {
+        return false;
+    }
+    bool recognized = bolt_has_magic(file);
+    file->operations->close_blob(file);
+    return recognized;
+}
+
+/* Hashes the first `size` bytes of the file, as the first half of the progress. Returns false with a message. */
+static bool hash_database(struct snapshot_blob *file, uint64_t size, const struct etcd_import_options *options,
+                          char out_hash[ETCD_HASH_SIZE], struct storage_message *out_message) {
+    gnutls_hash_hd_t hash;
+    if (gnutls_hash_init(&hash, GNUTLS_DIG_SHA256) != 0) {
+        abort(); /* Out of memory. */
+    }
+    char *chunk = memory_alloc(CHUNK_BYTES);
+    uint64_t done = 0;
+    while (done < size) {
+        size_t step = size - done < CHUNK_BYTES ? (size_t)(size - done) : CHUNK_BYTES;
+        if (!file->operations->read(file, done, chunk, step)) {
+            describe_read_error(errno, out_message);
+            break;
+        }
+        if (options->on_progress != NULL && !options->on_progress(options->context, done, 2 * size)) {
+            failure_tell(out_message, STORAGE_FAILED, "was not read to its end");
+            break;
+        }
+        gnutls_hash(hash, chunk, step);
+        done += step;
+    }
+    free(chunk);
+    gnutls_hash_deinit(hash, out_hash);
+    return done == size;
+}
+
+static bool verify_hash(struct snapshot_blob *file, const struct etcd_import_options *options,
+                        struct storage_message *out_message) {
+    char recorded[ETCD_HASH_SIZE];
+    char computed[ETCD_HASH_SIZE];
+    if (file->size % SECTOR_BYTES != ETCD_HASH_SIZE) {
+        failure_tell(out_message, STORAGE_DAMAGED,
+                     "does not end with the checksum of an etcd snapshot. It is cut off, or it is member/snap/db of a data "
+                     "directory of etcd, which can lack the last writes. " SAVE_ADVICE);
+        return false;
+    }
+    uint64_t size = file->size - ETCD_HASH_SIZE;
+    if (!file->operations->read(file, size, recorded, sizeof recorded)) {
+        describe_read_error(errno, out_message);
+        return false;
+    }
+    if (!hash_database(file, size, options, computed, out_message)) {
+        return false;
+    }
+    if (memcmp(recorded, computed, sizeof computed) != 0) {
+        failure_tell(out_message, STORAGE_DAMAGED, "is damaged: it fails its SHA-256 checksum. Use another snapshot");
+        return false;
+    }
+    return true;
+}
+
+struct etcd_import *etcd_import_file(const char *path, const struct etcd_import_options *options,
+                                     struct storage_message *out_message) {
+    if (etcd_is_data_directory(path)) {
+        failure_tell(out_message, STORAGE_UNUSABLE, "is a data directory of etcd, not a snapshot. " SAVE_ADVICE);
+        return NULL;
+    }
+    struct snapshot_blob *file = snapshot_files_open_path(path);
+    if (file == NULL) {
+        describe_read_error(errno, out_message);
+        return NULL;
+    }
+    struct etcd_import *import = NULL;
+    if (verify_hash(file, options, out_message)) {
+        import = etcd_import_database(file, file->size - ETCD_HASH_SIZE, options, out_message);
+    }
+    file->operations->close_blob(file);
+    return import;
 }

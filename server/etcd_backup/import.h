@@ -12,7 +12,7 @@ struct etcd_import {
     uint64_t file_bytes;
     bool auth_enabled; /* etcd served this data only to its users. */
     uint64_t user_count;
-    bool has_removed_members; /* A member was removed at some time. */
+    uint64_t removed_count; /* Members that were removed at some time. */
     /* Owned. A JSON array of etcd's records of its members. Empty if there are none, or if one is not usable. */
     struct json_writer members;
     bool is_from_raftd; /* raftd wrote the file, and etcd has not changed it since. */

@@ -2,7 +2,7 @@
 #include "tests/fuzz/check_here.h"
 #include "tests/unit/server/etcd_backup/round_trip.h"
 
-#include "server/etcd_backup/bolt_format.h"
+#include "server/etcd_backup/bolt.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -2,8 +2,7 @@
 #include "tests/support/check_main.h"
 #include "tests/unit/server/etcd_backup/round_trip.h"
 
-#include "server/etcd_backup/bolt_format.h"
-#include "server/etcd_backup/bolt_writer.h"
+#include "server/etcd_backup/bolt.h"
 
 #define PAGE ((size_t)4096)
 #define SPAN(text)                                                                                                         \

@@ -1,9 +1,9 @@
-#include "server/etcd_backup/bolt_reader.h"
+#include "server/etcd_backup/bolt.h"
 
 #include "server/base/memory.h"
-#include "server/etcd_backup/bolt_format.h"
 #include "server/machine/etcd/key_range.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
@@ -219,4 +219,226 @@ bool bolt_walk(struct bolt_reader *reader, const char *bucket, enum bolt_order o
     free(buckets);
     free(search.bucket);
     return ok;
+}
+
+/* -- The writer -- */
+
+enum {
+    PAGE_SIZE = 4096,
+    CHILDREN_MAX = (PAGE_SIZE - BOLT_PAGE_HEADER_SIZE) / (BOLT_ELEMENT_SIZE + BOLT_WRITER_KEY_SIZE_MAX),
+    WASTE_DIVISOR = 8 /* A leaf takes more pages until at most this fraction of it is unused. */
+};
+
+/* A page with its overflow pages. */
+struct node {
+    const struct bolt_bucket *bucket;
+    uint64_t page;
+    size_t first_record; /* The lowest record in or below the node. */
+    size_t first_child;  /* A branch's first child in `nodes`. The other children follow it. */
+    uint32_t pages;
+    uint16_t count; /* The number of records or children. */
+    uint16_t kind;  /* An enum bolt_page_kind. */
+};
+
+struct bolt_writer {
+    const struct bolt_bucket *buckets;
+    uint64_t *roots;         /* Owned. The root page of each bucket. */
+    struct bolt_bucket list; /* The bucket whose records are the other buckets. */
+    uint64_t list_root;
+    struct node *nodes; /* Owned. In the order of the file. */
+    size_t node_count;
+    size_t node_capacity;
+    uint64_t pages;
+
+    size_t next_node;
+    char *buffer; /* Owned. The bytes of the current node. */
+    size_t buffer_capacity;
+    size_t buffer_size;
+    size_t buffer_used;
+};
+
+/* -- Layout -- */
+
+static size_t count_pages(size_t bytes) {
+    return (bytes + PAGE_SIZE - 1) / PAGE_SIZE;
+}
+
+static void add_node(struct bolt_writer *writer, struct node node) {
+    writer->nodes = memory_grow(writer->nodes, &writer->node_capacity, writer->node_count + 1, sizeof node);
+    node.page = writer->pages;
+    writer->pages += node.pages;
+    writer->nodes[writer->node_count++] = node;
+}
+
+/* Adds a leaf that begins with the record `first`. Returns the index of the record after the leaf. */
+static size_t add_leaf(struct bolt_writer *writer, const struct bolt_bucket *bucket, size_t first) {
+    size_t size = BOLT_PAGE_HEADER_SIZE;
+    size_t end = first;
+    for (; end < bucket->count; end++) {
+        struct bolt_record record;
+        bucket->describe(bucket->context, end, &record);
+        size_t needed = BOLT_ELEMENT_SIZE + record.key_size + record.value_size;
+        size_t capacity = count_pages(size) * PAGE_SIZE;
+        if (size + needed > capacity && capacity - size <= capacity / WASTE_DIVISOR) {
+            break;
+        }
+        size += needed;
+    }
+    assert(end - first < UINT16_MAX); /* Every leaf of WASTE_DIVISOR pages is full enough. */
+    add_node(writer, (struct node){.bucket = bucket,
+                                   .kind = BOLT_LEAF,
+                                   .first_record = first,
+                                   .count = (uint16_t)(end - first),
+                                   .pages = (uint32_t)count_pages(size)});
+    return end;
+}
+
+/* Adds the parents of the nodes from `first` on. They share the children evenly, because bbolt panics when it deletes from
+ * a branch's only child. */
+static void add_branches(struct bolt_writer *writer, size_t first) {
+    size_t children = writer->node_count - first;
+    for (size_t branches = (children + CHILDREN_MAX - 1) / CHILDREN_MAX; branches > 0; branches--) {
+        size_t count = children / branches;
+        add_node(writer, (struct node){.bucket = writer->nodes[first].bucket,
+                                       .kind = BOLT_BRANCH,
+                                       .first_record = writer->nodes[first].first_record,
+                                       .first_child = first,
+                                       .count = (uint16_t)count,
+                                       .pages = 1});
+        first += count;
+        children -= count;
+    }
+}
+
+/* Adds the nodes of a bucket, level by level. Returns its root page. */
+static uint64_t add_tree(struct bolt_writer *writer, const struct bolt_bucket *bucket) {
+    size_t level = writer->node_count;
+    size_t record = 0;
+    do {
+        record = add_leaf(writer, bucket, record);
+    } while (record < bucket->count);
+    while (writer->node_count - level > 1) {
+        size_t next_level = writer->node_count;
+        add_branches(writer, level);
+        level = next_level;
+    }
+    return writer->nodes[level].page;
+}
+
+static void describe_bucket(void *context, size_t index, struct bolt_record *out_record) {
+    const struct bolt_writer *writer = context;
+    const char *name = writer->buckets[index].name;
+    *out_record = (struct bolt_record){.key_size = strlen(name), .value_size = BOLT_BUCKET_SIZE};
+    assert(out_record->key_size <= sizeof out_record->key);
+    memcpy(out_record->key, name, out_record->key_size);
+}
+
+static bool write_bucket(void *context, size_t index, char *out_value) {
+    const struct bolt_writer *writer = context;
+    bolt_put(out_value, bolt_bucket_root, writer->roots[index]);
+    return true;
+}
+
+struct bolt_writer *bolt_writer_create(const struct bolt_bucket *buckets, size_t count) {
+    struct bolt_writer *writer = memory_zalloc(sizeof *writer);
+    writer->buckets = buckets;
+    writer->roots = memory_alloc(count * sizeof *writer->roots);
+    writer->list =
+        (struct bolt_bucket){.count = count, .context = writer, .describe = describe_bucket, .write_value = write_bucket};
+    for (int i = 0; i < BOLT_META_PAGES; i++) {
+        add_node(writer, (struct node){.kind = BOLT_META, .pages = 1});
+    }
+    for (size_t i = 0; i < count; i++) {
+        writer->roots[i] = add_tree(writer, &buckets[i]);
+    }
+    writer->list_root = add_tree(writer, &writer->list);
+    return writer;
+}
+
+void bolt_writer_destroy(struct bolt_writer *writer) {
+    if (writer != NULL) {
+        free(writer->roots);
+        free(writer->nodes);
+        free(writer->buffer);
+        free(writer);
+    }
+}
+
+uint64_t bolt_writer_size(const struct bolt_writer *writer) {
+    return writer->pages * PAGE_SIZE;
+}
+
+/* -- Pages -- */
+
+static void write_meta(const struct bolt_writer *writer, const struct node *node, char *page) {
+    _Static_assert(BOLT_WRITER_TRANSACTION == BOLT_META_PAGES - 1, "a meta page's number is its transaction");
+    bolt_put(page, bolt_meta_magic, BOLT_MAGIC);
+    bolt_put(page, bolt_meta_version, BOLT_VERSION);
+    bolt_put(page, bolt_meta_page_size, PAGE_SIZE);
+    bolt_put(page, bolt_meta_root, writer->list_root);
+    bolt_put(page, bolt_meta_free_list, UINT64_MAX); /* There is none. */
+    bolt_put(page, bolt_meta_pages, writer->pages);
+    bolt_put(page, bolt_meta_transaction, node->page);
+    bolt_put(page, bolt_meta_checksum, bolt_checksum(page));
+}
+
+/* Writes the elements of a leaf or a branch, and their keys and values. Returns false if the bucket fails. */
+static bool write_elements(const struct bolt_writer *writer, const struct node *node, char *page) {
+    const struct bolt_bucket *bucket = node->bucket;
+    char *element = page + BOLT_PAGE_HEADER_SIZE;
+    char *data = element + ((size_t)node->count * BOLT_ELEMENT_SIZE);
+    for (size_t i = 0; i < node->count; i++, element += BOLT_ELEMENT_SIZE) {
+        const struct node *child = node->kind == BOLT_BRANCH ? &writer->nodes[node->first_child + i] : NULL;
+        size_t index = child != NULL ? child->first_record : node->first_record + i;
+        struct bolt_record record;
+        bucket->describe(bucket->context, index, &record);
+        bolt_put(element, child != NULL ? bolt_branch_position : bolt_leaf_position, (uint64_t)(data - element));
+        bolt_put(element, child != NULL ? bolt_branch_key_size : bolt_leaf_key_size, record.key_size);
+        memcpy(data, record.key, record.key_size);
+        data += record.key_size;
+        if (child != NULL) {
+            bolt_put(element, bolt_branch_child, child->page);
+            continue;
+        }
+        bolt_put(element, bolt_leaf_flags, bucket == &writer->list ? BOLT_FLAG_BUCKET : 0);
+        bolt_put(element, bolt_leaf_value_size, record.value_size);
+        if (!bucket->write_value(bucket->context, index, data)) {
+            return false;
+        }
+        data += record.value_size;
+    }
+    return true;
+}
+
+static bool write_next_node(struct bolt_writer *writer) {
+    assert(writer->next_node < writer->node_count);
+    const struct node *node = &writer->nodes[writer->next_node++];
+    writer->buffer_size = (size_t)node->pages * PAGE_SIZE;
+    writer->buffer_used = 0;
+    writer->buffer = memory_grow(writer->buffer, &writer->buffer_capacity, writer->buffer_size, 1);
+    char *page = memset(writer->buffer, 0, writer->buffer_size);
+    bolt_put(page, bolt_page_number, node->page);
+    bolt_put(page, bolt_page_kind, node->kind);
+    bolt_put(page, bolt_page_count, node->count);
+    bolt_put(page, bolt_page_overflow, node->pages - 1);
+    if (node->kind == BOLT_META) {
+        write_meta(writer, node, page);
+        return true;
+    }
+    return write_elements(writer, node, page);
+}
+
+bool bolt_writer_read(struct bolt_writer *writer, char *out_bytes, size_t size) {
+    while (size > 0) {
+        if (writer->buffer_used == writer->buffer_size && !write_next_node(writer)) {
+            return false;
+        }
+        size_t available = writer->buffer_size - writer->buffer_used;
+        size_t step = size < available ? size : available;
+        memcpy(out_bytes, writer->buffer + writer->buffer_used, step);
+        writer->buffer_used += step;
+        out_bytes += step;
+        size -= step;
+    }
+    return true;
 }
