@@ -22,6 +22,11 @@
  * invalid initial cluster is tolerated if the data directory has a store, or if a backup may replace it. */
 bool named_member_prepare(struct options *options, struct storage_message *out_message);
 
+/* Sets the list and the ID for a restore whose file has been checked. Logs which list it takes, and sets in `request`
+ * whether this node may found the cluster. Returns false with a message if the options are invalid. */
+bool named_member_derive_restored(struct options *options, struct restore_request *request,
+                                  const struct diagnostics *diagnostics, struct storage_message *out_message);
+
 /* Calls restore_begin. If the node has a name and the store is blank, also sets the
  * final ID and how to join, and may replace `*storage`; that is NULL after some failures. */
 enum restore_end named_member_start(struct options *options, struct restore_request request, struct storage **storage,

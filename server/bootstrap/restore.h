@@ -71,6 +71,11 @@ enum restore_end restore_prepare(const struct restore_request *request, const ch
 enum restore_end restore_check_file(const struct restore_request *request, const struct diagnostics *diagnostics,
                                     struct storage_message *out_message);
 void restore_check_clear(struct restore_check *check);
+/* Sets `out_members` if raftd has recorded its members in the file. Returns the number of members that etcd has recorded.
+ */
+size_t restore_read_members(const struct etcd_import *import, struct members *out_members);
+/* Returns true if the store has no cluster, no log and no snapshot. */
+bool restore_is_blank(const struct storage_state *state);
 
 /* Unless it is RESTORE_WELL the directory is as it was; after the last two `out_message` says in one line what is wrong. */
 enum restore_end restore_begin(const struct restore_request *request, struct storage *storage,

@@ -1,7 +1,6 @@
 /* The ID, the profile and the cluster list that follow from a member's name and the initial cluster. */
 #include "server/bootstrap/named_member.h"
-#include "server/bootstrap/etcd_restore.h"
-#include "server/bootstrap/initial_cluster.h"
+#include "server/etcd_backup/import.h"
 #include "server/etcd_backup/import.h"
 #include "tests/support/check_main.h"
 
@@ -119,13 +118,13 @@ START_TEST(member_of_a_snapshot_takes_its_members_or_stops) {
     struct restore_request request = {.check = &check};
     json_write_bytes(&import.members, restore_cases[_i].records, strlen(restore_cases[_i].records));
     check.import = &import;
-    check.member_count = etcd_restore_read_members(&import, &check.members);
+    check.member_count = restore_read_members(&import, &check.members);
     (void)prepare(&options, restore_cases[_i].name, restore_cases[_i].peer_urls, restore_cases[_i].list, NULL);
     options.member.existing = restore_cases[_i].option == EXISTING;
     options.member.keeps_list = restore_cases[_i].option == KEEPS_LIST;
     options.ports.count = restore_cases[_i].option == LISTENS_AT_B ? 1 : 0;
     options.ports.listeners[0] = (struct listener){.kind = LISTENER_PEER, .host = "b", .port = 1};
-    const bool starts = initial_cluster_derive_restored(&options, &request, NULL, &message);
+    const bool starts = named_member_derive_restored(&options, &request, NULL, &message);
     json_writer_discard(&import.members);
     ck_assert_uint_eq(starts ? options.cluster.count : 0, restore_cases[_i].count);
     ck_assert_msg(starts || strstr(message.text, restore_cases[_i].error) != NULL, "%s", message.text);
