@@ -1,6 +1,6 @@
 #include "api/permission/ownership.h"
 
-#include "server/access/token_prefixes.h"
+#include "server/access/token_lines.h"
 #include "server/base/fatal_message.h"
 
 #include <gnutls/crypto.h>

@@ -1,22 +1,135 @@
 #include "server/access/token_lines.h"
 
-#include "server/access/token_prefixes.h"
 #include "server/base/fail.h"
 #include "server/base/memory.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
 
-/* Zeroes a secret, so that it does not remain in freed memory. */
-static void wipe_secret(void *bytes, size_t size) {
-    if (size > 0) {
-        explicit_bzero(bytes, size);
+/* -- Lists of prefixes -- */
+
+static bool skip_label(struct json_span *text, const char *label) {
+    size_t size = strlen(label);
+    if (text->size < size || memcmp(text->data, label, size) != 0) {
+        return false;
+    }
+    *text = (struct json_span){text->data + size, text->size - size};
+    return true;
+}
+
+/* Returns the value of a hexadecimal digit, or -1. */
+static int parse_digit(char digit) {
+    return digit >= '0' && digit <= '9'   ? digit - '0'
+           : digit >= 'a' && digit <= 'f' ? digit - 'a' + 10
+           : digit >= 'A' && digit <= 'F' ? digit - 'A' + 10
+                                          : -1;
+}
+
+/* Decodes into `out`, which has space for `text.size` bytes. Returns the reason why the text is invalid, or NULL. */
+static const char *decode_prefix(struct json_span text, char *out, size_t *out_size) {
+    *out_size = 0;
+    for (size_t i = 0; i < text.size; i++) {
+        int byte = (unsigned char)text.data[i];
+        if (byte <= ' ' || byte == 0x7F) {
+            return "a control character in a prefix must be percent-encoded";
+        }
+        if (byte == '%') {
+            if (text.size - i < 3 || parse_digit(text.data[i + 1]) < 0 || parse_digit(text.data[i + 2]) < 0) {
+                return "a percent sign in a prefix must be followed by two hexadecimal digits; %25 is the sign itself";
+            }
+            byte = 16 * parse_digit(text.data[i + 1]) + parse_digit(text.data[i + 2]);
+            i += 2;
+        }
+        out[(*out_size)++] = (char)byte;
+    }
+    return NULL;
+}
+
+/* Adds one item of the list. Returns the reason why it is invalid, or NULL. */
+static const char *parse_item(struct json_span item, struct prefixes *prefixes) {
+    bool writable = skip_label(&item, "write:");
+    if (!writable && !skip_label(&item, "read:")) {
+        return "each prefix of a role must begin with read: or write:, as in write:a/,read:b/; a comma in a prefix is %2C";
+    }
+    if (item.size == 0) { /* An unset variable in a template must not open all keys. */
+        return "a prefix must follow read: or write: without a space; for all keys, use the role read or write";
+    }
+    char *bytes = memory_alloc(item.size);
+    size_t size;
+    const char *why = decode_prefix(item, bytes, &size);
+    if (why == NULL) {
+        prefixes_add(prefixes, (struct json_span){bytes, size}, writable);
+    }
+    free(bytes);
+    return why;
+}
+
+struct prefixes *token_prefixes_parse(const char *text, size_t size, const char **out_why) {
+    struct prefixes *prefixes = prefixes_create();
+    for (size_t begin = 0; begin <= size;) {
+        const char *comma = memchr(text + begin, ',', size - begin);
+        size_t length = comma != NULL ? (size_t)(comma - text) - begin : size - begin;
+        *out_why = parse_item((struct json_span){text + begin, length}, prefixes);
+        if (*out_why != NULL) {
+            prefixes_destroy(prefixes);
+            return NULL;
+        }
+        begin += length + 1;
+    }
+    return prefixes;
+}
+
+/* Returns true if a word that follows a list resembles a part of that list. */
+static bool may_continue_list(struct json_span word) {
+    (void)skip_label(&word, ",");
+    return word.size == 0 || skip_label(&word, "read:") || skip_label(&word, "write:");
+}
+
+/* Returns true if a valid list seems to use patterns, quotes, variables or another separator than the comma, all of which
+ * are taken literally. Percent-encoded bytes do not count. */
+static bool looks_mistyped(const char *text, size_t size) {
+    for (size_t i = 0; i < size; i++) {
+        struct json_span rest = {text + i + 1, size - i - 1};
+        bool precedes_item = skip_label(&rest, "read:") || skip_label(&rest, "write:");
+        if (strchr("*?\"'`$;", text[i]) != NULL || (precedes_item && strchr("/|+&", text[i]) != NULL)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Appends printable ASCII that needs no escapes in JSON. */
+static void encode_prefix(struct json_span bytes, struct json_writer *writer) {
+    for (size_t i = 0; i < bytes.size; i++) {
+        unsigned char byte = (unsigned char)bytes.data[i];
+        char escape[sizeof "%FF"];
+        if (byte > ' ' && byte <= '~' && strchr("%,\"\\", byte) == NULL) {
+            json_write_bytes(writer, &bytes.data[i], 1);
+        } else {
+            (void)snprintf(escape, sizeof escape, "%%%02X", byte);
+            json_write_bytes(writer, escape, strlen(escape));
+        }
     }
 }
 
+void token_prefixes_write(const struct prefixes *prefixes, struct json_writer *writer) {
+    for (size_t i = 0; i < prefixes->count; i++) {
+        const char *label = prefixes->list[i].writable ? ",write:" : ",read:";
+        label += i == 0 ? 1 : 0;
+        json_write_bytes(writer, label, strlen(label));
+        encode_prefix(prefixes->list[i].bytes, writer);
+    }
+}
+
+/* -- Tokens and words -- */
+
+/* Zeroes the secrets, so that they do not remain in freed memory. */
 static void clear_list(struct token_list *list) {
-    wipe_secret(list->tokens, list->capacity * sizeof *list->tokens);
+    if (list->capacity > 0) {
+        explicit_bzero(list->tokens, list->capacity * sizeof *list->tokens);
+    }
     free(list->tokens);
     *list = (struct token_list){0};
 }
@@ -35,51 +148,46 @@ static struct token *append_token(struct token_list *list) {
     return &list->tokens[list->count++];
 }
 
-struct word {
-    const char *text;
-    size_t size;
-};
-
 static bool is_blank(char byte) {
     return byte == ' ' || byte == '\t' || byte == '\r';
 }
 
 /* Removes the first word from `line` and returns it. */
-static struct word take_word(struct word *line) {
+static struct json_span take_word(struct json_span *line) {
     size_t begin = 0;
-    while (begin < line->size && is_blank(line->text[begin])) {
+    while (begin < line->size && is_blank(line->data[begin])) {
         begin++;
     }
     size_t end = begin;
-    while (end < line->size && !is_blank(line->text[end])) {
+    while (end < line->size && !is_blank(line->data[end])) {
         end++;
     }
-    struct word word = {line->text + begin, end - begin};
-    *line = (struct word){line->text + end, line->size - end};
+    struct json_span word = {line->data + begin, end - begin};
+    *line = (struct json_span){line->data + end, line->size - end};
     return word;
 }
 
-static struct word trim_blanks(struct word word) {
-    while (word.size > 0 && is_blank(word.text[0])) {
-        word = (struct word){word.text + 1, word.size - 1};
+static struct json_span trim_blanks(struct json_span word) {
+    while (word.size > 0 && is_blank(word.data[0])) {
+        word = (struct json_span){word.data + 1, word.size - 1};
     }
-    while (word.size > 0 && is_blank(word.text[word.size - 1])) {
+    while (word.size > 0 && is_blank(word.data[word.size - 1])) {
         word.size--;
     }
     return word;
 }
 
-static bool equals_text(struct word word, const char *text) {
-    return strlen(text) == word.size && memcmp(text, word.text, word.size) == 0;
+static bool equals_text(struct json_span word, const char *text) {
+    return strlen(text) == word.size && memcmp(text, word.data, word.size) == 0;
 }
 
-static bool equals_ignoring_case(struct word word, const char *text) {
-    return strlen(text) == word.size && strncasecmp(text, word.text, word.size) == 0;
+static bool equals_ignoring_case(struct json_span word, const char *text) {
+    return strlen(text) == word.size && strncasecmp(text, word.data, word.size) == 0;
 }
 
-static bool is_printable(struct word word, char lowest) {
+static bool is_printable(struct json_span word, char lowest) {
     for (size_t i = 0; i < word.size; i++) {
-        if (word.text[i] < lowest || word.text[i] > '~') {
+        if (word.data[i] < lowest || word.data[i] > '~') {
             return false;
         }
     }
@@ -88,7 +196,7 @@ static bool is_printable(struct word word, char lowest) {
 
 /* -- Characters that an editor shows as a space, or not at all -- */
 
-static const char *find_lookalike(struct word text) {
+static const char *find_lookalike(struct json_span text) {
     static const struct {
         const char *bytes;
         const char *name;
@@ -104,7 +212,7 @@ static const char *find_lookalike(struct word text) {
     };
     for (size_t i = 0; i < sizeof lookalikes / sizeof lookalikes[0]; i++) {
         size_t length = strlen(lookalikes[i].bytes);
-        if (length <= text.size && memcmp(text.text, lookalikes[i].bytes, length) == 0) {
+        if (length <= text.size && memcmp(text.data, lookalikes[i].bytes, length) == 0) {
             return lookalikes[i].name;
         }
     }
@@ -112,15 +220,16 @@ static const char *find_lookalike(struct word text) {
 }
 
 /* Returns the size in bytes of the first UTF-8 character of `text`. */
-static size_t character_size(struct word text) {
+static size_t character_size(struct json_span text) {
     size_t size = 1;
-    while ((unsigned char)text.text[0] >= 0xC0 && size < text.size && ((unsigned char)text.text[size] & 0xC0) == 0x80) {
+    while ((unsigned char)text.data[0] >= 0xC0 && size < text.size && ((unsigned char)text.data[size] & 0xC0) == 0x80) {
         size++;
     }
     return size;
 }
 
-static bool check_no_lookalikes(struct word line, const char *path, unsigned number, struct tokens_message *out_message) {
+static bool check_no_lookalikes(struct json_span line, const char *path, unsigned number,
+                                struct tokens_message *out_message) {
     for (unsigned column = 1; line.size > 0; column++) {
         const char *name = find_lookalike(line);
         if (name != NULL) {
@@ -128,33 +237,34 @@ static bool check_no_lookalikes(struct word line, const char *path, unsigned num
                         path, number, column, name);
         }
         size_t size = character_size(line);
-        line = (struct word){line.text + size, line.size - size};
+        line = (struct json_span){line.data + size, line.size - size};
     }
     return true;
 }
 
 /* -- Lines -- */
 
-static bool is_prefix_list(struct word word) {
-    return memchr(word.text, ':', word.size) != NULL;
+static bool is_prefix_list(struct json_span word) {
+    return memchr(word.data, ':', word.size) != NULL;
 }
 
 /* Parses the prefixes of a line, if its role is such a list, and lowers the role to what they need. */
-static bool read_prefixes(struct token *token, struct word role, const char *path, struct tokens_message *out_message) {
+static bool read_prefixes(struct token *token, struct json_span role, const char *path,
+                          struct tokens_message *out_message) {
     const char *why;
     if (!is_prefix_list(role)) {
         return true;
     }
-    token->prefixes = token_prefixes_parse(role.text, role.size, &why);
+    token->prefixes = token_prefixes_parse(role.data, role.size, &why);
     if (token->prefixes == NULL) {
         return fail(out_message, "%s, line %u: %s", path, token->line, why);
     }
-    token->has_doubtful_prefix = token_prefixes_look_mistyped(role.text, role.size);
+    token->has_doubtful_prefix = looks_mistyped(role.data, role.size);
     token->role = prefixes_allow_writes(token->prefixes) ? TOKENS_WRITE : TOKENS_READ;
     return true;
 }
 
-static enum tokens_role read_role(struct word word) {
+static enum tokens_role read_role(struct json_span word) {
     enum tokens_role role = TOKENS_PEER;
     if (is_prefix_list(word)) {
         return TOKENS_WRITE;
@@ -165,9 +275,9 @@ static enum tokens_role read_role(struct word word) {
     return role;
 }
 
-static struct token *find_token(const struct token_list *list, struct word text) {
+const struct token *token_lines_find(const struct token_list *list, struct json_span text) {
     for (size_t i = 0; i < list->count; i++) {
-        if (list->tokens[i].size == text.size && memcmp(list->tokens[i].text, text.text, text.size) == 0) {
+        if (list->tokens[i].size == text.size && memcmp(list->tokens[i].text, text.data, text.size) == 0) {
             return &list->tokens[i];
         }
     }
@@ -175,13 +285,14 @@ static struct token *find_token(const struct token_list *list, struct word text)
 }
 
 /* Appends a token and returns it. Returns NULL with a message if the list is full or already has it. */
-static struct token *add_unique_token(struct token_list *list, const char *noun, struct word text, enum tokens_role role,
-                                      const char *path, unsigned number, struct tokens_message *out_message) {
+static struct token *add_unique_token(struct token_list *list, const char *noun, struct json_span text,
+                                      enum tokens_role role, const char *path, unsigned number,
+                                      struct tokens_message *out_message) {
     if (list->count == TOKENS_MAX) {
         fail(out_message, "%s, line %u: there may be at most %d %ss", path, number, TOKENS_MAX, noun);
         return NULL;
     }
-    if (find_token(list, text) != NULL) {
+    if (token_lines_find(list, text) != NULL) {
         fail(out_message, "%s, line %u: this %s is in the file already, and can have one role only", path, number, noun);
         return NULL;
     }
@@ -189,28 +300,28 @@ static struct token *add_unique_token(struct token_list *list, const char *noun,
     token->role = role;
     token->line = number;
     token->size = text.size;
-    memcpy(token->text, text.text, text.size);
+    memcpy(token->text, text.data, text.size);
     return token;
 }
 
 /* Rejects `write:a/ read:b/ TOKEN`, whose token would be "read:b/". */
-static bool check_not_prefixes(struct word text, struct word role, const char *path, unsigned number,
+static bool check_not_prefixes(struct json_span text, struct json_span role, const char *path, unsigned number,
                                struct tokens_message *out_message) {
-    return !is_prefix_list(role) || !token_prefixes_may_continue(text.text, text.size) ||
+    return !is_prefix_list(role) || !may_continue_list(text) ||
            fail(out_message, "%s, line %u: a list of prefixes has commas and no spaces: write:a/,read:b/", path, number);
 }
 
 /* Parses the rest of `certificate ROLE NAME`. The name extends to the end of the line. */
-static bool read_certificate(struct token_list *list, struct word line, const char *path, unsigned number,
+static bool read_certificate(struct token_list *list, struct json_span line, const char *path, unsigned number,
                              struct tokens_message *out_message) {
-    struct word role_word = take_word(&line);
+    struct json_span role_word = take_word(&line);
     enum tokens_role role = read_role(role_word);
-    struct word text = trim_blanks(line);
+    struct json_span text = trim_blanks(line);
     if (role == TOKENS_NO_ROLE || role == TOKENS_PEER) {
         return fail(out_message, "%s, line %u: \"certificate\" must be followed by a role: read, write or admin", path,
                     number);
     }
-    if (text.size == 0 || text.size > TOKENS_TOKEN_MAX || memchr(text.text, '\0', text.size) != NULL) {
+    if (text.size == 0 || text.size > TOKENS_TOKEN_MAX || memchr(text.data, '\0', text.size) != NULL) {
         return fail(out_message, "%s, line %u: the role must be followed by a name from the certificate, of 1 to %d bytes",
                     path, number, TOKENS_TOKEN_MAX);
     }
@@ -222,7 +333,8 @@ static bool read_certificate(struct token_list *list, struct word line, const ch
 }
 
 /* Rejects a token that is a word of the grammar: after a slip such as `write certificate shop`, it is easy to guess. */
-static bool check_not_keyword(struct word token, const char *path, unsigned number, struct tokens_message *out_message) {
+static bool check_not_keyword(struct json_span token, const char *path, unsigned number,
+                              struct tokens_message *out_message) {
     if (equals_ignoring_case(token, "certificate")) {
         return fail(out_message, "%s, line %u: \"certificate\" cannot be a token; it comes first: certificate ROLE NAME",
                     path, number);
@@ -241,12 +353,12 @@ static bool check_not_keyword(struct word token, const char *path, unsigned numb
 }
 
 /* Parses `ROLE TOKEN [NAME]`. Messages never quote the line: any word may be a secret in the wrong place. */
-static bool read_secret(struct token_list *list, struct word line, const char *path, unsigned number,
+static bool read_secret(struct token_list *list, struct json_span line, const char *path, unsigned number,
                         struct tokens_message *out_message) {
-    struct word role_word = take_word(&line);
+    struct json_span role_word = take_word(&line);
     enum tokens_role role = read_role(role_word);
-    struct word text = take_word(&line);
-    struct word name = trim_blanks(line);
+    struct json_span text = take_word(&line);
+    struct json_span name = trim_blanks(line);
     if (role == TOKENS_NO_ROLE) {
         return fail(out_message, "%s, line %u: it must begin with a role: read, write, admin or peer", path, number);
     }
@@ -264,14 +376,14 @@ static bool read_secret(struct token_list *list, struct word line, const char *p
     }
     struct token *token = add_unique_token(list, "token", text, role, path, number, out_message);
     if (token != NULL) {
-        memcpy(token->name, name.text, name.size);
+        memcpy(token->name, name.data, name.size);
     }
     return token != NULL && read_prefixes(token, role_word, path, out_message);
 }
 
-static bool read_line(struct token_lines *lines, struct word line, const char *path, unsigned number,
+static bool read_line(struct token_lines *lines, struct json_span line, const char *path, unsigned number,
                       struct tokens_message *out_message) {
-    struct word rest = line;
+    struct json_span rest = line;
     if (!check_no_lookalikes(line, path, number, out_message)) {
         return false;
     }
@@ -288,8 +400,8 @@ bool token_lines_read(struct token_lines *out_lines, const char *bytes, size_t s
     for (size_t begin = 0; begin < size; number++) {
         const char *end = memchr(bytes + begin, '\n', size - begin);
         size_t length = end != NULL ? (size_t)(end - bytes) - begin : size - begin;
-        struct word line = trim_blanks((struct word){bytes + begin, length});
-        if (line.size > 0 && line.text[0] != '#' && !read_line(out_lines, line, path, number, out_message)) {
+        struct json_span line = trim_blanks((struct json_span){bytes + begin, length});
+        if (line.size > 0 && line.data[0] != '#' && !read_line(out_lines, line, path, number, out_message)) {
             return false;
         }
         begin += length + 1;
@@ -309,4 +421,100 @@ void token_lines_clear(struct token_lines *lines) {
     destroy_prefixes(&lines->certificates);
     clear_list(&lines->secrets);
     clear_list(&lines->certificates);
+}
+
+/* -- Warnings -- */
+
+_Static_assert(TOKEN_WARNING_SHORT_BELOW == 16, "the text below names the limit");
+
+static const struct {
+    const char *code;
+    const char *problem;
+    const char *remedy;
+} kinds[TOKEN_WARNING_KINDS] = {
+    {"short_token", "a token shorter than 16 characters, which can be guessed",
+     "replace it with the output of: openssl rand -hex 16"},
+    {"token_name_restriction", "a name that looks like a restriction, but restricts nothing",
+     "change the name; to limit a token to prefixes, write them in its role: write:app/,read:shared/"},
+    {"token_prefix_literal", "a prefix with a wildcard, quote, variable or separator, which is taken literally",
+     "write plain prefixes with commas between them: write:app/,read:shared/; if the keys do contain that character, "
+     "percent-encode it"},
+};
+
+const char *token_warning_code(enum token_warning_kind kind) {
+    return kinds[kind].code;
+}
+
+const char *token_warning_problem(enum token_warning_kind kind) {
+    return kinds[kind].problem;
+}
+
+const char *token_warning_remedy(enum token_warning_kind kind) {
+    return kinds[kind].remedy;
+}
+
+/* Returns true for an option (prefix=x/, --prefix, read:x), a path (/x, x/) or a pattern (x*). */
+static bool looks_like_key_range(const char *word, size_t size) {
+    static const char *const labels[] = {"read:", "write:", "prefix:", "key:", "keys:", "path:", "scope:", "--"};
+    for (size_t i = 0; i < sizeof labels / sizeof labels[0]; i++) {
+        if (strncasecmp(word, labels[i], strlen(labels[i])) == 0) {
+            return true;
+        }
+    }
+    return memchr(word, '=', size) != NULL || memchr(word, '*', size) != NULL || word[0] == '/' || word[size - 1] == '/';
+}
+
+static bool looks_read_only(struct json_span word) {
+    return equals_ignoring_case(word, "readonly") || equals_ignoring_case(word, "read-only") ||
+           equals_ignoring_case(word, "read_only") || equals_ignoring_case(word, "ro") ||
+           equals_ignoring_case(word, "read");
+}
+
+static bool looks_like_restriction(const char *name, enum tokens_role role) {
+    static const char blanks[] = " \t";
+    for (name += strspn(name, blanks); *name != '\0'; name += strspn(name, blanks)) {
+        size_t size = strcspn(name, blanks);
+        if (looks_like_key_range(name, size) || (role != TOKENS_READ && looks_read_only((struct json_span){name, size}))) {
+            return true;
+        }
+        name += size;
+    }
+    return false;
+}
+
+static bool is_doubtful(const struct token *token, bool is_certificate, enum token_warning_kind kind) {
+    if (kind == TOKEN_WARNING_SHORT) {
+        return !is_certificate && token->size < TOKEN_WARNING_SHORT_BELOW;
+    }
+    if (kind == TOKEN_WARNING_PREFIX) {
+        return token->has_doubtful_prefix;
+    }
+    /* A certificate's name may begin with a URI or a wildcard, which resembles a key range. */
+    return looks_like_restriction(is_certificate ? token->text + strcspn(token->text, " \t") : token->name, token->role);
+}
+
+struct token_warning token_warning_find(const struct token_lines *lines, enum token_warning_kind kind) {
+    struct token_warning warning = {0};
+    for (size_t i = 0; i < lines->secrets.count + lines->certificates.count; i++) {
+        bool is_certificate = i >= lines->secrets.count;
+        const struct token *token =
+            is_certificate ? &lines->certificates.tokens[i - lines->secrets.count] : &lines->secrets.tokens[i];
+        if (is_doubtful(token, is_certificate, kind) && warning.count++ < TOKEN_WARNING_LINES_MAX) {
+            warning.lines[warning.count - 1] = token->line;
+        }
+    }
+    return warning;
+}
+
+void token_warning_format_lines(const struct token_warning *warning, char out_text[TOKEN_WARNING_TEXT_SIZE]) {
+    _Static_assert(sizeof "lines" + TOKEN_WARNING_LINES_MAX * sizeof ", 4294967295" < TOKEN_WARNING_TEXT_SIZE, "all fit");
+    size_t size = (size_t)snprintf(out_text, TOKEN_WARNING_TEXT_SIZE, "%s", warning->count == 1 ? "line" : "lines");
+    for (size_t i = 0; i < warning->count && i < TOKEN_WARNING_LINES_MAX; i++) {
+        size +=
+            (size_t)snprintf(out_text + size, TOKEN_WARNING_TEXT_SIZE - size, "%s %u", i > 0 ? "," : "", warning->lines[i]);
+    }
+    if (warning->count > TOKEN_WARNING_LINES_MAX) {
+        snprintf(out_text + size, TOKEN_WARNING_TEXT_SIZE - size, " and %zu more",
+                 warning->count - TOKEN_WARNING_LINES_MAX);
+    }
 }

@@ -10,7 +10,7 @@ struct token {
     const struct prefixes *interned; /* The copy of `prefixes` that tokens_prefixes returns. */
     uint64_t id;                     /* Set for secrets only; see tokens_find. */
     unsigned line;                   /* Line number in the file, from 1. */
-    bool has_doubtful_prefix;        /* See token_prefixes_look_mistyped. */
+    bool has_doubtful_prefix;        /* A prefix seems to use patterns, quotes or variables. */
     size_t size;
     char text[TOKENS_TOKEN_MAX + 1]; /* The secret, or the certificate's name. Padded with zeros. */
     char name[TOKENS_NAME_MAX + 1];
@@ -32,5 +32,18 @@ struct token_lines {
 bool token_lines_read(struct token_lines *out_lines, const char *bytes, size_t size, const char *path,
                       struct tokens_message *out_message);
 void token_lines_clear(struct token_lines *lines);
+/* Returns the line with this token or name, or NULL. It does not take constant time. */
+const struct token *token_lines_find(const struct token_list *list, struct json_span text);
+
+/* -- The role of a token that is limited to prefixes:
+ *
+ *     write:billing/,read:shared/,read:with%20space
+ *
+ * Any byte of a prefix may be percent-encoded. Spaces, commas, control characters and the percent sign must be. -- */
+
+/* Parses a list. Returns NULL if it is invalid, with the reason, a string literal, in `out_why`. */
+struct prefixes *token_prefixes_parse(const char *text, size_t size, const char **out_why);
+/* Appends the list to `writer` in the form that token_prefixes_parse reads. */
+void token_prefixes_write(const struct prefixes *prefixes, struct json_writer *writer);
 
 #endif

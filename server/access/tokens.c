@@ -241,23 +241,13 @@ bool tokens_has_certificates(const struct tokens *tokens) {
     return tokens->lines.certificates.count > 0;
 }
 
-static const struct token *find_certificate(const struct tokens *tokens, const char *name, size_t size) {
-    for (size_t i = 0; i < tokens->lines.certificates.count; i++) {
-        const struct token *token = &tokens->lines.certificates.tokens[i];
-        if (token->size == size && memcmp(token->text, name, size) == 0) {
-            return token;
-        }
-    }
-    return NULL;
-}
-
 enum tokens_role tokens_certificate_role(const struct tokens *tokens, const char *name, size_t size) {
-    const struct token *token = find_certificate(tokens, name, size);
+    const struct token *token = token_lines_find(&tokens->lines.certificates, (struct json_span){name, size});
     return token != NULL ? token->role : TOKENS_NO_ROLE;
 }
 
 const struct prefixes *tokens_certificate_prefixes(const struct tokens *tokens, const char *name) {
-    const struct token *token = find_certificate(tokens, name, strlen(name));
+    const struct token *token = token_lines_find(&tokens->lines.certificates, json_span_of(name));
     return token != NULL ? token->interned : NULL;
 }
 

@@ -13,7 +13,7 @@
  * to the end of the line. Empty lines and lines that begin with # are skipped. Nodes send the first `peer` token and accept
  * any. To rotate it, add the new one below, move it up, and remove the old one; do each step on all nodes.
  *
- * A role that is a list of prefixes (token_prefixes.h) counts as `write` if it has such a prefix, and otherwise as `read`.
+ * A role that is a list of prefixes (token_lines.h) counts as `write` if it has such a prefix, and otherwise as `read`.
  *
  * A line that begins with `certificate` names a client certificate instead (certificate_identity.h). That word is not a
  * role, so versions without certificate support reject the line instead of taking the name for a token.

@@ -1,7 +1,6 @@
 /* Any bytes as a token file. A rejected file has a message that names a line or the lack of tokens. In an accepted one, a
  * role with a colon is never left without its prefixes, and each list survives a round trip through its text. */
 #include "server/access/token_lines.h"
-#include "server/access/token_prefixes.h"
 #include "server/base/memory.h"
 
 #include <stdio.h>

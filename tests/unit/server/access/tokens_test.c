@@ -1,5 +1,5 @@
 /* The token file: what is read from it, what is refused, and that it is read again when it changes. */
-#include "server/access/token_prefixes.h"
+#include "server/access/token_lines.h"
 #include "server/access/tokens.h"
 #include "tests/support/check_main.h"
 
