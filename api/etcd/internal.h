@@ -13,7 +13,7 @@
 #include "api/permission/write_audit.h"
 #include "server/machine/etcd/candidate_index.h"
 #include "server/machine/etcd/watcher_index.h"
-#include "server/machine/etcd/range.h"
+#include "server/machine/etcd/listing.h"
 #include "server/machine/etcd/response.h"
 
 struct gateway_call;

@@ -74,19 +74,13 @@ bool members_urls_add(char urls[MEMBERS_URLS_SIZE], struct json_span url) {
 /* -- Profiles -- */
 
 bool members_profile_set_name(struct members_profile *profile, struct json_span name) {
-    if (name.size == 0 || name.size >= MEMBERS_NAME_SIZE) {
+    if (name.size == 0 || name.size >= MEMBERS_NAME_SIZE || !json_is_utf8(name)) {
         return false;
     }
-    for (size_t at = 0; at < name.size;) {
-        unsigned char byte = (unsigned char)name.data[at];
-        struct json_utf8 sequence = {.needed = 1, .good = 1};
-        if (byte >= 0x80) {
-            sequence = json_utf8_look(name.data + at, name.data + name.size);
-        }
-        if (byte < ' ' || byte == 0x7F || sequence.needed == 0 || sequence.good != sequence.needed) {
+    for (size_t i = 0; i < name.size; i++) {
+        if ((unsigned char)name.data[i] < ' ' || name.data[i] == 0x7F) {
             return false;
         }
-        at += sequence.needed;
     }
     memcpy(profile->name, name.data, name.size);
     profile->name[name.size] = '\0';

@@ -9,7 +9,7 @@
 #include "server/machine/etcd/events.h"
 #include "server/machine/etcd/lease_id.h"
 #include "server/machine/etcd/limits.h"
-#include "server/machine/etcd/range.h"
+#include "server/machine/etcd/listing.h"
 #include "server/machine/etcd/scope.h"
 #include "server/machine/etcd/snapshot.h"
 #include "server/machine/etcd/txn.h"
@@ -74,15 +74,19 @@ static const struct etcd_error *grant_lease(struct store *store, uint64_t index,
     return NULL;
 }
 
+static void write_revision(const struct store *store, struct json_writer *writer) {
+    json_write_object_begin(writer);
+    reply_header(writer, store->revision);
+    json_write_object_end(writer);
+}
+
 static const struct etcd_error *revoke_lease(struct store *store, int64_t id, struct json_writer *writer) {
     struct lease lease;
     if (!leases_find(&store->leases, id, &lease)) {
         return &etcd_error_lease_not_found;
     }
     store_revoke(store, id);
-    json_write_object_begin(writer);
-    reply_header(writer, store->revision);
-    json_write_object_end(writer);
+    write_revision(store, writer);
     return NULL;
 }
 
@@ -140,12 +144,6 @@ static void list_leases(const struct store *store, struct json_writer *writer) {
 }
 
 /* -- Commands -- */
-
-static void write_revision(const struct store *store, struct json_writer *writer) {
-    json_write_object_begin(writer);
-    reply_header(writer, store->revision);
-    json_write_object_end(writer);
-}
 
 static const struct etcd_error *compact_history(struct store *store, int64_t revision, struct json_writer *writer) {
     if (revision <= store->compacted) {
@@ -221,8 +219,7 @@ static enum machine_verdict apply(void *state, uint64_t index, const char *comma
     struct etcd_request request;
     struct etcd_why why;
     enum machine_verdict verdict = MACHINE_DONE;
-    bool read = store->level >= MACHINE_LEVEL_EVENTS ? etcd_request_read(command, size, &request, &arena, &why)
-                                                     : etcd_request_read_lenient(command, size, &request, &arena, &why);
+    bool read = etcd_request_read_at(store->level, command, size, &request, &arena, &why);
     if (!read || !etcd_check_scope(store, &request, &why)) {
         verdict = operation_refuse(result, why.text);
     } else if (request.call >= ETCD_CALL_RANGE) {
@@ -290,21 +287,9 @@ static enum machine_verdict query(const void *state, const char *text, size_t si
 
 /* -- Snapshots -- */
 
-static void *freeze(void *state) {
-    return etcd_snapshot_freeze(state);
-}
-
-static bool write(const void *frozen, struct machine_output snapshot) {
-    return etcd_snapshot_write(frozen, snapshot);
-}
-
 static void release(void *state, void *frozen) {
     (void)state; /* The view holds its own references. */
     etcd_snapshot_release(frozen);
-}
-
-static bool restore(void *state, struct machine_input snapshot, struct machine_output why) {
-    return etcd_snapshot_read(state, snapshot, why);
 }
 
 /* -- Time -- */
@@ -500,10 +485,10 @@ static const struct machine table = {
     .check = check,
     .apply = apply,
     .query = query,
-    .freeze = freeze,
-    .write = write,
+    .freeze = etcd_snapshot_freeze,
+    .write = etcd_snapshot_write,
     .release = release,
-    .restore = restore,
+    .restore = etcd_snapshot_read,
     .may_have_changed = may_have_changed,
     .advance = advance,
     .due = due,

@@ -59,8 +59,7 @@ uint64_t etcd_growth(const void *state, const char *command, size_t size) {
     struct etcd_arena arena = {0};
     struct etcd_request request;
     struct etcd_why why;
-    bool valid = store->level >= MACHINE_LEVEL_EVENTS ? etcd_request_read(command, size, &request, &arena, &why)
-                                                      : etcd_request_read_lenient(command, size, &request, &arena, &why);
+    bool valid = etcd_request_read_at(store->level, command, size, &request, &arena, &why);
     uint64_t growth = valid ? estimate_request(store, &request) : 0;
     etcd_arena_free(&arena);
     return growth;

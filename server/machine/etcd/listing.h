@@ -45,4 +45,18 @@ const struct pair *etcd_range_next(struct cow_cursor *cursor, const struct key_r
 /* Returns the pair in `range` with the lowest create revision, or NULL if the range has no key. Takes logarithmic time. */
 const struct pair *etcd_range_find_oldest(const struct cow_tree *keys, const struct key_range *range);
 
+/* -- Responses as JSON, in one step -- */
+
+/* Writes a listing as a RangeResponse. Returns NULL or an error. After an error the output is incomplete, and the caller
+ * must discard it. */
+const struct etcd_error *etcd_listing_write(struct etcd_listing *listing, const struct etcd_listing_head *head,
+                                            bool keys_only, struct json_writer *writer);
+/* Opens a listing for `request`, and writes it like etcd_listing_write. */
+const struct etcd_error *etcd_range_write(const struct store *store, const struct etcd_range *request,
+                                          struct json_writer *writer);
+
+enum { ETCD_BROWSE_MAX = 1000 /* Keys and folders per page. */ };
+/* Writes a page of keys and folders (server/machine/btree/key_walk.h). etcd has no such call. */
+void etcd_browse_write(const struct store *store, const struct etcd_browse *request, struct json_writer *writer);
+
 #endif

@@ -1,7 +1,7 @@
 #include "server/machine/etcd/request.h"
 
 #include "server/machine/etcd/codec/message_table.h"
-#include "server/machine/etcd/range.h"
+#include "server/machine/etcd/listing.h"
 #include "server/machine/etcd/store.h"
 #include "server/machine/etcd/txn_check.h"
 #include "server/machine/registry.h"
@@ -343,11 +343,11 @@ static bool read_request(const char *text, size_t size, bool lenient, struct etc
     return error == NULL;
 }
 
-static bool index_and_read_request(const char *text, size_t size, bool lenient, struct etcd_request *out_request,
-                                   struct etcd_arena *arena, struct etcd_why *out_why) {
+bool etcd_request_read_at(uint32_t level, const char *text, size_t size, struct etcd_request *out_request,
+                          struct etcd_arena *arena, struct etcd_why *out_why) {
     struct json_index index = json_index_build((struct json_span){text, size}, JSON_INDEX_LEVELS_MAX);
     arena->index = &index;
-    bool read = read_request(text, size, lenient, out_request, arena, out_why);
+    bool read = read_request(text, size, level < MACHINE_LEVEL_EVENTS, out_request, arena, out_why);
     arena->index = NULL;
     json_index_clear(&index);
     return read;
@@ -355,12 +355,7 @@ static bool index_and_read_request(const char *text, size_t size, bool lenient, 
 
 bool etcd_request_read(const char *text, size_t size, struct etcd_request *out_request, struct etcd_arena *arena,
                        struct etcd_why *out_why) {
-    return index_and_read_request(text, size, false, out_request, arena, out_why);
-}
-
-bool etcd_request_read_lenient(const char *text, size_t size, struct etcd_request *out_request, struct etcd_arena *arena,
-                               struct etcd_why *out_why) {
-    return index_and_read_request(text, size, true, out_request, arena, out_why);
+    return etcd_request_read_at(MACHINE_LEVEL_EVENTS, text, size, out_request, arena, out_why);
 }
 
 const char *etcd_call_name(enum etcd_call call) {

@@ -67,7 +67,7 @@ struct etcd_compare {
     int64_t lease;
 };
 
-/* One member is set; the others are NULL. Only etcd_request_read_lenient can set several. */
+/* One member is set; the others are NULL. Only etcd_request_read_at can set several. */
 struct etcd_operation {
     struct etcd_range *range;
     struct etcd_put *put;
@@ -198,11 +198,11 @@ extern const struct etcd_message etcd_watch_message_schema;
  * `out_why`. */
 bool etcd_request_read(const char *text, size_t size, struct etcd_request *out_request, struct etcd_arena *arena,
                        struct etcd_why *out_why);
-/* Like etcd_request_read, but accepts several calls or several members of a oneof, and limits the size of every key, as
- * versions before 0.3.0 did. Only for entries of the log below MACHINE_LEVEL_EVENTS, which must replay to the same state.
- */
-bool etcd_request_read_lenient(const char *text, size_t size, struct etcd_request *out_request, struct etcd_arena *arena,
-                               struct etcd_why *out_why);
+/* Like etcd_request_read, for an entry of the log at this feature level. Below MACHINE_LEVEL_EVENTS, accepts several calls
+ * or several members of a oneof, and limits the size of every key, as versions before 0.3.0 did: such entries must replay
+ * to the same state. */
+bool etcd_request_read_at(uint32_t level, const char *text, size_t size, struct etcd_request *out_request,
+                          struct etcd_arena *arena, struct etcd_why *out_why);
 
 /* Returns true if the request's first member names a call that exists only from MACHINE_LEVEL_EVENTS on. */
 bool etcd_request_has_late_call(struct json_span text);

@@ -59,7 +59,7 @@ static const struct etcd_field delete_fields[] = {
     ETCD_FIELD(2, delete_response, deleted, ETCD_INT64),
     ETCD_PART(3, delete_response, prev_kvs, ETCD_LIST, "prev_kvs", etcd_key_value_schema),
 };
-const struct etcd_message etcd_delete_response = SCHEMA(delete_response, delete_fields);
+static const struct etcd_message delete_schema = SCHEMA(delete_response, delete_fields);
 
 struct txn_response {
     struct etcd_header *header;
@@ -75,7 +75,7 @@ struct operation_response { /* Exactly one member is set. */
 static const struct etcd_field operation_fields[] = {
     ETCD_ONEOF_PART(1, operation_response, range, "response_range", etcd_range_response_schema),
     ETCD_ONEOF_PART(2, operation_response, put, "response_put", etcd_put_response),
-    ETCD_ONEOF_PART(3, operation_response, delete_range, "response_delete_range", etcd_delete_response),
+    ETCD_ONEOF_PART(3, operation_response, delete_range, "response_delete_range", delete_schema),
     ETCD_ONEOF_PART(4, operation_response, txn, "response_txn", etcd_txn_response),
 };
 static const struct etcd_message operation_schema = SCHEMA(operation_response, operation_fields);
@@ -128,8 +128,7 @@ struct lease_response {
     HEADER(lease_response), ETCD_NAMED(2, lease_response, id, ETCD_INT64, "ID"),                                           \
         ETCD_NAMED(3, lease_response, ttl, ETCD_INT64, "TTL")
 static const struct etcd_field lease_fields[] = {LEASE_FIELDS};
-const struct etcd_message etcd_grant_response = SCHEMA(lease_response, lease_fields);
-const struct etcd_message etcd_keepalive_response = SCHEMA(lease_response, lease_fields);
+static const struct etcd_message lease_schema = SCHEMA(lease_response, lease_fields);
 static const struct etcd_field timetolive_fields[] = {
     LEASE_FIELDS,
     ETCD_NAMED(4, lease_response, granted_ttl, ETCD_INT64, "grantedTTL"),
@@ -150,7 +149,7 @@ static const struct etcd_field leases_fields[] = {
     HEADER(leases_response),
     ETCD_PART(2, leases_response, leases, ETCD_LIST, "leases", lease_status_schema),
 };
-const struct etcd_message etcd_leases_response = SCHEMA(leases_response, leases_fields);
+static const struct etcd_message leases_schema = SCHEMA(leases_response, leases_fields);
 
 /* -- Cluster -- */
 
@@ -195,11 +194,9 @@ static const struct etcd_field status_fields[] = {
 };
 const struct etcd_message etcd_status_response_schema = SCHEMA(etcd_status_response, status_fields);
 
-static const char *const alarm_types[] = {"NONE", "NOSPACE", "CORRUPT"};
-static const struct etcd_enum alarm_type = ETCD_ENUM_OF("etcdserverpb.AlarmType", alarm_types);
 static const struct etcd_field alarm_fields[] = {
     ETCD_NAMED(1, etcd_alarm, member_id, ETCD_UINT64, "memberID"),
-    ETCD_ENUM_FIELD(2, etcd_alarm, alarm, alarm_type),
+    ETCD_ENUM_FIELD(2, etcd_alarm, alarm, etcd_alarm_type),
 };
 static const struct etcd_message alarm_schema = SCHEMA(etcd_alarm, alarm_fields);
 static const struct etcd_field alarms_fields[] = {
@@ -272,15 +269,15 @@ const struct etcd_message etcd_roles_response = SCHEMA(etcd_names_response, role
 const struct etcd_message *etcd_response_schema(enum etcd_call call) {
     static const struct etcd_message *const schemas[ETCD_CALLS] = {
         [ETCD_CALL_PUT] = &etcd_put_response,
-        [ETCD_CALL_DELETE] = &etcd_delete_response,
+        [ETCD_CALL_DELETE] = &delete_schema,
         [ETCD_CALL_TXN] = &etcd_txn_response,
         [ETCD_CALL_COMPACT] = &etcd_header_response,
-        [ETCD_CALL_GRANT] = &etcd_grant_response,
+        [ETCD_CALL_GRANT] = &lease_schema,
         [ETCD_CALL_REVOKE] = &etcd_header_response,
-        [ETCD_CALL_KEEPALIVE] = &etcd_keepalive_response,
+        [ETCD_CALL_KEEPALIVE] = &lease_schema,
         [ETCD_CALL_TIMETOLIVE] = &etcd_timetolive_response,
         [ETCD_CALL_RANGE] = &etcd_range_response_schema,
-        [ETCD_CALL_LEASES] = &etcd_leases_response,
+        [ETCD_CALL_LEASES] = &leases_schema,
     };
     return schemas[call];
 }

@@ -49,7 +49,6 @@ struct etcd_range_stream_response {
 extern const struct etcd_message etcd_range_stream_response_schema;
 
 extern const struct etcd_message etcd_put_response;
-extern const struct etcd_message etcd_delete_response;
 extern const struct etcd_message etcd_txn_response;
 
 /* -- Watch -- */
@@ -84,10 +83,7 @@ extern const struct etcd_message etcd_revision_events_schema;
 
 /* -- Lease -- */
 
-extern const struct etcd_message etcd_grant_response;
-extern const struct etcd_message etcd_keepalive_response;
 extern const struct etcd_message etcd_timetolive_response;
-extern const struct etcd_message etcd_leases_response;
 
 /* -- Cluster -- */
 

@@ -28,11 +28,11 @@ const struct etcd_message etcd_member_request_schema = ETCD_MESSAGE_OF(etcd_memb
 static const char *const alarm_actions[] = {"GET", "ACTIVATE", "DEACTIVATE"};
 static const char *const alarm_types[] = {"NONE", "NOSPACE", "CORRUPT"};
 static const struct etcd_enum alarm_action = ETCD_ENUM_OF("etcdserverpb.AlarmRequest_AlarmAction", alarm_actions);
-static const struct etcd_enum alarm_type = ETCD_ENUM_OF("etcdserverpb.AlarmType", alarm_types);
+const struct etcd_enum etcd_alarm_type = ETCD_ENUM_OF("etcdserverpb.AlarmType", alarm_types);
 static const struct etcd_field alarm_fields[] = {
     ETCD_ENUM_FIELD(1, etcd_alarm_request, action, alarm_action),
     ETCD_NAMED(2, etcd_alarm_request, member_id, ETCD_UINT64, "memberID"),
-    ETCD_ENUM_FIELD(3, etcd_alarm_request, alarm, alarm_type),
+    ETCD_ENUM_FIELD(3, etcd_alarm_request, alarm, etcd_alarm_type),
 };
 const struct etcd_message etcd_alarm_request_schema = ETCD_MESSAGE_OF(etcd_alarm_request, alarm_fields);
 

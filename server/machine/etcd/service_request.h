@@ -41,6 +41,7 @@ struct etcd_alarm_request {
     int32_t alarm;
 };
 extern const struct etcd_message etcd_alarm_request_schema;
+extern const struct etcd_enum etcd_alarm_type;
 
 struct etcd_hash_request {
     int64_t revision;

@@ -34,7 +34,8 @@ struct etcd_frozen {
     char secret[STORE_SECRET_SIZE];
 };
 
-struct etcd_frozen *etcd_snapshot_freeze(struct store *store) {
+void *etcd_snapshot_freeze(void *state) {
+    struct store *store = state;
     struct etcd_frozen *frozen = memory_alloc(sizeof *frozen);
     frozen->keys = cow_tree_share(&store->keys);
     frozen->history = history_share(&store->history);
@@ -127,7 +128,8 @@ static void write_steps(struct snapshot_writer *writer, const struct history *hi
     }
 }
 
-bool etcd_snapshot_write(const struct etcd_frozen *frozen, struct machine_output snapshot) {
+bool etcd_snapshot_write(const void *view, struct machine_output snapshot) {
+    const struct etcd_frozen *frozen = view;
     struct snapshot_writer *writer = snapshot_writer_create(snapshot);
     snapshot_write_head(writer, format_name, frozen->level >= STORE_LEVEL ? frozen->level : VERSION_OLDEST);
     write_number(writer, frozen->revision);
@@ -392,7 +394,8 @@ static const char *read_secret(struct loader *loader) {
                                                                                                           : too_short;
 }
 
-bool etcd_snapshot_read(struct store *store, struct machine_input snapshot, struct machine_output why) {
+bool etcd_snapshot_read(void *state, struct machine_input snapshot, struct machine_output why) {
+    struct store *store = state;
     struct loader loader = {.store = store, .reader = snapshot_reader_create(snapshot)};
     const char *error = read_head(&loader);
     error = error != NULL ? error : read_lossy_flag(&loader);

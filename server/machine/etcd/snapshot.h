@@ -31,12 +31,12 @@ struct etcd_frozen;
 
 /* Returns a frozen view of the store. It shares the keys and the history's blocks, so it is cheap even for a large
  * state. */
-struct etcd_frozen *etcd_snapshot_freeze(struct store *store);
+void *etcd_snapshot_freeze(void *state);
 void etcd_snapshot_release(struct etcd_frozen *frozen);
 /* Writes a frozen view. May run on any thread. Returns false if the output fails. */
-bool etcd_snapshot_write(const struct etcd_frozen *frozen, struct machine_output snapshot);
+bool etcd_snapshot_write(const void *view, struct machine_output snapshot);
 /* Restores a snapshot into an empty store. Returns false if the snapshot is invalid, with the reason in `why`. */
-bool etcd_snapshot_read(struct store *store, struct machine_input snapshot, struct machine_output why);
+bool etcd_snapshot_read(void *state, struct machine_input snapshot, struct machine_output why);
 
 /* -- Reading a snapshot without loading it -- */
 

@@ -7,7 +7,6 @@
 #include "server/machine/btree/key_walk.h"
 #include "server/machine/etcd/lease_id.h"
 #include "server/machine/etcd/listing.h"
-#include "server/machine/etcd/range.h"
 
 #include <assert.h>
 

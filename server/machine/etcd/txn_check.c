@@ -150,41 +150,30 @@ static void free_write_set(struct write_set *write_set) {
     tdestroy(write_set->delete_tree, free);
 }
 
-static bool has_put(const struct write_set *write_set, struct json_span key) {
-    return tree_has_key(&write_set->put_tree, key);
-}
-
-static bool has_delete(const struct write_set *write_set, struct json_span key) {
-    return tree_has_key(&write_set->delete_tree, key);
+static bool is_written(const struct write_set *write_set, struct json_span key) {
+    return tree_has_key(&write_set->put_tree, key) || tree_has_key(&write_set->delete_tree, key);
 }
 
 static bool collect_writes(const struct etcd_list *list, struct write_set *write_set);
 
 /* Adds the writes of both branches of a nested transaction. Returns false if a key is written twice. */
 static bool collect_nested_writes(const struct etcd_txn *txn, struct write_set *write_set) {
-    struct write_set then = {0};
-    struct write_set otherwise = {0};
-    bool good = collect_writes(&txn->success, &then) && collect_writes(&txn->failure, &otherwise);
-    for (size_t i = 0; good && i < then.put_count; i++) {
-        good = !has_put(write_set, then.puts[i]) && !has_delete(write_set, then.puts[i]);
+    struct write_set branches[2] = {0};
+    bool good = collect_writes(&txn->success, &branches[0]) && collect_writes(&txn->failure, &branches[1]);
+    for (const struct write_set *branch = branches; branch < branches + 2; branch++) {
+        for (size_t i = 0; good && i < branch->put_count; i++) {
+            good = !is_written(write_set, branch->puts[i]);
+        }
     }
-    for (size_t i = 0; good && i < otherwise.put_count; i++) {
-        good = !has_put(write_set, otherwise.puts[i]) && !has_delete(write_set, otherwise.puts[i]);
+    for (struct write_set *branch = branches; branch < branches + 2; branch++) {
+        for (size_t i = 0; good && i < branch->put_count; i++) {
+            add_put(write_set, branch->puts[i]);
+        }
+        for (size_t i = 0; good && i < branch->delete_count; i++) {
+            add_delete(write_set, branch->deletes[i]);
+        }
+        free_write_set(branch);
     }
-    for (size_t i = 0; good && i < then.put_count; i++) {
-        add_put(write_set, then.puts[i]);
-    }
-    for (size_t i = 0; good && i < otherwise.put_count; i++) {
-        add_put(write_set, otherwise.puts[i]);
-    }
-    for (size_t i = 0; good && i < then.delete_count; i++) {
-        add_delete(write_set, then.deletes[i]);
-    }
-    for (size_t i = 0; good && i < otherwise.delete_count; i++) {
-        add_delete(write_set, otherwise.deletes[i]);
-    }
-    free_write_set(&then);
-    free_write_set(&otherwise);
     return good;
 }
 
@@ -204,7 +193,7 @@ static bool collect_writes(const struct etcd_list *list, struct write_set *write
     for (size_t i = 0; i < list->count; i++) {
         const struct etcd_put *put = operations[i].put;
         if (put != NULL) {
-            if (has_put(write_set, put->key) || has_delete(write_set, put->key)) {
+            if (is_written(write_set, put->key)) {
                 return false;
             }
             add_put(write_set, put->key);

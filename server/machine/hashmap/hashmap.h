@@ -164,7 +164,7 @@ enum machine_verdict hashmap_run_txn(struct hashmap *map, const struct hashmap_c
 /* Ends keys whose time is over, the one that is due first before the others. */
 void hashmap_expire(struct hashmap *map, struct machine_output result);
 
-/* -- hashmap_counter.c: the command add -- */
+/* -- hashmap_apply.c: the command add -- */
 
 enum { HASHMAP_COUNTER_SIZE_MAX = sizeof "-9223372036854775808" - 1 };
 
@@ -172,9 +172,6 @@ enum { HASHMAP_COUNTER_SIZE_MAX = sizeof "-9223372036854775808" - 1 };
 bool hashmap_read_counter(struct json_span value, int64_t *out_number);
 /* Returns the size of the value that the command would store now, or 0 if the state rejects it. */
 size_t hashmap_measure_sum(const struct hashmap *map, const struct hashmap_command *command);
-/* The functions `find_obstacle` and `run` of struct hashmap_kind. */
-const char *hashmap_check_sum(const struct hashmap *map, const struct hashmap_command *command);
-void hashmap_add(struct hashmap *map, const struct hashmap_command *command, struct machine_output result);
 
 /* -- hashmap_size.c -- */
 

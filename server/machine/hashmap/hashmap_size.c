@@ -6,16 +6,8 @@ uint64_t hashmap_size(const void *state) {
     return map->bytes;
 }
 
-static bool discard_output(void *context, const void *bytes, size_t size) {
-    (void)context;
-    (void)bytes;
-    (void)size;
-    return true;
-}
-
 static bool parse_command(struct json_span text, struct hashmap_command *out_command) {
-    return hashmap_read(text.data, text.size, out_command, (struct machine_output){.append = discard_output}) ==
-           MACHINE_DONE;
+    return hashmap_read(text.data, text.size, out_command, operation_nowhere()) == MACHINE_DONE;
 }
 
 /* Returns the size of the value that a command stores, or 0 if it stores none. In a txn, an earlier command may change a

@@ -170,8 +170,6 @@ static bool read_nested(const struct reader *reader, struct json_span bytes, con
 static void put_number(const struct etcd_field *field, uint64_t number, void *place) {
     switch (field->kind) {
     case ETCD_INT64:
-        *(int64_t *)place = (int64_t)number;
-        return;
     case ETCD_UINT64:
         *(uint64_t *)place = number;
         return;
