@@ -37,7 +37,7 @@ enum limit limit_hits_find_in_result(const struct message_outcome *outcome) {
 void limit_hits_write_status(const struct limit_hits all[LIMIT_COUNT], uint64_t now_ms, struct json_writer *writer) {
     json_write_name(writer, "limits");
     json_write_array_begin(writer);
-    for (enum limit limit = 0; limit < LIMIT_COUNT; limit++) {
+    for (enum limit limit = LIMIT_NONE + 1; limit < LIMIT_COUNT; limit++) {
         const struct limit_hits *hits = &all[limit];
         if (hits->count > 0) {
             json_write_object_begin(writer);
@@ -56,7 +56,7 @@ void limit_hits_write_metrics(const struct limit_hits all[LIMIT_COUNT], struct e
     exposition_begin(
         text, "raftd_limit_hits_total", "counter",
         "Requests and connections that a limit has turned away. With kind node, the node was at its capacity.");
-    for (enum limit limit = 0; limit < LIMIT_COUNT; limit++) {
+    for (enum limit limit = LIMIT_NONE + 1; limit < LIMIT_COUNT; limit++) {
         const struct limit_row *row = limit_row_of(limit);
         char labels[EXPOSITION_LABELS_SIZE];
         (void)snprintf(labels, sizeof labels, "limit=\"%s\",kind=\"%s\",option=\"%s\"", row->name, kinds[row->kind],

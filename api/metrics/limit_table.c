@@ -139,7 +139,7 @@ const struct limit_row *limit_row_of(enum limit limit) {
 }
 
 enum limit limit_find_by_name(const char *name) {
-    enum limit limit = 0;
+    enum limit limit = LIMIT_NONE + 1;
     while (limit < LIMIT_COUNT && strcmp(rows[limit].name, name) != 0) {
         limit++;
     }

@@ -100,5 +100,14 @@ void problem_set(struct problem *problem, enum problem_code code, bool outcome_u
     assert((unsigned)code < PROBLEM_CODE_COUNT);
     problem->code = code;
     problem->outcome_unknown = outcome_unknown;
+    problem->cause = (struct cause){.limit = code == PROBLEM_COMPACTED         ? LIMIT_HISTORY
+                                             : code == PROBLEM_STORAGE_FULL    ? LIMIT_DISK_SPACE
+                                             : code == PROBLEM_CATCH_UP_FAILED ? LIMIT_CATCH_UP
+                                                                               : LIMIT_NONE};
     memcpy(problem->detail, detail, strlen(detail) + 1);
+}
+
+void problem_set_invalid(struct problem *problem, struct cause cause, const char *message, size_t size) {
+    problem_set(problem, PROBLEM_INVALID_COMMAND, false, "%.*s", (int)size, size == 0 ? "" : message);
+    problem->cause = cause;
 }

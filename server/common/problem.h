@@ -3,6 +3,8 @@
 #ifndef RAFTD_PROBLEM_H
 #define RAFTD_PROBLEM_H
 
+#include "server/base/cause.h"
+
 #include <stdbool.h>
 #include <stddef.h>
 
@@ -52,11 +54,14 @@ enum { PROBLEM_DETAIL_SIZE = 256 };
 struct problem {
     enum problem_code code;
     bool outcome_unknown; /* Of a changing request: it may have taken effect, or still may. False: it never will. */
+    struct cause cause;
     char detail[PROBLEM_DETAIL_SIZE]; /* A sentence for people, UTF-8, cut to fit at a character's edge. */
 };
 
-/* Fills in all three; `format` as in printf. */
+/* Fills in all; `format` as in printf. The cause is the limit that the code implies, if any: set another one afterwards. */
 void problem_set(struct problem *problem, enum problem_code code, bool outcome_unknown, const char *format, ...)
     __attribute__((format(printf, 4, 5)));
+/* Sets the problem of a command or query that the state machine has rejected with this message. */
+void problem_set_invalid(struct problem *problem, struct cause cause, const char *message, size_t size);
 
 #endif

@@ -127,7 +127,7 @@ struct message_request {
 
 /* What became of one command, in the order the commands were sent. */
 struct message_outcome {
-    struct problem problem;  /* code PROBLEM_NONE: done. */
+    struct problem problem;  /* code PROBLEM_NONE: done; then a limit in its cause has replaced the result. */
     struct raft_entry_id id; /* Of a duplicate: the first attempt's, as are the others. */
     struct json_span result; /* Size 0 when omitted; `null` of what opened or closed a session. */
     bool duplicate;          /* A retry: nothing was applied (§6.3). */

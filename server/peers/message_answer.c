@@ -74,15 +74,6 @@ static void write_append(const struct message_answer *answer, struct json_writer
     }
 }
 
-static void write_outcomes(const struct message_answer *answer, struct json_writer *writer) {
-    json_write_name(writer, "lines");
-    json_write_array_begin(writer);
-    for (size_t i = 0; i < answer->propose.count; i++) {
-        message_outcome_write(&answer->propose.outcomes[i], writer, false);
-    }
-    json_write_array_end(writer);
-}
-
 static void write_probe(const struct message_probe_answer *probe, struct json_writer *writer) {
     json_write_member_text(writer, "state", state_name(probe->state));
     message_write_text(writer, "cluster_id", probe->cluster_id);
@@ -127,7 +118,8 @@ static void write_kind(const struct message_answer *answer, struct json_writer *
         json_write_member_uint64(writer, "read_index", answer->read_index);
         break;
     case MESSAGE_PROPOSE:
-        write_outcomes(answer, writer);
+        json_write_name(writer, "lines");
+        message_outcomes_write(answer->propose.outcomes, answer->propose.count, writer);
         break;
     case MESSAGE_PROBE:
         write_probe(&answer->probe, writer);
@@ -165,6 +157,7 @@ void message_answer_write(const struct message_answer *answer, struct json_write
     json_write_object_begin(writer);
     if (refused) {
         message_problem_write(&answer->problem, problem_status(answer->problem.code), is_changing(answer->kind), writer);
+        message_cause_write(answer->problem.cause, writer);
     }
     json_write_member_uint64(writer, "from", answer->from);
     message_write_text(writer, "incarnation", answer->incarnation);

@@ -4,6 +4,7 @@
 #include "server/base/memory.h"
 
 #include <stdlib.h>
+#include <string.h>
 
 void message_problem_write(const struct problem *problem, unsigned status, bool changing, struct json_writer *writer) {
     json_write_member_text(writer, "type", "about:blank");
@@ -16,11 +17,9 @@ void message_problem_write(const struct problem *problem, unsigned status, bool 
     }
 }
 
-void message_outcome_write(const struct message_outcome *outcome, struct json_writer *writer, bool one_line) {
-    json_write_object_begin(writer);
+static void write_outcome_members(const struct message_outcome *outcome, struct json_writer *writer, bool one_line) {
     if (outcome->problem.code != PROBLEM_NONE) {
         message_problem_write(&outcome->problem, problem_status(outcome->problem.code), true, writer);
-        json_write_object_end(writer);
         return;
     }
     json_write_member_uint64(writer, "index", outcome->id.index);
@@ -36,7 +35,32 @@ void message_outcome_write(const struct message_outcome *outcome, struct json_wr
     if (outcome->duplicate) {
         json_write_member_bool(writer, "duplicate", true);
     }
+}
+
+void message_outcome_write(const struct message_outcome *outcome, struct json_writer *writer, bool one_line) {
+    json_write_object_begin(writer);
+    write_outcome_members(outcome, writer, one_line);
     json_write_object_end(writer);
+}
+
+void message_cause_write(struct cause cause, struct json_writer *writer) {
+    json_write_member_uint64(writer, "limit", cause.limit);
+    if (cause.by_prefix) {
+        json_write_member_bool(writer, "by_prefix", true);
+    }
+}
+
+void message_outcomes_write(const struct message_outcome *outcomes, size_t count, struct json_writer *writer) {
+    json_write_array_begin(writer);
+    for (const struct message_outcome *outcome = outcomes; outcome < outcomes + count; outcome++) {
+        json_write_object_begin(writer);
+        write_outcome_members(outcome, writer, false);
+        if (outcome->problem.code != PROBLEM_NONE || outcome->problem.cause.limit != LIMIT_NONE) {
+            message_cause_write(outcome->problem.cause, writer);
+        }
+        json_write_object_end(writer);
+    }
+    json_write_array_end(writer);
 }
 
 /* The nearest thing to say about an answer whose code this version does not know. */
@@ -62,56 +86,83 @@ static enum problem_code code_of_status(unsigned status) {
     return status >= 400 && status < 500 ? PROBLEM_BAD_REQUEST : PROBLEM_NOT_READY;
 }
 
-/* Any text for people; bytes that are no plain text are left to whoever prints it. */
-static void read_detail(struct json_span detail, unsigned status, struct problem *problem) {
-    if (detail.size == 0) {
-        problem_set(problem, problem->code, problem->outcome_unknown, "the answer was status %u without a detail", status);
-        return;
+/* Derives the cause of a problem from a node before 0.4.0, which sends only its text. */
+static void guess_cause(struct problem *problem) {
+    static const char denial[] = "the token is limited to prefixes, and may not ";
+    static const struct {
+        const char *text;
+        enum problem_code code;
+        enum limit limit;
+    } errors[] = {
+        {"too many commands are queued", PROBLEM_OVERLOADED, LIMIT_QUEUE},
+        {"--max-state-bytes", PROBLEM_STORAGE_FULL, LIMIT_STATE_BYTES},
+        {"", PROBLEM_SESSION_EXPIRED, LIMIT_SESSIONS},
+        {"there would be more than", PROBLEM_CONFLICT, LIMIT_MEMBERS},
+        {"the txn would read or answer more than", PROBLEM_INVALID_COMMAND, LIMIT_RESULT_BYTES},
+        {"bytes: use LIMIT", PROBLEM_INVALID_COMMAND, LIMIT_SQLITE},
+        {"it takes more than 20000000 steps", PROBLEM_INVALID_COMMAND, LIMIT_SQLITE},
+        {"string or blob too big", PROBLEM_INVALID_COMMAND, LIMIT_SQLITE},
+        {"database or disk is full", PROBLEM_INVALID_COMMAND, LIMIT_SQLITE},
+    };
+    for (size_t i = 0; i < sizeof errors / sizeof errors[0]; i++) {
+        if (errors[i].code == problem->code && strstr(problem->detail, errors[i].text) != NULL) {
+            problem->cause.limit = errors[i].limit;
+        }
     }
-    char *text = memory_alloc(detail.size + 1);
-    text[json_string_decode(detail, text)] = '\0';
-    problem_set(problem, problem->code, problem->outcome_unknown, "%s", text);
-    free(text);
+    problem->cause.by_prefix = strncmp(problem->detail, denial, strlen(denial)) == 0;
 }
 
 static enum problem_code read_code(struct json_span name, unsigned status) {
-    enum problem_code code = PROBLEM_NONE;
     char *text = name.size > 0 ? message_field_text(name, 64) : NULL;
-    if (text != NULL) {
-        size_t size = 0;
-        while (text[size] != '\0') {
-            size++;
-        }
-        code = problem_by_name(text, size);
-        free(text);
-    }
+    enum problem_code code = text != NULL ? problem_by_name(text, strlen(text)) : PROBLEM_NONE;
+    free(text);
     return code != PROBLEM_NONE ? code : code_of_status(status);
+}
+
+/* A newer node may know more limits. */
+static enum limit limit_of_number(uint64_t number) {
+    return number < LIMIT_COUNT ? (enum limit)number : LIMIT_NONE;
 }
 
 bool message_problem_read(struct json_span object, unsigned status, struct problem *out_problem) {
     struct json_span code = {0};
     struct json_span detail = {0};
     struct json_span outcome = {0};
+    uint64_t limit = UINT64_MAX;
+    bool by_prefix = false;
     struct message_field fields[] = {
         {.name = "code", .type = MESSAGE_FIELD_STRING, .optional = true, .out = &code},
         {.name = "detail", .type = MESSAGE_FIELD_STRING, .optional = true, .out = &detail},
         {.name = "outcome", .type = MESSAGE_FIELD_STRING, .optional = true, .out = &outcome},
+        {.name = "limit", .type = MESSAGE_FIELD_NUMBER, .optional = true, .out = &limit},
+        {.name = "by_prefix", .type = MESSAGE_FIELD_BOOL, .optional = true, .out = &by_prefix},
     };
     if (!message_field_read(object, fields, MESSAGE_FIELD_COUNT(fields), (struct message_place){0}, NULL)) {
         return false;
     }
-    struct problem problem;
-    problem.code = read_code(code, status);
     /* "Never" is a promise that somebody must have made. */
-    problem.outcome_unknown = outcome.size == 0 || !json_string_is(outcome, "rejected");
-    read_detail(detail, status, &problem);
-    *out_problem = problem;
+    bool outcome_unknown = outcome.size == 0 || !json_string_is(outcome, "rejected");
+    if (detail.size == 0) {
+        problem_set(out_problem, read_code(code, status), outcome_unknown, "the answer was status %u without a detail",
+                    status);
+    } else { /* Bytes that are no plain text are left to the code that prints them. */
+        char *text = memory_alloc(detail.size + 1);
+        text[json_string_decode(detail, text)] = '\0';
+        problem_set(out_problem, read_code(code, status), outcome_unknown, "%s", text);
+        free(text);
+    }
+    if (limit == UINT64_MAX) {
+        guess_cause(out_problem);
+    } else {
+        out_problem->cause = (struct cause){limit_of_number(limit), by_prefix};
+    }
     return true;
 }
 
 static bool read_outcome(struct json_span object, struct message_outcome *out_outcome) {
     struct json_span code = {0};
     uint64_t status = 0;
+    uint64_t limit = LIMIT_NONE;
     struct message_outcome outcome = {0};
     struct message_field fields[] = {
         {.name = "index", .type = MESSAGE_FIELD_ID, .optional = true, .out = &outcome.id.index},
@@ -121,10 +172,12 @@ static bool read_outcome(struct json_span object, struct message_outcome *out_ou
         {.name = "duplicate", .type = MESSAGE_FIELD_BOOL, .optional = true, .out = &outcome.duplicate},
         {.name = "code", .type = MESSAGE_FIELD_STRING, .optional = true, .out = &code},
         {.name = "status", .type = MESSAGE_FIELD_NUMBER, .optional = true, .out = &status},
+        {.name = "limit", .type = MESSAGE_FIELD_NUMBER, .optional = true, .out = &limit},
     };
     if (!message_field_read(object, fields, MESSAGE_FIELD_COUNT(fields), (struct message_place){0}, NULL)) {
         return false;
     }
+    outcome.problem.cause.limit = limit_of_number(limit);
     if (code.size > 0) {
         outcome = (struct message_outcome){0};
         if (!message_problem_read(object, status > 999 ? 0 : (unsigned)status, &outcome.problem)) {

@@ -21,7 +21,7 @@ static void check_kind(const struct checkup *checkup, enum limit_kind kind, stru
         if (node->awaited || !checkup_is_ours(checkup, node)) {
             continue;
         }
-        for (enum limit limit = 0; limit < LIMIT_COUNT && findings->count < CHECKUP_FINDINGS_MAX; limit++) {
+        for (enum limit limit = LIMIT_NONE + 1; limit < LIMIT_COUNT && findings->count < CHECKUP_FINDINGS_MAX; limit++) {
             const struct checkup_limit *hits = &node->limits[limit];
             if (limit_row_of(limit)->kind == kind && hits->hits > 0 && hits->last_hit_ms < CHECKUP_LIMIT_HINT_MS) {
                 add_finding(node, limit, findings);

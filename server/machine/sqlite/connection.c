@@ -89,3 +89,11 @@ bool connection_run(struct connection *connection, const char *sql) {
 const char *connection_why(const struct connection *connection) {
     return connection->why[0] != '\0' ? connection->why : sqlite3_errmsg(connection->db);
 }
+
+bool connection_fail(const struct connection *connection, struct text *why) {
+    int code = sqlite3_errcode(connection->db) & 0xff;
+    why->is_limit =
+        connection->why[0] != '\0' ? connection->steps >= STEPS_MAX : code == SQLITE_TOOBIG || code == SQLITE_FULL;
+    text_say(why, connection_why(connection));
+    return false;
+}

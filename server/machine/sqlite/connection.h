@@ -5,6 +5,7 @@
 #define SQLITE_CONNECTION_H
 
 #include "image.h"
+#include "text.h"
 
 #include <sqlite3.h>
 #include <stdbool.h>
@@ -48,6 +49,8 @@ bool connection_spend(struct connection *connection, int64_t steps);
 bool went_well(int code);
 /* What went wrong, for people. */
 const char *connection_why(const struct connection *connection);
+/* Appends connection_why to `why`, and marks it if a limit was hit. Returns false. */
+bool connection_fail(const struct connection *connection, struct text *why);
 
 /* rules.c: what the connection asks at each statement. False: this SQLite does not tell which functions it has. */
 bool rules_install(struct connection *connection);

@@ -66,21 +66,17 @@ static void destroy(void *opaque) {
 
 /* -- Commands -- */
 
-static enum machine_verdict refused(struct machine_output output, const struct text *why) {
-    output.append(output.context, why->bytes, why->size);
-    return MACHINE_REFUSED;
-}
-
 /* Frees both texts. */
 static enum machine_verdict answer(struct machine_output output, bool done, const struct text *result,
                                    const struct text *why) {
-    if (done) {
-        output.append(output.context, result->bytes, result->size);
+    const struct text *text = done ? result : why;
+    output.append(output.context, text->bytes, text->size);
+    if (text->is_limit) { /* raftd's guard takes this as a mark. A new verdict would change the results of older nodes. */
+        output.append(output.context, output.context, 0);
     }
-    enum machine_verdict verdict = done ? MACHINE_DONE : refused(output, why);
     free(result->bytes);
     free(why->bytes);
-    return verdict;
+    return done ? MACHINE_DONE : MACHINE_REFUSED;
 }
 
 /* Does `each` to every statement of a command; false: `why` begins with the statement's number in its batch. */
@@ -96,13 +92,15 @@ static bool each_statement(struct value command, bool (*each)(void *, struct val
         return false;
     }
     for (struct walk walk = {batch, 0}; walk_next(&walk, &name, &statement);) {
-        struct text wrong = {NULL, 0, 0};
+        struct text wrong = {0};
         bool done = ++number <= STATEMENTS_MAX;
         if (!done) {
             text_format(why, "more than %d statements", STATEMENTS_MAX);
+            why->is_limit = true;
         } else if (!(done = each(context, statement, &wrong))) {
             text_format(why, "statement %d: ", number);
             text_add(why, wrong.bytes, wrong.size);
+            why->is_limit = wrong.is_limit;
         }
         free(wrong.bytes);
         if (!done) {
@@ -118,11 +116,9 @@ static bool check_one(void *context, struct value statement, struct text *why) {
 }
 
 static enum machine_verdict check(const char *command, size_t size, struct machine_output output) {
-    struct text why = {NULL, 0, 0};
+    struct text why = {0};
     bool good = each_statement((struct value){command, size}, check_one, NULL, &why);
-    enum machine_verdict verdict = good ? MACHINE_DONE : refused(output, &why);
-    free(why.bytes);
-    return verdict;
+    return good ? MACHINE_DONE : answer(output, false, &(struct text){0}, &why);
 }
 
 struct running {
@@ -143,7 +139,7 @@ static enum machine_verdict apply(void *opaque, uint64_t index, const char *comm
     struct state *state = opaque;
     struct connection *writer = &state->writer;
     struct value object = {command, size}, batch;
-    struct text result = {NULL, 0, 0}, why = {NULL, 0, 0};
+    struct text result = {0}, why = {0};
     struct running running = {writer, &result, value_member(object, "batch", &batch), 0};
     (void)index;
     connection_begin(writer);
@@ -154,8 +150,7 @@ static enum machine_verdict apply(void *opaque, uint64_t index, const char *comm
     bool done = each_statement(object, run_one, &running, &why);
     text_say(&result, running.in_batch ? "]}" : "");
     if (done && !connection_run(writer, "COMMIT")) { /* A foreign key that was to be there by now. */
-        text_say(&why, connection_why(writer));
-        done = false;
+        done = connection_fail(writer, &why);
     }
     if (!done && !sqlite3_get_autocommit(writer->db) && !connection_run(writer, "ROLLBACK")) {
         stop("a transaction cannot be taken back");
@@ -172,7 +167,7 @@ static void reload_schema(struct connection *reader) {
 static enum machine_verdict query(const void *opaque, const char *text, size_t size, struct machine_output output) {
     const struct state *state = opaque;
     struct connection *reader = state->reader;
-    struct text result = {NULL, 0, 0}, why = {NULL, 0, 0};
+    struct text result = {0}, why = {0};
     struct value object = {text, size}, member;
     if (value_member(object, "batch", &member) && !value_member(object, "sql", &member)) {
         text_say(&why, "a query is one statement: propose a batch at /v1/propose");
@@ -247,7 +242,7 @@ static bool add_growth(void *context, struct value statement, struct text *why) 
 
 static uint64_t estimate_growth(const void *opaque, const char *command, size_t size) {
     const struct state *state = opaque;
-    struct text why = {NULL, 0, 0};
+    struct text why = {0};
     struct estimate estimate = {.reader = state->reader};
     connection_begin(state->reader);
     (void)each_statement((struct value){command, size}, add_growth, &estimate, &why);

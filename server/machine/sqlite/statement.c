@@ -12,6 +12,11 @@ static bool fail(struct text *why, const char *words) {
     return false;
 }
 
+static bool fail_at_limit(struct text *why, const char *words) {
+    why->is_limit = true;
+    return fail(why, words);
+}
+
 /* -- Arguments -- */
 
 /* Digits without fraction and exponent are an INTEGER, if 64 bits hold them; any other number is a REAL. */
@@ -91,10 +96,10 @@ static bool bind_all(sqlite3_stmt *statement, struct value object, int *out_coun
     }
     for (struct walk walk = {arguments, 0}; walk_next(&walk, &name, &argument);) {
         if (++*out_count > PARAMETERS_MAX) {
-            return fail(why, "more than 1000 arguments");
+            return fail_at_limit(why, "more than 1000 arguments");
         }
         if (!bind(statement, *out_count, argument, why)) {
-            return fail(why, why->size > 0 ? "" : "an argument is too large");
+            return why->size > 0 ? false : fail_at_limit(why, "an argument is too large");
         }
     }
     return true;
@@ -110,7 +115,7 @@ bool statement_check(struct value statement, struct text *why) {
     char *text = value_text(sql, &size);
     bool whole = text != NULL && strlen(text) == size && size <= SQL_BYTES_MAX;
     free(text);
-    return whole ? bind_all(NULL, statement, &count, why) : fail(why, "sql is a text of at most 100,000 bytes");
+    return whole ? bind_all(NULL, statement, &count, why) : fail_at_limit(why, "sql is a text of at most 100,000 bytes");
 }
 
 /* -- Rows -- */
@@ -192,6 +197,7 @@ static bool step_all(struct connection *connection, sqlite3_stmt *statement, str
         if (++rows > ROWS_MAX || result->size > ROWS_BYTES_MAX) {
             connection->counts = false;
             text_format(why, "more than %d rows or %d bytes: use LIMIT", ROWS_MAX, ROWS_BYTES_MAX);
+            why->is_limit = true;
             return false;
         }
         text_say(result, rows == 1 ? "[" : ",[");
@@ -206,7 +212,7 @@ static bool step_all(struct connection *connection, sqlite3_stmt *statement, str
         text_say(result, "]");
     }
     /* What a hook has found, it found after the fact. */
-    return went_well(code) && connection->why[0] == '\0' ? true : fail(why, connection_why(connection));
+    return went_well(code) && connection->why[0] == '\0' ? true : connection_fail(connection, why);
 }
 
 static bool run(struct connection *connection, sqlite3_stmt *statement, struct value object, struct text *result,
@@ -247,7 +253,7 @@ bool statement_run(struct connection *connection, struct value object, struct te
     sqlite3_stmt *statement = NULL, *next = NULL;
     bool done = false;
     if (!went_well(sqlite3_prepare_v2(connection->db, text, (int)size, &statement, &tail))) {
-        text_say(why, connection_why(connection));
+        connection_fail(connection, why);
     } else if (statement == NULL) {
         text_say(why, "there is no statement in sql");
     } else if (!went_well(sqlite3_prepare_v2(connection->db, tail, -1, &next, NULL)) || next != NULL) {

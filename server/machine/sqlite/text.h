@@ -27,6 +27,7 @@ struct text {
     char *bytes; /* Owned; free() it. */
     size_t size;
     size_t capacity;
+    bool is_limit; /* The text is an error that reports a limit. */
 };
 void text_add(struct text *text, const void *bytes, size_t size);
 void text_say(struct text *text, const char *words);

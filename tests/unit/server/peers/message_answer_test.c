@@ -17,8 +17,9 @@ static const struct {
     {MESSAGE_REQUEST_VOTE, "{" HEAD ",\"vote_granted\":true,\"pre_vote\":false}"},
     {MESSAGE_APPEND_ENTRIES, "{" HEAD ",\"success\":true,\"match_index\":41,\"promise_ms\":150}"},
     {MESSAGE_READ_INDEX, "{" HEAD ",\"read_index\":41}"},
-    {MESSAGE_PROPOSE, "{" HEAD ",\"lines\":[{\"index\":5,\"term\":7,\"result\":{ \"previous\":1e2 }},"
-                      "{" PROBLEM ",\"outcome\":\"unknown\"},{" PROBLEM ",\"outcome\":\"rejected\"}]}"},
+    {MESSAGE_PROPOSE,
+     "{" HEAD ",\"lines\":[{\"index\":5,\"term\":7,\"result\":{ \"previous\":1e2 }},"
+     "{" PROBLEM ",\"outcome\":\"unknown\",\"limit\":0},{" PROBLEM ",\"outcome\":\"rejected\",\"limit\":0}]}"},
     {MESSAGE_PROBE, "{" HEAD ",\"state\":\"holding\",\"cluster_id\":\"" CLUSTER "\",\"machine\":\"hashmap\",\"list\":" LIST
                     ",\"members\":" MEMBERS ",\"members_index\":0,\"members_committed\":false}"},
     {MESSAGE_TIMEOUT_NOW, "{" HEAD "}"},
@@ -325,7 +326,8 @@ START_TEST(a_refused_request_is_answered_by_a_problem) {
         problem_set(&answer.problem, PROBLEM_NO_LEADER, false, "term 7");
         char *text = answer_text(&answer);
         bool changing = kind == MESSAGE_PROPOSE || kind == MESSAGE_TRANSFER || kind == MESSAGE_CHANGE;
-        ck_assert_str_eq(text, changing ? "{" PROBLEM ",\"outcome\":\"rejected\"," HEAD "}" : "{" PROBLEM "," HEAD "}");
+        ck_assert_str_eq(text, changing ? "{" PROBLEM ",\"outcome\":\"rejected\",\"limit\":0," HEAD "}"
+                                        : "{" PROBLEM ",\"limit\":0," HEAD "}");
         struct message_answer read = read_good(kind, problem_status(PROBLEM_NO_LEADER), text);
         ck_assert_int_eq(read.problem.code, PROBLEM_NO_LEADER);
         ck_assert_str_eq(read.problem.detail, "term 7");

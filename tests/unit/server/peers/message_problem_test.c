@@ -184,7 +184,42 @@ START_TEST(an_unknown_code_in_a_line_is_told_by_its_own_status) {
 }
 END_TEST
 
+#define INVALID "{\"code\":\"invalid_command\",\"detail\":"
+#define DENIAL  "\"the token is limited to prefixes, and may not write all keys of lease 7\""
+
+START_TEST(only_the_text_of_an_older_node_decides_the_cause) {
+    ck_assert(read_good(INVALID DENIAL "}", 422).cause.by_prefix);
+    ck_assert(!read_good(INVALID DENIAL ",\"limit\":0}", 422).cause.by_prefix);
+    ck_assert_int_eq(read_good(INVALID "\"string or blob too big\"}", 422).cause.limit, LIMIT_SQLITE);
+    ck_assert_int_eq(read_good(INVALID "\"string or blob too big\",\"limit\":0}", 422).cause.limit, LIMIT_NONE);
+    ck_assert_int_eq(read_good(INVALID "\"of a newer node\",\"limit\":1000}", 422).cause.limit, LIMIT_NONE);
+}
+END_TEST
+
+START_TEST(causes_reach_other_nodes_but_not_clients) {
+    const struct message_outcome sent[] = {
+        {.problem = {.code = PROBLEM_INVALID_COMMAND, .cause = {LIMIT_TTL, true}}},
+        {.problem.cause.limit = LIMIT_RESULT_BYTES, .id = {.index = 1, .term = 1}, .result = {"1", 1}}};
+    struct json_writer writer = {0};
+    struct message_outcome *outcomes;
+    size_t count;
+    message_outcomes_write(sent, 2, &writer);
+    ck_assert(message_outcomes_read((struct json_span){writer.data, writer.size}, &outcomes, &count));
+    for (size_t i = 0; i < count; i++) {
+        ck_assert_int_eq(outcomes[i].problem.cause.limit, sent[i].problem.cause.limit);
+        ck_assert(outcomes[i].problem.cause.by_prefix == sent[i].problem.cause.by_prefix);
+        char *text = outcome_text(&sent[i], false);
+        ck_assert_ptr_null(strstr(text, "limit"));
+        free(text);
+    }
+    free(outcomes);
+    json_writer_discard(&writer);
+}
+END_TEST
+
 static void add_tests(TCase *tcase) {
+    tcase_add_test(tcase, only_the_text_of_an_older_node_decides_the_cause);
+    tcase_add_test(tcase, causes_reach_other_nodes_but_not_clients);
     tcase_add_test(tcase, a_problem_is_written_as_the_contract_says);
     tcase_add_test(tcase, every_problem_that_was_written_is_read);
     tcase_add_test(tcase, an_unknown_code_is_told_by_the_status);
