@@ -60,6 +60,7 @@ static void take_answer(struct raftclient *client, const struct nodes_entry *nod
         if (exchange->end != EXCHANGE_ANSWERED && exchange->end != EXCHANGE_ENOUGH) {
             snprintf(client->problem.code, sizeof client->problem.code, "unreachable");
             snprintf(client->problem.detail, sizeof client->problem.detail, "%.400s: %.100s", node->url, exchange->why);
+            client->problem.distrust = exchange->distrust;
         }
     }
     answer->first_index = client->problem.first_index;

@@ -29,6 +29,11 @@ struct raftclient {
     void (*on_retry)(struct raftclient *client);
 };
 
+/* Returns the problem behind an answer that a client has returned. */
+static inline const struct verdict_problem *client_problem_of(const struct raftclient_answer *answer) {
+    return &((const struct raftclient *)((const char *)answer - offsetof(struct raftclient, answer)))->problem;
+}
+
 /* Like raftclient_call, but returns after the first attempt. */
 const struct raftclient_answer *client_call_once(struct raftclient *client, const struct raftclient_request *request);
 

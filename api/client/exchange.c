@@ -322,11 +322,16 @@ static void conclude(struct course *course, bool ended, CURLcode code, const cha
         snprintf(answer->why, sizeof answer->why, "the answer has more than %zu bytes", course->setting->answer_max);
     } else if (ended && has_expired(course->setting->easy, code)) {
         snprintf(answer->why, sizeof answer->why, "the server's certificate, or its authority's, has expired");
+        answer->distrust = EXCHANGE_EXPIRED;
     } else if (ended && code == CURLE_RECV_ERROR && strstr(error, "alert") != NULL) {
         snprintf(answer->why, sizeof answer->why, "the server has rejected the TLS handshake: %s",
                  course->setting->tls_cert == NULL ? "it may require a client certificate" : "its log has the reason");
+        answer->distrust = course->setting->tls_cert == NULL ? EXCHANGE_NO_CERTIFICATE : EXCHANGE_NO_DISTRUST;
     } else if (ended) {
         snprintf(answer->why, sizeof answer->why, "%s", error[0] != '\0' ? error : curl_easy_strerror(code));
+        answer->distrust = strstr(answer->why, "certificate") == NULL      ? EXCHANGE_NO_DISTRUST /* libcurl's own text. */
+                           : strstr(answer->why, "does not match") != NULL ? EXCHANGE_WRONG_HOST
+                                                                           : EXCHANGE_NO_AUTHORITY;
     }
 }
 

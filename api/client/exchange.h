@@ -43,10 +43,20 @@ enum exchange_end {
     EXCHANGE_ENOUGH    /* The sink wanted no more. */
 };
 
+/* The certificate problem because of which an exchange has failed. */
+enum exchange_distrust {
+    EXCHANGE_NO_DISTRUST,
+    EXCHANGE_EXPIRED,        /* The server's certificate, or its authority's, has expired. */
+    EXCHANGE_WRONG_HOST,     /* The server's certificate is for another host. */
+    EXCHANGE_NO_CERTIFICATE, /* The server has rejected the handshake of a client without a certificate. */
+    EXCHANGE_NO_AUTHORITY    /* The server's certificate cannot be verified. */
+};
+
 enum { EXCHANGE_CLUSTER_SIZE = 96 };
 
 struct exchange_answer {
     enum exchange_end end;
+    enum exchange_distrust distrust;
     char why[CURL_ERROR_SIZE + 64];      /* A sentence, when it is not answered. */
     unsigned status;                     /* 0: no head came. */
     uint64_t node, leader, index;        /* Headers; 0: none. */

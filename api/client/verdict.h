@@ -11,9 +11,10 @@ enum { VERDICT_CODE_SIZE = 64 };
 
 /* A problem of a node's, read from its body. */
 struct verdict_problem {
-    char code[VERDICT_CODE_SIZE]; /* "": the body is no problem. */
-    bool outcome_rejected;        /* It says that this request never takes effect; */
-    bool outcome_unknown;         /* or that it may. */
+    char code[VERDICT_CODE_SIZE];    /* "": the body is no problem. */
+    bool outcome_rejected;           /* It says that this request never takes effect; */
+    bool outcome_unknown;            /* or that it may. */
+    enum exchange_distrust distrust; /* With the code "unreachable". */
     uint64_t first_index;
     char detail[512]; /* Cut to that. */
 };

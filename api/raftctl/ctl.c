@@ -1,6 +1,7 @@
 #include "api/raftctl/ctl.h"
 #include "api/raftctl/interrupt.h"
 
+#include "api/client/client.h"
 #include "server/base/text_encoding.h"
 #include "server/json/json.h"
 
@@ -115,19 +116,15 @@ void ctl_close(struct ctl *ctl) {
     explicit_bzero(ctl->token, sizeof ctl->token);
 }
 
-/* As libcurl and the client call it. */
-static const char *cure_of_distrust(const char *detail) {
-    if (strstr(detail, "has expired") != NULL) {
-        return "; replace the files of that node's --tls-cert and --tls-key (or --tls-ca): it reloads them automatically";
-    }
-    if (strstr(detail, "does not match") != NULL) {
-        return "; use the host name of its certificate in --endpoints";
-    }
-    if (strstr(detail, "require a client certificate") != NULL) {
-        return "; add --tls-cert and --tls-key";
-    }
-    return "; name its certificate authority with --tls-ca or RAFTCTL_TLS_CA";
-}
+static const char *const cures_of_unreachable[] = {
+    [EXCHANGE_NO_DISTRUST] =
+        "; name running nodes with --endpoints or RAFTCTL_ENDPOINTS, with the right scheme (http or https)",
+    [EXCHANGE_EXPIRED] =
+        "; replace the files of that node's --tls-cert and --tls-key (or --tls-ca): it reloads them automatically",
+    [EXCHANGE_WRONG_HOST] = "; use the host name of its certificate in --endpoints",
+    [EXCHANGE_NO_CERTIFICATE] = "; add --tls-cert and --tls-key",
+    [EXCHANGE_NO_AUTHORITY] = "; name its certificate authority with --tls-ca or RAFTCTL_TLS_CA",
+};
 
 /* What the caller of raftctl can do about it; "": the answer says it all. */
 static const char *cure(const struct raftclient_answer *answer) {
@@ -135,13 +132,7 @@ static const char *cure(const struct raftclient_answer *answer) {
         return "; set one that the nodes know with RAFTCTL_TOKEN or --token-file, a file that holds "
                "only the token";
     }
-    if (strcmp(answer->code, "unreachable") == 0) {
-        return strstr(answer->detail, "certificate") != NULL
-                   ? cure_of_distrust(answer->detail)
-                   : "; name running nodes with --endpoints or RAFTCTL_ENDPOINTS, with the right scheme "
-                     "(http or https)";
-    }
-    return "";
+    return strcmp(answer->code, "unreachable") == 0 ? cures_of_unreachable[client_problem_of(answer)->distrust] : "";
 }
 
 /* In the words of who typed the command, and knows nothing of clients and headers; NULL: the answer has the right ones. */

@@ -49,14 +49,14 @@ static void parse_body(struct node_request *request) {
     }
 }
 
-static void on_response(void *context, unsigned status, const char *body, size_t size, const char *why) {
+static void on_response(void *context, unsigned status, const char *body, size_t size, struct peers_why why) {
     struct node_request *request = context;
     struct node_requests *requests = request->requests;
     request->ticket = 0;
     request->status = status;
     request->got_us = now_us(CLOCK_BOOTTIME);
     request->got_wall_ms = now_us(CLOCK_REALTIME) / 1000;
-    snprintf(request->why, sizeof request->why, "%s", why);
+    request->why = why;
     if (status == 200) {
         request->body = memory_copy(body, size);
         request->size = size;
@@ -73,6 +73,7 @@ static struct node_request *add_entry(struct node_requests *requests, raft_node_
     struct node_request *request = &requests->list[requests->count++];
     request->requests = requests;
     request->id = id;
+    request->why.text = "";
     snprintf(request->url, sizeof request->url, "%s", url);
     return request;
 }

@@ -16,7 +16,7 @@ struct node_request {
     char path[NODE_REQUESTS_PATH_SIZE]; /* Empty for this node, which gets no request. */
     uint64_t ticket;                    /* 0 if no request is in progress. */
     unsigned status;                    /* The HTTP status; 0 if there was no response. */
-    char why[PROBLEM_DETAIL_SIZE];      /* The reason why there was no response. */
+    struct peers_why why;               /* The reason why the request failed. */
     char *body;                         /* Owned. NULL unless the status is 200. */
     size_t size;
     struct json_span object; /* The body if it is a JSON object from the expected node and cluster; else empty. */

@@ -145,6 +145,8 @@ static const char *check_names(const struct tls_policy *policy, gnutls_x509_crt_
                : "the certificate is not valid for an allowed host name";
 }
 
+const char tls_policy_wrong_suite[] = "it chose a suite that is not in --cipher-suites";
+
 const char *tls_policy_check_server(const struct tls *tls, const gnutls_x509_crt_t *chain, unsigned count, const char *host,
                                     const char *suite) {
     if (tls_is_revoked(tls, chain, count)) {
@@ -161,7 +163,7 @@ const char *tls_policy_check_server(const struct tls *tls, const gnutls_x509_crt
     gnutls_protocol_t version;
     if (policy->suite_count > 0 &&
         (suite == NULL || !find_suite(suite, &used, &version) || !allows_suite(policy, used, version))) {
-        return "it chose a suite that is not in --cipher-suites";
+        return tls_policy_wrong_suite;
     }
     return check_names(policy, chain[0]);
 }

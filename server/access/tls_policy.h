@@ -39,6 +39,8 @@ bool tls_policy_prepare_session(struct tls *tls, gnutls_session_t session);
  * requests, and otherwise the reason, a literal. */
 const char *tls_policy_check_server(const struct tls *tls, const gnutls_x509_crt_t *chain, unsigned count, const char *host,
                                     const char *suite);
+/* The one result of tls_policy_check_server that is not about the certificate. Compare it by address. */
+extern const char tls_policy_wrong_suite[];
 /* Returns false if the policy of `tls` leaves no cipher suite for its key. */
 bool tls_policy_is_usable(const struct tls *tls);
 

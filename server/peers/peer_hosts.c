@@ -25,7 +25,7 @@ struct peer_hosts {
 
 /* -- Fetching -- */
 
-static void on_status(void *context, unsigned status, const char *body, size_t size, const char *why) {
+static void on_status(void *context, unsigned status, const char *body, size_t size, struct peers_why why) {
     (void)why;
     struct fetch *fetch = context;
     struct peer_hosts *hosts = fetch->hosts;

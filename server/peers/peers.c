@@ -308,9 +308,10 @@ static void report_answer(struct peers *peers, enum message_kind kind, uint64_t 
 }
 
 static void report(struct peers *peers, struct peers_exchange *exchange, CURLcode result) {
-    const char *why = result == CURLE_OK ? "" : peers_exchange_why(exchange, result);
+    struct peers_why why = result == CURLE_OK ? (struct peers_why){.text = ""} : peers_exchange_why(exchange, result);
     if (exchange->ticket != 0) {
         unsigned status = result == CURLE_OK ? peers_exchange_status(exchange) : 0;
+        why.failure = status == 401 ? PEERS_UNAUTHORIZED : status == 403 ? PEERS_FORBIDDEN : why.failure;
         size_t size = status != 0 ? exchange->answer_size : 0;
         exchange->got(exchange->got_context, status, size > 0 ? exchange->answer : "", size, why);
     } else if (result == CURLE_OK) {
@@ -320,7 +321,7 @@ static void report(struct peers *peers, struct peers_exchange *exchange, CURLcod
                       exchange->answer_size);
     } else {
         enum transport_end end = peers_exchange_failure(exchange, result);
-        peers->answered(peers->answered_context, exchange->token, end, NULL, why);
+        peers->answered(peers->answered_context, exchange->token, end, NULL, why.text);
     }
 }
 

@@ -28,9 +28,24 @@ struct peers_options {
     bool tls_optional;           /* With it, http as well, as the URL says. */
 };
 
-/* The end of a peers_get. `status` 0: no answer, `why` says why in a few words (else it is empty). Borrowed for the call.
- */
-typedef void (*peers_got)(void *context, unsigned status, const char *body, size_t size, const char *why);
+/* The reasons for a failed request that the doctor tells apart. Nodes exchange these numbers: add new ones at the end. */
+enum peers_failure {
+    PEERS_OTHER,        /* Any other reason, or no failure. */
+    PEERS_NO_NAME,      /* The host name was not resolved. */
+    PEERS_NO_ROUTE,     /* The host is not reachable, or the request timed out. */
+    PEERS_REFUSED,      /* No process listens on the port. */
+    PEERS_NOT_TRUSTED,  /* This node rejects the other node's certificate. */
+    PEERS_UNAUTHORIZED, /* Status 401. */
+    PEERS_FORBIDDEN     /* Status 403, or the other node rejects the TLS handshake. */
+};
+
+struct peers_why {
+    const char *text; /* A few words, a literal; empty if there was a response. */
+    enum peers_failure failure;
+};
+
+/* The end of a peers_get. `status` is 0 if there was no response. `body` is borrowed for the call. */
+typedef void (*peers_got)(void *context, unsigned status, const char *body, size_t size, struct peers_why why);
 
 struct peers *peers_create(const struct peers_options *options);
 /* Ends all requests; those under way are reported to nobody. */

@@ -243,19 +243,19 @@ enum transport_end peers_exchange_failure(const struct peers_exchange *exchange,
     return exchange->body_size > 0 && exchange->body_taken == 0 ? TRANSPORT_NOT_SENT : TRANSPORT_BROKEN;
 }
 
-static const char *why_not_connected(const struct peers_exchange *exchange) {
+static struct peers_why why_not_connected(const struct peers_exchange *exchange) {
     long code = 0;
     check(curl_easy_getinfo(exchange->handle, CURLINFO_OS_ERRNO, &code));
     switch (code) {
     case ECONNREFUSED:
-        return "connection refused";
+        return (struct peers_why){"connection refused", PEERS_REFUSED};
     case ETIMEDOUT:
-        return "timed out";
+        return (struct peers_why){"timed out", PEERS_NO_ROUTE};
     case EHOSTUNREACH:
     case ENETUNREACH:
-        return "host not reachable";
+        return (struct peers_why){"host not reachable", PEERS_NO_ROUTE};
     default:
-        return "no connection";
+        return (struct peers_why){"no connection", PEERS_OTHER};
     }
 }
 
@@ -266,8 +266,9 @@ static const char *why_not_trusted(const struct peers_exchange *exchange) {
     if (expired_is_why(verified)) {
         return "its certificate, or its authority's, has expired";
     }
-    return verified == 0 ? "its certificate does not name the host in its URL"
-                         : "its certificate is not signed by an authority in --tls-ca";
+    return verified == 0             ? "its certificate does not name the host in its URL"
+           : exchange->error != NULL ? "its certificate is not signed by an authority in --peer-trusted-ca-file"
+                                     : "its certificate is not signed by an authority in --tls-ca";
 }
 
 /* A URL from before the cluster had TLS, or from when it had; or an answer in a version of HTTP that is none. */
@@ -300,38 +301,12 @@ static const char *why_broken(const struct peers_exchange *exchange, CURLcode re
     return begun > 0 && silent ? "closed without a response: it has stopped, or expects TLS" : "connection broken";
 }
 
-/* Returns the reason for a failure of TLS in the words of etcd's options, or NULL if the common words fit. */
-static const char *find_host_tls_failure(const struct peers_exchange *exchange, CURLcode result) {
-    long verified = 0;
-    check(curl_easy_getinfo(exchange->handle, CURLINFO_SSL_VERIFYRESULT, &verified));
-    if (result == CURLE_PEER_FAILED_VERIFICATION && verified != 0 && !expired_is_why(verified)) {
-        return "its certificate is not signed by an authority in --peer-trusted-ca-file";
-    }
-    if (strstr(exchange->error, "alert") != NULL) { /* No code of libcurl stands for an alert. */
-        return "it rejects the TLS handshake; its log has the reason";
-    }
-    return result == CURLE_SSL_CONNECT_ERROR ? "no TLS connection: does it listen on https, with a common TLS version?"
-                                             : NULL;
-}
-
-const char *peers_exchange_why(const struct peers_exchange *exchange, CURLcode result) {
-    if (exchange->rejection != NULL) {
-        return exchange->rejection;
-    }
-    const char *tls_failure = exchange->error != NULL ? find_host_tls_failure(exchange, result) : NULL;
-    if (tls_failure != NULL) {
-        return tls_failure;
-    }
-    /* When a reused connection dies libcurl makes another one, before it finds that the body cannot be had again. What then
-     * goes wrong with that one is not what happened to the message. */
-    bool second_connection = exchange->body_taken > 0;
+/* Returns the text for a failure that is PEERS_OTHER. */
+static const char *describe_failure(const struct peers_exchange *exchange, CURLcode result) {
     switch (result) {
     case CURLE_COULDNT_RESOLVE_HOST:
-        return second_connection ? "connection broken" : "name not resolved";
     case CURLE_COULDNT_CONNECT:
-        return second_connection ? "connection broken" : why_not_connected(exchange);
-    case CURLE_OPERATION_TIMEDOUT:
-        return "timed out";
+        return "connection broken";
     case CURLE_GOT_NOTHING:
     case CURLE_PARTIAL_FILE:
     case CURLE_RECV_ERROR:
@@ -340,10 +315,8 @@ const char *peers_exchange_why(const struct peers_exchange *exchange, CURLcode r
         return why_broken(exchange, result);
     case CURLE_WRITE_ERROR:
         return exchange->answer_too_large ? "answer too large" : "answer not understood";
-    case CURLE_PEER_FAILED_VERIFICATION:
-        return why_not_trusted(exchange);
     case CURLE_SSL_CONNECT_ERROR:
-        return no_tls;
+        return exchange->error != NULL ? "no TLS connection: does it listen on https, with a common TLS version?" : no_tls;
     case CURLE_UNSUPPORTED_PROTOCOL:
         return why_not_spoken(exchange);
     case CURLE_WEIRD_SERVER_REPLY:
@@ -352,4 +325,26 @@ const char *peers_exchange_why(const struct peers_exchange *exchange, CURLcode r
     default:
         return curl_easy_strerror(result);
     }
+}
+
+struct peers_why peers_exchange_why(const struct peers_exchange *exchange, CURLcode result) {
+    if (exchange->rejection != NULL) {
+        return (struct peers_why){exchange->rejection,
+                                  exchange->rejection == tls_policy_wrong_suite ? PEERS_OTHER : PEERS_NOT_TRUSTED};
+    }
+    if (result == CURLE_PEER_FAILED_VERIFICATION) {
+        return (struct peers_why){why_not_trusted(exchange), PEERS_NOT_TRUSTED};
+    }
+    if (exchange->error != NULL && strstr(exchange->error, "alert") != NULL) { /* libcurl has no code for an alert. */
+        return (struct peers_why){"it rejects the TLS handshake; its log has the reason", PEERS_FORBIDDEN};
+    }
+    /* When a reused connection dies libcurl makes another one, before it finds that the body cannot be had again. What then
+     * goes wrong with that one is not what happened to the message. */
+    bool is_first = exchange->body_taken == 0;
+    return is_first && result == CURLE_COULDNT_CONNECT        ? why_not_connected(exchange)
+           : is_first && result == CURLE_COULDNT_RESOLVE_HOST ? (struct peers_why){"name not resolved", PEERS_NO_NAME}
+           : result == CURLE_OPERATION_TIMEDOUT
+               ? (struct peers_why){"timed out", PEERS_NO_ROUTE}
+               : (struct peers_why){describe_failure(exchange, result),
+                                    result == CURLE_SSL_CERTPROBLEM ? PEERS_NOT_TRUSTED : PEERS_OTHER};
 }

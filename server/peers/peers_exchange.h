@@ -62,7 +62,7 @@ void peers_exchange_clear(struct peers_exchange *exchange);
 unsigned peers_exchange_status(const struct peers_exchange *exchange);
 /* How one ended that got no answer. */
 enum transport_end peers_exchange_failure(const struct peers_exchange *exchange, CURLcode result);
-/* A few words about it, a literal. */
-const char *peers_exchange_why(const struct peers_exchange *exchange, CURLcode result);
+/* Returns the reason for that failure. */
+struct peers_why peers_exchange_why(const struct peers_exchange *exchange, CURLcode result);
 
 #endif

@@ -70,7 +70,8 @@ static void write_reach(const struct node_request *node, struct json_writer *wri
     if (!reachable) {
         char status_text[24];
         snprintf(status_text, sizeof status_text, "answers %u", node->status);
-        json_write_member_text(writer, "why", node->status != 0 ? status_text : node->why);
+        json_write_member_text(writer, "why", node->status != 0 ? status_text : node->why.text);
+        json_write_member_uint64(writer, "failure", node->why.failure);
     }
     json_write_object_end(writer);
 }

@@ -32,7 +32,7 @@ static void read_problem(raft_node_id id, unsigned status, struct json_span body
     }
 }
 
-static void on_response(void *context, unsigned status, const char *body, size_t size, const char *why) {
+static void on_response(void *context, unsigned status, const char *body, size_t size, struct peers_why why) {
     struct request *request = context;
     struct json_span object = {0};
     struct problem problem;
@@ -47,7 +47,7 @@ static void on_response(void *context, unsigned status, const char *body, size_t
         return;
     }
     if (status == 0) {
-        problem_set(&problem, PROBLEM_TIMEOUT, true, "node %" PRIu64 " did not respond: %s", request->path_id, why);
+        problem_set(&problem, PROBLEM_TIMEOUT, true, "node %" PRIu64 " did not respond: %s", request->path_id, why.text);
     } else {
         read_problem(request->path_id, status, object, &problem);
     }

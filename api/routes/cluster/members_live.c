@@ -142,7 +142,7 @@ static bool take_object(const char *body, size_t size, char **out_body, size_t *
     return true;
 }
 
-static void got_events(void *context, unsigned status, const char *body, size_t size, const char *why) {
+static void got_events(void *context, unsigned status, const char *body, size_t size, struct peers_why why) {
     (void)why;
     struct place *place = context;
     place->events_ticket = 0;
@@ -179,7 +179,7 @@ static void look_at_status(struct place *place) {
     }
 }
 
-static void got_status(void *context, unsigned status, const char *body, size_t size, const char *why) {
+static void got_status(void *context, unsigned status, const char *body, size_t size, struct peers_why why) {
     (void)why;
     struct place *place = context;
     place->ticket = 0;

@@ -95,14 +95,6 @@ const char *checkup_join_url(const struct checkup *checkup, raft_node_id id) {
     return url != NULL ? url : "http://MEMBER:PORT";
 }
 
-bool checkup_has_no_name(const char *why) {
-    return strcmp(why, "name not resolved") == 0;
-}
-
-bool checkup_has_no_way(const char *why) {
-    return strcmp(why, "timed out") == 0 || strcmp(why, "host not reachable") == 0;
-}
-
 /* It runs, but not for the doctor: a token or a certificate is refused between it and others. */
 static bool is_refusing(const struct checkup *checkup, const struct checkup_node *node) {
     size_t place = (size_t)(node - checkup->nodes);
@@ -121,8 +113,8 @@ struct checkup_voters checkup_voters(const struct checkup *checkup) {
         voters.lost += node->voter && checkup_has_lost_disk(checkup, node) ? 1 : 0;
         voters.elsewhere += node->voter && checkup_is_elsewhere(checkup, node) ? 1 : 0;
         voters.refusing += node->voter && is_refusing(checkup, node) ? 1 : 0;
-        voters.without_name += node->voter && !node->answered && checkup_has_no_name(node->why) ? 1 : 0;
-        voters.without_way += node->voter && !node->answered && checkup_has_no_way(node->why) ? 1 : 0;
+        voters.without_name += node->voter && !node->answered && node->failure == PEERS_NO_NAME ? 1 : 0;
+        voters.without_way += node->voter && !node->answered && node->failure == PEERS_NO_ROUTE ? 1 : 0;
         voters.more_to_come |= checkup_takes_part(checkup, node) && node->waits_for[0] != '\0';
         voters.here += node->voter && checkup_takes_part(checkup, node) ? 1 : 0;
     }

@@ -8,6 +8,7 @@
 #define RAFTD_API_CHECKUP_H
 
 #include "api/metrics/limit_table.h"
+#include "server/peers/peers.h"
 #include "server/access/token_warnings.h"
 #include "server/node/events.h"
 #include "server/members/members.h"
@@ -69,6 +70,7 @@ struct checkup_node {
     char incarnation[STORAGE_INCARNATION_SIZE + 1]; /* As the configuration has it; empty: not known. */
     bool answered;                                  /* The rest is what it said. */
     char why[64];                                   /* It did not. */
+    enum peers_failure failure;                     /* The reason in `why`, as a value. */
     raft_node_id said_id;
     char cluster_id[STORAGE_CLUSTER_ID_SIZE + 1]; /* Empty: none. */
     char said_incarnation[STORAGE_INCARNATION_SIZE + 1];
@@ -152,6 +154,7 @@ struct checkup {
     /* By places in `nodes`: whether the first reaches the second, and what was said why not, last. */
     enum checkup_reach reach[CHECKUP_NODES_MAX][CHECKUP_NODES_MAX];
     char reach_why[CHECKUP_NODES_MAX][64];
+    enum peers_failure reach_failure[CHECKUP_NODES_MAX];
     size_t peer_count[2]; /* Of the leader, at the first and at the second time. */
     uint64_t peers_term[2];
     uint64_t leader_last_index; /* At the first time: what came later may be on its way to others. */
@@ -180,11 +183,8 @@ const struct checkup_peer *checkup_find_peer(const struct checkup *checkup, size
  * False: that is no status. */
 bool checkup_take_status(struct checkup *checkup, size_t place, size_t time, const struct cJSON *status,
                          const struct checkup_clock *clock);
-/* What it means that a node is not reached at `url`, by what was said why: "answers 401", "timed out". */
-enum checkup_reach checkup_why_not(const char *url, const char *why);
-/* What was said why a node does not answer is about the way there: it may run. */
-bool checkup_has_no_name(const char *why);
-bool checkup_has_no_way(const char *why);
+/* Returns what this failure of a request to `url` means. */
+enum checkup_reach checkup_why_not(const char *url, enum peers_failure failure);
 /* Takes what happened to the node that is asked, oldest first. */
 void checkup_take_events(struct checkup *checkup, const struct event *events, size_t count, uint64_t now_ms);
 /* Takes what happened to another one (GET /raft/v1/events). */

@@ -164,6 +164,7 @@ static void tell_silent(const struct checkup *checkup, size_t place, const struc
     const struct checkup_node *node = &checkup->nodes[place];
     const struct checkup_peer *peer = checkup_find_peer(checkup, 1, node->id);
     const char *why = node->why[0] != '\0' ? node->why : checkup->reach_why[place];
+    enum peers_failure failure = node->why[0] != '\0' ? node->failure : checkup->reach_failure[place];
     char heard[80] = "";
     if (peer != NULL) {
         snprintf(heard, sizeof heard, "; the leader last had contact with it %" PRIu64 " s ago",
@@ -181,7 +182,7 @@ static void tell_silent(const struct checkup *checkup, size_t place, const struc
                     checkup->client_url, node->id);
         return;
     }
-    if (checkup_has_no_name(why)) {
+    if (failure == PEERS_NO_NAME) {
         checkup_say(found->problem, "node %" PRIu64 " does not respond; it is probably stopped", node->id);
         checkup_say(found->command,
                     "docker ps -a   # on its machine; start it: a stopped container has no host name; if it is running, "
@@ -189,7 +190,7 @@ static void tell_silent(const struct checkup *checkup, size_t place, const struc
                     view->missed_by);
         return;
     }
-    if (checkup_has_no_way(why)) {
+    if (failure == PEERS_NO_ROUTE) {
         checkup_say(found->command,
                     "curl -v %s/healthz   # on %s: check host name, firewall and route; if the machine is "
                     "down, start it; if only raftd hangs: systemctl restart raftd",

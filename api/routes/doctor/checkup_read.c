@@ -180,15 +180,28 @@ bool checkup_take_status(struct checkup *checkup, size_t place, size_t time, con
 
 /* -- Reachability -- */
 
-enum checkup_reach checkup_why_not(const char *url, const char *why) {
-    /* Any known token suffices between nodes, so over TLS a 403 is about the certificate. */
-    bool forbidden = strncmp(why, "answers 403", 11) == 0 || strstr(why, "rejects the TLS handshake") != NULL;
-    if (strncmp(why, "answers 401", 11) == 0 || (forbidden && strncmp(url, "https:", 6) != 0)) {
-        return CHECKUP_TOKEN_REFUSED;
+enum checkup_reach checkup_why_not(const char *url, enum peers_failure failure) {
+    if (failure ==
+        PEERS_FORBIDDEN) { /* Any known token suffices between nodes, so over TLS this is about the certificate. */
+        return strncmp(url, "https:", 6) == 0 ? CHECKUP_CERTIFICATE_REFUSED : CHECKUP_TOKEN_REFUSED;
     }
-    return forbidden                            ? CHECKUP_CERTIFICATE_REFUSED
-           : strstr(why, "certificate") != NULL ? CHECKUP_NOT_TRUSTED
-                                                : CHECKUP_NOT_REACHED;
+    return failure == PEERS_UNAUTHORIZED  ? CHECKUP_TOKEN_REFUSED
+           : failure == PEERS_NOT_TRUSTED ? CHECKUP_NOT_TRUSTED
+                                          : CHECKUP_NOT_REACHED;
+}
+
+/* Returns the failure in an element of "reach". A node before 0.4.0 sends only the text. */
+static enum peers_failure read_failure(const cJSON *element, const char *why) {
+    uint64_t number;
+    if (response_json_number(element, "failure", &number)) {
+        return number <= PEERS_FORBIDDEN ? (enum peers_failure)number : PEERS_OTHER;
+    }
+    return strcmp(why, "answers 401") == 0                                                       ? PEERS_UNAUTHORIZED
+           : strcmp(why, "answers 403") == 0 || strstr(why, "rejects the TLS handshake") != NULL ? PEERS_FORBIDDEN
+           : strstr(why, "certificate") != NULL                                                  ? PEERS_NOT_TRUSTED
+           : strcmp(why, "name not resolved") == 0                                               ? PEERS_NO_NAME
+           : strcmp(why, "timed out") == 0 || strcmp(why, "host not reachable") == 0             ? PEERS_NO_ROUTE
+                                                                                                 : PEERS_OTHER;
 }
 
 void checkup_take_reach(struct checkup *checkup, size_t place, const cJSON *reach) {
@@ -208,7 +221,8 @@ void checkup_take_reach(struct checkup *checkup, size_t place, const cJSON *reac
         } else {
             checkup->reach_why[to][0] = '\0';
             read_text(element, "why", checkup->reach_why[to], sizeof checkup->reach_why[to]);
-            checkup->reach[place][to] = checkup_why_not(other->url, checkup->reach_why[to]);
+            checkup->reach_failure[to] = read_failure(element, checkup->reach_why[to]);
+            checkup->reach[place][to] = checkup_why_not(other->url, checkup->reach_failure[to]);
         }
     }
 }

@@ -141,17 +141,17 @@ static void take_status(struct visit *visit, const struct node_request *one, con
     struct checkup_node *node = &checkup->nodes[place];
     const struct checkup_clock clock = {.sent_us = one->sent_us, .got_us = one->got_us, .got_wall_ms = one->got_wall_ms};
     bool answered = checkup_take_status(checkup, place, visit->time, value, &clock);
-    char said[sizeof node->why];
+    node->failure = one->why.failure;
     if (!answered && one->status != 0) {
-        snprintf(said, sizeof said, "answers %u without a status", one->status);
+        snprintf(node->why, sizeof node->why, "answers %u without a status", one->status);
     } else {
-        snprintf(said, sizeof said, "%s", one->why);
+        snprintf(node->why, sizeof node->why, "%s", one->why.text);
     }
-    snprintf(node->why, sizeof node->why, "%s", said);
     if (!answered) {
-        snprintf(checkup->reach_why[place], sizeof checkup->reach_why[0], "%s", said);
+        memcpy(checkup->reach_why[place], node->why, sizeof node->why);
+        checkup->reach_failure[place] = node->failure;
     }
-    checkup->reach[self][place] = answered ? CHECKUP_REACHED : checkup_why_not(node->url, said);
+    checkup->reach[self][place] = answered ? CHECKUP_REACHED : checkup_why_not(node->url, node->failure);
 }
 
 static void take(struct visit *visit, const struct node_request *one) {

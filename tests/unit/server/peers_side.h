@@ -164,13 +164,13 @@ static inline void answered(void *context, uint64_t token, enum transport_end ho
     }
 }
 
-static inline void got(void *context, unsigned status, const char *body, size_t size, const char *why) {
+static inline void got(void *context, unsigned status, const char *body, size_t size, struct peers_why why) {
     struct side *side = context;
     ck_assert(side->running);
     side->got_count++;
     side->got_status = status;
     snprintf(side->got_body, sizeof side->got_body, "%.*s", (int)size, body);
-    snprintf(side->got_why, sizeof side->got_why, "%s", why);
+    snprintf(side->got_why, sizeof side->got_why, "%s", why.text);
 }
 
 static inline struct side *side_start_tls(const struct tls_files *tls) {

@@ -45,10 +45,10 @@ START_TEST(another_authority_and_another_name_are_told_apart) {
 }
 END_TEST
 
-static void note_status(void *context, unsigned status, const char *body, size_t size, const char *why) {
+static void note_status(void *context, unsigned status, const char *body, size_t size, struct peers_why why) {
     (void)body;
     (void)size;
-    ck_assert_msg(status != 0, "%s", why);
+    ck_assert_msg(status != 0, "%s", why.text);
     *(unsigned *)context = status;
 }
 

@@ -154,12 +154,15 @@ START_TEST(nobody_who_leads_is_a_problem_with_its_reason) {
     ck_assert_str_eq(findings->list[1].code, "member_silent");
     ck_assert_str_eq(findings->list[2].code, "member_silent");
     strcpy(checkup->nodes[1].why, "connection refused");
+    checkup->nodes[1].failure = PEERS_REFUSED;
     strcpy(checkup->nodes[2].why, "connection refused");
+    checkup->nodes[2].failure = PEERS_REFUSED;
     checkup_judge(checkup, findings);
     says(findings->list[0].command, "start 1 of the stopped voters (node 2, node 3): systemctl start raftd");
     says(findings->list[0].command, "raftd recover");
     strcpy(checkup->nodes[1].client_url, "http://client2.test:2379");
     strcpy(checkup->nodes[1].why, "name not resolved");
+    checkup->nodes[1].failure = PEERS_NO_NAME;
     checkup_judge(checkup, findings);
     says(findings->list[0].command, "raftd doctor http://client2.test:2379 ");
     ck_assert_str_eq(checkup_join_url(checkup, 1), "http://node2.test:8001");
@@ -350,6 +353,7 @@ START_TEST(a_dead_member_is_told_with_who_asked_and_when_it_was_heard) {
     given_a_healthy_cluster();
     checkup->nodes[2].answered = false;
     strcpy(checkup->nodes[2].why, "connection refused");
+    checkup->nodes[2].failure = PEERS_REFUSED;
     checkup->reach[0][2] = checkup->reach[1][2] = CHECKUP_NOT_REACHED;
     checkup->reach[2][0] = checkup->reach[2][1] = CHECKUP_NOT_TRIED;
     checkup->peers[1][1].last_contact_ms = 42000;
@@ -359,6 +363,7 @@ START_TEST(a_dead_member_is_told_with_who_asked_and_when_it_was_heard) {
     says(finding->command, "curl -X DELETE http://client1.test:8001/v1/members/3   # or replace it");
     checkup->nodes[1].answered = false; /* The majority is gone, and the leader has not noticed yet. */
     strcpy(checkup->nodes[1].why, "connection refused");
+    checkup->nodes[1].failure = PEERS_REFUSED;
     checkup->reach[0][1] = CHECKUP_NOT_REACHED;
     checkup->reach[1][0] = checkup->reach[1][2] = CHECKUP_NOT_TRIED;
     checkup_judge(checkup, findings);
@@ -370,11 +375,12 @@ START_TEST(a_dead_member_is_told_with_who_asked_and_when_it_was_heard) {
 END_TEST
 
 /* Node `to` does not answer node 1, which is asked, and says why. */
-static void not_answered(size_t to, const char *why) {
+static void not_answered(size_t to, const char *why, enum peers_failure failure) {
     struct checkup_node *node = &checkup->nodes[to - 1];
     node->answered = false;
     strcpy(node->why, why);
-    checkup->reach[0][to - 1] = checkup_why_not(node->url, why);
+    node->failure = failure;
+    checkup->reach[0][to - 1] = checkup_why_not(node->url, failure);
     for (size_t i = 0; i < 3; i++) {
         checkup->reach[to - 1][i] = CHECKUP_NOT_TRIED;
     }
@@ -382,7 +388,7 @@ static void not_answered(size_t to, const char *why) {
 
 START_TEST(whom_the_leader_hears_is_not_to_be_removed_or_restarted) {
     given_a_healthy_cluster();
-    not_answered(3, "connection refused");
+    not_answered(3, "connection refused", PEERS_REFUSED);
     checkup->reach[1][2] = CHECKUP_NOT_REACHED;
     const struct checkup_finding *finding = found("member_silent", CHECKUP_PROBLEM, 3);
     says(finding->evidence, "the leader last had contact with it 0 s ago");
@@ -398,7 +404,7 @@ END_TEST
 START_TEST(who_is_not_found_or_not_reached_may_run) {
     given_a_healthy_cluster();
     checkup->peers[1][1].last_contact_ms = 42000;
-    not_answered(3, "name not resolved");
+    not_answered(3, "name not resolved", PEERS_NO_NAME);
     checkup->reach[1][2] = CHECKUP_NOT_REACHED;
     const struct checkup_finding *finding = found("member_silent", CHECKUP_PROBLEM, 3);
     says(finding->problem, "node 3 does not respond; it is probably stopped");
@@ -409,13 +415,16 @@ START_TEST(who_is_not_found_or_not_reached_may_run) {
     static const char *const reasons[] = {"timed out", "host not reachable"};
     for (size_t i = 0; i < 2; i++) {
         strcpy(checkup->nodes[2].why, reasons[i]);
+        checkup->nodes[2].failure = PEERS_NO_ROUTE;
         says(found("member_silent", CHECKUP_PROBLEM, 3)->command, "firewall and route");
     }
     nobody_leads(2);
     strcpy(checkup->nodes[1].why, "timed out");
+    checkup->nodes[1].failure = PEERS_NO_ROUTE;
     checkup_judge(checkup, findings);
     says(findings->list[0].command, "a firewall or a route that cuts them off; otherwise start 1 more");
     strcpy(checkup->nodes[2].why, "name not resolved");
+    checkup->nodes[2].failure = PEERS_NO_NAME;
     checkup_judge(checkup, findings);
     says(findings->list[0].command, "# other voters are probably stopped; start them");
     says(findings->list[0].command, "if they are running, fix DNS or /etc/hosts");
@@ -434,15 +443,15 @@ static void is_refusal(const char *problem, const char *command) {
 
 START_TEST(who_refuses_a_token_or_a_certificate_is_not_dead) {
     given_a_healthy_cluster();
-    not_answered(3, "answers 401 without a status");
+    not_answered(3, "answers 401 without a status", PEERS_UNAUTHORIZED);
     is_refusal("node 3 runs, but rejects the token of node 1", "the same --token-file");
     checkup->reach[1][2] = CHECKUP_TOKEN_REFUSED;
     is_refusal("rejects the token of node 1, node 2", "the same --token-file");
     given_a_healthy_cluster();
     strcpy(checkup->nodes[2].url, "https://node3.test:8001");
-    not_answered(3, "answers 403 without a status");
+    not_answered(3, "answers 403 without a status", PEERS_FORBIDDEN);
     is_refusal("node 3 runs, but rejects the certificate of node 1", "--tls-key of node 1");
-    not_answered(3, "SSL peer certificate or SSH remote key was not OK");
+    not_answered(3, "SSL peer certificate or SSH remote key was not OK", PEERS_NOT_TRUSTED);
     is_refusal("node 3 runs, but its certificate is rejected by node 1", "--tls-key of node 3");
     given_a_healthy_cluster(); /* The other way round: the asked node takes what node 2 does not. */
     take_reach(1, "{\"id\":2,\"reach\":[{\"id\":3,\"reachable\":false,\"why\":\"answers 401\"}]}");
@@ -453,8 +462,8 @@ END_TEST
 
 START_TEST(who_refuses_is_no_voter_to_be_started) {
     nobody_leads(2);
-    not_answered(2, "answers 401 without a status");
-    not_answered(3, "answers 401 without a status");
+    not_answered(2, "answers 401 without a status", PEERS_UNAUTHORIZED);
+    not_answered(3, "answers 401 without a status", PEERS_UNAUTHORIZED);
     checkup_judge(checkup, findings);
     ck_assert_uint_eq(findings->count, 3);
     says(findings->list[0].problem, "node 1 knows no leader");

@@ -273,11 +273,11 @@ START_TEST(whom_a_node_reaches_is_told_to_its_peers) {
     struct reply reply = get(pair.first, "/raft/v1/reach");
     check_reply(
         &reply, 200,
-        "{\"id\":1,\"reach\":[{\"id\":2,\"reachable\":true},{\"id\":3,\"reachable\":false,\"why\":\"connection refused\"}]}");
+        "{\"id\":1,\"reach\":[{\"id\":2,\"reachable\":true},{\"id\":3,\"reachable\":false,\"why\":\"connection refused\",\"failure\":3}]}");
     snprintf(pair.first->node->status.members.list[1].url, MEMBERS_URL_SIZE, "http://127.0.0.1:%u/elsewhere",
              api_port(pair.second->api));
     reply = get(pair.first, "/raft/v1/reach");
-    ck_assert_msg(has(&reply, "{\"id\":2,\"reachable\":false,\"why\":\"answers 404\"}"), "%s", reply.body);
+    ck_assert_msg(has(&reply, "{\"id\":2,\"reachable\":false,\"why\":\"answers 404\",\"failure\":0}"), "%s", reply.body);
     reply_free(&reply);
     pair.first->node->status.members.count = 1;
     reply = get(pair.first, "/raft/v1/reach");
