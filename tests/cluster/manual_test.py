@@ -61,7 +61,7 @@ class ManualTest(unittest.TestCase):
         for path in glob.glob(os.path.join(ROOT, "api", "**", "checkup_*.c"), recursive=True):
             for call in re.findall(r"checkup_add\((.*?)\);", read(path), re.DOTALL):
                 found |= set(re.findall(r'"(\w+)"', call))
-        found |= set(re.findall(r'^    \{"(\w+)",', read(os.path.join(ROOT, "server", "access", "token_warnings.c")), re.MULTILINE))
+        found |= set(re.findall(r'^    \{"(\w+)",', read(os.path.join(ROOT, "server", "access", "token_lines.c")), re.MULTILINE))
         self.assertGreater(len(found), 20)
         self.assertEqual(set(rows(manual.page("docs/troubleshooting.md", "raftd doctor"))), found)
 
