@@ -262,7 +262,7 @@ START_TEST(waiting_write_is_refused_only_if_it_has_not_left_the_node) {
     if (_i == 0) {
         check_refused(caller, reply);
     } else {
-        check_status(caller, reply, "2", GRPC_LEADER_FAILED);
+        check_status(caller, reply, "14", GRPC_LEADER_FAILED);
         ck_assert_int_ge(caller->goaway_id, reply->id);
     }
     ck_assert(fake_node_last(harness->node)->withdrawn);
