@@ -310,7 +310,9 @@ bool named_member_derive_restored(struct options *options, struct restore_reques
     const struct restore_check *check = request->check;
     const bool is_valid = derive_cluster(options, out_message);
     struct members recorded = {0};
-    if (!given->keeps_list && !read_recorded(check, given->cluster_token, &recorded)) {
+    /* Earlier releases restore their own backups with the given list, for example onto one member after a disaster. */
+    const bool keeps_list = given->keeps_list || (check->members.count > 0 && given->initial_cluster != NULL);
+    if (!keeps_list && !read_recorded(check, given->cluster_token, &recorded)) {
         if (check->member_count > 1 && options->cluster.count == 1) {
             return fail(out_message,
                         "raftd cannot use the names or URLs of the %zu members in the snapshot: give all the same "

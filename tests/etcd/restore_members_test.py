@@ -138,7 +138,7 @@ class RestoreMembersTest(unittest.TestCase):
         for name in names:
             wait_for(lambda name=name: self.run_guide("diff", name)[0] == 0, f"the check succeeds at {name}")
 
-    def test_backups_of_raftd_have_the_members(self):
+    def test_members_in_backups_of_raftd_replace_only_a_missing_list(self):
         members, names = self.members, NAMES[:2]
         members.is_etcd = False
         self.run_etcd(names)
@@ -148,8 +148,11 @@ class RestoreMembersTest(unittest.TestCase):
         for path in paths:
             self.remove_etcd()
             for name in names:
-                members.start(name, [name], "--restore", path)
+                self.start_bare(name, "--restore", path, "--initial-advertise-peer-urls", members.url(name))
             self.assert_one_cluster(names)
+            self.remove_etcd()
+            members.start("one", ["one"], "--restore", path)
+            self.assert_one_cluster(["one"])
 
     def test_newer_file_is_not_dropped(self):
         members = self.members
