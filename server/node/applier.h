@@ -63,4 +63,8 @@ bool applier_loaded(struct node *node, uint64_t token, const struct raft_entry *
 /* A machine_output that appends to a json_writer. */
 struct machine_output applier_output(struct json_writer *writer);
 
+/* Returns the highest quota that is too low for the state that an earlier release has stored. Below feature level 4 it
+ * follows the size of the state. From then on it is fixed, and 0 for a cluster that began empty. */
+uint64_t applier_inherited_bytes(const struct applier *applier, const struct machine *machine);
+
 #endif

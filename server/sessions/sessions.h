@@ -106,6 +106,11 @@ bool sessions_last(const struct sessions *sessions, uint64_t session, struct ses
 /* The newest stamp seen, in an entry or a snapshot: from it the clock goes on. */
 uint64_t sessions_time_ms(const struct sessions *sessions);
 
+/* The quota that the state needed when the cluster reached feature level 4 (server/node/applier.h); 0 if none. Like the
+ * time, the table only carries it through snapshots and backups. */
+void sessions_set_inherited_bytes(struct sessions *sessions, uint64_t bytes);
+uint64_t sessions_inherited_bytes(const struct sessions *sessions);
+
 /* Counts, for status and metrics. What is over counts until it was taken out of memory, so nodes may differ in them. */
 size_t sessions_count(const struct sessions *sessions);
 size_t sessions_key_count(const struct sessions *sessions);

@@ -188,8 +188,11 @@ static bool restore_keys(struct restore *restore, struct machine_output why) {
 }
 
 static bool restore_table(struct restore *restore, struct machine_output why) {
-    if (snapshot_read_head(restore->reader, SESSIONS_SNAPSHOT_NAME, SESSIONS_SNAPSHOT_VERSION) != NULL ||
-        !read_number(restore, &restore->sessions->now_ms)) {
+    struct sessions *sessions = restore->sessions;
+    uint32_t version;
+    if (snapshot_read_version(restore->reader, SESSIONS_SNAPSHOT_NAME, SESSIONS_SNAPSHOT_VERSION, &version) != NULL ||
+        !read_number(restore, &sessions->now_ms) ||
+        (version > 1 && (!read_number(restore, &sessions->inherited_bytes) || sessions->inherited_bytes == 0))) {
         say(why, "this is not a table of sessions, or its version is not supported");
         return false;
     }

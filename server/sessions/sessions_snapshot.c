@@ -1,6 +1,7 @@
 /* The table in a snapshot. Numbers are unsigned and big-endian:
  *
  *     table     "raftdses"  version:4 = 1  cluster_time_ms:8  session*  0:8  key*  0:1
+ *           or  "raftdses"  version:4 = 2  cluster_time_ms:8  inherited_bytes:8 (not 0)  session*  0:8  key*  0:1
  *     session   id:8 (not 0)  last_use_ms:8  sequence:8  index:8  term:8  result_size:4  result
  *     key       key_size:1 (1 to 128)  key  first_use_ms:8  index:8  term:8  command_hash:16  result_size:4  result
  *
@@ -29,6 +30,7 @@
 /* What writing needs of a table; the other trees say the same in another order. */
 struct frozen {
     uint64_t now_ms;
+    uint64_t inherited_bytes;
     struct sessions_clients clients; /* Heads and results. */
     struct cow_tree ages;            /* Of keys. */
 };
@@ -36,6 +38,7 @@ struct frozen {
 void *sessions_freeze(struct sessions *sessions) {
     struct frozen *frozen = memory_zalloc(sizeof *frozen);
     frozen->now_ms = sessions->now_ms;
+    frozen->inherited_bytes = sessions->inherited_bytes;
     frozen->clients.heads = cow_tree_share(&sessions->clients.heads);
     frozen->clients.results = cow_tree_share(&sessions->clients.results);
     frozen->ages = cow_tree_share(&sessions->keys.ages);
@@ -93,8 +96,11 @@ static void write_keys(struct snapshot_writer *writer, const struct frozen *froz
 bool sessions_write(const void *frozen, struct machine_output snapshot) {
     const struct frozen *view = frozen;
     struct snapshot_writer *writer = snapshot_writer_create(snapshot);
-    snapshot_write_head(writer, SESSIONS_SNAPSHOT_NAME, SESSIONS_SNAPSHOT_VERSION);
+    snapshot_write_head(writer, SESSIONS_SNAPSHOT_NAME, view->inherited_bytes != 0 ? SESSIONS_SNAPSHOT_VERSION : 1);
     snapshot_write_number(writer, view->now_ms, SESSIONS_NUMBER_SIZE);
+    if (view->inherited_bytes != 0) {
+        snapshot_write_number(writer, view->inherited_bytes, SESSIONS_NUMBER_SIZE);
+    }
     write_clients(writer, view);
     write_keys(writer, view);
     return snapshot_writer_finish(writer);

@@ -19,7 +19,8 @@ struct sessions_limits {
 
 struct sessions {
     struct sessions_limits limits;
-    uint64_t now_ms; /* Cluster time: the latest stamp seen. */
+    uint64_t now_ms;          /* Cluster time: the latest stamp seen. */
+    uint64_t inherited_bytes; /* See sessions_set_inherited_bytes. */
     struct sessions_clients clients;
     struct sessions_keys keys;
 };

@@ -94,7 +94,6 @@ void state_quota_record(struct node *node, uint64_t growth) {
         quota->newer.bytes += growth;
         quota->admitted_at_bytes = quota->bytes;
         quota->admitted_ms = node->now_ms;
-        quota->admitted_term = quota->term;
     }
 }
 
@@ -243,21 +242,12 @@ static void compact_if_due(struct node *node) {
     json_writer_discard(&command);
 }
 
-/* Returns true if the state is large, and the default quota cannot have limited its growth. */
-static bool predates_quota(const struct node *node) {
-    const struct state_quota *quota = node->state_quota;
-    uint64_t max_bytes = node->options.limits.state_bytes_max;
-    if (node->applier.level < STATE_QUOTA_LEVEL && quota->bytes * 100 >= max_bytes * STATE_QUOTA_WARNING_PERCENT) {
-        return true;
-    }
-    /* One SQL statement can exceed any margin. A leader must not extend its quota because of a command that it admitted. */
-    bool has_admitted = node_is_leader(node) && quota->admitted_term == raft_current_term(node->core);
-    return !has_admitted && quota->bytes > max_bytes + STATE_QUOTA_MARGIN_BYTES;
-}
-
 static void extend_if_due(struct node *node) {
     struct state_quota *quota = node->state_quota;
-    if (quota->is_extended || !node->options.limits.has_default_quota || !predates_quota(node)) {
+    uint64_t default_bytes = node->options.limits.state_bytes_max;
+    if (quota->is_extended || !node->options.limits.has_default_quota ||
+        quota->bytes * 100 < default_bytes * STATE_QUOTA_WARNING_PERCENT ||
+        applier_inherited_bytes(&node->applier, node->options.machine) < default_bytes) {
         return;
     }
     quota->is_extended = true;
@@ -265,7 +255,7 @@ static void extend_if_due(struct node *node) {
                       "the state has %" PRIu64 " bytes, and was stored without the default quota of %" PRIu64
                       ", so it may grow to %" PRIu64 "; the node may run out of memory during a snapshot: add memory, "
                       "delete data, or set --max-state-bytes",
-                      quota->bytes, node->options.limits.state_bytes_max, get_max_bytes(node));
+                      quota->bytes, default_bytes, get_max_bytes(node));
 }
 
 static void log_usage(struct node *node) {

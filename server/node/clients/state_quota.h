@@ -10,8 +10,8 @@
  * - The history of `etcd` gets the space that the state leaves. The leader proposes a compaction when that is nearly used.
  * - If a state machine has `size` but no `growth`, any command may be the one that frees space. At the quota the leader
  *   admits one command at a time, and rejects all for STATE_QUOTA_PAUSE_MS after one that has grown the state.
- * - The default quota must not stop a state that an earlier release has stored without one. Nothing records the origin of a
- *   state, so each node infers it from the feature level and the size. It then extends its quota until it stops. */
+ * - The default quota must not stop a state that an earlier release has stored without one.
+ *   A node that finds one (applier_inherited_bytes) extends its quota until it stops. */
 #ifndef RAFTD_STATE_QUOTA_H
 #define RAFTD_STATE_QUOTA_H
 
@@ -19,9 +19,7 @@
 
 enum {
     STATE_QUOTA_WARNING_PERCENT = 80,
-    STATE_QUOTA_LEVEL = MACHINE_LEVEL_EVENTS,   /* Releases that lack this feature level have no quota. */
-    STATE_QUOTA_MARGIN_BYTES = 4 * 1024 * 1024, /* A burst exceeds the quota by less than this. */
-    STATE_QUOTA_EXTENSION = 2,                  /* The state also gets the memory that was kept for its second copy. */
+    STATE_QUOTA_EXTENSION = 2, /* The state also gets the memory that was kept for its second copy. */
     STATE_QUOTA_PAUSE_MS = 1000,
     STATE_QUOTA_LOG_MS = 10000 /* A lower usage is logged no sooner than this after the last line. */
 };
@@ -54,7 +52,6 @@ struct state_quota {
 
     uint64_t admitted_at_bytes; /* The size of the state when the last command was admitted. */
     uint64_t admitted_ms;       /* The time at which it was admitted. */
-    raft_term admitted_term;    /* The term in which it was admitted. */
 
     raft_term leader_full_term;    /* The term of the leader that last reported a full state; 0 if it did not. */
     uint64_t rejected;             /* The number of rejected commands. */

@@ -256,25 +256,32 @@ static uint64_t inflate_size(const void *state) {
     return machine_hashmap()->size(state) / KEY_BYTES << 20;
 }
 
-START_TEST(state_far_beyond_the_default_quota_grows_under_any_leader) {
+START_TEST(inherited_state_grows_under_any_leader_after_the_upgrade) {
     static struct machine machine;
     machine = *machine_hashmap();
     machine.size = inflate_size;
-    struct setting setting = start_cluster(&machine);
-    use_default_quota(setting.cluster, 0);
+    struct setting setting = {.cluster = cluster_create(3, 1)};
     for (size_t i = 0; i < 3; i++) {
+        setting.cluster->members[i].options.machine = &machine;
         setting.cluster->members[i].options.snapshot_entries = 2;
     }
-    restart_all(&setting);
+    setting.leader = cluster_form_old(setting.cluster);
+    fill(setting, 0, 9);
+    struct client *client = client_new(setting.cluster, setting.leader);
+    client->ticket = node_upgrade(cluster_node(setting.cluster, setting.leader), CLIENT_WAIT, client_proposed, client);
+    cluster_run(setting.cluster, 2000);
+    ck_assert_uint_eq(cluster_node(setting.cluster, setting.leader)->applier.level, CLUSTER_LEVEL_NEWEST);
     size_t late = cluster_other(setting.cluster, setting.leader);
     cluster_kill(setting.cluster, late);
-    fill(setting, 0, 15);
+    for (int i = 0; i < 10; i++) { /* The snapshots pass the raise. */
+        fill(setting, 9, 10);
+    }
     use_default_quota(setting.cluster, 10 << 20);
     cluster_start(setting.cluster, late);
     cluster_run(setting.cluster, 5000);
     ck_assert_uint_eq(get_quota(setting, late).max_bytes, 20 << 20);
     restart_all(&setting);
-    fill(setting, 15, 17);
+    fill(setting, 10, 17);
     replace_leader(&setting);
     fill(setting, 17, 20);
     ck_assert_int_eq(propose(setting, setting.leader, PUT("a", "1")), PROBLEM_STORAGE_FULL);
@@ -282,7 +289,7 @@ START_TEST(state_far_beyond_the_default_quota_grows_under_any_leader) {
 }
 END_TEST
 
-START_TEST(leader_does_not_extend_its_quota_for_a_command_that_it_admitted) {
+START_TEST(new_cluster_far_beyond_its_default_quota_never_extends_it) {
     static struct machine machine;
     machine = *machine_hashmap();
     machine.size = inflate_size;
@@ -292,6 +299,7 @@ START_TEST(leader_does_not_extend_its_quota_for_a_command_that_it_admitted) {
     static char text[16 * KEY_BYTES];
     snprintf(text, sizeof text, "{\"op\":\"put\",\"key\":\"k\",\"value\":\"%0*d\"}", 15 * KEY_BYTES, 0);
     ck_assert_int_eq(propose(setting, setting.leader, text), PROBLEM_NONE);
+    restart_all(&setting);
     ck_assert_int_eq(propose(setting, setting.leader, PUT("a", "1")), PROBLEM_STORAGE_FULL);
     cluster_destroy(setting.cluster);
 }
@@ -340,8 +348,8 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, machine_without_growth_is_throttled_and_can_still_delete);
     tcase_add_test(tcase, default_quota_of_a_new_cluster_holds_after_a_restart);
     tcase_add_loop_test(tcase, cluster_of_an_earlier_release_extends_only_a_default_quota, 0, 2);
-    tcase_add_test(tcase, state_far_beyond_the_default_quota_grows_under_any_leader);
-    tcase_add_test(tcase, leader_does_not_extend_its_quota_for_a_command_that_it_admitted);
+    tcase_add_test(tcase, inherited_state_grows_under_any_leader_after_the_upgrade);
+    tcase_add_test(tcase, new_cluster_far_beyond_its_default_quota_never_extends_it);
     tcase_add_test(tcase, etcd_drops_history_before_it_rejects_a_put);
 }
 
