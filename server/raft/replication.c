@@ -90,9 +90,22 @@ static size_t batch_count(const struct raft *raft, raft_index first, raft_index 
     return count;
 }
 
-/* In PROBE: one request at a time, with entries, so that the first success already moves data. */
+/* Returns true if an unanswered request has entries at or below `prev`. Later requests cannot fill a gap, and under steady
+ * writes there always are some. */
+static bool has_earlier_in_flight(const struct progress *peer, raft_index prev) {
+    for (size_t i = 0; i < peer->in_flight_count; i++) {
+        if (!peer->in_flight[i].heartbeat && peer->in_flight[i].prev < prev) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* In PROBE: one request at a time, with entries, so that the first success already moves data. It does not wait for
+ * requests with later entries, because the follower may hold them until this one arrives. */
 static void send_probe(struct raft *raft, struct progress *peer) {
-    if (peer->paused || progress_entries_in_flight(peer) > 0) {
+    if (peer->paused || has_earlier_in_flight(peer, peer->next_index) || install_snapshot_is_needed(raft, peer) ||
+        progress_entries_in_flight(peer) >= raft->options.max_in_flight) {
         return;
     }
     send(raft, peer, peer->next_index - 1, batch_count(raft, peer->next_index, last_for(raft, peer)), false);
@@ -272,17 +285,6 @@ static void trace_lost_entries(struct raft *raft, struct progress *peer) {
                    " (an older copy of its data directory?): move that away and start the node with --replace",
                    peer->id, peer->match_index);
     }
-}
-
-/* Returns true if an unanswered request has entries at or below `prev`. Later requests cannot fill a gap, and under steady
- * writes there always are some. */
-static bool has_earlier_in_flight(const struct progress *peer, raft_index prev) {
-    for (size_t i = 0; i < peer->in_flight_count; i++) {
-        if (!peer->in_flight[i].heartbeat && peer->in_flight[i].prev < prev) {
-            return true;
-        }
-    }
-    return false;
 }
 
 /* Where to try next after a refusal at `prev`: past our last entry of the follower's conflicting term, if we have that

@@ -108,19 +108,18 @@ START_TEST(a_failed_probe_is_repeated_where_it_was) {
 }
 END_TEST
 
-START_TEST(requests_ahead_of_one_that_failed_keep_the_probe_waiting) {
+START_TEST(requests_ahead_of_one_that_failed_do_not_delay_the_probe) {
     struct harness *h = LEADER(.voters = 3);
     harness_propose(h, 1, 10);
     struct raft_message first = append_to(h, 2);
     harness_propose(h, 1, 10);
     struct raft_message second = append_to(h, 2);
     harness_fail(h, first);
-    harness_pass(h, HEARTBEAT_MS); /* Heartbeats only: the second request is still out. */
-    for (size_t i = 0; i < h->sent_count; i++) {
-        ck_assert_uint_eq(h->sent[i].append_entries.entry_count, 0);
-    }
+    harness_pass(h, HEARTBEAT_MS); /* The follower may hold the second request until the first arrives. */
+    ck_assert_uint_eq(harness_sent_count(h, 2, RAFT_APPEND_ENTRIES), 2);
+    assert_range(h->sent[1], 2, 2);
     harness_refuse(h, second, ID(3, 0));
-    assert_range(append_to(h, 2), 2, 2);
+    assert_silent(h, 2); /* One probe at a time. */
     harness_stop(h);
 }
 END_TEST
@@ -240,10 +239,11 @@ START_TEST(a_gap_is_filled_although_later_requests_are_in_flight) {
     harness_refuse(h, requests[1], ID(3, 0)); /* It arrived before the first. */
     harness_succeed(h, requests[0]);
     harness_refuse(h, requests[2], ID(4, 0));
+    assert_range(append_to(h, 2), 3, 3);
     harness_propose(h, 1, 10);
     assert_silent(h, 2);
     harness_refuse(h, requests[3], ID(4, 0));
-    assert_range(append_to(h, 2), 3, 4);
+    assert_silent(h, 2);
     harness_stop(h);
 }
 END_TEST
@@ -329,7 +329,7 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, an_entry_larger_than_a_batch_goes_alone);
     tcase_add_test(tcase, a_request_that_failed_makes_it_probe_after_the_next_heartbeat);
     tcase_add_test(tcase, a_failed_probe_is_repeated_where_it_was);
-    tcase_add_test(tcase, requests_ahead_of_one_that_failed_keep_the_probe_waiting);
+    tcase_add_test(tcase, requests_ahead_of_one_that_failed_do_not_delay_the_probe);
     tcase_add_test(tcase, a_refusal_makes_it_probe_where_the_follower_ends);
     tcase_add_test(tcase, a_refusal_passes_over_a_term_that_the_leader_does_not_have);
     tcase_add_test(tcase, a_refusal_passes_to_the_end_of_a_term_that_both_have);
