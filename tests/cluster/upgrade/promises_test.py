@@ -31,7 +31,7 @@ HASHMAP_REQUESTS = [
     (0, "propose", {"op": "delete", "key": "k", **UNSET}, UNSET),
     (0, "propose", {"op": "put", **ENTRY}, ["modified", "expires_ms"]),
     (0, "propose", {"op": "delete", **ENTRY}, ["value", "modified", "expires_ms"]),
-    (1, "propose", {"op": "set", "key": "k", "value": 1, "if": {"absent": True, "version": 0}, "index": 7}, ["index", "version"]),
+    (1, "propose", {"op": "set", "key": "k", "value": 1, "if": {"absent": True, "why": 0}, "index": 7}, ["index", "why"]),
     (1, "propose", {"op": "touch", "key": "k", "ttl_ms": 600000, "value": "", **NOTES}, ["value", *NOTES]),
     (1, "propose", {"op": "txn", "if": [{**ENTRY, "modified": 0}], "else": [{"op": "put", "key": "k", "value": 1, "index": 7}], "session": "s"},
      ["session", "value", "expires_ms", "index"]),

@@ -49,10 +49,11 @@ static const struct {
     {machine_hashmap, false, "{\"op\":\"txn\",\"then\":[" DELETE "]}", "expected prefix", "number 1 of \"then\": delete"},
     {machine_hashmap, false, "{\"op\":\"txn\",\"else\":[" SET "]}", "absent", "number 1 of \"else\": set"},
     {machine_hashmap, false, "{\"op\":\"txn\",\"then\":[],\"if\":[{\"key\":\"k\",\"absent\":false,\"%s\":1}]}",
-     "value expected equal result target range_end prefix op", "number 1 of \"if\": a condition"},
+     "value expected equal result target range_end prefix op version mod_revision index session ModifyIndex",
+     "number 1 of \"if\": a condition"},
     {machine_hashmap, false,
      "{\"op\":\"txn\",\"then\":[{\"op\":\"set\",\"key\":\"k\",\"value\":1,\"if\":{\"absent\":false,\"%s\":1}}]}",
-     "key value Equals ttl_ms", "For other keys, use txn"},
+     "key value Equals ttl_ms version mod_revision index session ModifyIndex", "For other keys, use txn"},
     {machine_hashmap, true, "{\"op\":\"get\",\"key\":\"k\",\"%s\":1}", "prefix recurse revision ttl", "{\"op\":\""},
     {machine_hashmap, true, "{\"op\":\"list\",\"%s\":1}",
      "key Prefix prefx limt folder start from cursor count match begin starts_with", "{\"op\":\"list\",\"prefix\""},
@@ -94,7 +95,8 @@ START_TEST(ignored_members_are_rejected_and_notes_accepted) {
     }
     for (const char *list = notes; sscanf(list, "%63s%n", name, &size) == 1; list += size) {
         bool is_own = cases[_i].is_query && strcmp(name, "meta") == 0;
-        ck_assert_msg(is_own || check_name(&driver, _i, name) == MACHINE_DONE, "%s", driver.why.data);
+        bool is_instruction = strstr(cases[_i].text, "absent") != NULL && strstr(cases[_i].rejected, name) != NULL;
+        ck_assert_msg(is_own || is_instruction || check_name(&driver, _i, name) == MACHINE_DONE, "%s", driver.why.data);
     }
     driver_destroy(&driver);
 }
