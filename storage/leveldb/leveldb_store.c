@@ -11,7 +11,7 @@
 #include "storage/leveldb/manifest_choice.h"
 #include "storage/leveldb/recovery.h"
 #include "storage/leveldb/removal.h"
-#include "storage/leveldb/table_drop.h"
+#include "storage/leveldb/reclaim.h"
 #include "storage/space.h"
 #include "storage/store.h"
 #include "storage/store_reading.h"

@@ -1,12 +1,145 @@
+/* Frees the space of compacted entries in LevelDB's tables, by merging the tables or by dropping them. */
 #include "storage/leveldb/reclaim.h"
 
+#include "server/base/memory.h"
 #include "server/base/now.h"
+#include "storage/file.h"
+#include "storage/leveldb/log_file.h"
+#include "storage/leveldb/manifest_choice.h"
 #include "storage/space.h"
-#include "storage/leveldb/table_list.h"
 
+#include <ctype.h>
+#include <inttypes.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
+
+/* -- The list of tables -- */
+
+enum {
+    SINGLE_BYTES_MIN = 48 << 10, /* Snappy does not shrink a record that fills the write buffer below this size. */
+    HUGE_BYTES_MIN = 16 << 20    /* Somewhat below LevelDB's MaxGrandParentOverlapBytes. */
+};
+
+static bool is_escape(const char *text) {
+    return text[0] == '\\' && text[1] == 'x' && isxdigit((unsigned char)text[2]) && isxdigit((unsigned char)text[3]);
+}
+
+/* Parses the last `count` bytes of an index whose first bytes are `prefix`. Returns the end of the key, or NULL.
+ * LevelDB prints an unprintable byte as \xNN but does not escape a backslash, so this tries both readings. */
+static const char *parse_index(const char *text, size_t count, raft_index prefix, raft_index *out_index) {
+    if (count == 0) {
+        *out_index = prefix;
+        return strncmp(text, "' @ ", 4) == 0 ? text : NULL;
+    }
+    if (is_escape(text)) {
+        const char digits[] = {text[2], text[3], '\0'};
+        const char *end = parse_index(text + 4, count - 1, prefix << 8 | strtoul(digits, NULL, 16), out_index);
+        if (end != NULL) {
+            return end;
+        }
+    }
+    return *text == '\0' ? NULL : parse_index(text + 1, count - 1, prefix << 8 | (unsigned char)*text, out_index);
+}
+
+/* Parses the key after the next `opening` in `text`. Leaves `*inout_position` unchanged if it is not an entry's. Returns a
+ * pointer behind the opening, or NULL. */
+static const char *parse_key(const char *text, const char *opening, uint64_t *inout_position) {
+    const char *key = text == NULL ? NULL : strstr(text, opening);
+    if (key == NULL) {
+        return NULL;
+    }
+    key += strlen(opening);
+    if (*key != 'e' && *key != 'x') {
+        return key;
+    }
+    const char *end = parse_index(key + 1, sizeof(raft_index), 0, inout_position);
+    *inout_position += *key == 'x' ? TABLE_SEQUENTIAL : 0;
+    return end;
+}
+
+/* A table's line is: NUMBER:BYTES['KEY' @ SEQUENCE : TYPE .. 'KEY' @ SEQUENCE : TYPE] */
+static bool parse_table(const char *line, struct table_span *out_table) {
+    const char *colon = strchr(line, ':');
+    if (colon == NULL) {
+        return false;
+    }
+    *out_table =
+        (struct table_span){.bytes = strtoull(colon + 1, NULL, 10), .first = TABLE_SEQUENTIAL, .last = TABLE_AFTER_ENTRIES};
+    return parse_key(parse_key(colon, "['", &out_table->first), " .. '", &out_table->last) != NULL;
+}
+
+struct record_key table_key_at(uint64_t position) {
+    return position < TABLE_SEQUENTIAL ? record_entry_key(position) : record_sequential_key(position - TABLE_SEQUENTIAL);
+}
+
+/* A table that spans the other records also spans the first sequential key, wherever it begins. */
+static bool reaches_base(const struct table_span *table, raft_index base) {
+    return table->first % TABLE_SEQUENTIAL <= base || (table->first < TABLE_SEQUENTIAL && table->last > TABLE_SEQUENTIAL);
+}
+
+struct table_list table_list_parse(const char *text, raft_index base) {
+    struct table_list list = {.tables = NULL};
+    size_t capacity = 0;
+    char *lines = memory_text(text, strlen(text));
+    char *rest = NULL;
+    for (char *line = strtok_r(lines, "\n", &rest); line != NULL; line = strtok_r(NULL, "\n", &rest)) {
+        struct table_span table;
+        if (parse_table(line, &table) && table.first <= table.last && reaches_base(&table, base)) {
+            list.tables = memory_grow(list.tables, &capacity, list.count + 1, sizeof *list.tables);
+            list.tables[list.count++] = table;
+        }
+    }
+    free(lines);
+    return list;
+}
+
+bool table_list_find_overlap(const struct table_list *list, uint64_t *out_position) {
+    for (size_t i = 0; i < list->count; i++) {
+        const struct table_span *upper = &list->tables[i];
+        for (size_t j = i + 1; j < list->count; j++) {
+            const struct table_span *lower = &list->tables[j];
+            uint64_t first = upper->first > lower->first ? upper->first : lower->first;
+            if (first < upper->last && first < lower->last) {
+                *out_position = first;
+                return true;
+            }
+        }
+    }
+    return false;
+}
+
+bool table_list_find_single(const struct table_list *list, uint64_t *out_position) {
+    *out_position = 0;
+    for (size_t j = 0; j < list->count; j++) {
+        const struct table_span *lower = &list->tables[j];
+        bool is_single = lower->first == lower->last && lower->bytes >= SINGLE_BYTES_MIN;
+        for (size_t i = 0; is_single && i < j && lower->first > *out_position; i++) {
+            if (list->tables[i].first <= lower->first && lower->first < list->tables[i].last) {
+                *out_position = lower->first;
+            }
+        }
+    }
+    return *out_position != 0;
+}
+
+/* Finds a table that has one record of about 20 MiB or more, and that an upper table spans or ends at. LevelDB ends the
+ * upper table at such a record, and then no read starts their merge. Returns false if there is none. */
+static bool table_list_find_huge(const struct table_list *list, uint64_t *out_position) {
+    for (size_t j = 0; j < list->count; j++) {
+        const struct table_span *lower = &list->tables[j];
+        for (size_t i = 0; i < j && lower->first == lower->last && lower->bytes >= HUGE_BYTES_MIN; i++) {
+            if (list->tables[i].first <= lower->first && lower->first <= list->tables[i].last) {
+                *out_position = lower->first;
+                return true;
+            }
+        }
+    }
+    return false;
+}
+
+/* -- Merging tables -- */
 
 enum {
     /* LevelDB charges a lookup that reads two tables to the upper one. It merges that table into the next level after one
@@ -180,4 +313,97 @@ bool reclaim_space(struct database *database, int directory, raft_index base) {
     leveldb_free(reclaim.description);
     free(reclaim.list.tables);
     return done;
+}
+
+/* -- Dropping tables -- */
+
+uint64_t table_drop_bytes_min = 64 << 20;
+
+bool table_drop_is_due(const struct database *database, raft_index base) {
+    char *description = leveldb_property_value(database->handle, "leveldb.sstables");
+    struct table_list list = table_list_parse(description, base);
+    uint64_t bytes = 0;
+    for (size_t i = 0; i < list.count; i++) {
+        const struct table_span *table = &list.tables[i];
+        bytes += table->first > TABLE_SEQUENTIAL && table->last - TABLE_SEQUENTIAL <= base ? table->bytes : 0;
+    }
+    free(list.tables);
+    leveldb_free(description);
+    return bytes >= table_drop_bytes_min;
+}
+
+/* Removes from the list every table that may hold anything but entries up to `base`. */
+static void select_tables(struct manifest *manifest, raft_index base) {
+    size_t count = 0;
+    for (size_t i = 0; i < manifest->table_count; i++) {
+        if (manifest->tables[i].last_entry != 0 && manifest->tables[i].last_entry <= base) {
+            manifest->tables[count++] = manifest->tables[i];
+        }
+    }
+    manifest->table_count = count;
+}
+
+/* Replaces the whole file instead of appending to it: an fsync of LevelDB's own may have failed on it unnoticed. */
+static enum storage_error write_deletions(const struct database_files *files, const char *name,
+                                          const struct manifest *selected) {
+    char *old = NULL;
+    size_t size = 0;
+    enum storage_error error = database_files_read(files, name, &old, &size);
+    if (error != STORAGE_OK) {
+        return error;
+    }
+    size_t record_size = 0;
+    uint8_t *record = manifest_encode_deletions(selected->tables, selected->table_count, &record_size);
+    uint8_t *file = log_file_append((uint8_t *)old, &size, record, record_size);
+    if (!file_replace(files->descriptor, name, DATABASE_FILES_TEMPORARY, file, size)) {
+        error = database_files_failed(files, "write", name);
+    }
+    free(file);
+    free(record);
+    return error;
+}
+
+static void rename_table(int descriptor, uint64_t number) {
+    char from[DATABASE_FILES_NAME_MAX];
+    char to[DATABASE_FILES_NAME_MAX];
+    snprintf(from, sizeof from, "%06" PRIu64 ".ldb", number);
+    snprintf(to, sizeof to, "%06" PRIu64 DIRECTORY_DROPPED, number);
+    (void)renameat(descriptor, from, descriptor, to); /* If this fails or is lost, LevelDB deletes the file. */
+}
+
+enum storage_error table_drop_run(const struct directory *directory, raft_index base, struct storage_message *out_message) {
+    const struct database_files files = {
+        .directory = directory, .descriptor = directory_open_database(directory), .message = out_message};
+    if (files.descriptor < 0) {
+        return database_files_failed(&files, "open", "");
+    }
+    struct manifest manifest = {.log = 0};
+    char name[DATABASE_FILES_NAME_MAX];
+    enum storage_error error = manifest_choose(&files, &manifest, name);
+    select_tables(&manifest, base);
+    if (error == STORAGE_OK && manifest.table_count > 0) {
+        error = write_deletions(&files, name, &manifest);
+    }
+    for (size_t i = 0; error == STORAGE_OK && i < manifest.table_count; i++) {
+        rename_table(files.descriptor, manifest.tables[i].number);
+    }
+    manifest_free(&manifest);
+    close(files.descriptor);
+    return error;
+}
+
+static void delete_if_dropped(void *context, int directory, const char *name) {
+    (void)context;
+    const char *suffix = strchr(name, '.');
+    if (suffix != NULL && strcmp(suffix, DIRECTORY_DROPPED) == 0) {
+        (void)unlinkat(directory, name, 0); /* The next compaction tries again. */
+    }
+}
+
+void table_drop_delete_files(const struct directory *directory) {
+    int descriptor = directory_open_database(directory);
+    if (descriptor >= 0) {
+        (void)file_each_name(descriptor, delete_if_dropped, NULL);
+        close(descriptor);
+    }
 }

@@ -1,7 +1,6 @@
 /* The sequential layout: LevelDB writes each entry to one table, and the store still detects a lost end. */
 #include "storage/leveldb/database.h"
-#include "storage/leveldb/table_drop.h"
-#include "storage/leveldb/table_list.h"
+#include "storage/leveldb/reclaim.h"
 #include "tests/support/check_main.h"
 #include "tests/unit/storage/fixture.h"
 

@@ -1,4 +1,4 @@
-#include "storage/leveldb/table_list.h"
+#include "storage/leveldb/reclaim.h"
 
 #include "tests/support/check_main.h"
 
