@@ -1,4 +1,5 @@
-#include "api/grpc/channel.h"
+/* Non-blocking I/O on a client's socket, with or without TLS. */
+#include "api/grpc/internal.h"
 
 #include "server/access/tls_policy.h"
 

@@ -1,4 +1,5 @@
-#include "api/grpc/headers.h"
+/* Parses the request headers of a call, one field at a time as HPACK decodes them. */
+#include "api/grpc/internal.h"
 
 #include <string.h>
 

@@ -1,9 +1,12 @@
-/* Carries a request that is not gRPC between its HTTP/2 stream and the HTTP API (api/http/multiplexed.h). */
+/* Serves a request on an HTTP/2 stream that is not a gRPC call. It takes the path of an HTTP/1 request
+ * (api/http/request.h), and has a slot among the connections (api/http/connections.h). So authentication, the guard,
+ * limits, deadlines, the audit log and metrics are the same for both protocols. The response may be sent during any call
+ * here, or later. */
 #include "api/grpc/internal.h"
 
 #include "api/http/answer.h"
+#include "api/http/connections.h"
 #include "api/http/http.h"
-#include "api/http/multiplexed.h"
 #include "api/http/write_fields.h"
 
 #include "server/base/memory.h"
@@ -13,9 +16,11 @@
 #include <string.h>
 #include <strings.h>
 
+enum { LENGTH_DIGITS_MAX = 18 };
+
 struct grpc_http_stream {
     struct connection_transport transport;
-    struct request *request;     /* Owned; NULL during multiplexed_begin. */
+    struct request *request;     /* Owned; NULL during begin_request. */
     char *owned_body;            /* Owned; NULL: none. */
     const char *body;            /* The response body, unless it comes from `source` or is endless. */
     struct answer_source source; /* All zero: none. */
@@ -135,6 +140,65 @@ static void on_reset(void *context) {
 
 /* -- The request -- */
 
+static bool is_valid_method(struct head_value method) {
+    for (size_t i = 0; i < method.size; i++) {
+        if (method.text[i] <= ' ' || method.text[i] >= 0x7F) {
+            return false;
+        }
+    }
+    return method.count == 1 && method.size > 0;
+}
+
+static bool is_valid_length(struct head_value length) {
+    return length.count == 0 ||
+           (length.size > 0 && length.size <= LENGTH_DIGITS_MAX && strspn(length.text, "0123456789") == length.size);
+}
+
+/* Returns why the request is malformed (RFC 9113 §8.1.1), or NULL. */
+static const char *find_malformation(const struct header_list *fields, const struct head *head) {
+    if (fields->malformed) {
+        return "the name or the value of a header field has a byte that HTTP/2 does not allow";
+    }
+    if (!is_valid_method(header_list_find(fields, ":method")) || header_list_find(fields, ":path").count != 1) {
+        return "the request must have one :method and one :path";
+    }
+    if (!is_valid_length(head->content_length)) {
+        return "Content-Length is not a number";
+    }
+    return head->transfer_encoding.count > 0 ? "HTTP/2 has no Transfer-Encoding" : NULL;
+}
+
+/* Checks the header fields of `transport`, which must outlive the request. `descriptor` is the shared socket, and is only
+ * used to find the client's address. Returns the request, which may already have its response. */
+static struct request *begin_request(struct api *api, int descriptor, const struct connection_transport *transport,
+                                     bool has_body) {
+    struct connection *connection = connections_add_multiplexed(http_connections(api->http), transport, descriptor);
+    struct request *request = &connection->request;
+    struct head_value method = header_list_find(&transport->fields, ":method");
+    struct head_value path = header_list_find(&transport->fields, ":path");
+    request_target(request, path.count > 0 ? path.text : "");
+    connections_begin(connection);
+    header_list_read_head(&transport->fields, &request->head);
+    request->head.malformation = find_malformation(&transport->fields, &request->head);
+    request->head.chunked = has_body && request->head.content_length.count == 0;
+    /* As in HTTP/1.0, the host may be missing: browsers always send it, but the health checks of proxies do not. */
+    request_check_head(request, is_valid_method(method) ? method.text : "", true, false);
+    if (request->stage == REQUEST_BODY) {
+        connections_await(connection, connections_time_for(request->head.body_bytes));
+    }
+    return request;
+}
+
+/* Returns false once the request has its response, or was cut off: the client may send more until it learns of that. */
+static bool expects_body(const struct request *request) {
+    return request->stage == REQUEST_BODY && !request->connection->closing;
+}
+
+/* Returns true if the request has passed all checks so far, and waits for its body. */
+static bool is_accepted(const struct request *request) {
+    return expects_body(request) && !request->refused;
+}
+
 /* Returns the bytes to reserve for these fields, and for the request's two copies of its target. Large fields need a
  * budget, because HPACK lets a client repeat them in a few bytes. */
 static size_t fields_footprint(const struct header_list *fields) {
@@ -186,15 +250,13 @@ void grpc_http_stream_begin(struct grpc_stream *stream, bool has_body) {
                                                     .reset = on_reset};
     connection->fields = (struct header_list){0};
     stream->http = http;
-    struct request *request =
-        multiplexed_begin(stream->call.api, connection->channel.descriptor, &http->transport, has_body);
+    struct request *request = begin_request(stream->call.api, connection->channel.descriptor, &http->transport, has_body);
     http->request = request;
-    if (multiplexed_is_accepted(request) && request->route != NULL && request->route->role != TOKENS_NO_ROLE) {
+    if (is_accepted(request) && request->route != NULL && request->route->role != TOKENS_NO_ROLE) {
         count_authenticated(stream, request);
     }
     const struct head_value *expect = &request->head.expect;
-    if (has_body && multiplexed_is_accepted(request) && expect->count > 0 &&
-        strcasecmp(expect->text, "100-continue") == 0) {
+    if (has_body && is_accepted(request) && expect->count > 0 && strcasecmp(expect->text, "100-continue") == 0) {
         const nghttp2_nv status = make_field(":status", "100");
         nghttp2_submit_headers(connection->session, NGHTTP2_FLAG_NONE, stream->id, NULL, &status, 1, NULL);
     }
@@ -202,26 +264,42 @@ void grpc_http_stream_begin(struct grpc_stream *stream, bool has_body) {
 
 void grpc_http_stream_receive(struct grpc_stream *stream, const char *bytes, size_t size) {
     struct request *request = stream->http->request;
-    multiplexed_receive(request, bytes, size);
+    size_t before = request->body.size;
+    if (expects_body(request) && size > 0 && request_data(request, bytes, size) && request->head.chunked) {
+        connections_add_time(request->connection, before, request->body.size);
+    }
     if (request->throttled.state != THROTTLE_WAITING) {
         grpc_stream_open_window(stream, request->throttled.state == THROTTLE_ARRIVING);
     }
 }
 
 void grpc_http_stream_receive_trailer(const struct grpc_stream *stream) {
-    if (multiplexed_is_accepted(stream->http->request)) {
+    if (is_accepted(stream->http->request)) {
         write_fields_check_trailer(stream->http->request, &stream->connection->fields);
     }
 }
 
 void grpc_http_stream_half_close(const struct grpc_stream *stream) {
-    multiplexed_end_body(stream->http->request);
+    struct request *request = stream->http->request;
+    if (!expects_body(request)) {
+        return;
+    }
+    if (!request->refused && !request->head.chunked && request->body.size != request->head.body_bytes) {
+        request->refused = true;
+        problem_set(&request->problem, PROBLEM_BAD_REQUEST, false, "the size of the body differs from Content-Length");
+    }
+    connections_set_no_deadline(request->connection);
+    request_handle(request);
 }
 
 void grpc_http_stream_destroy(struct grpc_stream *stream) {
     struct grpc_http_stream *http = stream->http;
     http->reset = true;
-    multiplexed_close(http->request);
+    struct connection *connection = http->request->connection;
+    request_end(http->request);
+    request_clear(http->request);
+    connection->all->busy--;
+    connections_remove(connection);
     if (http->source.close != NULL) {
         http->source.close(http->source.context);
     }

@@ -2,12 +2,83 @@
 #ifndef RAFTD_API_GRPC_INTERNAL_H
 #define RAFTD_API_GRPC_INTERNAL_H
 
-#include "api/grpc/channel.h"
 #include "api/grpc/grpc.h"
-#include "api/grpc/headers.h"
 #include "api/http/header_list.h"
+#include "server/access/tls.h"
 
+#include <gnutls/gnutls.h>
 #include <nghttp2/nghttp2.h>
+
+/* -- channel.c -- */
+
+/* The server's TLS credentials and priorities. All zero if TLS is off. */
+struct grpc_identity {
+    gnutls_certificate_credentials_t credentials;
+    gnutls_priority_t priorities;
+};
+
+/* The socket is in an edge-triggered epoll set, so `readable` and `writable` remember its last known state. */
+struct grpc_channel {
+    int descriptor;           /* Owned. */
+    gnutls_session_t session; /* Owned; NULL: there is no TLS. */
+    bool handshaking;         /* The TLS handshake is in progress. */
+    bool readable;
+    bool writable;
+    bool hung_up; /* The client has closed its side. */
+};
+
+/* Initializes a zeroed identity. Returns false if out of memory. */
+bool grpc_identity_open(struct grpc_identity *identity);
+void grpc_identity_close(struct grpc_identity *identity);
+
+/* Takes ownership of `descriptor`. Uses TLS unless `tls` is NULL. Returns false if out of memory. */
+bool grpc_channel_open(struct grpc_channel *channel, int descriptor, const struct grpc_identity *identity, struct tls *tls);
+void grpc_channel_close(struct grpc_channel *channel);
+
+/* Continues the TLS handshake, and clears `handshaking` when it is complete. Returns false if it has failed. */
+bool grpc_channel_handshake(struct grpc_channel *channel);
+/* Sends as many bytes as the socket accepts. Returns false if the connection is closed. */
+bool grpc_channel_send(struct grpc_channel *channel, const char *bytes, size_t size, size_t *out_sent);
+/* Receives the available bytes, possibly none. Returns false at the end of the stream, or on an error. */
+bool grpc_channel_receive(struct grpc_channel *channel, char *bytes, size_t capacity, size_t *out_size);
+/* Shuts down the sending side. */
+void grpc_channel_shutdown(struct grpc_channel *channel);
+
+/* -- headers.c -- */
+
+enum {
+    GRPC_PATH_MAX = 128,
+    GRPC_AUTHORITY_MAX = 256,
+    GRPC_HEADERS_MAX = 32 * 1024 /* Names, values and 32 bytes for each field (RFC 9113 §6.5.2). */
+};
+
+/* Must be zero-initialized. */
+struct grpc_headers {
+    size_t bytes;
+    char path[GRPC_PATH_MAX];
+    size_t path_size;                   /* Above GRPC_PATH_MAX: `path` is truncated. */
+    char authority[GRPC_AUTHORITY_MAX]; /* The host by which the client addresses this node. */
+    size_t authority_size;              /* 0: :authority is missing or too long. */
+    char token[TOKENS_TOKEN_MAX + sizeof "Bearer "];
+    struct head_value authorization; /* Points to `token`. */
+    bool is_post;
+    bool is_grpc;
+    bool has_origin; /* A browser sends the call. */
+    bool requires_leader;
+    bool from_java;
+    bool bad_timeout;
+    uint64_t timeout_ms; /* 0: none. */
+};
+
+/* Adds one field. Returns false if the headers exceed GRPC_HEADERS_MAX. */
+bool grpc_headers_add(struct grpc_headers *headers, const char *name, size_t name_size, const char *value,
+                      size_t value_size);
+
+/* Parses a "grpc-timeout" value such as "5S" or "4988156u": up to eight digits and a unit. Stores milliseconds, at least 1.
+ * Returns false if the value is malformed. */
+bool grpc_parse_timeout(const char *text, size_t size, uint64_t *out_ms);
+
+/* -- Streams, connections and the server -- */
 
 enum {
     GRPC_INPUT_BYTES = 128 * 1024, /* Maximum size of one read. */
@@ -197,13 +268,12 @@ static inline enum grpc_code grpc_code_for_retry(const struct grpc_method *metho
     return method != NULL && method->streams ? GRPC_UNAVAILABLE : code;
 }
 
-/* -- connection.c: the run queue, and the budget of anonymous calls -- */
+/* -- grpc.c: the run queue, and the budget of anonymous calls -- */
 
 /* Adds the connection to the run queue. It gets its turn in this run of the loop, or in the next. */
 void grpc_connection_wake(struct grpc_connection *connection);
 /* Schedules a sweep, which checks all deadlines, for `at_ms` unless an earlier one is scheduled. */
 void grpc_schedule_sweep(struct grpc *grpc, uint64_t at_ms);
-void grpc_connection_destroy(struct grpc_connection *connection);
 /* Counts a new stream. Every stream is anonymous until its headers are checked. */
 void grpc_anonymous_add(struct grpc_stream *stream);
 /* Counts an anonymous call as open. Returns false if its connection has too many. */

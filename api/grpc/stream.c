@@ -2,7 +2,6 @@
 #include "api/grpc/internal.h"
 
 #include "api/grpc/outcome.h"
-#include "api/http/access.h"
 
 #include "api/http/connections.h"
 #include "api/http/misdirected.h"

@@ -29,8 +29,8 @@ enum {
 
 struct answer;
 
-/* The HTTP/2 stream that carries a request, in the place of libmicrohttpd (multiplexed.h). No callback frees the request.
- */
+/* The HTTP/2 stream that carries a request, in the place of libmicrohttpd (api/grpc/http_stream.c). No callback frees the
+ * request. */
 struct connection_transport {
     void *context;
     struct header_list fields;

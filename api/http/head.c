@@ -62,7 +62,7 @@ void head_complete(struct head *head) {
     head->authorization = head->token.count > 0 ? head->token : head->authorization;
     head->chunked = head->transfer_encoding.count > 0;
     for (size_t i = 0; i < head->content_length.size; i++) {
-        /* Anything but digits, and numbers of more than 64 bits, are rejected by libmicrohttpd and by multiplexed.c. */
+        /* Anything but digits, and numbers of more than 64 bits, are rejected by libmicrohttpd and by http_stream.c. */
         head->body_bytes = head->body_bytes * 10 + (uint64_t)(head->content_length.text[i] - '0');
     }
 }

@@ -1,46 +1,280 @@
+/* The HTTP/1 server: runs libmicrohttpd, and passes its connections and requests on. */
 #include "api/http/http.h"
 
 #include "api/http/connections.h"
-#include "api/http/daemon.h"
 #include "api/http/revocation.h"
 
-#include "server/base/fatal_message.h"
 #include "server/base/memory.h"
 #include "server/base/now.h"
 
 #include <assert.h>
 #include <stdlib.h>
 #include <string.h>
-#include <strings.h>
 #include <sys/epoll.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
 enum {
-    ROUNDS_MAX = 4,          /* Of the library in one run: what it put off until its next run is done in this one, */
-    ROUNDS_US = 5000,        /* unless they take long: other nodes wait for their answers. */
-    HELD_WAIT_MS = 1,        /* Longest time between two runs of the library while a request is held. */
-    VAIN_ROUNDS_MAX = 4,     /* So often the library runs at once again although it calls nobody, */
-    VAIN_WAIT_MS = 50,       /* and then not for so long, unless there is news; */
-    WRITING_ROUNDS_MAX = 32, /* these two while it may be writing answers. */
-    WRITING_WAIT_MS = 1,
+    ROUNDS_MAX = 4,          /* Runs of libmicrohttpd in one http_run, so that the work that it defers is done at once. */
+    ROUNDS_US = 5000,        /* Time limit for these runs: peers are waiting for responses. */
+    HELD_RUNS_MAX = 32,      /* A waiting request is held for this many runs, and then suspended. */
+    HELD_WAIT_MS = 1,        /* Longest time between two runs while a request is held. */
+    VAIN_ROUNDS_MAX = 4,     /* Runs without a callback after which libmicrohttpd pauses. */
+    VAIN_WAIT_MS = 50,       /* Length of that pause, unless a socket has an event. */
+    WRITING_ROUNDS_MAX = 32, /* Replaces VAIN_ROUNDS_MAX while responses may be being written. */
+    WRITING_WAIT_MS = 1,     /* Replaces VAIN_WAIT_MS while responses may be being written. */
     DESTROY_ROUNDS_MAX = 100,
     READY_HANG_UPS = 1 << 1 /* The second descriptor. */
 };
 
+/* Either all connections of a daemon have TLS, or none. */
+enum daemon_kind { DAEMON_PLAIN, DAEMON_SECURED, DAEMON_KINDS };
+
 struct http {
     struct api *api;
     struct MHD_Daemon *daemons[DAEMON_KINDS]; /* NULL: there are no such connections. */
-    int descriptor;                           /* The library's epoll descriptor, */
-    int both;                                 /* or one of ours for two of them; -1: there is one. */
-    unsigned limit;                           /* The library's own. */
-    uint64_t ran_ms;                          /* When the library ran last. */
+    int descriptor;                           /* The epoll descriptor of the only daemon, or `both`. */
+    int both;                                 /* An epoll descriptor for two daemons; -1: there is one daemon. */
+    unsigned limit;                           /* libmicrohttpd's limit on connections. */
+    uint64_t ran_ms;                          /* When libmicrohttpd ran last. */
     struct connections connections;
 };
 
-/* -- Life -- */
+/* -- Requests -- */
 
-/* At the library's own limit new connections stay with the system, peers' too: so it is what descriptors allow. */
+/* Records that libmicrohttpd has made progress in this run. */
+static void on_call(struct connections *connections) {
+    connections->vain = 0;
+}
+
+static struct connection *connection_of(struct MHD_Connection *mhd) {
+    return MHD_get_connection_info(mhd, MHD_CONNECTION_INFO_SOCKET_CONTEXT)->socket_context;
+}
+
+static void release_hold(struct connection *connection) {
+    if (connection->asked > 0) {
+        connection->asked = 0;
+        connection->all->held--;
+    }
+}
+
+/* Ends the connection's request, whatever its outcome. */
+static void complete_request(struct connection *connection) {
+    /* A request without a complete header was rejected by libmicrohttpd. */
+    connection->unread = connection->request.unread || connection->request.stage == REQUEST_TARGET;
+    if (connection->suspended) { /* libmicrohttpd has found an error in the chunks that it had already read. */
+        http_resume(&connection->request);
+    }
+    request_end(&connection->request);
+    connection->stream = NULL;
+    release_hold(connection);
+    if (connection->response != NULL) {
+        response_cache_release(&connection->kept_answer, connection->response);
+        connection->response = NULL;
+    }
+    if (connection->busy) {
+        connection->busy = false;
+        connection->all->busy--;
+    }
+    connection->quiet_since_ms = connection->all->api->now_ms;
+    uint64_t idle_ms = connection->all->api->options.limits.idle_timeout_ms;
+    connections_await(connection,
+                      connection->peer && idle_ms < CONNECTIONS_PEER_IDLE_MS ? CONNECTIONS_PEER_IDLE_MS : idle_ms);
+}
+
+/* -- Callbacks -- */
+
+static void on_connection(void *context, struct MHD_Connection *mhd, void **socket_context,
+                          enum MHD_ConnectionNotificationCode code) {
+    struct connections *connections = context;
+    on_call(connections);
+    if (code == MHD_CONNECTION_NOTIFY_STARTED) {
+        int descriptor = MHD_get_connection_info(mhd, MHD_CONNECTION_INFO_CONNECTION_FD)->connect_fd;
+        *socket_context = connections_add(connections, mhd, descriptor);
+    } else {
+        struct connection *connection = *socket_context;
+        if (connection->busy) { /* Version 1.0 ends some requests without calling on_completed. */
+            complete_request(connection);
+        }
+        uint64_t peer_id = connection->kept && !connection->closing ? connection->peer_id : 0;
+        request_clear(&connection->request);
+        connections_remove(connection);
+        if (peer_id != 0 && !connections->ending && !connections_keeps(connections, peer_id)) {
+            node_peer_gone(connections->api->node, peer_id);
+        }
+    }
+}
+
+static void *on_target(void *context, const char *raw, struct MHD_Connection *mhd) {
+    on_call(context);
+    struct connection *connection = connection_of(mhd);
+    request_target(&connection->request, raw != NULL ? raw : "");
+    connections_begin(connection);
+    connections_await(connection, CONNECTIONS_HEAD_MS);
+    /* libmicrohttpd would now store each query parameter in the pool, and respond with 414 if there are many. The request
+     * has a copy, so the query is emptied. `raw` points into libmicrohttpd's writable buffer. */
+    char *query = raw != NULL ? (char *)(uintptr_t)strchr(raw, '?') : NULL;
+    if (query != NULL) {
+        query[1] = '\0';
+    }
+    return connection;
+}
+
+/* Saves libmicrohttpd from decoding paths, which on_request does not use. */
+static size_t leave_encoded(void *context, struct MHD_Connection *mhd, char *text) {
+    (void)context;
+    (void)mhd;
+    return strlen(text);
+}
+
+/* Keeps a waiting request active. Most responses come within a few runs, and polling for them costs less than the three
+ * system calls that suspend and resume a connection. */
+static void hold_request(struct connection *connection) {
+    if (connection->asked++ == 0) {
+        connection->all->held++;
+    }
+}
+
+/* Passes the response of a held request to libmicrohttpd, if it is ready. */
+static enum MHD_Result on_poll(struct connection *connection) {
+    struct MHD_Response *response = connection->response;
+    if (response != NULL) {
+        release_hold(connection);
+        connection->response = NULL;
+        connection->all->woken = true; /* The library writes it in its next run. */
+        enum MHD_Result result = MHD_queue_response(connection->mhd, connection->status, response);
+        response_cache_release(&connection->kept_answer, response);
+        return result;
+    }
+    if (connection->request.stage != REQUEST_WAITING || connection->request.gone) {
+        return MHD_NO;
+    }
+    hold_request(connection);
+    if (connection->asked > HELD_RUNS_MAX) {
+        release_hold(connection);
+        connections_suspend(connection);
+    }
+    return MHD_YES;
+}
+
+static enum MHD_Result on_end_of_body(struct connection *connection) {
+    struct request *request = &connection->request;
+    connections_set_no_deadline(connection); /* The node limits the wait; a response sets its own deadline. */
+    request_handle(request);
+    if (request->stage == REQUEST_WAITING) {
+        hold_request(connection);
+    }
+    if (request->stage == REQUEST_WAITING && connection->hung_up) {
+        connections_hang_up(connection);
+    }
+    return request->gone ? MHD_NO : MHD_YES;
+}
+
+static enum MHD_Result on_data(struct connection *connection, const char *data, size_t *size) {
+    struct request *request = &connection->request;
+    size_t before = request->body.size;
+    if (connection->suspended) { /* libmicrohttpd goes on to the next chunk in its buffer. It offers it again later. */
+        return MHD_YES;
+    }
+    if (!request_data(request, data, *size)) {
+        return MHD_NO;
+    }
+    *size = 0;
+    connection->unread_bytes = 0;
+    connection->all->woken = true; /* There may be more. */
+    if (request->head.chunked) {
+        /* The deadline depends on the size, which was not declared. */
+        connections_add_time(connection, before, request->body.size);
+    }
+    if (request->throttled.state == THROTTLE_WAITING) {
+        connections_suspend(connection);
+    }
+    return MHD_YES;
+}
+
+static enum MHD_Result on_request(void *context, struct MHD_Connection *mhd, const char *url, const char *method,
+                                  const char *version, const char *data, size_t *size, void **request_context) {
+    (void)url;
+    struct connections *connections = context;
+    on_call(connections);
+    if (connections->ending) {
+        return MHD_NO;
+    }
+    struct connection *connection = *request_context;
+    struct request *request = &connection->request;
+    switch (request->stage) {
+    case REQUEST_TARGET:
+        head_read(mhd, method, &request->head);
+        /* The version begins one byte after the target, unless a NUL has truncated the target. */
+        request_check_head(request, method, version == request->target_end + 1, strcmp(version, "HTTP/1.0") != 0);
+        if (request->route != NULL && request->route->changing && request->route->class != ROUTE_CLASS_PEER) {
+            connection->write_ms = connections->api->now_ms;
+        }
+        if (request->stage == REQUEST_BODY) {
+            connections_await(connection, connections_time_for(request->head.body_bytes));
+        }
+        return request->gone ? MHD_NO : MHD_YES;
+    case REQUEST_BODY:
+        if (*size == 0) {
+            return on_end_of_body(connection);
+        }
+        return on_data(connection, data, size);
+    case REQUEST_WAITING:
+    case REQUEST_ANSWERED:
+    case REQUEST_STREAMING:
+        return on_poll(connection);
+    case REQUEST_NONE:
+    case REQUEST_HEAD:
+    case REQUEST_WORKING:
+        break;
+    }
+    return MHD_NO;
+}
+
+static void on_completed(void *context, struct MHD_Connection *mhd, void **request_context,
+                         enum MHD_RequestTerminationCode code) {
+    on_call(context);
+    (void)request_context;
+    (void)code;
+    complete_request(connection_of(mhd));
+}
+
+/* -- The daemon -- */
+
+/* The library rejects a header that exceeds its buffer by itself, and reports that only in its log. */
+static void on_library_log(void *context, const char *format, va_list arguments) {
+    static const char rejection[] = "Error processing request (HTTP response code is %u";
+    const struct connections *connections = context;
+    unsigned status = strncmp(format, rejection, sizeof rejection - 1) == 0 ? va_arg(arguments, unsigned) : 0;
+    if (status == 413 || status == 414 || status == 431) {
+        api_record_limit(connections->api, LIMIT_HEADER_BYTES);
+    }
+}
+
+/* Starts a daemon for at most `limit` connections. Returns NULL on an error. */
+static struct MHD_Daemon *start_daemon(struct connections *connections, enum daemon_kind kind, unsigned limit) {
+    bool secured = kind == DAEMON_SECURED;
+    const struct MHD_OptionItem more[] = {
+        /* request.c rejects a malformed header (spaces in the target, no Host) with a problem. libmicrohttpd 1.0 lets such
+         * a header through only in its most lenient mode. */
+        {MHD_OPTION_STRICT_FOR_CLIENT, head_has_spaces() ? -1 : 0, NULL},
+        {secured ? MHD_OPTION_HTTPS_CERT_CALLBACK2 : MHD_OPTION_END, 0, (void *)(uintptr_t)tls_retrieve},
+        {MHD_OPTION_HTTPS_PRIORITIES, 0, (void *)(uintptr_t)TLS_PRIORITIES},
+        {MHD_OPTION_END, 0, NULL},
+    };
+    return MHD_start_daemon(MHD_USE_EPOLL | MHD_ALLOW_SUSPEND_RESUME | MHD_USE_NO_LISTEN_SOCKET | MHD_USE_ERROR_LOG |
+                                (secured ? MHD_USE_TLS : 0),
+                            0, NULL, NULL, on_request, connections, MHD_OPTION_EXTERNAL_LOGGER, on_library_log, connections,
+                            MHD_OPTION_NOTIFY_CONNECTION, on_connection, connections, MHD_OPTION_NOTIFY_COMPLETED,
+                            on_completed, connections, MHD_OPTION_URI_LOG_CALLBACK, on_target, connections,
+                            MHD_OPTION_UNESCAPE_CALLBACK, leave_encoded, connections, MHD_OPTION_CONNECTION_MEMORY_LIMIT,
+                            (size_t)HTTP_POOL_BYTES, MHD_OPTION_CONNECTION_LIMIT, limit, MHD_OPTION_CONNECTION_TIMEOUT, 0U,
+                            MHD_OPTION_ARRAY, more, MHD_OPTION_END);
+}
+
+/* -- The server -- */
+
+/* Returns the limit that the descriptors allow. At its own limit, libmicrohttpd takes no connection, not even a peer's. */
 static unsigned connection_limit(void) {
     uint64_t most = (UINT64_C(1) << CONNECTIONS_SLOT_BITS) / 2;
     uint64_t usable = lingering_descriptors() - lingering_most();
@@ -51,7 +285,7 @@ static int descriptor_of(struct MHD_Daemon *daemon) {
     return MHD_get_daemon_info(daemon, MHD_DAEMON_INFO_EPOLL_FD)->epoll_fd;
 }
 
-/* False: there is no descriptor to be had. */
+/* Returns false if no descriptor is available. */
 static bool join_descriptors(struct http *http) {
     struct epoll_event event = {.events = EPOLLIN};
     http->both = epoll_create1(EPOLL_CLOEXEC);
@@ -61,7 +295,7 @@ static bool join_descriptors(struct http *http) {
            epoll_ctl(http->both, EPOLL_CTL_ADD, descriptor_of(http->daemons[DAEMON_SECURED]), &event) == 0;
 }
 
-static void stop(struct http *http) {
+static void free_server(struct http *http) {
     for (size_t i = 0; i < DAEMON_KINDS; i++) {
         if (http->daemons[i] != NULL) {
             MHD_stop_daemon(http->daemons[i]);
@@ -85,7 +319,7 @@ static void run_library(struct http *http) {
 struct http *http_create(struct api *api) {
     struct http *http = memory_zalloc(sizeof *http);
     http->api = api;
-    /* Room is made at this, and at twice as many at any cost: with few descriptors before the library takes no more. */
+    /* Idle connections are closed at `most`, and any at twice that. Both must happen below libmicrohttpd's own limit. */
     http->limit = connection_limit();
     unsigned most = (http->limit - 1) / 2;
     if (api->options.limits.connections_max > most) {
@@ -106,11 +340,11 @@ struct http *http_create(struct api *api) {
         plain = plain || !api->listeners[i].tls;
     }
     plain = plain || !secured;
-    http->daemons[DAEMON_PLAIN] = plain ? daemon_start(&http->connections, DAEMON_PLAIN, http->limit) : NULL;
-    http->daemons[DAEMON_SECURED] = secured ? daemon_start(&http->connections, DAEMON_SECURED, http->limit) : NULL;
+    http->daemons[DAEMON_PLAIN] = plain ? start_daemon(&http->connections, DAEMON_PLAIN, http->limit) : NULL;
+    http->daemons[DAEMON_SECURED] = secured ? start_daemon(&http->connections, DAEMON_SECURED, http->limit) : NULL;
     if ((plain && http->daemons[DAEMON_PLAIN] == NULL) || (secured && http->daemons[DAEMON_SECURED] == NULL) ||
         (plain && secured && !join_descriptors(http))) {
-        stop(http);
+        free_server(http);
         return NULL;
     }
     if (http->both < 0) {
@@ -138,7 +372,7 @@ void http_destroy(struct http *http) {
             break;
         }
     }
-    stop(http);
+    free_server(http);
 }
 
 unsigned http_descriptors(const struct http *http, int *out_descriptors, unsigned capacity) {
@@ -164,7 +398,7 @@ static uint64_t wait_ms(const struct http *http, uint64_t pause_ms, uint64_t now
 }
 
 /* The library neither wakes its descriptor nor counts a resumed connection as ready; and it would always run again at once
- * while somebody is held, or is stuck (connections_end_stuck). */
+ * while a request is held, or is stuck (connections_end_stuck). */
 static uint64_t run_again_ms(struct http *http, uint64_t now_ms) {
     const struct connections *connections = &http->connections;
     if (connections->woken) {
@@ -210,12 +444,12 @@ void http_run(struct http *http, unsigned ready) {
     }
 }
 
-void http_take(struct http *http, const struct accepted_connection *guest, bool secured) {
+void http_take(struct http *http, const struct accepted_connection *accepted, bool secured) {
     http->connections.woken = true;
-    connections_expect(&http->connections, guest->descriptor, http->api->listeners[guest->listener].kind);
-    /* It closes what it does not take. */
-    (void)MHD_add_connection(http->daemons[secured ? DAEMON_SECURED : DAEMON_PLAIN], guest->descriptor,
-                             (const struct sockaddr *)&guest->address, guest->address_size);
+    connections_expect(&http->connections, accepted->descriptor, http->api->listeners[accepted->listener].kind);
+    /* libmicrohttpd closes a connection that it rejects. */
+    (void)MHD_add_connection(http->daemons[secured ? DAEMON_SECURED : DAEMON_PLAIN], accepted->descriptor,
+                             (const struct sockaddr *)&accepted->address, accepted->address_size);
 }
 
 size_t http_connections_most(const struct http *http) {

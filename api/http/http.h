@@ -34,7 +34,7 @@ void http_recheck_access(struct http *http);
 
 /* How many connections there are, for /metrics. */
 size_t http_connection_count(const struct http *http);
-/* Returns the table of connections, in which requests by HTTP/2 have slots too (multiplexed.h). */
+/* Returns the table of connections, in which requests by HTTP/2 have slots too (api/grpc/http_stream.c). */
 struct connections *http_connections(struct http *http);
 
 /* -- For requests -- */

@@ -4,9 +4,8 @@
  *     byte 0   bytes in one chunk; 0: all
  *     others   the input, passed unchanged to each parser
  */
-#include "api/grpc/headers.h"
 #include "api/grpc/internal.h"
-#include "api/http/protocol_detection.h"
+#include "api/http/acceptor.h"
 
 #include "server/base/memory.h"
 

@@ -1,4 +1,4 @@
-#include "api/http/protocol_detection.h"
+#include "api/http/acceptor.h"
 #include "tests/support/check_main.h"
 
 #include <string.h>
