@@ -8,7 +8,7 @@
 
 struct node;
 
-/* The index of the level entry in the log of a new cluster (server/node/membership/founding_log.h). */
+/* The index of the level entry in the log of a new cluster (server/node/membership/formation.c). */
 enum { CLUSTER_LEVEL_FOUNDING_INDEX = 2 };
 
 struct cluster_level {

@@ -229,10 +229,7 @@ static raft_node_id furthest_with_room(const struct node *node, const struct raf
     const struct raft_peer_status *best = NULL;
     for (size_t i = 0; i < status->peer_count; i++) {
         const struct raft_peer_status *peer = &status->peers[i];
-        bool voter = false;
-        for (size_t k = 0; k < configuration->voter_count; k++) {
-            voter = voter || configuration->voters[k] == peer->id;
-        }
+        bool voter = members_has_id(configuration->voters, configuration->voter_count, peer->id);
         if (voter && has_room(node, status, peer->id) && (best == NULL || peer->match_index > best->match_index)) {
             best = peer;
         }

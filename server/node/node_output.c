@@ -6,6 +6,7 @@
 
 #include <assert.h>
 #include <inttypes.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -53,6 +54,15 @@ void node_reply_problem(struct node *node, uint64_t ticket, enum message_kind ki
     node_init_response(node, kind, round, &response);
     response.problem = *problem;
     node_reply(node, ticket, &response);
+}
+
+void node_add_waiting(struct node_status *status, raft_node_id id, const char *url, const char *why) {
+    if (status->waiting_count < RAFT_MEMBERS_MAX) {
+        struct node_waiting *waiting = &status->waiting[status->waiting_count++];
+        *waiting = (struct node_waiting){.id = id};
+        snprintf(waiting->url, sizeof waiting->url, "%s", url);
+        snprintf(waiting->why, sizeof waiting->why, "%s", why);
+    }
 }
 
 void *waiting_find(void *list, size_t count, size_t size, uint64_t ticket) {

@@ -15,6 +15,46 @@
 /* After SIGTERM, what is in flight may finish for this long. */
 enum { NODE_SHUT_DOWN_GRACE_MS = 2000 };
 
+/* The parts. Each is a `struct NAME` that NAME.c owns, and `node->NAME` points to it. A part is opaque unless its header is
+ * included. */
+#define NODE_PARTS(PART)                                                                                                   \
+    PART(disk_watch)                                                                                                       \
+    PART(disk_space)                                                                                                       \
+    PART(outbox)                                                                                                           \
+    PART(requests_in_flight)                                                                                               \
+    PART(contacts)                                                                                                         \
+    PART(peer_table)                                                                                                       \
+    PART(proposals)                                                                                                        \
+    PART(forwards)                                                                                                         \
+    PART(state_quota)                                                                                                      \
+    PART(cluster_time)                                                                                                     \
+    PART(level_raise)                                                                                                      \
+    PART(reads)                                                                                                            \
+    PART(log_reads)                                                                                                        \
+    PART(watches)                                                                                                          \
+    PART(query_watches)                                                                                                    \
+    PART(key_streams)                                                                                                      \
+    PART(leader_transfer)                                                                                                  \
+    PART(leader_shutdown)                                                                                                  \
+    PART(member_requests)                                                                                                  \
+    PART(member_change_leader)                                                                                             \
+    PART(snapshots)                                                                                                        \
+    PART(snapshot_requests)                                                                                                \
+    PART(snapshot_sends)                                                                                                   \
+    PART(snapshot_receipt)                                                                                                 \
+    PART(formation)                                                                                                        \
+    PART(discovery)                                                                                                        \
+    PART(joining)                                                                                                          \
+    PART(admission)                                                                                                        \
+    PART(leaderless)                                                                                                       \
+    PART(reservations)                                                                                                     \
+    PART(state_differs)                                                                                                    \
+    PART(state_repair)                                                                                                     \
+    PART(events)                                                                                                           \
+    PART(node_metrics)                                                                                                     \
+    PART(traces)                                                                                                           \
+    PART(failovers)
+
 struct node {
     struct node_options options;
     struct node_io io;
@@ -49,43 +89,8 @@ struct node {
     uint64_t unready_since_ms;
     struct node_outage outage;
 
-    /* The parts, each owned by the file of the same name. A part is opaque unless its header is included. */
-    struct disk_watch *disk_watch;
-    struct disk_space *disk_space;
-    struct outbox *outbox;
-    struct requests_in_flight *requests_in_flight;
-    struct contacts *contacts;
-    struct peer_table *peer_table;
-    struct proposals *proposals;
-    struct forwards *forwards;
-    struct state_quota *state_quota;
-    struct cluster_time *cluster_time;
-    struct level_raise *level_raise;
-    struct reads *reads;
-    struct log_reads *log_reads;
-    struct watches *watches;
-    struct query_watches *query_watches;
-    struct key_streams *key_streams;
-    struct leader_transfer *leader_transfer;
-    struct leader_shutdown *leader_shutdown;
-    struct member_requests *member_requests;
-    struct member_change_leader *member_change_leader;
-    struct snapshots *snapshots;
-    struct snapshot_requests *snapshot_requests;
-    struct snapshot_sends *snapshot_sends;
-    struct snapshot_receipt *snapshot_receipt;
-    struct formation *formation;
-    struct discovery *discovery;
-    struct joining *joining;
-    struct admission *admission;
-    struct leaderless *leaderless;
-    struct reservations *reservations;
-    struct state_differs *state_differs;
-    struct state_repair *state_repair;
-    struct events *events;
-    struct node_metrics *node_metrics;
-    struct traces *traces;
-    struct failovers *failovers;
+#define NODE_PART_POINTER(name) struct name *name;
+    NODE_PARTS(NODE_PART_POINTER)
 };
 
 uint64_t node_new_number(struct node *node);
@@ -112,6 +117,9 @@ void node_reply_problem(struct node *node, uint64_t ticket, enum message_kind ki
 bool node_is_leader(const struct node *node);
 /* Returns the leader's ID, or 0 if it is unknown. */
 raft_node_id node_leader(const struct node *node);
+
+/* Adds a node to those that the status lists as awaited, unless the list is full. */
+void node_add_waiting(struct node_status *status, raft_node_id id, const char *url, const char *why);
 
 /* -- Helpers for pending requests, from clients or from peers that forward for a client -- */
 

@@ -1,6 +1,6 @@
 #include "tests/crash/workload.h"
 
-#include "storage/leveldb/table_drop.h"
+#include "storage/leveldb/reclaim.h"
 #include "tests/crash/inject.h"
 #include "tests/crash/journal.h"
 

@@ -56,22 +56,26 @@ uint64_t cluster_time_stamp(struct node *node) {
     return cluster_clock_stamp(&node->clock, node->now_ms);
 }
 
+struct raft_entry_id cluster_time_propose(struct node *node, enum raft_entry_type type, struct json_span text) {
+    struct buffer *buffer = buffer_copy(text.data, text.size);
+    struct raft_entry entry = {.type = type,
+                               .time_ms = cluster_time_stamp(node),
+                               .size = (uint32_t)text.size,
+                               .data = buffer->data,
+                               .buffer = buffer};
+    bool appended = raft_propose(node->core, &entry, 1);
+    buffer_release(buffer);
+    return appended ? entry.id : (struct raft_entry_id){0};
+}
+
 void cluster_time_append(struct node *node, const struct cluster_entry *entry) {
     if (!raft_accepts(node->core)) {
         return;
     }
-    struct json_span text = cluster_entry_text(entry);
-    struct buffer *buffer = buffer_copy(text.data, text.size);
-    struct raft_entry logged = {.type = RAFT_SESSION,
-                                .time_ms = cluster_time_stamp(node),
-                                .size = (uint32_t)text.size,
-                                .data = buffer->data,
-                                .buffer = buffer};
-    bool appended = raft_propose(node->core, &logged, 1);
-    buffer_release(buffer);
-    if (appended && entry->kind == CLUSTER_ENTRY_TIME) {
-        node->cluster_time->expiry = logged.id.index;
-        node->cluster_time->term = logged.id.term;
+    const struct raft_entry_id id = cluster_time_propose(node, RAFT_SESSION, cluster_entry_text(entry));
+    if (id.index != 0 && entry->kind == CLUSTER_ENTRY_TIME) {
+        node->cluster_time->expiry = id.index;
+        node->cluster_time->term = id.term;
         node->cluster_time->logged_ms = node->now_ms;
     }
     node->work = true;

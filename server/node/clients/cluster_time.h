@@ -42,6 +42,9 @@ void cluster_time_turn(struct node *node);
 void cluster_time_truncated(struct node *node);
 /* Returns the timestamp for entries that are appended now. Leader only. */
 uint64_t cluster_time_stamp(struct node *node);
+/* Appends a copy of `text` as an entry with the current timestamp. Leader only. Returns the entry's ID, or zeros if the
+ * core accepts no proposals. */
+struct raft_entry_id cluster_time_propose(struct node *node, enum raft_entry_type type, struct json_span text);
 /* Appends a cluster entry. Leader only. Does nothing if the core accepts no proposals; the caller retries next turn. */
 void cluster_time_append(struct node *node, const struct cluster_entry *entry);
 /* Appends a time entry if one is due, which makes the state machine run `expire`. */

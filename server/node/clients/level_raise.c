@@ -124,16 +124,9 @@ static void append_secret_if_needed(struct node *node, uint32_t level) {
     struct json_writer command = {0};
     node->io.random(node->io.random_context, random, sizeof random);
     traits->write_secret(random, &command);
-    struct buffer *buffer = buffer_copy(command.data, command.size);
-    struct raft_entry entry = {.type = RAFT_COMMAND,
-                               .time_ms = cluster_time_stamp(node),
-                               .size = (uint32_t)buffer->size,
-                               .data = buffer->data,
-                               .buffer = buffer};
-    if (raft_accepts(node->core) && raft_propose(node->core, &entry, 1)) {
-        node->level_raise->secret_term = entry.id.term;
+    if (cluster_time_propose(node, RAFT_COMMAND, (struct json_span){command.data, command.size}).index != 0) {
+        node->level_raise->secret_term = raft_current_term(node->core);
     }
-    buffer_release(buffer);
     json_writer_discard(&command);
 }
 

@@ -15,7 +15,7 @@
  * From MACHINE_LEVEL_LEASES on, the leader also appends the secret for lease IDs (server/machine/traits.h), ahead of
  * the first command that needs it.
  *
- * A new cluster is not founded with a level (server/node/membership/founding_log.h) if it was restored from a backup or a
+ * A new cluster is not founded with a level (server/node/membership/formation.c) if it was restored from a backup or a
  * founding member runs an older version. The restored node, and each founding member that runs this version, then probes
  * all members until each has reported its level, and requests the newest common one from the leader. An unreachable member
  * or a leader failure only delays this. A restored node resumes after a restart. */

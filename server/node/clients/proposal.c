@@ -39,14 +39,6 @@ static size_t line_bytes(const struct proposal *proposal, size_t line) {
     return proposal->commands[line].size + (proposal->origins == NULL ? 0 : proposal->origins[line].key.size);
 }
 
-static size_t count_bytes(const struct proposal *proposal) {
-    size_t bytes = 0;
-    for (size_t i = 0; i < proposal->count; i++) {
-        bytes += line_bytes(proposal, i);
-    }
-    return bytes;
-}
-
 size_t proposal_piece(const struct node *node, const struct proposal *proposal, uint64_t *out_bytes) {
     size_t left = proposal->count - proposal->resolved;
     size_t most = proposals_piece_commands(node);
@@ -124,7 +116,7 @@ struct proposal *proposal_create(struct node *node, const struct node_proposal *
     proposal->count = count;
     proposal->observer = content->observer;
     proposal->outcomes = memory_alloc(count * sizeof *proposal->outcomes);
-    proposal->bytes = count_bytes(proposal);
+    proposal->bytes = proposal_next_bytes(proposal, count);
     proposal->body = keep_body(content->body, proposal);
     proposal->level = find_level(node, proposal);
     return proposal;

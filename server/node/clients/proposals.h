@@ -150,8 +150,6 @@ void proposals_requeue(struct node *node, struct proposal *proposal);
  * more.
  */
 void proposals_answer_early(struct node *node, struct proposal *proposal, const struct problem *problem);
-/* Records the deadline of a proposal in `appended`. Call it after adding the proposal, or lowering its deadline. */
-void proposals_note_deadline(struct proposals *proposals, const struct proposal *proposal);
 bool proposals_is_overdue(const struct node *node, const struct proposal *proposal);
 /* The problem of a proposal whose time is over. */
 void proposals_time_out_problem(const struct node *node, const struct proposal *proposal, bool entered_log,

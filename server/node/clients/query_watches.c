@@ -6,7 +6,6 @@
 #include "server/node/state_differs.h"
 
 #include <assert.h>
-#include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
 

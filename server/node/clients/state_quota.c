@@ -227,17 +227,11 @@ static void compact_if_due(struct node *node) {
     struct problem ignored;
     if (machine_write_compaction(node->options.machine, node->applier.state, space / 4 * 3, &command) &&
         disk_space_admit(node, 1, command.size, &ignored)) {
-        struct buffer *buffer = buffer_copy(command.data, command.size);
-        struct raft_entry entry = {.type = RAFT_COMMAND,
-                                   .time_ms = cluster_time_stamp(node),
-                                   .size = (uint32_t)buffer->size,
-                                   .data = buffer->data,
-                                   .buffer = buffer};
-        if (raft_propose(node->core, &entry, 1)) {
-            quota->compaction = entry.id.index;
+        raft_index index = cluster_time_propose(node, RAFT_COMMAND, (struct json_span){command.data, command.size}).index;
+        if (index != 0) {
+            quota->compaction = index;
             quota->has_waiters = true; /* Another compaction may be due after this one. */
         }
-        buffer_release(buffer);
     }
     json_writer_discard(&command);
 }

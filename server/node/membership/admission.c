@@ -99,16 +99,14 @@ bool admission_is_overdue(const struct node *node, const struct problem *rejecti
 
 void admission_list_missing(const struct node *node, struct node_status *status) {
     const struct members_member *missing = NULL;
-    while ((missing = find_missing(node, missing == NULL ? 0 : missing->id)) != NULL &&
-           status->waiting_count < RAFT_MEMBERS_MAX) {
-        struct node_waiting *waiting = &status->waiting[status->waiting_count++];
-        *waiting = (struct node_waiting){.id = missing->id};
-        memcpy(waiting->url, missing->url, sizeof waiting->url);
-        snprintf(waiting->why, sizeof waiting->why,
+    while ((missing = find_missing(node, missing == NULL ? 0 : missing->id)) != NULL) {
+        char why[sizeof status->waiting->why];
+        snprintf(why, sizeof why,
                  "should join this cluster, which was %s: start it with an empty data directory and the same --cluster "
                  "list; if it has data, inspect that before you move it away: it may be newer",
                  node->admission->kind == NODE_FOUNDING_RESTORED ? "restored from a backup"
                                                                  : "recovered from a lost majority");
+        node_add_waiting(status, missing->id, missing->url, why);
     }
 }
 

@@ -206,24 +206,22 @@ static bool is_first_of_its_node(const struct node *node, size_t at) {
 
 void discovery_waiting(const struct node *node, struct node_status *status) {
     const struct discovery *discovery = node->discovery;
-    if (!is_used(node) || !is_blank(node) || status->waiting_count == RAFT_MEMBERS_MAX) {
+    if (!is_used(node) || !is_blank(node)) {
         return;
     }
     size_t blank = 1;
     for (size_t i = 0; i < discovery->count; i++) {
         blank += find_candidate(node, i) != NULL && is_first_of_its_node(node, i) ? 1 : 0;
     }
-    struct node_waiting *waiting = &status->waiting[status->waiting_count++];
-    *waiting = (struct node_waiting){.id = 0};
-    snprintf(waiting->url, sizeof waiting->url, "%s", node->options.discover);
+    char why[sizeof status->waiting->why];
     if (sees_two_clusters(node)) {
-        snprintf(waiting->why, sizeof waiting->why,
-                 "nodes of two clusters answer there: empty the data directories of one cluster");
+        snprintf(why, sizeof why, "nodes of two clusters answer there: empty the data directories of one cluster");
     } else if (discovery->why[0] != '\0') {
-        snprintf(waiting->why, sizeof waiting->why, "cannot be looked up: %.200s", discovery->why);
+        snprintf(why, sizeof why, "cannot be looked up: %.200s", discovery->why);
     } else {
-        snprintf(waiting->why, sizeof waiting->why,
+        snprintf(why, sizeof why,
                  "%zu addresses, %zu empty nodes with --machine %.64s (this one included); %" PRIu32 " are expected",
                  discovery->count, blank, node->options.machine->name, node->options.expect);
     }
+    node_add_waiting(status, 0, node->options.discover, why);
 }

@@ -1,7 +1,7 @@
+/* Forms a cluster from its founding members. formation.h describes the steps. */
 #include "server/node/membership/formation.h"
 
 #include "server/node/membership/admission.h"
-#include "server/node/membership/founding_log.h"
 #include "server/node/node_state.h"
 #include "server/node/peer_table.h"
 
@@ -90,6 +90,58 @@ void formation_found(struct node *node, const struct members_member *member) {
     }
 }
 
+/* -- The founding log -- */
+
+/* The initial log of every founding member: the first configuration, followed by the newest feature level that all founders
+ * support (server/node/cluster_level.h). A new cluster thus has all features from its first command on.
+ *
+ * Older versions write only the first entry. If a founder runs one, no founder writes the second entry, and the level is
+ * raised later, as far as that version supports (server/node/clients/level_raise.h). */
+struct founding_log {
+    size_t count;
+    struct raft_entry entries[2]; /* Each holds one reference to its buffer. */
+};
+
+/* Builds the entries. If `level` is 0, omits the level entry. */
+static void make_founding_log(const struct members *founding, uint32_t level, struct founding_log *out_log) {
+    struct json_writer writer = {0};
+    members_write(founding, &writer);
+    size_t size;
+    char *text = json_writer_take(&writer, &size);
+    *out_log = (struct founding_log){.count = level == 0 ? 1 : 2};
+    out_log->entries[0] = (struct raft_entry){
+        .id = {1, 1}, .type = RAFT_CONFIGURATION, .size = (uint32_t)size, .data = text, .buffer = buffer_take(text, size)};
+    if (level != 0) {
+        const struct cluster_entry raise = {.kind = CLUSTER_ENTRY_LEVEL, .level = level};
+        struct json_span bytes = cluster_entry_text(&raise);
+        struct buffer *buffer = buffer_copy(bytes.data, bytes.size);
+        out_log->entries[1] = (struct raft_entry){.id = {CLUSTER_LEVEL_FOUNDING_INDEX, 1},
+                                                  .type = RAFT_SESSION,
+                                                  .size = (uint32_t)bytes.size,
+                                                  .data = buffer->data,
+                                                  .buffer = buffer};
+    }
+}
+
+static void release_founding_log(struct founding_log *log) {
+    for (size_t i = 0; i < log->count; i++) {
+        buffer_release(log->entries[i].buffer);
+    }
+}
+
+/* Loads the founding log, which is already on disk, into the consensus core. */
+static void restore_founding_log(const struct members *founding, uint32_t level, struct raft *core) {
+    struct founding_log log;
+    struct raft_configuration configuration;
+    make_founding_log(founding, level, &log);
+    members_configuration(founding, &configuration);
+    log.entries[0].configuration = &configuration;
+    for (size_t i = 0; i < log.count; i++) {
+        raft_restore_entry(core, &log.entries[i]);
+    }
+    release_founding_log(&log);
+}
+
 /* -- Writing -- */
 
 static void begin_write(struct node *node, struct storage_write *write, const char *cluster_id,
@@ -107,7 +159,7 @@ static void begin_write(struct node *node, struct storage_write *write, const ch
 /* Writes the founding log. `level` is 0 if a founder runs an older version. */
 static void write_founding(struct node *node, const struct members *founding, uint32_t level, const char *cluster_id) {
     struct founding_log log;
-    founding_log_make(founding, level, &log);
+    make_founding_log(founding, level, &log);
     struct storage_write write = {.entries = log.entries,
                                   .entry_count = log.count,
                                   .hard_state_changed = true,
@@ -122,7 +174,7 @@ static void write_founding(struct node *node, const struct members *founding, ui
         entry_cache_append(&node->cache, &log.entries[i]);
         cluster_level_appended(node, &log.entries[i]);
     }
-    founding_log_release(&log);
+    release_founding_log(&log);
 }
 
 static void found_cluster(struct node *node) {
@@ -154,9 +206,9 @@ static void found_cluster(struct node *node) {
     write_founding(node, &founding, level, cluster_id);
 }
 
-static void become_formed(struct node *node) {
+static void become_formed(struct node *node, const char *cluster_id) {
     struct storage_write write = {0};
-    begin_write(node, &write, node->identity.cluster_id, MESSAGE_FORMED);
+    begin_write(node, &write, cluster_id, MESSAGE_FORMED);
 }
 
 static void start_core(struct node *node) {
@@ -164,7 +216,7 @@ static void start_core(struct node *node) {
     bool holds = node->formation->founding.count > 0;
     struct raft *core = node_make_core(node, (struct raft_hard_state){.term = holds ? 1 : 0, .voted_for = 0});
     if (holds) {
-        founding_log_restore(&node->formation->founding, cluster_level_newest(node), core);
+        restore_founding_log(&node->formation->founding, cluster_level_newest(node), core);
     }
     /* This member's disk was blank when the process began: the cluster has not run before. */
     node->admission->must_raise_level =
@@ -192,14 +244,8 @@ void formation_written(struct node *node) {
 }
 
 void formation_claimed(struct node *node, const char *cluster_id) {
-    if (node->formation->write != 0) {
-        return;
-    }
-    if (node->formation->state == MESSAGE_BLANK) {
-        struct storage_write write = {0};
-        begin_write(node, &write, cluster_id, MESSAGE_FORMED);
-    } else {
-        become_formed(node);
+    if (node->formation->write == 0) {
+        become_formed(node, node->formation->state == MESSAGE_BLANK ? cluster_id : node->identity.cluster_id);
     }
 }
 
@@ -292,7 +338,7 @@ static void handle_probe(struct node *node, struct formation_peer *peer, const s
     if (peer->means == RULES_HOLDS) {
         formation_adopt(node, &row->response);
     } else if (peer->means == RULES_FORMED) {
-        become_formed(node);
+        become_formed(node, node->identity.cluster_id);
     }
 }
 
@@ -316,7 +362,7 @@ void formation_turn(struct node *node, bool may_found) {
     const struct rules_own own = formation_own(node);
     const enum rules_next next = rules_founding(&own, others, formation->peer_count);
     if (next == RULES_FORM) {
-        become_formed(node);
+        become_formed(node, node->identity.cluster_id);
     } else if (next == RULES_FOUND && may_found && !formation->is_disk_lost &&
                node_is_due(node, formation->started_ms + node->options.founding_delay_ms)) {
         found_cluster(node);
@@ -365,18 +411,12 @@ void formation_receive_probe(struct node *node, const struct message_request *re
 void formation_waiting(const struct node *node, struct node_status *status) {
     const struct formation *formation = node->formation;
     if (formation->own_why[0] != '\0') {
-        struct node_waiting *waiting = &status->waiting[status->waiting_count++];
-        *waiting = (struct node_waiting){.id = node->options.id};
-        snprintf(waiting->url, sizeof waiting->url, "%s", node->options.url);
-        snprintf(waiting->why, sizeof waiting->why, "%s", formation->own_why);
+        node_add_waiting(status, node->options.id, node->options.url, formation->own_why);
     }
     for (size_t i = 0; i < formation->peer_count; i++) {
         const struct formation_peer *peer = &formation->peers[i];
-        if (peer->why[0] != '\0' && status->waiting_count < RAFT_MEMBERS_MAX) {
-            struct node_waiting *waiting = &status->waiting[status->waiting_count++];
-            *waiting = (struct node_waiting){.id = peer->member.id};
-            memcpy(waiting->url, peer->member.url, sizeof waiting->url);
-            memcpy(waiting->why, peer->why, sizeof waiting->why);
+        if (peer->why[0] != '\0') {
+            node_add_waiting(status, peer->member.id, peer->member.url, peer->why);
         }
     }
 }

@@ -7,7 +7,6 @@
 #include "server/node/peer_table.h"
 #include "server/node/requests_in_flight.h"
 
-#include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -144,11 +143,6 @@ bool joining_change_answered(struct node *node, uint64_t number, const struct me
 
 void joining_waiting(const struct node *node, struct node_status *status) {
     const struct joining *joining = node->joining;
-    if (status->waiting_count == RAFT_MEMBERS_MAX) {
-        return;
-    }
-    struct node_waiting *waiting = &status->waiting[status->waiting_count++];
-    *waiting = (struct node_waiting){.id = joining->asked.id};
-    snprintf(waiting->url, sizeof waiting->url, "%s", joining->asked.url[0] != '\0' ? joining->asked.url : joining->url);
-    snprintf(waiting->why, sizeof waiting->why, "%s", joining->why[0] != '\0' ? joining->why : "not asked yet");
+    node_add_waiting(status, joining->asked.id, joining->asked.url[0] != '\0' ? joining->asked.url : joining->url,
+                     joining->why[0] != '\0' ? joining->why : "not asked yet");
 }

@@ -185,16 +185,6 @@ static void fail_overdue(struct node *node, struct leader_transfer_request *wait
     fail_request(waiter, &problem);
 }
 
-static void reject_unforwardable(struct node *node, struct leader_transfer_request *waiter) {
-    struct problem problem;
-    if (node_leader(node) == 0) {
-        fail_overdue(node, waiter);
-        return;
-    }
-    waiting_not_leader_problem(node, &problem);
-    fail_request(waiter, &problem);
-}
-
 static void advance_request(struct node *node, struct leader_transfer_request *waiter) {
     if (waiter->state == LEADER_TRANSFER_STARTED) {
         settle_started(node, waiter);
@@ -204,11 +194,17 @@ static void advance_request(struct node *node, struct leader_transfer_request *w
     }
     if (waiting_is_over(node, waiter->state != LEADER_TRANSFER_NEW, waiter->deadline_ms)) {
         fail_overdue(node, waiter);
-    } else if (waiter->state == LEADER_TRANSFER_NEW && node_is_leader(node)) {
+    } else if (waiter->state != LEADER_TRANSFER_NEW) {
+        return;
+    } else if (node_is_leader(node)) {
         start_transfer(node, waiter);
-    } else if (waiter->state == LEADER_TRANSFER_NEW && !waiter->forward) {
-        reject_unforwardable(node, waiter);
-    } else if (waiter->state == LEADER_TRANSFER_NEW && node_leader(node) != 0 && node_is_due(node, waiter->retry_ms)) {
+    } else if (!waiter->forward && node_leader(node) == 0) {
+        fail_overdue(node, waiter);
+    } else if (!waiter->forward) {
+        struct problem problem;
+        waiting_not_leader_problem(node, &problem);
+        fail_request(waiter, &problem);
+    } else if (node_leader(node) != 0 && node_is_due(node, waiter->retry_ms)) {
         forward_request(node, waiter);
     }
 }

@@ -1,7 +1,7 @@
+/* Performs membership changes on the leader. member_change_leader.h describes the steps. */
 #include "server/node/membership/member_change_leader.h"
 
 #include "server/node/contacts.h"
-#include "server/node/membership/learner_progress.h"
 #include "server/node/node_state.h"
 #include "server/node/peer_table.h"
 
@@ -10,7 +10,7 @@
 #include <stdio.h>
 #include <string.h>
 
-static void say(const struct node *node, const char *what, const struct members *members) {
+static void log_members(const struct node *node, const char *what, const struct members *members) {
     char list[512] = "";
     size_t size = 0;
     for (size_t i = 0; i < members->count && size < sizeof list; i++) {
@@ -21,11 +21,11 @@ static void say(const struct node *node, const char *what, const struct members 
     diagnostics_write(node->io.diagnostics, DIAGNOSTICS_INFO, "members", "%s: %s", what, list);
 }
 
-static const struct members *current(const struct node *node) {
+static const struct members *current_members(const struct node *node) {
     return &members_history_current(&node->members_history)->members;
 }
 
-static void reset(struct node *node) {
+static void reset_change(struct node *node) {
     struct member_change_leader *lead = node->member_change_leader;
     lead->state = MEMBER_CHANGE_LEADER_IDLE;
     lead->found = lead->replacing = false;
@@ -34,13 +34,13 @@ static void reset(struct node *node) {
     node->work = true;
 }
 
-static void end(struct node *node, const struct problem *problem) {
-    reset(node);
+static void end_change(struct node *node, const struct problem *problem) {
+    reset_change(node);
     node->member_change_leader->ended(node, problem);
 }
 
 static bool is_settled_and_committed(const struct node *node) {
-    return change_is_settled(current(node)) && members_history_is_committed(&node->members_history, node->core);
+    return change_is_settled(current_members(node)) && members_history_is_committed(&node->members_history, node->core);
 }
 
 bool member_change_leader_is_busy(const struct node *node) {
@@ -58,7 +58,7 @@ bool member_change_leader_is_automatic(const struct node *node) {
 }
 
 bool member_change_leader_is_unclear(const struct node *node) {
-    return node->member_change_leader->found && change_is_settled(current(node));
+    return node->member_change_leader->found && change_is_settled(current_members(node));
 }
 
 bool member_change_leader_is_for(const struct node *node, const struct change *change) {
@@ -67,22 +67,111 @@ bool member_change_leader_is_for(const struct node *node, const struct change *c
         return change_is_same(&lead->change, change);
     }
     struct members destination;
-    change_destination(current(node), &destination);
+    change_destination(current_members(node), &destination);
     return change_is_done(change, &destination);
+}
+
+struct rules_progress member_change_leader_progress(const struct node *node, raft_node_id id) {
+    struct raft_status status;
+    raft_status(node->core, &status);
+    for (size_t i = 0; i < status.peer_count; i++) {
+        const struct raft_peer_status *peer = &status.peers[i];
+        if (peer->id == id) {
+            return (struct rules_progress){
+                .is_responding = node->now_ms - peer->last_contact_ms < node->options.election_timeout_ms,
+                .contact_ms = peer->last_contact_ms,
+                .match_index = peer->match_index,
+                .members_index = members_history_current(&node->members_history)->index,
+            };
+        }
+    }
+    return (struct rules_progress){.is_responding = false};
+}
+
+/* -- The check for a majority -- */
+
+/* Checks that a majority of the voters of a future configuration responds. Only responses to requests that the leader sends
+ * after the check has started count: a member that responded a moment ago may have stopped since. */
+
+enum majority_check_verdict {
+    MAJORITY_CHECK_PENDING,
+    MAJORITY_CHECK_PASSED,
+    MAJORITY_CHECK_FAILED /* Too many voters refuse connections, or have been silent for an election timeout. */
+};
+
+struct majority_check_result {
+    enum majority_check_verdict verdict;
+    raft_node_id furthest; /* The peer with the longest log among the voters that have responded; 0 if there is none. */
+    size_t silent_count;
+    raft_node_id silent[RAFT_MEMBERS_MAX];
+};
+
+static bool is_silent(const struct node *node, const struct majority_check *check, const struct raft_peer_status *peer) {
+    return node->now_ms - peer->last_contact_ms >= node->options.election_timeout_ms ||
+           contacts_is_absent(node, peer->id, check->since);
+}
+
+/* Starts the check if necessary, and returns its state for the voters of `target`. Voters that are not members yet count as
+ * responding, because they have to catch up before they vote. Call it on the leader only. */
+static struct majority_check_result poll_majority(struct node *node, struct majority_check *check,
+                                                  const struct raft_configuration *target) {
+    if (check->round == 0) {
+        *check = (struct majority_check){.round = raft_send_heartbeats(node->core), .since = node_new_number(node)};
+        node->work = true;
+    }
+    struct raft_status status;
+    raft_status(node->core, &status);
+    struct majority_check_result result = {.verdict = MAJORITY_CHECK_PENDING};
+    size_t pending = 0;
+    raft_index furthest_index = 0;
+    for (size_t i = 0; i < status.peer_count; i++) {
+        const struct raft_peer_status *peer = &status.peers[i];
+        if (!members_has_id(target->voters, target->voter_count, peer->id)) {
+            continue;
+        }
+        if (is_silent(node, check, peer)) {
+            result.silent[result.silent_count++] = peer->id;
+        } else if (!raft_has_responded(node->core, peer->id, check->round)) {
+            pending++;
+        } else if (result.furthest == 0 || peer->match_index > furthest_index) {
+            result.furthest = peer->id;
+            furthest_index = peer->match_index;
+        }
+    }
+    const size_t dispensable = (target->voter_count - 1) / 2;
+    if (result.silent_count > dispensable) {
+        result.verdict = MAJORITY_CHECK_FAILED;
+    } else if (result.silent_count + pending <= dispensable) {
+        result.verdict = MAJORITY_CHECK_PASSED;
+    }
+    return result;
+}
+
+/* Sets the conflict that names the silent voters. */
+static void set_silent_problem(const raft_node_id *silent, size_t count, struct problem *out_problem) {
+    char list[PROBLEM_DETAIL_SIZE] = "";
+    size_t size = 0;
+    for (size_t i = 0; i < count && size < sizeof list; i++) {
+        int written = snprintf(list + size, sizeof list - size, "%s%" PRIu64, i == 0 ? "" : ", ", silent[i]);
+        size += written > 0 ? (size_t)written : 0;
+    }
+    problem_set(out_problem, PROBLEM_CONFLICT, false,
+                "after the change, no majority of the voters would respond; silent: %s", list);
 }
 
 /* -- Appending -- */
 
-/* `members` goes into the log now: the consensus module said so. Who was removed older programs are not told. */
-static bool append(struct node *node, const struct raft_configuration *configuration, const struct members *members) {
+/* Appends a configuration that the consensus core has requested. Lists the removed members only above feature level 0. */
+static bool append_configuration(struct node *node, const struct raft_configuration *configuration,
+                                 const struct members *members) {
     struct json_writer writer = {0};
-    struct members told = *members;
+    struct members logged = *members;
     size_t size;
     if (cluster_level_newest(node) > 0) {
-        members_note_removed(&told, current(node));
+        members_note_removed(&logged, current_members(node));
     }
-    members_fit_level(&told, cluster_level_newest(node));
-    members_write(&told, &writer);
+    members_fit_level(&logged, cluster_level_newest(node));
+    members_write(&logged, &writer);
     char *text = json_writer_take(&writer, &size);
     struct buffer *buffer = buffer_take(text, size);
     struct raft_entry entry = {
@@ -128,13 +217,13 @@ void member_change_leader_append_due(struct node *node) {
         return; /* Another end is wanted now (server/node/membership/member_requests.c). */
     }
     if (ends_catch_up(node) &&
-        majority_check_poll(node, &lead->majority, &lead->due_configuration).verdict != MAJORITY_CHECK_PASSED) {
+        poll_majority(node, &lead->majority, &lead->due_configuration).verdict != MAJORITY_CHECK_PASSED) {
         return; /* The core repeats the step, or gives the change up if the silence lasts. */
     }
-    bool known = members_of_configuration(&lead->due_configuration, current(node), NULL, &members);
-    assert(known); /* A step names nobody whom the configuration before did not. */
-    if (known && append(node, &lead->due_configuration, &members)) {
-        say(node, lead->given_up_on != 0 ? "change aborted, reverting to" : "next configuration", &members);
+    bool known = members_of_configuration(&lead->due_configuration, current_members(node), NULL, &members);
+    assert(known); /* A step names only members of the previous configuration. */
+    if (known && append_configuration(node, &lead->due_configuration, &members)) {
+        log_members(node, lead->given_up_on != 0 ? "change aborted, reverting to" : "next configuration", &members);
     }
 }
 
@@ -147,11 +236,11 @@ static bool check_majority(struct node *node, const struct raft_configuration *t
     if (change_is_edit(&lead->change) || lead->index != 0) {
         return true; /* The voters stay the same. A member that has moved cannot respond before its edit. */
     }
-    const struct majority_check_result result = majority_check_poll(node, &lead->majority, target);
+    const struct majority_check_result result = poll_majority(node, &lead->majority, target);
     if (result.verdict == MAJORITY_CHECK_FAILED) {
         struct problem problem;
-        majority_check_problem(result.silent, result.silent_count, &problem);
-        end(node, &problem);
+        set_silent_problem(result.silent, result.silent_count, &problem);
+        end_change(node, &problem);
     }
     if (result.verdict != MAJORITY_CHECK_PASSED) {
         return false;
@@ -165,7 +254,7 @@ static bool check_majority(struct node *node, const struct raft_configuration *t
     return true;
 }
 
-static void begin(struct node *node) {
+static void begin_change(struct node *node) {
     struct member_change_leader *lead = node->member_change_leader;
     struct raft_configuration target;
     struct raft_configuration first;
@@ -182,43 +271,44 @@ static void begin(struct node *node) {
     struct members members;
     switch (raft_change(node->core, &target, &first)) {
     case RAFT_CHANGE_BEGUN:
-        if (!members_of_configuration(&first, current(node), &lead->target, &members) || !append(node, &first, &members)) {
+        if (!members_of_configuration(&first, current_members(node), &lead->target, &members) ||
+            !append_configuration(node, &first, &members)) {
             assert(false);
         }
         lead->state = MEMBER_CHANGE_LEADER_RUNNING;
-        say(node, "changes the members to", &lead->target);
+        log_members(node, "changes the members to", &lead->target);
         break;
     case RAFT_CHANGE_NONE:
-        if (change_is_edit(&lead->change) && append(node, &first, &lead->target)) {
+        if (change_is_edit(&lead->change) && append_configuration(node, &first, &lead->target)) {
             lead->state = MEMBER_CHANGE_LEADER_RUNNING;
         } else {
-            end(node, NULL);
+            end_change(node, NULL);
         }
         break;
     case RAFT_CHANGE_IN_PROGRESS:
         problem_set(&problem, PROBLEM_CHANGE_IN_PROGRESS, false, "another change of the members is under way");
-        end(node, &problem);
+        end_change(node, &problem);
         break;
     case RAFT_CHANGE_TOO_MANY:
         problem_set(&problem, PROBLEM_CONFLICT, false, "during the change there would be more than %d members",
                     RAFT_MEMBERS_MAX);
-        end(node, &problem);
+        end_change(node, &problem);
         break;
     case RAFT_CHANGE_NO_MAJORITY: /* The voters stay the same (check_majority), so this leader is about to step down. */
     case RAFT_CHANGE_NOT_YET:
-    case RAFT_CHANGE_NOT_LEADER: /* Handing over: it is given up, or the next leader is asked. */
+    case RAFT_CHANGE_NOT_LEADER: /* A transfer is in progress. It fails, or the next leader gets the request. */
         break;
     }
 }
 
-/* -- Asking new nodes -- */
+/* -- Probing new nodes -- */
 
 static void set_conflict(struct problem *out_problem, const char *url, const char *what) {
     problem_set(out_problem, PROBLEM_CONFLICT, false, "%.128s: %s", url, what);
 }
 
-/* Who asks for itself runs, but is not where it says: most often at 127.0.0.1, which is each machine itself. */
-static const char *advice(const struct node *node) {
+/* Returns advice for a node that requested to join, and so runs, but not at its URL. Most often that is 127.0.0.1. */
+static const char *url_advice(const struct node *node) {
     if (node->member_change_leader->change.kind == CHANGE_CLAIM) {
         return "; the new member must listen at its first peer URL";
     }
@@ -226,14 +316,14 @@ static const char *advice(const struct node *node) {
                                                   : "";
 }
 
-/* Is this the node that was meant, and may it be taken in? */
-static bool suits(const struct node *node, const struct members_member *member, const struct peer *peer,
-                  struct problem *out_problem) {
+/* Returns true if the probed node is the intended one, and may join. */
+static bool is_suitable(const struct node *node, const struct members_member *member, const struct peer *peer,
+                        struct problem *out_problem) {
     const struct message_probe_answer *probe = &peer->response;
     char text[160];
     if (peer->id != member->id) {
         snprintf(text, sizeof text, "node %" PRIu64 " answers there, not node %" PRIu64 "%s", peer->id, member->id,
-                 advice(node));
+                 url_advice(node));
     } else if (strcmp(probe->machine, node->options.machine->name) != 0) {
         snprintf(text, sizeof text, "it runs --machine %.40s, this cluster %.40s", probe->machine,
                  node->options.machine->name);
@@ -256,28 +346,28 @@ static bool suits(const struct node *node, const struct members_member *member, 
 static void fail_silent(struct node *node, const struct peer *peer) {
     struct problem problem;
     problem_set(&problem, PROBLEM_CATCH_UP_FAILED, false, "%s does not respond: %.100s%s", peer->url, peer->why,
-                advice(node));
-    end(node, &problem);
+                url_advice(node));
+    end_change(node, &problem);
 }
 
 /* Begins the promotion once the learner is in sync. Nothing is in the log before, so a rejection is final. */
 static void check_learner(struct node *node) {
     struct member_change_leader *lead = node->member_change_leader;
     const raft_node_id id = change_subject(&lead->change)->id;
-    const struct rules_progress progress = learner_progress_get(node, id);
+    const struct rules_progress progress = member_change_leader_progress(node, id);
     if (rules_is_in_sync(&progress, lead->requested_ms, lead->commit_index)) {
         lead->state = MEMBER_CHANGE_LEADER_BEGINNING;
-        begin(node);
+        begin_change(node);
     } else if (!progress.is_responding ||
                node_is_due(node, lead->requested_ms + node->options.heartbeat_ms + MEMBER_CHANGE_LEADER_SYNC_MS)) {
         struct problem problem;
         problem_set(&problem, PROBLEM_CATCH_UP_FAILED, false, "node %" PRIu64 " is not in sync with the leader", id);
-        end(node, &problem);
+        end_change(node, &problem);
     }
 }
 
-/* Who is in the target and was not there, or was somebody else, is asked. */
-static void ask_new(struct node *node) {
+/* Probes the members of the target that are new, or start for the first time. Begins the change once all are suitable. */
+static void probe_new_members(struct node *node) {
     struct member_change_leader *lead = node->member_change_leader;
     bool all = true;
     for (size_t i = 0; i < lead->target.count; i++) {
@@ -294,20 +384,20 @@ static void ask_new(struct node *node) {
         }
         if (peer->response_number <= lead->since) {
             all = false;
-        } else if (suits(node, member, peer, &problem)) {
+        } else if (is_suitable(node, member, peer, &problem)) {
             memcpy(member->incarnation, peer->incarnation, sizeof member->incarnation);
         } else {
-            end(node, &problem);
+            end_change(node, &problem);
             return;
         }
     }
     if (all) {
         lead->state = MEMBER_CHANGE_LEADER_BEGINNING;
-        begin(node);
+        begin_change(node);
     }
 }
 
-static void begin_asking(struct node *node) {
+static void begin_probing(struct node *node) {
     struct member_change_leader *lead = node->member_change_leader;
     lead->state = MEMBER_CHANGE_LEADER_ASKING;
     lead->since = node_new_number(node);
@@ -318,17 +408,9 @@ static void begin_asking(struct node *node) {
 
 /* -- Taking -- */
 
-/* Whoever is still there has its disk: nobody takes its place. */
+/* Returns false for a member that still responds, because it has its disk. */
 static bool may_be_replaced(const struct node *node, const struct members_member *lost, struct problem *out_problem) {
-    struct raft_status status;
-    raft_status(node->core, &status);
-    bool silent = lost->id != node->options.id;
-    for (size_t i = 0; i < status.peer_count; i++) {
-        const struct raft_peer_status *peer = &status.peers[i];
-        if (peer->id == lost->id && node->now_ms - peer->last_contact_ms < node->options.election_timeout_ms) {
-            silent = false;
-        }
-    }
+    bool silent = lost->id != node->options.id && !member_change_leader_progress(node, lost->id).is_responding;
     if (!silent) {
         problem_set(out_problem, PROBLEM_CONFLICT, false,
                     "node %" PRIu64 " responded a moment ago with its old data directory", lost->id);
@@ -336,15 +418,15 @@ static bool may_be_replaced(const struct node *node, const struct members_member
     return silent;
 }
 
-/* A node that asks to get in was in already, with this disk, and is not on its way out by being given up: somebody removed
- * it. It may not know: while it catches up it reads the past, in which it does not occur. */
+/* Returns true if a node that requests to join was a member with this disk before, and has been removed. It may not have
+ * detected that: while it catches up, it reads old configurations without itself. */
 static bool was_removed(const struct node *node, const struct change *change, struct problem *out_problem) {
     if (change->kind != CHANGE_ADD || !change->own) {
         return false;
     }
     const struct members_member *member = change_subject(change);
-    bool removed = members_find(current(node), member->id) == NULL &&
-                   (members_was_removed(current(node), member->id, member->incarnation) ||
+    bool removed = members_find(current_members(node), member->id) == NULL &&
+                   (members_was_removed(current_members(node), member->id, member->incarnation) ||
                     members_history_was_member(&node->members_history, member->id, member->incarnation, UINT64_MAX));
     if (removed) {
         problem_set(out_problem, PROBLEM_CONFLICT, false,
@@ -356,9 +438,9 @@ static bool was_removed(const struct node *node, const struct change *change, st
 bool member_change_leader_take(struct node *node, const struct change *change, struct problem *out_problem) {
     struct member_change_leader *lead = node->member_change_leader;
     struct members target;
-    assert(lead->state == MEMBER_CHANGE_LEADER_IDLE && change_is_settled(current(node)));
+    assert(lead->state == MEMBER_CHANGE_LEADER_IDLE && change_is_settled(current_members(node)));
     if (change->kind != CHANGE_PUT && change->kind != CHANGE_PROMOTE && change->kind != CHANGE_REPLACE &&
-        change_is_done(change, current(node))) {
+        change_is_done(change, current_members(node))) {
         return true;
     }
     if (change_needs_profiles(change) && cluster_level_newest(node) < MEMBERS_PROFILE_LEVEL) {
@@ -370,16 +452,16 @@ bool member_change_leader_take(struct node *node, const struct change *change, s
         return false;
     }
     struct change known = *change;
-    known.gone = change->kind == CHANGE_MOVE ? contacts_gone(node, current(node), change_subject(change)) : 0;
-    if (!change_target(&known, current(node), &target, out_problem)) {
+    known.gone = change->kind == CHANGE_MOVE ? contacts_gone(node, current_members(node), change_subject(change)) : 0;
+    if (!change_target(&known, current_members(node), &target, out_problem)) {
         return false;
     }
-    if (!change_needs_profiles(change) && members_same_list(&target, current(node))) {
+    if (!change_needs_profiles(change) && members_same_list(&target, current_members(node))) {
         return true;
     }
-    reset(node);
+    reset_change(node);
     lead->change = *change;
-    lead->origin = *current(node);
+    lead->origin = *current_members(node);
     lead->target = target;
     lead->term = raft_current_term(node->core);
     const struct members_member *lost =
@@ -388,13 +470,13 @@ bool member_change_leader_take(struct node *node, const struct change *change, s
         return false;
     }
     lead->replacing = lost != NULL;
-    begin_asking(node);
+    begin_probing(node);
     return true;
 }
 
 /* -- The end -- */
 
-/* The one whose place is taken is out: now its successor comes in, in the role that it had. */
+/* Adds the successor of a replaced member, in the same role, once that member is removed. */
 static void begin_second_half(struct node *node) {
     struct member_change_leader *lead = node->member_change_leader;
     const struct members_member *before = members_find(&lead->origin, change_subject(&lead->change)->id);
@@ -402,23 +484,23 @@ static void begin_second_half(struct node *node) {
     successor.voter = before->voter;
     lead->replacing = false;
     lead->change = (struct change){.kind = CHANGE_ADD, .own = true, .members = {.count = 1, .list = {successor}}};
-    lead->origin = *current(node);
+    lead->origin = *current_members(node);
     lead->index = 0;
     struct problem problem;
     if (!change_target(&lead->change, &lead->origin, &lead->target, &problem)) {
-        end(node, &problem);
+        end_change(node, &problem);
         return;
     }
-    begin_asking(node);
+    begin_probing(node);
     node->work = true;
 }
 
-static void lead_no_more(struct node *node) {
+static void release_change(struct node *node) {
     struct member_change_leader *lead = node->member_change_leader;
     bool handed_over = lead->state == MEMBER_CHANGE_LEADER_HANDING_OVER;
     bool maybe = lead->index != 0 || lead->found;
     lead->due = false;
-    reset(node);
+    reset_change(node);
     lead->released(node, maybe, handed_over);
 }
 
@@ -427,12 +509,12 @@ static void end_given_up(struct node *node) {
     struct problem problem;
     const struct members_member *member = members_history_find(&node->members_history, lead->given_up_on);
     if (member != NULL && member->voter) {
-        majority_check_problem(&member->id, 1, &problem);
+        set_silent_problem(&member->id, 1, &problem);
     } else {
         problem_set(&problem, PROBLEM_CATCH_UP_FAILED, false, "%s made no progress; the members are as before",
                     member == NULL ? "a new member" : member->url);
     }
-    end(node, &problem);
+    end_change(node, &problem);
 }
 
 void member_change_leader_settle(struct node *node) {
@@ -441,15 +523,15 @@ void member_change_leader_settle(struct node *node) {
         members_history_current(&node->members_history)->index < lead->index) {
         return;
     }
-    say(node, "the members are", current(node));
+    log_members(node, "the members are", current_members(node));
     if (lead->given_up_on != 0) {
         end_given_up(node);
     } else if (lead->replacing && node_is_leader(node)) {
         begin_second_half(node);
     } else if (lead->replacing) {
-        lead_no_more(node);
+        release_change(node);
     } else {
-        end(node, NULL);
+        end_change(node, NULL);
     }
 }
 
@@ -457,21 +539,21 @@ void member_change_leader_turn(struct node *node) {
     struct member_change_leader *lead = node->member_change_leader;
     bool leading = node_is_leader(node);
     if (lead->state != MEMBER_CHANGE_LEADER_IDLE && !(leading && raft_current_term(node->core) == lead->term)) {
-        /* What it led to may be committed all the same, by itself before it stepped down; what a later leader led to says
-         * nothing of it. */
+        /* This node may have committed the change before it stepped down. A later leader's configuration proves nothing
+         * about the change. */
         raft_term of = members_history_current(&node->members_history)->term;
         if (of != 0 && of <= lead->term) {
             member_change_leader_settle(node);
         }
         if (lead->state != MEMBER_CHANGE_LEADER_IDLE) {
-            lead_no_more(node);
+            release_change(node);
         }
     }
     if (!leading) {
         return;
     }
     if (lead->state == MEMBER_CHANGE_LEADER_IDLE && !is_settled_and_committed(node)) {
-        reset(node);
+        reset_change(node);
         lead->state = MEMBER_CHANGE_LEADER_RUNNING;
         lead->found = true;
         lead->term = raft_current_term(node->core);
@@ -479,13 +561,13 @@ void member_change_leader_turn(struct node *node) {
                lead->change.if_in_sync) {
         check_learner(node);
     } else if (lead->state == MEMBER_CHANGE_LEADER_ASKING) {
-        ask_new(node);
+        probe_new_members(node);
     } else if (lead->state == MEMBER_CHANGE_LEADER_BEGINNING) {
-        begin(node);
+        begin_change(node);
     } else if (lead->state == MEMBER_CHANGE_LEADER_HANDING_OVER && raft_transferring(node->core) == 0) {
         struct problem problem;
         problem_set(&problem, PROBLEM_CONFLICT, false, "no node took over from the leader, node %" PRIu64,
                     node->options.id);
-        end(node, &problem);
+        end_change(node, &problem);
     }
 }

@@ -9,7 +9,7 @@
 #ifndef RAFTD_MEMBER_CHANGE_LEADER_H
 #define RAFTD_MEMBER_CHANGE_LEADER_H
 
-#include "server/node/membership/majority_check.h"
+#include "server/node/membership/rules.h"
 #include "server/node/node.h"
 
 enum {
@@ -23,6 +23,12 @@ enum member_change_leader_state {
     MEMBER_CHANGE_LEADER_BEGINNING, /* Until an entry of this term is committed, and a majority has responded. */
     MEMBER_CHANGE_LEADER_RUNNING,
     MEMBER_CHANGE_LEADER_HANDING_OVER
+};
+
+/* A check for a responding majority. It has not started while it is zeroed, and is valid for one term of leadership. */
+struct majority_check {
+    raft_round round; /* The first round of the consensus core that counts. */
+    uint64_t since;   /* The node's number (node_new_number) at the start. */
 };
 
 struct member_change_leader {
@@ -65,6 +71,8 @@ bool member_change_leader_is_busy(const struct node *node);
 bool member_change_leader_is_automatic(const struct node *node);
 /* What the log ends with may be the last step of a change or no change at all: known as soon as it is committed. */
 bool member_change_leader_is_unclear(const struct node *node);
+/* Returns the leader's view of member `id`. A member that the leader does not replicate to is not responding. */
+struct rules_progress member_change_leader_progress(const struct node *node, raft_node_id id);
 void member_change_leader_turn(struct node *node);
 /* After the actions of a turn. */
 void member_change_leader_settle(struct node *node);

@@ -164,11 +164,7 @@ void member_requests_deliver(struct node *node) {
  * in this turn. */
 static bool is_voter(const struct node *node, raft_node_id id) {
     const struct raft_configuration *now = raft_current_configuration(node->core, NULL);
-    size_t i = 0;
-    while (i < now->voter_count && now->voters[i] != id) {
-        i++;
-    }
-    return i < now->voter_count;
+    return members_has_id(now->voters, now->voter_count, id);
 }
 
 /* Lets a client's request to add a node as a learner override that node's own join request, as long as it is not a voter.
@@ -292,16 +288,6 @@ static bool is_impossible(const struct node *node, const struct change *change, 
            !change_target(change, members, &target, out_problem);
 }
 
-static void reject_unforwardable(struct node *node, struct member_request *waiter) {
-    struct problem problem;
-    if (node_leader(node) == 0) {
-        fail_overdue(node, waiter);
-        return;
-    }
-    waiting_not_leader_problem(node, &problem);
-    fail_request(waiter, &problem);
-}
-
 static void advance_request(struct node *node, struct member_request *waiter) {
     struct problem problem;
     if (waiter->state == MEMBER_REQUESTS_ENDED) {
@@ -315,8 +301,11 @@ static void advance_request(struct node *node, struct member_request *waiter) {
         accept_request(node, waiter);
     } else if (node->core != NULL && is_impossible(node, &waiter->change, &problem)) {
         fail_request(waiter, &problem);
+    } else if (!waiter->forward && node_leader(node) == 0) {
+        fail_overdue(node, waiter);
     } else if (!waiter->forward) {
-        reject_unforwardable(node, waiter);
+        waiting_not_leader_problem(node, &problem);
+        fail_request(waiter, &problem);
     } else if (node_leader(node) != 0 && node_is_due(node, waiter->retry_ms)) {
         forward_request(node, waiter);
     }

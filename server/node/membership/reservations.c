@@ -2,7 +2,6 @@
 
 #include "server/base/memory.h"
 #include "server/node/contacts.h"
-#include "server/node/membership/learner_progress.h"
 #include "server/node/membership/member_requests.h"
 #include "server/node/node_state.h"
 
@@ -33,7 +32,7 @@ static void request_change(struct node *node, struct reservations_request *reque
 }
 
 static bool has_caught_up(const struct node *node, const struct members_member *member) {
-    const struct rules_progress progress = learner_progress_get(node, member->id);
+    const struct rules_progress progress = member_change_leader_progress(node, member->id);
     return rules_must_promote(member, &progress);
 }
 

@@ -270,15 +270,10 @@ static void on_closed(void *context, bool ran) {
 }
 
 void node_snapshot_close(struct node *node, struct snapshot_file *file) {
-    if (file == NULL) {
-        return;
-    }
-    if (node->disk_ended) {
-        snapshot_file_close(file);
-        return;
-    }
     const struct disk_job job = {.context = file, .work = close_file, .done = on_closed};
-    node->io.disk.run(node->io.disk.context, DISK_LANE_LONG, &job);
+    if (file != NULL && !node_run_disk_job(node, DISK_LANE_LONG, &job)) {
+        snapshot_file_close(file);
+    }
 }
 
 void node_disk_ended(struct node *node) {

@@ -3,7 +3,6 @@
 #include "server/machine/registry.h"
 #include "server/node/snapshots/restoring.h"
 #include "server/node/turn/node_parts.h"
-#include "server/node/turn/readiness.h"
 
 #include <assert.h>
 #include <stdlib.h>
@@ -287,7 +286,7 @@ void node_turn(struct node *node, uint64_t now_ms) {
         learn_ready_index(node);
         snapshot_sends_turn(node);
     }
-    readiness_turn(node);
+    node_status_turn(node);
     log_reads_turn(node); /* From here on the cache has what the module has. */
     watches_turn(node);
     proposals_deliver(node);

@@ -8,42 +8,8 @@ struct node *node_parts_create(void) {
     struct node_parts *parts = memory_zalloc(sizeof *parts);
     struct node *node = &parts->node;
     node->wake_ms = &parts->wake_ms;
-    node->disk_watch = &parts->disk_watch;
-    node->disk_space = &parts->disk_space;
-    node->outbox = &parts->outbox;
-    node->requests_in_flight = &parts->requests_in_flight;
-    node->contacts = &parts->contacts;
-    node->peer_table = &parts->peer_table;
-    node->proposals = &parts->proposals;
-    node->forwards = &parts->forwards;
-    node->state_quota = &parts->state_quota;
-    node->cluster_time = &parts->cluster_time;
-    node->level_raise = &parts->level_raise;
-    node->reads = &parts->reads;
-    node->log_reads = &parts->log_reads;
-    node->watches = &parts->watches;
-    node->query_watches = &parts->query_watches;
-    node->key_streams = &parts->key_streams;
-    node->leader_transfer = &parts->leader_transfer;
-    node->leader_shutdown = &parts->leader_shutdown;
-    node->member_requests = &parts->member_requests;
-    node->member_change_leader = &parts->member_change_leader;
-    node->snapshots = &parts->snapshots;
-    node->snapshot_requests = &parts->snapshot_requests;
-    node->snapshot_sends = &parts->snapshot_sends;
-    node->snapshot_receipt = &parts->snapshot_receipt;
-    node->formation = &parts->formation;
-    node->discovery = &parts->discovery;
-    node->joining = &parts->joining;
-    node->admission = &parts->admission;
-    node->leaderless = &parts->leaderless;
-    node->reservations = &parts->reservations;
-    node->state_differs = &parts->state_differs;
-    node->state_repair = &parts->state_repair;
-    node->events = &parts->events;
-    node->node_metrics = &parts->node_metrics;
-    node->traces = &parts->traces;
-    node->failovers = &parts->failovers;
+#define LINK_PART(name) node->name = &parts->name;
+    NODE_PARTS(LINK_PART)
     return node;
 }
 

@@ -42,46 +42,15 @@
 struct node_parts {
     struct node node; /* Must be first: freeing the node frees the whole struct. */
     uint64_t wake_ms; /* Outside `node`, so that node_is_due can write it through a const node. */
-    struct disk_watch disk_watch;
-    struct disk_space disk_space;
-    struct outbox outbox;
-    struct requests_in_flight requests_in_flight;
-    struct contacts contacts;
-    struct peer_table peer_table;
-    struct proposals proposals;
-    struct forwards forwards;
-    struct state_quota state_quota;
-    struct cluster_time cluster_time;
-    struct level_raise level_raise;
-    struct reads reads;
-    struct log_reads log_reads;
-    struct watches watches;
-    struct query_watches query_watches;
-    struct key_streams key_streams;
-    struct leader_transfer leader_transfer;
-    struct leader_shutdown leader_shutdown;
-    struct member_requests member_requests;
-    struct member_change_leader member_change_leader;
-    struct snapshots snapshots;
-    struct snapshot_requests snapshot_requests;
-    struct snapshot_sends snapshot_sends;
-    struct snapshot_receipt snapshot_receipt;
-    struct formation formation;
-    struct discovery discovery;
-    struct joining joining;
-    struct admission admission;
-    struct leaderless leaderless;
-    struct reservations reservations;
-    struct state_differs state_differs;
-    struct state_repair state_repair;
-    struct events events;
-    struct node_metrics node_metrics;
-    struct traces traces;
-    struct failovers failovers;
+#define NODE_PART_MEMBER(name) struct name name;
+    NODE_PARTS(NODE_PART_MEMBER)
 };
 
 /* Returns a node whose parts are zeroed and linked to it. */
 struct node *node_parts_create(void);
 void node_parts_destroy(struct node *node);
+
+/* Begins, updates or ends the outage. Call it after the turn has applied entries, and before it responds to clients. */
+void node_status_turn(struct node *node);
 
 #endif

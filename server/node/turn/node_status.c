@@ -1,22 +1,5 @@
-#include "server/node/clients/key_streams.h"
-#include "server/node/clients/proposals.h"
-#include "server/node/clients/query_watches.h"
-#include "server/node/clients/reads.h"
-#include "server/node/clients/state_quota.h"
-#include "server/node/clients/watches.h"
-#include "server/node/disk_space.h"
-#include "server/node/disk_watch.h"
-#include "server/node/membership/discovery.h"
-#include "server/node/membership/formation.h"
-#include "server/node/membership/admission.h"
-#include "server/node/membership/joining.h"
-#include "server/node/node_state.h"
-#include "server/node/requests_in_flight.h"
-#include "server/node/snapshots/snapshot_receipt.h"
-#include "server/node/snapshots/snapshot_sends.h"
-#include "server/node/snapshots/snapshots.h"
-#include "server/node/snapshots/state_repair.h"
-#include "server/node/state_differs.h"
+/* Reports the node's condition: its status, whether it is ready, and its outages (server/node/outage.h). */
+#include "server/node/turn/node_parts.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -41,12 +24,12 @@ static enum node_role role_of(const struct node *node) {
     }
     const struct members_member *self =
         members_history_self(&node->members_history, node->options.id, node->identity.incarnation);
-    /* Who is called by a leader but has no configuration yet that counts it in is being brought in. */
+    /* A node that a leader contacts before a configuration includes it is being added. */
     bool learner = self != NULL ? members_is_learner(self) : !own_membership_was_member(node);
     return learner ? NODE_LEARNER : NODE_FOLLOWER;
 }
 
-/* The first index of the run of entries that ends at `last`: terms only grow along a log. */
+/* Returns the first index of the term of `last`. Terms only grow along a log. */
 static raft_index run_begin(const struct raft *core, raft_index first, raft_index last) {
     raft_term term = raft_term_at(core, last);
     while (first < last) {
@@ -153,7 +136,7 @@ void node_status(const struct node *node, struct node_status *out_status) {
     memcpy(out_status->incarnation, node->identity.incarnation, sizeof out_status->incarnation);
     if (node->core == NULL) {
         if (joining_is_wanted(node)) {
-            joining_waiting(node, out_status); /* What it does about it comes first. */
+            joining_waiting(node, out_status); /* The attempt to join is listed first. */
         } else {
             discovery_waiting(node, out_status);
         }
@@ -205,11 +188,11 @@ static bool not_ready_waiting(const struct node *node, char *out_why, size_t why
                            : node->formation->own_why[0] != '\0' ? "kept out of the cluster"
                                                                  : "waiting for the cluster to form");
     for (size_t i = 0; i < status.waiting_count && written > 0 && (size_t)written < why_size; i++) {
-        char who[32] = "";
+        char name[32] = "";
         if (status.waiting[i].id != 0) {
-            snprintf(who, sizeof who, "node %" PRIu64 " ", status.waiting[i].id);
+            snprintf(name, sizeof name, "node %" PRIu64 " ", status.waiting[i].id);
         }
-        int more = snprintf(out_why + written, why_size - (size_t)written, "; %s(%s): %s", who, status.waiting[i].url,
+        int more = snprintf(out_why + written, why_size - (size_t)written, "; %s(%s): %s", name, status.waiting[i].url,
                             status.waiting[i].why);
         if (i > 0 && (size_t)written + (size_t)more >= why_size) { /* After the first, whole or not at all. */
             out_why[written] = '\0';
@@ -224,7 +207,7 @@ bool node_is_taking_in(const struct node *node) {
     return node->admission->kind != NODE_FOUNDING_NONE || node->admission->must_raise_level;
 }
 
-/* Who founds alone and takes in whoever finds it (--expect 1), or still takes its list in, does what it was told. */
+/* A node that founds alone (--expect 1), or still admits the nodes of its list, ignores no option. */
 const char *node_ignored_option(const struct node *node) {
     const struct node_options *options = &node->options;
     bool alone = members_history_current(&node->members_history)->members.count == 1 &&
@@ -245,55 +228,106 @@ bool node_ready(const struct node *node, char *out_why, size_t why_size) {
     if (node->core == NULL) {
         return not_ready_waiting(node, out_why, why_size);
     }
+    struct problem problem;
     if (node->shutting_down) {
         snprintf(out_why, why_size, "shutting down");
-        return false;
-    }
-    if (own_membership_is_removed(node)) {
+    } else if (own_membership_is_removed(node)) {
         snprintf(out_why, why_size, "this node was removed from the cluster%s",
                  node->options.profile.name[0] != '\0' ? "; to add it again, empty its data directory" : "");
-        return false;
-    }
-    if (state_differs_differs(node)) {
-        struct problem problem;
+    } else if (state_differs_differs(node)) {
         state_differs_problem(node, &problem);
         snprintf(out_why, why_size, "%s", problem.detail);
-        return false;
-    }
-    if (admission_awaits_members(node)) {
-        struct problem problem;
+    } else if (admission_awaits_members(node)) {
         admission_problem(node, &problem);
         snprintf(out_why, why_size, "%s", problem.detail);
-        return false;
-    }
-    if (node_leader(node) == 0) {
+    } else if (node_leader(node) == 0) {
         snprintf(out_why, why_size, "no leader is known in term %" PRIu64, raft_current_term(node->core));
-        return false;
-    }
-    if (!node->ready_known) {
+    } else if (!node->ready_known) {
         snprintf(out_why, why_size, "the commit index is not known yet");
-        return false;
-    }
-    if (node->applier.applied.index < node->ready_index) {
+    } else if (node->applier.applied.index < node->ready_index) {
         snprintf(out_why, why_size, "catching up: applied index %" PRIu64 " of %" PRIu64, node->applier.applied.index,
                  node->ready_index);
-        return false;
-    }
-    if (node_is_new(node)) {
+    } else if (node_is_new(node)) {
         snprintf(out_why, why_size, "catching up: the entry that added this node is not applied yet");
-        return false;
+    } else if (disk_space_lacks(node)) {
+        snprintf(out_why, why_size, "no room is left on its disk for newly committed entries");
+    } else if (disk_space_is_full(node)) {
+        snprintf(out_why, why_size, "its disk has no space for commands; reads continue");
+    } else if (disk_space_majority_is_full(node) || (node_is_leader(node) && disk_space_bars_commands(node))) {
+        snprintf(out_why, why_size, "no majority of the voters has room for commands; reads continue");
+    } else {
+        return true;
+    }
+    return false;
+}
+
+/* -- Outages -- */
+
+/* Classifies a node that is not ready. Returns NODE_OUTAGE_NONE if no other node would serve its clients better. */
+static enum node_outage_cause find_cause(const struct node *node) {
+    if (own_membership_is_removed(node) || state_differs_differs(node)) {
+        return NODE_OUTAGE_NOT_READY;
+    }
+    if (node_leader(node) == 0) {
+        return NODE_OUTAGE_NO_LEADER;
     }
     if (disk_space_lacks(node)) {
-        snprintf(out_why, why_size, "no room is left on its disk for newly committed entries");
-        return false;
+        return NODE_OUTAGE_DISK_FULL;
     }
-    if (disk_space_is_full(node)) {
-        snprintf(out_why, why_size, "its disk has no space for commands; reads continue");
-        return false;
+    if (node_is_leader(node)) { /* Every other node depends on this one. */
+        return NODE_OUTAGE_NONE;
     }
-    if (disk_space_majority_is_full(node) || (node_is_leader(node) && disk_space_bars_commands(node))) {
-        snprintf(out_why, why_size, "no majority of the voters has room for commands; reads continue");
-        return false;
+    if (node_is_new(node) || !node->ready_known || node->applier.applied.index < node->ready_index) {
+        return NODE_OUTAGE_NOT_READY;
     }
-    return true;
+    return disk_space_is_full(node) && !disk_space_majority_is_full(node) ? NODE_OUTAGE_DISK_LOW : NODE_OUTAGE_NONE;
+}
+
+static uint64_t outage_delay_ms(const struct node *node) {
+    uint64_t elections_ms = NODE_OUTAGE_ELECTIONS * (uint64_t)node->options.election_timeout_ms;
+    if (own_membership_is_removed(node)) {
+        return 0;
+    }
+    return elections_ms > NODE_OUTAGE_MS ? elections_ms : NODE_OUTAGE_MS;
+}
+
+static void end_outage(struct node *node) {
+    if (node->outage.cause != NODE_OUTAGE_NONE) {
+        diagnostics_write(node->io.diagnostics, DIAGNOSTICS_INFO, "clients", "this node serves its clients again");
+    }
+    node->outage.cause = NODE_OUTAGE_NONE;
+    node->unready = false;
+}
+
+static void update_outage(struct node *node, enum node_outage_cause cause, const char *why) {
+    struct node_outage *outage = &node->outage;
+    if (outage->cause == NODE_OUTAGE_NONE) {
+        outage->since_ms = node->now_ms;
+        diagnostics_write(node->io.diagnostics, DIAGNOSTICS_INFO, "clients", "are sent to other nodes: %s", why);
+    }
+    outage->cause = cause;
+    if (cause == NODE_OUTAGE_NO_LEADER) {
+        own_membership_no_leader_problem(node, &outage->problem);
+    } else {
+        problem_set(&outage->problem, PROBLEM_NOT_READY, false, "node %" PRIu64 " is not ready: %s", node->options.id, why);
+    }
+}
+
+void node_status_turn(struct node *node) {
+    if (node->shutting_down) { /* The shutdown ends streams and connections by itself. */
+        return;
+    }
+    char why[PROBLEM_DETAIL_SIZE];
+    enum node_outage_cause cause = node_ready(node, why, sizeof why) ? NODE_OUTAGE_NONE : find_cause(node);
+    if (cause == NODE_OUTAGE_NONE) {
+        end_outage(node);
+        return;
+    }
+    if (!node->unready) {
+        node->unready = true;
+        node->unready_since_ms = node->now_ms;
+    }
+    if (node->outage.cause != NODE_OUTAGE_NONE || node_is_due(node, node->unready_since_ms + outage_delay_ms(node))) {
+        update_outage(node, cause, why);
+    }
 }
