@@ -1,14 +1,356 @@
-/* `raftctl lock NAME -- COMMAND`: acquires the lock, then runs the command while it is held (lock_holder.h). */
+/* `raftctl lock NAME -- COMMAND`: acquires the lock, then runs the command while it is held. */
+#include "api/client/clock.h"
 #include "api/raftctl/ctl.h"
 #include "api/raftctl/interrupt.h"
-#include "api/raftctl/lock_holder.h"
-#include "api/raftctl/lease.h"
+#include "api/raftctl/process.h"
+#include "server/base/fatal_message.h"
+#include "server/base/memory.h"
+#include "server/base/now.h"
+#include "server/json/json.h"
 
 #include <fcntl.h>
+#include <inttypes.h>
 #include <poll.h>
 #include <pthread.h>
+#include <stdarg.h>
+#include <stdatomic.h>
+#include <stdint.h>
+#include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
+#include <sys/wait.h>
 #include <unistd.h>
+
+/* -- The lock in the cluster -- */
+
+/* A lock in the cluster: a key of `hashmap` that expires unless its holder renews it.
+ *
+ * The key is the lock's name. Its value identifies the holder, and is unique for each run. The index of the key's last
+ * change is the fencing token: every later holder has a higher one, and a renewal does not change it.
+ *
+ * The holder measures the TTL on the local clock, from before it sent the renewal. The cluster measures it from when the
+ * renewal was applied, which is later. The local clock keeps running while the machine is suspended. */
+
+struct lease {
+    char *key;       /* Owned. The lock's name, as JSON. */
+    char *holder;    /* Owned. The value that identifies this process, as JSON. */
+    uint32_t ttl_ms; /* The TTL that each renewal sets. */
+    uint64_t token;  /* The fencing token. Set by lease_acquire. */
+    char *other;     /* Owned. The value of the other holder at the last check; NULL if there was none. */
+};
+
+enum lease_result {
+    LEASE_HELD,
+    LEASE_TAKEN,   /* Another client holds the lock, or none does. */
+    LEASE_NO_LOCK, /* The key exists, but has no expiry. */
+    LEASE_FAILED   /* It is unknown whether the lock is held. The client's response has the reason. */
+};
+
+enum { ID_BYTES = 16, ID_SIZE = 2 * ID_BYTES + 1, HOST_SIZE = 256, ATTEMPTS = 6 };
+
+static void random_id(char out_id[ID_SIZE]) {
+    unsigned char bytes[ID_BYTES];
+    clock_random(bytes, sizeof bytes);
+    for (size_t i = 0; i < sizeof bytes; i++) {
+        snprintf(out_id + 2 * i, 3, "%02x", bytes[i]);
+    }
+}
+
+static void lease_create(struct lease *lease, const char *name, uint32_t ttl_ms) {
+    struct json_writer key = {0}, holder = {0};
+    char host[HOST_SIZE] = "", id[ID_SIZE];
+    size_t ignored;
+    gethostname(host, sizeof host - 1);
+    random_id(id);
+    json_write_text(&key, name);
+    json_write_object_begin(&holder);
+    json_write_member_text(&holder, "host", host);
+    json_write_member_uint64(&holder, "pid", (uint64_t)getpid());
+    json_write_member_text(&holder, "id", id);
+    json_write_object_end(&holder);
+    *lease = (struct lease){
+        .key = json_writer_take(&key, &ignored), .holder = json_writer_take(&holder, &ignored), .ttl_ms = ttl_ms};
+}
+
+static void lease_discard(struct lease *lease) {
+    free(lease->key);
+    free(lease->holder);
+    free(lease->other);
+    *lease = (struct lease){0};
+}
+
+/* Returns the time on the clock that measures leases. */
+static uint64_t lease_now_ms(void) {
+    return now_us(CLOCK_BOOTTIME) / 1000;
+}
+
+/* -- Commands and queries -- */
+
+/* Returns a formatted string, which the caller frees. */
+__attribute__((format(printf, 1, 2))) static char *format_text(const char *format, ...) {
+    char *text = NULL;
+    va_list arguments;
+    va_start(arguments, format);
+    int size = vasprintf(&text, format, arguments);
+    va_end(arguments);
+    if (size < 0) {
+        abort();
+    }
+    return text;
+}
+
+/* Proposes a txn that is safe to retry: a repetition has no effect, or affects only a lock that this process holds.
+ * Returns LEASE_HELD if its condition was true, LEASE_TAKEN if it was false, and LEASE_FAILED if the request failed. */
+static enum lease_result propose_txn(const struct lease *lease, struct raftclient *client, const char *command,
+                                     const struct raftclient_answer **out_response) {
+    const struct raftclient_request request = {.size = sizeof request,
+                                               .method = "POST",
+                                               .path = "/v1/propose",
+                                               .body = command,
+                                               .body_size = strlen(command),
+                                               .repeatable = true,
+                                               .takes_timeout = true,
+                                               .attempt_ms = lease->ttl_ms / ATTEMPTS};
+    struct json_span object, result;
+    size_t offset;
+    const struct raftclient_answer *response = raftclient_call(client, &request);
+    *out_response = response;
+    if (response->outcome != RAFTCLIENT_DONE || !json_scan(response->body, response->body_size, &object, &offset) ||
+        !json_member(object, "result", &result)) {
+        return LEASE_FAILED;
+    }
+    return json_member_true(result, "succeeded") ? LEASE_HELD : LEASE_TAKEN;
+}
+
+/* Queries the holder of the lock. Sets `token` if this process holds it, and `other` if it does not. */
+static enum lease_result query_holder(struct lease *lease, struct raftclient *client,
+                                      const struct raftclient_answer **out_response) {
+    char *query = format_text("{\"op\":\"get\",\"key\":%s,\"meta\":true}", lease->key);
+    const struct raftclient_answer *response = raftclient_query(client, query, strlen(query), RAFTCLIENT_LINEARIZABLE, 0);
+    free(query);
+    *out_response = response;
+    if (response->outcome != RAFTCLIENT_DONE) {
+        return LEASE_FAILED;
+    }
+    struct json_span result = {response->result, response->result_size}, value = {0}, ignored;
+    bool found = json_member(result, "value", &value);
+    if (found && json_equal(value, json_span_of(lease->holder))) {
+        return json_member_uint64(result, "modified", UINT64_MAX, &lease->token) ? LEASE_HELD : LEASE_TAKEN;
+    }
+    free(lease->other);
+    lease->other = found ? memory_text(value.data, value.size) : NULL;
+    return found && !json_member(result, "expires_ms", &ignored) ? LEASE_NO_LOCK : LEASE_TAKEN;
+}
+
+/* Acquires the lock if it is free, or detects that this process already holds it. With LEASE_HELD, sets `token`. The caller
+ * must then still renew the lock: a retry only repeats the first attempt's response, so most of the TTL may have passed. */
+static enum lease_result lease_acquire(struct lease *lease, struct raftclient *client,
+                                       const struct raftclient_answer **out_response) {
+    char id[ID_SIZE];
+    random_id(id);
+    char *command = format_text("{\"op\":\"set\",\"key\":%s,\"value\":%s,\"ttl_ms\":%" PRIu32 ",\"if\":{\"absent\":true}}",
+                                lease->key, lease->holder, lease->ttl_ms);
+    const struct raftclient_answer *response = raftclient_propose_keyed(client, id, command, strlen(command));
+    free(command);
+    *out_response = response;
+    /* If the outcome is unknown, this process may hold the lock already, or get it later. */
+    bool may_be_held = response->outcome == RAFTCLIENT_DONE || response->outcome == RAFTCLIENT_UNKNOWN;
+    return may_be_held ? query_holder(lease, client, out_response) : LEASE_FAILED;
+}
+
+static char *format_get_query(const struct lease *lease) {
+    return format_text("{\"op\":\"get\",\"key\":%s}", lease->key);
+}
+
+/* Returns true if the lock is free now, or if the query fails. */
+static bool lease_is_free(const struct lease *lease, struct raftclient *client) {
+    char *query = format_get_query(lease);
+    const struct raftclient_answer *response = raftclient_query(client, query, strlen(query), RAFTCLIENT_LINEARIZABLE, 0);
+    free(query);
+    return response->outcome != RAFTCLIENT_DONE ||
+           !json_member_true((struct json_span){response->result, response->result_size}, "found");
+}
+
+static bool on_change(void *context, const struct raftclient_change *change) {
+    bool *is_free = context;
+    *is_free = !json_member_true((struct json_span){change->result, change->result_size}, "found");
+    return !*is_free;
+}
+
+/* Blocks until the lock is free, raftclient_stop is called, or the watch fails. Returns true if the lock was seen free. */
+static bool lease_await(const struct lease *lease, struct raftclient *client) {
+    bool is_free = false;
+    char *query = format_get_query(lease);
+    raftclient_watch_query(client, query, strlen(query), RAFTCLIENT_LINEARIZABLE, on_change, &is_free);
+    free(query);
+    return is_free;
+}
+
+/* Renews the lock. With LEASE_HELD, it is held for `ttl_ms` from the start of the call. */
+static enum lease_result lease_renew(const struct lease *lease, struct raftclient *client,
+                                     const struct raftclient_answer **out_response) {
+    char *command = format_text("{\"op\":\"txn\",\"if\":[{\"key\":%s,\"modified\":%" PRIu64
+                                "}],\"then\":[{\"op\":\"touch\",\"key\":%s,\"ttl_ms\":%" PRIu32 "}]}",
+                                lease->key, lease->token, lease->key, lease->ttl_ms);
+    enum lease_result outcome = propose_txn(lease, client, command, out_response);
+    free(command);
+    return outcome;
+}
+
+/* Releases the lock, unless another client holds it by now. Needs no token, so it also works after an interrupted
+ * lease_acquire. Returns LEASE_HELD if the lock was still held, and is now released. */
+static enum lease_result lease_release(const struct lease *lease, struct raftclient *client) {
+    const struct raftclient_answer *ignored;
+    char *command =
+        format_text("{\"op\":\"txn\",\"if\":[{\"key\":%s,\"equals\":%s}],\"then\":[{\"op\":\"delete\",\"key\":%s}]}",
+                    lease->key, lease->holder, lease->key);
+    enum lease_result outcome = propose_txn(lease, client, command, &ignored);
+    free(command);
+    return outcome;
+}
+
+/* -- Holding the lock -- */
+
+/* Runs a command while a lock is held, and renews the lock while the command runs.
+ *
+ * One thread renews the lock after each third of its TTL. The other thread supervises the command. If four fifths of the
+ * TTL pass without a renewal, the command gets SIGTERM, and at the end of the TTL it gets SIGKILL. So it has ended before
+ * another client can acquire the lock. The supervisor, or the whole machine, may be suspended past that time; the fencing
+ * token protects against that. */
+
+enum { LOCK_HOLDER_POLL_MS = 500 /* Interval for polling state that sends no notification, such as the clock. */ };
+
+#define TOKEN_VARIABLE "RAFTCTL_LOCK_TOKEN"
+
+enum {
+    RENEW_RETRY_MS = 50,   /* Delay after a failed renewal. */
+    KILL_TIMEOUT_MS = 5000 /* Time from SIGTERM to SIGKILL while the lock is still held. */
+};
+
+struct lock_holder {
+    struct ctl *ctl;
+    const struct lease *lease;
+    struct raftclient *renewer; /* Used only by the renewal thread. */
+    pthread_t thread;
+    atomic_uint_least64_t until_ms; /* When the lock expires; 0 if it is lost. */
+    int stop_pipe[2];               /* Closing the write end stops the renewal thread. */
+};
+
+static void *run_renewals(void *context) {
+    struct lock_holder *holder = context;
+    const uint32_t ttl_ms = holder->lease->ttl_ms;
+    uint64_t until_ms = atomic_load(&holder->until_ms), next_ms = until_ms - ttl_ms + ttl_ms / 3;
+    struct pollfd stop_pipe = {.fd = holder->stop_pipe[0]};
+    for (uint64_t now_ms; (now_ms = lease_now_ms()) < until_ms;) {
+        uint64_t wait_ms = next_ms > now_ms ? next_ms - now_ms : 0;
+        if (poll(&stop_pipe, 1, (int)(wait_ms < LOCK_HOLDER_POLL_MS ? wait_ms : LOCK_HOLDER_POLL_MS)) != 0) {
+            break;
+        }
+        if (wait_ms > 0) {
+            continue;
+        }
+        const struct raftclient_answer *response;
+        raftclient_set_timeout(holder->renewer, (uint32_t)(until_ms - now_ms));
+        enum lease_result outcome = lease_renew(holder->lease, holder->renewer, &response);
+        if (outcome == LEASE_TAKEN) {
+            atomic_store(&holder->until_ms, 0);
+            child_wake();
+            break;
+        }
+        next_ms = now_ms + (outcome == LEASE_HELD ? ttl_ms / 3 : RENEW_RETRY_MS);
+        if (outcome == LEASE_HELD) {
+            until_ms = now_ms + ttl_ms;
+            atomic_store(&holder->until_ms, until_ms);
+        }
+    }
+    return NULL;
+}
+
+static void terminate_child(const struct child *child) {
+    child_signal(child, SIGTERM);
+    child_signal(child, SIGCONT); /* A stopped process would not handle SIGTERM. */
+}
+
+/* Continues a stopped command that no shell can continue, because it would hold the lock forever. Without this process its
+ * group would be orphaned: the kernel would have ignored Ctrl-Z, or sent SIGHUP when the shell ended. */
+static void continue_if_orphaned(const struct background *background, const struct child *child, bool had_shell) {
+    if (child->stopped_by == 0 || (!had_shell && child->stopped_by == SIGSTOP) ||
+        descendants_have_shell(background->group)) {
+        return;
+    }
+    if (had_shell || child->stopped_by != SIGTSTP) {
+        kill(-background->group, SIGHUP);
+    }
+    kill(-background->group, SIGCONT);
+}
+
+/* Supervises the command until no process is left that needs the lock. Returns true if the lock was held throughout. */
+static bool supervise_command(const struct lock_holder *holder, const struct background *background, struct child *child) {
+    const uint64_t grace_ms = holder->lease->ttl_ms / 5;
+    uint64_t kill_ms = UINT64_MAX; /* When to send SIGKILL. Set when SIGTERM is sent. */
+    bool held = true, had_shell = descendants_have_shell(background->group);
+    while (child_is_running(child)) {
+        uint64_t now_ms = lease_now_ms(), until_ms = atomic_load(&holder->until_ms);
+        if (held && now_ms + grace_ms >= until_ms) {
+            held = false;
+            terminate_child(child);
+            kill_ms = until_ms > now_ms ? until_ms : now_ms + (until_ms == 0 ? grace_ms : 0);
+        } else if (kill_ms == UINT64_MAX && (child->ended || background_is_orphaned(background))) {
+            terminate_child(child);
+            kill_ms = now_ms + KILL_TIMEOUT_MS;
+        }
+        if (now_ms >= kill_ms) {
+            child_signal(child, SIGKILL);
+        }
+        uint64_t next_ms = kill_ms == UINT64_MAX ? until_ms - grace_ms : kill_ms;
+        child_wait(child,
+                   next_ms > now_ms && next_ms - now_ms < LOCK_HOLDER_POLL_MS ? next_ms - now_ms : LOCK_HOLDER_POLL_MS);
+        continue_if_orphaned(background, child, had_shell);
+    }
+    return held;
+}
+
+static int run_command(void *context, const struct background *background) {
+    struct lock_holder *holder = context;
+    struct child child;
+    child_start(&child, holder->ctl->options->program, background->group, &background->mask);
+    child.companion = background->foreground;
+    struct raftclient *client = ctl_client(holder->ctl);
+    holder->renewer = ctl_client(holder->ctl);
+    bool renews = client != NULL && holder->renewer != NULL && pipe2(holder->stop_pipe, O_CLOEXEC) == 0 &&
+                  pthread_create(&holder->thread, NULL, run_renewals, holder) == 0;
+    /* If the renewal thread did not start, the command still runs while the current TTL lasts. */
+    bool held = supervise_command(holder, background, &child);
+    if (!held) { /* Logged only now, because the write may block, as on a pager. */
+        fatal_message_print("raftctl: the lock %.300s is lost, so the command was ended\n", holder->lease->key);
+    }
+    if (renews) {
+        close(holder->stop_pipe[1]);
+        raftclient_stop(holder->renewer);
+        pthread_join(holder->thread, NULL);
+    }
+    if (held && client != NULL) {
+        raftclient_set_timeout(client, holder->lease->ttl_ms / 3); /* If the release fails, the lock expires. */
+        lease_release(holder->lease, client);
+    }
+    raftclient_destroy(client);
+    raftclient_destroy(holder->renewer);
+    return held ? child.status : CHILD_EXITED(CTL_UNKNOWN);
+}
+
+/* Runs the command in ctl's options, then releases the lock, which is initially held until `until_ms`. `ctl` must have no
+ * client, so that the command inherits no connection. Returns the command's exit code, or CTL_UNKNOWN if the lock was lost.
+ * If a signal ended the command, ends the process by the same signal; for SIGKILL, returns 128 + SIGKILL instead. */
+static int lock_holder_run(struct ctl *ctl, const struct lease *lease, uint64_t until_ms) {
+    struct lock_holder holder = {.ctl = ctl, .lease = lease};
+    char token[sizeof "18446744073709551615"];
+    atomic_init(&holder.until_ms, until_ms);
+    snprintf(token, sizeof token, "%" PRIu64, lease->token);
+    setenv(TOKEN_VARIABLE, token, 1);
+    return background_run(run_command, &holder, CTL_UNKNOWN);
+}
+
+/* -- The command -- */
 
 enum { TTL_MS = 10000, TTL_MIN_MS = 1000, RELEASE_TIMEOUT_MS = 1000 };
 

@@ -1,6 +1,6 @@
 #include "api/raftctl/options.h"
 
-#include "api/raftctl/words/suggestion.h"
+#include "api/raftctl/suggestion.h"
 
 #include "server/base/command_line.h"
 #include "server/base/duration.h"

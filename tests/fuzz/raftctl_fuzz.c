@@ -1,6 +1,6 @@
 /* Any bytes as the file of `raftctl import`. The result must not depend on the size of the reads. The entries of a valid
  * file must survive an export and a second import, and must become commands that are JSON within the limit. */
-#include "api/raftctl/formats/key_file.h"
+#include "api/raftctl/keys/key_file.h"
 #include "api/raftctl/keys/batch.h"
 
 #include <stdlib.h>

@@ -8,6 +8,7 @@
 #include "server/json/utf8.h"
 
 #include <inttypes.h>
+#include <stdio.h>
 #include <stdlib.h>
 
 enum {

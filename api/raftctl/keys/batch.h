@@ -3,11 +3,22 @@
 #ifndef RAFTCTL_BATCH_H
 #define RAFTCTL_BATCH_H
 
-#include "api/raftctl/formats/entry.h"
+#include "api/raftctl/keys/entry.h"
 #include "api/raftctl/keys/lease_plan.h"
-#include "api/raftctl/keys/target.h"
+#include "server/machine/prefixes.h"
 
 enum { BATCH_KEYS_MAX = 4096, BATCH_BYTES_MAX = 512 * 1024, BATCH_CAUSE_SIZE = 200 };
+
+/* The state machine and the limits of the cluster that receives an import. */
+struct target {
+    bool is_etcd;              /* Otherwise the state machine is `hashmap`. */
+    uint64_t level;            /* Feature level. */
+    uint64_t command_max;      /* Bytes of one command. */
+    uint64_t operations_max;   /* Operations in a txn of `etcd`. */
+    uint64_t state_bytes;      /* The present size of the state. */
+    uint64_t state_max;        /* The quota in bytes; 0: none. */
+    struct prefixes *writable; /* Owned. The keys that the token may write; NULL: all. */
+};
 
 /* A complete batch. Its memory is borrowed for the callback. */
 struct batch {

@@ -1,8 +1,7 @@
 /* raftctl export. It follows a stream up to the first `synced`, where the copy is the state at one index. It prints nothing
  * before that, so an export that fails leaves no part of a state. */
-#include "api/raftctl/keys/events.h"
-#include "api/raftctl/keys/key_copy.h"
 #include "api/raftctl/keys/request.h"
+#include "api/raftctl/keys/key_copy.h"
 #include "api/raftctl/progress.h"
 
 enum { RESETS_MAX = 10, PROGRESS_EVERY_KEYS = 64 };

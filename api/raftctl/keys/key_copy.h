@@ -3,7 +3,7 @@
 #ifndef RAFTCTL_KEY_COPY_H
 #define RAFTCTL_KEY_COPY_H
 
-#include "api/raftctl/formats/entry.h"
+#include "api/raftctl/keys/entry.h"
 
 #include "server/machine/btree/cow_tree.h"
 

@@ -5,7 +5,7 @@
 #ifndef RAFTCTL_LEASE_PLAN_H
 #define RAFTCTL_LEASE_PLAN_H
 
-#include "api/raftctl/formats/entry.h"
+#include "api/raftctl/keys/entry.h"
 
 #include "server/machine/btree/cow_tree.h"
 

@@ -1,12 +1,29 @@
-/* Requests to /v1/kv, with the retries of the client library. */
+/* The parts that the commands for keys share: requests to /v1/kv with the retries of the client library, and output. */
 #ifndef RAFTCTL_KEYS_REQUEST_H
 #define RAFTCTL_KEYS_REQUEST_H
 
-#include "api/raftctl/ctl.h"
-
 #include "api/client/call.h"
-
+#include "api/raftctl/ctl.h"
+#include "api/raftctl/keys/entry.h"
 #include "server/machine/btree/pair.h"
+
+/* -- Printing keys and values -- */
+
+/* Prints keys and values on standard output. */
+
+enum { OUTPUT_NAME_SIZE = 256 };
+
+/* Formats a key for a message: escaped as by output_print_key, and shortened if it is long. Returns `out_name`. */
+const char *output_format_name(struct json_span key, char out_name[OUTPUT_NAME_SIZE]);
+
+/* Prints a key as one line. Control characters and bytes that are not UTF-8 become \xNN. */
+void output_print_key(struct json_span key);
+/* Prints the bytes of the value, and a line end. */
+void output_print_value(const struct entry *entry);
+/* Prints the entry as a line of JSON. `event` may be NULL. */
+void output_print_json(const char *event, const struct entry *entry);
+
+/* -- Requests -- */
 
 /* Enough for a key and the base64 of a second one, both percent-encoded. */
 enum { REQUEST_PATH_SIZE = 7 * PAIR_KEY_SIZE_MAX + 512 };
@@ -32,5 +49,19 @@ void request_path_add_after(struct request_path *path, struct json_span key);
 const struct raftclient_answer *request_send(const struct ctl *ctl, struct call *call);
 /* Like ctl_judge, but in the terms of the command line. */
 int request_judge(const struct ctl *ctl, const struct raftclient_answer *response);
+
+/* -- Streams -- */
+
+/* The parsed events of a stream of /v1/kv. */
+
+enum event_kind { EVENT_RESET, EVENT_PUT, EVENT_DELETE, EVENT_SYNCED };
+
+/* Receives an event. A put has key and value, a deletion only the key. Returns false to end the stream. */
+typedef bool (*events_callback)(void *context, enum event_kind kind, const struct entry *entry);
+
+/* Follows the stream at `path`, on another node if one fails. Returns the client's response, which is done if the callback
+ * has ended the stream. */
+const struct raftclient_answer *events_follow(const struct ctl *ctl, const char *path, events_callback callback,
+                                              void *context);
 
 #endif

@@ -1,6 +1,5 @@
 /* raftctl put and del. Each request has an idempotency key, so that its retries are applied once. */
 #include "api/raftctl/interrupt.h"
-#include "api/raftctl/keys/output.h"
 #include "api/raftctl/keys/request.h"
 
 #include "api/client/clock.h"

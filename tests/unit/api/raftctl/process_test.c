@@ -1,4 +1,4 @@
-#include "api/raftctl/process/child.h"
+#include "api/raftctl/process.h"
 
 #include "tests/support/check_main.h"
 

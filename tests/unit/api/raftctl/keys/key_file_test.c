@@ -1,4 +1,4 @@
-#include "api/raftctl/formats/key_file.h"
+#include "api/raftctl/keys/key_file.h"
 
 #include "tests/support/check_main.h"
 

@@ -1,4 +1,4 @@
-#include "api/raftctl/formats/source.h"
+#include "api/raftctl/keys/source.h"
 
 #include "server/base/memory.h"
 #include "server/base/text_encoding.h"

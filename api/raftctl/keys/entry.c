@@ -1,4 +1,4 @@
-#include "api/raftctl/formats/entry.h"
+#include "api/raftctl/keys/entry.h"
 
 #include "server/base/memory.h"
 #include "server/json/utf8.h"

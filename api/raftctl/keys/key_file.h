@@ -1,10 +1,9 @@
-/* The state of one pass over a file of keys, which the parsers of all formats share. */
-#ifndef RAFTCTL_READER_H
-#define RAFTCTL_READER_H
+/* Reads a file of keys in any format that `raftctl import` supports, in memory that does not grow with the file. */
+#ifndef RAFTCTL_KEY_FILE_H
+#define RAFTCTL_KEY_FILE_H
 
-#include "api/raftctl/formats/entry.h"
-#include "api/raftctl/formats/source.h"
-
+#include "api/raftctl/keys/entry.h"
+#include "api/raftctl/keys/source.h"
 #include "server/machine/btree/cow_tree.h"
 
 enum reader_format {
@@ -19,6 +18,7 @@ enum reader_format {
 
 enum { READER_SCOPE_SIZE = 256 };
 
+/* The state of one pass over a file of keys, which the parsers of all formats share. */
 struct reader {
     struct source source;
     /* Receives each entry, in the order of the file. Returns false to stop, after a call of source_fail. */
@@ -36,5 +36,12 @@ struct reader {
     char consul_scope[READER_SCOPE_SIZE]; /* "PARTITION/NAMESPACE" of Consul's first entry. */
     struct cow_tree lease_ttls;           /* Maps the ID of each lease in the file to its TTL in milliseconds. */
 };
+
+/* Detects the format and passes all entries to `on_entry`. The caller has zeroed `reader`, set the callback and opened the
+ * source, which this function closes. Returns false if the file is invalid; the source then has line and cause. */
+bool key_file_read(struct reader *reader);
+
+/* Returns a name such as "consul kv export". */
+const char *key_file_format_name(enum reader_format format);
 
 #endif

@@ -1,4 +1,4 @@
-#include "api/raftctl/words/suggestion.h"
+#include "api/raftctl/suggestion.h"
 
 #include <ctype.h>
 #include <stdbool.h>

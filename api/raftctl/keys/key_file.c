@@ -1,0 +1,719 @@
+#include "api/raftctl/keys/key_file.h"
+
+#include "server/base/memory.h"
+
+#include <ctype.h>
+
+/* -- .env -- */
+
+/* Parses .env files: NAME=VALUE, with the comments and quotes that Docker Compose and the dotenv libraries agree on.
+ * Variables in values are not expanded. */
+
+static const char continuation_cause[] =
+    "a backslash does not continue a line; join the lines, or put the value in single quotes to keep the backslash";
+
+/* One assignment. It stays in the window until it is parsed, so that the source limits its size. */
+struct assignment {
+    struct reader *reader;
+    struct source *source;
+    size_t at; /* Offset in the window. */
+    size_t key_begin;
+    size_t key_size;
+    size_t value_size; /* Bytes in the reader's buffer for values. */
+    bool is_exported;
+};
+
+static int peek_byte(struct assignment *assignment) {
+    return source_peek(assignment->source, assignment->at);
+}
+
+static bool is_blank(int byte) {
+    return byte == ' ' || byte == '\t';
+}
+
+static bool is_line_end(int byte) {
+    return byte == '\n' || byte == SOURCE_END;
+}
+
+static void skip_blanks(struct assignment *assignment) {
+    while (is_blank(peek_byte(assignment))) {
+        assignment->at++;
+    }
+}
+
+static bool fail_here(struct assignment *assignment, const char *cause) {
+    return source_fail(assignment->source, source_line_at(assignment->source, assignment->at), "%s", cause);
+}
+
+static void append_value_byte(struct assignment *assignment, int byte) {
+    struct entry_bytes *value = &assignment->reader->buffers.value;
+    if (assignment->value_size == value->capacity) {
+        value->data = memory_grow(value->data, &value->capacity, assignment->value_size + 1, 1);
+    }
+    value->data[assignment->value_size++] = (char)byte;
+}
+
+static void parse_name(struct assignment *assignment) {
+    assignment->key_begin = assignment->at;
+    for (int byte; (byte = peek_byte(assignment)) > ' ' && strchr("=\"'", byte) == NULL;) {
+        assignment->at++;
+    }
+    assignment->key_size = assignment->at - assignment->key_begin;
+    skip_blanks(assignment);
+}
+
+/* Rejects a name that has the comment sign or the operator of another language. */
+static bool check_name(struct assignment *assignment) {
+    const char *name = assignment->source->data + assignment->source->at + assignment->key_begin;
+    size_t size = assignment->key_size;
+    if (size == 0) {
+        return fail_here(assignment, "the name before '=' is missing");
+    }
+    bool is_registry = memmem(name, size, "/:", 2) != NULL; /* As in .npmrc: //HOST/:_authToken */
+    if ((size >= 2 && memcmp(name, "//", 2) == 0 && !is_registry) || strchr("!$%&*-<>|", name[0]) != NULL) {
+        return fail_here(assignment, "the name begins with a symbol; a comment begins with '#'");
+    }
+    return strchr("+:?!", name[size - 1]) == NULL ||
+           fail_here(assignment, "only '=' assigns a value; '+=', ':=', '?=' and '!=' are not supported");
+}
+
+/* Parses up to and including the equals sign. */
+static bool parse_key(struct assignment *assignment) {
+    parse_name(assignment);
+    if (assignment->key_size == 6 && source_has_text(assignment->source, 0, "export") && peek_byte(assignment) != '=') {
+        assignment->is_exported = true;
+        parse_name(assignment);
+    }
+    int byte = peek_byte(assignment);
+    if (byte < ' ' && !is_line_end(byte)) {
+        return fail_here(assignment, "this is not a text file; if it is compressed, unpack it first");
+    }
+    if (byte != '=') {
+        return fail_here(
+            assignment,
+            "expected NAME=VALUE, without spaces or quotes in NAME (the file is read as .env, since it does not begin with '{' or '[')");
+    }
+    assignment->at++;
+    return check_name(assignment);
+}
+
+/* Returns true if a later word of the value begins with NAME=. */
+static bool has_second_assignment(const char *value, size_t size) {
+    size_t word = 0; /* The start of the current word while it may be a name; otherwise 0. */
+    for (size_t at = 0; at < size; at++) {
+        if (value[at] == '=' && word > 0 && word < at) {
+            return true;
+        }
+        bool is_in_name = isalnum((unsigned char)value[at]) || value[at] == '_';
+        word = is_blank(value[at]) ? at + 1 : is_in_name ? word : 0;
+    }
+    return false;
+}
+
+/* Returns true if the value ends with a backslash, and is not a Windows path. */
+static bool is_continued(const char *value, size_t size) {
+    if (size == 0 || value[size - 1] != '\\') {
+        return false;
+    }
+    return size == 1 || is_blank(value[size - 2]) ||
+           (!(size == 3 && value[1] == ':') && memchr(value, '\\', size - 1) == NULL);
+}
+
+/* Rejects a value without quotes that a shell and the readers of .env would read differently. */
+static bool check_unquoted(struct assignment *assignment) {
+    const char *value = assignment->reader->buffers.value.data;
+    if (is_continued(value, assignment->value_size)) {
+        return fail_here(assignment, continuation_cause);
+    }
+    return !assignment->is_exported || !has_second_assignment(value, assignment->value_size) ||
+           fail_here(assignment, "export has a second assignment; write one a line, or put the value in quotes");
+}
+
+/* Parses up to the end of the line, or up to a '#' after a blank. */
+static bool parse_unquoted(struct assignment *assignment, bool is_after_blank) {
+    size_t trimmed_size = 0;
+    for (int byte; !is_line_end(byte = peek_byte(assignment)) && !(byte == '#' && is_after_blank); assignment->at++) {
+        append_value_byte(assignment, byte);
+        is_after_blank = is_blank(byte);
+        trimmed_size = is_after_blank ? trimmed_size : assignment->value_size;
+    }
+    assignment->value_size = trimmed_size;
+    return check_unquoted(assignment);
+}
+
+/* Returns the byte that a backslash and `byte` mean in double quotes, or 0 if the backslash is an ordinary character. */
+static int unescape_byte(int byte) {
+    static const char escapes[] = "nrt\"\\$`", bytes[] = "\n\r\t\"\\$`";
+    const char *found = byte > 0 ? strchr(escapes, byte) : NULL;
+    return found != NULL ? bytes[found - escapes] : 0;
+}
+
+static bool parse_quoted(struct assignment *assignment, int quote) {
+    struct source *source = assignment->source;
+    for (assignment->at++;; assignment->at++) {
+        int byte = peek_byte(assignment);
+        int escaped = quote == '"' && byte == '\\' ? unescape_byte(source_peek(source, assignment->at + 1)) : 0;
+        if (byte == SOURCE_END) {
+            return source_fail(source, source->line, "the closing quote (%c) of the value is missing", quote);
+        }
+        if (quote == '"' && byte == '\\' && source_peek(source, assignment->at + 1) == '\n') {
+            return fail_here(assignment, continuation_cause);
+        }
+        if (quote == '\'' && source_has_text(source, assignment->at, "'\\''")) { /* A shell's quote inside quotes. */
+            assignment->at += 3;
+        } else if (byte == quote) {
+            break;
+        }
+        assignment->at += escaped != 0;
+        append_value_byte(assignment, escaped != 0 ? escaped : byte);
+    }
+    assignment->at++;
+    skip_blanks(assignment);
+    if (is_line_end(peek_byte(assignment)) || peek_byte(assignment) == '#') {
+        return true;
+    }
+    if (source_line_at(source, assignment->at) > source->line) {
+        return source_fail(source, source->line, "the closing quote (%c) of the value is missing", quote);
+    }
+    return fail_here(assignment, "text follows the closing quote; inside double quotes, write a quote as \\\"");
+}
+
+static bool read_assignment(struct reader *reader) {
+    struct assignment assignment = {.reader = reader, .source = &reader->source};
+    if (!parse_key(&assignment)) {
+        return false;
+    }
+    bool is_after_blank = is_blank(peek_byte(&assignment));
+    skip_blanks(&assignment);
+    int first = peek_byte(&assignment);
+    if (!(first == '"' || first == '\'' ? parse_quoted(&assignment, first) : parse_unquoted(&assignment, is_after_blank))) {
+        return false;
+    }
+    struct entry entry = {.line = reader->source.line,
+                          .value = {assignment.value_size > 0 ? reader->buffers.value.data : "", assignment.value_size}};
+    struct json_span text = source_take(&reader->source, assignment.at);
+    entry.key = (struct json_span){text.data + assignment.key_begin, assignment.key_size};
+    if (memchr(text.data, '\0', text.size) != NULL) {
+        return source_fail(&reader->source, entry.line, "the value has a zero byte; does the file mix UTF-8 and UTF-16?");
+    }
+    if (memmem(entry.key.data, entry.key.size, "\xC2\xA0", 2) != NULL) {
+        return source_fail(&reader->source, entry.line, "the name has a no-break space, as in text from a web page");
+    }
+    reader->variables += first != '\'' && memmem(entry.value.data, entry.value.size, "${", 2) != NULL;
+    return reader->source.error[0] == '\0' && reader->on_entry(reader->context, &entry);
+}
+
+/* Reads the rest of the source. Returns false after an error. */
+static bool dotenv_read(struct reader *reader) {
+    for (int first; (first = source_skip_space(&reader->source)) != SOURCE_END;) {
+        if (first == ';') { /* A comment, as in .ini. */
+            while (!is_line_end(source_peek(&reader->source, 0))) {
+                source_take(&reader->source, 1);
+            }
+        } else if (!read_assignment(reader)) {
+            return false;
+        }
+    }
+    return true;
+}
+
+/* -- The formats that are JSON -- */
+
+/* Parses the files of keys that are JSON. Each function reads the rest of the source, one entry at a time, and returns
+ * false after an error. Comments may stand between any two tokens, and a comma after the last entry. */
+
+enum { NAME_SHOWN_MAX = 60 };
+
+/* -- Arrays and objects of any size -- */
+
+/* Consumes the array or object that begins with `opener`, and calls `read_item` at the start of each element or member. */
+static bool read_items(struct reader *reader, int opener, bool (*read_item)(struct reader *reader)) {
+    struct source *source = &reader->source;
+    int closer = opener == '[' ? ']' : '}';
+    if (source_skip_space(source) != opener) {
+        return source_fail(source, source->line, "expected '%c'", opener);
+    }
+    source_take(source, 1);
+    while (source_skip_space(source) != closer) {
+        if (!read_item(reader)) {
+            return false;
+        }
+        uint64_t line = source->line;
+        int next = source_skip_space(source);
+        if (next == ',') {
+            source_take(source, 1);
+        } else if (next == SOURCE_END) {
+            return source_fail(source, line, "invalid JSON: the file ends before the closing '%c'", closer);
+        } else if (next != closer) {
+            return source_fail(source, line, "invalid JSON: expected ',' or '%c' after the value", closer);
+        }
+    }
+    source_take(source, 1);
+    return true;
+}
+
+/* Like read_items, for each array or object up to the end of the file. */
+static bool read_documents(struct reader *reader, int opener, bool (*read_item)(struct reader *reader)) {
+    while (source_skip_space(&reader->source) != SOURCE_END) {
+        if (!read_items(reader, opener, read_item)) {
+            return false;
+        }
+    }
+    return true;
+}
+
+/* Consumes the name of a member and its colon. The decoded name stays in the buffer for keys. */
+static bool read_name(struct reader *reader, struct json_span *out_name) {
+    struct source *source = &reader->source;
+    struct json_span string;
+    int first = source_peek(source, 0);
+    if (first != '"' && first != SOURCE_END) {
+        return source_fail(source, source->line, "invalid JSON: expected a name in double quotes");
+    }
+    if (!source_take_json(source, false, &string)) {
+        return false;
+    }
+    *out_name = entry_decode_string(string, &reader->buffers.key);
+    uint64_t line = source->line;
+    if (source_skip_space(source) != ':') {
+        return source_fail(source, line, "invalid JSON: expected ':' after the name");
+    }
+    source_take(source, 1);
+    source_skip_space(source);
+    return true;
+}
+
+/* Returns the member, or a span without data if the object has none. */
+static struct json_span find_member(struct json_span object, const char *name) {
+    struct json_span member;
+    return json_member(object, name, &member) ? member : (struct json_span){0};
+}
+
+static bool is_named(struct json_span name, const char *text) {
+    return name.size == strlen(text) && memcmp(name.data, text, name.size) == 0;
+}
+
+/* -- A flat object -- */
+
+static bool read_flat_member(struct reader *reader) {
+    struct entry entry = {.is_key_text = true, .is_json = true, .line = reader->source.line};
+    return read_name(reader, &entry.key) && source_take_json(&reader->source, false, &entry.value) &&
+           reader->on_entry(reader->context, &entry);
+}
+
+/* Reads one object. Each member is a key, and keeps its JSON value. */
+static bool json_formats_read_object(struct reader *reader) {
+    struct source *source = &reader->source;
+    return read_items(reader, '{', read_flat_member) &&
+           (source_skip_space(source) == SOURCE_END ||
+            source_fail(source, source->line, "invalid JSON: more text follows the object"));
+}
+
+/* -- etcdctl -- */
+
+/* Passes on a KeyValue or a PutRequest of etcd. */
+static bool emit_etcd_pair(struct reader *reader, struct json_span pair, uint64_t line) {
+    struct entry entry = {.line = line};
+    struct json_span key = find_member(pair, "key"), lease = find_member(pair, "lease");
+    if (key.data == NULL || !entry_decode_base64(key, &reader->buffers.key, &entry.key)) {
+        return source_fail(&reader->source, line, "the entry needs a \"key\" in base64");
+    }
+    struct json_span value = find_member(pair, "value");
+    reader->has_etcd_value = reader->has_etcd_value || (value.data != NULL && json_type(value) != JSON_NULL);
+    if (!entry_decode_base64(value, &reader->buffers.value, &entry.value)) {
+        return source_fail(&reader->source, line, "\"value\" is not base64");
+    }
+    if (lease.data != NULL && json_type(lease) != JSON_NULL && !entry_parse_int64(lease, &entry.lease)) {
+        return source_fail(&reader->source, line, "\"lease\" must be a whole number");
+    }
+    const struct pair *granted = cow_tree_get(&reader->lease_ttls, (const char *)&entry.lease, sizeof entry.lease);
+    if (entry.lease != 0 && granted != NULL) {
+        memcpy(&entry.ttl_ms, pair_value(granted).data, sizeof entry.ttl_ms);
+    }
+    reader->leases_without_ttl += entry.lease != 0 && granted == NULL;
+    return reader->on_entry(reader->context, &entry);
+}
+
+static bool read_etcd_pair(struct reader *reader) {
+    uint64_t line = reader->source.line;
+    struct json_span pair;
+    return source_take_json(&reader->source, false, &pair) && emit_etcd_pair(reader, pair, line);
+}
+
+static bool read_etcdctl_member(struct reader *reader) {
+    struct json_span name = {0}, value;
+    uint64_t line = reader->source.line;
+    if (!read_name(reader, &name)) {
+        return false;
+    }
+    if (is_named(name, "kvs") && source_peek(&reader->source, 0) != 'n') {
+        return read_items(reader, '[', read_etcd_pair);
+    }
+    if (!is_named(name, "header") && !is_named(name, "count") && !is_named(name, "more") && !is_named(name, "kvs")) {
+        return source_fail(&reader->source, line, "the output of etcdctl get has only header, kvs, more and count");
+    }
+    if (!source_take_json(&reader->source, false, &value)) {
+        return false;
+    }
+    reader->is_partial = reader->is_partial || (is_named(name, "more") && json_type(value) == JSON_TRUE);
+    return true;
+}
+
+/* Reads {"header":...,"kvs":[{"key":BASE64,"value":BASE64},...]}. */
+static bool json_formats_read_etcdctl(struct reader *reader) {
+    return read_documents(reader, '{', read_etcdctl_member);
+}
+
+/* -- raftd's export -- */
+
+static bool record_lease(struct reader *reader, struct json_span grant, uint64_t line) {
+    struct json_span id = find_member(grant, "ID"), ttl = find_member(grant, "TTL");
+    uint64_t lease, ttl_s;
+    if (id.data == NULL || ttl.data == NULL || !entry_parse_int64(id, &lease) || !entry_parse_int64(ttl, &ttl_s) ||
+        ttl_s == 0 || ttl_s > INT64_MAX / 1000) {
+        return source_fail(&reader->source, line, "\"grant\" needs an \"ID\", and a \"TTL\" in seconds");
+    }
+    uint64_t ttl_ms = ttl_s * 1000;
+    struct json_span value = {(const char *)&ttl_ms, sizeof ttl_ms};
+    pair_release(cow_tree_put(&reader->lease_ttls, pair_create((const char *)&lease, sizeof lease, value)));
+    return true;
+}
+
+/* Rejects members that import would ignore, such as a condition or a misspelled TTL. */
+static bool check_members(struct reader *reader, struct json_span object, uint64_t line) {
+    static const char *const names[] = {"key", "value", "ttl_ms", "lease", "key_base64", "value_base64", "modified", NULL};
+    struct json_span name, member;
+    for (struct json_cursor cursor = json_open(object); json_next_member(&cursor, &name, &member);) {
+        bool is_known = json_string_is(name, "op");
+        if (is_known && !json_string_is(member, "put") && !json_string_is(member, "set")) {
+            return source_fail(&reader->source, line, "import takes only put and set; use raftctl propose --file");
+        }
+        for (size_t i = 0; !is_known && names[i] != NULL; i++) {
+            is_known = json_string_is(name, names[i]);
+        }
+        if (!is_known) {
+            return source_fail(&reader->source, line,
+                               "unknown member %.*s; a line of an export has \"key\", \"value\" and perhaps \"ttl_ms\"",
+                               name.size <= NAME_SHOWN_MAX ? (int)name.size : 0, name.data);
+        }
+    }
+    return true;
+}
+
+static bool emit_export_line(struct reader *reader, struct json_span object, uint64_t line) {
+    struct json_span name, body, other;
+    if (json_type(object) != JSON_OBJECT) {
+        return source_fail(&reader->source, line, "an entry must be a JSON object");
+    }
+    struct json_cursor cursor = json_open(object);
+    if (json_next_member(&cursor, &name, &body) && json_type(body) == JSON_OBJECT &&
+        !json_next_member(&cursor, &other, &other)) {
+        if (json_string_is(name, "put")) {
+            return emit_etcd_pair(reader, body, line);
+        }
+        if (json_string_is(name, "grant")) {
+            return record_lease(reader, body, line);
+        }
+    }
+    struct entry entry;
+    if (!check_members(reader, object, line)) {
+        return false;
+    }
+    const char *cause = entry_parse(object, &reader->buffers, &entry);
+    if (cause != NULL || entry.value.data == NULL) {
+        return source_fail(&reader->source, line, "%s", cause != NULL ? cause : "the entry has no \"value\"");
+    }
+    entry.line = line;
+    reader->leases_without_ttl += entry.lease != 0 && entry.ttl_ms == 0;
+    return reader->on_entry(reader->context, &entry);
+}
+
+/* Returns true if the first member of the next object is not on the line of its brace, as jq writes it. */
+static bool is_indented(struct source *source) {
+    size_t at = 1;
+    while (source_peek(source, at) == ' ') {
+        at++;
+    }
+    int next = source_peek(source, at);
+    return next == '\n' || next == '/' || next == '#';
+}
+
+/* Reads the output of `raftctl export` or of the web page: one object a line. */
+static bool json_formats_read_export(struct reader *reader) {
+    struct source *source = &reader->source;
+    while (source_skip_space(source) != SOURCE_END) {
+        uint64_t line = source->line;
+        struct json_span object;
+        if (!source_take_json(source, !is_indented(source), &object) || !emit_export_line(reader, object, line)) {
+            return false;
+        }
+    }
+    return true;
+}
+
+/* -- A list of /v1/kv -- */
+
+static bool read_list_entry(struct reader *reader) {
+    uint64_t line = reader->source.line;
+    struct json_span object;
+    return source_take_json(&reader->source, false, &object) && emit_export_line(reader, object, line);
+}
+
+static bool read_list_member(struct reader *reader) {
+    struct json_span name = {0}, value;
+    uint64_t line = reader->source.line;
+    if (!read_name(reader, &name)) {
+        return false;
+    }
+    if (is_named(name, "entries")) {
+        return read_items(reader, '[', read_list_entry);
+    }
+    if (!is_named(name, "index") && !is_named(name, "more")) {
+        return source_fail(&reader->source, line, "a list of /v1/kv has only index, entries and more");
+    }
+    if (!source_take_json(&reader->source, false, &value)) {
+        return false;
+    }
+    reader->is_partial = is_named(name, "more") ? json_type(value) == JSON_TRUE : reader->is_partial;
+    return true;
+}
+
+/* Reads {"index":N,"entries":[...],"more":B}, the response of /v1/kv/PREFIX?prefix, or several such pages. */
+static bool json_formats_read_list(struct reader *reader) {
+    return read_documents(reader, '{', read_list_member);
+}
+
+/* -- Consul -- */
+
+/* Rejects an entry from another partition or namespace than the first one, since their keys may have the same names. */
+static bool check_consul_scope(struct reader *reader, struct json_span pair, bool is_from_api, uint64_t line) {
+    char partition[READER_SCOPE_SIZE / 2], namespace[READER_SCOPE_SIZE / 2], scope[READER_SCOPE_SIZE];
+    json_member_text(pair, is_from_api ? "Partition" : "partition", partition, sizeof partition);
+    json_member_text(pair, is_from_api ? "Namespace" : "namespace", namespace, sizeof namespace);
+    snprintf(scope, sizeof scope, "%s/%s", partition[0] != '\0' ? partition : "default",
+             namespace[0] != '\0' ? namespace : "default");
+    if (reader->consul_scope[0] == '\0') {
+        memcpy(reader->consul_scope, scope, sizeof scope);
+    }
+    return strcmp(scope, reader->consul_scope) == 0 ||
+           source_fail(&reader->source, line,
+                       "the entry has another namespace or partition than the first one; export each by itself, and "
+                       "import it with its own --prefix");
+}
+
+static bool read_consul_pair(struct reader *reader) {
+    struct entry entry = {.line = reader->source.line};
+    struct json_span pair;
+    if (!source_take_json(&reader->source, false, &pair)) {
+        return false;
+    }
+    if (find_member(pair, "op").data != NULL) { /* An export that `jq -s` has made into an array. */
+        return emit_export_line(reader, pair, entry.line);
+    }
+    bool is_from_api = find_member(pair, "Key").data != NULL;
+    struct json_span key = find_member(pair, is_from_api ? "Key" : "key");
+    struct json_span value = find_member(pair, is_from_api ? "Value" : "value");
+    struct json_span flags = find_member(pair, is_from_api ? "Flags" : "flags");
+    if (key.data == NULL || json_type(key) != JSON_STRING || value.data == NULL) {
+        return source_fail(&reader->source, entry.line,
+                           "expected {\"key\":...,\"flags\":0,\"value\":...}, as consul kv export writes it");
+    }
+    if (flags.data == NULL) {
+        return source_fail(&reader->source, entry.line,
+                           "the entry lacks the \"flags\" of consul kv export, so its value may be base64 or text; add "
+                           "\"flags\":0 for base64, or use one JSON object {KEY:VALUE,...} for text");
+    }
+    if (!check_consul_scope(reader, pair, is_from_api, entry.line)) {
+        return false;
+    }
+    entry.key = entry_decode_string(key, &reader->buffers.key);
+    if (!entry_decode_base64(value, &reader->buffers.value, &entry.value)) {
+        uint64_t line = entry.line;
+        for (const char *at = pair.data; at < value.data; at++) {
+            line += *at == '\n';
+        }
+        return source_fail(&reader->source, line, "\"value\" is not base64, as consul kv export writes it");
+    }
+    reader->consul_flags += !is_named(flags, "0");
+    return reader->on_entry(reader->context, &entry);
+}
+
+/* Reads an array of {"key":TEXT,"flags":N,"value":BASE64}. Also accepts the responses of Consul's HTTP API. */
+static bool json_formats_read_consul(struct reader *reader) {
+    return read_documents(reader, '[', read_consul_pair);
+}
+
+/* -- Detecting the format -- */
+
+/* A first object of up to this size is examined as a whole. Of a larger one, only the beginning counts. */
+enum { DETECT_BYTES = 1 << 20, BEGINNING_SIZE = 64 };
+
+const char *key_file_format_name(enum reader_format format) {
+    static const char *const names[] = {
+        [READER_EMPTY] = "empty",
+        [READER_EXPORT] = "raftd export",
+        [READER_CONSUL] = "consul kv export",
+        [READER_ETCDCTL] = "etcdctl get -w json",
+        [READER_LIST] = "list of /v1/kv",
+        [READER_OBJECT] = "JSON object",
+        [READER_DOTENV] = ".env",
+    };
+    return names[format];
+}
+
+static bool has_member(struct json_span object, const char *name) {
+    struct json_span member;
+    return json_member(object, name, &member);
+}
+
+static bool has_nested_member(struct json_span object, const char *outer, const char *inner) {
+    struct json_span member;
+    return json_member(object, outer, &member) && has_member(member, inner);
+}
+
+static size_t count_members(struct json_span object) {
+    struct json_span name, member;
+    size_t count = 0;
+    for (struct json_cursor cursor = json_open(object); json_next_member(&cursor, &name, &member);) {
+        count++;
+    }
+    return count;
+}
+
+static bool is_etcdctl(struct json_span object) {
+    struct json_span kvs, first;
+    size_t known = (size_t)has_member(object, "header") + has_member(object, "kvs") + has_member(object, "count") +
+                   has_member(object, "more");
+    if (known != count_members(object)) {
+        return false;
+    }
+    if (json_member(object, "kvs", &kvs) && json_type(kvs) == JSON_ARRAY) {
+        struct json_cursor cursor = json_open(kvs);
+        if (json_next_element(&cursor, &first)) {
+            return has_member(first, "key");
+        }
+    }
+    return has_nested_member(object, "header", "revision") || has_nested_member(object, "header", "cluster_id");
+}
+
+static bool is_list(struct json_span object) {
+    struct json_span entries;
+    return json_member(object, "entries", &entries) && json_type(entries) == JSON_ARRAY && has_member(object, "index") &&
+           has_member(object, "more") && count_members(object) == 3;
+}
+
+static bool is_query_response(struct json_span object) {
+    return has_member(object, "index") && has_member(object, "term") && has_member(object, "result") &&
+           count_members(object) == 3;
+}
+
+/* Returns true if `text` begins with `before`, a number and `after`. */
+static bool has_number_between(const char *text, const char *before, const char *after) {
+    if (strncmp(text, before, strlen(before)) != 0) {
+        return false;
+    }
+    text += strlen(before);
+    return strncmp(text + strspn(text, "0123456789"), after, strlen(after)) == 0;
+}
+
+/* Returns true for any command, also one that import rejects: its members must not become keys. */
+static bool is_export(struct json_span object) {
+    bool has_key = has_member(object, "key") || has_member(object, "key_base64");
+    if (has_member(object, "op")) {
+        return has_key || has_member(object, "then") || has_member(object, "prefix");
+    }
+    if (count_members(object) == 1) {
+        return has_nested_member(object, "put", "key") || has_nested_member(object, "grant", "TTL");
+    }
+    return has_key && (has_member(object, "value") || has_member(object, "value_base64")) &&
+           (has_member(object, "modified") || has_member(object, "ttl_ms"));
+}
+
+/* Detects the format of a first object that is large or invalid. */
+static enum reader_format detect_by_beginning(struct source *source) {
+    static const struct {
+        const char *text;
+        enum reader_format format;
+    } beginnings[] = {
+        {"{\"op\":\"", READER_EXPORT},
+        {"{\"put\":{\"key\":", READER_EXPORT},
+        {"{\"grant\":{\"", READER_EXPORT},
+        {"{\"header\":{\"cluster_id\":", READER_ETCDCTL},
+        {"{\"header\":{\"revision\":", READER_ETCDCTL},
+        {"{\"kvs\":[{\"", READER_ETCDCTL},
+    };
+    char text[BEGINNING_SIZE] = "";
+    size_t size = 0;
+    for (size_t at = 0; size < sizeof text - 1 && at < 4 * sizeof text; at++) {
+        int byte = source_peek(source, at);
+        if (byte > ' ') {
+            text[size++] = (char)byte;
+        }
+    }
+    for (size_t i = 0; i < sizeof beginnings / sizeof beginnings[0]; i++) {
+        if (strncmp(text, beginnings[i].text, strlen(beginnings[i].text)) == 0) {
+            return beginnings[i].format;
+        }
+    }
+    if (has_number_between(text, "{\"index\":", ",\"entries\":[{\"key")) {
+        return READER_LIST;
+    }
+    bool has_sorted_members = strncmp(text, "{\"count\":", 9) == 0 && strstr(text, ",\"header\":{\"") != NULL;
+    return has_sorted_members ? READER_ETCDCTL : READER_OBJECT;
+}
+
+static enum reader_format detect_object(struct source *source) {
+    size_t limit = source->entry_max / 2 < DETECT_BYTES ? source->entry_max / 2 : DETECT_BYTES;
+    size_t size = source_measure_json(source, limit, false), next = size, offset;
+    while (next < size + BEGINNING_SIZE && (source_peek(source, next) == '\n' || source_peek(source, next) == ' ')) {
+        next++;
+    }
+    bool has_second_object = source_peek(source, next) == '{';
+    struct json_span object;
+    if (!json_scan(source->data + source->at, size, &object, &offset)) {
+        return detect_by_beginning(source);
+    }
+    if (is_etcdctl(object)) {
+        return READER_ETCDCTL;
+    }
+    if (is_list(object)) {
+        return READER_LIST;
+    }
+    if (is_query_response(object)) {
+        source_fail(source, source->line, "this is a response of /v1/query; save the keys with raftctl export");
+    }
+    return has_second_object || is_export(object) ? READER_EXPORT : READER_OBJECT;
+}
+
+static enum reader_format detect_format(struct source *source) {
+    int first = source_skip_space(source);
+    source->is_json = first == '[' || first == '{';
+    switch (first) {
+    case SOURCE_END:
+        return READER_EMPTY;
+    case '[':
+        return READER_CONSUL;
+    case '{':
+        return detect_object(source);
+    default:
+        return READER_DOTENV;
+    }
+}
+
+bool key_file_read(struct reader *reader) {
+    static bool (*const parsers[])(struct reader *) = {
+        [READER_EMPTY] = dotenv_read,
+        [READER_EXPORT] = json_formats_read_export,
+        [READER_CONSUL] = json_formats_read_consul,
+        [READER_ETCDCTL] = json_formats_read_etcdctl,
+        [READER_LIST] = json_formats_read_list,
+        [READER_OBJECT] = json_formats_read_object,
+        [READER_DOTENV] = dotenv_read,
+    };
+    reader->format = detect_format(&reader->source);
+    bool is_valid = parsers[reader->format](reader) && reader->source.error[0] == '\0';
+    entry_buffers_free(&reader->buffers);
+    cow_tree_clear(&reader->lease_ttls);
+    source_close(&reader->source);
+    return is_valid;
+}

@@ -1,0 +1,92 @@
+/* The processes of `raftctl lock`: the command, its descendants, and the process that supervises them. */
+#ifndef RAFTCTL_PROCESS_H
+#define RAFTCTL_PROCESS_H
+
+#include <signal.h>
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <sys/types.h>
+
+/* -- Descendants -- */
+
+/* Finds the descendants of this process in /proc. Omits those in another session, because a process that calls setsid
+ * intends to run independently. */
+
+/* Makes this process a subreaper, so that descendants stay descendants when their parent ends. */
+void descendants_adopt(void);
+
+/* Sends the signal `number` to all descendants; 0 sends none. Skips zombies and the process `except`, which may be 0.
+ * Returns the number of descendants that were not skipped. */
+size_t descendants_signal(int number, pid_t except);
+
+/* Returns true if a shell could continue the process group after a stop. The kernel does not let the terminal stop a group
+ * without one (an orphaned group), but it mistakes this process for a shell. */
+bool descendants_have_shell(pid_t group);
+
+/* -- The child -- */
+
+/* Runs a program as a child process, forwards signals to it, and can end it together with its descendants.
+ *
+ * The program joins the given process group, which the shell created for the whole pipeline. So it has the terminal as if
+ * the shell had started it, and gets Ctrl-C and Ctrl-Z directly. Its descendants are found by their parent ids. The kernel
+ * kills the program if this process is killed.
+ *
+ * child_start blocks the signals, and child_wait receives them. Call child_start before starting any thread. */
+
+enum { CHILD_CANNOT_BE_RUN = 126, CHILD_NOT_FOUND = 127 }; /* The exit codes that a shell uses. */
+
+/* The wait status of a process that exited with `code`. */
+#define CHILD_EXITED(code) ((code) << 8)
+
+struct child {
+    pid_t id; /* 0 once it has ended. */
+    bool ended;
+    pid_t companion; /* A process that is stopped and continued whenever the program is; 0 for none. */
+    int status;      /* The wait status. Valid once `ended` is set. */
+    int stopped_by;  /* The signal that stopped the program; 0 while it runs. */
+};
+
+/* Starts the program with the signal mask `mask`. `arguments` begins with the program's name and ends with NULL. If the
+ * program cannot be run, the child ends with one of the codes above, and the reason goes to standard error. */
+void child_start(struct child *child, const char *const *arguments, pid_t group, const sigset_t *mask);
+
+/* Waits until the child changes state, a signal arrives, `wait_ms` passes, or child_wake is called. Forwards the signal. */
+void child_wait(struct child *child, uint64_t wait_ms);
+/* Makes child_wait return soon. For use by another thread. */
+void child_wake(void);
+
+/* Sends a signal to the program and all its descendants. */
+void child_signal(const struct child *child, int signal);
+/* Returns true while the program runs. If a signal ended it, returns true while any descendant runs. The descendants of a
+ * program that exited normally do not count, because it left them running on purpose. */
+bool child_is_running(const struct child *child);
+
+/* -- The background process -- */
+
+/* Runs work in a background process that the terminal cannot stop or interrupt.
+ *
+ * The process that the shell started stays in the foreground. Ctrl-Z stops it, and it ends with the exit code or signal of
+ * the work. The work runs in its own process group, which gets no signals from the terminal. The foreground process
+ * forwards the signals that other processes send to it. It does not forward those from the terminal, which reach the whole
+ * foreground group anyway. If either of the two processes is killed, the other one detects it. */
+
+struct background {
+    pid_t foreground; /* The process that the shell started. */
+    pid_t group;      /* The process group of `foreground`. */
+    sigset_t mask;    /* The signal mask that `foreground` started with. */
+};
+
+/* Returns the outcome of the work as a wait status, as from waitpid. */
+typedef int (*background_work)(void *context, const struct background *background);
+
+/* Runs `work` in a background process. Returns its exit code, or ends this process by its signal. If the work reports
+ * SIGKILL, returns 128 + SIGKILL. If the background process itself gets SIGKILL, kills all its descendants and returns
+ * `if_killed`. Call it before starting any thread. */
+int background_run(background_work work, void *context, int if_killed);
+
+/* For use by the work. Returns true if the foreground process was killed. The background process also gets SIGALRM then,
+ * which wakes it if it waits for signals. */
+bool background_is_orphaned(const struct background *background);
+
+#endif
