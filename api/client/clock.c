@@ -2,6 +2,7 @@
 
 #include "server/base/now.h"
 
+#include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/random.h>
@@ -20,6 +21,13 @@ void clock_random(void *bytes, size_t size) {
         perror("raftclient: getrandom");
         abort();
     }
+}
+
+const char *clock_random_id(char out_id[CLOCK_ID_SIZE]) {
+    uint64_t random[2];
+    clock_random(random, sizeof random);
+    snprintf(out_id, CLOCK_ID_SIZE, "%016" PRIx64 "%016" PRIx64, random[0], random[1]);
+    return out_id;
 }
 
 /* splitmix64 */

@@ -11,7 +11,7 @@
 #include <stdio.h>
 #include <string.h>
 
-enum { PATH_SIZE = 96, KEY_BYTES = 16, HEADER_SIZE = 64 + RAFTCLIENT_KEY_MAX };
+enum { PATH_SIZE = 96, HEADER_SIZE = 64 + RAFTCLIENT_KEY_MAX };
 
 /* Reads what a call that is done was answered. An answer that is none leaves it open what has happened. */
 static const struct raftclient_answer *read_answer(struct raftclient *client) {
@@ -97,13 +97,8 @@ const struct raftclient_answer *raftclient_propose(struct raftclient *client, co
     if (!client->options.use_keys) {
         return propose_in_session(client, command, size);
     }
-    unsigned char bytes[KEY_BYTES];
-    char key[2 * KEY_BYTES + 1];
-    clock_random(bytes, sizeof bytes);
-    for (size_t i = 0; i < sizeof bytes; i++) {
-        snprintf(key + 2 * i, 3, "%02x", bytes[i]);
-    }
-    return propose_with_key(client, key, command, size);
+    char key[CLOCK_ID_SIZE];
+    return propose_with_key(client, clock_random_id(key), command, size);
 }
 
 const struct raftclient_answer *raftclient_propose_keyed(struct raftclient *client, const char *key, const char *command,

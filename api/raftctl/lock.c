@@ -46,27 +46,18 @@ enum lease_result {
     LEASE_FAILED   /* It is unknown whether the lock is held. The client's response has the reason. */
 };
 
-enum { ID_BYTES = 16, ID_SIZE = 2 * ID_BYTES + 1, HOST_SIZE = 256, ATTEMPTS = 6 };
-
-static void random_id(char out_id[ID_SIZE]) {
-    unsigned char bytes[ID_BYTES];
-    clock_random(bytes, sizeof bytes);
-    for (size_t i = 0; i < sizeof bytes; i++) {
-        snprintf(out_id + 2 * i, 3, "%02x", bytes[i]);
-    }
-}
+enum { HOST_SIZE = 256, ATTEMPTS = 6 };
 
 static void lease_create(struct lease *lease, const char *name, uint32_t ttl_ms) {
     struct json_writer key = {0}, holder = {0};
-    char host[HOST_SIZE] = "", id[ID_SIZE];
+    char host[HOST_SIZE] = "", id[CLOCK_ID_SIZE];
     size_t ignored;
     gethostname(host, sizeof host - 1);
-    random_id(id);
     json_write_text(&key, name);
     json_write_object_begin(&holder);
     json_write_member_text(&holder, "host", host);
     json_write_member_uint64(&holder, "pid", (uint64_t)getpid());
-    json_write_member_text(&holder, "id", id);
+    json_write_member_text(&holder, "id", clock_random_id(id));
     json_write_object_end(&holder);
     *lease = (struct lease){
         .key = json_writer_take(&key, &ignored), .holder = json_writer_take(&holder, &ignored), .ttl_ms = ttl_ms};
@@ -146,11 +137,10 @@ static enum lease_result query_holder(struct lease *lease, struct raftclient *cl
  * must then still renew the lock: a retry only repeats the first attempt's response, so most of the TTL may have passed. */
 static enum lease_result lease_acquire(struct lease *lease, struct raftclient *client,
                                        const struct raftclient_answer **out_response) {
-    char id[ID_SIZE];
-    random_id(id);
+    char id[CLOCK_ID_SIZE];
     char *command = format_text("{\"op\":\"set\",\"key\":%s,\"value\":%s,\"ttl_ms\":%" PRIu32 ",\"if\":{\"absent\":true}}",
                                 lease->key, lease->holder, lease->ttl_ms);
-    const struct raftclient_answer *response = raftclient_propose_keyed(client, id, command, strlen(command));
+    const struct raftclient_answer *response = raftclient_propose_keyed(client, clock_random_id(id), command, strlen(command));
     free(command);
     *out_response = response;
     /* If the outcome is unknown, this process may hold the lock already, or get it later. */

@@ -14,7 +14,7 @@
 #include <string.h>
 #include <unistd.h>
 
-enum { KEY_BYTES = 16, KEY_SIZE = 2 * KEY_BYTES + 1, LINE_KEY_SIZE = RAFTCLIENT_KEY_MAX + 32, LONG_FILE_BYTES = 100000 };
+enum { LINE_KEY_SIZE = RAFTCLIENT_KEY_MAX + 32, LONG_FILE_BYTES = 100000 };
 
 static bool show(const struct ctl *ctl, const struct raftclient_answer *answer) {
     if (ctl->options->json) {
@@ -35,20 +35,12 @@ static int show_done(const struct ctl *ctl, const struct raftclient_answer *answ
 
 /* One command under a key: whoever does not know what became of it can ask again. */
 static int propose_one(struct ctl *ctl, const char *command) {
-    char random_key[KEY_SIZE];
-    const char *key = ctl->options->key;
+    char random_key[CLOCK_ID_SIZE];
+    const char *key = ctl->options->key != NULL ? ctl->options->key : clock_random_id(random_key);
     struct json_span value;
     size_t offset;
     if (!json_scan(command, strlen(command), &value, &offset)) {
         return ctl_bad_json("command", offset, ctl_hint(command, offset));
-    }
-    if (key == NULL) {
-        unsigned char bytes[KEY_BYTES];
-        clock_random(bytes, sizeof bytes);
-        for (size_t i = 0; i < sizeof bytes; i++) {
-            snprintf(random_key + 2 * i, 3, "%02x", bytes[i]);
-        }
-        key = random_key;
     }
     interrupt_hold(ctl->client);
     const struct raftclient_answer *answer = raftclient_propose_keyed(ctl->client, key, command, strlen(command));

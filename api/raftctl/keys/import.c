@@ -200,10 +200,8 @@ static const struct raftclient_answer *send_put(const struct writing *writing) {
     if (batch->put_ttl_ms > 0) {
         request_path_add(&path, "ttl=%" PRIu64 "ms", batch->put_ttl_ms);
     }
-    uint64_t random[2];
-    char header[sizeof "Idempotency-Key: " + 2 * sizeof random];
-    clock_random(random, sizeof random);
-    snprintf(header, sizeof header, "Idempotency-Key: %016" PRIx64 "%016" PRIx64, random[0], random[1]);
+    char key[CLOCK_ID_SIZE], header[sizeof "Idempotency-Key: " + CLOCK_ID_SIZE];
+    snprintf(header, sizeof header, "Idempotency-Key: %s", clock_random_id(key));
     struct call call = {.method = "PUT",
                         .path = path.text,
                         .body = batch->command.data + body_offset,

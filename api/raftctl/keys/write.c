@@ -20,9 +20,7 @@ enum {
 /* Returns false after printing the cause if --key cannot stand in a header. */
 static bool choose_idempotency_key(const struct options *options, char out_key[RAFTCLIENT_KEY_MAX + 1]) {
     if (options->key == NULL) {
-        uint64_t random[2];
-        clock_random(random, sizeof random);
-        snprintf(out_key, RAFTCLIENT_KEY_MAX + 1, "%016" PRIx64 "%016" PRIx64, random[0], random[1]);
+        clock_random_id(out_key);
         return true;
     }
     size_t size = strlen(options->key);
