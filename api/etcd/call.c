@@ -2,9 +2,9 @@
 
 #include "api/grpc/grpc.h"
 #include "api/permission/permission.h"
-#include "server/base/memory.h"
 #include "server/machine/etcd/etcd.h"
 #include "server/machine/etcd/scope.h"
+#include "server/machine/etcd/service_request.h"
 #include "server/machine/etcd/txn.h"
 
 #include <stdlib.h>
@@ -29,7 +29,7 @@ void gateway_call_end(struct gateway_call *call) {
     if (call->handling) { /* gateway_call_begin frees it when the handler returns. */
         return;
     }
-    if (call->request != NULL) { /* The gRPC server counts its own calls. */
+    if (call->request != NULL && !call->method->rpc.streams) { /* The gRPC server counts its own calls. */
         grpc_counters_find(grpc_counters(call->api->grpc), &call->method->rpc)->handled[call->code]++;
     }
     if (call->release != NULL) {
@@ -39,7 +39,7 @@ void gateway_call_end(struct gateway_call *call) {
 }
 
 void gateway_withdraw(struct gateway_call *call) {
-    if (call->pending.ticket != 0 && !node_withdraw(call->api->node, call->pending.ticket)) {
+    if (!api_withdraw(&call->pending)) {
         call->may_take_effect = true;
     }
 }
@@ -57,35 +57,50 @@ void gateway_call_cancel(struct gateway_call *call) {
     gateway_call_end(call);
 }
 
-/* -- Responses -- */
+/* -- Outages -- */
 
-const struct node_outage *gateway_blocking_outage(const struct api *api) {
+static const struct node_outage *find_blocking_outage(const struct api *api) {
     const struct node_outage *outage = node_outage(api->node);
     return outage != NULL && outage->cause != NODE_OUTAGE_DISK_LOW ? outage : NULL;
 }
 
-bool gateway_is_serializable(const struct gateway_method *method, const void *message) {
-    if (method->machine_call == ETCD_CALL_RANGE) {
-        return ((const struct etcd_range *)message)->serializable;
+/* A serializable read waits only if this node has responded to a write that it has not applied yet, or is new. */
+bool gateway_needs_cluster(const struct api *api, const struct gateway_method *method, const void *message) {
+    if (method->needs == GATEWAY_NEEDS_MEMBERS) {
+        return ((const struct etcd_member_list_request *)message)->linearizable || node_is_new(api->node);
     }
-    return method->machine_call == ETCD_CALL_TXN && etcd_txn_is_serializable(message);
+    bool is_serializable = method->machine_call == ETCD_CALL_RANGE
+                               ? ((const struct etcd_range *)message)->serializable
+                               : method->machine_call == ETCD_CALL_TXN && etcd_txn_is_serializable(message);
+    return is_serializable ? node_is_behind(api->node) || node_is_new(api->node) : method->needs == GATEWAY_NEEDS_LEADER;
 }
 
-bool gateway_should_disconnect(const struct api *api, const struct problem *problem) {
+/* GOAWAY moves a gRPC client away, but a JSON client stays for as long as it gets responses. So it gets none from a removed
+ * node, and none to MemberList, with which it chooses its node. */
+const struct node_outage *gateway_find_outage(const struct api *api, const struct gateway_method *method,
+                                              const void *message, bool is_json) {
+    const struct node_outage *outage = find_blocking_outage(api);
+    if (outage == NULL || method->needs == GATEWAY_NEEDS_NOTHING) {
+        return NULL;
+    }
+    struct node_brief brief;
+    node_brief(api->node, &brief);
+    bool must_leave = is_json && (brief.removed || method->needs == GATEWAY_NEEDS_MEMBERS);
+    return must_leave || gateway_needs_cluster(api, method, message) ? outage : NULL;
+}
+
+bool gateway_disconnect(struct gateway_call *call, const struct problem *problem) {
     bool unavailable = problem_status(problem->code) == 503 || problem->code == PROBLEM_TIMEOUT;
-    return unavailable && !problem->outcome_unknown && gateway_blocking_outage(api) != NULL;
+    if (call->request == NULL || call->json_stream != NULL || call->may_take_effect || problem->outcome_unknown ||
+        !unavailable || find_blocking_outage(call->api) == NULL) {
+        return false;
+    }
+    request_close(call->request);
+    gateway_call_end(call);
+    return true;
 }
 
-void gateway_brief(const struct api *api, struct node_brief *out_brief) {
-    node_brief(api->node, out_brief);
-    if (out_brief->removed) {
-        struct gateway *gateway = api->extension_state;
-        struct node_status *status = memory_alloc(sizeof *status);
-        node_status(api->node, status);
-        out_brief->cluster_id = memcpy(gateway->former_cluster_id, status->cluster_id, sizeof status->cluster_id);
-        free(status);
-    }
-}
+/* -- Responses -- */
 
 bool gateway_awaits_members(const struct api *api) {
     struct node_brief brief;
@@ -115,7 +130,7 @@ uint64_t gateway_result_revision(struct json_span result) {
 struct etcd_header gateway_header(const struct api *api, uint64_t revision) {
     struct gateway *gateway = api->extension_state;
     struct node_brief brief;
-    gateway_brief(api, &brief);
+    api_brief(api, &brief);
     gateway->served_revision = revision > gateway->served_revision ? revision : gateway->served_revision;
     return (struct etcd_header){.cluster_id = cluster_number(&brief),
                                 .member_id = brief.id,
@@ -126,7 +141,7 @@ struct etcd_header gateway_header(const struct api *api, uint64_t revision) {
 uint64_t gateway_revision(const struct api *api) {
     const struct gateway *gateway = api->extension_state;
     struct node_brief brief;
-    gateway_brief(api, &brief);
+    api_brief(api, &brief);
     uint64_t revision = etcd_revision_in(node_machine_state(api->node), brief.cluster_id);
     return node_is_behind(api->node) && gateway->served_revision > revision ? gateway->served_revision : revision;
 }
@@ -153,10 +168,7 @@ void gateway_fail_problem(struct gateway_call *call, const struct problem *probl
         api_record_limit_of_problem(call->api, problem);
     }
     call->may_take_effect = call->may_take_effect || problem->outcome_unknown;
-    if (call->request != NULL && call->json_stream == NULL && !call->may_take_effect &&
-        gateway_should_disconnect(call->api, problem)) {
-        request_close(call->request);
-        gateway_call_end(call);
+    if (gateway_disconnect(call, problem)) {
         return;
     }
     if (call->rpc != NULL && !call->may_take_effect) {
@@ -221,11 +233,61 @@ void gateway_rpc_audit_denial(const struct grpc_call *rpc, const struct problem 
     auditing_write(rpc->api, grpc_call_socket(rpc), &line);
 }
 
-struct write_source gateway_rpc_write_source(const struct grpc_call *rpc) {
-    int descriptor = rpc->api->options.audit_writes ? grpc_call_socket(rpc) : -1; /* A simulated call has no socket. */
-    return (struct write_source){&rpc->principal, descriptor, "POST", "", rpc->method->path};
+/* -- Writes and reads -- */
+
+struct buffer *gateway_encode_request(const struct etcd_request *request) {
+    struct json_writer writer = {0};
+    etcd_request_write(request, &writer);
+    return api_take_body(&writer);
 }
 
-struct write_source gateway_write_source(const struct gateway_call *call) {
-    return call->rpc != NULL ? gateway_rpc_write_source(call->rpc) : write_source_of(call->request);
+void gateway_wrap_request(enum etcd_call machine_call, struct json_span text, struct json_writer *writer) {
+    const char *name = etcd_call_name(machine_call);
+    json_writer_reserve(writer, strlen(name) + text.size + sizeof "{\"\":}");
+    json_write_object_begin(writer);
+    json_write_name(writer, name);
+    json_write_value(writer, text);
+    json_write_object_end(writer);
+}
+
+struct api_write gateway_describe_write(const struct gateway_call *call, struct api_write write) {
+    const struct grpc_call *rpc = call->rpc;
+    if (call->api->options.audit_writes) { /* A simulated call has no socket. */
+        write.source = rpc != NULL
+                           ? (struct write_source){&rpc->principal, grpc_call_socket(rpc), "POST", "", rpc->method->path}
+                           : write_source_of(call->request);
+    }
+    write.checked = API_VALID;
+    write.adopts = true;
+    return write;
+}
+
+void gateway_propose(struct gateway_call *call, struct api_write write) {
+    struct problem problem;
+    if (!api_propose(&call->pending, gateway_describe_write(call, write), &problem)) {
+        gateway_fail_problem(call, &problem);
+    }
+}
+
+void gateway_query(struct gateway_call *call, struct api_read read) {
+    struct problem problem;
+    read.context = call;
+    if (!api_read(&call->pending, read, &problem)) {
+        gateway_fail_problem(call, &problem);
+    }
+}
+
+static void on_read(void *context, const struct node_query_answer *response) {
+    struct gateway_call *call = context;
+    if (response->problem.code != PROBLEM_NONE) {
+        gateway_fail_problem(call, &response->problem);
+    } else {
+        call->on_readable(call);
+    }
+}
+
+void gateway_read(struct gateway_call *call, struct api_read read, void (*on_readable)(struct gateway_call *call)) {
+    call->on_readable = on_readable;
+    read.done = on_read;
+    gateway_query(call, read);
 }

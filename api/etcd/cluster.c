@@ -149,30 +149,18 @@ static void respond_members(struct gateway_call *call) {
     }
 }
 
-static void on_list_readable(void *context, const struct node_query_answer *result) {
-    struct gateway_call *call = context;
-    if (result->problem.code != PROBLEM_NONE) {
-        gateway_fail_problem(call, &result->problem);
-    } else {
-        read_own_configuration(call);
-        respond_members(call);
-    }
-}
-
-/* Calls `done` when this node has every change that was complete before. */
-static void confirm_configuration(struct gateway_call *call, node_query_done done) {
-    const struct node_query query = {.consistency = NODE_LINEARIZABLE, .wait = call->pending.wait};
-    call->pending.ticket = node_query(call->api->node, &query, done, call);
+static void on_list_readable(struct gateway_call *call) {
+    read_own_configuration(call);
+    respond_members(call);
 }
 
 void gateway_members(struct gateway_call *call, const void *message) {
     const struct etcd_member_list_request *request = message;
     (void)create_member_call(call, CHANGE_KIND_COUNT, 0);
     if (request->linearizable || node_is_new(call->api->node)) { /* The configuration of a new member is outdated. */
-        confirm_configuration(call, on_list_readable);
+        gateway_read(call, (struct api_read){.query.consistency = NODE_LINEARIZABLE}, on_list_readable);
     } else {
-        read_own_configuration(call);
-        respond_members(call);
+        on_list_readable(call);
     }
 }
 
@@ -243,7 +231,8 @@ static void on_changed(void *context, const struct node_change_answer *result) {
         call->may_take_effect = true;
         state->members = result->members; /* This node may not have received the new configuration yet. */
         if (state->kind == CHANGE_RESERVE || state->kind == CHANGE_RELOCATE) {
-            confirm_configuration(call, on_change_visible); /* So that a MemberList at this node shows the change. */
+            /* So that a MemberList at this node shows the change. */
+            gateway_query(call, (struct api_read){.query.consistency = NODE_LINEARIZABLE, .done = on_change_visible});
         } else {
             respond_members(call);
         }
@@ -264,15 +253,9 @@ static void request_change(struct gateway_call *call) {
 
 static void change_member(struct gateway_call *call);
 
-static void on_confirmed(void *context, const struct node_query_answer *result) {
-    struct gateway_call *call = context;
-    struct member_call *state = call->state;
-    if (result->problem.code != PROBLEM_NONE) {
-        gateway_fail_problem(call, &result->problem);
-    } else {
-        state->confirmed = true;
-        change_member(call);
-    }
+static void on_confirmed(struct gateway_call *call) {
+    ((struct member_call *)call->state)->confirmed = true;
+    change_member(call);
 }
 
 static void on_upgraded(void *context, const struct message_outcome *outcomes, size_t count) {
@@ -331,7 +314,7 @@ static void change_member(struct gateway_call *call) {
     read_own_configuration(call);
     const struct gateway_error *error = check_change(call);
     if ((error != NULL || state->kind == CHANGE_RESERVE) && !state->confirmed) {
-        confirm_configuration(call, on_confirmed);
+        gateway_read(call, (struct api_read){.query.consistency = NODE_LINEARIZABLE}, on_confirmed);
     } else if (error == &call->method->rejection) {
         gateway_reject(call, NULL);
     } else if (error != NULL) {

@@ -1,10 +1,8 @@
 #include "api/etcd/election.h"
 
-#include "api/permission/permission.h"
 #include "server/base/list.h"
 #include "server/base/memory.h"
 #include "server/machine/etcd/candidate.h"
-#include "server/machine/etcd/etcd.h"
 #include "server/machine/etcd/service_request.h"
 
 #include <stdlib.h>
@@ -37,69 +35,40 @@ struct gateway_candidate {
 
 /* -- The commands of a client -- */
 
-/* Proposes the request. If this cluster has not adopted the state (gateway.h), the adoption precedes it in the same
- * proposal. The request's outcome is therefore the last one that `done` receives. If this node has no cluster yet, or the
- * client may not send the request, fails the call and does not call `done`. */
-static void propose_request(struct gateway_call *call, const struct etcd_request *request, node_propose_done done,
-                            void *context) {
-    struct node *node = call->api->node;
-    struct node_brief brief;
-    node_brief(node, &brief);
-    if (brief.cluster_id[0] == '\0') {
-        gateway_fail(call, GRPC_UNAVAILABLE, "etcdserver: no leader");
-        return;
-    }
-    struct json_writer writer = {0};
-    bool adopts = !etcd_belongs_to(node_machine_state(node), brief.cluster_id);
-    if (adopts) {
-        etcd_write_adoption(brief.cluster_id, &writer);
-        writer.need_comma = false;
-    }
-    size_t first = writer.size;
-    etcd_request_write(request, &writer);
-    size_t size;
-    char *text = json_writer_take(&writer, &size);
-    struct buffer *body = buffer_take(text, size);
-    struct json_span both[] = {{text, first}, {text + first, size - first}};
-    struct json_span *commands = adopts ? both : both + 1;
-    size_t count = adopts ? 2 : 1;
-    struct problem problem;
-    if (permission_check_request(call->api, &call->principal, both[1], false, &problem) &&
-        permission_confine(call->api, &call->principal, &body, commands, count, &problem)) {
-        const struct node_proposal proposal = {.body = body, .commands = commands, .count = count};
-        call->pending.ticket =
-            write_audit_propose(call->api, gateway_write_source(call), &proposal, call->pending.wait, done, context);
+/* Continues a call after a command that has succeeded. Its result may be omitted. */
+typedef void (*step_done)(struct gateway_call *call, const struct message_outcome *outcome);
+
+/* State machine errors get the code Unknown, as in etcd, which calls itself as a client here and loses the code. */
+static void on_applied(void *context, const struct message_outcome *outcome, size_t count) {
+    struct gateway_call *call = context;
+    char text[PROBLEM_DETAIL_SIZE];
+    struct gateway_error error;
+    (void)count;
+    if (outcome->problem.code != PROBLEM_NONE) {
+        gateway_fail_problem(call, &outcome->problem);
+    } else if (!outcome->omitted && gateway_read_error(outcome->result, text, &error)) {
+        gateway_fail(call, GRPC_UNKNOWN, error.text);
     } else {
-        gateway_fail_problem(call, &problem);
+        call->may_take_effect = true; /* A later step may fail, but the lease or the key stays. */
+        call->on_outcome(call, outcome);
     }
-    buffer_release(body);
+}
+
+/* Proposes the request, or fails the call. A call may wait between its commands, so each has its own latency. */
+static void propose_request(struct gateway_call *call, const struct etcd_request *request, step_done done) {
+    call->on_outcome = done;
+    call->pending.begun_us = propose_latency_now_us();
+    gateway_propose(call, (struct api_write){.body = gateway_encode_request(request), .done = on_applied, .context = call});
 }
 
 /* Proposes an operation that runs only if `key` has the create revision `created` (0: if the key does not exist). */
 static void propose_if(struct gateway_call *call, struct json_span key, int64_t created, struct etcd_operation operation,
-                       node_propose_done done, void *context) {
+                       step_done done) {
     struct etcd_compare compare = {.target = ETCD_CREATE, .key = key, .create_revision = created};
     const struct etcd_request request = {
         .call = ETCD_CALL_TXN,
         .txn = {.compare = {.items = &compare, .count = 1}, .success = {.items = &operation, .count = 1}}};
-    propose_request(call, &request, done, context);
-}
-
-/* Returns true if the command was applied and its result is no error or was omitted; otherwise fails the call. State
- * machine errors get the code Unknown, as in etcd, which calls itself as a client here and loses the code. */
-static bool check_outcome(struct gateway_call *call, const struct message_outcome *outcome) {
-    char text[PROBLEM_DETAIL_SIZE];
-    struct gateway_error error;
-    if (outcome->problem.code != PROBLEM_NONE) {
-        gateway_fail_problem(call, &outcome->problem);
-        return false;
-    }
-    if (!outcome->omitted && gateway_read_error(outcome->result, text, &error)) {
-        gateway_fail(call, GRPC_UNKNOWN, error.text);
-        return false;
-    }
-    call->may_take_effect = true; /* A later step may fail, but the lease or the key stays. */
-    return true;
+    propose_request(call, &request, done);
 }
 
 /* -- Commands that undo a cancelled Lock or Campaign. No client waits for them, and they are not repeated if they fail: the
@@ -111,44 +80,27 @@ static void ignore_outcome(void *context, const struct message_outcome *outcomes
     (void)count;
 }
 
-/* Proposes the command in `writer`, for which no client waits. The context of `done` is the node. */
-static void propose_cleanup(struct node *node, struct json_writer *writer, node_propose_done done) {
-    size_t size;
-    char *text = json_writer_take(writer, &size);
-    const struct json_span command = {text, size};
-    const struct node_proposal proposal = {.body = buffer_take(text, size), .commands = &command, .count = 1};
-    (void)node_propose(node, &proposal, (struct node_wait){GATEWAY_TIMEOUT_MS, true}, done, node);
-    buffer_release(proposal.body);
+/* The context of `done` is the api. */
+static void propose_cleanup(struct api *api, struct buffer *body, node_propose_done done) {
+    struct submission submission = {.api = api, .wait = {GATEWAY_TIMEOUT_MS, true}};
+    const struct api_write write = {.body = body, .checked = API_INTERNAL, .done = done, .context = api};
+    (void)api_propose(&submission, write, &(struct problem){0});
 }
 
-static void on_key_looked_up(void *context, const struct message_outcome *outcomes, size_t count) {
-    const struct message_outcome *outcome = &outcomes[count - 1];
+static void on_key_looked_up(void *context, const struct message_outcome *outcome, size_t count) {
     struct json_writer writer = {0};
+    (void)count;
     if (outcome->problem.code == PROBLEM_NONE && !outcome->omitted &&
         etcd_candidate_write_withdrawal(outcome->result, &writer)) {
-        propose_cleanup(context, &writer, ignore_outcome);
+        propose_cleanup(context, api_take_body(&writer), ignore_outcome);
     }
 }
 
-/* Deletes the key of a call that was waiting. See etcd_candidate_write_removal. */
-static void remove_candidate(struct node *node, struct json_span key, int64_t created, bool is_creator) {
-    struct json_writer writer = {0};
-    etcd_candidate_write_removal(key, created, is_creator, &writer);
-    propose_cleanup(node, &writer, ignore_outcome);
-}
-
 /* Deletes the key of a call that has not yet read it, unless that key holds the lock. */
-static void withdraw_candidate(struct node *node, struct json_span key) {
+static void withdraw_candidate(struct api *api, struct json_span key) {
     struct json_writer writer = {0};
     etcd_candidate_write_lookup(key, &writer);
-    propose_cleanup(node, &writer, on_key_looked_up);
-}
-
-/* Revokes the lease that a call granted for itself. */
-static void revoke_candidate_lease(struct node *node, int64_t lease) {
-    struct json_writer writer = {0};
-    etcd_request_write(&(struct etcd_request){.call = ETCD_CALL_REVOKE, .lease = {.id = lease}}, &writer);
-    propose_cleanup(node, &writer, ignore_outcome);
+    propose_cleanup(api, api_take_body(&writer), on_key_looked_up);
 }
 
 /* -- Candidates -- */
@@ -224,18 +176,15 @@ static bool check_access(struct gateway_candidate *candidate) {
 }
 
 /* Grants a lease for a request that has none. `done` passes the outcome to read_granted_lease. */
-static void grant_lease(struct gateway_candidate *candidate, node_propose_done done) {
+static void grant_lease(struct gateway_candidate *candidate, step_done done) {
     const struct etcd_request request = {.call = ETCD_CALL_GRANT, .lease = {.ttl = LEASE_TTL_S}};
-    propose_request(candidate->call, &request, done, candidate);
+    propose_request(candidate->call, &request, done);
 }
 
 /* Stores the ID of the new lease in the candidate. Returns false if the call has failed instead. */
 static bool read_granted_lease(struct gateway_candidate *candidate, const struct message_outcome *outcome) {
     struct json_span id;
     uint64_t number = 0;
-    if (!check_outcome(candidate->call, outcome)) {
-        return false;
-    }
     if (outcome->omitted) { /* The lease's ID is unknown. The lease expires unused. */
         gateway_fail(candidate->call, GRPC_UNAVAILABLE, GRPC_TIMED_OUT);
         return false;
@@ -252,17 +201,15 @@ static bool read_granted_lease(struct gateway_candidate *candidate, const struct
 
 static void put_candidate_key(struct gateway_candidate *candidate);
 
-static void on_value_updated(void *context, const struct message_outcome *outcomes, size_t count) {
-    struct gateway_candidate *candidate = context;
-    if (check_outcome(candidate->call, &outcomes[count - 1])) {
-        put_candidate_key(candidate);
-    }
+static void on_value_updated(struct gateway_call *call, const struct message_outcome *outcome) {
+    (void)outcome;
+    put_candidate_key(call->state);
 }
 
 static void update_key(struct gateway_candidate *candidate, int64_t created, struct json_span value) {
     struct etcd_put put = {.key = candidate->key, .value = value, .lease = candidate->lease};
     stop_waiting(candidate);
-    propose_if(candidate->call, put.key, created, (struct etcd_operation){.put = &put}, on_value_updated, candidate);
+    propose_if(candidate->call, put.key, created, (struct etcd_operation){.put = &put}, on_value_updated);
 }
 
 /* As in etcd, the header has the revision of the put, except for a lock that had to wait. */
@@ -281,7 +228,7 @@ static bool recheck_access(struct gateway_candidate *candidate) {
     struct gateway_call *call = candidate->call;
     struct problem ignored;
     if (candidate->key.size > 0 && !gateway_allows_range(call, candidate->prefix, candidate->prefix_end, true, &ignored)) {
-        withdraw_candidate(call->api->node, candidate->key);
+        withdraw_candidate(call->api, candidate->key);
     }
     return check_access(candidate);
 }
@@ -311,13 +258,8 @@ static void check_acquired(struct gateway_candidate *candidate) {
     }
 }
 
-static void on_key_applied(void *context, const struct node_query_answer *response) {
-    struct gateway_candidate *candidate = context;
-    struct gateway_call *call = candidate->call;
-    if (response->problem.code != PROBLEM_NONE) {
-        gateway_fail_problem(call, &response->problem);
-        return;
-    }
+static void on_key_applied(struct gateway_call *call) {
+    struct gateway_candidate *candidate = call->state;
     const struct pair *pair = store_get(node_machine_state(call->api->node), candidate->key);
     struct kv own = pair != NULL ? kv_of(pair) : (struct kv){.value = candidate->value};
     /* A call writes its value once. Concurrent campaigns of one lease would otherwise overwrite each other forever. */
@@ -330,33 +272,28 @@ static void on_key_applied(void *context, const struct node_query_answer *respon
     }
 }
 
-static void on_key_committed(void *context, const struct message_outcome *outcomes, size_t count) {
-    struct gateway_candidate *candidate = context;
-    struct gateway_call *call = candidate->call;
-    if (check_outcome(call, &outcomes[count - 1])) {
-        if (!outcomes[count - 1].omitted) {
-            bool put = json_member(outcomes[count - 1].result, "succeeded", &(struct json_span){0});
-            if (put || is_lock(candidate) || candidate->put_revision == 0) { /* A Campaign ignores its later update. */
-                candidate->put_revision = gateway_result_revision(outcomes[count - 1].result);
-            }
-            candidate->put_created = put ? (int64_t)candidate->put_revision : 0;
+static void on_key_committed(struct gateway_call *call, const struct message_outcome *outcome) {
+    struct gateway_candidate *candidate = call->state;
+    if (!outcome->omitted) {
+        bool put = json_member(outcome->result, "succeeded", &(struct json_span){0});
+        if (put || is_lock(candidate) || candidate->put_revision == 0) { /* A Campaign ignores its later update. */
+            candidate->put_revision = gateway_result_revision(outcome->result);
         }
-        const struct node_query query = {.consistency = NODE_STALE,
-                                         .catch_up = NODE_CATCH_UP_NONE,
-                                         .min_index = outcomes[count - 1].id.index,
-                                         .wait = call->pending.wait};
-        call->pending.ticket = node_query(call->api->node, &query, on_key_applied, candidate);
+        candidate->put_created = put ? (int64_t)candidate->put_revision : 0;
     }
+    const struct node_query query = {
+        .consistency = NODE_STALE, .catch_up = NODE_CATCH_UP_NONE, .min_index = outcome->id.index};
+    gateway_read(call, (struct api_read){.query = query}, on_key_applied);
 }
 
 static void put_candidate_key(struct gateway_candidate *candidate) {
     struct etcd_put own = {.key = candidate->key, .value = candidate->value, .lease = candidate->lease};
-    propose_if(candidate->call, candidate->key, 0, (struct etcd_operation){.put = &own}, on_key_committed, candidate);
+    propose_if(candidate->call, candidate->key, 0, (struct etcd_operation){.put = &own}, on_key_committed);
 }
 
-static void on_lease_granted(void *context, const struct message_outcome *outcomes, size_t count) {
-    struct gateway_candidate *candidate = context;
-    if (read_granted_lease(candidate, &outcomes[count - 1])) {
+static void on_lease_granted(struct gateway_call *call, const struct message_outcome *outcome) {
+    struct gateway_candidate *candidate = call->state;
+    if (read_granted_lease(candidate, outcome)) {
         build_key(candidate);
         put_candidate_key(candidate);
     }
@@ -366,16 +303,19 @@ static void on_lease_granted(void *context, const struct message_outcome *outcom
  * call or a retry with the same lease may have acquired the lock with it. */
 static void cancel_campaign(struct gateway_call *call) {
     struct gateway_candidate *candidate = call->state;
-    struct node *node = call->api->node;
     if (candidate->waiting) {
-        remove_candidate(node, candidate->key, candidate->created, candidate->created == candidate->put_created);
+        struct json_writer writer = {0};
+        etcd_candidate_write_removal(candidate->key, candidate->created, candidate->created == candidate->put_created,
+                                     &writer);
+        propose_cleanup(call->api, api_take_body(&writer), ignore_outcome);
         return;
     }
     gateway_withdraw(call);
     if (candidate->owns_lease) {
-        revoke_candidate_lease(node, candidate->lease);
+        const struct etcd_request revoke = {.call = ETCD_CALL_REVOKE, .lease = {.id = candidate->lease}};
+        propose_cleanup(call->api, gateway_encode_request(&revoke), ignore_outcome);
     } else if (call->may_take_effect && candidate->key.size > 0) {
-        withdraw_candidate(node, candidate->key);
+        withdraw_candidate(call->api, candidate->key);
     }
 }
 
@@ -401,19 +341,15 @@ void gateway_lock(struct gateway_call *call, const void *message) {
 
 /* -- Unlock, Proclaim and Resign -- */
 
-static void on_key_changed(void *context, const struct message_outcome *outcomes, size_t count) {
-    struct gateway_call *call = context;
+static void on_key_changed(struct gateway_call *call, const struct message_outcome *outcome) {
     struct json_span succeeded;
     bool must_succeed = call->method->handle == gateway_proclaim;
-    if (!check_outcome(call, &outcomes[count - 1])) {
-        return;
-    }
-    if (outcomes[count - 1].omitted) {
+    if (outcome->omitted) {
         gateway_fail_error(call, &gateway_response_dropped);
-    } else if (must_succeed && !json_member(outcomes[count - 1].result, "succeeded", &succeeded)) {
+    } else if (must_succeed && !json_member(outcome->result, "succeeded", &succeeded)) {
         gateway_fail(call, GRPC_UNKNOWN, "election: not leader");
     } else {
-        gateway_respond(call, gateway_result_revision(outcomes[count - 1].result), &(struct etcd_response){.header = NULL});
+        gateway_respond(call, gateway_result_revision(outcome->result), &(struct etcd_response){.header = NULL});
     }
 }
 
@@ -424,7 +360,7 @@ void gateway_unlock(struct gateway_call *call, const void *message) {
         return;
     }
     propose_request(call, &(struct etcd_request){.call = ETCD_CALL_DELETE, .delete_range = {.key = request->key}},
-                    on_key_changed, call);
+                    on_key_changed);
 }
 
 /* Returns false if the request names no key; the call has then failed. */
@@ -439,13 +375,12 @@ static bool check_leader_key(struct gateway_call *call, const struct etcd_leader
 
 static void put_leader_value(struct gateway_candidate *leader) {
     struct etcd_put put = {.key = leader->key, .value = leader->value, .lease = leader->lease};
-    propose_if(leader->call, leader->key, leader->created, (struct etcd_operation){.put = &put}, on_key_changed,
-               leader->call);
+    propose_if(leader->call, leader->key, leader->created, (struct etcd_operation){.put = &put}, on_key_changed);
 }
 
-static void on_leader_lease_granted(void *context, const struct message_outcome *outcomes, size_t count) {
-    if (read_granted_lease(context, &outcomes[count - 1])) {
-        put_leader_value(context);
+static void on_leader_lease_granted(struct gateway_call *call, const struct message_outcome *outcome) {
+    if (read_granted_lease(call->state, outcome)) {
+        put_leader_value(call->state);
     }
 }
 
@@ -471,7 +406,7 @@ void gateway_resign(struct gateway_call *call, const void *message) {
     const struct etcd_leader_key *leader = ((const struct etcd_proclaim_request *)message)->leader;
     if (check_leader_key(call, leader)) {
         struct etcd_delete end = {.key = leader->key};
-        propose_if(call, leader->key, leader->rev, (struct etcd_operation){.delete_range = &end}, on_key_changed, call);
+        propose_if(call, leader->key, leader->rev, (struct etcd_operation){.delete_range = &end}, on_key_changed);
     }
 }
 
@@ -501,14 +436,10 @@ static void observe_leader(struct gateway_candidate *candidate) {
     wait_for_change(candidate, store);
 }
 
-static void on_leader_readable(void *context, const struct node_query_answer *response) {
-    struct gateway_candidate *candidate = context;
-    struct gateway_call *call = candidate->call;
+static void on_leader_readable(struct gateway_call *call) {
+    struct gateway_candidate *candidate = call->state;
     const struct pair *holder = etcd_candidate_find_holder(node_machine_state(call->api->node), &candidate->range);
-    call->pending.ticket = 0;
-    if (response->problem.code != PROBLEM_NONE) {
-        gateway_fail_problem(call, &response->problem);
-    } else if (call->method->streams) {
+    if (call->method->streams) {
         observe_leader(candidate);
     } else if (holder == NULL) {
         gateway_fail(call, GRPC_UNKNOWN, "election: no leader");
@@ -517,19 +448,9 @@ static void on_leader_readable(void *context, const struct node_query_answer *re
     }
 }
 
-static void on_adopted(void *context, const struct problem *problem, raft_index min_index) {
-    struct gateway_call *call = context;
-    if (problem->code != PROBLEM_NONE) {
-        gateway_fail_problem(call, problem);
-    } else {
-        const struct node_query query = {.min_index = min_index, .wait = call->pending.wait};
-        call->pending.ticket = node_query(call->api->node, &query, on_leader_readable, call->state);
-    }
-}
-
 void gateway_leader(struct gateway_call *call, const void *message) {
     if (check_access(create_candidate(call, message))) {
-        gateway_call_adopt(call, GATEWAY_READ, on_adopted);
+        gateway_read(call, (struct api_read){.adopts = true}, on_leader_readable);
     }
 }
 

@@ -10,7 +10,7 @@
 #include "api/etcd/gateway.h"
 #include "api/grpc/outcome.h"
 #include "api/http/answer.h"
-#include "api/permission/write_audit.h"
+#include "api/submit/submit.h"
 #include "server/machine/etcd/candidate_index.h"
 #include "server/machine/etcd/watcher_index.h"
 #include "server/machine/etcd/listing.h"
@@ -27,6 +27,14 @@ struct gateway_error {
     const char *name; /* The error's name in the audit log; may be NULL. */
 };
 
+/* The part of the cluster that a method needs. It decides which calls an outage ends (gateway_find_outage). */
+enum gateway_needs {
+    GATEWAY_NEEDS_LEADER,  /* The leader or the log, unless the request is a serializable read. */
+    GATEWAY_NEEDS_MEMBERS, /* This node's configuration, unless the request is linearizable. */
+    GATEWAY_NEEDS_STATE,   /* Only this node's state. */
+    GATEWAY_NEEDS_NOTHING
+};
+
 /* One RPC of etcd: a row of the table in methods.c. */
 struct gateway_method {
     struct route route;                 /* The JSON route; its path is relative to /v3. */
@@ -36,15 +44,15 @@ struct gateway_method {
     /* Handles the call and ends it, at once or later. `message` is a struct of the request schema, and is valid only until
      * the handler returns. */
     void (*handle)(struct gateway_call *call, const void *message);
-    enum etcd_call machine_call;    /* The state machine call that serves this method. */
-    enum tokens_role write_role;    /* The role that gateway_call_machine requires for a command. */
+    enum etcd_call machine_call; /* The state machine call that serves this method. */
+    enum gateway_needs needs;
     struct gateway_error rejection; /* The error of gateway_reject and gateway_reject_auth. */
     bool streams;                   /* The response is a stream; JSON wraps its messages and errors. */
     bool blocks;                    /* The single response may take arbitrarily long. */
 };
 
-/* The operations of a transport. A JSON call has either those for streams or the `respond` ones. All but `send` and
- * `has_space` end the call. */
+/* The operations of a transport. A JSON call has either those for streams or the `respond` ones. All but `send`,
+ * `send_result` and `has_space` end the call. */
 struct gateway_transport {
     const char *no_leader_text; /* The error message for a timeout without a leader. */
     void (*respond)(struct gateway_call *call, const struct etcd_message *schema, const void *message);
@@ -56,32 +64,12 @@ struct gateway_transport {
     void (*fail)(struct gateway_call *call, const struct gateway_error *error);
     /* Streams only: sends one message, whose header the caller has set. */
     void (*send)(struct gateway_call *call, const struct etcd_message *schema, const void *message);
+    /* LeaseKeepAlive only: sends a result of the state machine as one message. */
+    void (*send_result)(struct gateway_call *call, struct json_span result);
     /* Streams only: returns true if the send buffer has space for another message. */
     bool (*has_space)(struct gateway_call *call);
     /* Streams only: ends the stream without an error. */
     void (*end)(struct gateway_call *call);
-};
-
-/* The request that a call, a watch or a lease renewal has submitted to the node. Each has at most one at a time. */
-struct gateway_pending {
-    struct node_wait wait; /* Applies to each request. */
-    uint64_t ticket;       /* Identifies the latest request for node_withdraw; 0 if there is none. */
-};
-
-/* How a request uses the state. */
-enum gateway_use {
-    GATEWAY_WRITE,
-    GATEWAY_READ,
-    GATEWAY_STALE_READ /* Needs no other node. */
-};
-
-/* A wait until this cluster has adopted the state (gateway.h). */
-struct gateway_adoption {
-    struct api *api;
-    struct gateway_pending *pending; /* Borrowed from the owner, which withdraws the request if its client disconnects. */
-    void *context;
-    /* Receives the result. If the code of `problem` is PROBLEM_NONE, a query must wait until `min_index` is applied. */
-    void (*done)(void *context, const struct problem *problem, raft_index min_index);
 };
 
 /* One call in progress, over either transport. */
@@ -94,10 +82,11 @@ struct gateway_call {
     struct gateway_json_stream *json_stream; /* NULL unless the response is a JSON stream. */
     struct access_principal principal;
     struct json_span request_json; /* The request's text while the handler runs; empty for gRPC. */
-    uint64_t begun_us;
-    uint64_t begun_ms; /* The same on the API's clock. */
-    struct gateway_pending pending;
-    struct gateway_adoption adoption;
+    uint64_t begun_ms;             /* The start of the call, on the API's clock. */
+    struct submission pending;
+    void (*on_readable)(struct gateway_call *call); /* The callback of gateway_read. */
+    /* Locks and elections: continues the call after a command. */
+    void (*on_outcome)(struct gateway_call *call, const struct message_outcome *outcome);
     void *state;                                   /* Private to the handler. */
     void (*release)(void *state);                  /* Frees `state` when the call ends; may be NULL. */
     void (*on_drained)(struct gateway_call *call); /* Called when a stream has space again. */
@@ -119,8 +108,6 @@ struct gateway {
     uint64_t served_revision;              /* The highest revision in a response. */
     uint64_t progress_due;                 /* The lowest revision that a progress request waits for, or 0. */
     size_t range_message_bytes;            /* The size of a message of RangeStream; 0: the default. */
-    /* Storage for gateway_brief. */
-    char former_cluster_id[STORAGE_CLUSTER_ID_SIZE + 1];
 };
 
 /* The reason why watches and waiting calls end. */
@@ -169,17 +156,16 @@ void gateway_fail_invalid(struct gateway_call *call, const char *text);
 /* Responds with `message` after setting its first member, the header. A `revision` of 0 is omitted. */
 void gateway_respond(struct gateway_call *call, uint64_t revision, void *message);
 
-/* Returns the node's outage if that keeps it from serving calls that need the cluster, or else NULL. The JSON transport
- * then closes the connection to make the client fail over: after an error response, many clients retry at the same node. */
-const struct node_outage *gateway_blocking_outage(const struct api *api);
-/* Returns true if the request is a read that accepts this node's state, however old it is. */
-bool gateway_is_serializable(const struct gateway_method *method, const void *message);
-/* Returns true if the connection of a waiting request should be closed: the node has such an outage now, and `problem` is
- * an unavailability after which the request can never take effect. */
-bool gateway_should_disconnect(const struct api *api, const struct problem *problem);
+/* Returns true if the call waits for the leader or for the log. `message` is NULL for a stream of requests. */
+bool gateway_needs_cluster(const struct api *api, const struct gateway_method *method, const void *message);
+/* Returns the outage that keeps this node from serving a new call, or NULL. The JSON transport then closes the connection
+ * to make the client fail over: after an error response, many clients retry at the same node. */
+const struct node_outage *gateway_find_outage(const struct api *api, const struct gateway_method *method,
+                                              const void *message, bool is_json);
+/* Closes the connection of a waiting JSON call and ends the call, if the node has an outage now and `problem` is an
+ * unavailability after which the call can never take effect. Returns true if it has done so. */
+bool gateway_disconnect(struct gateway_call *call, const struct problem *problem);
 
-/* Like node_brief, but a removed node keeps the ID of its cluster, to which its state still belongs. */
-void gateway_brief(const struct api *api, struct node_brief *out_brief);
 /* Returns true while a restored cluster rejects writes because a member has not joined. */
 bool gateway_awaits_members(const struct api *api);
 /* Returns the revision in the header of a state machine result, or 0. */
@@ -197,9 +183,18 @@ bool gateway_check_range(struct gateway_call *call, struct json_span key, struct
 /* Audits the denial of one message of a stream that continues. */
 void gateway_rpc_audit_denial(const struct grpc_call *rpc, const struct problem *problem);
 
-/* Returns the client of the call, for write_audit_propose. */
-struct write_source gateway_write_source(const struct gateway_call *call);
-struct write_source gateway_rpc_write_source(const struct grpc_call *rpc);
+/* Returns the request as a command or query. The caller owns the reference. */
+struct buffer *gateway_encode_request(const struct etcd_request *request);
+/* Writes the text of a JSON request as a command or query. */
+void gateway_wrap_request(enum etcd_call machine_call, struct json_span text, struct json_writer *writer);
+/* Adds what all writes of the call have in common. The commands must be valid. */
+struct api_write gateway_describe_write(const struct gateway_call *call, struct api_write write);
+/* Calls api_propose, and fails the call if that rejects the write. */
+void gateway_propose(struct gateway_call *call, struct api_write write);
+/* Calls api_read, and fails the call if that rejects the read. The context of `read.done` is the call. */
+void gateway_query(struct gateway_call *call, struct api_read read);
+/* Calls `on_readable` once this node's state is as recent as `read` requires. Fails the call on any problem. */
+void gateway_read(struct gateway_call *call, struct api_read read, void (*on_readable)(struct gateway_call *call));
 
 /* -- error.c -- */
 
@@ -213,21 +208,10 @@ struct gateway_error gateway_leave_outcome_open(struct gateway_error error);
 struct gateway_error gateway_error_of(const struct problem *problem, const struct access_principal *principal,
                                       bool has_token);
 
-/* -- adoption.c -- */
-
-/* Calls `done` once this cluster has adopted the state, possibly before returning. A read of a state that was never written
- * skips the adoption, so that it adds no log entry. */
-void gateway_adopt(struct gateway_adoption *adoption, enum gateway_use use);
-/* Like gateway_adopt, with the call's own adoption and pending request. The context of `done` is the call. */
-void gateway_call_adopt(struct gateway_call *call, enum gateway_use use,
-                        void (*done)(void *context, const struct problem *problem, raft_index min_index));
-
 /* -- machine.c -- */
 
 /* Handles a call by passing it to the state machine. */
 void gateway_call_machine(struct gateway_call *call, const void *message);
-/* Counts the outcomes of commands in the metrics. If the first one succeeded, records the latency since `begun_us`. */
-void gateway_count_commands(struct api *api, uint64_t begun_us, const struct message_outcome *outcomes, size_t count);
 
 /* -- range.c -- */
 
@@ -256,7 +240,8 @@ void gateway_rpc_drained(struct grpc_call *rpc);
 /* Returns how long the call may wait for the cluster: the client's timeout, up to a limit. */
 uint32_t gateway_rpc_timeout_ms(const struct grpc_call *rpc);
 void gateway_rpc_send(struct grpc_call *rpc, const struct etcd_message *schema, const void *message);
-void gateway_rpc_send_result(struct grpc_call *rpc, enum etcd_call machine_call, struct json_span result);
+/* Creates the call, and makes it the state of `rpc`. */
+struct gateway_call *gateway_rpc_create_call(struct grpc_call *rpc);
 
 /* -- error.c: JSON -- */
 
@@ -268,6 +253,9 @@ void gateway_json_stream_error(const struct gateway_error *error, struct json_wr
 
 /* The handler of most routes. */
 void gateway_json_handle(struct request *request);
+struct gateway_call *gateway_json_create_call(struct request *request, const struct gateway_transport *transport);
+/* Cancels the call that is the state of the request. */
+void gateway_json_cancel(struct request *request);
 /* Writes a result of the state machine with a complete header. */
 void gateway_json_result(const struct api *api, struct json_span result, struct json_writer *writer);
 /* Responds with the JSON in `writer`, and empties it. */
@@ -287,7 +275,6 @@ void gateway_keepalive(struct request *request);
 void gateway_keepalive_begin(struct grpc_call *rpc);
 void gateway_keepalive_message(struct grpc_call *rpc, const char *bytes, size_t size);
 void gateway_keepalive_half_closed(struct grpc_call *rpc);
-void gateway_keepalive_cancel(struct grpc_call *rpc);
 
 void gateway_watch(struct request *request);
 void gateway_watch_begin(struct grpc_call *call);

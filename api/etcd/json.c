@@ -128,37 +128,21 @@ static bool open_stream(struct gateway_call *call) {
 
 /* -- Requests -- */
 
-static void on_disconnect(struct request *request) {
+void gateway_json_cancel(struct request *request) {
     gateway_call_cancel(request->state);
 }
 
-static struct gateway_call *create_call(struct request *request) {
+struct gateway_call *gateway_json_create_call(struct request *request, const struct gateway_transport *transport) {
     struct gateway_call *call = memory_zalloc(sizeof *call);
     call->api = request->api;
     call->method = gateway_method_of(request->route);
-    call->transport = &json_transport;
+    call->transport = transport;
     call->request = request;
     call->principal = request->who;
-    call->begun_us = request->begun_us;
-    call->pending = (struct gateway_pending){.wait = {GATEWAY_TIMEOUT_MS, true}};
-    grpc_counters_find(grpc_counters(call->api->grpc), &call->method->rpc)->started++;
+    call->pending = (struct submission){
+        .api = call->api, .principal = &call->principal, .wait = {GATEWAY_TIMEOUT_MS, true}, .begun_us = request->begun_us};
+    grpc_counters_find(grpc_counters(call->api->grpc), &call->method->rpc)->started += call->method->rpc.streams ? 0 : 1;
     return call;
-}
-
-/* Returns true if this node can serve the call without the other nodes. MemberList does not count: clients use it to choose
- * a node. */
-static bool is_local_call(const struct gateway_call *call, const void *message) {
-    const struct gateway_method *method = call->method;
-    struct node_brief brief;
-    node_brief(call->api->node, &brief);
-    if (method->handle == gateway_status || brief.removed) {
-        return method->handle == gateway_status;
-    }
-    if (gateway_is_serializable(method, message)) {
-        return true;
-    }
-    return method->handle == gateway_hash || method->handle == gateway_hash_kv || method->handle == gateway_snapshot ||
-           method->handle == gateway_defragment || method->handle == gateway_alarm;
 }
 
 /* Parses the request and starts the call. Returns false, with the reason in `out_why`, if the request is malformed. */
@@ -175,7 +159,7 @@ static bool dispatch_call(struct request *request, const struct buffer *body, st
     }
     void *message = etcd_arena_alloc(&arena, schema->size);
     valid = etcd_message_read(schema, call->request_json, message, &arena, out_why);
-    if (valid && gateway_blocking_outage(call->api) != NULL && !is_local_call(call, message)) {
+    if (valid && gateway_find_outage(call->api, call->method, message, true) != NULL) {
         request_close(request);
         call->code = GRPC_UNAVAILABLE;
         gateway_call_end(call);
@@ -187,7 +171,7 @@ static bool dispatch_call(struct request *request, const struct buffer *body, st
             gateway_call_end(call);
         }
     } else if (valid && !gateway_call_begin(call, message)) {
-        request_wait(request, on_disconnect, call);
+        request_wait(request, gateway_json_cancel, call);
         request->revoke = call->method->blocks ? revocation_abort : NULL;
         call->request_json = (struct json_span){0};
     }
@@ -198,7 +182,7 @@ static bool dispatch_call(struct request *request, const struct buffer *body, st
 void gateway_json_handle(struct request *request) {
     const struct gateway_method *method = gateway_method_of(request->route);
     struct buffer *body = request_take_body(request);
-    struct gateway_call *call = create_call(request);
+    struct gateway_call *call = gateway_json_create_call(request, &json_transport);
     struct etcd_why why;
     if (!dispatch_call(request, body, call, &why)) {
         api_record_limit_of_etcd_error(request->api, why.text);

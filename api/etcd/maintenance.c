@@ -166,21 +166,9 @@ static const struct etcd_error *open_listing(struct gateway_call *call, struct h
     return etcd_listing_open(store, &range, &hashing->listing, &hashing->head);
 }
 
-static void hash_next_batch(void *context, const struct node_query_answer *result);
-
-static void schedule_batch(struct gateway_call *call, enum node_catch_up catch_up) {
-    const struct node_query query = {.consistency = NODE_STALE, .catch_up = catch_up, .wait = call->pending.wait};
-    call->pending.ticket = node_query(call->api->node, &query, hash_next_batch, call);
-}
-
-static void hash_next_batch(void *context, const struct node_query_answer *result) {
-    struct gateway_call *call = context;
+static void hash_next_batch(struct gateway_call *call) {
     struct hashing *hashing = call->state;
     const struct etcd_error *error = NULL;
-    if (result->problem.code != PROBLEM_NONE) {
-        gateway_fail_problem(call, &result->problem);
-        return;
-    }
     if (hashing->listing == NULL && (error = open_listing(call, hashing)) != NULL) {
         gateway_fail(call, error->code, error->text);
         return;
@@ -195,7 +183,8 @@ static void hash_next_batch(void *context, const struct node_query_answer *resul
         }
         hashing->hash = mix_pair(hashing->hash, pair);
     }
-    schedule_batch(call, NODE_CATCH_UP_NONE);
+    gateway_read(call, (struct api_read){.query = {.consistency = NODE_STALE, .catch_up = NODE_CATCH_UP_NONE}},
+                 hash_next_batch);
 }
 
 void gateway_hash(struct gateway_call *call, const void *message) {
@@ -209,5 +198,6 @@ void gateway_hash_kv(struct gateway_call *call, const void *message) {
     hashing->revision = request->revision;
     call->state = hashing;
     call->release = free_hashing;
-    schedule_batch(call, NODE_CATCH_UP_REQUIRED);
+    gateway_read(call, (struct api_read){.query = {.consistency = NODE_STALE, .catch_up = NODE_CATCH_UP_REQUIRED}},
+                 hash_next_batch);
 }

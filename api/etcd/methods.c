@@ -29,10 +29,11 @@
 #define LIMITED .route.allows_limited = true, .rpc.allows_limited = true
 /* The method writes keys each time it is called. */
 #define AT_MOST_ONCE .rpc.at_most_once = true
+/* The method works without the leader. All others need it. */
+#define LOCAL .needs = GATEWAY_NEEDS_STATE
 /* A method that the state machine serves. */
 #define MACHINE_CALL(json_path, name, min_role, route_class, call)                                                         \
-    ENDPOINTS(json_path, name, min_role, route_class), .handle = gateway_call_machine, .write_role = TOKENS_WRITE,         \
-                                                       .machine_call = call
+    ENDPOINTS(json_path, name, min_role, route_class), .handle = gateway_call_machine, .machine_call = call
 #define MACHINE_WRITE(json_path, name, call) MACHINE_CALL(json_path, name, TOKENS_WRITE, ROUTE_CLASS_PROPOSE, call)
 /* A method that a handler of this module serves. */
 #define HANDLED(json_path, name, min_role, handler, request_schema, response_schema)                                       \
@@ -46,10 +47,8 @@
     HANDLED(json_path, name, TOKENS_ADMIN, handler, request_schema, response_schema)
 /* A method that always fails. With --token-file, gateway_reject_auth sends its own error instead of the given one. */
 #define REJECTED(json_path, name, handler, error_code, error_text)                                                         \
-    HANDLED(json_path, name, TOKENS_READ, handler, etcd_empty_request, etcd_header_response),                              \
+    HANDLED(json_path, name, TOKENS_READ, handler, etcd_empty_request, etcd_header_response), LOCAL,                       \
         .rejection = {.code = error_code, .text = error_text}
-#define UNSUPPORTED(json_path, name, error_text)                                                                           \
-    REJECTED(json_path, name, gateway_reject, GRPC_UNIMPLEMENTED, "etcdserver: " error_text)
 #define NO_USER(json_path, name)                                                                                           \
     REJECTED("/auth/user/" json_path, "etcdserverpb.Auth/" name, gateway_reject_auth, GRPC_FAILED_PRECONDITION,            \
              "etcdserver: user name not found")
@@ -83,8 +82,9 @@ static const struct gateway_method methods[] = {
              .begin = gateway_keepalive_begin,
              .message = gateway_keepalive_message,
              .half_closed = gateway_keepalive_half_closed,
-             .cancel = gateway_keepalive_cancel},
+             .cancel = gateway_rpc_cancel},
      LIMITED,
+     .machine_call = ETCD_CALL_KEEPALIVE,
      .streams = true},
     {.route = {.method = "POST",
                .path = "/watch",
@@ -113,11 +113,12 @@ static const struct gateway_method methods[] = {
     {MACHINE_WRITE("/lease/revoke", "etcdserverpb.Lease/LeaseRevoke", ETCD_CALL_REVOKE), LIMITED},
     /* TimeToLive is usually a command, because only the log has the exact time. */
     {ENDPOINTS("/lease/timetolive", "etcdserverpb.Lease/LeaseTimeToLive", TOKENS_READ, ROUTE_CLASS_PROPOSE), LIMITED,
-     .handle = gateway_call_machine, .write_role = TOKENS_READ, .machine_call = ETCD_CALL_TIMETOLIVE},
+     .handle = gateway_call_machine, .machine_call = ETCD_CALL_TIMETOLIVE},
     {MACHINE_CALL("/lease/leases", "etcdserverpb.Lease/LeaseLeases", TOKENS_READ, ROUTE_CLASS_QUERY, ETCD_CALL_LEASES)},
 
     {HANDLED("/cluster/member/list", "etcdserverpb.Cluster/MemberList", TOKENS_NO_ROLE, gateway_members,
-             etcd_member_list_request_schema, etcd_members_response_schema)},
+             etcd_member_list_request_schema, etcd_members_response_schema),
+     .needs = GATEWAY_NEEDS_MEMBERS},
     {ADMIN("/cluster/member/remove", "etcdserverpb.Cluster/MemberRemove", gateway_remove_member, etcd_member_request_schema,
            etcd_members_response_schema)},
     {ADMIN("/cluster/member/promote", "etcdserverpb.Cluster/MemberPromote", gateway_promote_member,
@@ -131,35 +132,43 @@ static const struct gateway_method methods[] = {
 
     {HANDLED("/maintenance/status", "etcdserverpb.Maintenance/Status", TOKENS_READ, gateway_status, etcd_empty_request,
              etcd_status_response_schema),
-     LIMITED},
+     LIMITED, .needs = GATEWAY_NEEDS_NOTHING},
     {HANDLED("/maintenance/alarm", "etcdserverpb.Maintenance/Alarm", TOKENS_READ, gateway_alarm, etcd_alarm_request_schema,
              etcd_alarm_response_schema),
-     LIMITED},
+     LOCAL, LIMITED},
     {HANDLED("/maintenance/hash", "etcdserverpb.Maintenance/Hash", TOKENS_READ, gateway_hash, etcd_empty_request,
-             etcd_hash_response_schema)},
+             etcd_hash_response_schema),
+     LOCAL},
     {HANDLED("/maintenance/hashkv", "etcdserverpb.Maintenance/HashKV", TOKENS_READ, gateway_hash_kv,
-             etcd_hash_request_schema, etcd_hash_response_schema)},
+             etcd_hash_request_schema, etcd_hash_response_schema),
+     LOCAL},
     {ADMIN("/maintenance/defragment", "etcdserverpb.Maintenance/Defragment", gateway_defragment, etcd_empty_request,
-           etcd_header_response)},
+           etcd_header_response),
+     LOCAL},
     {ADMIN("/maintenance/transfer-leadership", "etcdserverpb.Maintenance/MoveLeader", gateway_move_leader,
            etcd_move_leader_request_schema, etcd_header_response)},
     {ADMIN("/maintenance/downgrade", "etcdserverpb.Maintenance/Downgrade", gateway_downgrade, etcd_downgrade_request_schema,
-           etcd_header_response)},
+           etcd_header_response),
+     LOCAL},
     {ADMIN("/maintenance/snapshot", "etcdserverpb.Maintenance/Snapshot", gateway_snapshot, etcd_empty_request,
            etcd_snapshot_response_schema),
-     .streams = true},
+     LOCAL, .streams = true},
 
     {HANDLED("/auth/authenticate", "etcdserverpb.Auth/Authenticate", TOKENS_NO_ROLE, gateway_authenticate,
-             etcd_user_request_schema, etcd_authenticate_response_schema)},
+             etcd_user_request_schema, etcd_authenticate_response_schema),
+     LOCAL},
     {HANDLED("/auth/status", "etcdserverpb.Auth/AuthStatus", TOKENS_READ, gateway_auth_status, etcd_empty_request,
              etcd_auth_status_response_schema),
-     LIMITED},
+     LOCAL, LIMITED},
     {ADMIN("/auth/disable", "etcdserverpb.Auth/AuthDisable", gateway_respond_empty_auth, etcd_empty_request,
-           etcd_header_response)},
+           etcd_header_response),
+     LOCAL},
     {ADMIN("/auth/user/list", "etcdserverpb.Auth/UserList", gateway_respond_empty_auth, etcd_empty_request,
-           etcd_users_response)},
+           etcd_users_response),
+     LOCAL},
     {ADMIN("/auth/role/list", "etcdserverpb.Auth/RoleList", gateway_respond_empty_auth, etcd_empty_request,
-           etcd_roles_response)},
+           etcd_roles_response),
+     LOCAL},
     {REJECTED("/auth/enable", "etcdserverpb.Auth/AuthEnable", gateway_reject_auth, GRPC_FAILED_PRECONDITION,
               "etcdserver: root user does not exist")},
     {IN_TOKEN_FILE("/auth/user/add", "UserAdd")},

@@ -2,6 +2,7 @@
 #include "api/etcd/internal.h"
 
 #include "server/base/memory.h"
+#include "server/machine/etcd/scope.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -76,7 +77,6 @@ static void stream_listing(struct gateway_call *call, struct etcd_listing *listi
     call->release(call->state);
     call->state = stream;
     call->release = free_stream;
-    call->pending.ticket = 0;
     call->on_drained = send_messages;
     send_messages(call);
 }
@@ -95,18 +95,8 @@ static struct json_span copy_span(struct json_span bytes, char *to) {
     return (struct json_span){to, bytes.size};
 }
 
-static enum node_consistency consistency_of(const struct range_query *saved) {
-    return saved->range.serializable ? NODE_STALE : NODE_LINEARIZABLE;
-}
-
-static void on_readable(void *context, const struct node_query_answer *response) {
-    struct gateway_call *call = context;
+static void on_readable(struct gateway_call *call) {
     const struct range_query *saved = call->state;
-    if (response->problem.code != PROBLEM_NONE) {
-        gateway_fail_problem(call, &response->problem);
-        return;
-    }
-    http_metrics_count_read(&call->api->http_metrics, consistency_of(saved), propose_latency_now_us() - call->begun_us);
     struct etcd_listing *listing;
     struct etcd_listing_head head;
     const struct etcd_error *error = etcd_listing_open(node_machine_state(call->api->node), &saved->range, &listing, &head);
@@ -117,19 +107,6 @@ static void on_readable(void *context, const struct node_query_answer *response)
     } else {
         call->transport->respond_listing(call, listing, &head, saved->range.keys_only);
     }
-}
-
-static void on_adopted(void *context, const struct problem *problem, raft_index min_index) {
-    struct gateway_call *call = context;
-    if (problem->code != PROBLEM_NONE) {
-        gateway_fail_problem(call, problem);
-        return;
-    }
-    const struct node_query query = {.consistency = consistency_of(call->state),
-                                     .catch_up = NODE_CATCH_UP_REQUIRED,
-                                     .min_index = min_index,
-                                     .wait = call->pending.wait};
-    call->pending.ticket = node_query(call->api->node, &query, on_readable, call);
 }
 
 /* Returns the reason why RangeStream does not serve this request, or NULL. Clients then fall back to Range. */
@@ -145,28 +122,22 @@ static bool is_health_check(const struct etcd_range *range) {
     return range->range_end.size == 0 && key_compare(range->key, json_span_of("health")) == 0;
 }
 
-/* etcdctl reports a successful health check as a committed proposal. So it must fail while only reads are served. */
+/* Returns false if the health check has failed. etcdctl reports its success as a committed proposal, so it must fail while
+ * only reads are served. It accepts a denial only if that has etcd's exact text. */
 static bool check_health(struct gateway_call *call, const struct etcd_range *range) {
-    char why[PROBLEM_DETAIL_SIZE];
-    if (!is_health_check(range) || range->serializable || !gateway_awaits_members(call->api) ||
-        node_ready(call->api->node, why, sizeof why)) {
-        return true;
-    }
-    gateway_fail(call, GRPC_FAILED_PRECONDITION, why); /* etcdctl would retry GRPC_UNAVAILABLE, and drop the text. */
-    return false;
-}
-
-/* The health check accepts a denial only if it has etcd's exact text. */
-static bool check_access(struct gateway_call *call, const struct etcd_range *range) {
     struct problem problem;
-    if (gateway_allows_range(call, range->key, range->range_end, false, &problem)) {
-        return true;
+    if (!range->serializable && gateway_awaits_members(call->api) &&
+        !node_ready(call->api->node, problem.detail, sizeof problem.detail)) {
+        gateway_fail(call, GRPC_FAILED_PRECONDITION,
+                     problem.detail); /* etcdctl would retry GRPC_UNAVAILABLE, and drop the text. */
+        return false;
     }
-    if (is_health_check(range)) {
+    if (!gateway_allows_range(call, range->key, range->range_end, false, &problem)) {
         problem.detail[0] = '\0';
+        gateway_fail_problem(call, &problem);
+        return false;
     }
-    gateway_fail_problem(call, &problem);
-    return false;
+    return true;
 }
 
 void gateway_range(struct gateway_call *call, const void *message) {
@@ -182,7 +153,7 @@ void gateway_range(struct gateway_call *call, const void *message) {
         gateway_fail(call, GRPC_UNIMPLEMENTED, error);
         return;
     }
-    if (!check_health(call, range) || !check_access(call, range)) {
+    if (is_health_check(range) && !check_health(call, range)) {
         return;
     }
     struct range_query *saved = memory_alloc(sizeof *saved + range->key.size + range->range_end.size);
@@ -191,5 +162,9 @@ void gateway_range(struct gateway_call *call, const void *message) {
     saved->range.range_end = copy_span(range->range_end, saved->bytes + range->key.size);
     call->state = saved;
     call->release = free;
-    gateway_call_adopt(call, range->serializable ? GATEWAY_STALE_READ : GATEWAY_READ, on_adopted);
+    const struct machine_keys keys = etcd_keys_of_range(range->key, range->range_end, false);
+    const struct node_query query = {.consistency = range->serializable ? NODE_STALE : NODE_LINEARIZABLE,
+                                     .catch_up = NODE_CATCH_UP_REQUIRED};
+    gateway_read(call, (struct api_read){.query = query, .keys = &keys, .adopts = true, .metrics = SUBMISSION_TIMED},
+                 on_readable);
 }

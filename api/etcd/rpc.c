@@ -3,7 +3,6 @@
 
 #include "server/base/memory.h"
 #include "server/machine/etcd/codec/protobuf.h"
-#include "server/machine/etcd/service_request.h"
 
 #include <assert.h>
 #include <stdio.h>
@@ -38,8 +37,8 @@ static void respond_message(struct gateway_call *call, const struct etcd_message
 }
 
 /* Converts the state machine's JSON to protobuf, by parsing it with the schema that wrote it. */
-void gateway_rpc_send_result(struct grpc_call *rpc, enum etcd_call machine_call, struct json_span result) {
-    const struct etcd_message *schema = etcd_response_schema(machine_call);
+static void send_result(struct gateway_call *call, struct json_span result) {
+    const struct etcd_message *schema = etcd_response_schema(call->method->machine_call);
     struct etcd_arena arena = {0};
     struct etcd_why why;
     void *message = etcd_arena_alloc(&arena, schema->size);
@@ -47,21 +46,22 @@ void gateway_rpc_send_result(struct grpc_call *rpc, enum etcd_call machine_call,
     assert(parsed);
     (void)parsed;
     struct etcd_header **header = message; /* The header is the first member of every response. */
-    struct etcd_header full_header = gateway_header(rpc->api, *header != NULL ? (uint64_t)(*header)->revision : 0);
+    struct etcd_header full_header = gateway_header(call->api, *header != NULL ? (uint64_t)(*header)->revision : 0);
     *header = &full_header;
-    gateway_rpc_send(rpc, schema, message);
+    gateway_rpc_send(call->rpc, schema, message);
     etcd_arena_free(&arena);
 }
 
 static void respond_result(struct gateway_call *call, struct json_span result) {
-    gateway_rpc_send_result(call->rpc, call->method->machine_call, result);
+    send_result(call, result);
     end_call(call, GRPC_OK, NULL);
 }
 
 static void fail_call(struct gateway_call *call, const struct gateway_error *error) {
     call->rpc->problem = error->name;
-    /* As with Watch, only a stream with "hasleader" ends with this text, which clients take as final. */
-    bool seems_final = call->method->streams && !call->rpc->requires_leader && strcmp(error->text, GRPC_NO_LEADER) == 0;
+    /* As with Watch, only a response stream with "hasleader" ends with this text, which clients take as final. */
+    bool seems_final = call->method->streams && !call->method->rpc.streams && !call->rpc->requires_leader &&
+                       strcmp(error->text, GRPC_NO_LEADER) == 0;
     end_call(call, (enum grpc_code)error->code, seems_final ? GRPC_CANNOT_SERVE : error->text);
 }
 
@@ -190,6 +190,7 @@ static const struct gateway_transport rpc_transport = {
     .respond_listing = respond_listing,
     .fail = fail_call,
     .send = send_message,
+    .send_result = send_result,
     .has_space = has_space,
     .end = end_stream,
 };
@@ -200,7 +201,7 @@ uint32_t gateway_rpc_timeout_ms(const struct grpc_call *rpc) {
     return rpc->timeout_ms > 0 && rpc->timeout_ms < TIMEOUT_MS ? (uint32_t)rpc->timeout_ms : TIMEOUT_MS;
 }
 
-static struct gateway_call *create_call(struct grpc_call *rpc) {
+struct gateway_call *gateway_rpc_create_call(struct grpc_call *rpc) {
     struct gateway_call *call = memory_alloc(sizeof *call);
     *call = (struct gateway_call){
         .api = rpc->api,
@@ -208,30 +209,20 @@ static struct gateway_call *create_call(struct grpc_call *rpc) {
         .transport = &rpc_transport,
         .rpc = rpc,
         .principal = rpc->principal,
-        .begun_us = rpc->begun_us,
-        .pending = {.wait = {gateway_rpc_timeout_ms(rpc), true}},
+        .pending = {.api = rpc->api,
+                    .principal = &call->principal,
+                    .wait = {gateway_rpc_timeout_ms(rpc), true},
+                    .begun_us = rpc->begun_us},
     };
+    rpc->state = call;
     return call;
-}
-
-/* Returns true if the call waits for the leader or for the log. A stale read does so only if this node has responded to a
- * write that it has not applied yet, or is new. */
-static bool needs_cluster(const struct grpc_call *rpc, const void *message) {
-    const struct gateway_method *method = gateway_method_of_rpc(rpc->method);
-    if (method->handle == gateway_members) {
-        return ((const struct etcd_member_list_request *)message)->linearizable || node_is_new(rpc->api->node);
-    }
-    if (gateway_is_serializable(method, message)) {
-        return node_is_behind(rpc->api->node) || node_is_new(rpc->api->node);
-    }
-    return rpc->method->class == ROUTE_CLASS_PROPOSE || rpc->method->class == ROUTE_CLASS_QUERY;
 }
 
 /* Ends the call as unprocessed if this node has an outage. A client without another node may wait for the outage to end,
  * unless the disk is full: that lasts, and a forwarded write would block the stale reads here. Returns true if the call has
  * ended. */
-static bool reject_during_outage(struct grpc_call *rpc) {
-    const struct node_outage *outage = rpc->needs_cluster ? gateway_blocking_outage(rpc->api) : NULL;
+static bool reject_during_outage(struct grpc_call *rpc, const void *message) {
+    const struct node_outage *outage = gateway_find_outage(rpc->api, gateway_method_of_rpc(rpc->method), message, false);
     if (outage == NULL || (rpc->has_no_other_node && outage->cause != NODE_OUTAGE_DISK_FULL)) {
         return false;
     }
@@ -243,12 +234,11 @@ static bool reject_during_outage(struct grpc_call *rpc) {
 }
 
 static void begin_call(struct grpc_call *rpc, const void *message) {
-    rpc->needs_cluster = needs_cluster(rpc, message);
-    if (reject_during_outage(rpc)) {
+    rpc->needs_cluster = gateway_needs_cluster(rpc->api, gateway_method_of_rpc(rpc->method), message);
+    if (reject_during_outage(rpc, message)) {
         return;
     }
-    struct gateway_call *call = create_call(rpc);
-    rpc->state = call;
+    struct gateway_call *call = gateway_rpc_create_call(rpc);
     rpc->long_lived = call->method->streams || call->method->blocks;
     (void)gateway_call_begin(call, message);
 }

@@ -79,8 +79,7 @@ static void on_caught_up(void *context, const struct node_query_answer *result) 
 void gateway_status(struct gateway_call *call, const void *message) {
     (void)message;
     if (node_is_behind(call->api->node)) {
-        const struct node_query query = {.consistency = NODE_STALE, .wait = call->pending.wait};
-        call->pending.ticket = node_query(call->api->node, &query, on_caught_up, call);
+        gateway_query(call, (struct api_read){.query.consistency = NODE_STALE, .done = on_caught_up});
     } else {
         send_status(call);
     }

@@ -14,6 +14,7 @@
 #include "api/http/internal.h"
 #include "api/http/parameters.h"
 #include "api/http/route.h"
+#include "api/http/submission.h"
 #include "api/http/target.h"
 #include "server/machine/ignored_members.h"
 
@@ -79,6 +80,8 @@ struct request {
     void *state;        /* The handler's own; freed by its callback or its cancel. */
     const void *format; /* The propose_format or query_format of a request that waits for the state machine. */
     uint64_t ticket;
+    struct submission submission; /* Its write or read (api/submit). */
+    size_t bad_offset;            /* The offset at which the body of a rejected command stops being JSON. */
 };
 
 /* The library's calls, by api/http/http.c and multiplexed.c. `raw` is the target as it came. */

@@ -6,6 +6,7 @@
 #include "api/routes/event_stream.h"
 #include "api/routes/query.h"
 #include "api/routes/query_watch.h"
+#include "api/submit/submit.h"
 #include "server/base/memory.h"
 
 #include <inttypes.h>
@@ -180,5 +181,8 @@ void kv_stream_begin(struct request *request, const struct kv_dialect *dialect, 
     request_wait_due(request, on_timer);
     http_set_due(request, QUERY_WATCH_OPEN_MS);
     const struct key_watcher watcher = {.context = stream, .event = on_event, .ended = on_ended};
-    request->ticket = node_watch_keys(request->api->node, &watch, &watcher);
+    /* The keys are checked already, so this cannot fail. */
+    (void)api_read(api_prepare_submission(request), (struct api_read){.key_watch = &watch, .key_watcher = &watcher},
+                   &problem);
+    request->ticket = request->submission.ticket;
 }

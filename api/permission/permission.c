@@ -107,8 +107,8 @@ static bool needs_scope(const struct api *api, struct json_span request, bool is
     return is_query ? traits->read_needs_scope(node_machine_state(api->node), request) : traits->needs_scope(request);
 }
 
-static bool confine_requests(const struct api *api, const struct access_principal *principal, struct buffer **io_body,
-                             struct json_span *io_requests, size_t count, bool are_queries, struct problem *out_problem) {
+bool permission_confine(const struct api *api, const struct access_principal *principal, struct buffer **io_body,
+                        struct json_span *io_requests, size_t count, bool are_queries, struct problem *out_problem) {
     if (principal->prefixes == NULL || !can_confine(api)) {
         return true;
     }
@@ -145,17 +145,6 @@ static bool confine_requests(const struct api *api, const struct access_principa
         io_requests[i].data = text;
     }
     return true;
-}
-
-bool permission_confine(const struct api *api, const struct access_principal *principal, struct buffer **io_body,
-                        struct json_span *io_requests, size_t count, struct problem *out_problem) {
-    return confine_requests(api, principal, io_body, io_requests, count, false, out_problem);
-}
-
-bool permission_admit(const struct api *api, const struct access_principal *principal, struct buffer **io_body,
-                      struct json_span *io_request, bool is_query, struct problem *out_problem) {
-    return permission_check_request(api, principal, *io_request, is_query, out_problem) &&
-           confine_requests(api, principal, io_body, io_request, 1, is_query, out_problem);
 }
 
 /* -- Requests that stay open -- */
@@ -210,14 +199,13 @@ static bool recheck_query(const struct request *request, struct problem *out_pro
     return permission_check_request(request->api, &request->who, held->query, true, out_problem);
 }
 
-bool permission_hold_query(struct request *request, struct buffer **io_body, struct json_span *io_query,
-                           struct problem *out_problem) {
+bool permission_hold_query(struct request *request, struct json_span query, struct problem *out_problem) {
     if (request->api->options.tokens != NULL) {
-        struct held *held = hold_bytes(request, *io_query, (struct json_span){0});
-        held->query = (struct json_span){held->bytes, io_query->size};
+        struct held *held = hold_bytes(request, query, (struct json_span){0});
+        held->query = (struct json_span){held->bytes, query.size};
         request->recheck = recheck_query;
     }
-    return permission_admit(request->api, &request->who, io_body, io_query, true, out_problem);
+    return permission_check_request(request->api, &request->who, query, true, out_problem);
 }
 
 /* -- Status -- */

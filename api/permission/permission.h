@@ -20,11 +20,7 @@ bool permission_check_request(const struct api *api, const struct access_princip
  * lease, so the state machine checks them when it runs the request. If any request changes, replaces the caller's
  * reference in `io_body`, and all spans. Returns false if the requests would become too large. */
 bool permission_confine(const struct api *api, const struct access_principal *principal, struct buffer **io_body,
-                        struct json_span *io_requests, size_t count, struct problem *out_problem);
-
-/* Calls permission_check_request and permission_confine for a single request. */
-bool permission_admit(const struct api *api, const struct access_principal *principal, struct buffer **io_body,
-                      struct json_span *io_request, bool is_query, struct problem *out_problem);
+                        struct json_span *io_requests, size_t count, bool are_queries, struct problem *out_problem);
 
 /* Replaces each "state_hash" in a status with null if the principal is limited. The hash covers all commands, so a client
  * that knows the others could use it to guess a short value. */
@@ -34,8 +30,7 @@ void permission_hide_hashes(const struct access_principal *principal, char *json
 
 /* Like permission_check_keys, for a stream of these keys. Copies them. */
 bool permission_hold_keys(struct request *request, const struct machine_keys *keys, struct problem *out_problem);
-/* Like permission_admit, for a query that is watched. */
-bool permission_hold_query(struct request *request, struct buffer **io_body, struct json_span *io_query,
-                           struct problem *out_problem);
+/* Like permission_check_request, for a query that is watched. Copies it. */
+bool permission_hold_query(struct request *request, struct json_span query, struct problem *out_problem);
 
 #endif

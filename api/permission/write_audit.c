@@ -113,16 +113,10 @@ struct write_source write_source_of(const struct request *request) {
                                  request->other_api != NULL ? "/v3" : "", request->route->path};
 }
 
-uint64_t write_audit_propose(struct api *api, struct write_source source, const struct node_proposal *proposal,
-                             struct node_wait wait, node_propose_done done, void *context) {
-    if (!api->options.audit_writes) {
-        return node_propose(api->node, proposal, wait, done, context);
-    }
+struct node_observer write_audit_observe(struct api *api, const struct write_source *source) {
     struct record *record = memory_alloc(sizeof *record);
-    *record = (struct record){.api = api, .principal = *source.principal};
-    (void)snprintf(record->request, sizeof record->request, "%s %s%s", source.method, source.root, source.path);
-    access_read_address(source.descriptor, record->address, sizeof record->address);
-    struct node_proposal observed = *proposal;
-    observed.observer = (struct node_observer){.notify = on_outcomes, .context = record};
-    return node_propose(api->node, &observed, wait, done, context);
+    *record = (struct record){.api = api, .principal = *source->principal};
+    (void)snprintf(record->request, sizeof record->request, "%s %s%s", source->method, source->root, source->path);
+    access_read_address(source->descriptor, record->address, sizeof record->address);
+    return (struct node_observer){.notify = on_outcomes, .context = record};
 }

@@ -15,8 +15,7 @@ struct write_source {
 
 struct write_source write_source_of(const struct request *request);
 
-/* Calls node_propose. The lines are written when the outcomes are known, even if the client has disconnected by then. */
-uint64_t write_audit_propose(struct api *api, struct write_source source, const struct node_proposal *proposal,
-                             struct node_wait wait, node_propose_done done, void *context);
+/* Returns the observer for a proposal. It writes the lines when the outcomes are known, even if the client has left. */
+struct node_observer write_audit_observe(struct api *api, const struct write_source *source);
 
 #endif

@@ -3,9 +3,8 @@
 #include "api/routes/propose_lines.h"
 
 #include "api/http/answer.h"
-#include "api/permission/permission.h"
-#include "api/permission/write_audit.h"
 #include "api/routes/redirect.h"
+#include "api/submit/submit.h"
 
 #include "server/base/memory.h"
 #include "server/base/text_encoding.h"
@@ -93,8 +92,7 @@ static struct verdict judge(const struct request *request, const char *line, siz
         verdict.code = PROBLEM_BAD_JSON;
         verdict.reason = json_reason(line + mark, size - mark, verdict.offset);
         verdict.offset += mark;
-    } else if (!node_check(request->api->node, *out_command, &problem) ||
-               !permission_check_request(request->api, &request->who, *out_command, false, &problem)) {
+    } else if (!api_check_command(&request->submission, *out_command, &problem)) {
         verdict.code = problem.code;
         verdict.detail = memory_text(problem.detail, strlen(problem.detail));
     }
@@ -186,9 +184,7 @@ static void answer_lines(struct request *request, const struct batch *batch, con
 }
 
 static void undo(struct request *request) {
-    const struct batch *batch = request->state;
-    request->api->http_metrics.commands[HTTP_METRICS_GONE] += batch->command_count;
-    node_cancel(request->api->node, request->ticket);
+    api_cancel_submission(request);
     batch_destroy(request->state);
 }
 
@@ -197,14 +193,10 @@ static void done(void *context, const struct message_outcome *outcomes, size_t c
     struct batch *batch = request->state;
     bool overloaded = false;
     for (size_t i = 0; i < count; i++) {
-        request->api->http_metrics.commands[http_metrics_outcome(&outcomes[i].problem, outcomes[i].duplicate)]++;
         overloaded = overloaded || outcomes[i].problem.code == PROBLEM_OVERLOADED;
     }
     request->api->http_metrics.overloaded += overloaded ? 1 : 0;
     enum problem_code first = outcomes[0].problem.code;
-    if (first == PROBLEM_NONE) {
-        latency_window_add(&request->api->http_metrics.recent_writes, propose_latency_now_us() - request->begun_us);
-    }
     if (!request->parameters.wait.forward && (first == PROBLEM_NOT_LEADER || first == PROBLEM_NO_LEADER)) {
         /* This node passes nothing on: the body goes elsewhere as a whole. */
         redirect_or_problem(request, &outcomes[0].problem);
@@ -259,19 +251,24 @@ static bool is_elsewhere(const struct request *request) {
     return !request->parameters.wait.forward && brief.leader != brief.id;
 }
 
-/* Takes ownership of `batch`. May replace the caller's reference in `io_body`. */
-static void propose_batch(struct request *request, struct buffer **io_body, struct batch *batch) {
+/* Returns true if the batch waits for the node. Otherwise the request has got its response. */
+static bool propose_batch(struct request *request, struct buffer *body, struct batch *batch) {
     struct problem problem;
-    if (!permission_confine(request->api, &request->who, io_body, batch->commands, batch->command_count, &problem)) {
+    const struct api_write write = {.body = buffer_retain(body),
+                                    .commands = batch->commands,
+                                    .count = batch->command_count,
+                                    .checked = API_ALLOWED,
+                                    .source = write_source_of(request),
+                                    .is_batch = true,
+                                    .done = done,
+                                    .context = request};
+    if (!api_propose(&request->submission, write, &problem)) {
         api_record_limit(request->api, LIMIT_NDJSON_BYTES);
         answer_problem(request, &problem);
-        batch_destroy(batch);
-        return;
+        return false;
     }
     request_wait(request, undo, batch);
-    const struct node_proposal proposal = {.body = *io_body, .commands = batch->commands, .count = batch->command_count};
-    request->ticket =
-        write_audit_propose(request->api, write_source_of(request), &proposal, request->parameters.wait, done, request);
+    return true;
 }
 
 /* Logs one denial for the batch, whose response has the status 200. */
@@ -286,10 +283,36 @@ static void audit_denial(const struct request *request, const struct batch *batc
     }
 }
 
+/* Judges the lines and proposes the good ones. Returns like propose_batch. */
+static bool submit_lines(struct request *request, struct buffer *body, struct batch *batch) {
+    struct problem problem;
+    (void)api_prepare_submission(request);
+    if (!read_lines(request, body, batch)) {
+        api_record_limit(request->api, LIMIT_NDJSON_COMMANDS);
+        problem_set(&problem, PROBLEM_TOO_LARGE, false, "one body may have at most %d commands", API_NDJSON_LINES_MAX);
+        answer_problem(request, &problem);
+        return false;
+    }
+    request->api->http_metrics.commands[HTTP_METRICS_INVALID] += batch->count - batch->command_count;
+    audit_denial(request, batch);
+    if (!answer_has_room(request, batch->count * API_LINE_BYTES)) {
+        problem_set(&problem, PROBLEM_OVERLOADED, false, "too many large responses are waiting to be read; try again soon");
+        answer_problem(request, &problem);
+    } else if (batch->command_count > 0) {
+        return propose_batch(request, body, batch);
+    } else if (is_elsewhere(request)) { /* With a command in it the node says so. */
+        problem_set(&problem, PROBLEM_NOT_LEADER, false, "this node is not the leader");
+        redirect_or_problem(request, &problem);
+    } else {
+        answer_lines(request, batch, NULL, 0);
+    }
+    return false;
+}
+
 void propose_lines_handle(struct request *request) {
-    struct problem denial;
-    if (!access_check_role(request->api->options.tokens, &request->who, TOKENS_WRITE, &denial)) {
-        answer_problem(request, &denial);
+    struct problem problem;
+    if (!access_check_role(request->api->options.tokens, &request->who, TOKENS_WRITE, &problem)) {
+        answer_problem(request, &problem);
         return;
     }
     struct buffer *body = request_take_body(request);
@@ -297,45 +320,16 @@ void propose_lines_handle(struct request *request) {
     if (is_joined(body, &offset)) {
         request->api->http_metrics.commands[HTTP_METRICS_INVALID]++;
         answer_bad_json(request, body->data, body->size, offset);
-        buffer_release(body);
-        return;
-    }
-    if (is_spread(body, &offset)) {
-        struct problem problem;
+    } else if (is_spread(body, &offset)) {
         problem_set(&problem, PROBLEM_BAD_JSON, false,
                     "the body spreads a JSON value over several lines; each line must be a whole command "
                     "(jq -c '.[]' makes lines of an array, jq -c . of anything else)");
         answer_problem_with(request, &problem, "offset", offset);
-        buffer_release(body);
-        return;
-    }
-    struct batch *batch = memory_zalloc(sizeof *batch);
-    if (!read_lines(request, body, batch)) {
-        struct problem problem;
-        api_record_limit(request->api, LIMIT_NDJSON_COMMANDS);
-        problem_set(&problem, PROBLEM_TOO_LARGE, false, "one body may have at most %d commands", API_NDJSON_LINES_MAX);
-        answer_problem(request, &problem);
-        batch_destroy(batch);
-        buffer_release(body);
-        return;
-    }
-    request->api->http_metrics.commands[HTTP_METRICS_INVALID] += batch->count - batch->command_count;
-    audit_denial(request, batch);
-    if (!answer_has_room(request, batch->count * API_LINE_BYTES)) {
-        struct problem problem;
-        problem_set(&problem, PROBLEM_OVERLOADED, false, "too many large responses are waiting to be read; try again soon");
-        answer_problem(request, &problem);
-        batch_destroy(batch);
-    } else if (batch->command_count == 0 && is_elsewhere(request)) { /* With a command in it the node says so. */
-        struct problem problem;
-        problem_set(&problem, PROBLEM_NOT_LEADER, false, "this node is not the leader");
-        redirect_or_problem(request, &problem);
-        batch_destroy(batch);
-    } else if (batch->command_count == 0) {
-        answer_lines(request, batch, NULL, 0);
-        batch_destroy(batch);
     } else {
-        propose_batch(request, &body, batch);
+        struct batch *batch = memory_zalloc(sizeof *batch);
+        if (!submit_lines(request, body, batch)) {
+            batch_destroy(batch);
+        }
     }
     buffer_release(body);
 }

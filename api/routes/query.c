@@ -5,6 +5,7 @@
 #include "api/http/revocation.h"
 #include "api/permission/permission.h"
 #include "api/routes/redirect.h"
+#include "api/submit/submit.h"
 
 #include "server/base/memory.h"
 #include "server/machine/registry.h"
@@ -115,20 +116,12 @@ static void count_outcome(struct request *request, enum http_metrics_outcome out
     request->api->http_metrics.queries[outcome]++;
 }
 
-static void on_cancel(struct request *request) {
-    count_outcome(request, HTTP_METRICS_GONE);
-    node_cancel(request->api->node, request->ticket);
-}
-
 static void on_query_done(void *context, const struct node_query_answer *response) {
     struct request *request = context;
-    count_outcome(request, http_metrics_outcome(&response->problem, false));
     if (response->problem.code != PROBLEM_NONE) {
         redirect_or_problem(request, &response->problem);
         return;
     }
-    http_metrics_count_read(&request->api->http_metrics, request->parameters.consistency,
-                            propose_latency_now_us() - request->begun_us);
     const struct query_format *format = request->format;
     const struct node_query_result result = {response->index, response->term, response->result,
                                              format->uses_hash ? sessions_hash_of_result(response->result)
@@ -165,27 +158,24 @@ static bool parse_query(struct request *request, struct buffer *body, const char
 
 static struct node_query make_query(const struct request *request, struct buffer *body, struct json_span query) {
     const struct parameters *parameters = &request->parameters;
-    return (struct node_query){.body = body,
-                               .query = query,
-                               .consistency = parameters->consistency,
-                               .min_index = parameters->min_index,
-                               .wait = parameters->wait};
+    return (struct node_query){
+        .body = body, .query = query, .consistency = parameters->consistency, .min_index = parameters->min_index};
 }
 
 /* Passes the query to the node, and releases the caller's reference to `body`. */
 static void start_query(struct request *request, struct buffer *body, struct json_span query) {
     struct problem problem;
-    if (!permission_admit(request->api, &request->who, &body, &query, true, &problem)) {
-        buffer_release(body);
-        answer_problem(request, &problem);
-        return;
-    }
     const struct query_format *format = request->format;
-    const struct node_query wanted =
-        format->reads_state ? make_query(request, NULL, (struct json_span){0}) : make_query(request, body, query);
-    request_wait(request, on_cancel, NULL);
-    request->ticket = node_query(request->api->node, &wanted, on_query_done, request);
-    buffer_release(body);
+    const struct api_read read = {.query = make_query(request, body, query),
+                                  .reads_state = format->reads_state,
+                                  .metrics = SUBMISSION_COUNTED,
+                                  .done = on_query_done,
+                                  .context = request};
+    if (api_read(api_prepare_submission(request), read, &problem)) {
+        request_wait(request, api_cancel_submission, NULL);
+    } else {
+        answer_problem(request, &problem);
+    }
 }
 
 void query_handle_post(struct request *request) {
@@ -245,8 +235,7 @@ static void destroy_wait(struct query_wait *wait) {
 }
 
 static void on_wait_cancel(struct request *request) {
-    count_outcome(request, HTTP_METRICS_GONE);
-    node_cancel(request->api->node, request->ticket);
+    api_cancel_submission(request);
     destroy_wait(request->state);
 }
 
@@ -255,7 +244,7 @@ static void end_waiting(struct query_wait *wait) {
     struct request *request = wait->request;
     count_outcome(request, HTTP_METRICS_DONE);
     request->begun_us = propose_latency_now_us();
-    node_cancel(request->api->node, request->ticket);
+    node_cancel(request->api->node, request->submission.ticket);
     destroy_wait(wait);
 }
 
@@ -311,7 +300,7 @@ static void on_watch_ended(void *context, const struct problem *problem) {
 /* Responds with 304 if the last result is still the newest. Otherwise leaves the response to on_result. */
 static void on_wait_expired(struct request *request) {
     struct query_wait *wait = request->state;
-    raft_index index = node_watch_query_index(request->api->node, request->ticket);
+    raft_index index = node_watch_query_index(request->api->node, request->submission.ticket);
     http_set_no_due(request);
     if (index != 0) {
         wait->index = index;
@@ -324,7 +313,7 @@ static void on_wait_expired(struct request *request) {
 
 static void begin_wait(struct request *request, struct buffer *body, struct json_span query) {
     struct problem problem;
-    if (!permission_hold_query(request, &body, &query, &problem)) {
+    if (!permission_hold_query(request, query, &problem)) {
         buffer_release(body);
         answer_problem(request, &problem);
         return;
@@ -341,10 +330,12 @@ static void begin_wait(struct request *request, struct buffer *body, struct json
     request_wait_due(request, on_wait_expired);
     request->revoke = revocation_abort;
     http_set_due(request, request->parameters.poll_ms);
-    const struct node_query wanted = make_query(request, body, query);
     const struct node_query_watcher watcher = {.context = wait, .result = on_result, .ended = on_watch_ended};
-    request->ticket = node_watch_query(request->api->node, &wanted, NULL, &watcher);
-    buffer_release(body);
+    const struct api_read read = {
+        .query = make_query(request, body, query), .metrics = SUBMISSION_COUNTED, .watcher = &watcher};
+    if (!api_read(api_prepare_submission(request), read, &problem)) {
+        on_watch_ended(wait, &problem);
+    }
 }
 
 bool query_waits(const struct request *request) {

@@ -4,6 +4,7 @@
 #include "api/permission/permission.h"
 #include "api/routes/event_stream.h"
 #include "api/routes/query.h"
+#include "api/submit/submit.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -138,30 +139,31 @@ static void on_timer(struct request *request) {
 }
 
 void query_watch_handle(struct request *request) {
-    struct buffer *body;
     struct position position;
-    struct node_query query = {.consistency = request->parameters.consistency,
-                               .min_index = request->parameters.min_index,
-                               .wait = {NODE_QUERY_WATCH_SILENT_MS, true}};
-    if (!find_position(request, &position) || !query_read(request, &body, &query.query)) {
-        return;
-    }
     struct problem problem;
-    if (!permission_hold_query(request, &body, &query.query, &problem)) {
-        buffer_release(body);
-        answer_problem(request, &problem);
+    struct api_read read = {.query.consistency = request->parameters.consistency};
+    if (!find_position(request, &position) || !query_read(request, &read.query.body, &read.query.query)) {
         return;
     }
-    struct event_stream *stream = event_stream_begin(request, node_watch_query_resume);
-    if (stream != NULL) {
-        request_wait_due(request, on_timer);
-        http_set_due(request, QUERY_WATCH_OPEN_MS);
-        query.body = body;
-        query.min_index = position.index > query.min_index ? position.index : query.min_index;
-        const struct node_query_watcher watcher = {
-            .context = stream, .known = on_result_known, .result = on_result, .ended = on_watch_ended};
-        const struct sessions_hash *seen = position.index != 0 ? &position.hash : NULL;
-        request->ticket = node_watch_query(request->api->node, &query, seen, &watcher);
+    struct event_stream *stream = NULL;
+    if (permission_hold_query(request, read.query.query, &problem)) {
+        stream = event_stream_begin(request, node_watch_query_resume);
+    } else {
+        answer_problem(request, &problem);
     }
-    buffer_release(body);
+    if (stream == NULL) {
+        buffer_release(read.query.body);
+        return;
+    }
+    request_wait_due(request, on_timer);
+    http_set_due(request, QUERY_WATCH_OPEN_MS);
+    read.query.min_index = position.index > request->parameters.min_index ? position.index : request->parameters.min_index;
+    read.watcher = &(struct node_query_watcher){
+        .context = stream, .known = on_result_known, .result = on_result, .ended = on_watch_ended};
+    read.known = position.index != 0 ? &position.hash : NULL;
+    api_prepare_submission(request)->wait = (struct node_wait){NODE_QUERY_WATCH_SILENT_MS, true};
+    if (!api_read(&request->submission, read, &problem)) {
+        on_watch_ended(stream, &problem);
+    }
+    request->ticket = request->submission.ticket;
 }

@@ -3,6 +3,7 @@
 #include "api/http/answer.h"
 #include "api/permission/ownership.h"
 #include "api/routes/redirect.h"
+#include "api/submit/submit.h"
 
 #include <assert.h>
 
@@ -35,10 +36,10 @@ static void change(struct request *request, uint64_t session, node_propose_done 
     struct origin origin;
     struct json_span command;
     struct buffer *body = ownership_build_session_change(request, session, &command, &origin);
-    const struct node_proposal proposal = {.body = body, .commands = &command, .count = 1, .origins = &origin};
-    request_wait_node(request);
-    request->ticket = node_propose(request->api->node, &proposal, request->parameters.wait, done, request);
-    buffer_release(body);
+    const struct api_write write = {
+        .body = body, .commands = &command, .checked = API_INTERNAL, .origin = &origin, .done = done, .context = request};
+    (void)api_propose(api_prepare_submission(request), write, &(struct problem){0});
+    request_wait(request, api_cancel_submission, NULL);
 }
 
 /* A key would promise that a retry finds the first session, and the table keeps keys of commands only. */
@@ -80,8 +81,9 @@ static void was_read(void *context, const struct node_query_answer *answer) {
 }
 
 void session_handle_read(struct request *request) {
-    const struct node_query query = {
-        .session = request->path_id, .owner = ownership_find_owner(&request->who), .wait = request->parameters.wait};
-    request_wait_node(request);
-    request->ticket = node_query(request->api->node, &query, was_read, request);
+    const struct api_read read = {.query = {.session = request->path_id, .owner = ownership_find_owner(&request->who)},
+                                  .done = was_read,
+                                  .context = request};
+    (void)api_read(api_prepare_submission(request), read, &(struct problem){0});
+    request_wait(request, api_cancel_submission, NULL);
 }

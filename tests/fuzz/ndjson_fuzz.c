@@ -9,6 +9,8 @@
 
 #include "server/base/memory.h"
 #include "server/machine/registry.h"
+#include "server/node/key_stream.h"
+#include "server/node/retries.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -165,6 +167,24 @@ const void *node_machine_state(const struct node *node) {
     return NULL;
 }
 
+/* api/submit is linked in, but a batch uses none of these. */
+#define UNUSED(declaration)                                                                                                \
+    declaration {                                                                                                          \
+        abort();                                                                                                           \
+    }
+#pragma GCC diagnostic push
+#pragma GCC diagnostic ignored "-Wunused-parameter"
+UNUSED(uint64_t node_query(struct node *node, const struct node_query *query, node_query_done done, void *context))
+UNUSED(uint64_t node_watch_query(struct node *node, const struct node_query *query, const struct sessions_hash *known,
+                                 const struct node_query_watcher *watcher))
+UNUSED(uint64_t node_watch_keys(struct node *node, const struct key_watch *watch, const struct key_watcher *watcher))
+UNUSED(bool node_withdraw(struct node *node, uint64_t ticket))
+UNUSED(void node_trace(struct node *node, uint64_t ticket))
+UNUSED(bool node_ready(const struct node *node, char *why, size_t size))
+UNUSED(bool node_find_first_outcome(const struct node *node, const struct origin *origin, struct json_span command,
+                                    struct message_outcome *out_outcome))
+#pragma GCC diagnostic pop
+
 /* From the first line that is refused on, all are. */
 static size_t refused_from(void) {
     return (world.way & 2) == 0 ? world.good : (size_t)(world.way >> 2) % (world.good + 1);
@@ -316,7 +336,6 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
             "not the answer of a follower");
     require(world.waiting == (world.good > 0) && world.answers == (world.good > 0 ? 0 : 1), "answered without the node");
     if (world.waiting && (data[1] & 0x80) != 0) {
-        request.ticket = 7;
         request.cancel(&request); /* The client is gone. */
     } else if (world.waiting) {
         node_ends();

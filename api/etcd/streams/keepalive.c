@@ -1,205 +1,245 @@
-/* POST /v3/lease/keepalive: each message in the body renews a lease and gets one line in the response. As in etcd, a
- * malformed message ends the stream silently, unless it is the first.
+/* LeaseKeepAlive: each message renews a lease and gets its own response.
  *
- * All renewals are proposed together, so that many leases cost one disk write. */
+ * Over gRPC, each message is proposed when it arrives. The messages of a JSON request are proposed together, so that many
+ * leases cost one disk write, and each gets one line in the response. */
 #include "api/etcd/internal.h"
 
-#include "api/permission/permission.h"
-#include "api/permission/write_audit.h"
+#include "server/base/list.h"
 #include "server/base/memory.h"
+#include "server/machine/etcd/codec/protobuf.h"
 
 #include <stdlib.h>
 #include <string.h>
 
-enum { LINE_BYTES = 320 /* Upper bound of one response line. */ };
-_Static_assert(API_NDJSON_LINES_MAX == 100000, "the error message below names the limit");
-
-struct renewals {
-    struct gateway_pending pending;
-    struct gateway_adoption adoption;
-    struct request *request;
-    struct json_writer text;    /* The commands, concatenated. */
-    struct json_span *commands; /* Owned array; the pointers are set once `text` is complete. */
-    size_t count;
-    size_t capacity;
+enum {
+    WAITING_MAX = 100000, /* Pending renewals of a call. */
+    LINE_BYTES = 320      /* Upper bound of one line of a JSON response. */
 };
 
-static void free_renewals(void *state) {
-    struct renewals *renewals = state;
-    json_writer_discard(&renewals->text);
-    free(renewals->commands);
-    free(renewals);
+/* One proposal. */
+struct renewal {
+    struct renewal *next; /* In its call's list. */
+    struct renewal *previous;
+    struct gateway_call *call;
+    struct submission pending;
+};
+
+/* The state of a call. */
+struct renewals {
+    struct renewal *first; /* Owned. */
+    size_t count;
+    bool is_complete;         /* The client has finished sending; the last response ends the call. */
+    struct json_writer lines; /* JSON only: the response so far. */
+};
+
+/* -- The handler -- */
+
+static void free_renewal(struct renewal *renewal) {
+    struct renewals *renewals = renewal->call->state;
+    LIST_UNLINK(renewals->first, renewal);
+    renewals->count--;
+    free(renewal);
 }
 
-/* -- Responses -- */
-
-static void write_line(const struct request *request, const struct message_outcome *outcome, struct json_writer *writer) {
-    json_write_object_begin(writer);
-    json_write_name(writer, "result");
-    gateway_json_result(request->api, outcome->result, writer);
-    json_write_object_end(writer);
-    json_write_bytes(writer, "\n", 1);
-    writer->need_comma = false;
+static void withdraw_renewals(struct gateway_call *call) {
+    const struct renewals *renewals = call->state;
+    for (struct renewal *next, *renewal = renewals->first; renewal != NULL; renewal = next) {
+        next = renewal->next;
+        call->may_take_effect = !api_withdraw(&renewal->pending) || call->may_take_effect;
+        free_renewal(renewal);
+    }
 }
 
-static void fail_request(struct request *request, const struct problem *problem) {
-    if (gateway_should_disconnect(request->api, problem)) {
-        request_close(request);
-    } else {
-        gateway_json_problem(request, problem);
+static void fail_call(struct gateway_call *call, struct gateway_error error) {
+    withdraw_renewals(call);
+    call->transport->fail(call, &error);
+}
+
+static void fail_with_problem(struct gateway_call *call, const struct problem *problem) {
+    const struct renewals *renewals = call->state;
+    api_record_limit_of_problem(call->api, problem);
+    if (renewals->lines.size > 0 || !gateway_disconnect(call, problem)) {
+        fail_call(call, gateway_error_of(problem, &call->principal, true));
+    }
+}
+
+static void end_if_finished(struct gateway_call *call) {
+    const struct renewals *renewals = call->state;
+    if (renewals->is_complete && renewals->count == 0) {
+        call->transport->end(call);
     }
 }
 
 static void on_renewed(void *context, const struct message_outcome *outcomes, size_t count) {
-    struct request *request = context;
-    gateway_count_commands(request->api, request->begun_us, outcomes, count);
-    if (outcomes[0].problem.code != PROBLEM_NONE) {
-        fail_request(request, &outcomes[0].problem);
-        return;
+    struct gateway_call *call = ((struct renewal *)context)->call;
+    free_renewal(context);
+    for (size_t i = 0; i < count; i++) {
+        if (outcomes[i].problem.code != PROBLEM_NONE) {
+            fail_with_problem(call, &outcomes[i].problem);
+            return;
+        }
+        if (outcomes[i].omitted) {
+            call->may_take_effect = true;
+            fail_call(call, gateway_response_dropped);
+            return;
+        }
+        call->transport->send_result(call, outcomes[i].result);
     }
-    if (outcomes[0].omitted) {
-        gateway_json_fail(request, &gateway_response_dropped);
-        return;
-    }
-    struct json_writer writer = {0};
-    size_t done = 0;
-    while (done < count && outcomes[done].problem.code == PROBLEM_NONE && !outcomes[done].omitted) {
-        write_line(request, &outcomes[done++], &writer);
-    }
-    if (done < count) {
-        api_record_limit_of_problem(request->api, &outcomes[done].problem);
-        struct gateway_error error = outcomes[done].omitted
-                                         ? gateway_response_dropped
-                                         : gateway_error_of(&outcomes[done].problem, &request->who, true);
-        gateway_json_stream_error(&error, &writer);
-    }
-    gateway_json_respond(request, &writer);
+    end_if_finished(call);
 }
 
-/* -- The request -- */
-
-static void withdraw_renewals(struct request *request) {
-    node_withdraw(request->api->node, request->ticket);
-}
-
-static void on_adopted(void *context, const struct problem *problem, raft_index min_index) {
-    (void)min_index; /* The adoption precedes this proposal in the log. */
-    struct renewals *renewals = context;
-    struct request *request = renewals->request;
-    if (problem->code != PROBLEM_NONE) {
-        fail_request(request, problem);
-        free_renewals(renewals);
-        return;
-    }
-    size_t size;
-    char *text = json_writer_take(&renewals->text, &size);
-    struct buffer *body = buffer_take(text, size);
-    for (size_t i = 0; i < renewals->count; i++) {
-        renewals->commands[i].data = text;
-        text += renewals->commands[i].size;
-    }
-    struct problem too_large; /* A renewal has no keys but those of its lease, which the state machine checks. */
-    if (permission_confine(request->api, &request->who, &body, renewals->commands, renewals->count, &too_large)) {
-        request_wait(request, withdraw_renewals, NULL);
-        const struct node_proposal proposal = {.body = body, .commands = renewals->commands, .count = renewals->count};
-        request->ticket = write_audit_propose(request->api, write_source_of(request), &proposal, renewals->pending.wait,
-                                              on_renewed, request);
-    } else {
-        fail_request(request, &too_large);
-    }
-    buffer_release(body);
-    free_renewals(renewals);
-}
-
-static void cancel_adoption(struct request *request) {
-    struct renewals *renewals = request->state;
-    node_withdraw(request->api->node, renewals->pending.ticket);
-    free_renewals(renewals);
-}
-
-/* Adds the message's command to `renewals`. Returns false, with the reason in `why`, if the state machine would reject
- * it. */
-static bool add_renewal(struct request *request, struct json_span message, struct renewals *renewals,
-                        char why[PROBLEM_DETAIL_SIZE]) {
-    struct json_writer *text = &renewals->text;
-    size_t begin = text->size;
-    json_write_object_begin(text);
-    json_write_name(text, "keepalive");
-    json_write_value(text, message);
-    json_write_object_end(text);
-    text->need_comma = false;
-    struct json_span command = {.data = text->data + begin, .size = text->size - begin};
+static void renew_leases(struct gateway_call *call, struct api_write write) {
+    struct renewals *renewals = call->state;
+    struct renewal *renewal = memory_alloc(sizeof *renewal);
     struct problem problem;
-    if (!node_check(request->api->node, command, &problem)) {
-        request->api->http_metrics.commands[HTTP_METRICS_INVALID]++;
-        memcpy(why, problem.detail, PROBLEM_DETAIL_SIZE);
-        text->size = begin;
-        return false;
+    *renewal = (struct renewal){.call = call, .pending = call->pending};
+    LIST_PUSH(renewals->first, renewal);
+    renewals->count++;
+    write.done = on_renewed;
+    write.context = renewal;
+    if (!api_propose(&renewal->pending, gateway_describe_write(call, write), &problem)) {
+        fail_with_problem(call, &problem);
     }
-    renewals->commands =
-        memory_grow(renewals->commands, &renewals->capacity, renewals->count + 1, sizeof *renewals->commands);
-    renewals->commands[renewals->count++] = command;
+}
+
+static struct renewals *create_renewals(struct gateway_call *call) {
+    call->state = memory_zalloc(sizeof(struct renewals));
+    call->release = free;
+    call->on_cancel = withdraw_renewals;
+    return call->state;
+}
+
+/* -- gRPC -- */
+
+void gateway_keepalive_begin(struct grpc_call *rpc) {
+    (void)create_renewals(gateway_rpc_create_call(rpc));
+}
+
+void gateway_keepalive_message(struct grpc_call *rpc, const char *bytes, size_t size) {
+    struct gateway_call *call = rpc->state;
+    struct etcd_arena arena = {0};
+    struct etcd_why why;
+    struct etcd_request request = {.call = ETCD_CALL_KEEPALIVE};
+    if (!protobuf_read(etcd_request_schema(request.call), (struct json_span){bytes, size}, &request.lease, &arena, &why)) {
+        fail_call(call, (struct gateway_error){.code = GRPC_INTERNAL, .text = why.text});
+    } else if (gateway_find_outage(rpc->api, call->method, NULL, false) != NULL) { /* The lease would expire here. */
+        struct node_brief brief;
+        node_brief(rpc->api->node, &brief);
+        const char *text = brief.leader == 0 || brief.removed ? GRPC_NO_LEADER : GRPC_CANNOT_SERVE;
+        fail_call(call, (struct gateway_error){.code = GRPC_UNAVAILABLE, .text = text});
+    } else if (((const struct renewals *)call->state)->count == WAITING_MAX) {
+        api_record_limit(rpc->api, LIMIT_RENEWED_LEASES);
+        fail_call(call, (struct gateway_error){.code = GRPC_RESOURCE_EXHAUSTED, .text = "etcdserver: too many requests"});
+    } else {
+        call->principal = rpc->principal; /* It follows the token file. */
+        call->pending.begun_us = propose_latency_now_us();
+        renew_leases(call, (struct api_write){.body = gateway_encode_request(&request)});
+    }
+    etcd_arena_free(&arena);
+}
+
+void gateway_keepalive_half_closed(struct grpc_call *rpc) {
+    struct gateway_call *call = rpc->state;
+    ((struct renewals *)call->state)->is_complete = true;
+    end_if_finished(call);
+}
+
+/* -- JSON. As in etcd, a malformed message ends the stream silently, unless it is the first. -- */
+
+static void write_line(struct gateway_call *call, struct json_span result) {
+    struct json_writer *lines = &((struct renewals *)call->state)->lines;
+    json_write_object_begin(lines);
+    json_write_name(lines, "result");
+    gateway_json_result(call->api, result, lines);
+    json_write_object_end(lines);
+    json_write_bytes(lines, "\n", 1);
+    lines->need_comma = false;
+}
+
+static void send_lines(struct gateway_call *call) {
+    gateway_json_respond(call->request, &((struct renewals *)call->state)->lines);
+    gateway_call_end(call);
+}
+
+static void fail_lines(struct gateway_call *call, const struct gateway_error *error) {
+    struct json_writer *lines = &((struct renewals *)call->state)->lines;
+    if (lines->size > 0) {
+        gateway_json_stream_error(error, lines);
+        send_lines(call);
+    } else {
+        gateway_json_fail(call->request, error);
+        gateway_call_end(call);
+    }
+}
+
+/* Appends a command to `text` for each message of the body, and its size to `write`. Stops at the first message that is
+ * malformed or invalid, and then returns false with the reason in `out_problem`. */
+static bool read_messages(struct request *request, struct json_writer *text, struct api_write *write,
+                          struct problem *out_problem) {
+    const char *input = request->body.size > 0 ? request->body.data : "";
+    struct json_span message;
+    size_t capacity = 0;
+    for (size_t at = 0, size; write->count <= WAITING_MAX; at += size) {
+        bool is_json = gateway_scan_json(input + at, request->body.size - at, &message, &size, out_problem->detail);
+        if (!is_json || size == 0) {
+            return is_json;
+        }
+        size_t begin = text->size;
+        gateway_wrap_request(ETCD_CALL_KEEPALIVE, message, text);
+        text->need_comma = false;
+        const struct json_span command = {text->data + begin, text->size - begin};
+        if (!node_check(request->api->node, command, out_problem)) {
+            request->api->http_metrics.commands[HTTP_METRICS_INVALID]++;
+            text->size = begin;
+            return false;
+        }
+        write->commands = memory_grow(write->commands, &capacity, write->count + 1, sizeof command);
+        write->commands[write->count++] = command;
+    }
     return true;
 }
 
-/* Adds the messages of the body to `renewals`. Stops at the first malformed one and returns false, with the reason in
- * `why`. */
-static bool read_messages(struct request *request, const struct buffer *input, struct renewals *renewals,
-                          char why[PROBLEM_DETAIL_SIZE]) {
-    struct json_span message;
-    size_t size;
-    for (size_t at = 0; renewals->count <= API_NDJSON_LINES_MAX; at += size) {
-        if (!gateway_scan_json(input->data + at, input->size - at, &message, &size, why)) {
-            return false;
-        }
-        if (size == 0) {
-            return true;
-        }
-        if (!add_renewal(request, message, renewals, why)) {
-            return false;
-        }
+static void renew_all(struct request *request, struct json_writer *text, struct api_write write) {
+    static const struct gateway_transport transport = {.send_result = write_line, .end = send_lines, .fail = fail_lines};
+    write.body = api_take_body(text);
+    for (size_t i = 0, at = 0; i < write.count; at += write.commands[i++].size) {
+        write.commands[i].data = write.body->data + at;
     }
-    return true;
+    struct gateway_call *call = gateway_json_create_call(request, &transport);
+    create_renewals(call)->is_complete = true;
+    request_wait(request, gateway_json_cancel, call);
+    renew_leases(call, write);
 }
 
 void gateway_keepalive(struct request *request) {
-    struct problem denial;
-    if (!access_check_role(request->api->options.tokens, &request->who, TOKENS_WRITE, &denial)) {
-        gateway_json_problem(request, &denial);
+    struct problem problem;
+    if (!access_check_role(request->api->options.tokens, &request->who, TOKENS_WRITE, &problem)) {
+        gateway_json_problem(request, &problem);
         return;
     }
-    if (gateway_blocking_outage(request->api) != NULL) {
+    if (gateway_find_outage(request->api, gateway_method_of(request->route), NULL, true) != NULL) {
         request_close(request);
         return;
     }
-    struct buffer *input = request_take_body(request);
-    struct renewals *renewals = memory_zalloc(sizeof *renewals);
-    char why[PROBLEM_DETAIL_SIZE];
-    bool all_valid = read_messages(request, input, renewals, why);
-    buffer_release(input);
-    struct gateway_error error = {.code = 0};
-    if (renewals->count == 0 && all_valid) { /* An empty request gets an empty response. */
+    struct json_writer text = {0};
+    struct api_write write = {0};
+    bool all_valid = read_messages(request, &text, &write, &problem);
+    buffer_release(request_take_body(request));
+    if (write.count == 0 && all_valid) { /* An empty request gets an empty response. */
         answer_send(request, &(struct answer){.status = 200, .content_type = ANSWER_JSON});
-        free_renewals(renewals);
-        return;
-    }
-    if (renewals->count == 0) { /* etcd's streams report such errors as Unknown. */
-        error = (struct gateway_error){.code = 2, .text = why};
-    } else if (renewals->count > API_NDJSON_LINES_MAX) {
+    } else if (write.count == 0) { /* etcd's streams report such errors as Unknown. */
+        gateway_json_fail(request, &(struct gateway_error){.code = GRPC_UNKNOWN, .text = problem.detail});
+    } else if (write.count > WAITING_MAX) {
         api_record_limit(request->api, LIMIT_RENEWED_LEASES);
-        error = (struct gateway_error){.code = 3, .text = "etcdserver: one request may renew at most 100000 leases"};
-    } else if (!answer_has_room(request, renewals->count * LINE_BYTES)) {
-        error = (struct gateway_error){.code = 14, .text = "etcdserver: too many requests"};
+        gateway_json_fail(request,
+                          &(struct gateway_error){.code = GRPC_INVALID_ARGUMENT,
+                                                  .text = "etcdserver: one request may renew at most 100000 leases"});
+    } else if (!answer_has_room(request, write.count * LINE_BYTES)) {
+        gateway_json_fail(request,
+                          &(struct gateway_error){.code = GRPC_UNAVAILABLE, .text = "etcdserver: too many requests"});
+    } else {
+        renew_all(request, &text, write);
     }
-    if (error.code != 0) {
-        gateway_json_fail(request, &error);
-        free_renewals(renewals);
-        return;
-    }
-    renewals->request = request;
-    renewals->pending = (struct gateway_pending){.wait = {GATEWAY_TIMEOUT_MS, true}};
-    renewals->adoption = (struct gateway_adoption){
-        .api = request->api, .pending = &renewals->pending, .context = renewals, .done = on_adopted};
-    request_wait(request, cancel_adoption, renewals);
-    gateway_adopt(&renewals->adoption, GATEWAY_WRITE);
+    json_writer_discard(&text);
+    free(write.commands);
 }

@@ -16,14 +16,12 @@ struct gateway_watch {
     struct gateway_watch *next; /* In its stream's list. */
     struct gateway_watch *previous;
     struct gateway_stream *stream;
-    struct gateway_pending pending;
-    struct gateway_adoption adoption;
+    struct submission pending;
     struct etcd_watcher watcher;
     struct etcd_watch_create create; /* Its keys point into `bytes`. */
     int64_t id;
     char *rejection;  /* Owned; why the watch is rejected, or NULL. */
     uint64_t from;    /* The next revision to send; 0 to start after the current one. */
-    bool querying;    /* An adoption or a query is pending. */
     bool begun;       /* The `created` response has been sent. */
     bool held;        /* The `created` response waits for that of the watch before it. */
     bool cancelled;   /* The client cancelled the watch before it had begun. */
@@ -95,9 +93,7 @@ static bool send_large_revision(struct gateway_watch *watch, uint64_t current_re
 
 static void free_watch(struct gateway_watch *watch) {
     struct gateway_stream *stream = watch->stream;
-    if (watch->querying) {
-        node_withdraw(api_of(watch)->node, watch->pending.ticket);
-    }
+    (void)api_withdraw(&watch->pending);
     etcd_watcher_index_remove(&stream->gateway->watchers, &watch->watcher);
     LIST_UNLINK(stream->watches, watch);
     stream->count--;
@@ -159,7 +155,7 @@ static void send_progress(struct gateway_stream *stream) {
 /* -- Reading events -- */
 
 static void advance_watch(struct gateway_watch *watch);
-static void query_events(struct gateway_watch *watch, raft_index min_index);
+static void query_events(struct gateway_watch *watch, bool adopts);
 
 static void send_created(struct gateway_watch *watch, uint64_t revision) {
     watch->begun = true;
@@ -173,7 +169,7 @@ static void send_created(struct gateway_watch *watch, uint64_t revision) {
     send_response(watch, revision, &response);
     if (watch->previous != NULL && watch->previous->held) {
         watch->previous->held = false;
-        query_events(watch->previous, 0);
+        query_events(watch->previous, false);
     }
 }
 
@@ -228,7 +224,6 @@ static void fail_stream(struct gateway_watch *watch, const struct problem *probl
 static void on_readable(void *context, const struct node_query_answer *result) {
     struct gateway_watch *watch = context;
     struct gateway_stream *stream = watch->stream;
-    watch->querying = false;
     if (result->problem.code != PROBLEM_NONE) {
         fail_stream(watch, &result->problem);
         return;
@@ -259,39 +254,31 @@ static void on_readable(void *context, const struct node_query_answer *result) {
     send_progress(stream);
 }
 
-static void query_events(struct gateway_watch *watch, raft_index min_index) {
-    watch->querying = true;
+/* Only the first read of a watch adopts the state, and only that one can fail before this returns. */
+static void query_events(struct gateway_watch *watch, bool adopts) {
+    struct problem problem;
     const struct node_query query = {.consistency = NODE_STALE,
-                                     .catch_up = watch->begun ? NODE_CATCH_UP_NONE : NODE_CATCH_UP_REQUIRED,
-                                     .min_index = min_index,
-                                     .wait = watch->pending.wait};
-    watch->pending.ticket = node_query(api_of(watch)->node, &query, on_readable, watch);
+                                     .catch_up = watch->begun ? NODE_CATCH_UP_NONE : NODE_CATCH_UP_REQUIRED};
+    const struct api_read read = {.query = query, .adopts = adopts, .done = on_readable, .context = watch};
+    if (!api_read(&watch->pending, read, &problem)) {
+        fail_stream(watch, &problem);
+    }
 }
 
 /* Queries the next events if there are any and the stream has space. A watch that has caught up waits in the index. */
 static void advance_watch(struct gateway_watch *watch) {
     struct gateway_stream *stream = watch->stream;
     const void *state = node_machine_state(api_of(watch)->node);
-    if (!watch->begun || watch->querying || watch->watcher.status != ETCD_WATCHER_IDLE) {
+    if (!watch->begun || watch->pending.ticket != 0 || watch->watcher.status != ETCD_WATCHER_IDLE) {
         return;
     }
     if (etcd_revision(state) < watch->from) {
         watch->synced = true;
         etcd_watcher_index_add(&stream->gateway->watchers, state, &watch->watcher, (int64_t)watch->from);
     } else if (stream->transport->has_space(stream)) {
-        query_events(watch, 0);
+        query_events(watch, false);
     } else {
         watch->synced = false;
-    }
-}
-
-static void on_adopted(void *context, const struct problem *problem, raft_index min_index) {
-    struct gateway_watch *watch = context;
-    watch->querying = false;
-    if (problem->code != PROBLEM_NONE) {
-        fail_stream(watch, problem);
-    } else {
-        query_events(watch, min_index);
     }
 }
 
@@ -402,11 +389,9 @@ void gateway_stream_create_watch(struct gateway_stream *stream, const struct etc
     stream->count++;
     api_of(watch)->watches++;
     register_stream(stream);
-    watch->querying = true;
-    watch->pending = (struct gateway_pending){.wait = {stream->timeout_ms, true}};
-    watch->adoption =
-        (struct gateway_adoption){.api = api_of(watch), .pending = &watch->pending, .context = watch, .done = on_adopted};
-    gateway_adopt(&watch->adoption, GATEWAY_STALE_READ);
+    watch->pending =
+        (struct submission){.api = api_of(watch), .principal = stream->principal, .wait = {stream->timeout_ms, true}};
+    query_events(watch, true);
 }
 
 void gateway_stream_cancel_watch(struct gateway_stream *stream, int64_t id) {

@@ -145,7 +145,7 @@ static void open_stream(struct request *request, const struct etcd_watch_create 
 }
 
 void gateway_watch(struct request *request) {
-    if (gateway_blocking_outage(request->api) != NULL) {
+    if (gateway_find_outage(request->api, gateway_method_of(request->route), NULL, true) != NULL) {
         request_close(request);
         return;
     }

@@ -239,7 +239,8 @@ void gateway_watch_begin(struct grpc_call *call) {
 /* Returns true if another node should serve a new stream, because this one knows that its state is old. A watch from "now"
  * would begin at an old revision, which the node on which it resumes may have compacted. */
 static bool belongs_elsewhere(const struct rpc_stream *rpc) {
-    const struct node_outage *outage = gateway_blocking_outage(rpc->rpc->api);
+    const struct node_outage *outage =
+        gateway_find_outage(rpc->rpc->api, gateway_method_of_rpc(rpc->rpc->method), NULL, false);
     return outage != NULL && outage->cause != NODE_OUTAGE_NO_LEADER && rpc->stream.begun_ms == 0 &&
            !rpc->rpc->has_no_other_node;
 }

@@ -245,7 +245,23 @@ START_TEST(changes_of_a_lock_wake_no_call_that_keeps_waiting) {
 }
 END_TEST
 
+START_TEST(commands_of_locks_and_campaigns_are_counted) {
+    struct harness *harness = begin_with_leases();
+    const uint64_t *counts = harness->api->http_metrics.commands;
+    const char *path = _i == 0 ? "/v3/lock/lock" : "/v3/election/campaign";
+    ck_assert_uint_eq(counts[HTTP_METRICS_DONE], 2);
+    post_ok(harness, path, NAME(",\"lease\":1"));
+    ck_assert_uint_eq(counts[HTTP_METRICS_DONE], 3);
+    problem_set(&harness->node->problem, PROBLEM_OVERLOADED, false, "so it is");
+    struct reply reply = post(harness, path, NAME(",\"lease\":2"));
+    reply_free(&reply);
+    ck_assert_uint_eq(counts[HTTP_METRICS_REJECTED], 1);
+    gateway_end(harness);
+}
+END_TEST
+
 static void add_tests(TCase *tcase) {
+    tcase_add_loop_test(tcase, commands_of_locks_and_campaigns_are_counted, 0, 2);
     tcase_add_test(tcase, changes_of_a_lock_wake_no_call_that_keeps_waiting);
     tcase_add_test(tcase, disconnect_before_the_wait_deletes_the_key);
     tcase_add_test(tcase, disconnect_of_a_repeated_call_does_not_release_the_lock);

@@ -208,6 +208,44 @@ START_TEST(calls_that_need_the_cluster_are_refused_on_every_connection) {
 }
 END_TEST
 
+static const struct {
+    const char *path;
+    const char *method;
+    const struct etcd_message *schema; /* NULL: that of a range. */
+    const char *request;
+    bool is_behind;
+    bool ends;
+} both_transports[] = {
+    {"/v3/cluster/member/remove", "/etcdserverpb.Cluster/MemberRemove", &etcd_member_request_schema, "{\"ID\":3}", false,
+     true},
+    {"/v3/maintenance/transfer-leadership", "/etcdserverpb.Maintenance/MoveLeader", &etcd_move_leader_request_schema,
+     "{\"targetID\":3}", false, true},
+    {"/v3/auth/status", "/etcdserverpb.Auth/AuthStatus", &etcd_empty_request, "{}", false, false},
+    {"/v3/kv/range", RANGE, NULL, STALE_KEY_A, false, false},
+    {"/v3/kv/range", RANGE, NULL, STALE_KEY_A, true, true},
+};
+
+START_TEST(outage_ends_the_same_calls_on_both_transports) {
+    struct caller *caller = start();
+    const struct etcd_message *schema = both_transports[_i].schema;
+    begin_outage(NODE_OUTAGE_NO_LEADER);
+    caller = reconnect(caller);
+    harness->node->behind = both_transports[_i].is_behind;
+    struct reply json = post(harness, both_transports[_i].path, both_transports[_i].request);
+    ck_assert_uint_eq(json.status, both_transports[_i].ends ? 0 : 200);
+    reply_free(&json);
+    struct call_reply *reply =
+        begin_with(caller, both_transports[_i].method, schema != NULL ? schema : etcd_request_schema(ETCD_CALL_RANGE),
+                   both_transports[_i].request, NULL, NULL);
+    if (both_transports[_i].ends) {
+        check_refused(caller, reply);
+    } else {
+        check_status(caller, reply, "0", "");
+    }
+    stop(caller);
+}
+END_TEST
+
 START_TEST(client_without_another_node_keeps_its_connection) {
     struct caller *caller = start();
     begin_outage(causes[_i]);
@@ -446,6 +484,8 @@ static void add_tests(TCase *tcase) {
     tcase_add_loop_test(tcase, outage_ends_every_stream_and_closes_the_connection, 0, CAUSES);
     tcase_add_loop_test(tcase, local_calls_work_on_one_connection_during_an_outage, 0, CAUSES);
     tcase_add_loop_test(tcase, calls_that_need_the_cluster_are_refused_on_every_connection, 0, BLOCKING_CAUSES);
+    tcase_add_loop_test(tcase, outage_ends_the_same_calls_on_both_transports, 0,
+                        sizeof both_transports / sizeof both_transports[0]);
     tcase_add_loop_test(tcase, client_without_another_node_keeps_its_connection, 0, BLOCKING_CAUSES);
     tcase_add_loop_test(tcase, renewal_fails_at_once_during_an_outage, 0, BLOCKING_CAUSES);
     tcase_add_test(tcase, node_with_little_disk_space_still_serves_calls);

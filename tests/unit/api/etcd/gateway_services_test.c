@@ -253,9 +253,11 @@ START_TEST(an_unlock_adopts_the_state_first) {
     struct harness *harness = gateway_begin();
     struct reply reply = post(harness, "/v1/propose", "{\"adopt\":{\"cluster\":\"YQ==\"}}");
     reply_free(&reply);
+    size_t calls = harness->node->call_count;
     check_post(harness, "/v3/lock/unlock", "{\"key\":\"YQ==\"}", 200, "{" HEADER("1000000001") "}");
-    ck_assert_uint_eq(fake_node_last(harness->node)->count, 2);
+    ck_assert_uint_eq(harness->node->call_count, calls + 2);
     check_post(harness, "/v3/lock/unlock", "{\"key\":\"YQ==\"}", 200, "{" HEADER("1000000001") "}");
+    ck_assert_uint_eq(harness->node->call_count, calls + 3);
     ck_assert_uint_eq(fake_node_last(harness->node)->count, 1);
     gateway_end(harness);
 }

@@ -1,0 +1,399 @@
+#include "api/submit/submit.h"
+
+#include "api/permission/ownership.h"
+#include "api/permission/permission.h"
+#include "server/base/memory.h"
+#include "server/machine/etcd/etcd.h"
+#include "server/node/retries.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+/* A write or read that waits for the adoption, or a command that may be a retry. Owns the references to the bodies. */
+struct deferred {
+    struct api_write write;
+    struct api_read read;
+    struct origin origin;
+    struct problem rejection; /* The outcome of a retry if its command turns out to be new. */
+    struct json_span commands[];
+};
+
+/* Keeps a write or a read. The other one is zero. */
+static struct deferred *defer_request(struct submission *submission, struct api_write write, struct api_read read) {
+    struct deferred *deferred = memory_alloc(sizeof *deferred + (write.count * sizeof *write.commands));
+    deferred->write = write;
+    deferred->read = read;
+    if (write.count > 0) {
+        deferred->write.commands = memcpy(deferred->commands, write.commands, write.count * sizeof *write.commands);
+    }
+    submission->deferred = deferred;
+    return deferred;
+}
+
+static void free_deferred(struct deferred *deferred) {
+    if (deferred != NULL) {
+        buffer_release(deferred->write.body);
+        buffer_release(deferred->read.query.body);
+        free(deferred);
+    }
+}
+
+static void end_submission(struct submission *submission) {
+    free_deferred(submission->deferred);
+    submission->deferred = NULL;
+    submission->ticket = 0;
+}
+
+/* -- Outcomes -- */
+
+static void finish_write(struct submission *submission, const struct message_outcome *outcomes, size_t count) {
+    struct api *api = submission->api;
+    end_submission(submission);
+    bool falls_back = submission->has_fallback && outcomes[0].problem.code == PROBLEM_STORAGE_FULL;
+    for (size_t i = 0; i < count && !falls_back; i++) {
+        api->http_metrics.commands[http_metrics_outcome(&outcomes[i].problem, outcomes[i].duplicate)]++;
+    }
+    uint64_t latency_us = propose_latency_now_us() - submission->begun_us;
+    if (outcomes[0].problem.code == PROBLEM_NONE && submission->metrics == SUBMISSION_BATCH) {
+        latency_window_add(&api->http_metrics.recent_writes, latency_us);
+    } else if (outcomes[0].problem.code == PROBLEM_NONE) {
+        propose_latency_add(&api->propose_latency, api->now_ms, latency_us);
+        http_metrics_count_write(&api->http_metrics, latency_us);
+    }
+    submission->on_applied(submission->context, outcomes, count);
+}
+
+static void on_read(void *context, const struct node_query_answer *response) {
+    struct submission *submission = context;
+    struct http_metrics *metrics = &submission->api->http_metrics;
+    end_submission(submission);
+    if (submission->metrics == SUBMISSION_COUNTED) {
+        metrics->queries[http_metrics_outcome(&response->problem, false)]++;
+    }
+    if (submission->metrics != SUBMISSION_UNCOUNTED && response->problem.code == PROBLEM_NONE) {
+        http_metrics_count_read(metrics, submission->consistency, propose_latency_now_us() - submission->begun_us);
+    }
+    submission->on_read(submission->context, response);
+}
+
+/* -- Retries. Limits, options and versions differ between nodes and over time, so a check may reject a command that was
+ * applied before. Such a command stays out of the log, and gets its first result from the table of sessions. -- */
+
+/* Keeps the command with its origin, and returns it. */
+static const struct api_write *keep_attempt(struct submission *submission, const struct api_write *write) {
+    struct deferred *attempt = defer_request(submission, *write, (struct api_read){0});
+    attempt->write.body = ownership_build_origin(write->request, write->body, attempt->commands, &attempt->origin);
+    attempt->write.origin = &attempt->origin;
+    buffer_release(write->body);
+    return &attempt->write;
+}
+
+static void on_table_current(void *context, const struct node_query_answer *response) {
+    struct submission *submission = context;
+    const struct deferred *attempt = submission->deferred;
+    struct message_outcome outcome = {.problem = response->problem};
+    if (response->problem.code == PROBLEM_NONE &&
+        !node_find_first_outcome(submission->api->node, &attempt->origin, attempt->commands[0], &outcome)) {
+        outcome = (struct message_outcome){.problem = attempt->rejection};
+    }
+    finish_write(submission, &outcome, 1);
+}
+
+/* Waits until this node's table has every applied command. */
+static void reject_unless_applied(struct submission *submission, const struct problem *problem) {
+    const struct node_query query = {.wait = submission->wait};
+    submission->deferred->rejection = *problem;
+    submission->ticket = node_query(submission->api->node, &query, on_table_current, submission);
+}
+
+static void on_applied(void *context, const struct message_outcome *outcomes, size_t count) {
+    struct submission *submission = context;
+    const struct problem *problem = &outcomes[0].problem;
+    if (submission->deferred != NULL && (problem->code == PROBLEM_STORAGE_FULL || problem->code == PROBLEM_LEVEL_TOO_LOW) &&
+        !problem->outcome_unknown) {
+        reject_unless_applied(submission, problem);
+    } else {
+        finish_write(submission, outcomes, count);
+    }
+}
+
+/* -- The node. These two functions leave the reference to the body with their caller. -- */
+
+static void start_write(struct submission *submission, const struct api_write *write) {
+    struct api *api = submission->api;
+    struct node_proposal proposal = {
+        .body = write->body, .commands = write->commands, .count = write->count, .origins = write->origin};
+    if (write->checked == API_INTERNAL) { /* The submission may end before the outcome is known. */
+        submission->ticket = node_propose(api->node, &proposal, submission->wait, write->done, write->context);
+        return;
+    }
+    if (api->options.audit_writes) {
+        proposal.observer = write_audit_observe(api, &write->source);
+    }
+    submission->ticket = node_propose(api->node, &proposal, submission->wait, on_applied, submission);
+    if (write->request != NULL && write->request->parameters.trace) {
+        node_trace(api->node, submission->ticket);
+    }
+}
+
+static void start_read(struct submission *submission, const struct api_read *read) {
+    struct node *node = submission->api->node;
+    submission->ticket = read->key_watch != NULL ? node_watch_keys(node, read->key_watch, read->key_watcher)
+                         : read->watcher != NULL ? node_watch_query(node, &read->query, read->known, read->watcher)
+                                                 : node_query(node, &read->query, on_read, submission);
+}
+
+/* -- Adoption of a state that is new, or comes from another cluster -- */
+
+void api_brief(const struct api *api, struct node_brief *out_brief) {
+    static _Thread_local char former_cluster_id[STORAGE_CLUSTER_ID_SIZE + 1];
+    node_brief(api->node, out_brief);
+    if (out_brief->removed) {
+        struct node_status *status = memory_alloc(sizeof *status);
+        node_status(api->node, status);
+        out_brief->cluster_id = memcpy(former_cluster_id, status->cluster_id, sizeof status->cluster_id);
+        free(status);
+    }
+}
+
+/* Starts the deferred request, or fails it. A write follows the adoption in the log, and a read waits for `index`. */
+static void end_adoption(struct submission *submission, const struct problem *problem, raft_index index) {
+    struct deferred *deferred = submission->deferred;
+    submission->deferred = NULL;
+    submission->ticket = 0;
+    deferred->read.query.min_index = index;
+    if (problem->code != PROBLEM_NONE && submission->count > 0) {
+        submission->on_applied(submission->context, &(struct message_outcome){.problem = *problem}, 1);
+    } else if (problem->code != PROBLEM_NONE) {
+        submission->on_read(submission->context, &(struct node_query_answer){.problem = *problem});
+    } else if (submission->count > 0) {
+        start_write(submission, &deferred->write);
+    } else {
+        start_read(submission, &deferred->read);
+    }
+    free_deferred(deferred);
+}
+
+static void on_adopted(void *context, const struct message_outcome *outcomes, size_t count) {
+    (void)count;
+    end_adoption(context, &outcomes[0].problem, outcomes[0].id.index);
+}
+
+static void propose_adoption(struct submission *submission, const char *cluster_id) {
+    struct json_writer writer = {0};
+    etcd_write_adoption(cluster_id, &writer);
+    struct buffer *body = api_take_body(&writer);
+    const struct node_proposal proposal = {
+        .body = body, .commands = &(struct json_span){body->data, body->size}, .count = 1};
+    submission->ticket = node_propose(submission->api->node, &proposal, submission->wait, on_adopted, submission);
+    buffer_release(body);
+}
+
+static void on_caught_up(void *context, const struct node_query_answer *response) {
+    struct submission *submission = context;
+    struct node_brief brief;
+    node_brief(submission->api->node, &brief);
+    const void *state = node_machine_state(submission->api->node);
+    if (response->problem.code != PROBLEM_NONE || etcd_is_new(state) || etcd_belongs_to(state, brief.cluster_id)) {
+        end_adoption(submission, &response->problem, response->index);
+    } else {
+        propose_adoption(submission, brief.cluster_id);
+    }
+}
+
+/* Returns true if a request must wait for the adoption. A stale read of an empty state need not, unless that state may be
+ * empty only because the node has not yet applied the log. */
+static bool needs_adoption(const struct node *node, const struct node_brief *brief, bool is_stale) {
+    char why[PROBLEM_DETAIL_SIZE];
+    const void *state = node_machine_state(node);
+    if (brief->cluster_id[0] == '\0' || (brief->removed && !is_stale)) {
+        return true;
+    }
+    return !etcd_belongs_to(state, brief->cluster_id) &&
+           !(is_stale && etcd_is_new(state) &&
+             (brief->leader == 0 ? brief->applied_index > 0 : node_ready(node, why, sizeof why)));
+}
+
+/* Adopts the state for the deferred request. A read first checks an empty state again after a linearizable read, because a
+ * node that has just started may lag behind the cluster. */
+static bool adopt_state(struct submission *submission, const struct node_brief *brief, struct problem *out_problem) {
+    struct node *node = submission->api->node;
+    if (brief->cluster_id[0] == '\0' || (brief->removed && submission->consistency != NODE_STALE)) {
+        end_submission(submission);
+        problem_set(out_problem, PROBLEM_NOT_READY, false, "this node belongs to no cluster");
+        return false;
+    }
+    if (submission->count == 0 && etcd_is_new(node_machine_state(node))) {
+        submission->ticket = node_query(node, &(struct node_query){.wait = submission->wait}, on_caught_up, submission);
+    } else {
+        propose_adoption(submission, brief->cluster_id);
+    }
+    return true;
+}
+
+/* -- Writes -- */
+
+static bool check_permission(const struct submission *submission, struct json_span command, bool is_query,
+                             struct problem *out_problem) {
+    const struct access_principal *principal = submission->principal;
+    return principal->prefixes != NULL
+               ? permission_check_request(submission->api, principal, command, is_query, out_problem)
+               : is_query || access_check_role(submission->api->options.tokens, principal, TOKENS_WRITE, out_problem);
+}
+
+bool api_check_command(const struct submission *submission, struct json_span command, struct problem *out_problem) {
+    return node_check(submission->api->node, command, out_problem) &&
+           check_permission(submission, command, false, out_problem);
+}
+
+/* Checks the client's permission and confines the commands. May replace the body. */
+static bool admit_write(const struct submission *submission, struct api_write *write, struct problem *out_problem) {
+    struct api *api = submission->api;
+    for (size_t i = 0; write->checked < API_ALLOWED && i < write->count; i++) {
+        if (!check_permission(submission, write->commands[i], write->is_query, out_problem)) {
+            return false;
+        }
+    }
+    if (!permission_confine(api, submission->principal, &write->body, write->commands, write->count, write->is_query,
+                            out_problem)) {
+        return false;
+    }
+    if (write->size_max > 0 && write->body->size > write->size_max) {
+        api_record_limit(api, LIMIT_NDJSON_BYTES);
+        api->http_metrics.commands[HTTP_METRICS_INVALID]++;
+        problem_set(out_problem, PROBLEM_INVALID_COMMAND, false, "etcdserver: request is too large");
+        return false;
+    }
+    return true;
+}
+
+/* Rejects an invalid command, unless it may be a retry. An idempotency key outlives a token's prefixes, so its result needs
+ * the permission for the command. A session's result does not depend on the command. */
+static bool reject_write(struct submission *submission, struct api_write *write, const struct problem *problem) {
+    struct problem denial;
+    if (write->request->parameters.session != 0) {
+        write->commands[0] = (struct json_span){"", 0};
+        buffer_release(write->body);
+        write->body = NULL;
+    } else if (write->request->head.idempotency_key.count == 0 || write->body == NULL ||
+               !admit_write(submission, write, &denial)) {
+        submission->api->http_metrics.commands[http_metrics_outcome(problem, false)]++;
+        buffer_release(write->body);
+        return false;
+    }
+    (void)keep_attempt(submission, write);
+    reject_unless_applied(submission, problem);
+    return true;
+}
+
+bool api_propose(struct submission *submission, struct api_write write, struct problem *out_problem) {
+    struct json_span whole =
+        write.body != NULL ? (struct json_span){write.body->data, write.body->size} : (struct json_span){0};
+    struct node_brief brief;
+    write.commands = write.commands != NULL ? write.commands : &whole;
+    write.count = write.count > 0 ? write.count : 1;
+    submission->on_applied = write.done;
+    submission->context = write.context;
+    submission->count = write.count;
+    submission->metrics = write.checked == API_INTERNAL ? SUBMISSION_UNCOUNTED
+                          : write.is_batch              ? SUBMISSION_BATCH
+                                                        : SUBMISSION_COUNTED;
+    submission->consistency = NODE_LINEARIZABLE;
+    submission->has_fallback = write.is_query;
+    if (write.rejection != NULL) {
+        *out_problem = *write.rejection;
+    }
+    if (write.rejection != NULL ||
+        (write.checked == API_UNCHECKED && !node_check(submission->api->node, write.commands[0], out_problem))) {
+        return reject_write(submission, &write, out_problem);
+    }
+    if (write.checked != API_INTERNAL && !admit_write(submission, &write, out_problem)) {
+        buffer_release(write.body);
+        return false;
+    }
+    if (write.adopts) {
+        api_brief(submission->api, &brief);
+        if (needs_adoption(submission->api->node, &brief, false)) {
+            (void)defer_request(submission, write, (struct api_read){0});
+            return adopt_state(submission, &brief, out_problem);
+        }
+    }
+    if (write.request != NULL &&
+        (write.request->parameters.session != 0 || write.request->head.idempotency_key.count > 0)) {
+        start_write(submission, keep_attempt(submission, &write));
+    } else {
+        start_write(submission, &write);
+        buffer_release(write.body);
+    }
+    return true;
+}
+
+/* -- Reads -- */
+
+/* Checks the client's permission and confines the query. May replace the body. */
+static bool admit_read(const struct submission *submission, struct api_read *read, struct problem *out_problem) {
+    const struct access_principal *principal = submission->principal;
+    struct node_query *query = &read->query;
+    if (query->body == NULL) {
+        return read->keys == NULL || permission_check_keys(principal, read->keys, out_problem);
+    }
+    if (query->query.size == 0) {
+        query->query = (struct json_span){query->body->data, query->body->size};
+    }
+    return check_permission(submission, query->query, true, out_problem) &&
+           permission_confine(submission->api, principal, &query->body, &query->query, 1, true, out_problem);
+}
+
+bool api_read(struct submission *submission, struct api_read read, struct problem *out_problem) {
+    struct node_brief brief;
+    submission->on_read = read.done;
+    submission->context = read.context;
+    submission->count = 0;
+    submission->metrics = read.metrics;
+    submission->consistency = read.query.consistency;
+    read.query.wait = submission->wait;
+    if (!admit_read(submission, &read, out_problem)) {
+        buffer_release(read.query.body);
+        return false;
+    }
+    if (read.reads_state) {
+        buffer_release(read.query.body);
+        read.query.body = NULL;
+        read.query.query = (struct json_span){0};
+    }
+    if (read.adopts) {
+        api_brief(submission->api, &brief);
+        if (needs_adoption(submission->api->node, &brief, read.query.consistency == NODE_STALE)) {
+            (void)defer_request(submission, (struct api_write){0}, read);
+            return adopt_state(submission, &brief, out_problem);
+        }
+    }
+    start_read(submission, &read);
+    buffer_release(read.query.body);
+    return true;
+}
+
+/* -- Clients that leave -- */
+
+struct submission *api_prepare_submission(struct request *request) {
+    request->submission = (struct submission){
+        .api = request->api, .principal = &request->who, .wait = request->parameters.wait, .begun_us = request->begun_us};
+    return &request->submission;
+}
+
+void api_cancel_submission(struct request *request) {
+    struct submission *submission = &request->submission;
+    struct http_metrics *metrics = &request->api->http_metrics;
+    if (submission->metrics != SUBMISSION_UNCOUNTED) {
+        metrics->commands[HTTP_METRICS_GONE] += submission->count;
+        metrics->queries[HTTP_METRICS_GONE] += submission->count == 0 ? 1 : 0;
+    }
+    node_cancel(request->api->node, submission->ticket);
+    end_submission(submission);
+}
+
+bool api_withdraw(struct submission *submission) {
+    bool has_no_effect = submission->ticket == 0 || node_withdraw(submission->api->node, submission->ticket);
+    end_submission(submission);
+    return has_no_effect;
+}
