@@ -1,4 +1,6 @@
-#include "api/etcd/election.h"
+/* etcd's Lock and Election services. A candidate puts a key with a lease under the name of the lock or election, and wins
+ * once its key is the oldest there. The two services differ only in their responses. */
+#include "api/etcd/internal.h"
 
 #include "server/base/list.h"
 #include "server/base/memory.h"

@@ -1,5 +1,4 @@
-#include "api/etcd/election.h"
-#include "api/etcd/methods.h"
+#include "api/etcd/internal.h"
 
 #include "server/base/memory.h"
 

@@ -5,7 +5,6 @@
 
 #include "server/base/memory.h"
 #include "server/machine/etcd/codec/message_table.h"
-#include "server/machine/etcd/codec/protobuf.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -12,6 +12,7 @@
 #include "api/http/answer.h"
 #include "api/submit/submit.h"
 #include "server/machine/etcd/candidate_index.h"
+#include "server/machine/etcd/codec/protobuf.h"
 #include "server/machine/etcd/watcher_index.h"
 #include "server/machine/etcd/listing.h"
 #include "server/machine/etcd/response.h"
@@ -237,9 +238,16 @@ static inline struct etcd_key_value gateway_describe_pair(const struct pair *pai
 void gateway_rpc_message(struct grpc_call *rpc, const char *bytes, size_t size);
 void gateway_rpc_cancel(struct grpc_call *rpc);
 void gateway_rpc_drained(struct grpc_call *rpc);
-/* Returns how long the call may wait for the cluster: the client's timeout, up to a limit. */
-uint32_t gateway_rpc_timeout_ms(const struct grpc_call *rpc);
 void gateway_rpc_send(struct grpc_call *rpc, const struct etcd_message *schema, const void *message);
+/* A message that is encoded chunk by chunk while it is sent. Protobuf merges concatenated encodings into one message. */
+struct gateway_chunks {
+    struct protobuf_writer writer; /* The current chunk. */
+    size_t sent;                   /* Bytes of that chunk that have been sent. */
+    size_t left;                   /* Bytes of the message that have not been sent. */
+    void (*write_next)(void *context, struct protobuf_writer *writer);
+};
+/* The `read` of a grpc_source whose context begins with a struct gateway_chunks. */
+size_t gateway_read_chunks(void *context, char *bytes, size_t capacity);
 /* Creates the call, and makes it the state of `rpc`. */
 struct gateway_call *gateway_rpc_create_call(struct grpc_call *rpc);
 
@@ -253,13 +261,32 @@ void gateway_json_stream_error(const struct gateway_error *error, struct json_wr
 
 /* The handler of most routes. */
 void gateway_json_handle(struct request *request);
-struct gateway_call *gateway_json_create_call(struct request *request, const struct gateway_transport *transport);
+struct gateway_call *gateway_json_create_call(struct request *request);
+/* Parses the first message of `io_text`, whose JSON is `out_value`, and leaves the rest there. */
+bool gateway_json_read(const struct etcd_message *schema, struct json_span *io_text, struct json_span *out_value,
+                       void *out_message, struct etcd_arena *arena, struct etcd_why *out_why);
 /* Cancels the call that is the state of the request. */
 void gateway_json_cancel(struct request *request);
 /* Writes a result of the state machine with a complete header. */
 void gateway_json_result(const struct api *api, struct json_span result, struct json_writer *writer);
 /* Responds with the JSON in `writer`, and empties it. */
 void gateway_json_respond(struct request *request, struct json_writer *writer);
+
+/* -- json_stream.c -- */
+
+/* Suspends the request of a JSON call, and gives the call the transport for streams. The response headers are sent with the
+ * first message. If too many streams are open, fails the call and returns false. */
+bool gateway_json_stream_open(struct gateway_call *call);
+
+/* The text of a message that is too large to write at once. */
+struct gateway_json_source {
+    void *context;
+    bool (*write)(void *context, struct json_writer *writer); /* Appends some text. Returns false after the last. */
+    void (*close)(void *context);
+};
+/* Sends a message that is written while the client reads it. The stream has no space until then, so only one such message
+ * can be in progress. */
+void gateway_json_stream_send_source(struct gateway_call *call, const struct gateway_json_source *source);
 
 /* -- json_syntax.c -- */
 
@@ -279,8 +306,6 @@ void gateway_keepalive_half_closed(struct grpc_call *rpc);
 void gateway_watch(struct request *request);
 void gateway_watch_begin(struct grpc_call *call);
 void gateway_watch_message(struct grpc_call *call, const char *bytes, size_t size);
-void gateway_watch_drained(struct grpc_call *call);
-void gateway_watch_cancel(struct grpc_call *call);
 /* Advances the watches whose keys have changed. First ends the streams to which `ending` applies, unless it is NULL. */
 void gateway_watches_turn(struct gateway *gateway, const struct gateway_ending *ending);
 /* Ends the streams that have a watch outside their token's present prefixes. */
@@ -322,6 +347,33 @@ void gateway_move_leader(struct gateway_call *call, const void *message);
 void gateway_downgrade(struct gateway_call *call, const void *message);
 void gateway_hash(struct gateway_call *call, const void *message);
 void gateway_hash_kv(struct gateway_call *call, const void *message);
+
+/* -- election.c -- */
+
+void gateway_lock(struct gateway_call *call, const void *message);
+void gateway_unlock(struct gateway_call *call, const void *message);
+void gateway_campaign(struct gateway_call *call, const void *message);
+void gateway_proclaim(struct gateway_call *call, const void *message);
+void gateway_resign(struct gateway_call *call, const void *message);
+void gateway_leader(struct gateway_call *call, const void *message);
+/* Streams the changes of an election's leader. */
+void gateway_observe(struct gateway_call *call, const void *message);
+
+/* Checks the candidates and observers whose keys have changed. First fails those to which `ending` applies, unless
+ * it is NULL. */
+void gateway_elections_turn(struct gateway *gateway, const struct gateway_ending *ending);
+/* Fails the waiting calls and observers whose keys lie outside their token's present prefixes. */
+void gateway_elections_recheck(struct gateway *gateway);
+
+/* -- methods.c, metrics.c -- */
+
+/* The lookup functions of gateway_api (api/http/extension_api.h). */
+bool gateway_owns(const char *path, size_t size);
+const struct route *gateway_find_route(const char *method, const char *path, size_t size, char out_allow[ROUTE_ALLOW_SIZE]);
+const struct grpc_method *gateway_find_method(const char *path, size_t size);
+
+/* Writes etcd's series for /metrics (metrics.c). */
+void gateway_write_metrics(const struct api *api, const struct node_status *status, struct exposition *text);
 
 /* -- snapshot.c -- */
 

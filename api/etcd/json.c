@@ -1,12 +1,11 @@
 /* The JSON transport: calls over HTTP, in the format of etcd's gateway. */
-#include "api/etcd/json_stream.h"
+#include "api/etcd/internal.h"
 
 #include "api/http/revocation.h"
 
 #include "api/grpc/grpc.h"
 #include "server/base/memory.h"
 
-#include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -80,63 +79,17 @@ static const struct gateway_transport json_transport = {
     .fail = fail_call,
 };
 
-/* -- Streams -- */
-
-static void send_message(struct gateway_call *call, const struct etcd_message *schema, const void *message) {
-    gateway_json_stream_send(call->json_stream, schema, message);
-}
-
-static bool has_space(struct gateway_call *call) {
-    return gateway_json_stream_has_space(call->json_stream);
-}
-
-static void end_stream(struct gateway_call *call) {
-    gateway_json_stream_end(call->json_stream, NULL);
-    gateway_call_end(call);
-}
-
-static void fail_stream(struct gateway_call *call, const struct gateway_error *error) {
-    gateway_json_stream_end(call->json_stream, error);
-    call->code = error->code;
-    gateway_call_end(call);
-}
-
-static const struct gateway_transport json_stream_transport = {
-    .no_leader_text = "etcdserver: no leader",
-    .fail = fail_stream,
-    .send = send_message,
-    .has_space = has_space,
-    .end = end_stream,
-};
-
-static void on_drained(void *context) {
-    struct gateway_call *call = context;
-    call->on_drained(call);
-}
-
-static void on_closed(void *context) {
-    gateway_call_cancel(context);
-}
-
-/* Returns false if too many streams are open; the error response has then been sent. */
-static bool open_stream(struct gateway_call *call) {
-    const struct gateway_json_owner owner = {.context = call, .on_drained = on_drained, .on_closed = on_closed};
-    call->transport = &json_stream_transport;
-    call->json_stream = gateway_json_stream_open(call->request, &owner);
-    return call->json_stream != NULL;
-}
-
 /* -- Requests -- */
 
 void gateway_json_cancel(struct request *request) {
     gateway_call_cancel(request->state);
 }
 
-struct gateway_call *gateway_json_create_call(struct request *request, const struct gateway_transport *transport) {
+struct gateway_call *gateway_json_create_call(struct request *request) {
     struct gateway_call *call = memory_zalloc(sizeof *call);
     call->api = request->api;
     call->method = gateway_method_of(request->route);
-    call->transport = transport;
+    call->transport = &json_transport;
     call->request = request;
     call->principal = request->who;
     call->pending = (struct submission){
@@ -145,51 +98,48 @@ struct gateway_call *gateway_json_create_call(struct request *request, const str
     return call;
 }
 
-/* Parses the request and starts the call. Returns false, with the reason in `out_why`, if the request is malformed. */
-static bool dispatch_call(struct request *request, const struct buffer *body, struct gateway_call *call,
-                          struct etcd_why *out_why) {
-    const struct etcd_message *schema = gateway_request_schema(call->method);
-    struct etcd_arena arena = {0};
-    char why[PROBLEM_DETAIL_SIZE];
-    size_t size;
-    bool valid = gateway_scan_json(body->data, body->size, &call->request_json, &size, why);
-    if (!valid) {
-        snprintf(out_why->text, sizeof out_why->text, "%.150s", why);
-        return false;
-    }
-    void *message = etcd_arena_alloc(&arena, schema->size);
-    valid = etcd_message_read(schema, call->request_json, message, &arena, out_why);
-    if (valid && gateway_find_outage(call->api, call->method, message, true) != NULL) {
+static void begin_call(struct gateway_call *call, const void *message) {
+    struct request *request = call->request;
+    if (gateway_find_outage(call->api, call->method, message, true) != NULL) {
         request_close(request);
         call->code = GRPC_UNAVAILABLE;
         gateway_call_end(call);
-    } else if (valid && call->method->streams) {
-        if (open_stream(call)) {
+    } else if (call->method->streams) {
+        if (gateway_json_stream_open(call)) {
             (void)gateway_call_begin(call, message);
-        } else {
-            call->code = GRPC_UNAVAILABLE;
-            gateway_call_end(call);
         }
-    } else if (valid && !gateway_call_begin(call, message)) {
+    } else if (!gateway_call_begin(call, message)) {
         request_wait(request, gateway_json_cancel, call);
         request->revoke = call->method->blocks ? revocation_abort : NULL;
         call->request_json = (struct json_span){0};
     }
-    etcd_arena_free(&arena);
-    return valid;
+}
+
+bool gateway_json_read(const struct etcd_message *schema, struct json_span *io_text, struct json_span *out_value,
+                       void *out_message, struct etcd_arena *arena, struct etcd_why *out_why) {
+    char why[PROBLEM_DETAIL_SIZE];
+    size_t size;
+    if (!gateway_scan_json(io_text->data, io_text->size, out_value, &size, why)) {
+        snprintf(out_why->text, sizeof out_why->text, "%.150s", why);
+        return false;
+    }
+    *io_text = (struct json_span){io_text->data + size, size > 0 ? io_text->size - size : 0};
+    return etcd_message_read(schema, *out_value, out_message, arena, out_why);
 }
 
 void gateway_json_handle(struct request *request) {
-    const struct gateway_method *method = gateway_method_of(request->route);
     struct buffer *body = request_take_body(request);
-    struct gateway_call *call = gateway_json_create_call(request, &json_transport);
+    struct gateway_call *call = gateway_json_create_call(request);
+    const struct etcd_message *schema = gateway_request_schema(call->method);
+    struct etcd_arena arena = {0};
     struct etcd_why why;
-    if (!dispatch_call(request, body, call, &why)) {
-        api_record_limit_of_etcd_error(request->api, why.text);
-        request->api->http_metrics.commands[HTTP_METRICS_INVALID] += method->route.changing ? 1 : 0;
-        fail_call(call, &(struct gateway_error){.code = GRPC_INVALID_ARGUMENT,
-                                                .text = why.text,
-                                                .name = problem_name(PROBLEM_INVALID_COMMAND)});
+    void *message = etcd_arena_alloc(&arena, schema->size);
+    if (gateway_json_read(schema, &(struct json_span){body->data, body->size}, &call->request_json, message, &arena,
+                          &why)) {
+        begin_call(call, message);
+    } else {
+        gateway_fail_invalid(call, why.text);
     }
+    etcd_arena_free(&arena);
     buffer_release(body);
 }

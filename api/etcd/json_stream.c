@@ -1,4 +1,8 @@
-#include "api/etcd/json_stream.h"
+/* A streaming JSON response in the format of etcd's gateway: each message is {"result":...} and a newline.
+ *
+ * A message and its newline are sent as one HTTP chunk (up to the chunk size of about 47 KiB), because some clients parse
+ * each chunk as a separate document. A client that reads nothing for EVENT_STREAM_STALLED_MS is disconnected. */
+#include "api/etcd/internal.h"
 
 #include "api/http/http.h"
 #include "api/routes/event_stream.h"
@@ -10,8 +14,8 @@
 #include <string.h>
 
 struct gateway_json_stream {
-    struct request *request; /* Borrowed; its `state` points to this stream. */
-    struct gateway_json_owner owner;
+    struct request *request;   /* Borrowed; its `state` points to this stream. */
+    struct gateway_call *call; /* Valid until `ended` is set. */
     struct json_writer out;
     struct gateway_json_source source; /* The rest of the last message in `out`; `write` is NULL if there is none. */
     struct json_writer later;          /* The messages that follow the source. */
@@ -41,7 +45,7 @@ static void on_disconnect(struct request *request) {
     struct gateway_json_stream *stream = request->state;
     request->state = NULL;
     if (!stream->ended) {
-        stream->owner.on_closed(stream->owner.context);
+        gateway_call_cancel(stream->call);
     }
     free_stream(stream);
 }
@@ -101,33 +105,10 @@ static ssize_t read_output(struct request *request, char *buffer, size_t capacit
         if (stream->source.write != NULL) {
             read_source(stream);
         } else if (!stream->ended) {
-            stream->owner.on_drained(stream->owner.context);
+            stream->call->on_drained(stream->call);
         }
     }
     return (ssize_t)size;
-}
-
-static void on_revoked(struct request *request, const struct problem *problem) {
-    struct gateway_json_stream *stream = request->state;
-    if (!stream->ended) {
-        struct gateway_error error = gateway_error_of(problem, &request->who, request->who.token_id != 0);
-        stream->owner.on_closed(stream->owner.context);
-        gateway_json_stream_end(stream, &error);
-    }
-}
-
-struct gateway_json_stream *gateway_json_stream_open(struct request *request, const struct gateway_json_owner *owner) {
-    if (!http_reserve_stream(request->api->http)) {
-        gateway_json_fail(request, &(struct gateway_error){.code = GRPC_UNAVAILABLE,
-                                                           .text = "etcdserver: too many watches are open at once"});
-        return NULL;
-    }
-    struct gateway_json_stream *stream = memory_zalloc(sizeof *stream);
-    stream->request = request;
-    stream->owner = *owner;
-    request_wait(request, on_disconnect, stream);
-    request->revoke = on_revoked;
-    return stream;
 }
 
 /* Returns the writer for the message. */
@@ -153,7 +134,8 @@ static void end_message(struct gateway_json_stream *stream, struct json_writer *
     http_resume(stream->request);
 }
 
-void gateway_json_stream_send(struct gateway_json_stream *stream, const struct etcd_message *schema, const void *message) {
+static void send_message(struct gateway_call *call, const struct etcd_message *schema, const void *message) {
+    struct gateway_json_stream *stream = call->json_stream;
     struct json_writer *writer = begin_message(stream);
     json_write_object_begin(writer);
     json_write_name(writer, "result");
@@ -162,7 +144,8 @@ void gateway_json_stream_send(struct gateway_json_stream *stream, const struct e
     end_message(stream, writer);
 }
 
-void gateway_json_stream_send_source(struct gateway_json_stream *stream, const struct gateway_json_source *source) {
+void gateway_json_stream_send_source(struct gateway_call *call, const struct gateway_json_source *source) {
+    struct gateway_json_stream *stream = call->json_stream;
     assert(stream->source.write == NULL);
     (void)begin_message(stream);
     stream->source = *source;
@@ -170,11 +153,12 @@ void gateway_json_stream_send_source(struct gateway_json_stream *stream, const s
     http_resume(stream->request);
 }
 
-bool gateway_json_stream_has_space(const struct gateway_json_stream *stream) {
-    return stream->source.write == NULL && pending_bytes(stream) < EVENT_STREAM_PENDING_MAX;
+static bool has_space(struct gateway_call *call) {
+    return call->json_stream->source.write == NULL && pending_bytes(call->json_stream) < EVENT_STREAM_PENDING_MAX;
 }
 
-void gateway_json_stream_end(struct gateway_json_stream *stream, const struct gateway_error *error) {
+/* Ends the response after the queued messages and `error`, which may be NULL. */
+static void finish_stream(struct gateway_json_stream *stream, const struct gateway_error *error) {
     stream->ended = true;
     if (!stream->begun && error != NULL) {
         gateway_json_fail(stream->request, error);
@@ -188,4 +172,43 @@ void gateway_json_stream_end(struct gateway_json_stream *stream, const struct ga
     } else {
         http_resume(stream->request);
     }
+}
+
+static void fail_stream(struct gateway_call *call, const struct gateway_error *error) {
+    finish_stream(call->json_stream, error);
+    call->code = error != NULL ? error->code : GRPC_OK;
+    gateway_call_end(call);
+}
+
+static void end_stream(struct gateway_call *call) {
+    fail_stream(call, NULL);
+}
+
+static void on_revoked(struct request *request, const struct problem *problem) {
+    struct gateway_json_stream *stream = request->state;
+    if (!stream->ended) {
+        struct gateway_error error = gateway_error_of(problem, &request->who, request->who.token_id != 0);
+        gateway_call_cancel(stream->call);
+        finish_stream(stream, &error);
+    }
+}
+
+bool gateway_json_stream_open(struct gateway_call *call) {
+    static const struct gateway_transport transport = {.no_leader_text = GRPC_NO_LEADER,
+                                                       .fail = fail_stream,
+                                                       .send = send_message,
+                                                       .has_space = has_space,
+                                                       .end = end_stream};
+    if (!http_reserve_stream(call->api->http)) {
+        call->transport->fail(call, &(struct gateway_error){.code = GRPC_UNAVAILABLE,
+                                                            .text = "etcdserver: too many watches are open at once"});
+        return false;
+    }
+    call->transport = &transport;
+    call->json_stream = memory_zalloc(sizeof *call->json_stream);
+    call->json_stream->request = call->request;
+    call->json_stream->call = call;
+    request_wait(call->request, on_disconnect, call->json_stream);
+    call->request->revoke = on_revoked;
+    return true;
 }

@@ -1,7 +1,5 @@
 /* The table of etcd's RPCs. */
-#include "api/etcd/methods.h"
-
-#include "api/etcd/election.h"
+#include "api/etcd/internal.h"
 
 #include "server/machine/etcd/service_request.h"
 
@@ -9,10 +7,10 @@
 #include <string.h>
 
 /* The start of a row: JSON path, gRPC name, required role and metrics class. */
-#define ENDPOINTS(json_path, name, min_role, route_class)                                                                  \
+#define TRANSPORTS(json_path, name, min_role, route_class, on_request, on_message)                                         \
     .route = {.method = "POST",                                                                                            \
               .path = json_path,                                                                                           \
-              .handle = gateway_json_handle,                                                                               \
+              .handle = on_request,                                                                                        \
               .role = min_role,                                                                                            \
               .body = ROUTE_MESSAGE,                                                                                       \
               .class = route_class,                                                                                        \
@@ -22,9 +20,15 @@
     .rpc = {.path = "/" name,                                                                                              \
             .role = min_role,                                                                                              \
             .class = route_class,                                                                                          \
-            .message = gateway_rpc_message,                                                                                \
+            .message = on_message,                                                                                         \
             .drained = gateway_rpc_drained,                                                                                \
             .cancel = gateway_rpc_cancel}
+#define ENDPOINTS(json_path, name, min_role, route_class)                                                                  \
+    TRANSPORTS(json_path, name, min_role, route_class, gateway_json_handle, gateway_rpc_message)
+/* A method whose client may send many messages. */
+#define DUPLEX(json_path, name, min_role, route_class, handler)                                                            \
+    TRANSPORTS(json_path, name, min_role, route_class, handler, handler##_message), LIMITED,                               \
+        .streams = true, .rpc.streams = true, .rpc.begin = handler##_begin
 /* A token that is limited to prefixes may call the method. Its handler checks the keys, or shows none. */
 #define LIMITED .route.allows_limited = true, .rpc.allows_limited = true
 /* The method writes keys each time it is called. */
@@ -66,44 +70,9 @@ static const struct gateway_method methods[] = {
     {MACHINE_CALL("/kv/txn", "etcdserverpb.KV/Txn", TOKENS_READ, ROUTE_CLASS_PROPOSE, ETCD_CALL_TXN), LIMITED,
      AT_MOST_ONCE},
     {MACHINE_WRITE("/kv/put", "etcdserverpb.KV/Put", ETCD_CALL_PUT), LIMITED, AT_MOST_ONCE},
-    {.route = {.method = "POST",
-               .path = "/lease/keepalive",
-               .handle = gateway_keepalive,
-               .role = TOKENS_WRITE,
-               .body = ROUTE_MESSAGE,
-               .class = ROUTE_CLASS_PROPOSE,
-               .plain_token = true,
-               .ends_with_client = true,
-               .changing = true},
-     .rpc = {.path = "/etcdserverpb.Lease/LeaseKeepAlive",
-             .role = TOKENS_WRITE,
-             .class = ROUTE_CLASS_PROPOSE,
-             .streams = true,
-             .begin = gateway_keepalive_begin,
-             .message = gateway_keepalive_message,
-             .half_closed = gateway_keepalive_half_closed,
-             .cancel = gateway_rpc_cancel},
-     LIMITED,
-     .machine_call = ETCD_CALL_KEEPALIVE,
-     .streams = true},
-    {.route = {.method = "POST",
-               .path = "/watch",
-               .handle = gateway_watch,
-               .role = TOKENS_READ,
-               .body = ROUTE_MESSAGE,
-               .class = ROUTE_CLASS_WATCH,
-               .plain_token = true,
-               .ends_with_client = true},
-     .rpc = {.path = "/etcdserverpb.Watch/Watch",
-             .role = TOKENS_READ,
-             .class = ROUTE_CLASS_WATCH,
-             .streams = true,
-             .begin = gateway_watch_begin,
-             .message = gateway_watch_message,
-             .drained = gateway_watch_drained,
-             .cancel = gateway_watch_cancel},
-     LIMITED,
-     .streams = true},
+    {DUPLEX("/lease/keepalive", "etcdserverpb.Lease/LeaseKeepAlive", TOKENS_WRITE, ROUTE_CLASS_PROPOSE, gateway_keepalive),
+     .rpc.half_closed = gateway_keepalive_half_closed, .machine_call = ETCD_CALL_KEEPALIVE},
+    {DUPLEX("/watch", "etcdserverpb.Watch/Watch", TOKENS_READ, ROUTE_CLASS_WATCH, gateway_watch)},
     {ENDPOINTS("/kv/rangestream", "etcdserverpb.KV/RangeStream", TOKENS_READ, ROUTE_CLASS_QUERY), LIMITED,
      .handle = gateway_range, .machine_call = ETCD_CALL_RANGE, .response = &etcd_range_stream_response_schema,
      .streams = true},

@@ -1,5 +1,5 @@
 /* Writes the series that etcd's alerts and dashboards read, under etcd's names (docs/metrics.md). */
-#include "api/etcd/methods.h"
+#include "api/etcd/internal.h"
 
 #include "api/grpc/grpc.h"
 #include "api/metrics/exposition.h"

@@ -2,7 +2,6 @@
 #include "api/etcd/internal.h"
 
 #include "server/base/memory.h"
-#include "server/machine/etcd/codec/protobuf.h"
 
 #include <assert.h>
 #include <stdio.h>
@@ -68,13 +67,11 @@ static void fail_call(struct gateway_call *call, const struct gateway_error *err
 /* -- Ranges, which may be large and are encoded while they are sent -- */
 
 struct range_source {
+    struct gateway_chunks chunks; /* Must be first. */
     struct etcd_listing *listing;
     struct node_state_hold *hold;
     bool keys_only;
     struct etcd_range_response last; /* The fields that follow the pairs. */
-    bool ended;
-    struct protobuf_writer writer; /* The current chunk. */
-    size_t sent;                   /* Bytes of the current chunk that have been sent. */
 };
 
 static void write_pair(const struct pair *pair, bool keys_only, struct protobuf_writer *writer) {
@@ -83,46 +80,42 @@ static void write_pair(const struct pair *pair, bool keys_only, struct protobuf_
     protobuf_write(&etcd_range_response_schema, &one, writer);
 }
 
-/* Encodes the next pair, or the final fields. Protobuf merges concatenated encodings into one message. */
-static void write_next_chunk(struct range_source *source) {
-    source->writer.size = 0;
-    source->sent = 0;
+/* Encodes the next pair, or the final fields. */
+static void write_next_chunk(void *context, struct protobuf_writer *writer) {
+    struct range_source *source = context;
     const struct pair *pair = etcd_listing_next(source->listing);
     if (pair != NULL) {
-        write_pair(pair, source->keys_only, &source->writer);
+        write_pair(pair, source->keys_only, writer);
     } else {
-        protobuf_write(&etcd_range_response_schema, &source->last, &source->writer);
-        source->ended = true;
+        protobuf_write(&etcd_range_response_schema, &source->last, writer);
     }
 }
 
-static size_t read_range_source(void *context, char *bytes, size_t capacity) {
-    struct range_source *source = context;
-    struct protobuf_writer *writer = &source->writer;
-    size_t size = 0;
-    while (size < capacity) {
-        if (source->sent == writer->size) {
-            if (source->ended) {
-                break;
-            }
-            write_next_chunk(source);
+size_t gateway_read_chunks(void *context, char *bytes, size_t capacity) {
+    struct gateway_chunks *chunks = context;
+    struct protobuf_writer *writer = &chunks->writer;
+    capacity = capacity < chunks->left ? capacity : chunks->left;
+    chunks->left -= capacity;
+    for (size_t size = 0; size < capacity;) {
+        if (chunks->sent == writer->size) {
+            chunks->sent = writer->size = 0;
+            chunks->write_next(context, writer);
+            assert(writer->size > 0);
         }
-        size_t left = writer->size - source->sent;
+        size_t left = writer->size - chunks->sent;
         size_t part = left < capacity - size ? left : capacity - size;
-        if (part > 0) {
-            memcpy(bytes + size, writer->data + writer->capacity - left, part);
-        }
-        source->sent += part;
+        memcpy(bytes + size, writer->data + writer->capacity - left, part);
+        chunks->sent += part;
         size += part;
     }
-    return size;
+    return capacity;
 }
 
 static void close_range_source(void *context) {
     struct range_source *source = context;
     etcd_listing_close(source->listing);
     node_release_state(source->hold);
-    free(source->writer.data);
+    free(source->chunks.writer.data);
     free(source);
 }
 
@@ -138,16 +131,18 @@ static size_t encoded_size(struct etcd_listing *listing, bool keys_only) {
 static void send_range_in_chunks(struct gateway_call *call, struct etcd_listing *listing,
                                  const struct etcd_range_response *response, bool keys_only) {
     struct range_source *source = memory_alloc(sizeof *source);
-    *source = (struct range_source){
-        .listing = listing, .keys_only = keys_only, .last = {.more = response->more, .count = response->count}};
+    *source = (struct range_source){.chunks.write_next = write_next_chunk,
+                                    .listing = listing,
+                                    .keys_only = keys_only,
+                                    .last = {.more = response->more, .count = response->count}};
     source->hold = node_hold_state(call->api->node);
     const struct etcd_range_response first = {.header = response->header};
-    protobuf_write(&etcd_range_response_schema, &first, &source->writer);
+    protobuf_write(&etcd_range_response_schema, &first, &source->chunks.writer);
     struct protobuf_writer last = {.count_only = true};
     protobuf_write(&etcd_range_response_schema, &source->last, &last);
-    size_t size = source->writer.size + encoded_size(listing, keys_only) + last.size;
-    const struct grpc_source reader = {.context = source, .read = read_range_source, .close = close_range_source};
-    grpc_send_source(call->rpc, size, &reader);
+    source->chunks.left = source->chunks.writer.size + encoded_size(listing, keys_only) + last.size;
+    const struct grpc_source reader = {.context = source, .read = gateway_read_chunks, .close = close_range_source};
+    grpc_send_source(call->rpc, source->chunks.left, &reader);
 }
 
 static void respond_listing(struct gateway_call *call, struct etcd_listing *listing, const struct etcd_listing_head *head,
@@ -197,7 +192,8 @@ static const struct gateway_transport rpc_transport = {
 
 /* -- Requests -- */
 
-uint32_t gateway_rpc_timeout_ms(const struct grpc_call *rpc) {
+/* Returns how long the call may wait for the cluster: the client's timeout, up to a limit. */
+static uint32_t choose_timeout_ms(const struct grpc_call *rpc) {
     return rpc->timeout_ms > 0 && rpc->timeout_ms < TIMEOUT_MS ? (uint32_t)rpc->timeout_ms : TIMEOUT_MS;
 }
 
@@ -211,7 +207,7 @@ struct gateway_call *gateway_rpc_create_call(struct grpc_call *rpc) {
         .principal = rpc->principal,
         .pending = {.api = rpc->api,
                     .principal = &call->principal,
-                    .wait = {gateway_rpc_timeout_ms(rpc), true},
+                    .wait = {choose_timeout_ms(rpc), true},
                     .begun_us = rpc->begun_us},
     };
     rpc->state = call;

@@ -1,10 +1,365 @@
 #include "api/kv/kv.h"
 
 #include "api/http/answer.h"
-#include "api/kv/read.h"
 #include "api/kv/stream.h"
-#include "api/kv/write.h"
+#include "api/routes/propose.h"
+#include "api/routes/query.h"
+#include "server/base/memory.h"
 #include "server/json/utf8.h"
+#include "server/machine/btree/cow_tree.h"
+#include "server/machine/key_source.h"
+
+#include <inttypes.h>
+#include <stdlib.h>
+
+/* -- GET -- */
+
+/* A page ends after the entry that reaches this size. Escapes can make it larger than the state machine's result. */
+enum { PAGE_BYTES_MAX = 16 * 1024 * 1024 };
+
+/* The response to a GET, before it is sent. */
+struct representation {
+    struct json_writer body;
+    const char *content_type;
+    struct query_version version;
+    bool mismatch; /* If-Match does not hold. The version is then `missing`. */
+};
+
+static void check_match(const struct request *request, uint64_t version, struct representation *response) {
+    response->mismatch = !kv_condition_allows_read(&request->head, version);
+    response->version.missing = response->mismatch;
+}
+
+static void send_representation(struct request *request, struct representation *response, raft_index index) {
+    if (response->mismatch) {
+        struct problem problem;
+        json_writer_discard(&response->body);
+        problem_set(&problem, PROBLEM_CONDITION_FAILED, false, "the ETag is %s, which does not satisfy If-Match",
+                    response->version.etag);
+        answer_problem_at(request, &problem, index, query_consistency_name(request->parameters.consistency));
+        return;
+    }
+    struct answer whole = {.status = MHD_HTTP_OK,
+                           .content_type = response->content_type,
+                           .index = index,
+                           .consistency = query_consistency_name(request->parameters.consistency),
+                           .etag = response->version.etag};
+    whole.body = json_writer_take(&response->body, &whole.size); /* Unlike answer_written, this adds no newline. */
+    answer_send(request, &whole);
+}
+
+/* -- GET: one key -- */
+
+/* Writes the text of a JSON string. Returns false, and writes nothing, if it has a lone surrogate, which UTF-8 lacks. */
+static bool write_text(struct json_span string, struct json_writer *body) {
+    json_writer_reserve(body, string.size);
+    const struct json_span text = {body->data, json_string_decode(string, body->data)};
+    bool may_have_surrogate = text.size != string.size - 2 && memchr(text.data, 0xED, text.size) != NULL;
+    if (may_have_surrogate && !json_is_utf8(text)) {
+        return false;
+    }
+    body->size = text.size;
+    return true;
+}
+
+/* Writes the value, and returns its media type. A browser runs none of these types. */
+static const char *write_value(const struct request *request, const struct kv_entry *entry, struct json_writer *body) {
+    static const char text[] = "text/plain; charset=utf-8";
+    if (entry->is_json && json_type(entry->value) == JSON_STRING && !head_accepts_json(&request->head) &&
+        write_text(entry->value, body)) {
+        return text;
+    }
+    json_write_bytes(body, entry->value.data, entry->value.size);
+    return entry->is_json ? ANSWER_JSON : json_is_utf8(entry->value) ? text : "application/octet-stream";
+}
+
+/* Reads the key from the state or from the result. Returns false if it does not exist. */
+static bool find_entry(const struct request *request, const struct node_query_result *result, struct kv_scratch *scratch,
+                       struct kv_entry *out_entry) {
+    const struct query_format *format = request->format;
+    const struct kv_dialect *dialect = request->api->options.kv_dialect;
+    if (!format->reads_state) {
+        return result->result.size > 0 && dialect->read_get(result->result, scratch, out_entry);
+    }
+    const struct key_source *source = request->api->options.key_source;
+    const void *state = node_machine_state(request->api->node);
+    const struct json_span key = kv_call_key(&request->target);
+    const struct pair *pair = cow_tree_get(source->tree(state), key.data, key.size);
+    if (pair != NULL) {
+        const struct key_entry entry = source->decode(state, pair);
+        *out_entry = (struct kv_entry){.value = entry.value, .modified = entry.modified, .is_json = dialect->is_json};
+    }
+    return pair != NULL;
+}
+
+static struct representation represent_key(const struct request *request, const struct node_query_result *result) {
+    struct representation response = {0};
+    struct kv_scratch scratch = {0};
+    struct kv_entry entry;
+    if (!find_entry(request, result, &scratch, &entry)) {
+        response.version.missing = true;
+        kv_write_etag(0, response.version.etag); /* So that a client can wait for the key to appear. */
+    } else {
+        response.content_type = write_value(request, &entry, &response.body);
+        response.version.size = response.body.size;
+        if (entry.modified > 0) {
+            kv_write_etag(entry.modified, response.version.etag);
+        } else { /* Below feature level 1, `hashmap` does not record changes. */
+            query_write_etag(entry.value, response.version.etag);
+        }
+        check_match(request, entry.modified, &response);
+    }
+    free(scratch.data);
+    return response;
+}
+
+static struct query_version describe_key(const struct request *request, const struct node_query_result *result) {
+    struct representation response = represent_key(request, result);
+    json_writer_discard(&response.body);
+    return response.version;
+}
+
+static void respond_with_key(struct request *request, const struct node_query_result *result) {
+    struct representation response = represent_key(request, result);
+    struct problem problem;
+    if (!response.version.missing || response.mismatch) {
+        send_representation(request, &response, result->index);
+        return;
+    }
+    const struct json_span key = kv_call_key(&request->target);
+    problem_set(&problem, PROBLEM_KEY_NOT_FOUND, false, "the key does not exist%s",
+                key.data[key.size - 1] == '/' ? "; to list the keys that start with it, add ?prefix" : "");
+    answer_problem_at(request, &problem, result->index, query_consistency_name(request->parameters.consistency));
+}
+
+/* -- GET: a list -- */
+
+/* Writes the members "entries" and "more". */
+static void write_page(const struct kv_dialect *dialect, struct json_span result, struct json_writer *body) {
+    struct kv_scratch scratch = {0};
+    struct json_span entries = json_span_of("[]");
+    (void)json_member(result, "entries", &entries);
+    bool more = json_member_true(result, "more");
+    json_write_name(body, "entries");
+    json_write_array_begin(body);
+    struct json_cursor cursor = json_open(entries);
+    for (struct json_span element; json_next_element(&cursor, &element);) {
+        if (body->size >= PAGE_BYTES_MAX) {
+            more = true;
+            break;
+        }
+        const struct kv_entry entry = dialect->read_entry(element, &scratch);
+        kv_write_entry(body, &entry, false);
+    }
+    json_write_array_end(body);
+    json_write_member_bool(body, "more", more);
+    free(scratch.data);
+}
+
+static struct representation represent_list(const struct request *request, const struct node_query_result *result) {
+    struct representation response = {.content_type = ANSWER_JSON, .version.has_index = true};
+    struct json_writer *body = &response.body;
+    json_write_object_begin(body);
+    json_write_member_uint64(body, "index", result->index);
+    size_t page_begin = body->size;
+    write_page(request->api->options.kv_dialect, result->result, body);
+    json_write_object_end(body);
+    json_write_bytes(body, "\n", 1);
+    const struct json_span page = {body->data + page_begin, body->size - page_begin};
+    query_write_etag(page, response.version.etag);
+    response.version.size = strlen("{\"index\":") + page.size;
+    check_match(request, 0, &response);
+    return response;
+}
+
+static struct query_version describe_list(const struct request *request, const struct node_query_result *result) {
+    struct representation response = represent_list(request, result);
+    json_writer_discard(&response.body);
+    return response.version;
+}
+
+static void respond_with_list(struct request *request, const struct node_query_result *result) {
+    struct representation response = represent_list(request, result);
+    send_representation(request, &response, result->index);
+}
+
+static void read_keys(struct request *request, const struct kv_dialect *dialect, const struct kv_call *call) {
+    static const struct query_format key_format = {.describe = describe_key, .respond = respond_with_key};
+    /* The result of a query would encode the value, only for this file to decode it again. */
+    static const struct query_format state_format = {
+        .describe = describe_key, .respond = respond_with_key, .reads_state = true};
+    static const struct query_format list_format = {.describe = describe_list, .respond = respond_with_list};
+    struct json_writer writer = {0};
+    if (call->prefix) {
+        dialect->write_list(call, request->parameters.limit, &writer);
+    } else {
+        dialect->write_get(call->key, &writer);
+    }
+    size_t size;
+    char *text = json_writer_take(&writer, &size);
+    bool reads_state = request->api->options.key_source != NULL && !query_waits(request);
+    const struct query_format *format = call->prefix ? &list_format : reads_state ? &state_format : &key_format;
+    query_run(request, buffer_take(text, size), (struct json_span){text, size}, format);
+}
+
+/* -- PUT and DELETE -- */
+
+enum {
+    /* --max-command-bytes limits the value as it was sent. Escapes or base64 may enlarge its command up to this size, which
+     * covers the default limit at six bytes for each, and always fits in a message between nodes. */
+    ENCODED_BYTES_MAX = 8 * 1024 * 1024,
+    TRIMMED_BYTES_MIN = 1024,
+    COMMAND_OVERHEAD_BYTES = 64 /* The usual size of a command without its key and value. */
+};
+
+static void respond_condition_failed(struct request *request, raft_index index) {
+    static const char *const reasons[] = {
+        [KV_IF_ONE_OF] = "the key does not have the ETag of If-Match: it has changed, or does not exist",
+        [KV_IF_NONE_OF] = "the key has an ETag that If-None-Match excludes",
+        [KV_IF_PRESENT] = "the key does not exist, but If-Match: * requires it",
+        [KV_IF_ABSENT] = "the key exists, but If-None-Match: * requires that it does not"};
+    struct kv_condition condition;
+    struct problem problem;
+    (void)kv_condition_parse(&request->head, true, &condition);
+    problem_set(&problem, PROBLEM_CONDITION_FAILED, false, "%s",
+                condition.kind != KV_ALWAYS ? reasons[condition.kind] : "the state machine did not run the command");
+    answer_problem_at(request, &problem, index, NULL);
+}
+
+/* Reports a conditional command whose result the node has dropped, like "result_omitted" of /v1/propose. */
+static void respond_unknown(struct request *request, raft_index index) {
+    struct problem problem;
+    problem_set(&problem, PROBLEM_CONFLICT, true,
+                "the request was applied at index %" PRIu64 ", but its result was not kept; read the key to find out "
+                "whether the condition held",
+                index);
+    answer_problem_at(request, &problem, index, NULL);
+}
+
+static void respond(struct request *request, const struct message_outcome *outcome, enum kv_method method) {
+    const struct kv_dialect *dialect = request->api->options.kv_dialect;
+    bool conditional = request->head.if_match.count > 0 || request->head.if_none_match.count > 0;
+    if (outcome->omitted && conditional) {
+        respond_unknown(request, outcome->id.index);
+        return;
+    }
+    const struct kv_change change = outcome->omitted
+                                        ? (struct kv_change){.succeeded = true}
+                                        : dialect->read_change(outcome->result, outcome->id.index, conditional);
+    if (!change.succeeded) {
+        respond_condition_failed(request, outcome->id.index);
+        return;
+    }
+    char etag[KV_ETAG_SIZE];
+    struct answer response = {.status = MHD_HTTP_OK, .content_type = ANSWER_JSON, .index = outcome->id.index};
+    struct json_writer writer = {0};
+    json_write_object_begin(&writer);
+    json_write_member_uint64(&writer, "index", outcome->id.index);
+    json_write_member_uint64(&writer, "term", outcome->id.term);
+    if (outcome->omitted) {
+        json_write_member_bool(&writer, "result_omitted", true);
+    } else if (method == KV_DELETE) {
+        json_write_member_uint64(&writer, "deleted", change.deleted);
+    } else {
+        kv_write_etag(change.modified, etag);
+        response.etag = etag;
+    }
+    if (outcome->duplicate) {
+        json_write_member_bool(&writer, "duplicate", true);
+    }
+    json_write_object_end(&writer);
+    answer_written(request, &response, &writer);
+}
+
+static void respond_to_put(struct request *request, const struct message_outcome *outcome) {
+    respond(request, outcome, KV_PUT);
+}
+
+static void respond_to_delete(struct request *request, const struct message_outcome *outcome) {
+    respond(request, outcome, KV_DELETE);
+}
+
+static const struct propose_format put_format = {.respond = respond_to_put};
+
+static void propose_written(struct request *request, struct json_writer *writer, const struct propose_format *format) {
+    size_t size;
+    char *text = json_writer_take(writer, &size);
+    if (size >= TRIMMED_BYTES_MIN) { /* The log keeps the buffer, of which the writer has left up to half unused. */
+        text = memory_realloc(text, size + 1);
+    }
+    struct buffer *body = buffer_take(text, size);
+    propose_command(request, body, (struct json_span){text, size}, format);
+    buffer_release(body);
+}
+
+static void reject_value(struct request *request, enum problem_code code, const char *detail) {
+    struct problem problem;
+    problem_set(&problem, code, false, "%s", detail);
+    propose_reject(request, &problem, PROPOSE_NO_OFFSET, &put_format);
+}
+
+/* Finds the value in the body. If the state machine cannot store it, responds with an error and returns false. */
+static bool read_value(struct request *request, const struct kv_dialect *dialect, bool is_json,
+                       struct json_span *out_value) {
+    const struct json_span body = {request->body.size > 0 ? request->body.data : "", request->body.size};
+    size_t offset;
+    *out_value = body;
+    if (is_json && !request_check_json_encoding(request)) {
+        return false;
+    }
+    if (is_json && !json_scan(body.data, body.size, out_value, &offset)) {
+        struct problem problem;
+        problem_set(&problem, PROBLEM_BAD_JSON, false,
+                    "the body stops being JSON at byte %zu%s; to store text, send another Content-Type than " ANSWER_JSON,
+                    offset, json_reason(body.data, body.size, offset));
+        propose_reject(request, &problem, offset, &put_format);
+        return false;
+    }
+    if (dialect->is_json && !is_json && !json_is_utf8(body)) {
+        reject_value(request, PROBLEM_BAD_REQUEST,
+                     "the value is not UTF-8, and hashmap stores only text and JSON; encode it as base64, or use "
+                     "--machine etcd, which stores any bytes");
+        return false;
+    }
+    return true;
+}
+
+/* Returns true if the command adds too many levels to a JSON value that was within the limit. */
+static bool is_too_deep(struct json_span value, const struct json_writer *command) {
+    struct json_span scanned;
+    size_t offset;
+    return value.size > JSON_DEPTH_MAX && json_type(value) >= JSON_ARRAY &&
+           !json_scan(command->data, command->size, &scanned, &offset);
+}
+
+static void put_key(struct request *request, const struct kv_dialect *dialect, const struct kv_call *call) {
+    bool is_json = dialect->is_json && head_is_json(&request->head);
+    struct json_span value;
+    if (!read_value(request, dialect, is_json, &value)) {
+        return;
+    }
+    struct json_writer writer = {0};
+    json_writer_reserve(&writer, COMMAND_OVERHEAD_BYTES + call->key.size + value.size);
+    dialect->write_put(call, value, is_json, &writer);
+    if (writer.size > ENCODED_BYTES_MAX && writer.size > request->api->options.limits.command_bytes_max) {
+        reject_value(request, PROBLEM_TOO_LARGE, "encoded as JSON, the value is larger than --max-command-bytes allows");
+    } else if (is_json && is_too_deep(value, &writer)) {
+        reject_value(request, PROBLEM_BAD_JSON, "the value is nested too deeply: with its command it may have 512 levels");
+    } else {
+        buffer_release(request_take_body(request)); /* The command has a copy. */
+        propose_written(request, &writer, &put_format);
+    }
+    json_writer_discard(&writer);
+}
+
+static void delete_keys(struct request *request, const struct kv_dialect *dialect, const struct kv_call *call) {
+    static const struct propose_format format = {.respond = respond_to_delete};
+    struct json_writer writer = {0};
+    dialect->write_delete(call, &writer);
+    propose_written(request, &writer, &format);
+}
+
+/* -- Requests -- */
 
 /* Returns false with a problem if the state machine cannot have such a key. */
 static bool check_key(const struct kv_dialect *dialect, struct json_span key, const char *name,
@@ -50,7 +405,7 @@ void kv_handle_get(struct request *request) {
     if (call.watch) {
         kv_stream_begin(request, dialect, &call);
     } else {
-        kv_read(request, dialect, &call);
+        read_keys(request, dialect, &call);
     }
 }
 
@@ -58,7 +413,7 @@ void kv_handle_put(struct request *request) {
     struct kv_call call;
     const struct kv_dialect *dialect = parse_request(request, KV_PUT, &call);
     if (dialect != NULL) {
-        kv_put(request, dialect, &call);
+        put_key(request, dialect, &call);
     }
 }
 
@@ -66,6 +421,6 @@ void kv_handle_delete(struct request *request) {
     struct kv_call call;
     const struct kv_dialect *dialect = parse_request(request, KV_DELETE, &call);
     if (dialect != NULL) {
-        kv_delete(request, dialect, &call);
+        delete_keys(request, dialect, &call);
     }
 }

@@ -6,7 +6,6 @@
 
 #include "server/base/list.h"
 #include "server/base/memory.h"
-#include "server/machine/etcd/codec/protobuf.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -205,7 +204,8 @@ static void renew_all(struct request *request, struct json_writer *text, struct 
     for (size_t i = 0, at = 0; i < write.count; at += write.commands[i++].size) {
         write.commands[i].data = write.body->data + at;
     }
-    struct gateway_call *call = gateway_json_create_call(request, &transport);
+    struct gateway_call *call = gateway_json_create_call(request);
+    call->transport = &transport;
     create_renewals(call)->is_complete = true;
     request_wait(request, gateway_json_cancel, call);
     renew_leases(call, write);

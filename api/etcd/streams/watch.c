@@ -10,7 +10,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum { NO_WATCH = -1, PROGRESS_CHECK_MS = 1000 };
+enum { NO_WATCH = -1, PROGRESS_CHECK_MS = 1000, UNSENT_BYTES_MAX = 256 * 1024 };
 
 struct gateway_watch {
     struct gateway_watch *next; /* In its stream's list. */
@@ -33,6 +33,12 @@ struct gateway_watch {
 
 static struct api *api_of(const struct gateway_watch *watch) {
     return watch->stream->gateway->api;
+}
+
+/* Returns false if the send buffer is full. Watches then pause until it has drained. */
+static bool has_space(const struct gateway_stream *stream) {
+    struct gateway_call *call = stream->call;
+    return call->rpc != NULL ? grpc_unsent(call->rpc) < UNSENT_BYTES_MAX : call->transport->has_space(call);
 }
 
 static struct etcd_watch make_request(struct gateway_watch *watch) {
@@ -147,7 +153,7 @@ static void send_progress(struct gateway_stream *stream) {
     }
     struct etcd_header header = gateway_header(gateway->api, revision);
     struct etcd_watch_response response = {.header = &header, .watch_id = NO_WATCH};
-    for (; stream->progress_requests > 0 && stream->transport->has_space(stream); stream->progress_requests--) {
+    for (; stream->progress_requests > 0 && has_space(stream); stream->progress_requests--) {
         stream->transport->send(stream, &response, false);
     }
 }
@@ -214,9 +220,9 @@ static bool process_changes(struct gateway_watch *watch, const struct etcd_chang
     return true;
 }
 
-static void fail_stream(struct gateway_watch *watch, const struct problem *problem) {
-    struct gateway_stream *stream = watch->stream;
-    api_record_limit_of_problem(api_of(watch), problem);
+/* Ends the stream with the problem, and frees it. */
+static void fail_stream(struct gateway_stream *stream, const struct problem *problem) {
+    api_record_limit_of_problem(stream->gateway->api, problem);
     struct gateway_error error = gateway_error_of(problem, stream->principal, stream->has_token);
     stream->transport->end(stream, &error);
 }
@@ -225,7 +231,7 @@ static void on_readable(void *context, const struct node_query_answer *result) {
     struct gateway_watch *watch = context;
     struct gateway_stream *stream = watch->stream;
     if (result->problem.code != PROBLEM_NONE) {
-        fail_stream(watch, &result->problem);
+        fail_stream(watch->stream, &result->problem);
         return;
     }
     /* Clients match `created` responses to their requests by order. The list has the newest watch first. */
@@ -236,9 +242,7 @@ static void on_readable(void *context, const struct node_query_answer *result) {
     struct etcd_arena arena = {0};
     const struct etcd_watch request = make_request(watch);
     const struct store *store = node_machine_state(api_of(watch)->node);
-    struct etcd_changes changes = stream->transport->send_large != NULL
-                                      ? etcd_events_read_small(store, &request, stream->large_bytes, &arena)
-                                      : etcd_events_read(store, &request, &arena);
+    struct etcd_changes changes = etcd_events_read_small(store, &request, stream->large_bytes, &arena);
     bool cancelled = watch->cancelled;
     bool active = process_changes(watch, &changes, &arena);
     etcd_arena_free(&arena);
@@ -261,7 +265,7 @@ static void query_events(struct gateway_watch *watch, bool adopts) {
                                      .catch_up = watch->begun ? NODE_CATCH_UP_NONE : NODE_CATCH_UP_REQUIRED};
     const struct api_read read = {.query = query, .adopts = adopts, .done = on_readable, .context = watch};
     if (!api_read(&watch->pending, read, &problem)) {
-        fail_stream(watch, &problem);
+        fail_stream(watch->stream, &problem);
     }
 }
 
@@ -275,7 +279,7 @@ static void advance_watch(struct gateway_watch *watch) {
     if (etcd_revision(state) < watch->from) {
         watch->synced = true;
         etcd_watcher_index_add(&stream->gateway->watchers, state, &watch->watcher, (int64_t)watch->from);
-    } else if (stream->transport->has_space(stream)) {
+    } else if (has_space(stream)) {
         query_events(watch, false);
     } else {
         watch->synced = false;
@@ -291,19 +295,13 @@ static bool check_access(const struct gateway_stream *stream, const struct etcd_
     return permission_check_keys(stream->principal, &keys, out_problem);
 }
 
-/* Ends the stream with the problem, and frees it. */
-static void deny_stream(struct gateway_stream *stream, const struct problem *problem) {
-    struct gateway_error error = gateway_error_of(problem, stream->principal, stream->has_token);
-    stream->transport->end(stream, &error);
-}
-
 /* Audits a denial on a stream that has other watches. Returns the watch's cancel_reason, which the caller frees. It begins
  * with etcd's, which clients search for. */
 static char *deny_watch(const struct gateway_stream *stream, const struct problem *problem) {
     char reason[2 * PROBLEM_DETAIL_SIZE];
     (void)snprintf(reason, sizeof reason, "rpc error: code = PermissionDenied desc = %s",
                    gateway_error_of(problem, stream->principal, stream->has_token).text);
-    stream->transport->audit_denial(stream, problem);
+    gateway_rpc_audit_denial(stream->call->rpc, problem); /* A JSON stream has only one watch. */
     return memory_text(reason, strlen(reason));
 }
 
@@ -371,7 +369,7 @@ void gateway_stream_create_watch(struct gateway_stream *stream, const struct etc
     struct problem problem;
     bool allowed = check_access(stream, create, &problem);
     if (!allowed && stream->watches == NULL) { /* With other watches, the stream goes on, as in etcd. */
-        deny_stream(stream, &problem);
+        fail_stream(stream, &problem);
         return;
     }
     const char *invalid = allowed ? check_create_request(stream, create) : NULL;
@@ -389,8 +387,7 @@ void gateway_stream_create_watch(struct gateway_stream *stream, const struct etc
     stream->count++;
     api_of(watch)->watches++;
     register_stream(stream);
-    watch->pending =
-        (struct submission){.api = api_of(watch), .principal = stream->principal, .wait = {stream->timeout_ms, true}};
+    watch->pending = stream->call->pending;
     query_events(watch, true);
 }
 
@@ -410,14 +407,16 @@ void gateway_stream_request_progress(struct gateway_stream *stream) {
     send_progress(stream);
 }
 
-void gateway_stream_resume(struct gateway_stream *stream) {
+static void on_drained(struct gateway_call *call) {
+    struct gateway_stream *stream = call->state;
     for (struct gateway_watch *watch = stream->watches; watch != NULL; watch = watch->next) {
         advance_watch(watch);
     }
     send_progress(stream);
 }
 
-void gateway_stream_clear(struct gateway_stream *stream) {
+static void free_stream(void *state) {
+    struct gateway_stream *stream = state;
     struct gateway *gateway = stream->gateway;
     for (struct gateway_watch *next, *watch = stream->watches; watch != NULL; watch = next) {
         next = watch->next;
@@ -426,6 +425,22 @@ void gateway_stream_clear(struct gateway_stream *stream) {
     if (gateway->streams == stream || stream->previous != NULL) {
         LIST_UNLINK(gateway->streams, stream);
     }
+    free(stream);
+}
+
+struct gateway_stream *gateway_stream_create(struct gateway_call *call, const struct gateway_stream_transport *transport) {
+    struct gateway_stream *stream = memory_alloc(sizeof *stream);
+    *stream = (struct gateway_stream){.gateway = call->api->extension_state,
+                                      .call = call,
+                                      .transport = transport,
+                                      .principal = call->rpc != NULL ? &call->rpc->principal : &call->request->who,
+                                      .has_token = call->rpc != NULL ? call->rpc->has_token
+                                                                     : call->request->head.authorization.count > 0,
+                                      .large_bytes = EVENTS_LARGE_BYTES};
+    call->state = stream;
+    call->release = free_stream;
+    call->on_drained = on_drained;
+    return stream;
 }
 
 /* -- The event loop -- */
@@ -442,7 +457,7 @@ static void notify_idle_watches(struct gateway *gateway) {
         for (struct gateway_watch *watch = stream->watches; watch != NULL; watch = watch->next) {
             if (watch->create.progress_notify && watch->watcher.status == ETCD_WATCHER_WAITING &&
                 !starts_in_future(watch, (uint64_t)gateway->watchers.revision) &&
-                now_ms - watch->sent_ms >= GATEWAY_PROGRESS_MS && stream->transport->has_space(stream)) {
+                now_ms - watch->sent_ms >= GATEWAY_PROGRESS_MS && has_space(stream)) {
                 struct etcd_watch_response response = {.created = false};
                 send_response(watch, (uint64_t)etcd_watcher_revision(&gateway->watchers, &watch->watcher), &response);
             }
@@ -479,7 +494,7 @@ void gateway_watches_recheck(struct gateway *gateway) {
             watch = watch->next;
         }
         if (watch != NULL) {
-            deny_stream(stream, &problem);
+            fail_stream(stream, &problem);
         }
     }
 }

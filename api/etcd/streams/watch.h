@@ -21,25 +21,21 @@ struct gateway_stream_transport {
     /* Sends a response. If `may_fragment` is true, the client accepts a large response in fragments. */
     void (*send)(struct gateway_stream *stream, const struct etcd_watch_response *response, bool may_fragment);
     /* Sends `response` with the events of a large revision, and takes ownership of the cursor. Returns false and sends
-     * nothing if they exceed the largest possible message. If this is NULL, `send` gets large revisions too. */
+     * nothing if they exceed the largest possible message. */
     bool (*send_large)(struct gateway_stream *stream, const struct etcd_watch_response *response,
                        struct etcd_event_cursor *cursor, bool may_fragment);
-    /* Returns false if the send buffer is full. Watches then pause until gateway_stream_resume. */
-    bool (*has_space)(const struct gateway_stream *stream);
-    /* Ends the stream and frees it. `error` is NULL for a normal end, which happens only with `single_watch`. */
+    /* Ends the call. `error` is NULL for a normal end, which happens only with `single_watch`. */
     void (*end)(struct gateway_stream *stream, const struct gateway_error *error);
-    /* Audits the denial of one watch of a stream that continues. NULL with `single_watch`. */
-    void (*audit_denial)(const struct gateway_stream *stream, const struct problem *problem);
     bool single_watch; /* The stream has one watch, and ends with it. */
 };
 
-/* A stream of watches. The transport zero-initialises it and sets the first group of members. */
+/* A stream of watches: the state of its call. */
 struct gateway_stream {
     struct gateway *gateway;
+    struct gateway_call *call;
     const struct gateway_stream_transport *transport;
-    const struct access_principal *principal; /* Borrowed. */
+    const struct access_principal *principal; /* Borrowed from the transport, where it follows the token file. */
     bool has_token;
-    uint32_t timeout_ms;   /* How long a new watch waits for a leader. */
     size_t fragment_bytes; /* gRPC only: larger responses are fragmented if the client allows it. */
     size_t large_bytes;    /* A revision whose events take more memory goes to `send_large`. */
 
@@ -54,14 +50,12 @@ struct gateway_stream {
     uint64_t progress_revision; /* Responses to progress requests wait for this revision. */
 };
 
+/* Makes a new stream the state of the call, which frees it and its watches when it ends. */
+struct gateway_stream *gateway_stream_create(struct gateway_call *call, const struct gateway_stream_transport *transport);
 /* Creates a watch. May call transport->end before it returns. */
 void gateway_stream_create_watch(struct gateway_stream *stream, const struct etcd_watch_create *create);
 /* Cancels a watch. Ignores an unknown ID. */
 void gateway_stream_cancel_watch(struct gateway_stream *stream, int64_t id);
 void gateway_stream_request_progress(struct gateway_stream *stream);
-/* Resumes the watches after the send buffer has drained. */
-void gateway_stream_resume(struct gateway_stream *stream);
-/* Frees the stream's watches and removes it from the gateway's list. */
-void gateway_stream_clear(struct gateway_stream *stream);
 
 #endif

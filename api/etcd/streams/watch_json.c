@@ -1,33 +1,14 @@
 /* POST /v3/watch: one watch with an endless response. The response ends if the watch is cancelled. */
-#include "api/etcd/json_stream.h"
 #include "api/etcd/streams/watch.h"
 
 #include "server/base/memory.h"
 
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-struct json_watch {
-    struct gateway_stream stream; /* Must be first: the callbacks cast it to this struct. */
-    struct gateway_json_stream *out;
-};
-
-static void on_drained(void *context) {
-    struct json_watch *json = context;
-    gateway_stream_resume(&json->stream);
-}
-
-static void free_stream(void *context) {
-    struct json_watch *json = context;
-    gateway_stream_clear(&json->stream);
-    free(json);
-}
-
 static void send_json(struct gateway_stream *stream, const struct etcd_watch_response *response, bool may_fragment) {
     (void)may_fragment;
-    struct json_watch *json = (struct json_watch *)(void *)stream;
-    gateway_json_stream_send(json->out, &etcd_watch_response_schema, response);
+    stream->call->transport->send(stream->call, &etcd_watch_response_schema, response);
 }
 
 /* -- Large revisions. They are written while the client reads, so that a million events do not block the node. -- */
@@ -66,7 +47,6 @@ static void close_large_revision(void *context) {
 static bool send_large(struct gateway_stream *stream, const struct etcd_watch_response *response,
                        struct etcd_event_cursor *cursor, bool may_fragment) {
     (void)may_fragment;
-    struct json_watch *json = (struct json_watch *)(void *)stream;
     struct large_revision *revision = memory_alloc(sizeof *revision);
     *revision = (struct large_revision){.cursor = cursor, .hold = node_hold_state(stream->gateway->api->node)};
     json_write_object_begin(&revision->head);
@@ -77,24 +57,18 @@ static bool send_large(struct gateway_stream *stream, const struct etcd_watch_re
     json_write_array_begin(&revision->head);
     const struct gateway_json_source source = {
         .context = revision, .write = write_large_revision, .close = close_large_revision};
-    gateway_json_stream_send_source(json->out, &source);
+    gateway_json_stream_send_source(stream->call, &source);
     return true;
 }
 
 /* -- The transport -- */
 
-static bool has_space(const struct gateway_stream *stream) {
-    return gateway_json_stream_has_space(((const struct json_watch *)(const void *)stream)->out);
-}
-
 static void end_stream(struct gateway_stream *stream, const struct gateway_error *error) {
-    struct json_watch *json = (struct json_watch *)(void *)stream;
-    gateway_json_stream_end(json->out, error);
-    free_stream(json);
+    stream->call->transport->fail(stream->call, error); /* That of JSON streams accepts NULL. */
 }
 
 static const struct gateway_stream_transport json_transport = {
-    .send = send_json, .send_large = send_large, .has_space = has_space, .end = end_stream, .single_watch = true};
+    .send = send_json, .send_large = send_large, .end = end_stream, .single_watch = true};
 
 /* -- The request -- */
 
@@ -102,20 +76,11 @@ static const struct gateway_stream_transport json_transport = {
  * and stores the last create request in `out_create`. Returns false if a message is malformed. */
 static bool read_messages(const struct buffer *body, struct etcd_arena *arena, struct etcd_watch_create *out_create,
                           unsigned *out_creates, unsigned *out_progress, struct etcd_why *out_why) {
-    size_t at = 0;
-    size_t size = 1;
-    char why[PROBLEM_DETAIL_SIZE];
-    struct json_span value;
-    while (at < body->size && size > 0) {
+    for (struct json_span value, rest = {body->data, body->size}; rest.size > 0;) {
         struct etcd_watch_message message;
-        if (!gateway_scan_json(body->data + at, body->size - at, &value, &size, why)) {
-            snprintf(out_why->text, sizeof out_why->text, "%.150s", why);
+        if (!gateway_json_read(&etcd_watch_message_schema, &rest, &value, &message, arena, out_why)) {
             return false;
         }
-        if (!etcd_message_read(&etcd_watch_message_schema, value, &message, arena, out_why)) {
-            return false;
-        }
-        at += size;
         if (message.create_request != NULL) {
             *out_create = *message.create_request;
             (*out_creates)++;
@@ -127,21 +92,12 @@ static bool read_messages(const struct buffer *body, struct etcd_arena *arena, s
 }
 
 static void open_stream(struct request *request, const struct etcd_watch_create *create, unsigned progress) {
-    struct json_watch *json = memory_zalloc(sizeof *json);
-    json->out = gateway_json_stream_open(
-        request, &(struct gateway_json_owner){.context = json, .on_drained = on_drained, .on_closed = free_stream});
-    if (json->out == NULL) {
-        free(json);
-        return;
+    struct gateway_call *call = gateway_json_create_call(request);
+    if (gateway_json_stream_open(call)) {
+        struct gateway_stream *stream = gateway_stream_create(call, &json_transport);
+        stream->progress_requests = progress;
+        gateway_stream_create_watch(stream, create);
     }
-    json->stream.gateway = request->api->extension_state;
-    json->stream.transport = &json_transport;
-    json->stream.principal = &request->who;
-    json->stream.has_token = request->head.authorization.count > 0;
-    json->stream.timeout_ms = GATEWAY_TIMEOUT_MS;
-    json->stream.large_bytes = EVENTS_LARGE_BYTES;
-    json->stream.progress_requests = progress;
-    gateway_stream_create_watch(&json->stream, create);
 }
 
 void gateway_watch(struct request *request) {
@@ -155,16 +111,12 @@ void gateway_watch(struct request *request) {
     struct etcd_why why;
     unsigned creates = 0;
     unsigned progress = 0;
-    struct gateway_error error = {.code = 0};
     if (!read_messages(body, &arena, &create, &creates, &progress, &why)) { /* As in etcd, the code is Unknown. */
-        error = (struct gateway_error){.code = GRPC_UNKNOWN, .text = why.text};
+        gateway_json_fail(request, &(struct gateway_error){.code = GRPC_UNKNOWN, .text = why.text});
     } else if (creates != 1) { /* Without a create request, etcd never responds. */
-        error = (struct gateway_error){.code = GRPC_INVALID_ARGUMENT,
-                                       .text = creates == 0 ? "a watch begins with {\"create_request\":{\"key\":...}}"
-                                                            : "raftd takes one create_request in each request"};
-    }
-    if (error.code != 0) {
-        gateway_json_fail(request, &error);
+        const char *text = creates == 0 ? "a watch begins with {\"create_request\":{\"key\":...}}"
+                                        : "raftd takes one create_request in each request";
+        gateway_json_fail(request, &(struct gateway_error){.code = GRPC_INVALID_ARGUMENT, .text = text});
     } else {
         open_stream(request, &create, progress);
     }

@@ -2,26 +2,14 @@
 #include "api/etcd/streams/watch.h"
 
 #include "server/base/memory.h"
-#include "server/machine/etcd/codec/protobuf.h"
 
-#include <assert.h>
 #include <stdlib.h>
 #include <string.h>
 
 enum {
-    UNSENT_BYTES_MAX = 256 * 1024,    /* Watches pause while this much is unsent. */
     FRAGMENT_BYTES_MAX = 1536 * 1024, /* Larger responses are fragmented if the client allows it. */
     REJECTED_MAX = 1000               /* Watches beyond the limit of a stream that may wait for their rejection. */
 };
-
-struct rpc_stream {
-    struct gateway_stream stream; /* Must be first: the callbacks cast it to this struct. */
-    struct grpc_call *rpc;
-};
-
-static struct rpc_stream *rpc_of(struct gateway_stream *stream) {
-    return (struct rpc_stream *)(void *)stream;
-}
 
 static size_t encoded_size(const struct etcd_watch_response *response) {
     struct protobuf_writer writer = {.count_only = true};
@@ -58,13 +46,13 @@ static void send_protobuf(struct gateway_stream *stream, const struct etcd_watch
         }
         part.events.count = count;
         part.fragment = true;
-        gateway_rpc_send(rpc_of(stream)->rpc, &etcd_watch_response_schema, &part);
+        gateway_rpc_send(stream->call->rpc, &etcd_watch_response_schema, &part);
         part.fragment = false;
         events += count;
         left -= count;
         part.events = (struct etcd_list){.items = events, .count = left};
     }
-    gateway_rpc_send(rpc_of(stream)->rpc, &etcd_watch_response_schema, &part);
+    gateway_rpc_send(stream->call->rpc, &etcd_watch_response_schema, &part);
 }
 
 /* -- Large revisions. They are encoded while they are sent, so their size does not count in the budget for responses. All
@@ -77,13 +65,11 @@ struct revision {
     size_t references;
 };
 
-/* One message. Protobuf merges concatenated encodings, so it consists of a chunk without events, and one for each event. */
+/* One message: a chunk without events, and one for each event. */
 struct fragment {
+    struct gateway_chunks chunks; /* Must be first. */
     struct revision *revision;
-    size_t at;                    /* The cursor's position for the next event. */
-    struct protobuf_writer chunk; /* The current chunk. */
-    size_t left;                  /* Bytes of the message that have not been sent. */
-    size_t sent;                  /* Bytes of the current chunk that have been sent. */
+    size_t at; /* The cursor's position for the next event. */
 };
 
 static void release_revision(struct revision *revision) {
@@ -105,31 +91,15 @@ static bool write_event(const struct revision *revision, size_t *io_at, struct p
     return true;
 }
 
-static size_t read_fragment(void *context, char *bytes, size_t capacity) {
+static void write_next_event(void *context, struct protobuf_writer *writer) {
     struct fragment *fragment = context;
-    struct protobuf_writer *chunk = &fragment->chunk;
-    capacity = capacity < fragment->left ? capacity : fragment->left;
-    fragment->left -= capacity;
-    for (size_t size = 0; size < capacity;) {
-        if (fragment->sent == chunk->size) {
-            fragment->sent = chunk->size = 0;
-            bool written = write_event(fragment->revision, &fragment->at, chunk);
-            assert(written);
-            (void)written;
-        }
-        size_t left = chunk->size - fragment->sent;
-        size_t part = left < capacity - size ? left : capacity - size;
-        memcpy(bytes + size, chunk->data + chunk->capacity - left, part);
-        fragment->sent += part;
-        size += part;
-    }
-    return capacity;
+    (void)write_event(fragment->revision, &fragment->at, writer);
 }
 
 static void close_fragment(void *context) {
     struct fragment *fragment = context;
     release_revision(fragment->revision);
-    free(fragment->chunk.data);
+    free(fragment->chunks.writer.data);
     free(fragment);
 }
 
@@ -148,17 +118,17 @@ static size_t measure_events(const struct revision *revision, size_t *io_at, siz
 static void send_fragment(struct grpc_call *rpc, const struct etcd_watch_response *response, struct revision *revision,
                           size_t at, size_t events_size) {
     struct fragment *fragment = memory_alloc(sizeof *fragment);
-    *fragment = (struct fragment){.revision = revision, .at = at};
+    *fragment = (struct fragment){.chunks.write_next = write_next_event, .revision = revision, .at = at};
     revision->references++;
-    protobuf_write(&etcd_watch_response_schema, response, &fragment->chunk);
-    fragment->left = fragment->chunk.size + events_size;
-    const struct grpc_source source = {.context = fragment, .read = read_fragment, .close = close_fragment};
-    grpc_send_source(rpc, fragment->left, &source);
+    protobuf_write(&etcd_watch_response_schema, response, &fragment->chunks.writer);
+    fragment->chunks.left = fragment->chunks.writer.size + events_size;
+    const struct grpc_source source = {.context = fragment, .read = gateway_read_chunks, .close = close_fragment};
+    grpc_send_source(rpc, fragment->chunks.left, &source);
 }
 
 static bool send_large(struct gateway_stream *stream, const struct etcd_watch_response *response,
                        struct etcd_event_cursor *cursor, bool may_fragment) {
-    struct grpc_call *rpc = rpc_of(stream)->rpc;
+    struct grpc_call *rpc = stream->call->rpc;
     enum { HEAD_BYTES = 128 /* Upper bound of a response without events. */ };
     size_t limit = (may_fragment ? stream->fragment_bytes : INT32_MAX) - HEAD_BYTES;
     struct revision *revision = memory_alloc(sizeof *revision);
@@ -180,15 +150,6 @@ static bool send_large(struct gateway_stream *stream, const struct etcd_watch_re
 
 /* -- The transport -- */
 
-static bool has_space(const struct gateway_stream *stream) {
-    return grpc_unsent(((const struct rpc_stream *)(const void *)stream)->rpc) < UNSENT_BYTES_MAX;
-}
-
-static void free_stream(struct rpc_stream *rpc) {
-    gateway_stream_clear(&rpc->stream);
-    free(rpc);
-}
-
 /* Returns true if etcd's Go client would give up its watches after the error, although another attempt can succeed. It
  * resumes them only after UNAVAILABLE or INTERNAL, and not after "no leader". */
 static bool is_final_by_mistake(const struct grpc_call *call, const struct gateway_error *error) {
@@ -201,8 +162,8 @@ static bool is_final_by_mistake(const struct grpc_call *call, const struct gatew
 }
 
 static void end_stream(struct gateway_stream *stream, const struct gateway_error *error) {
-    struct grpc_call *call = rpc_of(stream)->rpc;
-    free_stream(rpc_of(stream));
+    struct grpc_call *call = stream->call->rpc;
+    gateway_call_end(stream->call);
     call->problem = error->name;
     if (is_final_by_mistake(call, error)) {
         grpc_end(call, GRPC_UNAVAILABLE, error->code == GRPC_UNAVAILABLE ? GRPC_CANNOT_SERVE : error->text);
@@ -211,68 +172,42 @@ static void end_stream(struct gateway_stream *stream, const struct gateway_error
     }
 }
 
-static void audit_denial(const struct gateway_stream *stream, const struct problem *problem) {
-    gateway_rpc_audit_denial(((const struct rpc_stream *)(const void *)stream)->rpc, problem);
-}
-
-static const struct gateway_stream_transport rpc_transport = {.send = send_protobuf,
-                                                              .send_large = send_large,
-                                                              .has_space = has_space,
-                                                              .end = end_stream,
-                                                              .audit_denial = audit_denial};
-
 /* -- The call -- */
 
-void gateway_watch_begin(struct grpc_call *call) {
-    struct rpc_stream *rpc = memory_zalloc(sizeof *rpc);
-    rpc->rpc = call;
-    rpc->stream.gateway = call->api->extension_state;
-    rpc->stream.transport = &rpc_transport;
-    rpc->stream.principal = &call->principal;
-    rpc->stream.has_token = call->has_token;
-    rpc->stream.timeout_ms = gateway_rpc_timeout_ms(call);
-    rpc->stream.fragment_bytes = FRAGMENT_BYTES_MAX;
-    rpc->stream.large_bytes = EVENTS_LARGE_BYTES;
-    call->state = rpc;
+void gateway_watch_begin(struct grpc_call *rpc) {
+    static const struct gateway_stream_transport transport = {
+        .send = send_protobuf, .send_large = send_large, .end = end_stream};
+    gateway_stream_create(gateway_rpc_create_call(rpc), &transport)->fragment_bytes = FRAGMENT_BYTES_MAX;
 }
 
 /* Returns true if another node should serve a new stream, because this one knows that its state is old. A watch from "now"
  * would begin at an old revision, which the node on which it resumes may have compacted. */
-static bool belongs_elsewhere(const struct rpc_stream *rpc) {
-    const struct node_outage *outage =
-        gateway_find_outage(rpc->rpc->api, gateway_method_of_rpc(rpc->rpc->method), NULL, false);
-    return outage != NULL && outage->cause != NODE_OUTAGE_NO_LEADER && rpc->stream.begun_ms == 0 &&
-           !rpc->rpc->has_no_other_node;
+static bool belongs_elsewhere(const struct gateway_stream *stream) {
+    const struct gateway_call *call = stream->call;
+    const struct node_outage *outage = gateway_find_outage(call->api, call->method, NULL, false);
+    return outage != NULL && outage->cause != NODE_OUTAGE_NO_LEADER && stream->begun_ms == 0 &&
+           !call->rpc->has_no_other_node;
 }
 
 void gateway_watch_message(struct grpc_call *call, const char *bytes, size_t size) {
-    struct rpc_stream *rpc = call->state;
+    struct gateway_stream *stream = ((struct gateway_call *)call->state)->state;
     struct etcd_arena arena = {0};
     struct etcd_why why;
     struct etcd_watch_message message;
     if (!protobuf_read(&etcd_watch_message_schema, (struct json_span){bytes, size}, &message, &arena, &why)) {
-        end_stream(&rpc->stream, &(struct gateway_error){.code = GRPC_INTERNAL, .text = why.text});
-    } else if (belongs_elsewhere(rpc)) {
+        end_stream(stream, &(struct gateway_error){.code = GRPC_INTERNAL, .text = why.text});
+    } else if (belongs_elsewhere(stream)) {
         call->unprocessed = true;
-        end_stream(&rpc->stream, &(struct gateway_error){.code = GRPC_UNAVAILABLE, .text = GRPC_CANNOT_SERVE});
-    } else if (message.create_request != NULL && rpc->stream.count >= GATEWAY_STREAM_WATCHES_MAX + REJECTED_MAX) {
-        end_stream(&rpc->stream, &(struct gateway_error){.code = GRPC_RESOURCE_EXHAUSTED,
-                                                         .text = "etcdserver: a stream may have at most 100000 watches"});
+        end_stream(stream, &(struct gateway_error){.code = GRPC_UNAVAILABLE, .text = GRPC_CANNOT_SERVE});
+    } else if (message.create_request != NULL && stream->count >= GATEWAY_STREAM_WATCHES_MAX + REJECTED_MAX) {
+        end_stream(stream, &(struct gateway_error){.code = GRPC_RESOURCE_EXHAUSTED,
+                                                   .text = "etcdserver: a stream may have at most 100000 watches"});
     } else if (message.create_request != NULL) {
-        gateway_stream_create_watch(&rpc->stream, message.create_request);
+        gateway_stream_create_watch(stream, message.create_request);
     } else if (message.cancel_request != NULL) {
-        gateway_stream_cancel_watch(&rpc->stream, message.cancel_request->watch_id);
+        gateway_stream_cancel_watch(stream, message.cancel_request->watch_id);
     } else if (message.progress_request != NULL) {
-        gateway_stream_request_progress(&rpc->stream);
+        gateway_stream_request_progress(stream);
     }
     etcd_arena_free(&arena);
-}
-
-void gateway_watch_drained(struct grpc_call *call) {
-    struct rpc_stream *rpc = call->state;
-    gateway_stream_resume(&rpc->stream);
-}
-
-void gateway_watch_cancel(struct grpc_call *call) {
-    free_stream(call->state);
 }

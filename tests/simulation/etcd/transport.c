@@ -378,8 +378,8 @@ struct rpc *rpc_open(struct world *world, size_t at, enum method method) {
     }
     if (method == METHOD_WATCH &&
         !world_chance(world, 3)) { /* Small limits let small values reach the code for large ones. */
-        struct gateway_stream *stream = rpc->call.state;
-        ck_assert_ptr_nonnull(stream);
+        ck_assert_ptr_nonnull(rpc->call.state);
+        struct gateway_stream *stream = ((struct gateway_call *)rpc->call.state)->state;
         stream->fragment_bytes = FRAGMENT_BYTES_MIN + world_pick(world, FRAGMENT_BYTES_MIN);
         stream->large_bytes = (size_t)1 << (7 + world_pick(world, 5));
     }
