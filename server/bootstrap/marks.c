@@ -1,5 +1,6 @@
 #include "server/bootstrap/marks.h"
 
+#include "server/base/fail.h"
 #include "storage/directory.h"
 #include "storage/file.h"
 
@@ -126,11 +127,10 @@ bool marks_check_machine(const char *directory, bool has_log, const char *machin
     }
     file_close(descriptor);
     if (is_other && has_log) {
-        snprintf(out_message->text, sizeof out_message->text,
-                 "the data in %.200s belongs to the state machine %.100s, but this node runs --machine "
-                 "%.100s: use that one, or another --data-dir",
-                 directory, marked, machine);
-        return false;
+        return fail(out_message,
+                    "the data in %.200s belongs to the state machine %.100s, but this node runs --machine "
+                    "%.100s: use that one, or another --data-dir",
+                    directory, marked, machine);
     }
     return true;
 }

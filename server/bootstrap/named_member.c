@@ -1,6 +1,7 @@
 #include "server/bootstrap/named_member.h"
 
 #include "server/base/fail.h"
+#include "server/base/fnv.h"
 #include "server/base/memory.h"
 #include "server/bootstrap/cluster_probe.h"
 #include "server/bootstrap/marks.h"
@@ -21,18 +22,10 @@
 
 /* -- The options -- */
 
-/* Continues an FNV-1a hash with `text` and its NUL. */
-static uint64_t hash_text(uint64_t hash, const char *text) {
-    do {
-        hash = (hash ^ (unsigned char)*text) * UINT64_C(0x100000001B3);
-    } while (*text++ != '\0');
-    return hash;
-}
-
 /* Sets the peer URLs of `member` and derives its ID from them. All versions must derive the same ID. */
 static bool set_identity(struct members_member *member, const char *urls, const char *token) {
-    uint64_t hash = hash_text(UINT64_C(0xCBF29CE484222325), urls);
-    member->id = members_id_of(hash_text(hash, token != NULL ? token : "etcd-cluster"));
+    token = token != NULL ? token : "etcd-cluster";
+    member->id = members_id_of(fnv_add(fnv_add(FNV_BASIS, urls, strlen(urls) + 1), token, strlen(token) + 1));
     member->voter = true;
     return members_set_peer_urls(member, urls);
 }
@@ -155,7 +148,7 @@ static bool derive_cluster(struct options *options, struct storage_message *out_
 }
 
 static bool derive_self(struct options_member *given, struct storage_message *out_message) {
-    char urls[MEMBERS_URLS_SIZE];
+    char urls[MEMBERS_URLS_SIZE] = "";
     given->self = (struct members_member){0};
     if (!members_profile_set_name(&given->self.profile, json_span_of(given->name))) {
         return fail(out_message, "--name must be UTF-8 of 1 to %d bytes, without control characters",

@@ -274,9 +274,7 @@ static bool can_be_read(const char *file, struct storage_message *out_message) {
     struct stat status;
     bool there = stat(file, &status) == 0;
     if (there && !S_ISREG(status.st_mode) && !S_ISDIR(status.st_mode)) {
-        snprintf(out_message->text, sizeof out_message->text,
-                 "--restore %.300s: not a file: save the backup to a regular file first", file);
-        return false;
+        return fail(out_message, "--restore %.300s: not a file: save the backup to a regular file first", file);
     }
     if (there && S_ISDIR(status.st_mode)) {
         errno = EISDIR;
@@ -284,8 +282,7 @@ static bool can_be_read(const char *file, struct storage_message *out_message) {
         return true;
     }
     char why[ERROR_TEXT_SIZE];
-    snprintf(out_message->text, sizeof out_message->text, "--restore %.300s: %s", file, error_text(errno, why));
-    return false;
+    return fail(out_message, "--restore %.300s: %s", file, error_text(errno, why));
 }
 
 /* What a start does not need is removed from there: the backup would be gone before it is copied. */

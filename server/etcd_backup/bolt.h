@@ -2,6 +2,7 @@
 #ifndef RAFTD_BOLT_H
 #define RAFTD_BOLT_H
 
+#include "server/base/fnv.h"
 #include "server/json/json.h"
 #include "storage/snapshot/snapshot_medium.h"
 
@@ -68,11 +69,7 @@ static inline void bolt_put(char *bytes, struct bolt_field field, uint64_t numbe
 
 /* Returns the checksum of a meta page: FNV-1a. */
 static inline uint64_t bolt_checksum(const char meta[BOLT_META_SIZE]) {
-    uint64_t hash = UINT64_C(0xCBF29CE484222325);
-    for (size_t i = BOLT_PAGE_HEADER_SIZE; i < bolt_meta_checksum.offset; i++) {
-        hash = (hash ^ (unsigned char)meta[i]) * UINT64_C(0x100000001B3);
-    }
-    return hash;
+    return fnv_add(FNV_BASIS, meta + BOLT_PAGE_HEADER_SIZE, bolt_meta_checksum.offset - BOLT_PAGE_HEADER_SIZE);
 }
 
 /* -- Reading. The file is untrusted. A walk reads at most as many pages as the file has, and keeps only the path from the

@@ -19,6 +19,11 @@ static inline const char *json_skip_mark(const char *at, const char *end, char m
     return at;
 }
 
+/* Like json_open, but an empty span, which stands for an absent member, has no elements. */
+static inline struct json_cursor json_open_optional(struct json_span array) {
+    return json_open(array.size > 0 ? array : (struct json_span){"[]", 2});
+}
+
 /* What stands between the quotes. */
 static inline struct json_span json_string_inside(struct json_span string) {
     return (struct json_span){string.data + 1, string.size - 2};

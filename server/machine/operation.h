@@ -3,6 +3,7 @@
 #ifndef RAFTD_MACHINE_OPERATION_H
 #define RAFTD_MACHINE_OPERATION_H
 
+#include "server/json/span.h"
 #include "server/machine/traits.h"
 #include "server/machine/btree/pair.h"
 #include "server/machine/spelling.h"

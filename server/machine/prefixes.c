@@ -1,6 +1,7 @@
 #include "server/machine/prefixes.h"
 
 #include "server/base/memory.h"
+#include "server/machine/btree/key_walk.h"
 
 #include <assert.h>
 #include <stdlib.h>
@@ -33,29 +34,17 @@ void prefixes_add(struct prefixes *prefixes, struct json_span bytes, bool writab
     assert(bytes.size > 0);
     char *block = memory_alloc(2 * bytes.size);
     char *end = block + bytes.size;
-    size_t end_size = bytes.size;
+    size_t end_size;
     memcpy(block, bytes.data, bytes.size);
-    memcpy(end, bytes.data, bytes.size);
-    while (end_size > 0 && (unsigned char)end[end_size - 1] == 0xFF) {
-        end_size--;
-    }
-    if (end_size > 0) {
-        end[end_size - 1] = (char)((unsigned char)end[end_size - 1] + 1);
-    }
+    (void)key_walk_find_prefix_end(bytes, end, &end_size);
     prefixes->list = memory_grow(prefixes->list, &prefixes->capacity, prefixes->count + 1, sizeof *prefixes->list);
     prefixes->list[prefixes->count++] = (struct prefix){{block, bytes.size}, {end, end_size}, writable};
-}
-
-static int compare_keys(struct json_span left, struct json_span right) {
-    size_t shorter = left.size < right.size ? left.size : right.size;
-    int order = shorter > 0 ? memcmp(left.data, right.data, shorter) : 0;
-    return order != 0 ? order : (left.size > right.size) - (left.size < right.size);
 }
 
 static int compare_prefixes(const void *left_item, const void *right_item) {
     const struct prefix *left = left_item;
     const struct prefix *right = right_item;
-    int order = compare_keys(left->bytes, right->bytes);
+    int order = key_compare(left->bytes, right->bytes);
     return order != 0 ? order : (int)left->writable - (int)right->writable;
 }
 
@@ -79,7 +68,7 @@ bool prefixes_equal(const struct prefixes *left, const struct prefixes *right) {
     bool equal = left->count == right->count;
     for (size_t i = 0; equal && i < left->count; i++) {
         equal = left->list[i].writable == right->list[i].writable &&
-                compare_keys(left->list[i].bytes, right->list[i].bytes) == 0;
+                key_compare(left->list[i].bytes, right->list[i].bytes) == 0;
     }
     return equal;
 }
@@ -108,7 +97,7 @@ const struct prefix *prefixes_find(const struct prefixes *prefixes, struct json_
 static bool cover_range(const struct prefixes *prefixes, struct json_span begin, struct json_span end, bool written) {
     const struct prefix *prefix;
     while ((prefix = prefixes_find(prefixes, begin, written)) != NULL) {
-        if (prefix->end.size == 0 || (end.size > 0 && compare_keys(end, prefix->end) <= 0)) {
+        if (prefix->end.size == 0 || (end.size > 0 && key_compare(end, prefix->end) <= 0)) {
             return true;
         }
         begin = prefix->end;

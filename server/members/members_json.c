@@ -1,4 +1,5 @@
 /* Members as JSON: written for logs, snapshots, peers and clients, and read again with every check. */
+#include "server/json/span.h"
 #include "server/members/members.h"
 
 #include "server/members/message_field.h"
@@ -160,10 +161,7 @@ static bool add_outgoing(struct members *members, const struct members_member *o
 
 /* An empty span: the list was left out. */
 static bool read_list(struct json_span array, bool voters, bool outgoing, struct members *members) {
-    if (array.size == 0) {
-        return true;
-    }
-    struct json_cursor cursor = json_open(array);
+    struct json_cursor cursor = json_open_optional(array);
     struct json_span value;
     while (json_next_element(&cursor, &value)) {
         struct members_member member = {.voter = voters, .outgoing = outgoing};
@@ -183,10 +181,7 @@ static bool read_list(struct json_span array, bool voters, bool outgoing, struct
 /* Ids of members, each once, into `out_ids` of RAFT_MEMBERS_MAX. */
 static bool read_ids(struct json_span array, const struct members *members, raft_node_id *out_ids, size_t *out_count) {
     *out_count = 0;
-    if (array.size == 0) {
-        return true;
-    }
-    struct json_cursor cursor = json_open(array);
+    struct json_cursor cursor = json_open_optional(array);
     struct json_span value;
     while (json_next_element(&cursor, &value)) {
         raft_node_id id;
@@ -245,10 +240,7 @@ static bool read_joining(struct json_span array, struct members *members) {
 }
 
 static bool read_removed(struct json_span array, struct members *members) {
-    if (array.size == 0) {
-        return true;
-    }
-    struct json_cursor cursor = json_open(array);
+    struct json_cursor cursor = json_open_optional(array);
     struct json_span value;
     while (json_next_element(&cursor, &value)) {
         struct members_removed removed = {0};

@@ -1,5 +1,6 @@
 #include "server/members/members_profile.h"
 
+#include "server/json/span.h"
 #include "server/json/utf8.h"
 #include "server/members/message_field.h"
 
@@ -115,10 +116,7 @@ void members_profile_write(const struct members_profile *profile, struct json_wr
 
 /* An empty `array` means that the field is absent. */
 static bool read_urls(struct json_span array, char urls[MEMBERS_URLS_SIZE]) {
-    if (array.size == 0) {
-        return true;
-    }
-    struct json_cursor cursor = json_open(array);
+    struct json_cursor cursor = json_open_optional(array);
     struct json_span value;
     bool valid = true;
     while (valid && json_next_element(&cursor, &value)) {

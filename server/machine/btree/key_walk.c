@@ -2,7 +2,7 @@
 
 #include <string.h>
 
-bool key_walk_find_prefix_end(struct json_span prefix, char out[PAIR_KEY_SIZE_MAX], size_t *out_size) {
+bool key_walk_find_prefix_end(struct json_span prefix, char *out, size_t *out_size) {
     size_t size = prefix.size;
     while (size > 0 && (unsigned char)prefix.data[size - 1] == 0xFF) {
         size--;

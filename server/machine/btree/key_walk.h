@@ -8,6 +8,8 @@
 
 #include "server/machine/btree/cow_cursor.h"
 
+#include <string.h>
+
 enum { KEY_WALK_SEARCHED_MAX = 50000 };
 
 struct key_query {
@@ -39,8 +41,16 @@ static inline struct json_span key_walk_name(const struct key_walk *walk) {
                               .size = walk->folder_size > 0 ? walk->folder_size : walk->pair->key_size};
 }
 
-/* Computes the lowest key above all keys that start with `prefix`. Returns false if there is none. */
-bool key_walk_find_prefix_end(struct json_span prefix, char out[PAIR_KEY_SIZE_MAX], size_t *out_size);
+/* Returns a negative number, 0 or a positive number, like memcmp. A key sorts after its prefixes. */
+static inline int key_compare(struct json_span left, struct json_span right) {
+    size_t shorter = left.size < right.size ? left.size : right.size;
+    int order = shorter > 0 ? memcmp(left.data, right.data, shorter) : 0;
+    return order != 0 ? order : (left.size > right.size) - (left.size < right.size);
+}
+
+/* Computes the lowest key above all keys that start with `prefix`, into `out` of the same size. Returns false if
+ * there is none. */
+bool key_walk_find_prefix_end(struct json_span prefix, char *out, size_t *out_size);
 /* Returns the number of keys that start with `prefix`. */
 uint64_t key_walk_count(const struct cow_tree *tree, struct json_span prefix);
 

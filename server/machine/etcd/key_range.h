@@ -2,7 +2,7 @@
 #ifndef RAFTD_MACHINE_ETCD_KEY_RANGE_H
 #define RAFTD_MACHINE_ETCD_KEY_RANGE_H
 
-#include "server/json/json.h"
+#include "server/machine/btree/key_walk.h"
 
 #include <string.h>
 
@@ -11,13 +11,6 @@ struct key_range {
     struct json_span begin;
     struct json_span end; /* Exclusive end, for KEY_RANGE_UP_TO. */
 };
-
-/* Returns a negative number, 0 or a positive number, like memcmp. A key sorts after its prefixes. */
-static inline int key_compare(struct json_span left, struct json_span right) {
-    size_t shorter = left.size < right.size ? left.size : right.size;
-    int order = shorter > 0 ? memcmp(left.data, right.data, shorter) : 0;
-    return order != 0 ? order : (left.size > right.size) - (left.size < right.size);
-}
 
 /* Returns the range by etcd's rules: an empty `end` selects only `key`, a single zero byte all keys from `key` on. */
 static inline struct key_range key_range_of(struct json_span key, struct json_span end) {

@@ -1,6 +1,7 @@
 #include "server/machine/etcd/lease_id.h"
 
 #include "server/base/fatal_message.h"
+#include "server/base/fnv.h"
 #include "server/machine/etcd/codec/base64.h"
 #include "server/machine/etcd/request.h"
 
@@ -78,11 +79,7 @@ static int64_t derive_secret_id(const struct store *store, uint64_t salt, struct
 }
 
 static uint64_t hash_bytes(uint64_t salt, struct json_span bytes) {
-    uint64_t bits = 0xCBF29CE484222325U ^ salt;
-    for (size_t i = 0; i < bytes.size; i++) {
-        bits = (bits ^ (unsigned char)bytes.data[i]) * 0x100000001B3U;
-    }
-    return bits;
+    return fnv_add(FNV_BASIS ^ salt, bytes.data, bytes.size);
 }
 
 int64_t lease_id_for_grant(const struct store *store, uint64_t index) {

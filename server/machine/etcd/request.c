@@ -1,5 +1,6 @@
 #include "server/machine/etcd/request.h"
 
+#include "server/base/fail.h"
 #include "server/machine/etcd/codec/message_table.h"
 #include "server/machine/etcd/listing.h"
 #include "server/machine/etcd/store.h"
@@ -286,10 +287,8 @@ static bool check_single_call(struct json_cursor *cursor, enum etcd_call first, 
     enum etcd_call second;
     while (json_next_member(cursor, &name, &body)) {
         if (find_call(name, &second)) {
-            snprintf(out_why->text, sizeof out_why->text,
-                     "\"%s\" and \"%s\" are two requests: send one at a time, or a \"txn\"", calls[first].name,
-                     calls[second].name);
-            return false;
+            return fail(out_why, "\"%s\" and \"%s\" are two requests: send one at a time, or a \"txn\"", calls[first].name,
+                        calls[second].name);
         }
     }
     return true;
@@ -324,8 +323,7 @@ static bool read_request(const char *text, size_t size, bool lenient, struct etc
     }
     if (cursor.at == NULL || !json_index_next_member(arena->index, &cursor, &name, &body) ||
         !find_call(name, &out_request->call) || (lenient && calls[out_request->call].is_late)) {
-        snprintf(out_why->text, sizeof out_why->text, ETCD_REQUEST_USAGE);
-        return false;
+        return fail(out_why, ETCD_REQUEST_USAGE);
     }
     const struct etcd_message *message = calls[out_request->call].message;
     void *out = &out_request->range; /* All members of the union start at this address. */

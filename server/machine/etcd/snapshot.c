@@ -349,27 +349,6 @@ static const char *read_steps(struct loader *loader) {
     return NULL;
 }
 
-static const char *read_head(struct loader *loader) {
-    struct store *store = loader->store;
-    uint64_t cluster_size;
-    uint32_t version;
-    const char *error = snapshot_read_version(loader->reader, format_name, VERSION_NEWEST, &version);
-    if (error != NULL) {
-        return error;
-    }
-    store_raise(store, version);
-    if (!read_number(loader, &store->revision) || !read_number(loader, &store->compacted) ||
-        !snapshot_read_number(loader->reader, 1, &cluster_size)) {
-        return too_short;
-    }
-    if (store->revision < 1 || store->compacted < -1 || store->compacted > store->revision ||
-        cluster_size > STORE_CLUSTER_SIZE_MAX) {
-        return "its revisions are inconsistent";
-    }
-    store->cluster_size = (size_t)cluster_size;
-    return snapshot_read_bytes(loader->reader, store->cluster, store->cluster_size) ? NULL : too_short;
-}
-
 static const char *read_lossy_flag(struct loader *loader) {
     struct store *store = loader->store;
     uint64_t lossy = store->compacted > 0; /* Older formats do not record it. */
@@ -394,12 +373,32 @@ static const char *read_secret(struct loader *loader) {
                                                                                                           : too_short;
 }
 
+static const char *read_head(struct loader *loader) {
+    struct store *store = loader->store;
+    uint64_t cluster_size;
+    uint32_t version;
+    const char *error = snapshot_read_version(loader->reader, format_name, VERSION_NEWEST, &version);
+    if (error != NULL) {
+        return error;
+    }
+    store_raise(store, version);
+    if (!read_number(loader, &store->revision) || !read_number(loader, &store->compacted) ||
+        !snapshot_read_number(loader->reader, 1, &cluster_size)) {
+        return too_short;
+    }
+    if (store->revision < 1 || store->compacted < -1 || store->compacted > store->revision ||
+        cluster_size > STORE_CLUSTER_SIZE_MAX) {
+        return "its revisions are inconsistent";
+    }
+    store->cluster_size = (size_t)cluster_size;
+    error = snapshot_read_bytes(loader->reader, store->cluster, store->cluster_size) ? read_lossy_flag(loader) : too_short;
+    return error != NULL ? error : read_secret(loader);
+}
+
 bool etcd_snapshot_read(void *state, struct machine_input snapshot, struct machine_output why) {
     struct store *store = state;
     struct loader loader = {.store = store, .reader = snapshot_reader_create(snapshot)};
     const char *error = read_head(&loader);
-    error = error != NULL ? error : read_lossy_flag(&loader);
-    error = error != NULL ? error : read_secret(&loader);
     error = error != NULL ? error : read_keys(&loader);
     error = error != NULL ? error : read_changes(&loader);
     error = error != NULL ? error : read_leases(&loader);
@@ -479,7 +478,7 @@ static bool scan_leases(struct loader *loader, const struct etcd_snapshot_visito
 bool etcd_snapshot_scan(struct machine_input snapshot, const char *cluster, const struct etcd_snapshot_visitor *visitor,
                         int64_t *out_revision) {
     struct loader loader = {.store = store_create(), .reader = snapshot_reader_create(snapshot)};
-    bool ok = read_head(&loader) == NULL && read_lossy_flag(&loader) == NULL && read_secret(&loader) == NULL;
+    bool ok = read_head(&loader) == NULL;
     struct json_span owner = {loader.store->cluster, loader.store->cluster_size};
     bool jumps = owner.size > 0 && key_compare(owner, json_span_of(cluster)) != 0; /* See store_adopt. */
     *out_revision = loader.store->revision + (ok && jumps ? STORE_REVISION_JUMP : 0);

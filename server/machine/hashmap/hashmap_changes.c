@@ -1,12 +1,11 @@
 #include "server/machine/hashmap/hashmap_changes.h"
 
+#include "server/base/fnv.h"
+
 #include <string.h>
 
 static size_t bucket_of(const char *key, size_t key_size) {
-    uint64_t hash = UINT64_C(14695981039346656037); /* FNV-1a. A collision only causes a needless wakeup. */
-    for (size_t i = 0; i < key_size; i++) {
-        hash = (hash ^ (unsigned char)key[i]) * UINT64_C(1099511628211);
-    }
+    uint64_t hash = fnv_add(FNV_BASIS, key, key_size); /* A collision only causes a needless wakeup. */
     return (hash ^ hash >> 32) % HASHMAP_CHANGES_BUCKETS;
 }
 

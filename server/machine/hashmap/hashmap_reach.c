@@ -10,10 +10,7 @@ static void report_text(struct machine_keys_output output, enum machine_extent e
 /* -- Commands -- */
 
 static void report_conditions(struct json_span conditions, struct machine_keys_output output) {
-    if (conditions.data == NULL) {
-        return;
-    }
-    struct json_cursor cursor = json_open(conditions);
+    struct json_cursor cursor = json_open_optional(conditions);
     for (struct json_span element; json_next_element(&cursor, &element);) {
         struct hashmap_condition condition;
         struct operation_text key;
@@ -25,10 +22,7 @@ static void report_conditions(struct json_span conditions, struct machine_keys_o
 static bool report_command(struct json_span text, struct machine_keys_output output);
 
 static bool report_branch(struct json_span commands, struct machine_keys_output output) {
-    if (commands.data == NULL) {
-        return true;
-    }
-    struct json_cursor cursor = json_open(commands);
+    struct json_cursor cursor = json_open_optional(commands);
     bool known = true;
     for (struct json_span element; known && json_next_element(&cursor, &element);) {
         known = report_command(element, output);

@@ -33,11 +33,8 @@ static uint64_t estimate_command(const struct hashmap *map, const struct hashmap
 }
 
 static uint64_t estimate_branch(const struct hashmap *map, struct json_span commands) {
-    if (commands.data == NULL) {
-        return 0;
-    }
     uint64_t growth = 0;
-    struct json_cursor cursor = json_open(commands);
+    struct json_cursor cursor = json_open_optional(commands);
     struct json_span element;
     while (json_next_element(&cursor, &element)) {
         struct hashmap_command command;

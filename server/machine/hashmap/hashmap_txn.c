@@ -21,10 +21,7 @@ static bool exceeds_limit(const struct txn *txn) {
 }
 
 static bool conditions_hold(const struct txn *txn, struct json_span conditions) {
-    if (conditions.data == NULL) {
-        return true;
-    }
-    struct json_cursor cursor = json_open(conditions);
+    struct json_cursor cursor = json_open_optional(conditions);
     for (struct json_span element; !exceeds_limit(txn) && json_next_element(&cursor, &element);) {
         struct hashmap_condition condition;
         struct operation_text key;
@@ -41,13 +38,9 @@ static void run_branch(struct txn *txn, const struct hashmap_command *command) {
     bool succeeded = conditions_hold(txn, command->conditions);
     struct json_span commands = succeeded ? command->then : command->otherwise;
     operation_say(txn->output, succeeded ? "{\"succeeded\":true,\"results\":[" : "{\"succeeded\":false,\"results\":[");
-    struct json_cursor cursor = {0};
-    bool any = commands.data != NULL;
-    if (any) {
-        cursor = json_open(commands);
-    }
+    struct json_cursor cursor = json_open_optional(commands);
     const char *comma = "";
-    for (struct json_span element; any && !exceeds_limit(txn) && json_next_element(&cursor, &element); comma = ",") {
+    for (struct json_span element; !exceeds_limit(txn) && json_next_element(&cursor, &element); comma = ",") {
         struct hashmap_command inner;
         hashmap_read(element.data, element.size, &inner, txn->output); /* Already validated, so it writes no error. */
         txn->obstacle = hashmap_find_obstacle(txn->map, &inner);

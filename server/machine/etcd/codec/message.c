@@ -1,5 +1,6 @@
 #include "server/machine/etcd/codec/message.h"
 
+#include "server/base/fail.h"
 #include "server/base/memory.h"
 #include "server/json/span.h"
 #include "server/machine/etcd/codec/base64.h"
@@ -77,15 +78,13 @@ static const char *type_name(struct json_span value) {
 }
 
 static bool reject_type(struct json_span value, const char *wanted, struct etcd_why *out_why) {
-    snprintf(out_why->text, sizeof out_why->text, "json: cannot unmarshal %s into Go value of type %s", type_name(value),
-             wanted);
-    return false;
+    fail(out_why, "json: cannot unmarshal %s into Go value of type %s", type_name(value), wanted);
+    return false; /* The analyzer does not follow a variadic function. */
 }
 
 static bool reject_number(struct json_span number, const char *wanted, struct etcd_why *out_why) {
-    snprintf(out_why->text, sizeof out_why->text, "json: cannot unmarshal number %.*s into Go value of type %s",
-             (int)(number.size < 60 ? number.size : 60), number.data, wanted);
-    return false;
+    return fail(out_why, "json: cannot unmarshal number %.*s into Go value of type %s",
+                (int)(number.size < 60 ? number.size : 60), number.data, wanted);
 }
 
 /* Parses an integer literal. Returns false unless it is between `lowest` and `highest`. */
@@ -155,9 +154,7 @@ static bool read_enum(const struct etcd_enum *names, struct json_span value, int
         while (size < value.size - 2 && (value.data[1 + size] & 0xC0) == 0x80) { /* Do not split a UTF-8 character. */
             size--;
         }
-        snprintf(out_why->text, sizeof out_why->text, "unknown value \"%.*s\" for enum %s", (int)size, value.data + 1,
-                 names->type);
-        return false;
+        return fail(out_why, "unknown value \"%.*s\" for enum %s", (int)size, value.data + 1, names->type);
     }
     int64_t number = 0;
     if (!read_integer(value, INT32_MIN, INT32_MAX, names->type, &number, out_why)) {
@@ -186,8 +183,7 @@ static bool read_bytes(struct json_span value, struct json_span *out_bytes, stru
     /* The first attempt fails if the string has an escape. The second decodes in place: the output is shorter. */
     if (!base64_decode(json_string_inside(value), text, &out_bytes->size, &error_offset) &&
         !base64_decode((struct json_span){text, json_string_decode(value, text)}, text, &out_bytes->size, &error_offset)) {
-        snprintf(out_why->text, sizeof out_why->text, "illegal base64 data at input byte %zu", error_offset);
-        return false;
+        return fail(out_why, "illegal base64 data at input byte %zu", error_offset);
     }
     out_bytes->data = text;
     return true;
@@ -384,9 +380,8 @@ static bool check_oneofs(const struct etcd_message *message, const char *from, s
         const struct etcd_field *field = &message->fields[i];
         if (field->oneof && is_set(field, from + field->offset)) {
             if (chosen != NULL) {
-                snprintf(out_why->text, sizeof out_why->text,
-                         "\"%s\" and \"%s\" are members of a oneof: set only one of them", chosen->name, field->name);
-                return false;
+                return fail(out_why, "\"%s\" and \"%s\" are members of a oneof: set only one of them", chosen->name,
+                            field->name);
             }
             chosen = field;
         }
