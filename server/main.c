@@ -9,7 +9,7 @@
 #include "server/subcommands/health.h"
 #include "server/common/heap.h"
 #include "server/subcommands/inspect.h"
-#include "server/options/etcd/counterparts.h"
+#include "server/options/options_table.h"
 #include "server/options/etcd/startup.h"
 #include "server/options/memory_limit.h"
 #include "server/options/options.h"
@@ -169,7 +169,7 @@ static enum raftd_end run_node(struct options *options) {
     enum raftd_end end = raftd_run_with(options, signals, why, sizeof why);
     if (end == RAFTD_WRONG_OPTION) {
         if (as_etcd) {
-            etcd_counterparts_substitute(why, sizeof why);
+            options_substitute_counterparts(why, sizeof why);
         }
         fprintf(stderr, "raftd: %s\n", why);
     }

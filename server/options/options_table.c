@@ -2,102 +2,130 @@
 
 #include "server/machine/registry.h"
 
+#include <string.h>
+
 #define FIELD(name) offsetof(struct options, name)
 #define GIB         (UINT64_C(1) << 30)
 
 const struct option options_table[] = {
-    {"id", "N", "1", OPTION_NUMBER, FIELD(id), 1, RAFT_NUMBER_MAX,
+    {"id", "N", "1", "--name", true, OPTION_NUMBER, FIELD(id), 1, RAFT_NUMBER_MAX,
      "the id of this node: a number that is unique in the cluster"},
-    {"listen", "HOST:PORT", "127.0.0.1:8001", OPTION_ADDRESS, FIELD(listen), 0, 0,
+    {"listen", "HOST:PORT", "127.0.0.1:8001", "--listen-client-urls", true, OPTION_ADDRESS, FIELD(listen), 0, 0,
      "the one port, for clients, other nodes and the web page"},
-    {"advertise", "URL", NULL, OPTION_URL, FIELD(advertise_url), 0, 0,
+    {"advertise", "URL", NULL, "--initial-advertise-peer-urls", true, OPTION_URL, FIELD(advertise_url), 0, 0,
      "where other nodes reach this node; default: its URL in --cluster, else the address of "
      "--listen"},
-    {"client-url", "URL", NULL, OPTION_URL, FIELD(client_url), 0, 0,
+    {"client-url", "URL", NULL, "--advertise-client-urls", true, OPTION_URL, FIELD(client_url), 0, 0,
      "where clients and browsers reach this node; default: --advertise"},
-    {"data-dir", "FOLDER", "./raftd-data", OPTION_PATH, FIELD(data_dir), 0, 0,
+    {"data-dir", "FOLDER", "./raftd-data", "--data-dir", true, OPTION_PATH, FIELD(data_dir), 0, 0,
      "where this node keeps its data; created if it does not exist"},
-    {"cluster", "ID=URL,...", NULL, OPTION_CLUSTER, FIELD(cluster), 0, 0,
+    {"cluster", "ID=URL,...", NULL, "--initial-cluster", true, OPTION_CLUSTER, FIELD(cluster), 0, 0,
      "all nodes that create the cluster, the same list on each; default: this node alone"},
-    {"join", "URL", NULL, OPTION_URL, FIELD(join_url), 0, 0,
+    {"join", "URL", NULL, "--initial-cluster-state=existing", true, OPTION_URL, FIELD(join_url), 0, 0,
      "with an empty data directory: join the cluster of the node at this URL"},
-    {"discover", "HOST:PORT", NULL, OPTION_PATH, FIELD(discover), 0, 0,
+    {"discover", "HOST:PORT", NULL, "", true, OPTION_PATH, FIELD(discover), 0, 0,
      "for identical nodes: create or join a cluster with the nodes behind this name; --id and "
      "--advertise are optional then"},
-    {"expect", "N", NULL, OPTION_NUMBER, FIELD(expect), 1, RAFT_MEMBERS_MAX,
+    {"expect", "N", NULL, "", true, OPTION_NUMBER, FIELD(expect), 1, RAFT_MEMBERS_MAX,
      "with --discover: how many nodes create the cluster, the same number on each"},
-    {"learner", NULL, NULL, OPTION_SWITCH, FIELD(learner), 0, 0, "with --join: receive the log, but do not vote"},
-    {"replace", NULL, NULL, OPTION_SWITCH, FIELD(replace), 0, 0,
+    {"learner", NULL, NULL, "", true, OPTION_SWITCH, FIELD(learner), 0, 0, "with --join: receive the log, but do not vote"},
+    {"replace", NULL, NULL, NULL, false, OPTION_SWITCH, FIELD(replace), 0, 0,
      "with an empty data directory: take the place of the member with this id, whose data is "
      "lost"},
-    {"restore", "FILE", NULL, OPTION_PATH, FIELD(restore_file), 0, 0,
+    {"restore", "FILE", NULL, "--restore", false, OPTION_PATH, FIELD(restore_file), 0, 0,
      "with an empty data directory: create a new cluster from this backup, unless other nodes "
      "of --cluster are in one already"},
-    {"machine", "NAME", "hashmap", OPTION_MACHINE, FIELD(machine), 0, 0,
+    {"machine", "NAME", "hashmap", "", true, OPTION_MACHINE, FIELD(machine), 0, 0,
      "the state machine: hashmap, register, etcd, sqlite, a library such as ./mine.so, or a program, exec:./mine"},
-    {"heartbeat", "TIME", "100ms", OPTION_DURATION, FIELD(heartbeat_ms), 10, 60000,
+    {"heartbeat", "TIME", "100ms", "--heartbeat-interval", false, OPTION_DURATION, FIELD(heartbeat_ms), 10, 60000,
      "how often the leader sends heartbeats; at least 10ms"},
-    {"election-timeout", "TIME", "1s", OPTION_DURATION, FIELD(election_timeout_ms), 50, 600000,
+    {"election-timeout", "TIME", "1s", "--election-timeout", false, OPTION_DURATION, FIELD(election_timeout_ms), 50, 600000,
      "an election starts after 1 to 2 times this without a leader; at least 50ms and two "
      "heartbeats"},
-    {"snapshot-entries", "N", "100000", OPTION_NUMBER, FIELD(snapshot_entries), 1, 1000000000,
+    {"snapshot-entries", "N", "100000", NULL, false, OPTION_NUMBER, FIELD(snapshot_entries), 1, 1000000000,
      "take a snapshot, and compact the log, after this many entries"},
-    {"backup-dir", "FOLDER", NULL, OPTION_PATH, FIELD(backup_dir), 0, 0,
+    {"backup-dir", "FOLDER", NULL, NULL, false, OPTION_PATH, FIELD(backup_dir), 0, 0,
      "while this node leads, write backups into this folder; set it on every node"},
-    {"backup-every", "TIME", "1h", OPTION_DURATION, FIELD(backup_every_ms), 1000, 2592000000,
+    {"backup-every", "TIME", "1h", NULL, false, OPTION_DURATION, FIELD(backup_every_ms), 1000, 2592000000,
      "how often to write a backup, if anything has changed"},
-    {"backup-keep", "N", "24", OPTION_NUMBER, FIELD(backup_keep), 1, 1000000, "how many backups of this cluster to keep"},
-    {"log-level", "LEVEL", "info", OPTION_LOG_LEVEL, FIELD(log_level), 0, 0, "debug, info, warning or error"},
-    {"log-format", "FORMAT", "text", OPTION_LOG_FORMAT, FIELD(log_json), 0, 0, "text or json"},
-    {"token-file", "FILE", NULL, OPTION_PATH, FIELD(token_file), 0, 0,
+    {"backup-keep", "N", "24", NULL, false, OPTION_NUMBER, FIELD(backup_keep), 1, 1000000,
+     "how many backups of this cluster to keep"},
+    {"log-level", "LEVEL", "info", "--log-level", false, OPTION_LOG_LEVEL, FIELD(log_level), 0, 0,
+     "debug, info, warning or error"},
+    {"log-format", "FORMAT", "text", "--log-format", false, OPTION_LOG_FORMAT, FIELD(log_json), 0, 0, "text or json"},
+    {"token-file", "FILE", NULL, NULL, false, OPTION_PATH, FIELD(token_file), 0, 0,
      "access control: lines `role token [name]` with role read, write, admin or peer; reloaded when it changes"},
-    {"tokens-optional", NULL, NULL, OPTION_SWITCH, FIELD(tokens_optional), 0, 0,
+    {"tokens-optional", NULL, NULL, NULL, false, OPTION_SWITCH, FIELD(tokens_optional), 0, 0,
      "while enabling tokens on a running cluster: accept requests without one"},
-    {"audit-log", "FILE", NULL, OPTION_PATH, FIELD(audit_log), 0, 0,
+    {"audit-log", "FILE", NULL, NULL, false, OPTION_PATH, FIELD(audit_log), 0, 0,
      "append a JSON line for each request that needs the role admin, and for each denied one; -: standard output"},
-    {"audit-writes", NULL, NULL, OPTION_SWITCH, FIELD(audit_writes), 0, 0,
+    {"audit-writes", NULL, NULL, NULL, false, OPTION_SWITCH, FIELD(audit_writes), 0, 0,
      "also add a line to --audit-log for each write: the client, the keys and the index, never the value"},
-    {"tls-cert", "FILE", NULL, OPTION_PATH, FIELD(tls_cert), 0, 0,
+    {"tls-cert", "FILE", NULL, "--cert-file", false, OPTION_PATH, FIELD(tls_cert), 0, 0,
      "serve https with this certificate and its chain (PEM); reloaded when it changes"},
-    {"tls-key", "FILE", NULL, OPTION_PATH, FIELD(tls_key), 0, 0,
+    {"tls-key", "FILE", NULL, "--key-file", false, OPTION_PATH, FIELD(tls_key), 0, 0,
      "the key of the certificate (PEM); reloaded when it changes"},
-    {"tls-ca", "FILE", NULL, OPTION_PATH, FIELD(tls_ca), 0, 0,
+    {"tls-ca", "FILE", NULL, "--trusted-ca-file", false, OPTION_PATH, FIELD(tls_ca), 0, 0,
      "the authority (PEM) that signs the nodes' certificates; each must have the SAN "
      "URI:raftd://node/ID"},
-    {"tls-optional", NULL, NULL, OPTION_SWITCH, FIELD(tls_optional), 0, 0,
+    {"tls-optional", NULL, NULL, "", false, OPTION_SWITCH, FIELD(tls_optional), 0, 0,
      "while enabling TLS on a running cluster: also accept requests without it, and reach nodes by http or https"},
-    {"prefer-http2", NULL, NULL, OPTION_SWITCH, FIELD(prefer_http2), 0, 0,
+    {"prefer-http2", NULL, NULL, NULL, false, OPTION_SWITCH, FIELD(prefer_http2), 0, 0,
      "with TLS: select HTTP/2, which gRPC needs, if a client or proxy offers both h2 and http/1.1"},
-    {"insecure", NULL, NULL, OPTION_SWITCH, FIELD(insecure), 0, 0,
+    {"insecure", NULL, NULL, "", false, OPTION_SWITCH, FIELD(insecure), 0, 0,
      "listen beyond this machine without --token-file: anyone who can reach the port has full access"},
-    {"allow-host", "NAME,...", NULL, OPTION_LIST, FIELD(allow_hosts), 0, 0,
+    {"allow-host", "NAME,...", NULL, "--host-whitelist", false, OPTION_LIST, FIELD(allow_hosts), 0, 0,
      "more host names that clients may use for this node"},
-    {"allow-origin", "ORIGIN,...", NULL, OPTION_LIST, FIELD(allow_origins), 0, 0,
+    {"allow-origin", "ORIGIN,...", NULL, "--cors", false, OPTION_LIST, FIELD(allow_origins), 0, 0,
      "web sites whose pages may use this node, such as http://app:3000"},
-    {"max-command-bytes", "SIZE", "1MiB", OPTION_SIZE, FIELD(limits.command_bytes_max), 1024, GIB / 16,
-     "maximum size of a command; with --machine etcd also of a write over gRPC"},
-    {"max-txn-ops", "N", "128", OPTION_NUMBER, FIELD(limits.txn_operations_max), 1, MACHINE_TXN_OPERATIONS_MAX,
-     "with --machine etcd: maximum number of operations in a txn"},
-    {"max-state-bytes", "SIZE", NULL, OPTION_SIZE, FIELD(limits.state_bytes_max), 0, 65536 * GIB,
+    {"max-command-bytes", "SIZE", "1MiB", "--max-request-bytes", false, OPTION_SIZE, FIELD(limits.command_bytes_max), 1024,
+     GIB / 16, "maximum size of a command; with --machine etcd also of a write over gRPC"},
+    {"max-txn-ops", "N", "128", "--max-txn-ops", false, OPTION_NUMBER, FIELD(limits.txn_operations_max), 1,
+     MACHINE_TXN_OPERATIONS_MAX, "with --machine etcd: maximum number of operations in a txn"},
+    {"max-state-bytes", "SIZE", NULL, "--quota-backend-bytes", false, OPTION_SIZE, FIELD(limits.state_bytes_max), 0,
+     65536 * GIB,
      "the quota: at this size of the state, commands that would grow it are rejected with 507; 0: none; default: about 40% of the memory"},
-    {"max-query-bytes", "SIZE", "64KiB", OPTION_SIZE, FIELD(limits.query_bytes_max), 1024, GIB / 16,
+    {"max-query-bytes", "SIZE", "64KiB", NULL, false, OPTION_SIZE, FIELD(limits.query_bytes_max), 1024, GIB / 16,
      "maximum size of a query"},
-    {"max-ndjson-bytes", "SIZE", "64MiB", OPTION_SIZE, FIELD(limits.ndjson_bytes_max), 1024, GIB,
+    {"max-ndjson-bytes", "SIZE", "64MiB", NULL, false, OPTION_SIZE, FIELD(limits.ndjson_bytes_max), 1024, GIB,
      "maximum size of an NDJSON batch of commands"},
-    {"max-connections", "N", "1024", OPTION_NUMBER, FIELD(limits.connections_max), 1, 1000000,
+    {"max-connections", "N", "1024", NULL, false, OPTION_NUMBER, FIELD(limits.connections_max), 1, 1000000,
      "maximum number of concurrent client connections; with --machine etcd the default is up to 10000"},
-    {"idle-timeout", "TIME", "75s", OPTION_DURATION, FIELD(limits.idle_timeout_ms), 1000, 86400000,
+    {"idle-timeout", "TIME", "75s", NULL, false, OPTION_DURATION, FIELD(limits.idle_timeout_ms), 1000, 86400000,
      "close idle client connections after this; must exceed the idle timeout of any load balancer in front"},
-    {"max-queued-bytes", "SIZE", "128MiB", OPTION_SIZE, FIELD(limits.queued_bytes_max), 1024, 64 * GIB,
+    {"max-queued-bytes", "SIZE", "128MiB", NULL, false, OPTION_SIZE, FIELD(limits.queued_bytes_max), 1024, 64 * GIB,
      "maximum total size of the commands awaiting a response; more are rejected with 429"},
-    {"max-queued-commands", "N", "100000", OPTION_NUMBER, FIELD(limits.queued_commands_max), 1, 10000000,
+    {"max-queued-commands", "N", "100000", NULL, false, OPTION_NUMBER, FIELD(limits.queued_commands_max), 1, 10000000,
      "maximum number of commands awaiting a response; more are rejected with 429"},
-    {"cache-bytes", "SIZE", "1MiB", OPTION_SIZE, FIELD(cache_bytes), 0, 64 * GIB,
+    {"cache-bytes", "SIZE", "1MiB", NULL, false, OPTION_SIZE, FIELD(cache_bytes), 0, 64 * GIB,
      "recent log entries kept in memory; up to 32 times this while a follower is behind"},
 };
 
 const size_t options_count = sizeof options_table / sizeof *options_table;
 _Static_assert(sizeof options_table / sizeof *options_table <= OPTIONS_MAX, "raise OPTIONS_MAX");
+
+bool options_find_counterpart(const char *name, size_t size, char out[COMMAND_LINE_VARIABLE_SIZE]) {
+    for (const struct option *option = options_table; option < options_table + options_count; option++) {
+        if (strlen(option->name) == size && memcmp(option->name, name, size) == 0) {
+            command_line_variable("RAFTD", option->name, out);
+            return option->etcd_flag == NULL || snprintf(out, COMMAND_LINE_VARIABLE_SIZE, "%s", option->etcd_flag) > 0;
+        }
+    }
+    return false;
+}
+
+void options_substitute_counterparts(char *message, size_t capacity) {
+    for (char *at = strstr(message, "--"); at != NULL; at = strstr(at + 2, "--")) {
+        const size_t size = strspn(at, "abcdefghijklmnopqrstuvwxyz0123456789-");
+        char counterpart[COMMAND_LINE_VARIABLE_SIZE];
+        if ((at == message || at[-1] == ' ') && options_find_counterpart(at + 2, size - 2, counterpart) &&
+            strlen(message) - size + strlen(counterpart) < capacity) {
+            const size_t new_size = strlen(counterpart);
+            memmove(at + new_size, at + size, strlen(at + size) + 1);
+            memcpy(at, counterpart, new_size);
+        }
+    }
+}
 
 void options_print_help(FILE *file) {
     fputs(

@@ -2,6 +2,7 @@
 #ifndef RAFTD_OPTIONS_TABLE_H
 #define RAFTD_OPTIONS_TABLE_H
 
+#include "server/base/command_line.h"
 #include "server/options/options.h"
 
 #include <stddef.h>
@@ -25,7 +26,9 @@ enum option_kind {
 struct option {
     const char *name; /* Without the dashes. */
     const char *value_name;
-    const char *initial; /* Read like a given value; NULL for none. */
+    const char *initial;   /* Read like a given value; NULL for none. */
+    const char *etcd_flag; /* Its counterpart among etcd's options. NULL: its variable. "": it has none. */
+    bool places_node;      /* It places a node in its cluster, so beside etcd's options its variable is ignored. */
     enum option_kind kind;
     size_t offset; /* Of the field in struct options. */
     uint64_t minimum;
@@ -37,5 +40,11 @@ enum { OPTIONS_MAX = 128 }; /* Upper bound of options_count, checked at compile 
 
 extern const struct option options_table[];
 extern const size_t options_count;
+
+/* Formats the flag of etcd, or else the variable, that stands for the option whose name is the `size` bytes at `name`.
+ * Returns false if there is no such option, or it has no meaning beside etcd's options. */
+bool options_find_counterpart(const char *name, size_t size, char out[COMMAND_LINE_VARIABLE_SIZE]);
+/* Replaces the flags of raftd in a message with their counterparts, as far as `capacity` allows. */
+void options_substitute_counterparts(char *message, size_t capacity);
 
 #endif

@@ -4,7 +4,7 @@
 #include "server/base/fail.h"
 #include "server/base/memory.h"
 #include "server/machine/registry.h"
-#include "server/options/etcd/counterparts.h"
+#include "server/options/options_table.h"
 #include "server/options/etcd/settings.h"
 #include "server/options/memory_limit.h"
 #include "server/options/option_value.h"
@@ -535,11 +535,24 @@ static char *choose_log_output(struct etcd_settings *settings) {
 
 /* -- raftd's own variables -- */
 
+/* Returns true if the line NAME=value sets a variable of raftd that places a node in its cluster. */
+static bool is_placing_variable(const char *line) {
+    const char *const environment[] = {line, NULL};
+    for (size_t i = 0; i < options_count; i++) {
+        char variable[COMMAND_LINE_VARIABLE_SIZE];
+        command_line_variable("RAFTD", options_table[i].name, variable);
+        if (options_table[i].places_node && command_line_environment(environment, variable) != NULL) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* Returns the variables of raftd that apply, as a list that the caller frees. */
 static char **filter_environment(const struct translation *translation) {
     char **kept = option_value_list("");
     for (const char *const *at = translation->environment; *at != NULL; at++) {
-        if (etcd_counterpart_overrides(*at)) {
+        if (is_placing_variable(*at)) {
             etcd_settings_note(translation->settings, DIAGNOSTICS_INFO, "%.*s is ignored: etcd's options decide that",
                                (int)strcspn(*at, "="), *at);
         } else if (strncmp(*at, "RAFTD_", 6) == 0) {
@@ -562,7 +575,7 @@ static bool translate(struct translation *translation, struct options *out_optio
                           (const char *const *)environment, out_options, &translation->settings->error) == OPTIONS_RUN;
     option_value_free_list(environment);
     if (!valid) {
-        etcd_counterparts_substitute(translation->settings->error.text, sizeof translation->settings->error.text);
+        options_substitute_counterparts(translation->settings->error.text, sizeof translation->settings->error.text);
     } else if (translation->write_bytes != 0) {
         out_options->limits.rpc_write_bytes_max = translation->write_bytes;
     }

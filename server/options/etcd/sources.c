@@ -3,7 +3,7 @@
 #include "server/base/command_line.h"
 #include "server/base/fail.h"
 #include "server/base/memory.h"
-#include "server/options/etcd/counterparts.h"
+#include "server/options/options_table.h"
 
 #include <errno.h>
 #include <stdlib.h>
@@ -331,7 +331,7 @@ static bool etcd_config_file_read(const char *path, struct etcd_settings *settin
 
 static void reject_unknown_flag(const char *name, size_t size, struct etcd_settings *settings) {
     char counterpart[COMMAND_LINE_VARIABLE_SIZE] = "";
-    const bool is_raftd_flag = etcd_counterpart_find(name, size, counterpart);
+    const bool is_raftd_flag = options_find_counterpart(name, size, counterpart);
     fail(&settings->error, "flag provided but not defined: -%.*s; %s%s", (int)(size < 200 ? size : 200), name,
          is_raftd_flag ? "with etcd's options, use " : "see etcd --help", counterpart);
 }
