@@ -104,21 +104,24 @@ const struct option options_table[] = {
 const size_t options_count = sizeof options_table / sizeof *options_table;
 _Static_assert(sizeof options_table / sizeof *options_table <= OPTIONS_MAX, "raise OPTIONS_MAX");
 
-bool options_find_counterpart(const char *name, size_t size, char out[COMMAND_LINE_VARIABLE_SIZE]) {
+const struct option *options_find_counterpart(const char *name, size_t size, char out[COMMAND_LINE_VARIABLE_SIZE]) {
     for (const struct option *option = options_table; option < options_table + options_count; option++) {
         if (strlen(option->name) == size && memcmp(option->name, name, size) == 0) {
             command_line_variable("RAFTD", option->name, out);
-            return option->etcd_flag == NULL || snprintf(out, COMMAND_LINE_VARIABLE_SIZE, "%s", option->etcd_flag) > 0;
+            if (option->etcd_flag != NULL) {
+                snprintf(out, COMMAND_LINE_VARIABLE_SIZE, "%s", option->etcd_flag);
+            }
+            return out[0] != '\0' ? option : NULL;
         }
     }
-    return false;
+    return NULL;
 }
 
 void options_substitute_counterparts(char *message, size_t capacity) {
     for (char *at = strstr(message, "--"); at != NULL; at = strstr(at + 2, "--")) {
         const size_t size = strspn(at, "abcdefghijklmnopqrstuvwxyz0123456789-");
         char counterpart[COMMAND_LINE_VARIABLE_SIZE];
-        if ((at == message || at[-1] == ' ') && options_find_counterpart(at + 2, size - 2, counterpart) &&
+        if ((at == message || at[-1] == ' ') && options_find_counterpart(at + 2, size - 2, counterpart) != NULL &&
             strlen(message) - size + strlen(counterpart) < capacity) {
             const size_t new_size = strlen(counterpart);
             memmove(at + new_size, at + size, strlen(at + size) + 1);

@@ -42,8 +42,8 @@ extern const struct option options_table[];
 extern const size_t options_count;
 
 /* Formats the flag of etcd, or else the variable, that stands for the option whose name is the `size` bytes at `name`.
- * Returns false if there is no such option, or it has no meaning beside etcd's options. */
-bool options_find_counterpart(const char *name, size_t size, char out[COMMAND_LINE_VARIABLE_SIZE]);
+ * Returns that option, or NULL if there is none or it has no meaning beside etcd's options. */
+const struct option *options_find_counterpart(const char *name, size_t size, char out[COMMAND_LINE_VARIABLE_SIZE]);
 /* Replaces the flags of raftd in a message with their counterparts, as far as `capacity` allows. */
 void options_substitute_counterparts(char *message, size_t capacity);
 

@@ -10,6 +10,7 @@
 #include "api/metrics/limit_table.h"
 #include "server/peers/peers.h"
 #include "server/access/token_warnings.h"
+#include "server/base/command_line.h"
 #include "server/node/events.h"
 #include "server/members/members.h"
 
@@ -146,7 +147,6 @@ struct checkup {
     size_t handed_over;                            /* how many of them the leader before had asked for, */
     char leader_changed_at[CHECKUP_TEXT_SIZE / 2]; /* and when: "15:04:05, 15:06:10". */
     bool disk_stalled;                             /* Somebody's, lately: its node then hands over unasked. */
-    bool has_names;                                /* The nodes run with etcd's options. */
     size_t unstarted_count;
     struct checkup_unstarted unstarted[RAFT_MEMBERS_MAX]; /* These are not in `nodes`. */
     size_t count;
@@ -233,8 +233,13 @@ void checkup_contacts(const struct checkup *checkup, struct checkup_findings *fi
 void checkup_nodes(const struct checkup *checkup, struct checkup_findings *findings);    /* Each by itself. */
 void checkup_removed(const struct checkup *checkup, const struct checkup_node *node, struct checkup_findings *findings);
 void checkup_unstarted(const struct checkup *checkup, struct checkup_findings *findings);
-/* Replaces the commands that start a node with raftd's options, if the nodes run with etcd's. */
-void checkup_adapt_commands(const struct checkup *checkup, struct checkup_findings *findings);
+/* Advises to replace a member that has lost its data, for nodes that run with etcd's options. */
+void checkup_advise_adding_again(const struct checkup_node *node, struct checkup_finding *found);
+struct checkup_flag {
+    char text[COMMAND_LINE_VARIABLE_SIZE + sizeof "=true"];
+};
+/* Returns an option of raftd as the operator writes it: "--replace", or beside etcd's options "RAFTD_REPLACE=true". */
+struct checkup_flag checkup_name_flag(const struct checkup *checkup, const char *name);
 void checkup_clocks(const struct checkup *checkup, struct checkup_findings *findings);
 void checkup_limits(const struct checkup *checkup, struct checkup_findings *findings);
 

@@ -90,8 +90,8 @@ static void look_at_leader(const struct checkup *checkup, struct checkup_finding
     } else if (voters.elsewhere > 0) {
         checkup_say(found->command,
                     "if the other nodes' cluster is the one in use: move the data directory of node %" PRIu64
-                    " away, and start it with --replace",
-                    checkup->self);
+                    " away, and start it with %s",
+                    checkup->self, checkup_name_flag(checkup, "replace").text);
     } else if (voters.here + voters.refusing >= voters.majority) {
         checkup_say(found->command,
                     "fix the rejected tokens or certificates, as described below; no node needs to be started");

@@ -55,8 +55,18 @@ static void offer_removal(const struct checkup *checkup, const struct checkup_no
     if (checkup->leader != 0 && voters.here >= voters.majority && !is_heard(checkup, node)) {
         snprintf(found->command + size, sizeof found->command - size,
                  "; if it is lost for good: curl -X DELETE %s/v1/members/%" PRIu64
-                 "   # or replace it, by starting a new node with its ID and --replace",
-                 checkup->client_url, node->id);
+                 "   # or replace it, by starting a new node with its ID and %s",
+                 checkup->client_url, node->id, checkup_name_flag(checkup, "replace").text);
+    }
+}
+
+/* Replaces the advice to correct --advertise, if the nodes run with etcd's options. */
+static void advise_member_update(const struct checkup *checkup, struct checkup_finding *found) {
+    if (checkup->has_etcd_options) {
+        checkup_say(found->command,
+                    "etcdctl member update %" PRIx64 " --peer-urls URL   # where the others reach it; or correct its "
+                    "--listen-peer-urls",
+                    found->node);
     }
 }
 
@@ -76,6 +86,7 @@ static void tell_elsewhere(const struct checkup *checkup, const struct checkup_n
         checkup_say(found->command,
                     "start node %" PRIu64 " again with its own URL in --advertise or --cluster; do not move any data",
                     node->id);
+        advise_member_update(checkup, found);
         return;
     }
     if (do_both_serve(checkup, node)) {
@@ -93,7 +104,9 @@ static void tell_elsewhere(const struct checkup *checkup, const struct checkup_n
     checkup_say(found->problem, "node %" PRIu64 " has the data of another cluster", node->id);
     checkup_say(found->evidence, "%s is in cluster %s; this is cluster %s", node->url, node->cluster_id,
                 checkup->cluster_id);
-    if (checkup->leader != 0) {
+    if (checkup->leader != 0 && checkup->has_etcd_options) {
+        checkup_advise_adding_again(node, found);
+    } else if (checkup->leader != 0) {
         checkup_say(found->command,
                     "mv DIR DIR.old; raftd --id %" PRIu64
                     " --replace ...   # if that data is old; otherwise correct the host name or port of %s",
@@ -119,7 +132,8 @@ static void tell_stranger(const struct checkup *checkup, const struct checkup_no
         checkup_say(found->problem, "another node answers at the address of node %" PRIu64, node->id);
         checkup_say(found->evidence, "%s answers as node %" PRIu64 " of cluster %s; this is cluster %s", node->url,
                     node->said_id, node->cluster_id[0] != '\0' ? node->cluster_id : "(none)", checkup->cluster_id);
-        checkup_say(found->command, "correct the host name or port of %s, or the --id of the node there", node->url);
+        checkup_say(found->command, "correct the host name or port of %s, or the %s there", node->url,
+                    checkup->has_etcd_options ? "options of the member" : "--id of the node");
     }
     offer_removal(checkup, node, found);
 }
@@ -136,8 +150,9 @@ static void tell_refusal(const struct checkup *checkup, size_t place, const stru
     if (view->refusal == CHECKUP_TOKEN_REFUSED) {
         checkup_say(found->problem, "node %" PRIu64 " runs, but rejects the token of %s", node->id, view->refused);
         checkup_say(found->command,
-                    "give all nodes the same --token-file; raftd reloads it automatically; while some have none yet, "
-                    "start those that have one with --tokens-optional, too");
+                    "give all nodes the same %s; raftd reloads it automatically; while some have none yet, "
+                    "start those that have one with --tokens-optional, too",
+                    checkup_name_flag(checkup, "token-file").text);
     } else if (view->refusal == CHECKUP_CERTIFICATE_REFUSED) {
         checkup_say(found->problem, "node %" PRIu64 " runs, but rejects the certificate of %s", node->id, view->refused);
         checkup_say(found->command,
@@ -180,6 +195,7 @@ static void tell_silent(const struct checkup *checkup, size_t place, const struc
                     "raftd doctor %s   # again in a few seconds: a node that has moved announces its new URL; if nothing "
                     "changes, start node %" PRIu64 " with an --advertise URL that the others can reach",
                     checkup->client_url, node->id);
+        advise_member_update(checkup, found);
         return;
     }
     if (failure == PEERS_NO_NAME) {
@@ -209,14 +225,16 @@ static void tell_unreachable(const struct checkup *checkup, size_t place, const 
     struct checkup_finding *found =
         checkup_add(findings, CHECKUP_PROBLEM, by_all ? "advertise_unreachable" : "partly_unreachable", node->id);
     checkup_say(found->problem, "node %" PRIu64 " %s", node->id,
-                by_all ? "serves, but the others do not reach it at its --advertise URL"
-                       : "cannot be reached by some of the others");
+                !by_all                     ? "cannot be reached by some of the others"
+                : checkup->has_etcd_options ? "serves, but the others do not reach it at its peer URL"
+                                            : "serves, but the others do not reach it at its --advertise URL");
     checkup_say(found->evidence, "%s does not reach it at %s: %s", view->missed_by, node->url,
                 checkup->reach_why[place][0] != '\0' ? checkup->reach_why[place] : "no answer");
     if (by_all) {
         checkup_say(found->command,
                     "raftd --advertise http://NAME-THAT-OTHERS-REACH:PORT ...   # start node %" PRIu64 " again with it",
                     node->id);
+        advise_member_update(checkup, found);
     } else {
         checkup_say(found->command, "curl -v %s/healthz   # on %s: check host name, firewall and route", node->url,
                     view->missed_by);

@@ -20,6 +20,10 @@ void checkup_removed(const struct checkup *checkup, const struct checkup_node *n
                     "raftd; raftd recover --data-dir DIR   # on its machine; it recovers from that data, or says how");
         return;
     }
+    if (checkup->has_etcd_options) {
+        checkup_advise_adding_again(node, found);
+        return;
+    }
     checkup_say(found->command,
                 "systemctl disable --now raftd   # on its machine; to add it back: start it with an empty data directory "
                 "and --replace --join %s instead of --cluster",
@@ -37,13 +41,15 @@ static void look_at_place(const struct checkup *checkup, const struct checkup_no
                     "its data directory has instance ID %s, but the configuration has %s: it must not vote%s%s",
                     node->said_incarnation, node->incarnation, node->waits_for[0] != '\0' ? "; it waits for " : "",
                     node->waits_for);
-        if (voters.here >= voters.majority) {
+        if (voters.here >= voters.majority && checkup->has_etcd_options) {
+            checkup_advise_adding_again(node, found);
+        } else if (voters.here >= voters.majority) {
             checkup_say(found->command,
                         "%sraftd --id %" PRIu64 " --replace ...   # start it again with --replace and its other options",
                         node->cluster_id[0] != '\0' ? "mv DIR DIR.old; " : "", node->id);
         } else {
-            checkup_say(found->command,
-                        "bring its old data directory back: --replace needs a majority of the other voters");
+            checkup_say(found->command, "bring its old data directory back: %s needs a majority of the other voters",
+                        checkup_name_flag(checkup, "replace").text);
         }
     } else if (strcmp(node->role, "waiting") == 0) {
         found = checkup_add(findings, CHECKUP_PROBLEM, "waiting", node->id);
@@ -53,13 +59,16 @@ static void look_at_place(const struct checkup *checkup, const struct checkup_no
     } else if (strcmp(node->role, "removed") == 0) {
         checkup_removed(checkup, node, findings);
     } else if (node->waits_for[0] != '\0') {
+        const struct checkup_flag cluster = checkup_name_flag(checkup, "cluster");
+        const char *list = checkup->has_etcd_options ? cluster.text : "--cluster list";
         found = checkup_add(findings, CHECKUP_PROBLEM, "waiting", node->id);
-        checkup_say(found->problem,
-                    "node %" PRIu64 " waits for nodes of its --cluster list that are not in the cluster yet", node->id);
+        checkup_say(found->problem, "node %" PRIu64 " waits for nodes of its %s that are not in the cluster yet", node->id,
+                    list);
         checkup_say(found->evidence, "%s", node->waits_for);
         checkup_say(found->command,
-                    "start those that are empty with the same --cluster list; if one has data, inspect that first: it "
-                    "may be newer");
+                    "start those that are empty with the same %s; if one has data, inspect that first: it "
+                    "may be newer",
+                    list);
     }
 }
 
@@ -84,14 +93,17 @@ static void look_at_speed(const struct checkup_node *node, struct checkup_findin
     }
 }
 
-static void look_at_files(const struct checkup_node *node, struct checkup_findings *findings) {
+static void look_at_files(const struct checkup *checkup, const struct checkup_node *node,
+                          struct checkup_findings *findings) {
     if (node->files_deleted) {
         struct checkup_finding *found = checkup_add(findings, CHECKUP_PROBLEM, "files_deleted", node->id);
         checkup_say(found->problem, "files were deleted in the data directory of node %" PRIu64 ": do NOT restart it",
                     node->id);
         checkup_say(found->evidence, "files that it writes to were deleted: their content is lost when it stops");
-        checkup_say(found->command, "raftctl snapshot save FILE   # first; then start it with an empty data directory and "
-                                    "--replace, or --restore FILE if no other node has the data");
+        checkup_say(found->command,
+                    "raftctl snapshot save FILE   # first; then start it with an empty data directory and "
+                    "%s, or --restore FILE if no other node has the data",
+                    checkup_name_flag(checkup, "replace").text);
     }
 }
 
@@ -238,12 +250,14 @@ static void look_at_tokens(const struct checkup_node *node, struct checkup_findi
     }
 }
 
-static void check_token_file(const struct checkup_node *node, struct checkup_findings *findings) {
+static void check_token_file(const struct checkup *checkup, const struct checkup_node *node,
+                             struct checkup_findings *findings) {
     for (enum token_warning_kind kind = 0; kind < TOKEN_WARNING_KINDS; kind++) {
         if (node->token_warnings[kind][0] != '\0') {
             struct checkup_finding *found = checkup_add(findings, CHECKUP_WARNING, token_warning_code(kind), node->id);
             checkup_say(found->problem, "the token file of node %" PRIu64 " has %s", node->id, token_warning_problem(kind));
-            checkup_say(found->evidence, "%s of its --token-file", node->token_warnings[kind]);
+            checkup_say(found->evidence, "%s of its %s", node->token_warnings[kind],
+                        checkup_name_flag(checkup, "token-file").text);
             checkup_say(found->command, "%s", token_warning_remedy(kind));
         }
     }
@@ -294,16 +308,20 @@ static void tell_forgotten(const struct checkup *checkup, const struct checkup_n
                 node->id);
     checkup_say(found->evidence, "%s: its log ends at %" PRIu64 ", but in the same term it acknowledged up to %" PRIu64,
                 node->url, node->last_index, checkup_find_peer(checkup, 0, node->id)->match_index);
-    if (voters.here - (node->voter ? 1 : 0) >= voters.majority) {
+    const bool has_majority = voters.here - (node->voter ? 1 : 0) >= voters.majority;
+    if (has_majority && checkup->has_etcd_options) {
+        checkup_advise_adding_again(node, found);
+    } else if (has_majority) {
         checkup_say(found->command,
                     "if two run, as after a machine was cloned, stop only the clone; otherwise, on its "
                     "machine: systemctl stop raftd; mv DIR DIR.old; raftd --id %" PRIu64 " --replace ...",
                     node->id);
     } else {
         checkup_say(found->command,
-                    "stop it, and bring its newest data directory back or start the others: --replace needs "
+                    "stop it, and bring its newest data directory back or start the others: %s needs "
                     "a majority of the other voters; if that is lost for good: docs/troubleshooting.md, "
-                    "\"When a majority is lost\"");
+                    "\"When a majority is lost\"",
+                    checkup_name_flag(checkup, "replace").text);
     }
 }
 
@@ -343,12 +361,12 @@ void checkup_nodes(const struct checkup *checkup, struct checkup_findings *findi
         }
         look_at_place(checkup, node, findings);
         look_at_speed(node, findings);
-        look_at_files(node, findings);
+        look_at_files(checkup, node, findings);
         look_at_room(node, findings);
         look_at_state(checkup, node, findings);
         look_at_certificate(checkup, node, findings);
         look_at_tokens(node, findings);
-        check_token_file(node, findings);
+        check_token_file(checkup, node, findings);
         look_at_tls(node, findings);
         check_open_ports(node, findings);
         if (has_forgotten(checkup, node)) {

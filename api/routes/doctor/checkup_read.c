@@ -50,7 +50,18 @@ static void read_disk(const cJSON *status, struct checkup_node *node) {
     }
 }
 
-static void read_waiting(const cJSON *status, struct checkup_node *node) {
+/* Replaces `phrase` in another node's message with the counterpart of the option `name`. Nodes name raftd's flags. */
+static void translate_flag(const struct checkup *checkup, char why[PROBLEM_DETAIL_SIZE], const char *phrase,
+                           const char *name) {
+    char *at = strstr(why, phrase);
+    if (checkup->has_etcd_options && at != NULL) {
+        char rest[CHECKUP_TEXT_SIZE];
+        checkup_say(rest, "%s%s", checkup_name_flag(checkup, name).text, at + strlen(phrase));
+        snprintf(at, PROBLEM_DETAIL_SIZE - (size_t)(at - why), "%s", rest);
+    }
+}
+
+static void read_waiting(const struct checkup *checkup, const cJSON *status, struct checkup_node *node) {
     const cJSON *element;
     size_t size = 0;
     node->waits_for[0] = '\0';
@@ -63,6 +74,8 @@ static void read_waiting(const cJSON *status, struct checkup_node *node) {
         char name[MEMBERS_URL_SIZE] = "";
         response_json_number(element, "id", &id);
         read_text(element, "why", why, sizeof why);
+        translate_flag(checkup, why, "--replace", "replace");
+        translate_flag(checkup, why, "--cluster list", "cluster");
         if (id != 0) {
             snprintf(name, sizeof name, "node %llu", (unsigned long long)id);
         } else { /* A joining node knows only the URL. */
@@ -158,7 +171,7 @@ bool checkup_take_status(struct checkup *checkup, size_t place, size_t time, con
     response_json_number(status, "term", &node->term);
     response_json_number(status, "last_index", &node->last_index);
     read_disk(status, node);
-    read_waiting(status, node);
+    read_waiting(checkup, status, node);
     read_token_warnings(status, node);
     read_open_urls(status, node);
     read_limits(status, node);

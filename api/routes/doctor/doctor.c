@@ -56,7 +56,6 @@ static void judge(const struct checkup *checkup, struct checkup_findings *out_fi
 void checkup_judge(const struct checkup *checkup, struct checkup_findings *out_findings) {
     out_findings->count = 0;
     judge(checkup, out_findings);
-    checkup_adapt_commands(checkup, out_findings);
     worst_first(out_findings);
     for (size_t i = 0; i < out_findings->count; i++) {
         quote_addresses(out_findings->list[i].command);
@@ -244,7 +243,6 @@ static void list(struct checkup *checkup, const struct request *request, const s
     const struct api *api = request->api;
     checkup->self = status->id;
     checkup->has_etcd_options = api->options.listener_count > 0;
-    checkup->has_names = status->profile.name[0] != '\0';
     checkup->leader = status->raft.leader;
     checkup->term = status->raft.hard_state.term;
     checkup->now_s = now_us(CLOCK_REALTIME) / 1000000;

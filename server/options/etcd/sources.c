@@ -331,7 +331,7 @@ static bool etcd_config_file_read(const char *path, struct etcd_settings *settin
 
 static void reject_unknown_flag(const char *name, size_t size, struct etcd_settings *settings) {
     char counterpart[COMMAND_LINE_VARIABLE_SIZE] = "";
-    const bool is_raftd_flag = options_find_counterpart(name, size, counterpart);
+    const bool is_raftd_flag = options_find_counterpart(name, size, counterpart) != NULL;
     fail(&settings->error, "flag provided but not defined: -%.*s; %s%s", (int)(size < 200 ? size : 200), name,
          is_raftd_flag ? "with etcd's options, use " : "see etcd --help", counterpart);
 }

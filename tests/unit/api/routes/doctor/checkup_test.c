@@ -482,7 +482,7 @@ START_TEST(an_address_that_nobody_reaches_is_told_of_who_serves) {
     const struct checkup_finding *finding = found("advertise_unreachable", CHECKUP_PROBLEM, 1);
     says(finding->evidence, "node 2, node 3 does not reach it at http://node1.test:8001: could not resolve host");
     says(finding->command, "--advertise");
-    checkup->has_names = checkup->has_etcd_options = true;
+    checkup->has_etcd_options = true;
     finding = found("advertise_unreachable", CHECKUP_PROBLEM, 1);
     says(finding->problem, "at its peer URL");
     says(finding->command, "etcdctl member update 1 ");
@@ -526,6 +526,9 @@ START_TEST(a_lost_disk_is_told_with_its_cure) {
     strcpy(node->role, "follower"); /* An old directory, which --replace leaves alone. */
     strcpy(node->cluster_id, CLUSTER);
     says(found("lost_disk", CHECKUP_PROBLEM, 3)->command, "mv DIR DIR.old; raftd --id 3 --replace");
+    checkup->has_etcd_options = true;
+    says(found("lost_disk", CHECKUP_PROBLEM, 3)->command, "etcdctl member remove 3; etcdctl member add NAME");
+    checkup->has_etcd_options = false;
     checkup->peers[1][1].last_contact_ms = 20; /* It was replaced, and the node that is asked has an old configuration. */
     checkup->peers[0][1].match_index = checkup->peers[1][1].match_index = 40;
     nothing_is_found();
@@ -859,6 +862,21 @@ static const char status_text[] =
     "\"divergence_alarm\":true,\"clock\":{\"elapsed_us\":99,\"wall_ms\":98},\"certificate_expires\":97,\"without_token\":96,\"without_tls\":95,"
     "\"waiting_for\":[{\"id\":3,\"url\":\"u\",\"why\":\"connection refused\"},{\"id\":0,\"url\":\"http://b:1\",\"why\":\"time-out\"}]}";
 
+START_TEST(flags_are_named_as_beside_etcds_options) {
+    given_a_healthy_cluster();
+    checkup->has_etcd_options = true;
+    checkup->nodes[1].files_deleted = true;
+    says(found("files_deleted", CHECKUP_PROBLEM, 2)->command, "and RAFTD_REPLACE=true, or --restore FILE");
+    take_status(1, 1,
+                "{\"id\":2,\"role\":\"waiting\",\"waiting_for\":[{\"id\":3,\"why\":\"start this node with --replace, or\"},"
+                "{\"id\":1,\"why\":\"a different --cluster list than\"}]}",
+                &(struct checkup_clock){0}, true);
+    ck_assert_str_eq(checkup->nodes[1].waits_for,
+                     "node 3: start this node with RAFTD_REPLACE=true, or; node 1: a different --initial-cluster than");
+    end();
+}
+END_TEST
+
 START_TEST(a_status_is_read) {
     given_a_healthy_cluster();
     struct checkup_node *node = &checkup->nodes[1];
@@ -975,6 +993,7 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, hit_of_a_limit_fades_with_time);
     tcase_add_test(tcase, the_worst_comes_first);
     tcase_add_test(tcase, too_many_findings_are_cut_off);
+    tcase_add_test(tcase, flags_are_named_as_beside_etcds_options);
     tcase_add_test(tcase, a_status_is_read);
     tcase_add_test(tcase, of_an_older_node_what_it_does_not_say_is_no_evidence);
     tcase_add_test(tcase, only_from_the_leader_is_it_known_who_follows);
