@@ -10,7 +10,7 @@
 #include "server/common/heap.h"
 #include "server/subcommands/inspect.h"
 #include "server/options/options_table.h"
-#include "server/options/etcd/startup.h"
+#include "server/options/etcd/etcd_options.h"
 #include "server/options/memory_limit.h"
 #include "server/options/options.h"
 #include "server/raftd_run.h"

@@ -181,9 +181,6 @@ int bench_run(struct ctl *ctl) {
     struct bench bench = {.ctl = ctl};
     const struct raftclient_answer *answer;
     size_t count = options->connections, started = 0;
-    if (options->argument_count != 0) {
-        return ctl_wrong("bench takes no argument");
-    }
     int code = ctl_get(ctl, "/v1/status", &answer); /* Nobody waits for all the clients when there is no cluster. */
     if (code != CTL_DONE) {
         return code;

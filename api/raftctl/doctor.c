@@ -13,9 +13,6 @@ int doctor_run(struct ctl *ctl) {
     const char *url, *second;
     uint64_t id;
     bool healthy = false;
-    if (ctl->options->argument_count != 0) {
-        return ctl_wrong("doctor takes no argument");
-    }
     /* Who names one node wants to know what the cluster looks like from there, not from the leader. */
     if (raftclient_node(ctl->client, 0, &url, &id) && !raftclient_node(ctl->client, 1, &second, &id)) {
         request.node_url = url;

@@ -126,9 +126,6 @@ static bool print_failover(const char *body, size_t size) {
 
 int failover_run(struct ctl *ctl) {
     const struct raftclient_answer *response;
-    if (ctl->options->argument_count != 0) {
-        return ctl_wrong("failover takes no argument");
-    }
     int code = ctl_get(ctl, "/v1/failover", &response);
     if (code != CTL_DONE) {
         return code;

@@ -67,7 +67,6 @@ static void lease_discard(struct lease *lease) {
     free(lease->key);
     free(lease->holder);
     free(lease->other);
-    *lease = (struct lease){0};
 }
 
 /* Returns the time on the clock that measures leases. */
@@ -140,7 +139,8 @@ static enum lease_result lease_acquire(struct lease *lease, struct raftclient *c
     char id[CLOCK_ID_SIZE];
     char *command = format_text("{\"op\":\"set\",\"key\":%s,\"value\":%s,\"ttl_ms\":%" PRIu32 ",\"if\":{\"absent\":true}}",
                                 lease->key, lease->holder, lease->ttl_ms);
-    const struct raftclient_answer *response = raftclient_propose_keyed(client, clock_random_id(id), command, strlen(command));
+    const struct raftclient_answer *response =
+        raftclient_propose_keyed(client, clock_random_id(id), command, strlen(command));
     free(command);
     *out_response = response;
     /* If the outcome is unknown, this process may hold the lock already, or get it later. */
@@ -393,12 +393,11 @@ static bool wait_until_free(const struct lock *lock) {
     pthread_t thread;
     bool is_free = false;
     if (timer.client != NULL && pipe2(timer.stop_pipe, O_CLOEXEC) == 0) {
-        if (pthread_create(&thread, NULL, stop_at_deadline, &timer) == 0) {
-            is_free = lease_await(&lock->lease, timer.client);
-            close(timer.stop_pipe[1]);
+        const bool has_timer = pthread_create(&thread, NULL, stop_at_deadline, &timer) == 0;
+        is_free = has_timer && lease_await(&lock->lease, timer.client);
+        close(timer.stop_pipe[1]);
+        if (has_timer) {
             pthread_join(thread, NULL);
-        } else {
-            close(timer.stop_pipe[1]);
         }
         close(timer.stop_pipe[0]);
     }

@@ -147,7 +147,10 @@ enum kind {
 
 #define OF(command) (1 << OPTIONS_##command)
 
-enum { ALL = (1 << OPTIONS_COMMANDS) - 1 };
+enum {
+    ALL = (1 << OPTIONS_COMMANDS) - 1,
+    WITHOUT_ARGUMENTS = OF(BENCH) | OF(DOCTOR) | OF(FAILOVER) | OF(STATUS) | OF(UPGRADE)
+};
 
 struct row {
     const char *name;
@@ -511,6 +514,9 @@ static enum options_end check(struct reading *reading) {
         if (reading->given[i] && (!knows(command, own->of) || own->offset != table[i].offset)) {
             return wrong(reading, "--%s is not an option of %s", table[i].name, commands[command].name);
         }
+    }
+    if (reading->options.argument_count > 0 && knows(command, WITHOUT_ARGUMENTS)) {
+        return wrong(reading, "%s takes no argument", commands[command].name);
     }
     return OPTIONS_RUN;
 }

@@ -89,9 +89,6 @@ static void show(const struct view *view, uint64_t asked) {
 
 int status_run(struct ctl *ctl) {
     const struct raftclient_answer *answer;
-    if (ctl->options->argument_count != 0) {
-        return ctl_wrong("status takes no argument");
-    }
     int code = ctl_get(ctl, "/v1/cluster", &answer);
     if (code != CTL_DONE) {
         return code;

@@ -10,12 +10,10 @@
 /* An older leader reports success for the newest feature level that it supports itself. */
 static void warn_of_old_leader(const struct raftclient_answer *response) {
     struct json_span body;
-    struct json_span member;
     size_t offset;
     uint64_t level;
     if (json_scan(response->body, response->body_size, &body, &offset) && json_type(body) == JSON_OBJECT &&
-        json_member(body, "level", &member) && json_type(member) == JSON_NUMBER &&
-        json_number_uint64(member, SNAPSHOT_LEVEL_MAX - 1, &level)) {
+        json_member_uint64(body, "level", SNAPSHOT_LEVEL_MAX - 1, &level)) {
         fprintf(stderr,
                 "raftctl: warning: the leader runs an older raftd, so the cluster has feature level %" PRIu64
                 " of %d: install this version on every node, and run upgrade again\n",
@@ -33,9 +31,6 @@ static int print_result(const struct ctl *ctl, const struct raftclient_answer *r
 }
 
 int upgrade_run(struct ctl *ctl) {
-    if (ctl->options->argument_count > 0) {
-        return ctl_wrong("upgrade takes no argument");
-    }
     const struct raftclient_request request = {.size = sizeof request,
                                                .method = "POST",
                                                .path = "/v1/upgrade",

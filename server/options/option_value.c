@@ -47,6 +47,15 @@ bool option_value_size(const char *text, uint64_t maximum, uint64_t *out_bytes) 
     return parse_with_unit(text, units, sizeof units / sizeof units[0], maximum, out_bytes);
 }
 
+bool option_value_switch(const char *text, bool *out_on) {
+    bool on = strcmp(text, "true") == 0 || strcmp(text, "1") == 0;
+    if (!on && strcmp(text, "false") != 0 && strcmp(text, "0") != 0) {
+        return false;
+    }
+    *out_on = on;
+    return true;
+}
+
 bool option_value_address(const char *text, struct options_address *out_address) {
     const char *colon = strrchr(text, ':');
     uint64_t port;

@@ -11,6 +11,9 @@ bool option_value_number(const char *text, uint64_t maximum, uint64_t *out_numbe
 /* `1048576`, `64KiB`, `1MiB`, `2GiB`: in bytes. */
 bool option_value_size(const char *text, uint64_t maximum, uint64_t *out_bytes);
 
+/* `true`, `1`, `false` or `0`. */
+bool option_value_switch(const char *text, bool *out_on);
+
 /* `host:port` or `[address]:port`. */
 bool option_value_address(const char *text, struct options_address *out_address);
 

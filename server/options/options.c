@@ -7,7 +7,6 @@
 #include "server/machine/registry.h"
 #include "server/options/memory_limit.h"
 #include "server/options/option_value.h"
-#include "server/options/options_ports.h"
 #include "server/options/options_table.h"
 
 #include <assert.h>
@@ -68,15 +67,6 @@ static bool read_number(const struct option *option, const struct given *given, 
     return (valid && *out_number >= option->minimum) || fail_value(option, given, out_message, expected);
 }
 
-static bool read_switch(const char *text, bool *out_on) {
-    bool on = strcmp(text, "true") == 0 || strcmp(text, "1") == 0;
-    if (!on && strcmp(text, "false") != 0 && strcmp(text, "0") != 0) {
-        return false;
-    }
-    *out_on = on;
-    return true;
-}
-
 static bool read_value(const struct option *option, const struct given *given, struct options *options,
                        struct options_message *out_message) {
     void *field = (char *)options + option->offset;
@@ -125,12 +115,74 @@ static bool read_value(const struct option *option, const struct given *given, s
         options->log_json = strcmp(text, "json") == 0;
         return options->log_json || strcmp(text, "text") == 0 || fail_value(option, given, out_message, "text or json");
     case OPTION_SWITCH:
-        return read_switch(text, field) || fail_value(option, given, out_message, "true, 1, false or 0");
+        return option_value_switch(text, field) || fail_value(option, given, out_message, "true, 1, false or 0");
     case OPTION_LIST:
         *(char ***)field = option_value_list(text);
         return true;
     }
     return false;
+}
+
+/* -- Separate ports -- */
+
+/* `prefix` turns the name of a client flag into that of the peer flag. */
+static bool check_tls(const struct options_tls *tls, const char *prefix, struct options_message *out_message) {
+    if ((tls->cert == NULL) != (tls->key == NULL)) {
+        return fail(out_message, "--%scert-file and --%skey-file must be given together", prefix, prefix);
+    }
+    if ((tls->client_cert == NULL) != (tls->client_key == NULL)) {
+        return fail(out_message, "--%sclient-cert-file and --%sclient-key-file must be given together", prefix, prefix);
+    }
+    return true;
+}
+
+static bool has_items(char *const *list) {
+    return list != NULL && list[0] != NULL;
+}
+
+static bool check_listener(const struct listener *listener, const struct options_ports *ports,
+                           struct options_message *out_message) {
+    const struct options_tls *tls = listener->kind == LISTENER_PEER ? &ports->peer_tls : &ports->client_tls;
+    const char *prefix = listener->kind == LISTENER_PEER ? "peer-" : "";
+    if (listener->tls && tls->cert == NULL) {
+        return fail(out_message, "https on %s port %u needs --%scert-file and --%skey-file", listener->host, listener->port,
+                    prefix, prefix);
+    }
+    if (listener->tls && tls->client_cert_auth && tls->ca == NULL) {
+        return fail(out_message, "--%sclient-cert-auth needs --%strusted-ca-file", prefix, prefix);
+    }
+    if (listener->tls && tls->ca == NULL &&
+        (tls->crl != NULL || has_items(tls->allowed_names) || has_items(tls->allowed_hosts))) {
+        return fail(out_message, "lists of allowed or revoked certificates need --%strusted-ca-file", prefix);
+    }
+    return true;
+}
+
+/* Returns false if the settings contradict each other. The message uses the names of etcd's flags. */
+static bool check_ports(const struct options *options, struct options_message *out_message) {
+    const struct options_ports *ports = &options->ports;
+    if (options->tls_cert != NULL || options->tls_key != NULL || options->tls_ca != NULL || options->tls_optional) {
+        return fail(out_message, "RAFTD_TLS_* cannot be used with etcd's options: use --cert-file and --peer-cert-file");
+    }
+    if (ports->tls_version_max != 0 && ports->tls_version_min > ports->tls_version_max) {
+        return fail(out_message, "--tls-min-version must not be above --tls-max-version");
+    }
+    bool valid = check_tls(&ports->client_tls, "", out_message) && check_tls(&ports->peer_tls, "peer-", out_message);
+    for (size_t i = 0; i < ports->count && valid; i++) {
+        valid = check_listener(&ports->listeners[i], ports, out_message);
+    }
+    return valid;
+}
+
+static void clear_tls(struct options_tls *tls) {
+    free(tls->cert);
+    free(tls->key);
+    free(tls->ca);
+    free(tls->crl);
+    option_value_free_list(tls->allowed_names);
+    option_value_free_list(tls->allowed_hosts);
+    free(tls->client_cert);
+    free(tls->client_key);
 }
 
 /* -- What belongs together -- */
@@ -318,7 +370,7 @@ static bool settle(const struct given *given, struct options *options, struct op
     if (!(options->discover != NULL ? settle_discover : settle_advertise)(given, options, out_message)) {
         return false;
     }
-    if (options->ports.count > 0 ? !options_ports_check(options, out_message) : !settle_tls(options, out_message)) {
+    if (options->ports.count > 0 ? !check_ports(options, out_message) : !settle_tls(options, out_message)) {
         return false;
     }
     if (options->backup_dir == NULL &&
@@ -463,23 +515,22 @@ enum options_end options_read_few(const char *usage, const char *const *argument
 }
 
 void options_clear(struct options *options) {
-    options_ports_clear(&options->ports);
+    clear_tls(&options->ports.client_tls);
+    clear_tls(&options->ports.peer_tls);
+    option_value_free_list(options->ports.cipher_suites);
     free(options->member.name);
     free(options->member.peer_urls);
     free(options->member.client_urls);
     free(options->member.initial_cluster);
     free(options->member.cluster_token);
-    free(options->data_dir);
-    free(options->discover);
     free(options->machine_path);
-    free(options->restore_file);
-    free(options->token_file);
-    free(options->audit_log);
-    free(options->backup_dir);
-    free(options->tls_cert);
-    free(options->tls_key);
-    free(options->tls_ca);
-    option_value_free_list(options->allow_hosts);
-    option_value_free_list(options->allow_origins);
+    for (size_t i = 0; i < options_count; i++) {
+        void *field = (char *)options + options_table[i].offset;
+        if (options_table[i].kind == OPTION_PATH) {
+            free(*(char **)field);
+        } else if (options_table[i].kind == OPTION_LIST) {
+            option_value_free_list(*(char ***)field);
+        }
+    }
     *options = (struct options){0};
 }

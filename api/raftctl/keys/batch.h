@@ -4,8 +4,28 @@
 #define RAFTCTL_BATCH_H
 
 #include "api/raftctl/keys/entry.h"
-#include "api/raftctl/keys/lease_plan.h"
 #include "server/machine/prefixes.h"
+
+/* -- Leases -- */
+
+/* Assigns the leases of `etcd` for an import. The ID in a file may belong to another client in this cluster, so it only
+ * decides which keys share a lease. The new IDs depend on the file and on the user's credential: a repeated import finds
+ * its leases again and leaves none behind, and no other client can compute them. The first pass hands out provisional IDs,
+ * and the second pass replaces them. */
+
+enum { LEASE_PLAN_ID_DIGITS = 19 /* Every ID has this many, provisional or final. */ };
+
+struct planned_lease {
+    uint64_t id;
+    uint64_t ttl_s;
+};
+
+/* Returns the final ID for a provisional one. */
+uint64_t lease_plan_final_id(uint64_t id, uint64_t secret);
+/* Replaces each "lease" with its final ID, in a command whose keys and values are base64. */
+void lease_plan_finalize(char *command, size_t size, uint64_t secret);
+
+/* -- Batches -- */
 
 enum { BATCH_KEYS_MAX = 4096, BATCH_BYTES_MAX = 512 * 1024, BATCH_CAUSE_SIZE = 200 };
 

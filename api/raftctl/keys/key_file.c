@@ -204,7 +204,7 @@ static bool read_assignment(struct reader *reader) {
 }
 
 /* Reads the rest of the source. Returns false after an error. */
-static bool dotenv_read(struct reader *reader) {
+static bool read_dotenv(struct reader *reader) {
     for (int first; (first = source_skip_space(&reader->source)) != SOURCE_END;) {
         if (first == ';') { /* A comment, as in .ini. */
             while (!is_line_end(source_peek(&reader->source, 0))) {
@@ -302,7 +302,7 @@ static bool read_flat_member(struct reader *reader) {
 }
 
 /* Reads one object. Each member is a key, and keeps its JSON value. */
-static bool json_formats_read_object(struct reader *reader) {
+static bool read_object(struct reader *reader) {
     struct source *source = &reader->source;
     return read_items(reader, '{', read_flat_member) &&
            (source_skip_space(source) == SOURCE_END ||
@@ -340,6 +340,7 @@ static bool read_etcd_pair(struct reader *reader) {
     return source_take_json(&reader->source, false, &pair) && emit_etcd_pair(reader, pair, line);
 }
 
+/* Reads a member of {"header":...,"kvs":[{"key":BASE64,"value":BASE64},...]}. */
 static bool read_etcdctl_member(struct reader *reader) {
     struct json_span name = {0}, value;
     uint64_t line = reader->source.line;
@@ -357,11 +358,6 @@ static bool read_etcdctl_member(struct reader *reader) {
     }
     reader->is_partial = reader->is_partial || (is_named(name, "more") && json_type(value) == JSON_TRUE);
     return true;
-}
-
-/* Reads {"header":...,"kvs":[{"key":BASE64,"value":BASE64},...]}. */
-static bool json_formats_read_etcdctl(struct reader *reader) {
-    return read_documents(reader, '{', read_etcdctl_member);
 }
 
 /* -- raftd's export -- */
@@ -439,7 +435,7 @@ static bool is_indented(struct source *source) {
 }
 
 /* Reads the output of `raftctl export` or of the web page: one object a line. */
-static bool json_formats_read_export(struct reader *reader) {
+static bool read_export(struct reader *reader) {
     struct source *source = &reader->source;
     while (source_skip_space(source) != SOURCE_END) {
         uint64_t line = source->line;
@@ -459,6 +455,7 @@ static bool read_list_entry(struct reader *reader) {
     return source_take_json(&reader->source, false, &object) && emit_export_line(reader, object, line);
 }
 
+/* Reads a member of {"index":N,"entries":[...],"more":B}, the response of /v1/kv/PREFIX?prefix. */
 static bool read_list_member(struct reader *reader) {
     struct json_span name = {0}, value;
     uint64_t line = reader->source.line;
@@ -476,11 +473,6 @@ static bool read_list_member(struct reader *reader) {
     }
     reader->is_partial = is_named(name, "more") ? json_type(value) == JSON_TRUE : reader->is_partial;
     return true;
-}
-
-/* Reads {"index":N,"entries":[...],"more":B}, the response of /v1/kv/PREFIX?prefix, or several such pages. */
-static bool json_formats_read_list(struct reader *reader) {
-    return read_documents(reader, '{', read_list_member);
 }
 
 /* -- Consul -- */
@@ -501,6 +493,8 @@ static bool check_consul_scope(struct reader *reader, struct json_span pair, boo
                        "import it with its own --prefix");
 }
 
+/* Reads an element of an array of {"key":TEXT,"flags":N,"value":BASE64}. Also accepts the responses of Consul's HTTP API.
+ */
 static bool read_consul_pair(struct reader *reader) {
     struct entry entry = {.line = reader->source.line};
     struct json_span pair;
@@ -538,27 +532,27 @@ static bool read_consul_pair(struct reader *reader) {
     return reader->on_entry(reader->context, &entry);
 }
 
-/* Reads an array of {"key":TEXT,"flags":N,"value":BASE64}. Also accepts the responses of Consul's HTTP API. */
-static bool json_formats_read_consul(struct reader *reader) {
-    return read_documents(reader, '[', read_consul_pair);
-}
-
 /* -- Detecting the format -- */
 
 /* A first object of up to this size is examined as a whole. Of a larger one, only the beginning counts. */
 enum { DETECT_BYTES = 1 << 20, BEGINNING_SIZE = 64 };
 
+static const struct {
+    const char *name;
+    bool (*read)(struct reader *reader);
+    int opener; /* The file is a series of such arrays or objects, and `read` reads one item. 0: it reads the whole file. */
+} formats[] = {
+    [READER_EMPTY] = {"empty", read_dotenv, 0},
+    [READER_EXPORT] = {"raftd export", read_export, 0},
+    [READER_CONSUL] = {"consul kv export", read_consul_pair, '['},
+    [READER_ETCDCTL] = {"etcdctl get -w json", read_etcdctl_member, '{'},
+    [READER_LIST] = {"list of /v1/kv", read_list_member, '{'},
+    [READER_OBJECT] = {"JSON object", read_object, 0},
+    [READER_DOTENV] = {".env", read_dotenv, 0},
+};
+
 const char *key_file_format_name(enum reader_format format) {
-    static const char *const names[] = {
-        [READER_EMPTY] = "empty",
-        [READER_EXPORT] = "raftd export",
-        [READER_CONSUL] = "consul kv export",
-        [READER_ETCDCTL] = "etcdctl get -w json",
-        [READER_LIST] = "list of /v1/kv",
-        [READER_OBJECT] = "JSON object",
-        [READER_DOTENV] = ".env",
-    };
-    return names[format];
+    return formats[format].name;
 }
 
 static bool has_member(struct json_span object, const char *name) {
@@ -701,17 +695,10 @@ static enum reader_format detect_format(struct source *source) {
 }
 
 bool key_file_read(struct reader *reader) {
-    static bool (*const parsers[])(struct reader *) = {
-        [READER_EMPTY] = dotenv_read,
-        [READER_EXPORT] = json_formats_read_export,
-        [READER_CONSUL] = json_formats_read_consul,
-        [READER_ETCDCTL] = json_formats_read_etcdctl,
-        [READER_LIST] = json_formats_read_list,
-        [READER_OBJECT] = json_formats_read_object,
-        [READER_DOTENV] = dotenv_read,
-    };
-    reader->format = detect_format(&reader->source);
-    bool is_valid = parsers[reader->format](reader) && reader->source.error[0] == '\0';
+    const enum reader_format format = reader->format = detect_format(&reader->source);
+    const bool is_read = formats[format].opener != 0 ? read_documents(reader, formats[format].opener, formats[format].read)
+                                                     : formats[format].read(reader);
+    const bool is_valid = is_read && reader->source.error[0] == '\0';
     entry_buffers_free(&reader->buffers);
     cow_tree_clear(&reader->lease_ttls);
     source_close(&reader->source);

@@ -4,18 +4,23 @@
 #include "server/base/fail.h"
 #include "server/base/memory.h"
 #include "server/machine/registry.h"
-#include "server/options/options_table.h"
-#include "server/options/etcd/settings.h"
 #include "server/options/memory_limit.h"
 #include "server/options/option_value.h"
+#include "server/options/options_table.h"
 
 #include <arpa/inet.h>
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <fnmatch.h>
 #include <ifaddrs.h>
 #include <inttypes.h>
 #include <net/if.h>
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
+#include <sys/utsname.h>
+#include <unistd.h>
 
 /* -- URLs -- */
 
@@ -177,9 +182,8 @@ static bool check_advertised(struct etcd_settings *settings, const char *name, c
     return valid;
 }
 
-static char *copy_text(const struct etcd_settings *settings, const char *name) {
-    const char *text = etcd_settings_text(settings, name);
-    return memory_text(text, strlen(text));
+static char *copy_or_null(const char *text) {
+    return text != NULL ? memory_text(text, strlen(text)) : NULL;
 }
 
 /* etcd's sample files have the default list. As in etcd, it counts as not given if the member has another name. */
@@ -213,7 +217,7 @@ static bool translate_peer_urls(struct etcd_settings *settings, struct options *
     const struct listener *listener = find_listener(&options->ports, LISTENER_PEER);
     const bool derived = etcd_settings_given(settings, name) == NULL && listener->port != 0 &&
                          etcd_settings_given(settings, "initial-cluster") == NULL && option_value_wildcard(listener->host);
-    options->member.peer_urls = derived ? derive_url(*listener, NULL) : copy_text(settings, name);
+    options->member.peer_urls = derived ? derive_url(*listener, NULL) : copy_or_null(etcd_settings_text(settings, name));
     warn_of_unused_peer_urls(settings, name, options->member.peer_urls);
     return check_advertised(settings, name, options->member.peer_urls, options->advertise_url);
 }
@@ -225,12 +229,12 @@ static bool translate_client_urls(struct etcd_settings *settings, struct options
     struct listener peer;
     const bool derived =
         etcd_settings_given(settings, name) == NULL && listener->port != 0 && parse_url(options->advertise_url, &peer);
-    options->member.client_urls = derived ? derive_url(*listener, &peer) : copy_text(settings, name);
+    options->member.client_urls = derived ? derive_url(*listener, &peer) : copy_or_null(etcd_settings_text(settings, name));
     return check_advertised(settings, name, options->member.client_urls, options->client_url);
 }
 
 /* Fills the listeners in `options->ports`, and the URLs in `options->member`. Returns false with `settings->error`. */
-static bool etcd_urls_translate(struct etcd_settings *settings, struct options *options) {
+static bool translate_urls(struct etcd_settings *settings, struct options *options) {
     drop_default_cluster(settings, &options->member);
     return add_listeners(settings, "listen-client-urls", LISTENER_CLIENT, &options->ports) &&
            add_http_listeners(settings, &options->ports) &&
@@ -274,10 +278,6 @@ static void add_number(struct translation *translation, const char *name, int64_
     char text[24];
     snprintf(text, sizeof text, "%" PRId64, number);
     add_argument(translation, name, text, unit);
-}
-
-static char *copy_or_null(const char *text) {
-    return text != NULL ? memory_text(text, strlen(text)) : NULL;
 }
 
 /* Returns the flag's number within the bounds, and logs a warning if that changes it. */
@@ -359,8 +359,7 @@ static bool translate_member(struct translation *translation) {
         return etcd_settings_reject_value(settings, "initial-cluster-state", state, "new or existing");
     }
     const char *keep = command_line_environment(translation->environment, "RAFTD_KEEP_INITIAL_CLUSTER");
-    member->keeps_list = keep != NULL && (strcmp(keep, "true") == 0 || strcmp(keep, "1") == 0);
-    if (keep != NULL && !member->keeps_list && strcmp(keep, "false") != 0 && strcmp(keep, "0") != 0) {
+    if (keep != NULL && !option_value_switch(keep, &member->keeps_list)) {
         return fail(&settings->error, "RAFTD_KEEP_INITIAL_CLUSTER: '%.100s' is not true or false", keep);
     }
     member->name = copy_or_null(etcd_settings_text(settings, "name"));
@@ -375,7 +374,7 @@ static bool translate_member(struct translation *translation) {
     if (etcd_settings_given(settings, "restore") != NULL) {
         add_argument(translation, "restore", etcd_settings_given(settings, "restore"), "");
     }
-    if (!etcd_urls_translate(settings, &translation->preset)) {
+    if (!translate_urls(settings, &translation->preset)) {
         return false;
     }
     add_argument(translation, "advertise", translation->preset.advertise_url, "");
@@ -605,4 +604,99 @@ void etcd_options_clear(struct etcd_options *options) {
     free(options->log_output);
     options->log_output = NULL;
     etcd_settings_clear(&options->settings);
+}
+
+/* -- The start -- */
+
+enum { EXIT_WRONG_FLAG = 2 };
+
+const char *const *etcd_startup_find_arguments(const char *const *argv) {
+    if (argv[0] == NULL) {
+        return NULL;
+    }
+    const char *slash = strrchr(argv[0], '/');
+    if (strcmp(slash != NULL ? slash + 1 : argv[0], "etcd") == 0) {
+        return argv + 1;
+    }
+    return argv[1] != NULL && strcmp(argv[1], "etcd") == 0 ? argv + 2 : NULL;
+}
+
+/* Prints etcd's four lines, which installers parse. */
+static void print_version(const char *etcd_version) {
+    struct utsname system = {0};
+    uname(&system);
+    const char *architecture = system.machine;
+    if (strcmp(architecture, "x86_64") == 0) {
+        architecture = "amd64";
+    } else if (strcmp(architecture, "aarch64") == 0) {
+        architecture = "arm64";
+    }
+    printf("etcd Version: %s\nGit SHA: none (raftd %s)\nGo Version: none\nGo OS/Arch: linux/%s\n", etcd_version,
+           RAFTD_VERSION, architecture);
+}
+
+static bool redirect_log(struct etcd_options *etcd) {
+    const char *output = etcd->log_output;
+    if (output == NULL) {
+        return true;
+    }
+    const int file = strcmp(output, "stdout") == 0
+                         ? dup(STDOUT_FILENO)
+                         : open(output, O_WRONLY | O_CREAT | O_APPEND | O_NOCTTY | O_CLOEXEC, 0644);
+    const bool redirected =
+        (file >= 0 && dup2(file, STDERR_FILENO) >= 0) ||
+        etcd_settings_reject(&etcd->settings, "log-outputs", "cannot open %.400s: %s", output, strerror(errno));
+    if (file >= 0) {
+        close(file);
+    }
+    return redirected;
+}
+
+/* An etcd that is started later would replay such a log over the snapshot from raftd, and so undo raftd's writes. */
+static bool check_wal_directory(struct etcd_settings *settings) {
+    const char *path = etcd_settings_given(settings, "wal-dir");
+    DIR *directory = path != NULL ? opendir(path) : NULL;
+    if (directory == NULL) {
+        return true;
+    }
+    const struct dirent *entry = readdir(directory);
+    while (entry != NULL && fnmatch("*.wal", entry->d_name, 0) != 0) {
+        entry = readdir(directory);
+    }
+    const bool has_log = entry != NULL;
+    closedir(directory);
+    return !has_log || etcd_settings_reject(settings, "wal-dir",
+                                            "%.200s holds a log of etcd, which would undo raftd's writes if you go back to "
+                                            "etcd. Move it away, together with etcd's data directory",
+                                            path);
+}
+
+static void log_notes(const struct etcd_options *etcd) {
+    const struct diagnostics log = {
+        .descriptor = STDERR_FILENO, .level = etcd->options.log_level, .json = etcd->options.log_json};
+    for (size_t i = 0; i < etcd->settings.note_count; i++) {
+        diagnostics_write(&log, etcd->settings.notes[i].level, "options", "%s", etcd->settings.notes[i].text);
+    }
+}
+
+bool etcd_startup_prepare(const char *const *arguments, const char *const *environment, const char *etcd_version,
+                          struct options *out_options, int *out_exit_code) {
+    struct etcd_options etcd;
+    const enum etcd_result result = etcd_options_read(arguments, environment, &etcd);
+    const bool runs = result == ETCD_RUN && check_wal_directory(&etcd.settings) && redirect_log(&etcd);
+    *out_exit_code = EXIT_SUCCESS;
+    if (runs) {
+        log_notes(&etcd);
+        *out_options = etcd.options;
+        etcd.options = (struct options){0};
+    } else if (result == ETCD_HELP) {
+        etcd_flags_print_help(stdout);
+    } else if (result == ETCD_VERSION) {
+        print_version(etcd_version);
+    } else {
+        fprintf(stderr, "raftd: %s\n", etcd.settings.error.text);
+        *out_exit_code = result == ETCD_WRONG_FLAG ? EXIT_WRONG_FLAG : EXIT_FAILURE;
+    }
+    etcd_options_clear(&etcd);
+    return runs;
 }

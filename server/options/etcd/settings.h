@@ -6,6 +6,8 @@
 #include "server/options/etcd/flag_table.h"
 #include "server/options/options.h"
 
+/* -- Values -- */
+
 enum { ETCD_LABEL_SIZE = 160 };
 
 enum etcd_source { ETCD_FROM_FLAG, ETCD_FROM_VARIABLE, ETCD_FROM_FILE };
@@ -58,5 +60,22 @@ void etcd_settings_note(struct etcd_settings *settings, enum diagnostics_level l
     __attribute__((format(printf, 3, 4)));
 
 void etcd_settings_clear(struct etcd_settings *settings);
+
+/* -- Sources -- */
+
+/* Collects the values of etcd's flags, with etcd's precedence: a configuration file replaces everything else, and a flag
+ * together with its variable is an error. */
+
+enum etcd_result {
+    ETCD_RUN,
+    ETCD_HELP,
+    ETCD_VERSION,
+    ETCD_WRONG_FLAG,   /* An unknown flag, or a flag's value that is malformed. etcd exits with 2. */
+    ETCD_WRONG_SETTING /* Any other error. etcd exits with 1. */
+};
+
+/* Fills the zeroed `settings`. Both lists end with NULL. Errors are described in `settings->error`. */
+enum etcd_result etcd_sources_read(const char *const *arguments, const char *const *environment,
+                                   struct etcd_settings *settings);
 
 #endif
