@@ -238,7 +238,6 @@ static inline struct etcd_key_value gateway_describe_pair(const struct pair *pai
 void gateway_rpc_message(struct grpc_call *rpc, const char *bytes, size_t size);
 void gateway_rpc_cancel(struct grpc_call *rpc);
 void gateway_rpc_drained(struct grpc_call *rpc);
-void gateway_rpc_send(struct grpc_call *rpc, const struct etcd_message *schema, const void *message);
 /* A message that is encoded chunk by chunk while it is sent. Protobuf merges concatenated encodings into one message. */
 struct gateway_chunks {
     struct protobuf_writer writer; /* The current chunk. */

@@ -16,12 +16,12 @@ enum {
 
 /* -- Responses -- */
 
-void gateway_rpc_send(struct grpc_call *rpc, const struct etcd_message *schema, const void *message) {
+static void send_message(struct gateway_call *call, const struct etcd_message *schema, const void *message) {
     struct protobuf_writer writer = {0};
     protobuf_write(schema, message, &writer);
     size_t size;
     char *bytes = protobuf_take(&writer, &size);
-    grpc_send(rpc, bytes, size);
+    grpc_send(call->rpc, bytes, size);
 }
 
 static void end_call(struct gateway_call *call, enum grpc_code code, const char *text) {
@@ -31,7 +31,7 @@ static void end_call(struct gateway_call *call, enum grpc_code code, const char 
 }
 
 static void respond_message(struct gateway_call *call, const struct etcd_message *schema, const void *message) {
-    gateway_rpc_send(call->rpc, schema, message);
+    send_message(call, schema, message);
     end_call(call, GRPC_OK, NULL);
 }
 
@@ -47,7 +47,7 @@ static void send_result(struct gateway_call *call, struct json_span result) {
     struct etcd_header **header = message; /* The header is the first member of every response. */
     struct etcd_header full_header = gateway_header(call->api, *header != NULL ? (uint64_t)(*header)->revision : 0);
     *header = &full_header;
-    gateway_rpc_send(call->rpc, schema, message);
+    send_message(call, schema, message);
     etcd_arena_free(&arena);
 }
 
@@ -158,16 +158,12 @@ static void respond_listing(struct gateway_call *call, struct etcd_listing *list
         size += kv_size(pair);
     }
     if (head->count <= SMALL_RANGE_PAIRS && size <= SMALL_RANGE_BYTES) {
-        gateway_rpc_send(call->rpc, &etcd_range_response_schema, &response);
+        send_message(call, &etcd_range_response_schema, &response);
         etcd_listing_close(listing);
     } else {
         send_range_in_chunks(call, listing, &response, keys_only);
     }
     end_call(call, GRPC_OK, NULL);
-}
-
-static void send_message(struct gateway_call *call, const struct etcd_message *schema, const void *message) {
-    gateway_rpc_send(call->rpc, schema, message);
 }
 
 static bool has_space(struct gateway_call *call) {

@@ -4,6 +4,7 @@
 #include "api/kv/stream.h"
 #include "api/routes/propose.h"
 #include "api/routes/query.h"
+#include "api/submit/submit.h"
 #include "server/base/memory.h"
 #include "server/json/utf8.h"
 #include "server/machine/btree/cow_tree.h"
@@ -11,6 +12,7 @@
 
 #include <inttypes.h>
 #include <stdlib.h>
+#include <string.h>
 
 /* -- GET -- */
 
@@ -195,11 +197,10 @@ static void read_keys(struct request *request, const struct kv_dialect *dialect,
     } else {
         dialect->write_get(call->key, &writer);
     }
-    size_t size;
-    char *text = json_writer_take(&writer, &size);
+    struct buffer *body = api_take_body(&writer);
     bool reads_state = request->api->options.key_source != NULL && !query_waits(request);
     const struct query_format *format = call->prefix ? &list_format : reads_state ? &state_format : &key_format;
-    query_run(request, buffer_take(text, size), (struct json_span){text, size}, format);
+    query_run(request, body, (struct json_span){body->data, body->size}, format);
 }
 
 /* -- PUT and DELETE -- */
@@ -236,7 +237,7 @@ static void respond_unknown(struct request *request, raft_index index) {
     answer_problem_at(request, &problem, index, NULL);
 }
 
-static void respond(struct request *request, const struct message_outcome *outcome, enum kv_method method) {
+static void respond_to_change(struct request *request, const struct message_outcome *outcome) {
     const struct kv_dialect *dialect = request->api->options.kv_dialect;
     bool conditional = request->head.if_match.count > 0 || request->head.if_none_match.count > 0;
     if (outcome->omitted && conditional) {
@@ -258,7 +259,7 @@ static void respond(struct request *request, const struct message_outcome *outco
     json_write_member_uint64(&writer, "term", outcome->id.term);
     if (outcome->omitted) {
         json_write_member_bool(&writer, "result_omitted", true);
-    } else if (method == KV_DELETE) {
+    } else if (strcmp(request->route->method, "DELETE") == 0) {
         json_write_member_uint64(&writer, "deleted", change.deleted);
     } else {
         kv_write_etag(change.modified, etag);
@@ -271,31 +272,21 @@ static void respond(struct request *request, const struct message_outcome *outco
     answer_written(request, &response, &writer);
 }
 
-static void respond_to_put(struct request *request, const struct message_outcome *outcome) {
-    respond(request, outcome, KV_PUT);
-}
+static const struct propose_format change_format = {.respond = respond_to_change};
 
-static void respond_to_delete(struct request *request, const struct message_outcome *outcome) {
-    respond(request, outcome, KV_DELETE);
-}
-
-static const struct propose_format put_format = {.respond = respond_to_put};
-
-static void propose_written(struct request *request, struct json_writer *writer, const struct propose_format *format) {
+static void propose_written(struct request *request, struct json_writer *writer) {
     size_t size;
     char *text = json_writer_take(writer, &size);
     if (size >= TRIMMED_BYTES_MIN) { /* The log keeps the buffer, of which the writer has left up to half unused. */
         text = memory_realloc(text, size + 1);
     }
-    struct buffer *body = buffer_take(text, size);
-    propose_command(request, body, (struct json_span){text, size}, format);
-    buffer_release(body);
+    propose_command(request, buffer_take(text, size), (struct json_span){text, size}, &change_format);
 }
 
 static void reject_value(struct request *request, enum problem_code code, const char *detail) {
     struct problem problem;
     problem_set(&problem, code, false, "%s", detail);
-    propose_reject(request, &problem, PROPOSE_NO_OFFSET, &put_format);
+    propose_reject(request, &problem, PROPOSE_NO_OFFSET, &change_format);
 }
 
 /* Finds the value in the body. If the state machine cannot store it, responds with an error and returns false. */
@@ -312,7 +303,7 @@ static bool read_value(struct request *request, const struct kv_dialect *dialect
         problem_set(&problem, PROBLEM_BAD_JSON, false,
                     "the body stops being JSON at byte %zu%s; to store text, send another Content-Type than " ANSWER_JSON,
                     offset, json_reason(body.data, body.size, offset));
-        propose_reject(request, &problem, offset, &put_format);
+        propose_reject(request, &problem, offset, &change_format);
         return false;
     }
     if (dialect->is_json && !is_json && !json_is_utf8(body)) {
@@ -347,16 +338,15 @@ static void put_key(struct request *request, const struct kv_dialect *dialect, c
         reject_value(request, PROBLEM_BAD_JSON, "the value is nested too deeply: with its command it may have 512 levels");
     } else {
         buffer_release(request_take_body(request)); /* The command has a copy. */
-        propose_written(request, &writer, &put_format);
+        propose_written(request, &writer);
     }
     json_writer_discard(&writer);
 }
 
 static void delete_keys(struct request *request, const struct kv_dialect *dialect, const struct kv_call *call) {
-    static const struct propose_format format = {.respond = respond_to_delete};
     struct json_writer writer = {0};
     dialect->write_delete(call, &writer);
-    propose_written(request, &writer, &format);
+    propose_written(request, &writer);
 }
 
 /* -- Requests -- */

@@ -79,8 +79,7 @@ void propose_reject(struct request *request, const struct problem *problem, size
 
 void propose_command(struct request *request, struct buffer *body, struct json_span command,
                      const struct propose_format *format) {
-    submit_command(request, (struct api_write){.body = buffer_retain(body), .commands = &command}, PROPOSE_NO_OFFSET,
-                   format);
+    submit_command(request, (struct api_write){.body = body, .commands = &command}, PROPOSE_NO_OFFSET, format);
 }
 
 void propose_handle(struct request *request) {
@@ -104,7 +103,7 @@ void propose_handle(struct request *request) {
         propose_command(request, body, command, &format);
     } else {
         answer_describe_bad_json(body->data, body->size, offset, &problem);
+        buffer_release(body);
         propose_reject(request, &problem, offset, &format);
     }
-    buffer_release(body);
 }

@@ -13,7 +13,7 @@ struct propose_format {
 };
 
 /* Checks and proposes one command, with the request's parameters and Idempotency-Key, and responds to every failure.
- * `command` lies in `body`, of which the caller keeps its reference. `format` must outlive the request. */
+ * `command` lies in `body`, of which the caller's reference is released. `format` must outlive the request. */
 void propose_command(struct request *request, struct buffer *body, struct json_span command,
                      const struct propose_format *format);
 

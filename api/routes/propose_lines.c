@@ -300,7 +300,7 @@ static bool submit_lines(struct request *request, struct buffer *body, struct ba
         answer_problem(request, &problem);
     } else if (batch->command_count > 0) {
         return propose_batch(request, body, batch);
-    } else if (is_elsewhere(request)) { /* With a command in it the node says so. */
+    } else if (is_elsewhere(request)) { /* For a batch with commands, the node reports that. */
         problem_set(&problem, PROBLEM_NOT_LEADER, false, "this node is not the leader");
         redirect_or_problem(request, &problem);
     } else {

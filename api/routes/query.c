@@ -45,12 +45,12 @@ static bool client_has_version(const struct request *request, const struct query
     return head_has_etag(&request->head, strchr(version->etag, '"'));
 }
 
-static void write_result(struct json_writer *writer, const struct node_query_result *result) {
+void query_write_result(struct json_writer *writer, const struct node_query_result *result, bool one_line) {
     json_write_object_begin(writer);
     json_write_member_uint64(writer, "index", result->index);
     json_write_member_uint64(writer, "term", result->term);
     json_write_name(writer, "result");
-    json_write_value(writer, result->result);
+    (one_line ? json_write_value_one_line : json_write_value)(writer, result->result);
     json_write_object_end(writer);
 }
 
@@ -97,7 +97,7 @@ static void respond_with_result(struct request *request, const struct node_query
     char etag[QUERY_ETAG_SIZE];
     struct json_writer writer = {0};
     write_etag(result->hash, etag);
-    write_result(&writer, result);
+    query_write_result(&writer, result, false);
     answer_written(request,
                    &(struct answer){.status = MHD_HTTP_OK,
                                     .content_type = ANSWER_JSON,
@@ -111,10 +111,6 @@ static const struct query_format result_format = {
     .describe = describe_result, .respond = respond_with_result, .uses_hash = true};
 
 /* -- A single query -- */
-
-static void count_outcome(struct request *request, enum http_metrics_outcome outcome) {
-    request->api->http_metrics.queries[outcome]++;
-}
 
 static void on_query_done(void *context, const struct node_query_answer *response) {
     struct request *request = context;
@@ -145,7 +141,7 @@ static bool parse_query(struct request *request, struct buffer *body, const char
         return true;
     }
     struct problem problem;
-    count_outcome(request, HTTP_METRICS_INVALID);
+    request->api->http_metrics.queries[HTTP_METRICS_INVALID]++;
     problem_set(&problem, PROBLEM_BAD_JSON, false, "%s stops being JSON at byte %zu%s%s", source_name, offset,
                 json_reason(body->data, body->size, offset),
                 request->route->body == ROUTE_QUERY && json_has_second_value(body->data, body->size, offset)
@@ -242,7 +238,7 @@ static void on_wait_cancel(struct request *request) {
 /* Ends the wait. Resets the request's start time, so that waiting does not count as latency. */
 static void end_waiting(struct query_wait *wait) {
     struct request *request = wait->request;
-    count_outcome(request, HTTP_METRICS_DONE);
+    request->api->http_metrics.queries[HTTP_METRICS_DONE]++;
     request->begun_us = propose_latency_now_us();
     node_cancel(request->api->node, request->submission.ticket);
     destroy_wait(wait);
@@ -292,7 +288,7 @@ static bool on_result(void *context, const struct node_query_result *result) {
 static void on_watch_ended(void *context, const struct problem *problem) {
     struct query_wait *wait = context;
     struct request *request = wait->request;
-    count_outcome(request, http_metrics_outcome(problem, false));
+    request->api->http_metrics.queries[http_metrics_outcome(problem, false)]++;
     destroy_wait(wait);
     redirect_or_problem(request, problem);
 }

@@ -42,6 +42,9 @@ bool query_waits(const struct request *request);
  * `body`, of which the caller's reference is released. `format` must outlive the request. */
 void query_run(struct request *request, struct buffer *body, struct json_span query, const struct query_format *format);
 
+/* Writes {"index","term","result"}. With `one_line`, line ends in the result become spaces. */
+void query_write_result(struct json_writer *writer, const struct node_query_result *result, bool one_line);
+
 /* Writes a weak ETag that is a hash of the bytes. */
 void query_write_etag(struct json_span bytes, char out_etag[QUERY_ETAG_SIZE]);
 

@@ -118,12 +118,7 @@ static bool on_result(void *context, const struct node_query_result *result) {
     write_text(out, "event: result\nid: ");
     write_id(out, stream->request, result->index, result->hash);
     write_text(out, "\ndata: ");
-    json_write_object_begin(out);
-    json_write_member_uint64(out, "index", result->index);
-    json_write_member_uint64(out, "term", result->term);
-    json_write_name(out, "result");
-    json_write_value_one_line(out, result->result);
-    json_write_object_end(out);
+    query_write_result(out, result, true);
     return event_stream_send(stream);
 }
 

@@ -6,12 +6,17 @@
 #include "api/submit/submit.h"
 
 #include <assert.h>
+#include <string.h>
 
-static void opened(void *context, const struct message_outcome *outcomes, size_t count) {
+static void on_changed(void *context, const struct message_outcome *outcomes, size_t count) {
     struct request *request = context;
     assert(count == 1);
     if (outcomes[0].problem.code != PROBLEM_NONE) {
         redirect_or_problem(request, &outcomes[0].problem);
+        return;
+    }
+    if (strcmp(request->route->method, "DELETE") == 0) {
+        answer_send(request, &(struct answer){.status = 204, .index = outcomes[0].id.index});
         return;
     }
     struct json_writer writer = {0};
@@ -22,22 +27,16 @@ static void opened(void *context, const struct message_outcome *outcomes, size_t
                    &writer);
 }
 
-static void closed(void *context, const struct message_outcome *outcomes, size_t count) {
-    struct request *request = context;
-    assert(count == 1);
-    if (outcomes[0].problem.code != PROBLEM_NONE) {
-        redirect_or_problem(request, &outcomes[0].problem);
-    } else {
-        answer_send(request, &(struct answer){.status = 204, .index = outcomes[0].id.index});
-    }
-}
-
-static void change(struct request *request, uint64_t session, node_propose_done done) {
+static void change(struct request *request, uint64_t session) {
     struct origin origin;
     struct json_span command;
     struct buffer *body = ownership_build_session_change(request, session, &command, &origin);
-    const struct api_write write = {
-        .body = body, .commands = &command, .checked = API_INTERNAL, .origin = &origin, .done = done, .context = request};
+    const struct api_write write = {.body = body,
+                                    .commands = &command,
+                                    .checked = API_INTERNAL,
+                                    .origin = &origin,
+                                    .done = on_changed,
+                                    .context = request};
     (void)api_propose(api_prepare_submission(request), write, &(struct problem){0});
     request_wait(request, api_cancel_submission, NULL);
 }
@@ -52,11 +51,11 @@ void session_handle_open(struct request *request) {
         answer_problem(request, &problem);
         return;
     }
-    change(request, 0, opened);
+    change(request, 0);
 }
 
 void session_handle_close(struct request *request) {
-    change(request, request->path_id, closed);
+    change(request, request->path_id);
 }
 
 static void was_read(void *context, const struct node_query_answer *answer) {

@@ -203,22 +203,30 @@ static void on_caught_up(void *context, const struct node_query_answer *response
 
 /* Returns true if a request must wait for the adoption. A stale read of an empty state need not, unless that state may be
  * empty only because the node has not yet applied the log. */
-static bool needs_adoption(const struct node *node, const struct node_brief *brief, bool is_stale) {
-    char why[PROBLEM_DETAIL_SIZE];
+static bool needs_adoption(const struct submission *submission) {
+    const struct node *node = submission->api->node;
     const void *state = node_machine_state(node);
-    if (brief->cluster_id[0] == '\0' || (brief->removed && !is_stale)) {
+    bool is_stale = submission->consistency == NODE_STALE;
+    char why[PROBLEM_DETAIL_SIZE];
+    struct node_brief brief;
+    api_brief(submission->api, &brief);
+    if (brief.cluster_id[0] == '\0' || (brief.removed && !is_stale)) {
         return true;
     }
-    return !etcd_belongs_to(state, brief->cluster_id) &&
+    return !etcd_belongs_to(state, brief.cluster_id) &&
            !(is_stale && etcd_is_new(state) &&
-             (brief->leader == 0 ? brief->applied_index > 0 : node_ready(node, why, sizeof why)));
+             (brief.leader == 0 ? brief.applied_index > 0 : node_ready(node, why, sizeof why)));
 }
 
-/* Adopts the state for the deferred request. A read first checks an empty state again after a linearizable read, because a
- * node that has just started may lag behind the cluster. */
-static bool adopt_state(struct submission *submission, const struct node_brief *brief, struct problem *out_problem) {
+/* Defers the write or the read until the state is adopted. A read first checks an empty state again after a linearizable
+ * read, because a node that has just started may lag behind the cluster. */
+static bool adopt_state(struct submission *submission, struct api_write write, struct api_read read,
+                        struct problem *out_problem) {
     struct node *node = submission->api->node;
-    if (brief->cluster_id[0] == '\0' || (brief->removed && submission->consistency != NODE_STALE)) {
+    struct node_brief brief;
+    api_brief(submission->api, &brief);
+    (void)defer_request(submission, write, read);
+    if (brief.cluster_id[0] == '\0' || (brief.removed && submission->consistency != NODE_STALE)) {
         end_submission(submission);
         problem_set(out_problem, PROBLEM_NOT_READY, false, "this node belongs to no cluster");
         return false;
@@ -226,7 +234,7 @@ static bool adopt_state(struct submission *submission, const struct node_brief *
     if (submission->count == 0 && etcd_is_new(node_machine_state(node))) {
         submission->ticket = node_query(node, &(struct node_query){.wait = submission->wait}, on_caught_up, submission);
     } else {
-        propose_adoption(submission, brief->cluster_id);
+        propose_adoption(submission, brief.cluster_id);
     }
     return true;
 }
@@ -289,7 +297,6 @@ static bool reject_write(struct submission *submission, struct api_write *write,
 bool api_propose(struct submission *submission, struct api_write write, struct problem *out_problem) {
     struct json_span whole =
         write.body != NULL ? (struct json_span){write.body->data, write.body->size} : (struct json_span){0};
-    struct node_brief brief;
     write.commands = write.commands != NULL ? write.commands : &whole;
     write.count = write.count > 0 ? write.count : 1;
     submission->on_applied = write.done;
@@ -311,12 +318,8 @@ bool api_propose(struct submission *submission, struct api_write write, struct p
         buffer_release(write.body);
         return false;
     }
-    if (write.adopts) {
-        api_brief(submission->api, &brief);
-        if (needs_adoption(submission->api->node, &brief, false)) {
-            (void)defer_request(submission, write, (struct api_read){0});
-            return adopt_state(submission, &brief, out_problem);
-        }
+    if (write.adopts && needs_adoption(submission)) {
+        return adopt_state(submission, write, (struct api_read){0}, out_problem);
     }
     if (write.request != NULL &&
         (write.request->parameters.session != 0 || write.request->head.idempotency_key.count > 0)) {
@@ -345,7 +348,6 @@ static bool admit_read(const struct submission *submission, struct api_read *rea
 }
 
 bool api_read(struct submission *submission, struct api_read read, struct problem *out_problem) {
-    struct node_brief brief;
     submission->on_read = read.done;
     submission->context = read.context;
     submission->count = 0;
@@ -361,12 +363,8 @@ bool api_read(struct submission *submission, struct api_read read, struct proble
         read.query.body = NULL;
         read.query.query = (struct json_span){0};
     }
-    if (read.adopts) {
-        api_brief(submission->api, &brief);
-        if (needs_adoption(submission->api->node, &brief, read.query.consistency == NODE_STALE)) {
-            (void)defer_request(submission, (struct api_write){0}, read);
-            return adopt_state(submission, &brief, out_problem);
-        }
+    if (read.adopts && needs_adoption(submission)) {
+        return adopt_state(submission, (struct api_write){0}, read, out_problem);
     }
     start_read(submission, &read);
     buffer_release(read.query.body);

@@ -46,13 +46,13 @@ static void send_protobuf(struct gateway_stream *stream, const struct etcd_watch
         }
         part.events.count = count;
         part.fragment = true;
-        gateway_rpc_send(stream->call->rpc, &etcd_watch_response_schema, &part);
+        stream->call->transport->send(stream->call, &etcd_watch_response_schema, &part);
         part.fragment = false;
         events += count;
         left -= count;
         part.events = (struct etcd_list){.items = events, .count = left};
     }
-    gateway_rpc_send(stream->call->rpc, &etcd_watch_response_schema, &part);
+    stream->call->transport->send(stream->call, &etcd_watch_response_schema, &part);
 }
 
 /* -- Large revisions. They are encoded while they are sent, so their size does not count in the budget for responses. All
