@@ -434,7 +434,8 @@ class CtlTest(ClusterTest):
         node.arguments[at + 1] = f"https://127.0.0.1:{node.port}"
         cluster.start()
         self.endpoints = f"https://127.0.0.1:{node.port}"
-        _, error = ctl("status", "--timeout", "2s", endpoints=self.endpoints, code=UNAVAILABLE)  # Whom nobody vouches for is not spoken to.
+        # The timeout includes loading the system's authorities, which takes seconds on a busy host.
+        _, error = ctl("status", "--timeout", "30s", endpoints=self.endpoints, code=UNAVAILABLE)  # Whom nobody vouches for is not spoken to.
         self.assertIn("--tls-ca", error)
         _, error = ctl("status", "--timeout", "2s", endpoints=self.endpoints.replace("https", "http"), code=UNAVAILABLE)
         self.assertIn("http or https", error)

@@ -257,7 +257,10 @@ class FullDiskTest(ClusterTest):
         lines = "\n".join(json.dumps({"op": "put", "key": f"k{i}", "value": "x" * 1000}) for i in range(4500))
         answer = node.ask("POST", "/v1/propose", lines, {"Content-Type": "application/x-ndjson"})
         self.assertNotIn(b"storage_full", answer.body)
-        self.fill_and_wait(node)
+        node.freeze()  # A node that saw the disk while it fills would still have room for the snapshot.
+        self.fill(node)
+        node.thaw()
+        wait_for(lambda: self.is_full(node), "the node has seen that its disk is full")
         wait_for(lambda: "cannot write a snapshot file: No space left on device beside the log: the data directory needs more"
                  in node.log(), "it does not fit")
         self.check_alive(cluster)
