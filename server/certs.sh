@@ -14,6 +14,7 @@ done
 
 mkdir -p "$folder"
 cd "$folder"
+export SSL_CERT_FILE=/dev/null # Signing needs none of the system's authorities, and loading them takes most of openssl's time.
 umask 077 # Keys are their owner's alone; certificates are everybody's.
 
 key() {

@@ -21,6 +21,7 @@ FLAGS = [
     "--headless=new", "--no-sandbox", "--disable-gpu", "--disable-quic", "--no-first-run", "--disable-background-networking",
     "--disable-component-update", "--disable-sync", "--disable-default-apps", "--hide-scrollbars", "--lang=en",
     "--disable-back-forward-cache",  # Each test leaves a page, and keeping it costs half a second.
+    "--disable-features=WebUIOmniboxPopup,WebUIOmniboxAimPopup",  # The address bar's menus would have a renderer of their own.
 ]
 ELEMENT = "element-6066-11e4-a52e-4f735466cecf"
 CLICK_ATTEMPTS = 5

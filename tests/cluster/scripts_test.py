@@ -16,6 +16,7 @@ COMMANDS = 90
 KILLS = 2
 CRATES = "/usr/share/cargo/registry"  # Of Debian's librust-ureq-dev.
 EXAMPLES = os.path.join(ROOT, "api", "examples")
+JVM_FLAGS = ["-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC"]  # These programs end before the optimizing compiler pays off.
 # Calls the example's Main and exits without Mono's shutdown, which can fail an assertion while it aborts the I/O thread.
 MONO_ENTRY = """
 using System.Reflection;
@@ -54,12 +55,13 @@ class ScriptsTest(ClusterTest):
             self.build("go", "build", "-o", program, path, env={**os.environ, "GO111MODULE": "off", "GOCACHE": os.path.join(folder, "cache")})
             return [program]
         if name.endswith(".java"):
-            self.build("javac", "-Xlint:all", "-Werror", "-d", folder, path)
-            return ["java", "-cp", folder, "Raft"]
+            self.build("javac", *(f"-J{flag}" for flag in JVM_FLAGS), "-Xlint:all", "-Werror", "-d", folder, path)
+            return ["java", *JVM_FLAGS, "-cp", folder, "Raft"]
         if name.endswith(".rs"):
             # Without TLS the packages are built in seconds.
             with open(os.path.join(folder, "Cargo.toml"), "w", encoding="utf-8") as file:
                 file.write(f'''[package]\nname = "raft"\nversion = "0.0.0"\nedition = "2021"\n[[bin]]\nname = "raft"\npath = "{path}"\n
+[profile.dev]\ndebug = false\nincremental = false\ncodegen-units = 1\n
 [dependencies]\nureq = {{ version = "2", default-features = false }}\n''')
             self.build("cargo", "build", "--offline", "--config", "source.crates-io.replace-with='debian'", "--config",
                        f"source.debian.directory='{CRATES}'", cwd=folder)
