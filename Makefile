@@ -36,7 +36,7 @@ $(foreach a,$(ARCHIVES),$(eval $(call archive,$(a))))
 
 $(BUILD)/%.o: %.c $(BUILD)/flags | $(SETUP)-build
 	@mkdir -p $(@D)
-	$(call say,compile)$(CC) $(ALL_CFLAGS) $(TEST_CFLAGS) -MMD -MP -c -o $@ $<
+	$(call say,compile)$(CC) $(ALL_CFLAGS) $(TEST_CFLAGS) $(PRECOMPILED) -MMD -MP -c -o $@ $<
 
 # The page's files and the description of the API, built in. The folders themselves count, so that a file more or less does.
 ASSETS := $(sort $(wildcard $(foreach type,html css js svg,admin-ui/*.$(type) admin-ui/*/*.$(type)))) api/openapi.json

@@ -47,6 +47,19 @@ $(thesis_tests:=.o) $(thesis_helpers): | $(SETUP)-test
 unit-thesis: $(thesis_tests)
 	@tests/run-units $^
 
+# Parsing the system headers is a third of the time that gcc spends on a unit test, so they are precompiled. The build with clang does
+# without, and so finds a missing #include.
+ifeq ($(findstring clang,$(CC)),)
+precompiled := $(BUILD)/precompiled/precompiled.h.gch
+precompiled_users := $(patsubst %.c,$(BUILD)/%.o,$(filter-out $(RANDOMIZED), \
+    $(foreach r,$(ARCHIVES),$(call unit_sources,$(r),*_test.c)) $(wildcard tests/raft/thesis/*_test.c)))
+$(precompiled): tests/support/check/precompiled.h tests/support/check/check.h $(BUILD)/flags | $(SETUP)-test
+	@mkdir -p $(@D)
+	$(call say,compile)$(CC) $(ALL_CFLAGS) $(TEST_CFLAGS) -O0 -c -o $@ $<
+$(precompiled_users): $(precompiled)
+$(precompiled_users): private PRECOMPILED := -I$(dir $(precompiled)) -include precompiled.h
+endif
+
 # Scenarios: scripted events for the same in-memory cluster of consensus cores. REWRITE=1 updates their expected output.
 stories := $(wildcard tests/raft/scenarios/*.txt)
 story_objects := $(patsubst %.c,$(BUILD)/%.o,$(wildcard tests/raft/scenarios/runner/*.c tests/raft/thesis/cluster*.c))
@@ -136,9 +149,11 @@ cluster-tests: all preloads linear ## run the tests that start real processes: C
 	@tests/run-cluster-tests $(BUILD)/raftd $(BUILD)/tests/cluster $(CLUSTER_TESTS)
 
 # Every program that `make test` runs.
-.PHONY: test-programs
-test-programs: all libraries preloads linear simulate-program $(BUILD)/scenarios $(FUZZERS:%=$(BUILD)/tests/fuzz/%_replay) \
+.PHONY: test-programs unit-programs thread-programs
+test-programs: all libraries preloads unit-programs
+unit-programs: linear simulate-program $(BUILD)/scenarios $(FUZZERS:%=$(BUILD)/tests/fuzz/%_replay) \
     $(foreach a,$(ARCHIVES),$($(a)_tests)) $(thesis_tests) $(crash_tests) $(linear_tests)
+thread-programs: $(THREAD_TESTS:%.c=$(BUILD)/%)
 
 .PHONY: test sanitized-tests soak test-all
 test: ## run all tests except the long ones

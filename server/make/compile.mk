@@ -62,8 +62,10 @@ endif
 # Tests override functions of the C library. _FORTIFY_SOURCE would bypass the overrides with its inline variants (raftd and LevelDB use none
 # of those for system calls on files). Default visibility lets shared libraries resolve to the overrides, too.
 TEST_CFLAGS = $(if $(filter tests/%,$<),-isystem tests/support/check -U_FORTIFY_SOURCE -fvisibility=default) $(if $(UNOPTIMIZED),-O0)
-# Optimizing a unit test takes longer than running it. The randomized tests are the exception, unless sanitizers are on.
-UNOPTIMIZED = $(if $(SANITIZE),$(filter tests/unit/% tests/raft/thesis/% tests/crash/%,$<),$(filter-out %_random_test.c,$(filter tests/unit/%,$<)))
+# Optimizing a test takes longer than running it. The randomized tests are the exception, unless sanitizers are on.
+RANDOMIZED := %_random_test.c tests/raft/thesis/random% tests/raft/thesis/cluster% tests/fuzz/vector_fuzz.c
+UNOPTIMIZED = $(strip $(if $(SANITIZE),$(filter tests/unit/% tests/raft/thesis/% tests/crash/%,$<), \
+    $(filter-out $(RANDOMIZED),$(filter tests/unit/% tests/raft/% tests/fuzz/%,$<))))
 ALL_CFLAGS := -std=c11 -D_GNU_SOURCE -DRAFTD_VERSION='"$(VERSION)"' '-ffile-prefix-map=$(CURDIR)=.' -I. $(WARNINGS) $(OPTIMIZE) $(HARDENING) $(SANITIZE_FLAGS) -pthread $(CFLAGS)
 ALL_LDFLAGS := $(HARDENED_LINK) $(SANITIZE_FLAGS) $(SANITIZE_LINK) -pthread $(LDFLAGS)
 LIBS := -lmicrohttpd -lnghttp2 -lcurl -lgnutls -lleveldb -lcjson
