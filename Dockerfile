@@ -11,7 +11,7 @@ COPY admin-ui admin-ui
 COPY storage storage
 COPY server server
 COPY api api
-RUN make -j"$(nproc)" BUILD=/build all /build/claim-directory && strip /build/raftd /build/raftctl /build/claim-directory /build/machines/sqlite.so
+RUN make -j"$(nproc)" BUILD=/build CFLAGS= all /build/claim-directory && strip /build/raftd /build/raftctl /build/claim-directory /build/machines/sqlite.so
 
 FROM debian:$DEBIAN-slim
 RUN apt-get update && apt-get install -y --no-install-recommends libmicrohttpd12 libnghttp2-14 libcurl3-gnutls libgnutls30 libleveldb1d libcjson1 libsqlite3-0 libyaml-0-2 etcd-client && rm -rf /var/lib/apt/lists/* /var/cache/apt/* \

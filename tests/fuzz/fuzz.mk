@@ -29,6 +29,8 @@ fuzz_helpers_message := $(BUILD)/tests/fuzz/message_drawn.o
 fuzz_helpers_json := $(BUILD)/tests/fuzz/cjson_beside.o
 $(BUILD)/tests/fuzz/cjson_beside.o: | $(SETUP)-test
 FUZZ_BUILD := build/fuzz
+# With FUZZ_GOAL=fuzz-programs, `make fuzz` only compiles.
+FUZZ_GOAL := fuzzers
 
 define fuzzer
 $(BUILD)/tests/fuzz/$(1)_replay: $(BUILD)/tests/fuzz/$(1)_fuzz.o $(BUILD)/tests/fuzz/replay_main.o $(fuzz_helpers_$(1)) \
@@ -46,8 +48,9 @@ $(foreach f,$(FUZZERS),$(eval $(call fuzzer,$(f))))
 
 corpora: $(FUZZERS:%=replay-%) ## replay the fuzzers' corpora
 
-.PHONY: fuzz fuzzers
+.PHONY: fuzz fuzzers fuzz-programs
+fuzz-programs: $(FUZZERS:%=$(BUILD)/tests/fuzz/%_fuzz)
 fuzzers: $(FUZZERS:%=fuzz-%)
 fuzz: ## run each fuzz target for FUZZ_SECONDS (60); FUZZ_RUNS=N: the same N inputs every time
 	@.ci/setup fuzz
-	@$(MAKE) --no-print-directory CC=clang BUILD=$(FUZZ_BUILD) SANITIZE=fuzzer-no-link,address,undefined fuzzers
+	@$(MAKE) --no-print-directory CC=clang BUILD=$(FUZZ_BUILD) SANITIZE=fuzzer-no-link,address,undefined $(FUZZ_GOAL)

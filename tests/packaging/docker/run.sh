@@ -1,16 +1,11 @@
 #!/usr/bin/env bash
-# Everything that needs a container engine, or the scripts that are named. `.ci/engine tests/packaging/docker/run.sh` starts one where none runs. After
-# BEGIN_WITHIN seconds no further script begins, and each that is left out is named.
+# Everything that needs a container engine, or the scripts that are named. `.ci/engine tests/packaging/docker/run.sh` starts one where none runs.
 set -euo pipefail
 cd "$(dirname "$0")/../../.."
 in_turn() {
     local script
     for script; do
-        if [ $SECONDS -gt "${BEGIN_WITHIN:-$SECONDS}" ]; then
-            echo "containers: skipped for lack of time, $script"
-        else
-            "$script" || return 1
-        fi
+        "$script" || return 1
     done
 }
 if [ $# -gt 0 ]; then
