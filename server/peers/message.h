@@ -151,7 +151,7 @@ struct message_probe_answer {
     bool restored;                                /* Founded on a backup or a survivor: takes the listed blank nodes in. */
     bool joins;                                   /* Blank, and waits to be taken in (--join). */
     uint64_t level;          /* The newest that it knows, told only to who asks; an older program says nothing: 0. */
-    uint64_t founding_level; /* HOLDING: the level that the cluster begins with; 0: none (founding_log.h). */
+    uint64_t founding_level; /* HOLDING: the level that the cluster begins with; 0: none (formation.c). */
     const char *machine;     /* Owned after decoding. */
 
     uint64_t backup_version; /* If `restored`: see struct node_options. */

@@ -485,6 +485,7 @@ static struct key_streams_slot *find_slot(const struct key_streams *streams, uin
 /* The stream stays allocated until it leaves the ready queue, so a callback may cancel any stream. */
 static void close_stream(struct key_streams *streams, struct key_streams_slot *slot) {
     struct key_stream *stream = slot->stream;
+    assert(stream->topic != NULL);
     *slot = streams->slots[--streams->count];
     release_view(stream);
     LIST_UNLINK(stream->topic->streams, stream);

@@ -251,9 +251,11 @@ void formation_claimed(struct node *node, const char *cluster_id) {
 
 /* -- Deciding -- */
 
-static const struct formation_peer *find_restored(const struct formation *formation) {
+/* Returns the first peer with one of the classifications in `mask`, which has a bit for each enum rules_founder, or NULL.
+ */
+static const struct formation_peer *find_classified(const struct formation *formation, unsigned mask) {
     for (size_t i = 0; i < formation->peer_count; i++) {
-        if (formation->peers[i].means == RULES_ADMITS) {
+        if ((mask & 1U << formation->peers[i].means) != 0) {
             return &formation->peers[i];
         }
     }
@@ -268,7 +270,7 @@ struct rules_own formation_own(const struct node *node) {
         .list = &node->options.cluster,
         .discovers = node->options.expect > 0,
         .replaces = node->options.replace,
-        .has_admitter = find_restored(node->formation) != NULL,
+        .has_admitter = find_classified(node->formation, 1U << RULES_ADMITS) != NULL,
         .is_named = node->options.profile.name[0] != '\0',
         .is_reserved = node->options.is_reserved,
         .level = cluster_level_known(node),
@@ -284,29 +286,13 @@ void formation_adopt(struct node *node, const struct message_probe_answer *respo
     }
 }
 
-/* Returns the first peer whose cluster does not include this disk, or NULL. */
-static const struct formation_peer *find_disowner(const struct formation *formation) {
-    for (size_t i = 0; i < formation->peer_count; i++) {
-        const enum rules_founder means = formation->peers[i].means;
-        if (means == RULES_LEFT_OUT || means == RULES_REPLACED || means == RULES_LOST) {
-            return &formation->peers[i];
-        }
-    }
-    return NULL;
-}
-
 const char *formation_disowner_url(const struct formation *formation) {
-    for (size_t i = 0; i < formation->peer_count; i++) {
-        const struct formation_peer *peer = &formation->peers[i];
-        if (peer->means == RULES_LEFT_OUT || peer->means == RULES_REPLACED) {
-            return peer->member.url;
-        }
-    }
-    return NULL;
+    const struct formation_peer *peer = find_classified(formation, 1U << RULES_LEFT_OUT | 1U << RULES_REPLACED);
+    return peer == NULL ? NULL : peer->member.url;
 }
 
 const char *formation_restored_url(const struct formation *formation) {
-    const struct formation_peer *restored = find_restored(formation);
+    const struct formation_peer *restored = find_classified(formation, 1U << RULES_ADMITS);
     for (size_t i = 0; i < formation->peer_count; i++) {
         if (!formation->peers[i].met || formation->peers[i].means == RULES_REPLACED) {
             /* A lost disk is replaced in the cluster that knows it, not in one restored from an old backup. */
@@ -330,7 +316,9 @@ static void handle_probe(struct node *node, struct formation_peer *peer, const s
     const struct rules_own own = formation_own(node);
     peer->means = rules_founder(&own, &peer->member, row, why, own_why);
     set_why(node, peer->member.id, peer->why, why);
-    const struct formation_peer *disowner = find_disowner(node->formation);
+    /* The first peer whose cluster does not include this disk. */
+    const struct formation_peer *disowner =
+        find_classified(node->formation, 1U << RULES_LEFT_OUT | 1U << RULES_REPLACED | 1U << RULES_LOST);
     if ((disowner == NULL && !node->formation->is_disk_lost) ||
         disowner == peer) { /* Otherwise the reasons from two clusters would alternate. */
         set_why(node, 0, node->formation->own_why, own_why);
