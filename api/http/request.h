@@ -84,7 +84,7 @@ struct request {
     size_t bad_offset;            /* The offset at which the body of a rejected command stops being JSON. */
 };
 
-/* The library's calls, by api/http/http.c and multiplexed.c. `raw` is the target as it came. */
+/* The library's calls, by api/http/http.c and api/grpc/http_stream.c. `raw` is the target as it came. */
 void request_target(struct request *request, const char *raw);
 /* Checks `request->head`, which the caller has filled in. `complete_target` is false if a NUL has truncated the target. */
 void request_check_head(struct request *request, const char *method, bool complete_target, bool needs_host);
