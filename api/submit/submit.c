@@ -298,7 +298,7 @@ bool api_propose(struct submission *submission, struct api_write write, struct p
     struct json_span whole =
         write.body != NULL ? (struct json_span){write.body->data, write.body->size} : (struct json_span){0};
     write.commands = write.commands != NULL ? write.commands : &whole;
-    write.count = write.count > 0 ? write.count : 1;
+    write.count = write.commands != &whole && write.count > 0 ? write.count : 1;
     submission->on_applied = write.done;
     submission->context = write.context;
     submission->count = write.count;
