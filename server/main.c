@@ -4,7 +4,7 @@
 #include "server/base/end_by_signal.h"
 #include "server/base/fatal_message.h"
 #include "server/base/standard_streams.h"
-#include "server/bootstrap/url_aliases.h"
+#include "server/bootstrap/named_member.h"
 #include "server/subcommands/doctor.h"
 #include "server/subcommands/health.h"
 #include "server/common/heap.h"
@@ -184,7 +184,7 @@ static int run_as_etcd(const char *const *arguments, const char *const *environm
     if (!etcd_startup_prepare(arguments, environment, GATEWAY_VERSION, &options, &code)) {
         return report_end(code);
     }
-    url_aliases_adopt_listed(&options.member);
+    named_member_adopt_listed_urls(&options.member);
     return run_node(&options) == RAFTD_ENDED ? EXIT_SUCCESS : EXIT_FAILURE;
 }
 

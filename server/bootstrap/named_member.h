@@ -18,6 +18,9 @@
 #include "server/bootstrap/restore.h"
 #include "server/options/options.h"
 
+/* Replaces each of the peer URLs in `given` with its alias in the initial cluster, if that has one under the same name. */
+void named_member_adopt_listed_urls(struct options_member *given);
+
 /* Sets the profile, the URL, the cluster list, and the ID to open the store with. Returns false if an option is invalid. An
  * invalid initial cluster is tolerated if the data directory has a store, or if a backup may replace it. */
 bool named_member_prepare(struct options *options, struct storage_message *out_message);
