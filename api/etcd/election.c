@@ -417,7 +417,7 @@ void gateway_resign(struct gateway_call *call, const void *message) {
 static void send_leader(struct gateway_candidate *candidate, const struct pair *holder, bool last) {
     struct gateway_call *call = candidate->call;
     const struct store *store = node_machine_state(call->api->node);
-    struct etcd_key_value key_value = gateway_describe_pair(holder, false);
+    struct kv key_value = gateway_describe_pair(holder, false);
     struct etcd_header header = gateway_header(call->api, (uint64_t)store->revision);
     struct etcd_leader_response response = {.header = &header, .kv = &key_value};
     candidate->sent_revision = key_value.mod_revision;

@@ -11,7 +11,7 @@
 #include "api/grpc/outcome.h"
 #include "api/http/answer.h"
 #include "api/submit/submit.h"
-#include "server/machine/etcd/candidate_index.h"
+#include "server/machine/etcd/candidate.h"
 #include "server/machine/etcd/codec/protobuf.h"
 #include "server/machine/etcd/watcher_index.h"
 #include "server/machine/etcd/listing.h"
@@ -220,16 +220,10 @@ void gateway_call_machine(struct gateway_call *call, const void *message);
 void gateway_range(struct gateway_call *call, const void *message);
 
 /* Returns a stored pair as a message, which borrows its bytes. */
-static inline struct etcd_key_value gateway_describe_pair(const struct pair *pair, bool keys_only) {
+static inline struct kv gateway_describe_pair(const struct pair *pair, bool keys_only) {
     struct kv kv = kv_of(pair);
-    return (struct etcd_key_value){
-        .key = kv.key,
-        .create_revision = kv.create_revision,
-        .mod_revision = kv.mod_revision,
-        .version = kv.version,
-        .value = keys_only ? (struct json_span){0} : kv.value,
-        .lease = kv.lease,
-    };
+    kv.value = keys_only ? (struct json_span){0} : kv.value;
+    return kv;
 }
 
 /* -- rpc.c -- */

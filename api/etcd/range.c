@@ -20,7 +20,7 @@ struct range_stream {
     struct node_state_hold *hold; /* Keeps the listing valid if a snapshot replaces the state. */
     struct etcd_listing_head head;
     bool keys_only;
-    struct etcd_key_value *pairs; /* Owned. The pairs of the current message. */
+    struct kv *pairs; /* Owned. The pairs of the current message. */
     size_t capacity;
 };
 
@@ -38,7 +38,7 @@ static bool collect_pairs(struct range_stream *stream, size_t size_limit, struct
     size_t count = 0;
     while (size < size_limit && etcd_listing_has_next(stream->listing)) {
         stream->pairs = memory_grow(stream->pairs, &stream->capacity, count + 1, sizeof *stream->pairs);
-        struct etcd_key_value *pair = &stream->pairs[count++];
+        struct kv *pair = &stream->pairs[count++];
         *pair = gateway_describe_pair(etcd_listing_next(stream->listing), stream->keys_only);
         size += pair->key.size + pair->value.size + PAIR_OVERHEAD_BYTES;
     }

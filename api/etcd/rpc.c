@@ -75,7 +75,7 @@ struct range_source {
 };
 
 static void write_pair(const struct pair *pair, bool keys_only, struct protobuf_writer *writer) {
-    struct etcd_key_value key_value = gateway_describe_pair(pair, keys_only);
+    struct kv key_value = gateway_describe_pair(pair, keys_only);
     const struct etcd_range_response one = {.kvs = {.items = &key_value, .count = 1}};
     protobuf_write(&etcd_range_response_schema, &one, writer);
 }
@@ -148,7 +148,7 @@ static void send_range_in_chunks(struct gateway_call *call, struct etcd_listing 
 static void respond_listing(struct gateway_call *call, struct etcd_listing *listing, const struct etcd_listing_head *head,
                             bool keys_only) {
     struct etcd_header header = gateway_header(call->api, (uint64_t)head->revision);
-    struct etcd_key_value key_values[SMALL_RANGE_PAIRS];
+    struct kv key_values[SMALL_RANGE_PAIRS];
     struct etcd_range_response response = {
         .header = &header, .kvs.items = key_values, .more = head->more, .count = head->count};
     size_t size = 0;

@@ -72,16 +72,8 @@ static void write_revision(char out_bytes[ETCD_REVISION_SIZE], int64_t revision,
 
 /* -- The bucket `key` -- */
 
-static struct etcd_key_value to_key_value(const struct kv *kv, bool is_deletion) {
-    if (is_deletion) {
-        return (struct etcd_key_value){.key = kv->key};
-    }
-    return (struct etcd_key_value){.key = kv->key,
-                                   .create_revision = kv->create_revision,
-                                   .mod_revision = kv->mod_revision,
-                                   .version = kv->version,
-                                   .value = kv->value,
-                                   .lease = kv->lease};
+static struct kv to_key_value(const struct kv *kv, bool is_deletion) {
+    return is_deletion ? (struct kv){.key = kv->key} : *kv;
 }
 
 /* Returns the number of earlier changes in the same revision. */
@@ -120,7 +112,7 @@ static bool write_change(void *context, size_t index, char *out_value) {
         !etcd_snapshot_decode_key((struct json_span){export->record, change->size}, &kv)) {
         return false;
     }
-    struct etcd_key_value message = to_key_value(&kv, change->is_deletion);
+    struct kv message = to_key_value(&kv, change->is_deletion);
     return write_message(export, &etcd_key_value_schema, &message, out_value, change->encoded_size);
 }
 
@@ -225,7 +217,7 @@ static void add_change(struct etcd_export *export, struct change change) {
 }
 
 static void on_key(void *context, const struct etcd_snapshot_key *key) {
-    struct etcd_key_value message = to_key_value(&key->kv, key->is_deleted);
+    struct kv message = to_key_value(&key->kv, key->is_deleted);
     add_change(context, (struct change){.revision = key->revision,
                                         .offset = key->offset,
                                         .size = (uint32_t)key->size,

@@ -112,22 +112,17 @@ static struct json_span name_deleted_key(struct json_span key, char buffer[PAIR_
     return (struct json_span){buffer, PAIR_KEY_SIZE_MAX};
 }
 
-static bool add_key(struct importer *importer, const struct etcd_key_value *record) {
+static bool add_key(struct importer *importer, const struct kv *record) {
     if (record->key.size > ETCD_KEY_SIZE_MAX) {
         return reject_long_key(importer, record->key);
     }
-    struct pair *pair = kv_pair(&(struct kv){.create_revision = record->create_revision,
-                                             .mod_revision = record->mod_revision,
-                                             .version = record->version,
-                                             .lease = record->lease,
-                                             .key = record->key,
-                                             .value = record->value});
+    struct pair *pair = kv_pair(record);
     importer->store->key_bytes += store_pair_bytes(pair);
     cow_tree_put(&importer->store->keys, pair);
     return true;
 }
 
-static bool is_valid_put(const struct etcd_key_value *record, int64_t revision) {
+static bool is_valid_put(const struct kv *record, int64_t revision) {
     return record->mod_revision == revision && record->create_revision >= 1 && record->create_revision <= revision &&
            record->version >= 1 && record->version <= REVISION_MAX;
 }
@@ -137,7 +132,7 @@ static bool on_change(void *context, struct json_span key, struct json_span valu
     struct importer *importer = context;
     bool is_deletion = key.size == ETCD_REVISION_SIZE + 1 && key.data[ETCD_REVISION_SIZE] == ETCD_DELETION_MARK;
     int64_t revision;
-    struct etcd_key_value record;
+    struct kv record;
     if (!may_continue(importer) ||
         !read_revision(importer, (struct json_span){key.data, key.size - is_deletion}, &revision)) {
         return false;

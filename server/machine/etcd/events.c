@@ -63,23 +63,17 @@ static const struct pair *find_previous(const struct selector *selector, size_t 
     return first->previous;
 }
 
-static struct etcd_key_value key_value_of(const struct pair *pair) {
-    struct kv kv = kv_of(pair);
-    return (struct etcd_key_value){kv.key, kv.create_revision, kv.mod_revision, kv.version, kv.value, kv.lease};
-}
-
 /* Fills in the event for the change at `at`. Returns the approximate size of its keys and values. */
 static size_t fill_event(const struct selector *selector, size_t at, struct etcd_cursor_event *out_event) {
     const struct etcd_change *change = history_at(selector->history, at);
     bool is_put = change->pair != NULL;
     out_event->event = (struct etcd_event){.type = is_put ? ETCD_EVENT_PUT : ETCD_EVENT_DELETE, .kv = &out_event->kv};
-    out_event->kv = is_put ? key_value_of(change->pair)
-                           : (struct etcd_key_value){.key = change_key(change), .mod_revision = change->revision};
+    out_event->kv = is_put ? kv_of(change->pair) : (struct kv){.key = change_key(change), .mod_revision = change->revision};
     size_t bytes = is_put ? kv_size(change->pair) : out_event->kv.key.size;
     bool created = is_put && out_event->kv.version == 1;
     const struct pair *previous = selector->create->prev_kv && !created ? find_previous(selector, at) : NULL;
     if (previous != NULL) {
-        out_event->prev_kv = key_value_of(previous);
+        out_event->prev_kv = kv_of(previous);
         out_event->event.prev_kv = &out_event->prev_kv;
         bytes += kv_size(previous);
     }
@@ -131,8 +125,8 @@ static bool is_large(const struct selector *selector, size_t at, size_t large_by
     return bytes > large_bytes;
 }
 
-static struct etcd_changes read_changes(const struct store *store, const struct etcd_watch *watch, size_t large_bytes,
-                                        struct etcd_arena *arena) {
+struct etcd_changes etcd_events_read_small(const struct store *store, const struct etcd_watch *watch, size_t large_bytes,
+                                           struct etcd_arena *arena) {
     struct etcd_changes changes = {.revision = store->revision};
     int64_t from = watch->from > 0 ? watch->from : store->revision + 1; /* 0 means the next revision. */
     if (from < (watch->synced ? store_first_followable(store) : store_first_watchable(store))) {
@@ -161,12 +155,7 @@ static struct etcd_changes read_changes(const struct store *store, const struct 
 }
 
 struct etcd_changes etcd_events_read(const struct store *store, const struct etcd_watch *watch, struct etcd_arena *arena) {
-    return read_changes(store, watch, SIZE_MAX, arena);
-}
-
-struct etcd_changes etcd_events_read_small(const struct store *store, const struct etcd_watch *watch, size_t large_bytes,
-                                           struct etcd_arena *arena) {
-    return read_changes(store, watch, large_bytes, arena);
+    return etcd_events_read_small(store, watch, SIZE_MAX, arena);
 }
 
 /* -- Cursors -- */

@@ -47,8 +47,8 @@ void etcd_event_cursor_close(struct etcd_event_cursor *cursor);
 /* An event that borrows its keys and values from a cursor. `event` points to the other members. */
 struct etcd_cursor_event {
     struct etcd_event event;
-    struct etcd_key_value kv;
-    struct etcd_key_value prev_kv;
+    struct kv kv;
+    struct kv prev_kv;
 };
 
 /* Reads the event at or after position `*io_at`, which begins at 0, and advances the position. Returns false at the end. */

@@ -20,11 +20,11 @@ const struct etcd_message etcd_header_response = SCHEMA(etcd_response, response_
 /* -- KV -- */
 
 static const struct etcd_field key_value_fields[] = {
-    ETCD_FIELD(1, etcd_key_value, key, ETCD_BYTES),          ETCD_FIELD(2, etcd_key_value, create_revision, ETCD_INT64),
-    ETCD_FIELD(3, etcd_key_value, mod_revision, ETCD_INT64), ETCD_FIELD(4, etcd_key_value, version, ETCD_INT64),
-    ETCD_FIELD(5, etcd_key_value, value, ETCD_BYTES),        ETCD_FIELD(6, etcd_key_value, lease, ETCD_INT64),
+    ETCD_FIELD(1, kv, key, ETCD_BYTES),          ETCD_FIELD(2, kv, create_revision, ETCD_INT64),
+    ETCD_FIELD(3, kv, mod_revision, ETCD_INT64), ETCD_FIELD(4, kv, version, ETCD_INT64),
+    ETCD_FIELD(5, kv, value, ETCD_BYTES),        ETCD_FIELD(6, kv, lease, ETCD_INT64),
 };
-const struct etcd_message etcd_key_value_schema = SCHEMA(etcd_key_value, key_value_fields);
+const struct etcd_message etcd_key_value_schema = SCHEMA(kv, key_value_fields);
 
 static const struct etcd_field range_fields[] = {
     HEADER(etcd_range_response),
@@ -41,7 +41,7 @@ const struct etcd_message etcd_range_stream_response_schema = SCHEMA(etcd_range_
 
 struct put_response {
     struct etcd_header *header;
-    struct etcd_key_value *prev_kv;
+    struct kv *prev_kv;
 };
 static const struct etcd_field put_fields[] = {
     HEADER(put_response),

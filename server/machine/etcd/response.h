@@ -4,6 +4,7 @@
 #ifndef RAFTD_MACHINE_ETCD_RESPONSE_H
 #define RAFTD_MACHINE_ETCD_RESPONSE_H
 
+#include "server/machine/etcd/kv.h"
 #include "server/machine/etcd/request.h"
 
 /* Returns the response schema of a call of the state machine, or NULL if it has none: adopt, watch and browse. */
@@ -25,19 +26,12 @@ extern const struct etcd_message etcd_header_response;
 
 /* -- KV -- */
 
-struct etcd_key_value {
-    struct json_span key;
-    int64_t create_revision;
-    int64_t mod_revision;
-    int64_t version;
-    struct json_span value;
-    int64_t lease;
-};
+/* The message KeyValue is a struct kv. */
 extern const struct etcd_message etcd_key_value_schema;
 
 struct etcd_range_response {
     struct etcd_header *header;
-    struct etcd_list kvs; /* Items: struct etcd_key_value. */
+    struct etcd_list kvs; /* Items: struct kv. */
     bool more;
     int64_t count;
 };
@@ -57,8 +51,8 @@ enum { ETCD_EVENT_PUT, ETCD_EVENT_DELETE };
 
 struct etcd_event {
     int32_t type;
-    struct etcd_key_value *kv;
-    struct etcd_key_value *prev_kv;
+    struct kv *kv;
+    struct kv *prev_kv;
 };
 extern const struct etcd_message etcd_event_schema;
 
@@ -170,7 +164,7 @@ extern const struct etcd_message etcd_campaign_response_schema;
 
 struct etcd_leader_response {
     struct etcd_header *header;
-    struct etcd_key_value *kv;
+    struct kv *kv;
 };
 extern const struct etcd_message etcd_leader_response_schema;
 

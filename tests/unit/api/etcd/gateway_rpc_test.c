@@ -157,7 +157,7 @@ START_TEST(large_range_is_read_at_one_revision) {
                             &response, &arena, &why));
     ck_assert_int_eq(response.header->revision, 41);
     ck_assert_int_eq(response.count, (int64_t)response.kvs.count);
-    const struct etcd_key_value *kvs = response.kvs.items;
+    const struct kv *kvs = response.kvs.items;
     for (size_t i = 0; i < response.kvs.count; i++) {
         ck_assert_uint_eq(kvs[i].value.size, 30000);
     }

@@ -47,7 +47,7 @@ static void merge_message(struct merged *merged, struct json_span bytes) {
     ck_assert_msg(protobuf_read(&etcd_range_stream_response_schema, bytes, &message, &arena, &why), "%s", why.text);
     const struct etcd_range_response *part = message.range_response;
     ck_assert_msg(merged->revision == 0 && merged->count == 0 && !merged->more, "only the last message has these fields");
-    const struct etcd_key_value *pairs = part->kvs.items;
+    const struct kv *pairs = part->kvs.items;
     for (size_t i = 0; i < part->kvs.count; i++) {
         merged->keys[strlen(merged->keys)] = pairs[i].key.data[0];
         merged->value_bytes += pairs[i].value.size;

@@ -1,5 +1,5 @@
 /* The lock "l" has the keys l/0 to l/999, created in this order. Every second one has a waiter here. */
-#include "server/machine/etcd/candidate_index.h"
+#include "server/machine/etcd/candidate.h"
 
 #include "tests/support/check_main.h"
 
