@@ -21,18 +21,8 @@ struct head {
     size_t field_count;
 };
 
-static const char *state_name(enum message_formation_state state) {
-    switch (state) {
-    case MESSAGE_BLANK:
-        return "blank";
-    case MESSAGE_HOLDING:
-        return "holding";
-    case MESSAGE_FORMED:
-        return "formed";
-    }
-    assert(false);
-    return "";
-}
+static const char *const state_names[] = {
+    [MESSAGE_BLANK] = "blank", [MESSAGE_HOLDING] = "holding", [MESSAGE_FORMED] = "formed"};
 
 /* -- Writing -- */
 
@@ -63,19 +53,15 @@ static void write_append(const struct message_answer *answer, struct json_writer
         json_write_member_uint64(writer, "conflict_index", raft->append_answer.conflict_index);
     }
     json_write_member_uint64(writer, "promise_ms", raft->append_answer.promise_ms);
-    if (answer->storage_full) {
-        json_write_member_bool(writer, "storage_full", true);
-    }
+    message_write_flag(writer, "storage_full", answer->storage_full);
     if (answer->state_hash.index != 0) {
         write_hash(answer->state_hash, writer);
     }
-    if (answer->diverged) {
-        json_write_member_bool(writer, "diverged", true);
-    }
+    message_write_flag(writer, "diverged", answer->diverged);
 }
 
 static void write_probe(const struct message_probe_answer *probe, struct json_writer *writer) {
-    json_write_member_text(writer, "state", state_name(probe->state));
+    json_write_member_text(writer, "state", state_names[probe->state]);
     message_write_text(writer, "cluster_id", probe->cluster_id);
     message_write_text(writer, "machine", probe->machine);
     json_write_name(writer, "list");
@@ -86,24 +72,12 @@ static void write_probe(const struct message_probe_answer *probe, struct json_wr
         json_write_member_uint64(writer, "members_index", probe->members_index);
         json_write_member_bool(writer, "members_committed", probe->members_committed);
     }
-    if (probe->leader != 0) {
-        json_write_member_uint64(writer, "leader_id", probe->leader);
-    }
-    if (probe->restored) {
-        json_write_member_bool(writer, "restored", true);
-    }
-    if (probe->restored && probe->backup_version != 0) {
-        json_write_member_uint64(writer, "backup_version", probe->backup_version);
-    }
-    if (probe->joins) {
-        json_write_member_bool(writer, "joins", true);
-    }
-    if (probe->level != 0) {
-        json_write_member_uint64(writer, "level", probe->level);
-    }
-    if (probe->founding_level != 0) {
-        json_write_member_uint64(writer, "founding_level", probe->founding_level);
-    }
+    message_write_number(writer, "leader_id", probe->leader);
+    message_write_flag(writer, "restored", probe->restored);
+    message_write_number(writer, "backup_version", probe->restored ? probe->backup_version : 0);
+    message_write_flag(writer, "joins", probe->joins);
+    message_write_number(writer, "level", probe->level);
+    message_write_number(writer, "founding_level", probe->founding_level);
 }
 
 static void write_kind(const struct message_answer *answer, struct json_writer *writer) {
@@ -138,9 +112,7 @@ static void write_kind(const struct message_answer *answer, struct json_writer *
         json_write_member_uint64(writer, "members_index", answer->change.index);
         json_write_name(writer, "members");
         members_write(&answer->change.members, writer);
-        if (answer->change.unchanged) {
-            json_write_member_bool(writer, "unchanged", true);
-        }
+        message_write_flag(writer, "unchanged", answer->change.unchanged);
         break;
     case MESSAGE_KIND_COUNT:
         assert(false);
@@ -193,11 +165,6 @@ static bool read_vote(struct json_span value, struct head *head, struct raft_mes
     raft->type = RAFT_VOTE_ANSWER;
     add_field(head, "vote_granted", MESSAGE_FIELD_BOOL, false, &raft->vote_answer.vote_granted);
     add_field(head, "pre_vote", MESSAGE_FIELD_BOOL, false, &raft->vote_answer.pre_vote);
-    return read_fields(value, head);
-}
-
-static bool read_timeout_now(struct json_span value, struct head *head, struct raft_message *raft) {
-    raft->type = RAFT_TIMEOUT_NOW_ANSWER;
     return read_fields(value, head);
 }
 
@@ -260,27 +227,25 @@ static bool read_append(struct json_span value, struct head *head, struct raft_m
 }
 
 static bool read_raft(enum message_kind kind, struct json_span value, struct head *head, struct message_answer *answer) {
-    struct raft_message raft = {0};
+    answer->raft = (struct raft_message){0};
     bool good = false;
     if (kind == MESSAGE_REQUEST_VOTE) {
-        good = read_vote(value, head, &raft);
+        good = read_vote(value, head, &answer->raft);
     } else if (kind == MESSAGE_TIMEOUT_NOW) {
-        good = read_timeout_now(value, head, &raft);
+        answer->raft.type = RAFT_TIMEOUT_NOW_ANSWER;
+        good = read_fields(value, head);
     } else {
-        good = read_append(value, head, &raft, answer);
+        good = read_append(value, head, &answer->raft, answer);
     }
-    if (good) {
-        raft.from = head->from;
-        raft.term = head->term;
-        raft.round = head->round;
-        answer->raft = raft;
-    }
+    answer->raft.from = head->from;
+    answer->raft.term = head->term;
+    answer->raft.round = head->round;
     return good;
 }
 
 static bool read_state(struct json_span name, enum message_formation_state *out_state) {
     for (int state = MESSAGE_BLANK; state <= MESSAGE_FORMED; state++) {
-        if (json_string_is(name, state_name((enum message_formation_state)state))) {
+        if (json_string_is(name, state_names[state])) {
             *out_state = (enum message_formation_state)state;
             return true;
         }

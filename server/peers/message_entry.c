@@ -35,9 +35,7 @@ static void write_entry_head(const struct raft_entry *entry, struct json_writer 
     json_write_member_uint64(writer, "term", entry->id.term);
     bool own = cluster_entry_is(entry);
     json_write_member_text(writer, "type", own ? cluster_type : message_entry_type_name(entry->type));
-    if (entry->time_ms != 0) {
-        json_write_member_uint64(writer, "time_ms", entry->time_ms);
-    }
+    message_write_number(writer, "time_ms", entry->time_ms);
     struct origin origin = origin_of_entry(entry);
     origin_write_members(&origin, writer);
     json_write_name(writer, "command");

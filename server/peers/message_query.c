@@ -49,18 +49,8 @@ static bool refuse(struct problem *out_problem, const char *name, const char *wh
 }
 
 static bool read_number(const char *text, size_t size, const struct parameter *parameter) {
-    uint64_t number = 0;
-    for (size_t i = 0; i < size; i++) {
-        if (text[i] < '0' || text[i] > '9') {
-            return false;
-        }
-        number = number * 10 + (uint64_t)(text[i] - '0');
-        if (number > parameter->maximum) {
-            return false;
-        }
-    }
-    *parameter->number = number;
-    return size > 0 && number >= parameter->minimum;
+    return json_number_uint64((struct json_span){text, size}, parameter->maximum, parameter->number) &&
+           *parameter->number >= parameter->minimum;
 }
 
 static bool read_digits(const char *text, size_t size, char *out) {

@@ -73,16 +73,10 @@ static void write_append_entries(const struct message_request *request, struct m
     if (request->state == STATE_VOTES_DIFFERS) {
         json_write_member_uint64(writer, "diverged_since", request->diverged_since);
     }
-    if (request->majority_full) {
-        json_write_member_bool(writer, "majority_full", true);
-    }
-    if (request->state_full) {
-        json_write_member_bool(writer, "state_full", true);
-    }
+    message_write_flag(writer, "majority_full", request->majority_full);
+    message_write_flag(writer, "state_full", request->state_full);
     write_full_members(request, writer);
-    if (request->awaiting[0] != '\0') {
-        json_write_member_text(writer, "awaiting", request->awaiting);
-    }
+    message_write_text(writer, "awaiting", request->awaiting);
     json_write_name(writer, "entries");
     message_entries_write(append->entries, append->entry_count, body);
 }
@@ -157,9 +151,7 @@ void message_request_write_body(const struct message_request *request, struct me
         message_write_text(writer, "machine", request->probe.machine);
         json_write_name(writer, "list");
         members_write(&request->probe.list, writer);
-        if (request->probe.level != 0) {
-            json_write_member_uint64(writer, "level", request->probe.level);
-        }
+        message_write_number(writer, "level", request->probe.level);
         break;
     case MESSAGE_INSTALL_SNAPSHOT: /* message_query.c. */
     case MESSAGE_KIND_COUNT:
@@ -364,14 +356,6 @@ static bool read_change(struct json_span value, struct head *head, struct messag
            message_field_refuse(out_problem, top, "change", "is not a change of the members");
 }
 
-static const char *read_machine(struct json_span name, struct problem *out_problem) {
-    const char *machine = message_field_text(name, MESSAGE_MACHINE_SIZE_MAX);
-    if (machine == NULL) {
-        message_field_refuse(out_problem, top, "machine", "must be the name of a state machine, of 1 to 255 bytes");
-    }
-    return machine;
-}
-
 static bool read_probe(struct json_span value, struct head *head, struct message_probe *probe,
                        struct problem *out_problem) {
     struct json_span machine = {0};
@@ -386,13 +370,9 @@ static bool read_probe(struct json_span value, struct head *head, struct message
     if (!members_read(list, &probe->list)) {
         return message_field_refuse(out_problem, top, "list", "is not a list of members");
     }
-    probe->machine = read_machine(machine, out_problem);
-    return probe->machine != NULL;
-}
-
-static void copy_head(const struct head *head, struct message_request *request) {
-    request->address = head->address;
-    request->round = head->round;
+    probe->machine = message_field_text(machine, MESSAGE_MACHINE_SIZE_MAX);
+    return probe->machine != NULL ||
+           message_field_refuse(out_problem, top, "machine", "must be the name of a state machine, of 1 to 255 bytes");
 }
 
 static bool read_raft(struct json_span value, struct head *head, struct buffer *body, struct message_request *out_request,
@@ -462,7 +442,8 @@ bool message_request_read(enum message_kind kind, struct json_span value, struct
         assert(false);
     }
     if (good) {
-        copy_head(&head, &request);
+        request.address = head.address;
+        request.round = head.round;
         /* The member lists are by far the largest part of the union. */
         bool has_members = kind == MESSAGE_PROBE || kind == MESSAGE_CHANGE;
         memcpy(out_request, &request,

@@ -1,5 +1,7 @@
 #include "server/peers/response_head.h"
 
+#include "server/json/json.h"
+
 #include <string.h>
 #include <strings.h>
 
@@ -7,15 +9,10 @@ enum { HEAD_MAX = 4096, STATUS_SIZE = 12 /* "HTTP/1.1 200" */, DIGITS_MAX = 9 };
 
 /* Parses one to nine digits. Returns false for anything else. */
 static bool read_number(const char *text, size_t size, size_t *out) {
-    size_t number = 0;
-    for (size_t i = 0; i < size; i++) {
-        if (text[i] < '0' || text[i] > '9') {
-            return false;
-        }
-        number = number * 10 + (size_t)(text[i] - '0');
-    }
-    *out = number;
-    return size > 0 && size <= DIGITS_MAX;
+    uint64_t number = 0;
+    bool valid = size <= DIGITS_MAX && json_number_uint64((struct json_span){text, size}, UINT32_MAX, &number);
+    *out = (size_t)number;
+    return valid;
 }
 
 static bool equals_ignoring_case(const char *text, size_t size, const char *word) {

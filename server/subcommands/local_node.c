@@ -104,16 +104,13 @@ bool local_node_read(const char *name, const char *url, const char *const *envir
         bool slash = size > 0 && url[size - 1] == '/';
         snprintf(out_local->base, sizeof out_local->base, "%.*s", (int)(size - slash), url);
         if (size - slash >= sizeof out_local->base || !members_url_valid(out_local->base, strlen(out_local->base))) {
-            snprintf(out_message->text, sizeof out_message->text, "%s: '%.200s' is not a URL like http://127.0.0.1:8001",
-                     name, url);
-            return false;
+            return fail(out_message, "%s: '%.200s' is not a URL like http://127.0.0.1:8001", name, url);
         }
     } else if (data_dir != NULL && read_recorded_urls(data_dir, out_local)) {
         return true;
     } else if (!listen_to_url(listen == NULL ? "127.0.0.1:8001" : listen,
                               command_line_environment(environment, "RAFTD_TLS_CERT") != NULL, out_local->base)) {
-        snprintf(out_message->text, sizeof out_message->text, "RAFTD_LISTEN: '%.200s' is not HOST:PORT", listen);
-        return false;
+        return fail(out_message, "RAFTD_LISTEN: '%.200s' is not HOST:PORT", listen);
     }
     memcpy(out_local->probe_base, out_local->base, sizeof out_local->probe_base);
     return true;
