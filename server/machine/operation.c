@@ -78,7 +78,6 @@ static bool blame(struct machine_output why, enum operation_member member, const
 bool operation_text(const struct operation *operation, enum operation_member member, struct operation_text *out_text,
                     struct machine_output why) {
     _Static_assert(PAIR_KEY_SIZE_MAX == 4096, "the sentence below names the limit");
-    static const char too_long[] = "must be at most 4096 bytes long";
     struct json_span literal = operation->members[member];
     if (literal.data == NULL) {
         return blame(why, member, "is missing: it must be a string");
@@ -86,15 +85,29 @@ bool operation_text(const struct operation *operation, enum operation_member mem
     if (json_type(literal) != JSON_STRING) {
         return blame(why, member, "must be a string");
     }
-    if (literal.size > OPERATION_LITERAL_SIZE_MAX) {
-        return blame(why, member, too_long);
+    out_text->size = literal.size <= OPERATION_LITERAL_SIZE_MAX ? json_string_decode(literal, out_text->bytes) : SIZE_MAX;
+    if (out_text->size > PAIR_KEY_SIZE_MAX) {
+        out_text->size = 0;
+        operation_set_cause(why, (struct cause){.limit = LIMIT_KEY_BYTES});
+        return blame(why, member, "must be at most 4096 bytes long");
     }
-    size_t decoded = json_string_decode(literal, out_text->bytes);
-    if (decoded > PAIR_KEY_SIZE_MAX) {
-        return blame(why, member, too_long);
-    }
-    out_text->size = decoded;
     return true;
+}
+
+static bool append_to_reply(void *context, const void *bytes, size_t size) {
+    const struct operation_reply *reply = context;
+    json_write_bytes(reply->writer, bytes, size);
+    return true;
+}
+
+struct machine_output operation_output(struct operation_reply *reply) {
+    return (struct machine_output){.append = append_to_reply, .context = reply};
+}
+
+void operation_set_cause(struct machine_output output, struct cause cause) {
+    if (output.append == append_to_reply) {
+        ((struct operation_reply *)output.context)->cause = cause;
+    }
 }
 
 static bool append_nowhere(void *context, const void *bytes, size_t size) {

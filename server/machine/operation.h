@@ -3,6 +3,7 @@
 #ifndef RAFTD_MACHINE_OPERATION_H
 #define RAFTD_MACHINE_OPERATION_H
 
+#include "server/base/cause.h"
 #include "server/json/span.h"
 #include "server/machine/traits.h"
 #include "server/machine/btree/pair.h"
@@ -68,6 +69,17 @@ bool operation_is(const struct operation *operation, const char *name);
  * sentence. */
 bool operation_text(const struct operation *operation, enum operation_member member, struct operation_text *out_text,
                     struct machine_output why);
+
+/* Receives a result or an error message, and the cause that a built-in state machine reports with it. */
+struct operation_reply {
+    struct json_writer *writer; /* Borrowed. */
+    struct cause cause;
+};
+
+/* Returns an output that appends to the reply. */
+struct machine_output operation_output(struct operation_reply *reply);
+/* Sets the cause if `output` is a reply's. The cause is no part of the result, so it is neither hashed nor stored. */
+void operation_set_cause(struct machine_output output, struct cause cause);
 
 /* An output for sentences that nobody reads. */
 struct machine_output operation_nowhere(void);

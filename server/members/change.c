@@ -270,8 +270,10 @@ static bool put(const struct members *wanted, const struct members *from, struct
             member.voter = wanted->list[i].voter;
             member.wants_vote = member.wants_vote && !member.voter;
         } else if (!members_add(&all, &member)) {
-            return refuse(out_problem, "during the change there would be more than %d members: make it in smaller steps",
-                          RAFT_MEMBERS_MAX);
+            refuse(out_problem, "during the change there would be more than %d members: make it in smaller steps",
+                   RAFT_MEMBERS_MAX);
+            out_problem->cause.limit = LIMIT_MEMBERS;
+            return false;
         }
         bool added = members_add(&made, &member);
         assert(added);

@@ -1,6 +1,7 @@
 #include "server/node/applier.h"
 
 #include "server/machine/registry.h"
+#include "server/machine/operation.h"
 #include "server/node/node_state.h"
 
 #include <assert.h>
@@ -57,16 +58,17 @@ static void run_machine(struct node *node, const struct raft_entry *entry, const
                         struct message_outcome *outcome) {
     struct applier *applier = &node->applier;
     applier->result.size = 0;
-    enum machine_verdict verdict = node->options.machine->apply(applier->state, entry->id.index, entry->data, entry->size,
-                                                                applier_output(&applier->result));
+    struct operation_reply reply = {.writer = &applier->result};
+    enum machine_verdict verdict =
+        node->options.machine->apply(applier->state, entry->id.index, entry->data, entry->size, operation_output(&reply));
     struct json_span result = {applier->result.data, applier->result.size};
     bool refused = verdict == MACHINE_REFUSED;
     sessions_end(applier->sessions, origin, find_compared_bytes(node, entry), entry->id, refused, result);
     if (refused) {
-        problem_set(&outcome->problem, PROBLEM_INVALID_COMMAND, false, "%.*s", (int)result.size,
-                    result.size == 0 ? "" : result.data);
+        problem_set_invalid(&outcome->problem, reply.cause, result.data, result.size);
     } else {
         outcome->result = result;
+        outcome->problem.cause = reply.cause;
     }
 }
 
@@ -93,6 +95,8 @@ static void apply_command(struct node *node, const struct raft_entry *entry, str
         outcome->omitted = first.omitted;
     } else {
         refuse(entry, verdict, &outcome->problem);
+        /* Only a command is a hit: a backup reads a session that does not exist. */
+        outcome->problem.cause.limit = verdict == SESSIONS_EXPIRED ? LIMIT_SESSIONS : LIMIT_NONE;
     }
 }
 

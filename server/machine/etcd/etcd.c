@@ -35,6 +35,7 @@ static enum machine_verdict check(const char *command, size_t size, struct machi
     struct etcd_why text;
     enum machine_verdict verdict = MACHINE_DONE;
     if (!etcd_request_read(command, size, &request, &arena, &text)) {
+        operation_set_cause(why, text.cause);
         verdict = operation_refuse(why, text.text);
     } else if (request.call >= ETCD_CALL_RANGE) {
         verdict = operation_refuse(why, OPERATION_IS_QUERY);
@@ -221,6 +222,7 @@ static enum machine_verdict apply(void *state, uint64_t index, const char *comma
     enum machine_verdict verdict = MACHINE_DONE;
     bool read = etcd_request_read_at(store->level, command, size, &request, &arena, &why);
     if (!read || !etcd_check_scope(store, &request, &why)) {
+        operation_set_cause(result, why.cause);
         verdict = operation_refuse(result, why.text);
     } else if (request.call >= ETCD_CALL_RANGE) {
         verdict = operation_refuse(result, "this only reads: it is a query");
@@ -274,7 +276,8 @@ static enum machine_verdict query(const void *state, const char *text, size_t si
     struct etcd_why why;
     enum machine_verdict verdict = MACHINE_DONE;
     if (!etcd_request_read(text, size, &request, &arena, &why) || !etcd_check_scope(state, &request, &why)) {
-        verdict = operation_refuse(result, strcmp(why.text, ETCD_REQUEST_USAGE) == 0 ? usage : why.text);
+        operation_set_cause(result, why.cause);
+        verdict = operation_refuse(result, request.call == ETCD_CALLS ? usage : why.text);
     } else if (!is_read_only(&request)) {
         verdict = operation_refuse(result, OPERATION_IS_COMMAND);
     } else {

@@ -128,5 +128,6 @@ enum machine_verdict etcd_check_operations(struct json_span request, uint32_t li
         error = etcd_txn_check_count(&parsed.txn, limit);
     }
     etcd_arena_free(&arena);
+    operation_set_cause(why, (struct cause){.limit = etcd_limit_of_invalid(error)});
     return error != NULL ? operation_refuse(why, error) : MACHINE_DONE;
 }

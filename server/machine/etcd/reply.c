@@ -6,26 +6,30 @@
 
 #include <inttypes.h>
 #include <stdio.h>
+#include <string.h>
 
 enum { INVALID_ARGUMENT = 3, NOT_FOUND = 5, RESOURCE_EXHAUSTED = 8, FAILED_PRECONDITION = 9, OUT_OF_RANGE = 11 };
 
-const struct etcd_error etcd_error_compacted = {OUT_OF_RANGE, "etcdserver: mvcc: required revision has been compacted"};
-const struct etcd_error etcd_error_future = {OUT_OF_RANGE, "etcdserver: mvcc: required revision is a future revision"};
-const struct etcd_error etcd_error_lease_not_found = {NOT_FOUND, "etcdserver: requested lease not found"};
-const struct etcd_error etcd_error_lease_exists = {FAILED_PRECONDITION, "etcdserver: lease already exists"};
-const struct etcd_error etcd_error_lease_ttl = {OUT_OF_RANGE, "etcdserver: too large lease TTL"};
-const struct etcd_error etcd_error_key_not_found = {INVALID_ARGUMENT, "etcdserver: key not found"};
+const struct etcd_error etcd_error_compacted = {OUT_OF_RANGE, "etcdserver: mvcc: required revision has been compacted",
+                                                LIMIT_HISTORY};
+const struct etcd_error etcd_error_future = {OUT_OF_RANGE, "etcdserver: mvcc: required revision is a future revision",
+                                             LIMIT_NONE};
+const struct etcd_error etcd_error_lease_not_found = {NOT_FOUND, "etcdserver: requested lease not found", LIMIT_NONE};
+const struct etcd_error etcd_error_lease_exists = {FAILED_PRECONDITION, "etcdserver: lease already exists", LIMIT_NONE};
+const struct etcd_error etcd_error_lease_ttl = {OUT_OF_RANGE, "etcdserver: too large lease TTL", LIMIT_TTL};
+const struct etcd_error etcd_error_key_not_found = {INVALID_ARGUMENT, "etcdserver: key not found", LIMIT_NONE};
 const struct etcd_error etcd_error_lease_full[2] = {
-    {RESOURCE_EXHAUSTED, "etcdserver: a lease may have at most 10000 keys"},
-    {RESOURCE_EXHAUSTED, "etcdserver: a lease may have at most 100000 keys"}};
+    {RESOURCE_EXHAUSTED, "etcdserver: a lease may have at most 10000 keys", LIMIT_LEASE_KEYS},
+    {RESOURCE_EXHAUSTED, "etcdserver: a lease may have at most 100000 keys", LIMIT_LEASE_KEYS}};
 _Static_assert(STORE_DELETED_MAX == 100000, "the sentence below names the limit");
 const struct etcd_error etcd_error_too_many_deleted = {
-    RESOURCE_EXHAUSTED, "etcdserver: one request may delete at most 100000 keys; delete them in parts"};
+    RESOURCE_EXHAUSTED, "etcdserver: one request may delete at most 100000 keys; delete them in parts", LIMIT_DELETED_KEYS};
 _Static_assert(STORE_REQUEST_DELETED_MAX == 2000000, "the message below names the limit");
 const struct etcd_error etcd_error_request_deletes_too_many = {
-    RESOURCE_EXHAUSTED, "etcdserver: one request may delete at most 2000000 keys; delete them in parts"};
-const struct etcd_error etcd_error_too_large = {RESOURCE_EXHAUSTED,
-                                                "etcdserver: the answer would be too large; ask for less with a limit"};
+    RESOURCE_EXHAUSTED, "etcdserver: one request may delete at most 2000000 keys; delete them in parts",
+    LIMIT_DELETED_KEYS};
+const struct etcd_error etcd_error_too_large = {
+    RESOURCE_EXHAUSTED, "etcdserver: the answer would be too large; ask for less with a limit", LIMIT_RESULT_BYTES};
 
 void reply_int64(struct json_writer *writer, const char *name, int64_t number) {
     char text[sizeof "-9223372036854775808"];
@@ -81,4 +85,16 @@ void reply_error(struct json_writer *writer, const struct etcd_error *error) {
     json_write_member_text(writer, "error", error->text);
     json_write_member_uint64(writer, "code", error->code);
     json_write_object_end(writer);
+}
+
+const struct etcd_error *reply_find_limit_error(const char *text) {
+    static const struct etcd_error *const errors[] = {&etcd_error_compacted,        &etcd_error_lease_ttl,
+                                                      &etcd_error_lease_full[0],    &etcd_error_lease_full[1],
+                                                      &etcd_error_too_many_deleted, &etcd_error_request_deletes_too_many,
+                                                      &etcd_error_too_large,        NULL};
+    const struct etcd_error *const *error = errors;
+    while (*error != NULL && strcmp((*error)->text, text) != 0) {
+        error++;
+    }
+    return *error;
 }

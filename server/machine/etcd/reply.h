@@ -3,12 +3,14 @@
 #ifndef RAFTD_MACHINE_ETCD_REPLY_H
 #define RAFTD_MACHINE_ETCD_REPLY_H
 
+#include "server/base/cause.h"
 #include "server/machine/etcd/kv.h"
 
 /* The reason why a request failed: a gRPC status code and etcd's message. */
 struct etcd_error {
     unsigned code;
     const char *text;
+    enum limit limit;
 };
 extern const struct etcd_error etcd_error_compacted;
 extern const struct etcd_error etcd_error_future;
@@ -35,5 +37,8 @@ void reply_kv(struct json_writer *writer, const struct pair *pair, bool key_only
 void reply_kv_member(struct json_writer *writer, const char *name, const struct pair *pair);
 /* Writes {"error":TEXT,"code":N}. */
 void reply_error(struct json_writer *writer, const struct etcd_error *error);
+/* Decodes the TEXT of such a result, which the state hash fixes and sessions store. Returns the error above if it reports a
+ * limit, and otherwise NULL. */
+const struct etcd_error *reply_find_limit_error(const char *text);
 
 #endif

@@ -318,11 +318,14 @@ static bool read_request(const char *text, size_t size, bool lenient, struct etc
         cursor = json_open(object);
     }
     out_request->scope = NULL;
+    out_request->call = ETCD_CALL_RANGE;
+    out_why->cause = (struct cause){0};
     if (cursor.at != NULL && !lenient && !read_scope(&cursor, out_request, arena, out_why)) {
         return false;
     }
     if (cursor.at == NULL || !json_index_next_member(arena->index, &cursor, &name, &body) ||
         !find_call(name, &out_request->call) || (lenient && calls[out_request->call].is_late)) {
+        out_request->call = ETCD_CALLS;
         return fail(out_why, ETCD_REQUEST_USAGE);
     }
     const struct etcd_message *message = calls[out_request->call].message;
@@ -337,6 +340,7 @@ static bool read_request(const char *text, size_t size, bool lenient, struct etc
                                 : etcd_request_validate(out_request);
     if (error != NULL) {
         snprintf(out_why->text, sizeof out_why->text, "%s", error);
+        out_why->cause.limit = etcd_limit_of_invalid(error);
     }
     return error == NULL;
 }

@@ -268,6 +268,7 @@ static void check_lease(void *context, int64_t id, bool written) {
     struct scope_check *check = context;
     if (!check->denied && !(check->grants ? covers_orphans(check, id) : covers_lease(check, id, written))) {
         check->denied = true;
+        check->why->cause = (struct cause){.by_prefix = true};
         (void)snprintf(check->why->text, sizeof check->why->text,
                        PREFIXES_DENIED "%s all keys of lease %" PRId64 " (%016" PRIx64 ")", written ? "write" : "read", id,
                        (uint64_t)id);

@@ -9,6 +9,12 @@
 #include <stdlib.h>
 
 static const char duplicate_key[] = "etcdserver: duplicate key given in txn request";
+static const char key_too_long[] = "etcdserver: a key may have at most 4080 bytes";
+static const char too_many_operations[] = "etcdserver: too many operations in txn request";
+
+enum limit etcd_limit_of_invalid(const char *error) {
+    return error == key_too_long ? LIMIT_KEY_BYTES : error == too_many_operations ? LIMIT_TXN_OPERATIONS : LIMIT_NONE;
+}
 
 const char *etcd_key_validate(struct json_span key, bool long_keys) {
     _Static_assert(ETCD_KEY_SIZE_MAX + sizeof(uint64_t) <= PAIR_KEY_SIZE_MAX,
@@ -17,7 +23,7 @@ const char *etcd_key_validate(struct json_span key, bool long_keys) {
     if (key.size == 0) {
         return "etcdserver: key is not provided";
     }
-    return !long_keys && key.size > ETCD_KEY_SIZE_MAX ? "etcdserver: a key may have at most 4080 bytes" : NULL;
+    return !long_keys && key.size > ETCD_KEY_SIZE_MAX ? key_too_long : NULL;
 }
 
 const char *etcd_put_validate(const struct etcd_put *put) {
@@ -61,7 +67,7 @@ static const char *check_txn(const struct etcd_txn *txn, size_t budget, bool lon
     count = count > txn->success.count ? count : txn->success.count;
     count = count > txn->failure.count ? count : txn->failure.count;
     if (count > budget) {
-        return "etcdserver: too many operations in txn request";
+        return too_many_operations;
     }
     const struct etcd_compare *compares = txn->compare.items;
     for (size_t i = 0; i < txn->compare.count; i++) {

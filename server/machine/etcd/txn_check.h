@@ -16,4 +16,7 @@ const char *etcd_txn_check_count(const struct etcd_txn *txn, uint32_t limit);
 /* Like etcd_txn_check_count, but `limit` has no default. Also rejects a transaction that writes a key twice. */
 const char *etcd_txn_validate(const struct etcd_txn *txn, uint32_t limit, bool long_keys);
 
+/* Returns the limit that an error of these functions reports. Errors are constants, and are compared by address. */
+enum limit etcd_limit_of_invalid(const char *error);
+
 #endif

@@ -28,6 +28,7 @@ static enum machine_verdict read_ttl(const struct operation *operation, bool nee
     }
     if (ttl.data == NULL || json_type(ttl) != JSON_NUMBER || !json_number_uint64(ttl, HASHMAP_TTL_MS_MAX, out_ttl_ms) ||
         *out_ttl_ms == 0) {
+        operation_set_cause(why, (struct cause){.limit = LIMIT_TTL});
         return operation_refuse(
             why, "\"ttl_ms\" must be a whole number of milliseconds from 1 to 3153600000000, written in digits alone");
     }
@@ -152,25 +153,6 @@ static enum machine_verdict look_at_command(struct json_span element, struct mac
                                         : read_members(&operation, &ignored, why);
 }
 
-/* Where in a transaction the sentence belongs is said before its first bytes. */
-struct placed_sentence {
-    const char *member;
-    size_t number; /* Of the element, from 1 on. */
-    bool begun;
-    struct machine_output why;
-};
-
-static bool say_placed(void *context, const void *bytes, size_t size) {
-    struct placed_sentence *sentence = context;
-    if (!sentence->begun) {
-        char place[48];
-        snprintf(place, sizeof place, "number %zu of \"%s\": ", sentence->number, sentence->member);
-        operation_say(sentence->why, place);
-        sentence->begun = true;
-    }
-    return sentence->why.append(sentence->why.context, bytes, size);
-}
-
 /* Each element of the array, if there is one. */
 static enum machine_verdict look_at_elements(struct json_span array, const char *member,
                                              enum machine_verdict (*look)(struct json_span, struct machine_output),
@@ -183,14 +165,17 @@ static enum machine_verdict look_at_elements(struct json_span array, const char 
         operation_say(why, member);
         return operation_refuse(why, "\" of a txn must be an array");
     }
-    struct placed_sentence sentence = {.member = member, .why = why};
     struct json_cursor cursor = json_open(array);
-    enum machine_verdict verdict = MACHINE_DONE;
-    for (struct json_span element; verdict == MACHINE_DONE && json_next_element(&cursor, &element);) {
-        sentence.number++;
-        verdict = look(element, (struct machine_output){.append = say_placed, .context = &sentence});
+    size_t number = 1;
+    for (struct json_span element; json_next_element(&cursor, &element); number++) {
+        if (look(element, operation_nowhere()) == MACHINE_REFUSED) { /* The element's number precedes its error. */
+            char place[48];
+            snprintf(place, sizeof place, "number %zu of \"%s\": ", number, member);
+            operation_say(why, place);
+            return look(element, why);
+        }
     }
-    return verdict;
+    return MACHINE_DONE;
 }
 
 static enum machine_verdict read_txn(const struct operation *operation, struct hashmap_command *out_command,

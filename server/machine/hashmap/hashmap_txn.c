@@ -68,6 +68,7 @@ enum machine_verdict hashmap_run_txn(struct hashmap *map, const struct hashmap_c
         operation_say_value(result, (struct json_span){.data = txn.results.data, .size = txn.results.size});
     } else {
         hashmap_undo_run(map, &undo);
+        operation_set_cause(result, (struct cause){.limit = txn.obstacle != NULL ? LIMIT_NONE : LIMIT_RESULT_BYTES});
         operation_say(result, txn.obstacle != NULL ? txn.obstacle
                                                    : "the txn would read or answer more than 16000000 bytes of values");
         operation_say(result, ": nothing was changed");

@@ -4,6 +4,7 @@
 #include "server/base/memory.h"
 #include "server/json/json.h"
 #include "server/json/utf8.h"
+#include "server/machine/operation.h"
 
 #include <assert.h>
 #include <stdarg.h>
@@ -21,11 +22,13 @@ struct said {
     char *bytes; /* Owned. */
     size_t size;
     size_t capacity;
-    bool too_much; /* What went beyond MACHINE_RESULT_BYTES_MAX is not here. */
+    bool too_much;  /* What went beyond MACHINE_RESULT_BYTES_MAX is not here. */
+    bool hit_limit; /* `sqlite` has marked its error as a limit, with an empty chunk at the address of the context. */
 };
 
 static bool append(void *context, const void *bytes, size_t size) {
     struct said *said = context;
+    said->hit_limit = said->hit_limit || bytes == context;
     if (said->too_much || size > MACHINE_RESULT_BYTES_MAX - said->size) {
         said->too_much = true;
         return true;
@@ -41,10 +44,6 @@ static bool append(void *context, const void *bytes, size_t size) {
     return true;
 }
 
-static void pass(struct machine_output output, const char *bytes, size_t size) {
-    output.append(output.context, bytes, size);
-}
-
 static void pass_text(struct machine_output output, const char *format, ...) __attribute__((format(printf, 2, 3)));
 static void pass_text(struct machine_output output, const char *format, ...) {
     char text[256];
@@ -52,7 +51,7 @@ static void pass_text(struct machine_output output, const char *format, ...) {
     va_start(arguments, format);
     int size = vsnprintf(text, sizeof text, format, arguments);
     va_end(arguments);
-    pass(output, text, size < (int)sizeof text ? (size_t)size : sizeof text - 1);
+    output.append(output.context, text, size < (int)sizeof text ? (size_t)size : sizeof text - 1);
 }
 
 /* What is wrong with a result; NULL: it is one. */
@@ -89,8 +88,9 @@ static bool is_text(const struct said *said) {
 }
 
 static enum machine_verdict refuse(const struct said *said, struct machine_output why) {
+    operation_set_cause(why, (struct cause){.limit = said->hit_limit ? LIMIT_SQLITE : LIMIT_NONE});
     if (is_text(said)) {
-        pass(why, said->bytes, said->size);
+        why.append(why.context, said->bytes, said->size);
     } else {
         pass_text(why, "the machine %s does not say why", inner->name);
     }
@@ -111,8 +111,9 @@ static enum machine_verdict check(const char *command, size_t size, struct machi
 static void pass_result(const struct said *said, struct machine_output result) {
     const char *fault = fault_of(said);
     if (fault == NULL) {
-        pass(result, said->bytes, said->size);
+        result.append(result.context, said->bytes, said->size);
     } else {
+        operation_set_cause(result, (struct cause){.limit = said->too_much ? LIMIT_RESULT_BYTES : LIMIT_NONE});
         pass_text(result, "{\"raftd_error\":\"the machine %s answered %s\"}", inner->name, fault);
     }
 }
@@ -140,8 +141,9 @@ static enum machine_verdict query(const void *state, const char *text, size_t si
     if (verdict != MACHINE_DONE) {
         verdict = refuse(&said, result);
     } else if (fault_of(&said) == NULL) {
-        pass(result, said.bytes, said.size);
+        result.append(result.context, said.bytes, said.size);
     } else {
+        operation_set_cause(result, (struct cause){.limit = said.too_much ? LIMIT_RESULT_BYTES : LIMIT_NONE});
         pass_text(result, "the machine %s answered %s", inner->name, fault_of(&said));
         verdict = MACHINE_REFUSED;
     }

@@ -60,6 +60,7 @@ uint64_t node_propose(struct node *node, const struct node_proposal *content, st
     } else if (full) {
         problem_set(&problem, PROBLEM_OVERLOADED, false, "too many commands are queued on node %" PRIu64 "; try again soon",
                     node->options.id);
+        problem.cause.limit = LIMIT_QUEUE;
     } else {
         proposal_list_push(is_held(node, proposal) ? &proposals->held : &proposals->queued, proposal);
         return ticket;

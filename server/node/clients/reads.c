@@ -2,6 +2,7 @@
 
 #include "server/base/memory.h"
 #include "server/machine/registry.h"
+#include "server/machine/operation.h"
 #include "server/node/node_state.h"
 #include "server/node/requests_in_flight.h"
 #include "server/node/state_differs.h"
@@ -284,14 +285,14 @@ static void query_session(struct node *node, const struct reads_query *query) {
 
 bool reads_ask_machine(const struct node *node, struct json_span query, struct json_writer *out_result,
                        struct problem *out_problem) {
+    struct operation_reply reply = {.writer = out_result};
     enum machine_verdict verdict = machine_check_operations(
-        node->options.machine, query, (uint32_t)node->options.limits.txn_operations_max, applier_output(out_result));
+        node->options.machine, query, (uint32_t)node->options.limits.txn_operations_max, operation_output(&reply));
     if (verdict == MACHINE_DONE) {
-        verdict = machine_query(node->options.machine, node->applier.state, query, applier_output(out_result));
+        verdict = machine_query(node->options.machine, node->applier.state, query, operation_output(&reply));
     }
     if (verdict == MACHINE_REFUSED) {
-        problem_set(out_problem, PROBLEM_INVALID_COMMAND, false, "%.*s", (int)out_result->size,
-                    out_result->size == 0 ? "" : out_result->data);
+        problem_set_invalid(out_problem, reply.cause, out_result->data, out_result->size);
     }
     return verdict != MACHINE_REFUSED;
 }

@@ -62,6 +62,7 @@ void state_quota_set_problem(const struct node *node, struct problem *out_proble
                 "the state has %" PRIu64 " bytes, and --max-state-bytes of the leader, node %" PRIu64 ", is %" PRIu64
                 ": delete data, or raise the quota",
                 node->state_quota->bytes, node->options.id, get_max_bytes(node));
+    out_problem->cause.limit = LIMIT_STATE_BYTES;
 }
 
 /* -- Unapplied entries -- */

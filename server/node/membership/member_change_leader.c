@@ -292,6 +292,7 @@ static void begin_change(struct node *node) {
     case RAFT_CHANGE_TOO_MANY:
         problem_set(&problem, PROBLEM_CONFLICT, false, "during the change there would be more than %d members",
                     RAFT_MEMBERS_MAX);
+        problem.cause.limit = LIMIT_MEMBERS;
         end_change(node, &problem);
         break;
     case RAFT_CHANGE_NO_MAJORITY: /* The voters stay the same (check_majority), so this leader is about to step down. */

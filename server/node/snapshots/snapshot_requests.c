@@ -145,6 +145,7 @@ static bool must_end(const struct node *node, const struct snapshot_request *req
     if (node_is_due(node, request->deadline_ms)) {
         problem_set(out_problem, PROBLEM_TIMEOUT, request->index != 0,
                     "the snapshot is not written yet; the node continues to write it");
+        out_problem->cause.limit = LIMIT_SNAPSHOT_TIME;
         return true;
     }
     return false;

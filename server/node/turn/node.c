@@ -1,6 +1,7 @@
 #include "server/node/node.h"
 
 #include "server/machine/registry.h"
+#include "server/machine/operation.h"
 #include "server/node/snapshots/restoring.h"
 #include "server/node/turn/node_parts.h"
 
@@ -355,13 +356,14 @@ bool node_check(const struct node *node, struct json_span command, struct proble
         return true;
     }
     struct json_writer why = {0};
+    struct operation_reply reply = {.writer = &why};
     enum machine_verdict verdict = machine_check_operations(
-        node->options.machine, command, (uint32_t)node->options.limits.txn_operations_max, applier_output(&why));
+        node->options.machine, command, (uint32_t)node->options.limits.txn_operations_max, operation_output(&reply));
     if (verdict == MACHINE_DONE) {
-        verdict = node->options.machine->check(command.data, command.size, applier_output(&why));
+        verdict = node->options.machine->check(command.data, command.size, operation_output(&reply));
     }
     if (verdict == MACHINE_REFUSED) {
-        problem_set(out_problem, PROBLEM_INVALID_COMMAND, false, "%.*s", (int)why.size, why.size == 0 ? "" : why.data);
+        problem_set_invalid(out_problem, reply.cause, why.data, why.size);
     }
     json_writer_discard(&why);
     return verdict == MACHINE_DONE;

@@ -12,7 +12,9 @@
 #ifndef RAFTD_MACHINE_ETCD_MESSAGE_H
 #define RAFTD_MACHINE_ETCD_MESSAGE_H
 
+#include "server/base/cause.h"
 #include "server/json/index.h"
+#include "server/base/cause.h"
 #include "server/json/json.h"
 
 #include <stdbool.h>
@@ -73,7 +75,8 @@ void etcd_arena_free(struct etcd_arena *arena);
 void *etcd_arena_alloc(struct etcd_arena *arena, size_t size);
 
 struct etcd_why {
-    char text[160]; /* An error message, truncated to fit. */
+    char text[160];     /* An error message, truncated to fit. */
+    struct cause cause; /* Set by the readers of whole requests (request.h) and by etcd_check_scope, not by the codecs. */
 };
 
 /* Decodes a JSON value that json_scan has accepted into `out`, a struct of the schema `message`. Returns false if the value
