@@ -6,6 +6,7 @@
 #include "server/machine/etcd/scope.h"
 #include "server/machine/etcd/service_request.h"
 #include "server/machine/etcd/txn.h"
+#include "server/machine/etcd/txn_check.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -153,7 +154,7 @@ void gateway_respond(struct gateway_call *call, uint64_t revision, void *message
 }
 
 void gateway_fail_error(struct gateway_call *call, const struct gateway_error *error) {
-    api_record_limit_of_etcd_error(call->api, error->text);
+    api_record_limit(call->api, error->limit);
     struct gateway_error sent = call->may_take_effect ? gateway_leave_outcome_open(*error) : *error;
     call->transport->fail(call, &sent);
 }
@@ -162,11 +163,12 @@ void gateway_fail(struct gateway_call *call, unsigned code, const char *text) {
     gateway_fail_error(call, &(struct gateway_error){.code = code, .text = text});
 }
 
+void gateway_fail_machine(struct gateway_call *call, const struct etcd_error *error) {
+    gateway_fail_error(call, &(struct gateway_error){.code = error->code, .text = error->text, .limit = error->limit});
+}
+
 void gateway_fail_problem(struct gateway_call *call, const struct problem *problem) {
-    /* gateway_fail_error records those of the state machine, whose text it sends unchanged. */
-    if (problem->code != PROBLEM_INVALID_COMMAND) {
-        api_record_limit_of_problem(call->api, problem);
-    }
+    api_record_limit_of_problem(call->api, problem);
     call->may_take_effect = call->may_take_effect || problem->outcome_unknown;
     if (gateway_disconnect(call, problem)) {
         return;
@@ -189,7 +191,7 @@ void gateway_fail_problem(struct gateway_call *call, const struct problem *probl
 }
 
 void gateway_fail_invalid(struct gateway_call *call, const char *text) {
-    api_record_limit_of_etcd_error(call->api, text);
+    api_record_limit(call->api, etcd_limit_of_invalid(text));
     call->api->http_metrics.commands[HTTP_METRICS_INVALID] += call->method->route.changing ? 1 : 0;
     call->transport->fail(call, &(struct gateway_error){.code = GRPC_INVALID_ARGUMENT,
                                                         .text = text,
@@ -227,7 +229,7 @@ void gateway_rpc_audit_denial(const struct grpc_call *rpc, const struct problem 
                                  .target = rpc->method->path,
                                  .status = problem_status(problem->code),
                                  .code = problem_name(problem->code),
-                                 .detail = problem->detail,
+                                 .detail = access_find_denial(problem),
                                  .who = rpc->principal.name,
                                  .role = access_role_name(&rpc->principal)};
     auditing_write(rpc->api, grpc_call_socket(rpc), &line);

@@ -221,7 +221,8 @@ static void on_changed(void *context, const struct node_change_answer *result) {
     const struct gateway_error *error = find_change_error(call, &result->problem);
     if (error != NULL) {
         api_record_limit_of_problem(call->api, &result->problem);
-        gateway_fail_error(call, &(struct gateway_error){error->code, error->text, problem_name(result->problem.code)});
+        gateway_fail_error(call, &(struct gateway_error){
+                                     .code = error->code, .text = error->text, .name = problem_name(result->problem.code)});
     } else if (result->problem.code != PROBLEM_NONE) {
         gateway_fail_problem(call, &result->problem);
     } else if (result->unchanged && (state->kind == CHANGE_PROMOTE || state->kind == CHANGE_REMOVE)) {

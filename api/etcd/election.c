@@ -49,7 +49,8 @@ static void on_applied(void *context, const struct message_outcome *outcome, siz
     if (outcome->problem.code != PROBLEM_NONE) {
         gateway_fail_problem(call, &outcome->problem);
     } else if (!outcome->omitted && gateway_read_error(outcome->result, text, &error)) {
-        gateway_fail(call, GRPC_UNKNOWN, error.text);
+        error.code = GRPC_UNKNOWN;
+        gateway_fail_error(call, &error);
     } else {
         call->may_take_effect = true; /* A later step may fail, but the lease or the key stays. */
         call->on_outcome(call, outcome);

@@ -1,6 +1,7 @@
 /* Maps errors to the gRPC codes and the messages that etcd's clients match on, and formats them as its JSON gateway does.
  */
 #include "api/etcd/internal.h"
+#include "server/machine/etcd/reply.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -19,57 +20,50 @@ bool gateway_read_error(struct json_span result, char text[PROBLEM_DETAIL_SIZE],
         return false;
     }
     text[json_string_decode(message, text)] = '\0';
-    *out_error = (struct gateway_error){.code = (unsigned)code, .text = text};
+    const struct etcd_error *known = reply_find_limit_error(text);
+    *out_error = (struct gateway_error){.code = (unsigned)code,
+                                        .text = known != NULL ? known->text : text,
+                                        .limit = known != NULL ? known->limit : LIMIT_NONE};
     return true;
 }
 
 struct gateway_error gateway_leave_outcome_open(struct gateway_error error) {
     struct grpc_status status = grpc_leave_outcome_open((struct grpc_status){(enum grpc_code)error.code, error.text});
-    return (struct gateway_error){status.code, status.text, error.name};
+    return (struct gateway_error){.code = status.code, .text = status.text, .name = error.name};
 }
+
+/* The errors of etcd that stand for a problem. Any other problem is INVALID_ARGUMENT, with its detail. */
+static const struct gateway_error errors[PROBLEM_CODE_COUNT] = {
+    [PROBLEM_UNAUTHORIZED] = {.code = GRPC_UNAUTHENTICATED, .text = "etcdserver: invalid auth token"},
+    [PROBLEM_FORBIDDEN] = {.code = GRPC_PERMISSION_DENIED, .text = PERMISSION_DENIED},
+    [PROBLEM_NO_LEADER] = {.code = GRPC_UNAVAILABLE, .text = GRPC_NO_LEADER},
+    [PROBLEM_NOT_LEADER] = {.code = GRPC_UNAVAILABLE, .text = GRPC_NO_LEADER},
+    [PROBLEM_NOT_READY] = {.code = GRPC_UNAVAILABLE, .text = GRPC_NO_LEADER},
+    [PROBLEM_LEADERSHIP_LOST] = {.code = GRPC_UNAVAILABLE, .text = GRPC_LEADER_FAILED},
+    [PROBLEM_TIMEOUT] = {.code = GRPC_UNAVAILABLE, .text = GRPC_TIMED_OUT},
+    [PROBLEM_SHUTTING_DOWN] = {.code = GRPC_UNAVAILABLE, .text = GRPC_SERVER_STOPPED},
+    [PROBLEM_OVERLOADED] = {.code = GRPC_UNAVAILABLE, .text = "etcdserver: too many requests"},
+    [PROBLEM_STORAGE_FULL] = {.code = GRPC_RESOURCE_EXHAUSTED, .text = "etcdserver: mvcc: database space exceeded"},
+    [PROBLEM_TOO_LARGE] = {.code = GRPC_INVALID_ARGUMENT, .text = "etcdserver: request is too large"},
+};
 
 struct gateway_error gateway_error_of(const struct problem *problem, const struct access_principal *principal,
                                       bool has_token) {
+    struct gateway_error error = errors[problem->code];
     if (access_is_denied_by_prefix(principal, problem)) {
         static _Thread_local char text[sizeof PERMISSION_DENIED ": " + PROBLEM_DETAIL_SIZE];
         (void)snprintf(text, sizeof text, PERMISSION_DENIED ": %s", problem->detail);
-        return (struct gateway_error){GRPC_PERMISSION_DENIED, text, problem_name(PROBLEM_FORBIDDEN)};
+        return (struct gateway_error){.code = GRPC_PERMISSION_DENIED,
+                                      .text = text,
+                                      .name = problem_name(PROBLEM_FORBIDDEN),
+                                      .denial = problem->detail};
     }
-    struct gateway_error error = {.code = GRPC_INVALID_ARGUMENT, .text = problem->detail};
-    switch (problem->code) {
-    case PROBLEM_UNAUTHORIZED:
-        error = has_token ? (struct gateway_error){GRPC_UNAUTHENTICATED, "etcdserver: invalid auth token", NULL}
-                          : (struct gateway_error){GRPC_INVALID_ARGUMENT, "etcdserver: user name is empty", NULL};
-        break;
-    case PROBLEM_FORBIDDEN:
-        error.code = GRPC_PERMISSION_DENIED;
-        error.text = principal->role != TOKENS_NO_ROLE ? PERMISSION_DENIED : problem->detail;
-        break;
-    case PROBLEM_NO_LEADER:
-    case PROBLEM_NOT_LEADER:
-    case PROBLEM_NOT_READY:
-        error = (struct gateway_error){GRPC_UNAVAILABLE, "etcdserver: no leader", NULL};
-        break;
-    case PROBLEM_LEADERSHIP_LOST:
-        error = (struct gateway_error){GRPC_UNAVAILABLE, GRPC_LEADER_FAILED, NULL};
-        break;
-    case PROBLEM_TIMEOUT:
-        error = (struct gateway_error){GRPC_UNAVAILABLE, GRPC_TIMED_OUT, NULL};
-        break;
-    case PROBLEM_SHUTTING_DOWN:
-        error = (struct gateway_error){GRPC_UNAVAILABLE, "etcdserver: server stopped", NULL};
-        break;
-    case PROBLEM_OVERLOADED:
-        error = (struct gateway_error){GRPC_UNAVAILABLE, "etcdserver: too many requests", NULL};
-        break;
-    case PROBLEM_STORAGE_FULL:
-        error = (struct gateway_error){GRPC_RESOURCE_EXHAUSTED, "etcdserver: mvcc: database space exceeded", NULL};
-        break;
-    case PROBLEM_TOO_LARGE:
-        error.text = "etcdserver: request is too large";
-        break;
-    default:
-        break;
+    if (error.text == NULL) {
+        error = (struct gateway_error){.code = GRPC_INVALID_ARGUMENT, .text = problem->detail};
+    } else if (problem->code == PROBLEM_UNAUTHORIZED && !has_token) {
+        error = (struct gateway_error){.code = GRPC_INVALID_ARGUMENT, .text = "etcdserver: user name is empty"};
+    } else if (problem->code == PROBLEM_FORBIDDEN && principal->role == TOKENS_NO_ROLE) {
+        error.text = problem->detail;
     }
     error.name = problem_name(problem->code);
     return problem->outcome_unknown ? gateway_leave_outcome_open(error) : error;
@@ -135,7 +129,7 @@ void gateway_json_fail(struct request *request, const struct gateway_error *erro
                    &(struct answer){.status = status_of(error->code),
                                     .content_type = ANSWER_JSON,
                                     .code = error->name,
-                                    .detail = error->text,
+                                    .denial = error->denial,
                                     .retry = error->code == GRPC_UNAVAILABLE},
                    &writer);
 }

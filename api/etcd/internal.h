@@ -24,8 +24,10 @@ struct gateway_json_stream;
 /* A gRPC status code and its message. */
 struct gateway_error {
     unsigned code;
-    const char *text; /* Borrowed. */
-    const char *name; /* The error's name in the audit log; may be NULL. */
+    const char *text;   /* Borrowed. */
+    const char *name;   /* The error's name in the audit log; may be NULL. */
+    const char *denial; /* For the audit log: see access_find_denial. Borrowed. */
+    enum limit limit;   /* The limit that gateway_fail_error records. */
 };
 
 /* The part of the cluster that a method needs. It decides which calls an outage ends (gateway_find_outage). */
@@ -151,6 +153,8 @@ void gateway_fail_error(struct gateway_call *call, const struct gateway_error *e
 /* Withdraws the call's pending request, and records whether it may still take effect. */
 void gateway_withdraw(struct gateway_call *call);
 void gateway_fail(struct gateway_call *call, unsigned code, const char *text);
+/* Ends the call with an error of the state machine. */
+void gateway_fail_machine(struct gateway_call *call, const struct etcd_error *error);
 void gateway_fail_problem(struct gateway_call *call, const struct problem *problem);
 /* Rejects a request that is invalid in any state. */
 void gateway_fail_invalid(struct gateway_call *call, const char *text);

@@ -58,7 +58,7 @@ static void respond_listing(struct gateway_call *call, struct etcd_listing *list
     const struct etcd_error *error = etcd_listing_write(listing, head, keys_only, &writer);
     etcd_listing_close(listing);
     if (error != NULL) {
-        gateway_fail(call, error->code, error->text);
+        gateway_fail_machine(call, error);
     } else {
         respond_result(call, (struct json_span){writer.data, writer.size});
     }
@@ -72,7 +72,7 @@ static void fail_call(struct gateway_call *call, const struct gateway_error *err
 }
 
 static const struct gateway_transport json_transport = {
-    .no_leader_text = "etcdserver: no leader",
+    .no_leader_text = GRPC_NO_LEADER,
     .respond = respond_message,
     .respond_result = respond_result,
     .respond_listing = respond_listing,
@@ -121,6 +121,7 @@ bool gateway_json_read(const struct etcd_message *schema, struct json_span *io_t
     size_t size;
     if (!gateway_scan_json(io_text->data, io_text->size, out_value, &size, why)) {
         snprintf(out_why->text, sizeof out_why->text, "%.150s", why);
+        out_why->cause.limit = json_is_too_deep(io_text->data, io_text->size, size) ? LIMIT_JSON_DEPTH : LIMIT_NONE;
         return false;
     }
     *io_text = (struct json_span){io_text->data + size, size > 0 ? io_text->size - size : 0};
@@ -133,11 +134,13 @@ void gateway_json_handle(struct request *request) {
     const struct etcd_message *schema = gateway_request_schema(call->method);
     struct etcd_arena arena = {0};
     struct etcd_why why;
+    why.cause.limit = LIMIT_NONE;
     void *message = etcd_arena_alloc(&arena, schema->size);
     if (gateway_json_read(schema, &(struct json_span){body->data, body->size}, &call->request_json, message, &arena,
                           &why)) {
         begin_call(call, message);
     } else {
+        api_record_limit(call->api, why.cause.limit);
         gateway_fail_invalid(call, why.text);
     }
     etcd_arena_free(&arena);

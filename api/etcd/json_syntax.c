@@ -179,6 +179,7 @@ bool gateway_scan_json(const char *text, size_t size, struct json_span *out_valu
         snprintf(why, PROBLEM_DETAIL_SIZE, "unexpected EOF");
     } else {
         format_syntax_error(text, offset, why);
+        *out_size = offset;
     }
     return false;
 }

@@ -32,8 +32,8 @@ static void respond_result(struct gateway_call *call, struct json_span result) {
     char text[PROBLEM_DETAIL_SIZE];
     struct gateway_error error;
     if (gateway_read_error(result, text, &error)) {
-        api_record_limit_of_etcd_error(call->api, error.text);
-        if (strcmp(error.text, etcd_error_too_large.text) == 0) {
+        api_record_limit(call->api, error.limit);
+        if (error.limit == LIMIT_RESULT_BYTES) {
             error.text = explain_too_large(call->method->machine_call);
         }
         call->transport->fail(call, &error);

@@ -170,7 +170,7 @@ static void hash_next_batch(struct gateway_call *call) {
     struct hashing *hashing = call->state;
     const struct etcd_error *error = NULL;
     if (hashing->listing == NULL && (error = open_listing(call, hashing)) != NULL) {
-        gateway_fail(call, error->code, error->text);
+        gateway_fail_machine(call, error);
         return;
     }
     for (int i = 0; i < PAIRS_PER_TURN; i++) {

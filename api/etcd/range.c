@@ -101,7 +101,7 @@ static void on_readable(struct gateway_call *call) {
     struct etcd_listing_head head;
     const struct etcd_error *error = etcd_listing_open(node_machine_state(call->api->node), &saved->range, &listing, &head);
     if (error != NULL) {
-        gateway_fail(call, error->code, error->text);
+        gateway_fail_machine(call, error);
     } else if (call->method->streams) {
         stream_listing(call, listing, &head, saved->range.keys_only);
     } else {
@@ -133,6 +133,7 @@ static bool check_health(struct gateway_call *call, const struct etcd_range *ran
         return false;
     }
     if (!gateway_allows_range(call, range->key, range->range_end, false, &problem)) {
+        problem.cause.by_prefix = false;
         problem.detail[0] = '\0';
         gateway_fail_problem(call, &problem);
         return false;

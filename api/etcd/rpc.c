@@ -58,9 +58,10 @@ static void respond_result(struct gateway_call *call, struct json_span result) {
 
 static void fail_call(struct gateway_call *call, const struct gateway_error *error) {
     call->rpc->problem = error->name;
+    call->rpc->denial = error->denial;
     /* As with Watch, only a response stream with "hasleader" ends with this text, which clients take as final. */
-    bool seems_final = call->method->streams && !call->method->rpc.streams && !call->rpc->requires_leader &&
-                       strcmp(error->text, GRPC_NO_LEADER) == 0;
+    bool seems_final =
+        call->method->streams && !call->method->rpc.streams && !call->rpc->requires_leader && error->text == GRPC_NO_LEADER;
     end_call(call, (enum grpc_code)error->code, seems_final ? GRPC_CANNOT_SERVE : error->text);
 }
 
@@ -175,7 +176,7 @@ static void end_stream(struct gateway_call *call) {
 }
 
 static const struct gateway_transport rpc_transport = {
-    .no_leader_text = "etcdserver: request timed out",
+    .no_leader_text = GRPC_TIMED_OUT,
     .respond = respond_message,
     .respond_result = respond_result,
     .respond_listing = respond_listing,

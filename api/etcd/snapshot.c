@@ -83,7 +83,7 @@ static void read_next_chunk(struct gateway_call *call) {
     const struct disk_job job = {.context = backup, .work = produce_chunk, .done = on_chunk_produced};
     backup->has_job = node_run_disk_job(backup->api->node, backup->export == NULL ? DISK_LANE_LONG : DISK_LANE_SHORT, &job);
     if (!backup->has_job) {
-        gateway_fail(call, GRPC_UNAVAILABLE, "etcdserver: server stopped");
+        gateway_fail(call, GRPC_UNAVAILABLE, GRPC_SERVER_STOPPED);
     }
 }
 

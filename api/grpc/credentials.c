@@ -168,7 +168,7 @@ enum grpc_code grpc_stream_record_denied(struct grpc_stream *stream, const struc
                                          char buffer[GRPC_UNAUTHORIZED_TEXT_SIZE], const char **out_text) {
     const struct grpc_call *call = &stream->call;
     enum grpc_code code = problem->code == PROBLEM_FORBIDDEN ? GRPC_PERMISSION_DENIED : GRPC_UNAUTHENTICATED;
-    grpc_stream_record_rejected(stream, code, problem_name(problem->code), problem->detail);
+    grpc_stream_record_rejected(stream, code, problem_name(problem->code), access_find_denial(problem));
     if (code == GRPC_UNAUTHENTICATED && !call->has_token) {
         close_if_invalid(stream);
         *out_text = grpc_format_no_token(call->api, &call->principal, problem, buffer);

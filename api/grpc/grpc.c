@@ -284,9 +284,9 @@ static uint64_t next_deadline_ms(const struct grpc_connection *connection) {
                                          : connection->received_ms + GRPC_SILENCE_MS;
 }
 
-/* Returns the limit that next_deadline_ms stands for, or LIMIT_COUNT if the connection is closing anyway. */
+/* Returns the limit that next_deadline_ms stands for, or LIMIT_NONE if the connection is closing anyway. */
 static enum limit name_deadline(const struct grpc_connection *connection) {
-    return connection->closing                                      ? LIMIT_COUNT
+    return connection->closing                                      ? LIMIT_NONE
            : !connection->established || connection->header_ms != 0 ? LIMIT_HEADER_TIME
            : connection->backlog != NULL                            ? LIMIT_READ_TIME
                                                                     : LIMIT_PING_TIME;

@@ -265,7 +265,7 @@ void grpc_stream_receive(struct grpc_stream *stream, const char *bytes, size_t s
     }
     while (stream->open && size > 0) {
         if (!stream->call.method->streams && stream->has_message) {
-            api_record_limit(stream->call.api, stream->anonymous ? LIMIT_ANONYMOUS_BYTES : LIMIT_COUNT);
+            api_record_limit(stream->call.api, stream->anonymous ? LIMIT_ANONYMOUS_BYTES : LIMIT_NONE);
             grpc_stream_fail(stream, GRPC_INTERNAL, "grpc: this method takes one message");
             break;
         }

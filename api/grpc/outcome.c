@@ -2,9 +2,10 @@
 
 #include <string.h>
 
-static bool has_prefix(const char *text, const char *prefix) {
-    return text != NULL && strncmp(text, prefix, strlen(prefix)) == 0;
-}
+const char GRPC_NO_LEADER[] = "etcdserver: no leader";
+const char GRPC_SERVER_STOPPED[] = "etcdserver: server stopped";
+const char GRPC_TIMED_OUT[] = "etcdserver: request timed out";
+const char GRPC_LEADER_FAILED[] = "etcdserver: request timed out, possibly due to previous leader failure";
 
 /* Returns true if the status leaves the outcome open. Only listed statuses do, so a new error is safe by default.
  * CANCELLED and DEADLINE_EXCEEDED do not: etcd's Go client repeats any call after them unless its own timer has fired,
@@ -16,7 +17,7 @@ static bool is_outcome_open(struct grpc_status status) {
     case GRPC_INTERNAL:
         return true;
     case GRPC_UNAVAILABLE: /* etcd, too, returns these after it has proposed a command. */
-        return has_prefix(status.text, GRPC_TIMED_OUT) || has_prefix(status.text, "etcdserver: server stopped");
+        return status.text == GRPC_TIMED_OUT || status.text == GRPC_LEADER_FAILED || status.text == GRPC_SERVER_STOPPED;
     default:
         return false;
     }
@@ -26,11 +27,11 @@ struct grpc_status grpc_leave_outcome_open(struct grpc_status status) {
     if (is_outcome_open(status)) {
         return status;
     }
-    if (!has_prefix(status.text, "etcdserver: ")) { /* No client matches this text, and it names the cause. */
+    /* Both replacements leave the outcome open. Clients match only etcd's texts, so any other text can stay. */
+    if (status.text == NULL || strncmp(status.text, "etcdserver: ", strlen("etcdserver: ")) != 0) {
         return (struct grpc_status){GRPC_UNKNOWN, status.text};
     }
-    bool leaderless = has_prefix(status.text, "etcdserver: no leader");
-    return (struct grpc_status){GRPC_UNAVAILABLE, leaderless ? GRPC_LEADER_FAILED : GRPC_TIMED_OUT};
+    return (struct grpc_status){GRPC_UNAVAILABLE, status.text == GRPC_NO_LEADER ? GRPC_LEADER_FAILED : GRPC_TIMED_OUT};
 }
 
 struct grpc_status grpc_choose_status(const struct grpc_call *call, struct grpc_status status) {

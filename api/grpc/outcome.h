@@ -5,12 +5,11 @@
 
 #include "api/grpc/call.h"
 
-#define GRPC_NO_LEADER      "etcdserver: no leader"
-#define GRPC_SERVER_STOPPED "etcdserver: server stopped"
+/* The errors of etcd that code decides on. They are compared by address, so use these constants and not their texts. */
+extern const char GRPC_NO_LEADER[], GRPC_SERVER_STOPPED[], GRPC_TIMED_OUT[], GRPC_LEADER_FAILED[];
+
 /* Unlike GRPC_NO_LEADER, this text lets etcd's Go client resume a watch. */
 #define GRPC_CANNOT_SERVE     "etcdserver: this member cannot serve now"
-#define GRPC_TIMED_OUT        "etcdserver: request timed out"
-#define GRPC_LEADER_FAILED    GRPC_TIMED_OUT ", possibly due to previous leader failure"
 #define GRPC_RESPONSE_DROPPED "etcdserver: it is done, but there is no room for the answer"
 
 struct grpc_status {

@@ -87,7 +87,7 @@ static void end_call(struct grpc_stream *stream, enum grpc_code code, const char
     code = status.code;
     text = status.text;
     if (code == GRPC_PERMISSION_DENIED && stream->call.problem != NULL) {
-        grpc_stream_record_rejected(stream, code, stream->call.problem, text);
+        grpc_stream_record_rejected(stream, code, stream->call.problem, stream->call.denial);
     } else {
         grpc_stream_record(stream, code, stream->call.problem);
     }
@@ -249,7 +249,7 @@ void grpc_stream_begin(struct grpc_stream *stream, bool has_body) {
  * up the call itself, and it would not resume a watch. */
 static void reset_stream(struct grpc_stream *stream, uint64_t now_ms) {
     uint32_t error = stream->open && stream->deadline_ms <= now_ms ? NGHTTP2_CANCEL : NGHTTP2_INTERNAL_ERROR;
-    api_record_limit(stream->call.api, error == NGHTTP2_CANCEL ? LIMIT_COUNT : LIMIT_READ_TIME);
+    api_record_limit(stream->call.api, error == NGHTTP2_CANCEL ? LIMIT_NONE : LIMIT_READ_TIME);
     if (stream->open) {
         grpc_stream_record_abandoned(stream);
     }

@@ -4,7 +4,7 @@
 #ifndef RAFTD_API_ACCEPTOR_H
 #define RAFTD_API_ACCEPTOR_H
 
-#include "api/metrics/limit_table.h"
+#include "server/base/cause.h"
 #include "server/common/listener.h"
 
 #include <stdbool.h>

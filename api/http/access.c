@@ -161,12 +161,12 @@ bool access_check_route(const struct access_principal *principal, bool allows_li
         return true;
     }
     problem_set(out_problem, PROBLEM_FORBIDDEN, false, PREFIXES_DENIED "use this: it needs a role for all keys");
+    out_problem->cause.by_prefix = true;
     return false;
 }
 
 bool access_is_denied_by_prefix(const struct access_principal *principal, const struct problem *problem) {
-    return (problem->code == PROBLEM_FORBIDDEN || problem->code == PROBLEM_INVALID_COMMAND) &&
-           principal->prefixes != NULL && strncmp(problem->detail, PREFIXES_DENIED, strlen(PREFIXES_DENIED)) == 0;
+    return problem->code != PROBLEM_NONE && problem->cause.by_prefix && principal->prefixes != NULL;
 }
 
 struct problem access_restate_problem(const struct access_principal *principal, const struct problem *problem) {
@@ -302,8 +302,6 @@ void auditing_write(const struct api *api, int descriptor, struct audit_request 
     char address[NI_MAXHOST];
     access_read_address(descriptor, address, sizeof address);
     line->address = address;
-    /* Other errors may quote the request's body. */
-    line->detail = line->status == 403 && line->detail != NULL ? strstr(line->detail, PREFIXES_DENIED) : NULL;
     audit_request(api->options.audit, line, api->now_ms);
     line->address = NULL;
 }
@@ -334,13 +332,14 @@ void auditing_count_missing_token(const struct request *request) {
 
 void auditing_record_response(const struct request *request, const struct answer *answer) {
     if (request->api->options.audit != NULL && should_audit(request, answer)) {
-        audit_http_request(request, answer->status, answer->code, answer->detail);
+        audit_http_request(request, answer->status, answer->code, answer->denial);
     }
 }
 
 void auditing_record_revocation(const struct request *request, const struct problem *problem) {
     if (request->api->options.audit != NULL) {
-        audit_http_request(request, problem_status(problem->code), problem_name(problem->code), problem->detail);
+        audit_http_request(request, problem_status(problem->code), problem_name(problem->code),
+                           access_find_denial(problem));
     }
 }
 

@@ -54,6 +54,10 @@ bool access_check_role(const struct tokens *tokens, const struct access_principa
 bool access_check_route(const struct access_principal *principal, bool allows_limited, struct problem *out_problem);
 /* Returns true if the problem is a denial because of the principal's prefixes, by the API or by the state machine. */
 bool access_is_denied_by_prefix(const struct access_principal *principal, const struct problem *problem);
+/* Returns the detail for the audit log if the problem is such a denial, or NULL. Other errors may quote the request. */
+static inline const char *access_find_denial(const struct problem *problem) {
+    return problem->code == PROBLEM_FORBIDDEN && problem->cause.by_prefix ? problem->detail : NULL;
+}
 /* Returns the problem as the client gets it: `forbidden` if the state machine has rejected a request for its scope. */
 struct problem access_restate_problem(const struct access_principal *principal, const struct problem *problem);
 

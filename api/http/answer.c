@@ -297,7 +297,7 @@ static struct answer describe_problem(const struct request *request, const struc
         .status = problem_status(problem->code),
         .content_type = ANSWER_PROBLEM,
         .code = problem_name(problem->code),
-        .detail = problem->detail,
+        .denial = access_find_denial(problem),
         .retry = answer_retry(problem->code),
         .allow = request->allow[0] != '\0' && problem->code == PROBLEM_METHOD_NOT_ALLOWED ? request->allow : NULL,
     };
@@ -334,9 +334,16 @@ void answer_problem(struct request *request, const struct problem *problem) {
     answer_problem_with(request, problem, NULL, 0);
 }
 
+void answer_explain_bad_json(const char *subject, struct json_span text, size_t offset, const char *hint,
+                             struct problem *out_problem) {
+    problem_set(out_problem, PROBLEM_BAD_JSON, false, "%s stops being JSON at byte %zu%s%s", subject, offset,
+                json_reason(text.data, text.size, offset), hint);
+    out_problem->cause.limit = json_is_too_deep(text.data, text.size, offset) ? LIMIT_JSON_DEPTH : LIMIT_NONE;
+}
+
 void answer_describe_bad_json(const char *body, size_t size, size_t offset, struct problem *out_problem) {
-    problem_set(out_problem, PROBLEM_BAD_JSON, false, "the body stops being JSON at byte %zu%s%s", offset,
-                json_reason(body, size, offset), json_has_second_value(body, size, offset) ? ANSWER_BATCH_HINT : "");
+    const char *hint = json_has_second_value(body, size, offset) ? ANSWER_BATCH_HINT : "";
+    answer_explain_bad_json("the body", (struct json_span){body, size}, offset, hint, out_problem);
 }
 
 void answer_bad_json(struct request *request, const char *body, size_t size, size_t offset) {

@@ -36,7 +36,7 @@ struct answer {
     const char *disposition;            /* Content-Disposition. */
     const char *fixed_body;             /* Instead of `body`: bytes that outlive the process's answers. */
     const char *code;                   /* Of a problem, for the audit log; NULL: none. */
-    const char *detail;                 /* The text of that problem. */
+    const char *denial;                 /* For the audit log: see access_find_denial. */
     raft_index index;                   /* Raft-Index; 0: what this node has applied. */
     const char *consistency;            /* Raft-Consistency. */
     const char *grpc_message;           /* The error for a gRPC client, in the fields of a response without a body. */
@@ -76,6 +76,10 @@ void answer_problem_at(struct request *request, const struct problem *problem, r
 
 /* The error of a body, these bytes, that stops being JSON there. */
 void answer_bad_json(struct request *request, const char *body, size_t size, size_t offset);
+/* Sets the problem of a text on which json_scan has failed at `offset`. `subject` names the text, and `hint` ends the
+ * detail. */
+void answer_explain_bad_json(const char *subject, struct json_span text, size_t offset, const char *hint,
+                             struct problem *out_problem);
 /* Sets the problem that answer_bad_json responds with. */
 void answer_describe_bad_json(const char *body, size_t size, size_t offset, struct problem *out_problem);
 

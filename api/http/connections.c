@@ -316,17 +316,17 @@ void connections_hang_up(struct connection *connection) {
     }
 }
 
-/* Returns the limit that the connection's deadline stands for, or LIMIT_COUNT if closing it turns no client away. A
+/* Returns the limit that the connection's deadline stands for, or LIMIT_NONE if closing it turns no client away. A
  * connection without a request counts as idle: browsers and peers open some in advance. */
 static enum limit name_deadline(const struct connection *connection) {
     enum request_stage stage = connection->request.stage;
     if (connection->hung_up || connection->draining || connection->peer) {
-        return LIMIT_COUNT;
+        return LIMIT_NONE;
     }
     return stage == REQUEST_TARGET     ? LIMIT_HEADER_TIME
            : stage == REQUEST_BODY     ? LIMIT_BODY_TIME
            : stage == REQUEST_ANSWERED ? LIMIT_READ_TIME
-                                       : LIMIT_COUNT;
+                                       : LIMIT_NONE;
 }
 
 static void end_time(struct connection *connection) {

@@ -111,25 +111,22 @@ static inline int64_t api_certificate_expiry_s(const struct api *api) {
     return first_s;
 }
 
-/* Records that a limit has turned a client away. Does nothing for LIMIT_COUNT. */
+/* Records that a limit has turned a client away. Does nothing for LIMIT_NONE. */
 static inline void api_record_limit(struct api *api, enum limit limit) {
     limit_hits_add(api->limit_hits, limit, api->now_ms, api->options.diagnostics);
 }
 
 /* Records the limit that the problem reports, if any. */
 static inline void api_record_limit_of_problem(struct api *api, const struct problem *problem) {
-    api_record_limit(api,
-                     problem->code != PROBLEM_NONE ? limit_find_by_error(problem->code, problem->detail) : LIMIT_COUNT);
-}
-
-/* Records the limit that this error of etcd's API reports, if any. */
-static inline void api_record_limit_of_etcd_error(struct api *api, const char *text) {
-    api_record_limit(api, limit_find_by_error(PROBLEM_NONE, text));
+    api_record_limit(api, problem->code != PROBLEM_NONE ? problem->cause.limit : LIMIT_NONE);
 }
 
 /* Records the limit that has dropped or replaced the result of an applied command, if any. */
 static inline void api_record_limit_of_result(struct api *api, const struct message_outcome *outcome) {
-    api_record_limit(api, limit_hits_find_in_result(outcome));
+    bool is_dropped = outcome->omitted && !outcome->duplicate; /* A retry gets no result if its session has not kept one. */
+    api_record_limit(api, is_dropped                              ? LIMIT_RESULT_BYTES
+                          : outcome->problem.code == PROBLEM_NONE ? outcome->problem.cause.limit
+                                                                  : LIMIT_NONE);
 }
 
 #endif

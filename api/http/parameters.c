@@ -144,6 +144,8 @@ bool parameters_parse(const struct target *target, unsigned known, struct parame
         seen |= bit;
         if (!read_pair(row, &pair, &parameters)) {
             problem_set(out_problem, PROBLEM_BAD_REQUEST, false, "the parameter %s must be %s", row->name, row->wanted);
+            bool has_limit = (row->bit & (PARAMETER_TIMEOUT | PARAMETER_WAIT | PARAMETER_LIMIT)) != 0;
+            out_problem->cause.limit = has_limit ? LIMIT_PARAMETERS : LIMIT_NONE;
             return false;
         }
     }
@@ -175,8 +177,12 @@ bool once_check(const struct request *request, struct problem *out_problem) {
     if (keys > 1) {
         return refuse(out_problem, "Idempotency-Key is given twice");
     }
-    return origin_is_key(request->head.idempotency_key.text, request->head.idempotency_key.size) ||
-           refuse(out_problem, "Idempotency-Key must be 1 to 128 printable ASCII characters");
+    if (!origin_is_key(request->head.idempotency_key.text, request->head.idempotency_key.size)) {
+        refuse(out_problem, "Idempotency-Key must be 1 to 128 printable ASCII characters");
+        out_problem->cause.limit = LIMIT_PARAMETERS;
+        return false;
+    }
+    return true;
 }
 
 struct buffer *once_origin(const struct request *request, struct buffer *body, struct json_span *inout_command,

@@ -191,13 +191,13 @@ static size_t body_limit(const struct request *request) {
     return API_DROPPED_BODY_MAX;
 }
 
-/* Returns the limit that body_limit stands for, or LIMIT_COUNT if the body is a peer's, or is not used. */
+/* Returns the limit that body_limit stands for, or LIMIT_NONE if the body is a peer's, or is not used. */
 static enum limit name_body_limit(const struct request *request) {
     enum route_body body = request->route != NULL && !request->refused ? request->route->body : ROUTE_NO_BODY;
     return body == ROUTE_COMMAND   ? (head_is_ndjson(&request->head) ? LIMIT_NDJSON_BYTES : LIMIT_COMMAND_BYTES)
            : body == ROUTE_MESSAGE ? (request->route->role == TOKENS_NO_ROLE ? LIMIT_ANONYMOUS_BYTES : LIMIT_COMMAND_BYTES)
            : body == ROUTE_QUERY || body == ROUTE_WISH ? LIMIT_QUERY_BYTES
-                                                       : LIMIT_COUNT;
+                                                       : LIMIT_NONE;
 }
 
 /* Returns the limit for the body of a possible retry, which a node with a higher limit may have applied. propose_command
@@ -223,9 +223,10 @@ static void judge_body(struct request *request) {
                     is_command && !head_is_ndjson(&request->head) ? ANSWER_BATCH_HINT : "");
         return;
     }
-    const char *overload = body->drop ? NULL : request_body_check_capacity(request);
+    const struct problem *overload = body->drop ? NULL : request_body_check_capacity(request);
     if (overload != NULL) {
-        refuse(request, PROBLEM_OVERLOADED, overload);
+        request->refused = true;
+        request->problem = *overload;
     }
 }
 
@@ -290,8 +291,12 @@ bool request_data(struct request *request, const char *bytes, size_t size) {
         body->size += size;
         return true;
     }
-    const char *overload = request_body_append(request, bytes, size);
-    return overload == NULL || cut(request, PROBLEM_OVERLOADED, overload);
+    const struct problem *overload = request_body_append(request, bytes, size);
+    if (overload != NULL) { /* The body of a request that was rejected before is dropped, so this is the first reason. */
+        request->refused = true;
+        request->problem = *overload;
+    }
+    return overload == NULL || cut(request, overload->code, overload->detail);
 }
 
 void request_refuse_framing(struct request *request) {

@@ -10,8 +10,12 @@
 
 enum { UNKNOWN_SIZE = 1024 * 1024 }; /* Assumed size of a large body without Content-Length. */
 
-static const char queue_is_full[] = "too many commands are queued on this node; try again soon";
-static const char memory_is_full[] = "too many large bodies are being received; try again soon";
+static const struct problem queue_is_full = {.code = PROBLEM_OVERLOADED,
+                                             .cause.limit = LIMIT_QUEUE,
+                                             .detail = "too many commands are queued on this node; try again soon"};
+static const struct problem memory_is_full = {.code = PROBLEM_OVERLOADED,
+                                              .cause.limit = LIMIT_REQUEST_MEMORY,
+                                              .detail = "too many large bodies are being received; try again soon"};
 
 static size_t smaller_of(uint64_t a, uint64_t b) {
     return (size_t)(a < b ? a : b);
@@ -25,25 +29,23 @@ static bool is_write(const struct request *request) {
     return request->route->class == ROUTE_CLASS_PROPOSE;
 }
 
-const char *request_body_check_capacity(const struct request *request) {
+const struct problem *request_body_check_capacity(const struct request *request) {
     const struct api *api = request->api;
     size_t size = (size_t)request->head.body_bytes;
     if (size <= API_SMALL_BODY || is_from_peer(request)) {
         return NULL;
     }
     if (is_write(request) && throttle_rejects(&api->throttle, size, api->now_ms)) {
-        return queue_is_full;
+        return &queue_is_full;
     }
-    return smaller_of(size, UNKNOWN_SIZE) > api->bodies.max - api->bodies.used ? memory_is_full : NULL;
+    return smaller_of(size, UNKNOWN_SIZE) > api->bodies.max - api->bodies.used ? &memory_is_full : NULL;
 }
 
 /* -- The throttle -- */
 
 static void reject_overloaded(struct request *request) {
-    struct problem problem;
-    problem_set(&problem, PROBLEM_OVERLOADED, false, "%s", queue_is_full);
     request->api->http_metrics.commands[HTTP_METRICS_REJECTED]++;
-    answer_problem(request, &problem);
+    answer_problem(request, &queue_is_full);
 }
 
 static void call_handler(struct request *request) {
@@ -126,13 +128,13 @@ static size_t choose_capacity(const struct request *request, size_t needed) {
     return throttle_buffer_size(waits, needed, declared >= needed ? declared : request->body.limit);
 }
 
-const char *request_body_append(struct request *request, const char *bytes, size_t size) {
+const struct problem *request_body_append(struct request *request, const char *bytes, size_t size) {
     struct api *api = request->api;
     struct request_body *body = &request->body;
     if (body->size + size > body->capacity) {
         size_t capacity = choose_capacity(request, body->size + size);
         if (capacity > API_SMALL_BODY && !is_from_peer(request) && !allowance_grow(&api->bodies, &body->held, capacity)) {
-            return memory_is_full;
+            return &memory_is_full;
         }
         body->data = memory_realloc(body->data, capacity);
         body->capacity = capacity;
@@ -145,6 +147,6 @@ const char *request_body_append(struct request *request, const char *bytes, size
     const struct parameters *parameters = &request->parameters;
     struct throttle_entry *entry = prepare_entry(request, parameters->has_timeout ? parameters->wait.timeout_ms : 0);
     size_t expected = request->head.chunked ? smaller_of(UNKNOWN_SIZE, body->limit) : (size_t)request->head.body_bytes;
-    return throttle_receive(&api->throttle, entry, body->size, expected, api->now_ms) == THROTTLE_REJECTED ? queue_is_full
+    return throttle_receive(&api->throttle, entry, body->size, expected, api->now_ms) == THROTTLE_REJECTED ? &queue_is_full
                                                                                                            : NULL;
 }

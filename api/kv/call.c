@@ -218,5 +218,10 @@ bool kv_call_parse(enum kv_method method, const struct target *target, unsigned 
     out_call->key = kv_call_key(target);
     const char *invalid = kv_condition_parse(head, method != KV_GET, &out_call->condition);
     const char *conflict = invalid != NULL ? invalid : find_conflict(method, target, out_call);
-    return conflict == NULL || reject(out_problem, conflict);
+    if (conflict != NULL) {
+        (void)reject(out_problem, conflict);
+        bool has_too_many = invalid != NULL && out_call->condition.count == KV_CONDITION_TAGS_MAX;
+        out_problem->cause.limit = has_too_many ? LIMIT_PARAMETERS : LIMIT_NONE;
+    }
+    return conflict == NULL;
 }

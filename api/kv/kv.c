@@ -300,9 +300,8 @@ static bool read_value(struct request *request, const struct kv_dialect *dialect
     }
     if (is_json && !json_scan(body.data, body.size, out_value, &offset)) {
         struct problem problem;
-        problem_set(&problem, PROBLEM_BAD_JSON, false,
-                    "the body stops being JSON at byte %zu%s; to store text, send another Content-Type than " ANSWER_JSON,
-                    offset, json_reason(body.data, body.size, offset));
+        answer_explain_bad_json("the body", body, offset, "; to store text, send another Content-Type than " ANSWER_JSON,
+                                &problem);
         propose_reject(request, &problem, offset, &change_format);
         return false;
     }
@@ -357,6 +356,7 @@ static bool check_key(const struct kv_dialect *dialect, struct json_span key, co
     if (key.size > dialect->key_size_max) {
         problem_set(out_problem, PROBLEM_INVALID_COMMAND, false, "%s must be at most %zu bytes long, but has %zu", name,
                     dialect->key_size_max, key.size);
+        out_problem->cause.limit = LIMIT_KEY_BYTES;
         return false;
     }
     if (dialect->is_json && !json_is_utf8(key)) {

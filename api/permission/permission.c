@@ -3,6 +3,7 @@
 #include "api/permission/key_text.h"
 #include "server/base/memory.h"
 #include "server/machine/traits.h"
+#include "server/machine/operation.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -23,6 +24,7 @@ static void describe_denial(const struct machine_keys *keys, struct problem *out
                                                         : "the keys of ";
     problem_set(out_problem, PROBLEM_FORBIDDEN, false, PREFIXES_DENIED "%s %s%s%s%s", keys->written ? "write" : "read",
                 noun, is_all ? "" : key, is_bounded ? " to " : "", is_bounded ? end : "");
+    out_problem->cause.by_prefix = true;
 }
 
 bool permission_check_keys(const struct access_principal *principal, const struct machine_keys *keys,
@@ -54,11 +56,6 @@ static void check_reported_keys(void *context, const struct machine_keys *keys) 
     check->denied = check->denied || (!deferred && !permission_check_keys(check->principal, keys, check->problem));
 }
 
-static bool append_bytes(void *writer, const void *bytes, size_t size) {
-    json_write_bytes(writer, bytes, size);
-    return true;
-}
-
 /* Returns true, with the state machine's own error, if a built-in state machine rejects the query. It runs on an empty
  * state, so that the error cannot reveal anything. */
 static bool explain_invalid_query(const struct api *api, struct json_span query, struct problem *out_problem) {
@@ -67,11 +64,11 @@ static bool explain_invalid_query(const struct api *api, struct json_span query,
         return false;
     }
     struct json_writer why = {0};
-    const struct machine_output output = {.append = append_bytes, .context = &why};
+    struct operation_reply reply = {.writer = &why};
     void *empty = machine->create();
-    bool is_invalid = machine->query(empty, query.data, query.size, output) == MACHINE_REFUSED;
+    bool is_invalid = machine->query(empty, query.data, query.size, operation_output(&reply)) == MACHINE_REFUSED;
     if (is_invalid) {
-        problem_set(out_problem, PROBLEM_INVALID_COMMAND, false, "%.*s", (int)why.size, why.data);
+        problem_set_invalid(out_problem, reply.cause, why.data, why.size);
     }
     machine->destroy(empty);
     json_writer_discard(&why);
@@ -87,6 +84,7 @@ bool permission_check_request(const struct api *api, const struct access_princip
         problem_set(out_problem, PROBLEM_FORBIDDEN, false,
                     PREFIXES_DENIED "use the state machine %s, which does not report the keys of a request",
                     api->options.machine->name);
+        out_problem->cause.by_prefix = true;
         return false;
     }
     struct check check = {.api = api, .principal = principal, .problem = out_problem};
@@ -96,6 +94,7 @@ bool permission_check_request(const struct api *api, const struct access_princip
             problem_set(out_problem, PROBLEM_FORBIDDEN, false,
                         PREFIXES_DENIED "send this %s: the state machine cannot confine it to certain keys",
                         is_query ? "query" : "command");
+            out_problem->cause.by_prefix = true;
         }
         return false;
     }

@@ -100,6 +100,7 @@ static bool read_list(struct json_span array, bool voters, struct members *membe
         }
         if (!members_add(members, &member)) {
             problem_set(out_problem, PROBLEM_BAD_REQUEST, false, "a cluster has at most %d members", RAFT_MEMBERS_MAX);
+            out_problem->cause.limit = LIMIT_MEMBERS;
             return false;
         }
     }

@@ -47,9 +47,10 @@ bool lines_next(struct lines *lines, const char **out_line, size_t *out_size) {
 /* What became of one line at the door. Small, since there may be many: problems are spelt out when they are written. */
 struct verdict {
     enum problem_code code; /* PROBLEM_NONE: it went to the node. */
-    size_t offset;          /* Of bad_json, in its line. */
-    const char *reason;     /* Of bad_json. */
-    char *detail;           /* Owned; for invalid_command and forbidden. NULL: the code implies it. */
+    struct cause cause;
+    size_t offset;      /* Of bad_json, in its line. */
+    const char *reason; /* Of bad_json. */
+    char *detail;       /* Owned; for invalid_command and forbidden. NULL: the code implies it. */
 };
 
 struct batch {
@@ -83,17 +84,20 @@ static size_t command_size(const char *line, size_t size) {
 }
 
 static struct verdict judge(const struct request *request, const char *line, size_t size, struct json_span *out_command) {
-    struct verdict verdict = {PROBLEM_NONE, 0, "", NULL};
+    struct verdict verdict = {.reason = ""};
     struct problem problem;
     size_t mark = text_encoding_bom_size(line, size); /* Of a file that was put behind another one. */
     if (command_size(line, size) > request->api->options.limits.command_bytes_max) {
         verdict.code = PROBLEM_TOO_LARGE;
+        verdict.cause.limit = LIMIT_COMMAND_BYTES;
     } else if (!json_scan(line + mark, size - mark, out_command, &verdict.offset)) {
         verdict.code = PROBLEM_BAD_JSON;
         verdict.reason = json_reason(line + mark, size - mark, verdict.offset);
+        verdict.cause.limit = json_is_too_deep(line + mark, size - mark, verdict.offset) ? LIMIT_JSON_DEPTH : LIMIT_NONE;
         verdict.offset += mark;
     } else if (!api_check_command(&request->submission, *out_command, &problem)) {
         verdict.code = problem.code;
+        verdict.cause = problem.cause;
         verdict.detail = memory_text(problem.detail, strlen(problem.detail));
     }
     return verdict;
@@ -127,19 +131,15 @@ static void write_verdict(const struct request *request, const struct verdict *v
     if (verdict->code == PROBLEM_BAD_JSON) {
         problem_set(&problem, verdict->code, false, "the line stops being JSON at its byte %zu%s", verdict->offset,
                     verdict->reason);
-        api_record_limit_of_problem(request->api, &problem);
-        answer_problem_body(request, &problem, problem_status(problem.code), "offset", verdict->offset, writer);
-        return;
-    }
-    if (verdict->code == PROBLEM_TOO_LARGE) {
-        api_record_limit(request->api, LIMIT_COMMAND_BYTES);
+    } else if (verdict->code == PROBLEM_TOO_LARGE) {
         problem_set(&problem, verdict->code, false, "the command is longer than the allowed %zu bytes",
                     (size_t)request->api->options.limits.command_bytes_max);
     } else {
         problem_set(&problem, verdict->code, false, "%s", verdict->detail);
-        api_record_limit_of_problem(request->api, &problem);
     }
-    answer_problem_body(request, &problem, problem_status(problem.code), NULL, 0, writer);
+    api_record_limit(request->api, verdict->cause.limit);
+    const char *member = verdict->code == PROBLEM_BAD_JSON ? "offset" : NULL;
+    answer_problem_body(request, &problem, problem_status(problem.code), member, verdict->offset, writer);
 }
 
 static size_t size_with_results(const struct batch *batch, const struct message_outcome *outcomes, size_t count) {
@@ -277,6 +277,7 @@ static void audit_denial(const struct request *request, const struct batch *batc
         if (batch->verdicts[i].code == PROBLEM_FORBIDDEN) {
             struct problem problem;
             problem_set(&problem, PROBLEM_FORBIDDEN, false, "%s", batch->verdicts[i].detail);
+            problem.cause = batch->verdicts[i].cause;
             auditing_record_revocation(request, &problem);
             return;
         }

@@ -142,11 +142,9 @@ static bool parse_query(struct request *request, struct buffer *body, const char
     }
     struct problem problem;
     request->api->http_metrics.queries[HTTP_METRICS_INVALID]++;
-    problem_set(&problem, PROBLEM_BAD_JSON, false, "%s stops being JSON at byte %zu%s%s", source_name, offset,
-                json_reason(body->data, body->size, offset),
-                request->route->body == ROUTE_QUERY && json_has_second_value(body->data, body->size, offset)
-                    ? ANSWER_BATCH_HINT
-                    : "");
+    bool is_batch = request->route->body == ROUTE_QUERY && json_has_second_value(body->data, body->size, offset);
+    answer_explain_bad_json(source_name, (struct json_span){body->data, body->size}, offset,
+                            is_batch ? ANSWER_BATCH_HINT : "", &problem);
     buffer_release(body);
     answer_problem_with(request, &problem, "offset", offset);
     return false;

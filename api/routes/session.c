@@ -64,6 +64,7 @@ static void was_read(void *context, const struct node_query_answer *answer) {
         struct problem problem;
         problem_set(&problem, PROBLEM_FORBIDDEN, false,
                     PREFIXES_DENIED "read this session: it belongs to another client, or has expired");
+        problem.cause.by_prefix = true;
         answer_problem(request, &problem);
         return;
     }

@@ -47,6 +47,9 @@ bool json_scan(const char *data, size_t size, struct json_span *out_value, size_
  * "". */
 const char *json_reason(const char *data, size_t size, size_t offset);
 
+/* Returns true if json_scan has failed at `offset` because an array or object begins there, inside JSON_DEPTH_MAX others.
+ */
+bool json_is_too_deep(const char *data, size_t size, size_t offset);
 /* Returns true if json_scan has failed at `offset` because a second value begins there, after a complete first one. */
 bool json_has_second_value(const char *data, size_t size, size_t offset);
 

@@ -61,8 +61,7 @@ bool json_has_second_value(const char *data, size_t size, size_t offset) {
     return begins_value && json_scan(data, offset, &value, &ignored);
 }
 
-/* Returns true if an array or object begins at `offset`, inside JSON_DEPTH_MAX others. The text before it is valid. */
-static bool is_too_deep(const char *data, size_t offset) {
+bool json_is_too_deep(const char *data, size_t size, size_t offset) {
     size_t depth = 0;
     bool in_string = false;
     for (size_t at = 0; at < offset; at++) {
@@ -75,7 +74,7 @@ static bool is_too_deep(const char *data, size_t offset) {
             depth -= data[at] == ']' || data[at] == '}';
         }
     }
-    return depth == JSON_DEPTH_MAX && (data[offset] == '[' || data[offset] == '{');
+    return offset < size && depth == JSON_DEPTH_MAX && (data[offset] == '[' || data[offset] == '{');
 }
 
 const char *json_reason(const char *data, size_t size, size_t offset) {
@@ -89,7 +88,7 @@ const char *json_reason(const char *data, size_t size, size_t offset) {
         return ", a single quote where a double one must be";
     }
     _Static_assert(JSON_DEPTH_MAX == 512, "the text below names the limit");
-    if (is_too_deep(data, offset)) {
+    if (json_is_too_deep(data, size, offset)) {
         return ", where arrays and objects nest deeper than 512 levels";
     }
     if (json_has_second_value(data, size, offset)) {

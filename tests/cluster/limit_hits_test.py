@@ -8,10 +8,12 @@ import os
 import re
 import resource
 import socket
+import tempfile
 import unittest
 
 import manual
-from harness import ROOT, ClusterTest, wait_for
+from ctl_test import ctl, url
+from harness import RAFTD, ROOT, ClusterTest, wait_for
 
 NDJSON = {"Content-Type": "application/x-ndjson"}
 TURNS_AWAY = re.compile(r"\b[45]\d\d\b|^ code \d|with code|closed|cancelled|reset|rejected|compacted|omitted")
@@ -67,17 +69,35 @@ class LimitHits(ClusterTest):
         capacity = re.search(r"was at its capacity \((.*?)\)", manual.page("docs/limits.md"), re.DOTALL)[1]
         self.assertEqual(set(re.findall(r"\w+", capacity)), {name for name, (kind, _, _) in known.items() if kind == "node"})
 
-    def test_every_limit_is_recorded_somewhere_and_every_error_text_exists(self):
-        table = read("api/metrics/limit_table.c")
+    def test_every_limit_is_recorded_somewhere(self):
         paths = [path for top in ("api", "server") for path in glob.glob(os.path.join(ROOT, top, "**", "*.c"), recursive=True)]
-        source = "".join(read(path) for path in paths if not path.endswith("limit_table.c"))
-        errors = re.findall(r'\{"(.*)", PROBLEM_\w+, (LIMIT_\w+)\}', table)
-        self.assertGreater(len(errors), 30)
-        for limit in re.findall(r"\[(LIMIT_\w+)\] =\s+\{\"", table):
-            self.assertTrue(limit in source or limit in [name for _, name in errors], f"nothing records {limit}")
-        formatted_elsewhere = ("string or blob too big", "database or disk is full", "more than 1000 statements")
-        for text, _ in errors:
-            self.assertTrue(text in source or text in formatted_elsewhere, f"no error has this text: {text}")
+        source = "".join(read(path) for path in paths if not path.endswith(("limit_hits.c", "message_problem.c")))
+        limits = re.findall(r"\[(LIMIT_\w+)\] =\s+\{\"", read("api/metrics/limit_hits.c"))
+        self.assertGreater(len(limits), 30)
+        for limit in limits:
+            self.assertTrue(re.search(limit + r"\b", source), f"nothing records {limit}")
+
+    def test_the_message_of_a_trigger_is_no_limit(self):
+        cluster = self.cluster(2, extra=["--machine", os.path.join(os.path.dirname(RAFTD), "machines", "sqlite.so")]).start()
+        trigger = "CREATE TRIGGER r BEFORE INSERT ON t BEGIN SELECT RAISE(ABORT, 'it takes more than 20000000 steps'); END"
+        for sql in ("CREATE TABLE t(a)", trigger):
+            self.assertEqual(post(cluster.nodes[0], "/v1/propose", {"sql": sql}).status, 200)
+        numbers = "WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n) "
+        for node in cluster.nodes:
+            response = post(node, "/v1/propose", {"sql": "INSERT INTO t VALUES (1)"})
+            self.assertEqual((response.status, response.json()["detail"], hits(node)), (422, "it takes more than 20000000 steps", {}))
+            for path, body in (("/v1/propose", {"batch": [{"sql": numbers + "SELECT i FROM n"}]}),
+                               ("/v1/propose", {"sql": "SELECT 1", "args": [1] * 1001}),
+                               ("/v1/propose", {"sql": "SELECT zeroblob(2000000)"}),
+                               ("/v1/query", {"sql": numbers + "SELECT count(*) FROM n"})):
+                with self.subTest(body=str(body)[:100]), self.hitting(node, "sqlite"):
+                    self.assertEqual(post(node, path, body).status, 422)
+
+    def test_a_backup_hits_no_limit(self):
+        node = self.cluster(1).start().nodes[0]
+        with tempfile.TemporaryDirectory() as directory:
+            ctl("snapshot", "save", os.path.join(directory, "backup"), endpoints=url(node))
+        self.assertEqual(hits(node), {})
 
     def test_a_request_that_is_too_large_is_a_hint(self):
         limits = ["--max-command-bytes", "8KiB", "--max-query-bytes", "1KiB", "--max-ndjson-bytes", "16KiB"]
@@ -93,6 +113,10 @@ class LimitHits(ClusterTest):
                 ("json_depth", 400, "POST", "/v1/propose", "[" * 513 + "]" * 513, None),
                 ("key_bytes", 422, "POST", "/v1/propose", long_key, None),
                 ("key_bytes", 200, "POST", "/v1/propose", long_key + "\n", NDJSON),
+                ("key_bytes", 422, "POST", "/v1/propose", '{"op":"txn","then":[' + long_key + "]}", None),
+                ("key_bytes", 422, "GET", "/v1/kv/" + "k" * 5000, None, None),
+                ("json_depth", 200, "POST", "/v1/propose", "[" * 513 + "]" * 513 + "\n", NDJSON),
+                ("parameters", 400, "GET", "/v1/kv/k", None, {"If-Match": ",".join(f'"{n + 1}"' for n in range(101))}),
                 ("ttl", 422, "POST", "/v1/propose", '{"op":"set","key":"k","value":1,"ttl_ms":9999999999999}', None),
                 ("parameters", 400, "POST", "/v1/propose?timeout=61s", "1", None),
                 ("sessions", 410, "POST", "/v1/propose?session=99&seq=1", '{"op":"delete","key":"k"}', None)):

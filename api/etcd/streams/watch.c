@@ -167,7 +167,6 @@ static void send_created(struct gateway_watch *watch, uint64_t revision) {
     watch->begun = true;
     struct etcd_watch_response response = {.created = true};
     if (watch->rejection != NULL) {
-        api_record_limit_of_etcd_error(api_of(watch), watch->rejection);
         watch->id = NO_WATCH;
         response.canceled = true;
         response.cancel_reason = json_span_of(watch->rejection);
@@ -336,13 +335,15 @@ static int64_t choose_id(struct gateway_stream *stream, int64_t requested) {
     return stream->next_id++;
 }
 
-/* Returns the reason to reject the watch, or NULL. */
+/* Returns the reason to reject the watch, or NULL. Records a limit that it hits. */
 static const char *check_create_request(const struct gateway_stream *stream, const struct etcd_watch_create *create) {
     struct key_range range = key_range_of(create->key, create->range_end);
     if (create->start_revision < 0) {
+        api_record_limit(stream->gateway->api, LIMIT_HISTORY);
         return etcd_error_compacted.text;
     }
     if (stream->count >= GATEWAY_STREAM_WATCHES_MAX) {
+        api_record_limit(stream->gateway->api, LIMIT_STREAM_WATCHES);
         return "etcdserver: a stream may have at most 100000 watches";
     }
     if (range.kind == KEY_RANGE_UP_TO && key_compare(range.begin, range.end) >= 0) {

@@ -153,7 +153,7 @@ static bool send_large(struct gateway_stream *stream, const struct etcd_watch_re
 /* Returns true if etcd's Go client would give up its watches after the error, although another attempt can succeed. It
  * resumes them only after UNAVAILABLE or INTERNAL, and not after "no leader". */
 static bool is_final_by_mistake(const struct grpc_call *call, const struct gateway_error *error) {
-    if (error->code == GRPC_UNAVAILABLE && strcmp(error->text, GRPC_NO_LEADER) == 0) {
+    if (error->code == GRPC_UNAVAILABLE && error->text == GRPC_NO_LEADER) {
         struct node_brief brief;
         node_brief(call->api->node, &brief);
         return !call->requires_leader || brief.leader != 0 || brief.removed;
@@ -165,6 +165,7 @@ static void end_stream(struct gateway_stream *stream, const struct gateway_error
     struct grpc_call *call = stream->call->rpc;
     gateway_call_end(stream->call);
     call->problem = error->name;
+    call->denial = error->denial;
     if (is_final_by_mistake(call, error)) {
         grpc_end(call, GRPC_UNAVAILABLE, error->code == GRPC_UNAVAILABLE ? GRPC_CANNOT_SERVE : error->text);
     } else {

@@ -22,6 +22,7 @@
 
 /* The defaults of nodes that do not report their limits. */
 enum { COMMAND_BYTES = 1 << 20, ETCD_COMMAND_BYTES = 2112 << 10, TXN_OPERATIONS = 128, MACHINE_NAME_SIZE = 64 };
+enum { LEASE_NOT_FOUND = 5 /* The gRPC code in the result of a command whose lease has expired. */ };
 
 static struct prefixes *parse_prefixes(struct json_span list) {
     struct prefixes *prefixes = prefixes_create();
@@ -222,6 +223,7 @@ static const struct raftclient_answer *propose_batch(struct writing *writing) {
     uint64_t deadline_ms = call_deadline(client);
     for (uint64_t attempt = 0;; attempt++) {
         char error[ERROR_SIZE] = "a lease can be neither granted nor renewed";
+        uint64_t code = 0;
         const struct raftclient_answer *response = batch->lease_count > 0 ? prepare_leases(writing, attempt) : NULL;
         if (response != NULL && response->outcome != RAFTCLIENT_DONE) {
             return response;
@@ -233,11 +235,11 @@ static const struct raftclient_answer *propose_batch(struct writing *writing) {
                 json_member_text(result, "error", error, sizeof error) == 0) {
                 return response;
             }
+            (void)json_member_uint64(result, "code", UINT8_MAX, &code);
         }
         const struct verdict_problem *grant = &writing->grant_problem;
         bool is_cause = writing->pending_count > 0 && grant->code[0] != '\0';
-        bool may_pass =
-            writing->pending_count > 0 ? strcmp(grant->code, "forbidden") != 0 : strstr(error, "lease not found") != NULL;
+        bool may_pass = writing->pending_count > 0 ? strcmp(grant->code, "forbidden") != 0 : code == LEASE_NOT_FOUND;
         if (!may_pass || clock_ms() >= deadline_ms) {
             return call_say(client, RAFTCLIENT_REJECTED, is_cause ? grant->code : "rejected",
                             is_cause ? grant->detail : error);

@@ -7,7 +7,7 @@
 #ifndef RAFTD_API_CHECKUP_H
 #define RAFTD_API_CHECKUP_H
 
-#include "api/metrics/limit_table.h"
+#include "api/metrics/limit_hits.h"
 #include "server/peers/peers.h"
 #include "server/access/token_warnings.h"
 #include "server/base/command_line.h"

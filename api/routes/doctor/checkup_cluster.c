@@ -49,7 +49,7 @@ static bool advise_start_of_stopped_voters(const struct checkup *checkup, const 
     size_t stopped = 0;
     for (size_t i = 0; i < checkup->count; i++) {
         const struct checkup_node *node = &checkup->nodes[i];
-        if (node->voter && !node->answered && strcmp(node->why, "connection refused") == 0) {
+        if (node->voter && !node->answered && node->failure == PEERS_REFUSED) {
             if (size < sizeof ids) {
                 size +=
                     (size_t)snprintf(ids + size, sizeof ids - size, "%snode %" PRIu64, stopped > 0 ? ", " : "", node->id);

@@ -113,7 +113,7 @@ static void read_limits(const cJSON *status, struct checkup_node *node) {
         char name[64] = "";
         read_text(element, "name", name, sizeof name);
         enum limit limit = limit_find_by_name(name);
-        if (limit != LIMIT_COUNT) { /* A newer version may have more limits. */
+        if (limit != LIMIT_NONE) { /* A newer version may have more limits. */
             response_json_number(element, "hits", &node->limits[limit].hits);
             response_json_number(element, "last_hit_ms", &node->limits[limit].last_hit_ms);
         }

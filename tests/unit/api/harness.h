@@ -4,7 +4,7 @@
 #define RAFTD_TESTS_HARNESS_H
 
 #include "api/api.h"
-#include "api/metrics/limit_table.h"
+#include "api/metrics/limit_hits.h"
 #include "tests/unit/api/fake_node.h"
 
 struct harness {
