@@ -99,9 +99,9 @@ static void on_table_current(void *context, const struct node_query_answer *resp
     finish_write(submission, &outcome, 1);
 }
 
-/* Waits until this node's table has every applied command. */
+/* Waits until this node's table has every applied command. The read goes through the leader even if the write may not. */
 static void reject_unless_applied(struct submission *submission, const struct problem *problem) {
-    const struct node_query query = {.wait = submission->wait};
+    const struct node_query query = {.wait = {.timeout_ms = submission->wait.timeout_ms, .forward = true}};
     submission->deferred->rejection = *problem;
     submission->ticket = node_query(submission->api->node, &query, on_table_current, submission);
 }
