@@ -212,11 +212,13 @@ struct gateway_call *gateway_rpc_create_call(struct grpc_call *rpc) {
 }
 
 /* Ends the call as unprocessed if this node has an outage. A client without another node may wait for the outage to end,
- * unless the disk is full: that lasts, and a forwarded write would block the stale reads here. Returns true if the call has
- * ended. */
+ * unless the disk is full: that lasts, and a forwarded write would block the stale reads here. A change of the members
+ * passes even then, since it may remove this node. Returns true if the call has ended. */
 static bool reject_during_outage(struct grpc_call *rpc, const void *message) {
-    const struct node_outage *outage = gateway_find_outage(rpc->api, gateway_method_of_rpc(rpc->method), message, false);
-    if (outage == NULL || (rpc->has_no_other_node && outage->cause != NODE_OUTAGE_DISK_FULL)) {
+    const struct gateway_method *method = gateway_method_of_rpc(rpc->method);
+    const struct node_outage *outage = gateway_find_outage(rpc->api, method, message, false);
+    bool is_change = method->needs == GATEWAY_NEEDS_LEADER && rpc->method->class == ROUTE_CLASS_STATUS;
+    if (outage == NULL || (rpc->has_no_other_node && (outage->cause != NODE_OUTAGE_DISK_FULL || is_change))) {
         return false;
     }
     char text[sizeof GRPC_CANNOT_SERVE ": " + PROBLEM_DETAIL_SIZE];

@@ -268,6 +268,22 @@ START_TEST(client_without_another_node_keeps_its_connection) {
 }
 END_TEST
 
+static struct call_reply *remove_member(struct caller *caller, const char *timeout) {
+    return begin_with(caller, "/etcdserverpb.Cluster/MemberRemove", &etcd_member_request_schema, "{\"ID\":3}",
+                      "grpc-timeout", timeout);
+}
+
+START_TEST(client_without_another_node_changes_members_despite_a_full_disk) {
+    struct caller *caller = start();
+    begin_outage(NODE_OUTAGE_DISK_FULL);
+    caller = reconnect(caller);
+    check_refused(caller, remove_member(caller, "5S"));
+    caller = reconnect(caller);
+    check_status(caller, remove_member(caller, "4651m"), "0", "");
+    stop(caller);
+}
+END_TEST
+
 START_TEST(renewal_fails_at_once_during_an_outage) {
     struct caller *caller = start();
     begin_outage(causes[_i]);
@@ -481,6 +497,7 @@ START_TEST(revision_larger_than_the_budget_is_delivered_even_if_it_is_compacted_
 END_TEST
 
 static void add_tests(TCase *tcase) {
+    tcase_add_test(tcase, client_without_another_node_changes_members_despite_a_full_disk);
     tcase_add_loop_test(tcase, outage_ends_every_stream_and_closes_the_connection, 0, CAUSES);
     tcase_add_loop_test(tcase, local_calls_work_on_one_connection_during_an_outage, 0, CAUSES);
     tcase_add_loop_test(tcase, calls_that_need_the_cluster_are_refused_on_every_connection, 0, BLOCKING_CAUSES);
