@@ -209,7 +209,7 @@ class ExactlyOnceTest(ClusterTest):
                 for token, expected in (("bob", status), ("a", status), ("r", 403), ("nobody", 401)):
                     self.assertEqual(strict.ask(method, target, body, {**headers, "Authorization": f"Bearer {token}"}).status, expected)
         for node in cluster.nodes:
-            self.assertEqual(node.ask("POST", "/v1/propose?forward=false", '{"op":"no"}', {"Idempotency-Key": "c"}).status, 422)
+            self.assertEqual(node.ask("POST", "/v1/propose?forward=false", '{"op":"no"}', {**node.headers, "Idempotency-Key": "c"}).status, 422)
         self.assertEqual(strict.ask("POST", "/v1/propose", large + " " + large, {**ann, "Idempotency-Key": "a"}).status, 413)
         self.assertEqual(strict.ask("POST", "/v1/propose", put("k", "w" * 2000), {**ann, "Idempotency-Key": "a"}).status, 413)
         self.assertEqual([entry["type"] for entry in lax.committed()].count("command"), 6)
