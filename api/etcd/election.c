@@ -452,7 +452,7 @@ static void on_leader_readable(struct gateway_call *call) {
 
 void gateway_leader(struct gateway_call *call, const void *message) {
     if (check_access(create_candidate(call, message))) {
-        gateway_read(call, (struct api_read){.adopts = true}, on_leader_readable);
+        gateway_read(call, (struct api_read){.adopts = true, .metrics = SUBMISSION_COUNTED}, on_leader_readable);
     }
 }
 

@@ -53,7 +53,7 @@ static void on_query_done(void *context, const struct node_query_answer *respons
 static void query_machine(struct gateway_call *call, struct buffer *body, enum node_consistency consistency) {
     const struct node_query query = {.body = body, .consistency = consistency, .catch_up = NODE_CATCH_UP_REQUIRED};
     gateway_query(call,
-                  (struct api_read){.query = query, .adopts = true, .metrics = SUBMISSION_TIMED, .done = on_query_done});
+                  (struct api_read){.query = query, .adopts = true, .metrics = SUBMISSION_COUNTED, .done = on_query_done});
 }
 
 static void on_applied(void *context, const struct message_outcome *outcomes, size_t count) {

@@ -166,6 +166,6 @@ void gateway_range(struct gateway_call *call, const void *message) {
     const struct machine_keys keys = etcd_keys_of_range(range->key, range->range_end, false);
     const struct node_query query = {.consistency = range->serializable ? NODE_STALE : NODE_LINEARIZABLE,
                                      .catch_up = NODE_CATCH_UP_REQUIRED};
-    gateway_read(call, (struct api_read){.query = query, .keys = &keys, .adopts = true, .metrics = SUBMISSION_TIMED},
+    gateway_read(call, (struct api_read){.query = query, .keys = &keys, .adopts = true, .metrics = SUBMISSION_COUNTED},
                  on_readable);
 }

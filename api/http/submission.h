@@ -8,7 +8,6 @@
 /* The metrics that a write or a read enters. */
 enum submission_metrics {
     SUBMISSION_UNCOUNTED,
-    SUBMISSION_TIMED,   /* Only the latency of a success. */
     SUBMISSION_COUNTED, /* Each outcome, and the latency of a success. */
     SUBMISSION_BATCH    /* Each outcome. The latency stays out of the histogram, which is for single commands. */
 };

@@ -70,7 +70,7 @@ static void on_read(void *context, const struct node_query_answer *response) {
     if (submission->metrics == SUBMISSION_COUNTED) {
         metrics->queries[http_metrics_outcome(&response->problem, false)]++;
     }
-    if (submission->metrics != SUBMISSION_UNCOUNTED && response->problem.code == PROBLEM_NONE) {
+    if (submission->metrics == SUBMISSION_COUNTED && response->problem.code == PROBLEM_NONE) {
         http_metrics_count_read(metrics, submission->consistency, propose_latency_now_us() - submission->begun_us);
     }
     submission->on_read(submission->context, response);

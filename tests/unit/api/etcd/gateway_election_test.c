@@ -260,7 +260,19 @@ START_TEST(commands_of_locks_and_campaigns_are_counted) {
 }
 END_TEST
 
+START_TEST(reads_are_counted) {
+    static const char *const calls[][2] = {
+        {"/v3/kv/range", "{\"key\":\"YQ==\"}"}, {"/v3/lease/leases", "{}"}, {"/v3/election/leader", NAME("")}};
+    struct harness *harness = begin_with_leases();
+    struct reply reply = post(harness, calls[_i][0], calls[_i][1]);
+    reply_free(&reply);
+    ck_assert_uint_eq(harness->api->http_metrics.queries[HTTP_METRICS_DONE], 1);
+    gateway_end(harness);
+}
+END_TEST
+
 static void add_tests(TCase *tcase) {
+    tcase_add_loop_test(tcase, reads_are_counted, 0, 3);
     tcase_add_loop_test(tcase, commands_of_locks_and_campaigns_are_counted, 0, 2);
     tcase_add_test(tcase, changes_of_a_lock_wake_no_call_that_keeps_waiting);
     tcase_add_test(tcase, disconnect_before_the_wait_deletes_the_key);
