@@ -150,7 +150,9 @@ class RestoreMembersTest(unittest.TestCase):
             for name in names:
                 self.start_bare(name, "--restore", path, "--initial-advertise-peer-urls", members.url(name))
             self.assert_one_cluster(names)
-            self.remove_etcd()
+        members.nodes["two"].kill()
+        for path in paths:
+            members.lose_disk("one")
             members.start("one", ["one"], "--restore", path)
             self.assert_one_cluster(["one"])
 
