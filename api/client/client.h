@@ -29,7 +29,7 @@ struct raftclient {
     void (*on_retry)(struct raftclient *client);
 };
 
-/* Returns the problem behind an answer that a client has returned. */
+/* Returns the problem behind a response that a client has returned. */
 static inline const struct verdict_problem *client_problem_of(const struct raftclient_answer *answer) {
     return &((const struct raftclient *)((const char *)answer - offsetof(struct raftclient, answer)))->problem;
 }

@@ -28,7 +28,7 @@ struct peers_options {
     bool tls_optional;           /* With it, http as well, as the URL says. */
 };
 
-/* The reasons for a failed request that the doctor tells apart. Nodes exchange these numbers: add new ones at the end. */
+/* The reasons for a failed request that the doctor distinguishes. Nodes exchange these numbers: add new ones at the end. */
 enum peers_failure {
     PEERS_OTHER,        /* Any other reason, or no failure. */
     PEERS_NO_NAME,      /* The host name was not resolved. */
