@@ -48,7 +48,8 @@ void message_cause_write(struct cause cause, struct json_writer *writer) {
 
 void message_outcomes_write(const struct message_outcome *outcomes, size_t count, struct json_writer *writer) {
     json_write_array_begin(writer);
-    for (const struct message_outcome *outcome = outcomes; outcome < outcomes + count; outcome++) {
+    for (size_t i = 0; i < count; i++) {
+        const struct message_outcome *outcome = &outcomes[i];
         json_write_object_begin(writer);
         write_outcome_members(outcome, writer, false);
         if (outcome->problem.code != PROBLEM_NONE || outcome->problem.cause.limit != LIMIT_NONE) {
