@@ -282,7 +282,7 @@ static struct cluster *create_etcd_cluster(void) {
 
 START_TEST(leader_appends_one_secret_before_the_first_lease) {
     static const char *const commands[] = {GRANT, "{\"within\":{},\"gr\\u0061nt\":{}}",
-                                           "{\"put\":{\"key\":\"YQ==\"}}\n" GRANT,
+                                           ("{\"put\":{\"key\":\"YQ==\"}}\n" GRANT),
                                            "{\"putexpiring\":{\"key\":\"YQ==\",\"ttl_ms\":600000}}"};
     struct cluster *cluster = create_etcd_cluster();
     size_t leader = cluster_form(cluster);
