@@ -308,7 +308,10 @@ static inline void truth_replied(void *context, const struct member *member, siz
         return;
     }
     struct truth_response *newest = &truth->responses[to][member->at];
-    if (answer->kind == MESSAGE_APPEND_ENTRIES &&
+    /* A rejection from a later term does not undo the earlier responses to a leader that has not received it yet. */
+    const struct node *leader = truth->cluster->members[to].node;
+    const bool is_later = leader != NULL && leader->core != NULL && answer->term > raft_current_term(leader->core);
+    if (answer->kind == MESSAGE_APPEND_ENTRIES && !is_later &&
         (answer->term > newest->term || (answer->term == newest->term && answer->round > newest->round))) {
         *newest = (struct truth_response){answer->term, answer->round};
     }
