@@ -348,6 +348,11 @@ static void act(struct simulation *simulation, struct actor *actor, bool more) {
         actor->operations = 0; /* Soon it would no longer be known as a retry. */
     }
     size_t at = somebody(simulation);
+    const struct node *node = simulation->cluster->members[at].node;
+    if (!more && node != NULL && node->core == NULL && cluster_leader(simulation->cluster) != CLUSTER_MAX) {
+        at = cluster_leader(
+            simulation->cluster); /* By chance, the last retries could all go to nodes that were never added. */
+    }
     bool asks = pick(simulation, 1000) < simulation->plan.asks;
     if (simulation->cluster->members[at].node == NULL || (actor->operations == 0 && (!asks || !more))) {
         return;
