@@ -30,6 +30,7 @@ def all_vote(cluster):
         return configuration and [voter["id"] for voter in configuration["voters"]]
     everybody = [node.number for node in cluster.nodes]
     wait_for(lambda: all(voters(node) == everybody for node in cluster.nodes), "all of the list vote", 60)
+    cluster.wait_ready()  # The status shows a configuration before it is committed, and only the commit admits commands.
 
 
 class RestoreTest(ClusterTest):
@@ -100,7 +101,6 @@ class RestoreTest(ClusterTest):
         self.assertFalse(one.ready())
         self.assertEqual(one.query({"op": "get", "key": "k7"}).json()["result"], {"found": True, "value": 7})
         three.start()
-        cluster.wait_ready()
         all_vote(cluster)
         self.assertEqual(one.status()["waiting_for"], [])
         self.assertEqual(one.propose({"op": "put", "key": "early", "value": 1}).status, 200)
@@ -153,7 +153,7 @@ class RestoreTest(ClusterTest):
             pass
         three.start()
         all_vote(cluster)
-        wait_for(lambda: one.status()["waiting_for"] == [], "nobody is waited for")
+        self.assertEqual(one.status()["waiting_for"], [])
         self.assertEqual(one.propose({"op": "put", "key": "new", "value": 1}).status, 200)
         self.assertNotIn("all nodes of --cluster have joined", one.log())
         os.unlink(held)
@@ -172,7 +172,6 @@ class RestoreTest(ClusterTest):
             wait_for(lambda node=node, log=log: node.log() != log or node.process.poll() is None, "it does something")
             node.kill()
             node.start()
-        cluster.wait_ready()
         all_vote(cluster)
         self.assertEqual(len({node.status()["cluster_id"] for node in cluster.nodes}), 1)
         for node in cluster.nodes:
