@@ -3,7 +3,7 @@
 #include "api/permission/ownership.h"
 #include "api/permission/permission.h"
 #include "server/base/memory.h"
-#include "server/machine/etcd/etcd.h"
+#include "server/machine/traits.h"
 #include "server/node/retries.h"
 
 #include <stdlib.h>
@@ -145,6 +145,10 @@ static void start_read(struct submission *submission, const struct api_read *rea
 
 /* -- Adoption of a state that is new, or comes from another cluster -- */
 
+static const struct machine_traits *traits_of(const struct submission *submission) {
+    return machine_traits_of(submission->api->options.machine);
+}
+
 void api_brief(const struct api *api, struct node_brief *out_brief) {
     static _Thread_local char former_cluster_id[STORAGE_CLUSTER_ID_SIZE + 1];
     node_brief(api->node, out_brief);
@@ -181,7 +185,7 @@ static void on_adopted(void *context, const struct message_outcome *outcomes, si
 
 static void propose_adoption(struct submission *submission, const char *cluster_id) {
     struct json_writer writer = {0};
-    etcd_write_adoption(cluster_id, &writer);
+    traits_of(submission)->write_adoption(cluster_id, &writer);
     struct buffer *body = api_take_body(&writer);
     const struct node_proposal proposal = {
         .body = body, .commands = &(struct json_span){body->data, body->size}, .count = 1};
@@ -194,7 +198,8 @@ static void on_caught_up(void *context, const struct node_query_answer *response
     struct node_brief brief;
     node_brief(submission->api->node, &brief);
     const void *state = node_machine_state(submission->api->node);
-    if (response->problem.code != PROBLEM_NONE || etcd_is_new(state) || etcd_belongs_to(state, brief.cluster_id)) {
+    const struct machine_traits *traits = traits_of(submission);
+    if (response->problem.code != PROBLEM_NONE || traits->is_new(state) || traits->belongs_to(state, brief.cluster_id)) {
         end_adoption(submission, &response->problem, response->index);
     } else {
         propose_adoption(submission, brief.cluster_id);
@@ -206,6 +211,7 @@ static void on_caught_up(void *context, const struct node_query_answer *response
 static bool needs_adoption(const struct submission *submission) {
     const struct node *node = submission->api->node;
     const void *state = node_machine_state(node);
+    const struct machine_traits *traits = traits_of(submission);
     bool is_stale = submission->consistency == NODE_STALE;
     char why[PROBLEM_DETAIL_SIZE];
     struct node_brief brief;
@@ -213,8 +219,8 @@ static bool needs_adoption(const struct submission *submission) {
     if (brief.cluster_id[0] == '\0' || (brief.removed && !is_stale)) {
         return true;
     }
-    return !etcd_belongs_to(state, brief.cluster_id) &&
-           !(is_stale && etcd_is_new(state) &&
+    return !traits->belongs_to(state, brief.cluster_id) &&
+           !(is_stale && traits->is_new(state) &&
              (brief.leader == 0 ? brief.applied_index > 0 : node_ready(node, why, sizeof why)));
 }
 
@@ -231,7 +237,7 @@ static bool adopt_state(struct submission *submission, struct api_write write, s
         problem_set(out_problem, PROBLEM_NOT_READY, false, "this node belongs to no cluster");
         return false;
     }
-    if (submission->count == 0 && etcd_is_new(node_machine_state(node))) {
+    if (submission->count == 0 && traits_of(submission)->is_new(node_machine_state(node))) {
         submission->ticket = node_query(node, &(struct node_query){.wait = submission->wait}, on_caught_up, submission);
     } else {
         propose_adoption(submission, brief.cluster_id);

@@ -30,7 +30,7 @@ struct api_write {
     size_t size_max;                 /* The limit of the confined body in bytes; 0: none. */
     bool is_batch;                   /* See SUBMISSION_BATCH. */
     bool is_query;                   /* The command changes no key, and needs only the permission to read. */
-    bool adopts;                     /* The cluster must first adopt the state of `etcd` (api/etcd/gateway.h). */
+    bool adopts;                     /* The cluster must first adopt the state. Needs that trait of the state machine. */
     node_propose_done done;          /* Receives a single outcome if the adoption fails. */
     void *context;
 };

@@ -33,9 +33,13 @@ struct machine_traits {
     struct machine_outcome (*read_outcome)(struct json_span command, struct json_span result);
     /* Reports the lease of an outcome, as `keys` in machine.h does. */
     void (*report_lease)(int64_t id, bool written, struct machine_keys_output output);
-    /* Moves the revisions far ahead for a restored or recovered cluster, whose clients may have seen later ones. A state
-     * that already belongs to that cluster keeps its revisions. */
+
+    /* Adoption, all or none. It moves the revisions far ahead for a restored or recovered cluster, whose clients may have
+     * seen later ones. A state that already belongs to that cluster keeps its revisions. */
     void (*adopt)(void *state, const char *cluster_id);
+    void (*write_adoption)(const char *cluster_id, struct json_writer *writer); /* The same as a command. */
+    bool (*belongs_to)(const void *state, const char *cluster_id);
+    bool (*is_new)(const void *state); /* No key was ever written, and no cluster has adopted the state. */
 
     /* Scopes, all or none: the state machine checks a MACHINE_GROUP itself, against the prefixes that a request carries
      * (etcd/scope.h). */

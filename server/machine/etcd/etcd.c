@@ -450,26 +450,26 @@ uint64_t etcd_revision(const void *state) {
     return (uint64_t)((const struct store *)state)->revision;
 }
 
-bool etcd_belongs_to(const void *state, const char *cluster) {
+static bool belongs_to(const void *state, const char *cluster) {
     const struct store *store = state;
     return strlen(cluster) == store->cluster_size && memcmp(cluster, store->cluster, store->cluster_size) == 0;
 }
 
-bool etcd_is_new(const void *state) {
+static bool is_new(const void *state) {
     const struct store *store = state;
     return store->cluster_size == 0 && store->revision == 1;
 }
 
 uint64_t etcd_revision_in(const void *state, const char *cluster) {
-    bool foreign = ((const struct store *)state)->cluster_size > 0 && !etcd_belongs_to(state, cluster);
+    bool foreign = ((const struct store *)state)->cluster_size > 0 && !belongs_to(state, cluster);
     return etcd_revision(state) + (foreign ? STORE_REVISION_JUMP : 0);
 }
 
 bool etcd_is_query(const void *state, const struct etcd_request *request) {
-    return is_read_only(request) && (request->call != ETCD_CALL_TIMETOLIVE || etcd_is_new(state));
+    return is_read_only(request) && (request->call != ETCD_CALL_TIMETOLIVE || is_new(state));
 }
 
-void etcd_write_adoption(const char *cluster, struct json_writer *writer) {
+static void write_adoption(const char *cluster, struct json_writer *writer) {
     json_write_object_begin(writer);
     json_write_name(writer, "adopt");
     json_write_object_begin(writer);
@@ -511,6 +511,9 @@ const struct machine_traits etcd_traits = {
     .read_outcome = read_outcome,
     .report_lease = etcd_report_lease,
     .adopt = adopt_state,
+    .write_adoption = write_adoption,
+    .belongs_to = belongs_to,
+    .is_new = is_new,
     .needs_scope = etcd_needs_scope,
     .read_needs_scope = etcd_read_needs_scope,
     .write_with_scope = etcd_write_with_scope,
