@@ -89,4 +89,4 @@ check-format: ## check the layout of C files
 help: ## show this list
 	@sed -n 's/^\([a-z0-9_.-]*\):[^#]*## /\1\t/p' $(filter Makefile %.mk,$(MAKEFILE_LIST)) | sort | awk -F '\t' '{ printf "  make %-21s %s\n", $$1, $$2 }'
 	@echo
-	@echo '  V=1  CC=clang  SANITIZE=address,undefined|thread  WERROR=1  BUILD=folder  PREFIX= DESTDIR=  FUZZ_SECONDS=60'
+	@echo '  V=1  CC=clang  CFLAGS=-g  SANITIZE=address,undefined|thread  WERROR=1  BUILD=folder  PREFIX= DESTDIR=  FUZZ_SECONDS=60'

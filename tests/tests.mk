@@ -41,7 +41,7 @@ machine_helpers += $(properties_objects)
 thesis_tests := $(patsubst %.c,$(BUILD)/%,$(wildcard tests/raft/thesis/*_test.c))
 thesis_helpers := $(patsubst %.c,$(BUILD)/%.o,$(filter-out %_test.c,$(wildcard tests/raft/thesis/*.c))) $(raft_helpers)
 $(thesis_tests): $(BUILD)/tests/raft/thesis/%: $(BUILD)/tests/raft/thesis/%.o $(thesis_helpers) $(uses_raft:%=$(LIB)/lib%.a)
-	$(call say,link)$(CC) $(ALL_LDFLAGS) -o $@ $^ $(CHECK_LIBS)
+	$(call say,link)$(CC) $(ALL_LDFLAGS) $(FAST_LINKER) -o $@ $^ $(CHECK_LIBS)
 $(thesis_tests:=.o) $(thesis_helpers): | $(SETUP)-test
 .PHONY: unit-thesis
 unit-thesis: $(thesis_tests)
@@ -64,7 +64,7 @@ endif
 stories := $(wildcard tests/raft/scenarios/*.txt)
 story_objects := $(patsubst %.c,$(BUILD)/%.o,$(wildcard tests/raft/scenarios/runner/*.c tests/raft/thesis/cluster*.c))
 $(BUILD)/scenarios: $(story_objects) $(uses_raft:%=$(LIB)/lib%.a)
-	$(call say,link)$(CC) $(ALL_LDFLAGS) -o $@ $^
+	$(call say,link)$(CC) $(ALL_LDFLAGS) $(FAST_LINKER) -o $@ $^
 .PHONY: scenarios
 scenarios: $(BUILD)/scenarios ## run the stories of tests/raft/scenarios; REWRITE=1 updates them
 	@$< $(if $(REWRITE),--rewrite) $(stories)
@@ -75,7 +75,7 @@ crash_tests := $(patsubst %.c,$(BUILD)/%,$(wildcard tests/crash/*_test.c))
 crash_calls := $(patsubst %,$(BUILD)/tests/crash/%.o,calls inject journal looks watch)
 crash_helpers := $(patsubst %,$(BUILD)/tests/crash/%.o,power replay small_buffers workload)
 $(crash_tests): $(BUILD)/tests/crash/%: $(BUILD)/tests/crash/%.o $(crash_calls) $(crash_helpers) $(uses_storage:%=$(LIB)/lib%.a)
-	$(call say,link)$(CC) $(ALL_LDFLAGS) -o $@ $^ $(LIBS) $(CHECK_LIBS)
+	$(call say,link)$(CC) $(ALL_LDFLAGS) $(FAST_LINKER) -o $@ $^ $(LIBS) $(CHECK_LIBS)
 $(crash_tests:=.o) $(crash_calls) $(crash_helpers): | $(SETUP)-test
 $(filter %_inject_test,$(foreach r,$(ARCHIVES),$($(r)_tests))): $(crash_calls)
 # calls.so has those wrappers for preloading into raftd. `leave` reconstructs the files that a power failure could leave.
@@ -83,7 +83,7 @@ $(BUILD)/tests/crash/calls.so: $(patsubst %,tests/crash/%.c,calls inject journal
 	@mkdir -p $(@D)
 	$(call say,link)$(CC) $(ALL_CFLAGS) $(TEST_CFLAGS) -fPIC -fvisibility=default -shared -o $@ $(filter %.c,$^) -ldl
 $(BUILD)/tests/crash/leave: $(patsubst %,$(BUILD)/tests/crash/%.o,leave replay) $(LIB)/libbase.a
-	$(call say,link)$(CC) $(ALL_LDFLAGS) -o $@ $^
+	$(call say,link)$(CC) $(ALL_LDFLAGS) $(FAST_LINKER) -o $@ $^
 .PHONY: crash
 crash: all $(crash_tests) $(BUILD)/tests/crash/calls.so $(BUILD)/tests/crash/leave ## power failures at every write, and failing system calls: SEEDS=10
 	CRASH_SEEDS=$(or $(SEEDS),10) CRASH_STEPS=60 CRASH_DRAWS=8 CRASH_NESTED=50 $(BUILD)/tests/crash/store_power_test
@@ -102,10 +102,10 @@ $(LIB)/liblinear.a: $(linear_sources:%.c=$(BUILD)/%.o)
 	$(call say,archive)$(AR) rcs $@ $^
 linear_tests := $(patsubst %.c,$(BUILD)/%,$(wildcard tests/support/linear/*_test.c))
 $(linear_tests): $(BUILD)/tests/support/linear/%: $(BUILD)/tests/support/linear/%.o $(LIB)/liblinear.a $(LIB)/libbase.a
-	$(call say,link)$(CC) $(ALL_LDFLAGS) -o $@ $^ $(CHECK_LIBS)
+	$(call say,link)$(CC) $(ALL_LDFLAGS) $(FAST_LINKER) -o $@ $^ $(CHECK_LIBS)
 $(linear_tests:=.o): | $(SETUP)-test
 $(BUILD)/linear: $(BUILD)/tests/support/linear/main.o $(LIB)/liblinear.a $(LIB)/libbase.a
-	$(call say,link)$(CC) $(ALL_LDFLAGS) -o $@ $^ -lcjson -lm
+	$(call say,link)$(CC) $(ALL_LDFLAGS) $(FAST_LINKER) -o $@ $^ -lcjson -lm
 $(BUILD)/tests/support/linear/timeline.o: tests/support/linear/timeline.html
 $(BUILD)/tests/support/linear/history_file.o: | $(SETUP)-test
 .PHONY: linear unit-linear
@@ -124,7 +124,7 @@ $(BUILD)/simulate: $(simulation_objects) $(LIB)/liblinear.a $(uses_api:%=$(LIB)/
 
 # A program that proposes through raftclient from many threads, for tests.
 $(BUILD)/tests/support/client/hammer: $(BUILD)/tests/support/client/hammer.o $(uses_client:%=$(LIB)/lib%.a)
-	$(call say,link)$(CC) $(ALL_LDFLAGS) -o $@ $^ -lcurl
+	$(call say,link)$(CC) $(ALL_LDFLAGS) $(FAST_LINKER) -o $@ $^ -lcurl
 
 include tests/fuzz/fuzz.mk tests/vector/vector.mk tests/bench/bench.mk tests/cluster/permissions/permissions.mk
 

@@ -41,14 +41,14 @@ endif
 FAST_LINKER := $(if $(CROSS_COMPILE),,$(if $(shell command -v ld.gold),-fuse-ld=gold))
 ifneq ($(SANITIZE),)
 OPTIMIZE ?= -O1
-CFLAGS ?= -g1
 SANITIZE_FLAGS := -fsanitize=$(SANITIZE) -fno-omit-frame-pointer -fno-sanitize-recover=all
 # The measured stack depth varies with the stack's start address, so it is no measure of an input's coverage.
 SANITIZE_FLAGS += $(if $(findstring fuzzer,$(SANITIZE)),-fno-sanitize-coverage=stack-depth)
 SANITIZE_LINK := $(if $(findstring fuzzer,$(SANITIZE)),,$(FAST_LINKER))
 endif
 OPTIMIZE ?= -O2
-CFLAGS ?= -g
+# Line numbers suffice for a backtrace. CFLAGS=-g adds the variables for a debugger, and compiles a fifth slower.
+CFLAGS ?= -g1
 # Hardening turns memory errors into crashes instead of exploits; .ci/check-hardening verifies it. Sanitizers have their own checks,
 # and _FORTIFY_SOURCE needs optimization.
 ifeq ($(SANITIZE),)

@@ -30,7 +30,8 @@ def resident_most_mib(node):
 
 class FloodTest(ClusterTest):
     def flood(self, cluster, ports):
-        body = b'{"op":"put","key":"flood","value":"' + b"x" * (MIB - 37) + b'"}'
+        value = (bytes(range(32)).hex() * (MIB // 64))[37:]  # snappy is slow to decompress a run of one letter.
+        body = b'{"op":"put","key":"flood","value":"' + value.encode() + b'"}'
         self.assertEqual(MIB, len(body))
         flood = Flood(ports, CONNECTIONS, body)
         flood.start()

@@ -362,7 +362,11 @@ uint64_t replay_hash(uint64_t hash, const void *bytes, size_t size) {
     while (size > 0) {
         uint64_t word = 0;
         size_t here = size < sizeof word ? size : sizeof word;
-        memcpy(&word, at, here);
+        if (here == sizeof word) {
+            memcpy(&word, at, sizeof word); /* A constant size needs no call. */
+        } else {
+            memcpy(&word, at, here);
+        }
         hash = (hash ^ word) * UINT64_C(0xff51afd7ed558ccd);
         hash ^= hash >> 32;
         at += here;
