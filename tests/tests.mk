@@ -132,8 +132,9 @@ include tests/fuzz/fuzz.mk tests/vector/vector.mk tests/bench/bench.mk tests/clu
 THREAD_TESTS := $(foreach test,$(foreach r,$(ARCHIVES),$(call unit_sources,$(r),*_test.c)),$(if $(or $(findstring thread,$(notdir $(test))), \
     $(filter backups_test.c disk_test.c disk_jobs_test.c doctor_test.c health_test.c peers_test.c peers_exchange_test.c,$(notdir $(filter tests/unit/server/%,$(test))))),$(test)))
 
-.PHONY: units thread-units corpora preloads cluster-tests objects unlinked
-units: $(ARCHIVES:%=unit-%) unit-thesis unit-crash unit-linear ## run all unit tests; SANITIZE= builds them with sanitizers
+.PHONY: archive-units units thread-units corpora preloads cluster-tests objects unlinked
+archive-units: $(ARCHIVES:%=unit-%)
+units: archive-units unit-thesis unit-crash unit-linear ## run all unit tests; SANITIZE= builds them with sanitizers
 
 thread-units: $(THREAD_TESTS:%.c=$(BUILD)/%) ## run the unit tests that have threads (for SANITIZE=thread)
 	@TSAN_OPTIONS="suppressions='$(CURDIR)/tests/tsan.supp'" tests/run-units $^
@@ -189,7 +190,9 @@ simulate: simulate-program ## simulate whole clusters with faults, new ones each
 	$(BUILD)/simulate --machine $(or $(MACHINE),all) --seed $(or $(SEED),$(strip $(shell od -An -N4 -tu4 /dev/urandom))) --seeds $(or $(SEEDS),200) --steps $(or $(STEPS),400) $(QUIET)
 
 # Built from patched copies of the tree in build/mutants.
-.PHONY: mutants
+.PHONY: check-mutants mutants
+check-mutants:
+	@tests/simulation/mutants/run --check
 mutants: | $(SETUP)-test ## check that the simulator finds planted bugs: NAMES= MUTANT_SEEDS=2000
 	@tests/simulation/mutants/run $(NAMES)
 
