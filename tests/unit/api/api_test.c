@@ -39,10 +39,6 @@ START_TEST(it_can_be_destroyed_whatever_is_under_way) {
 }
 END_TEST
 
-static bool is_idle(void *context) {
-    return api_idle(context);
-}
-
 START_TEST(a_request_that_arrives_when_it_is_destroyed_does_not_begin) {
     static const char request[] = "POST /v1/propose HTTP/1.1\r\nHost: localhost\r\nContent-Length: 1\r\n\r\n1";
     struct harness *harness = harness_begin();
@@ -58,7 +54,7 @@ START_TEST(a_request_that_arrives_when_it_is_destroyed_does_not_begin) {
     ck_assert_uint_eq(reply.status, 200);
     ck_assert(!reply_has(&reply, "Connection", "close"));
     reply_free(&reply);
-    harness_until(harness, is_idle, harness->api);
+    harness_until_idle(harness);
     ck_assert_int_eq(send(client, request, sizeof request - 1, MSG_NOSIGNAL), sizeof request - 1);
     harness_end(harness);
     char byte;

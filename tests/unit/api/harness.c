@@ -150,6 +150,14 @@ void harness_until_calls(struct harness *harness, size_t count) {
     harness_until(harness, has_calls, &calls);
 }
 
+static bool is_idle(void *context) {
+    return api_idle(context);
+}
+
+void harness_until_idle(struct harness *harness) {
+    harness_until(harness, is_idle, harness->api);
+}
+
 void harness_hang_up(struct harness *harness, int client) {
     close(client);
     for (int i = 0; i < 100; i++) {

@@ -139,9 +139,7 @@ START_TEST(large_answers_together_are_bounded_and_none_is_lost_that_changed_some
     ck_assert_uint_eq(reply.status, 200);
     reply_free(&reply);
     close(sleeper);
-    for (int i = 0; i < 100 && !api_idle(harness->api); i++) {
-        harness_turn(harness);
-    }
+    harness_until_idle(harness);
     reply = get(harness, "/v1/query?q=1");
     ck_assert_uint_eq(reply.status, 200);
     ck_assert_uint_gt(reply.size, size);

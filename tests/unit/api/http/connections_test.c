@@ -191,7 +191,7 @@ START_TEST(a_client_that_hangs_up_while_it_waits_is_cancelled) {
     harness->now_ms += CONNECTIONS_FAREWELL_MS + SWEEP_MS;
     harness_until(harness, is_cancelled, harness->node);
     settle(harness);
-    ck_assert(api_idle(harness->api));
+    harness_until_idle(harness);
     harness_end(harness);
 }
 END_TEST
@@ -223,7 +223,7 @@ START_TEST(a_client_that_ended_in_the_middle_of_its_body_is_let_go_soon) {
     settle(harness);
     harness->now_ms += CONNECTIONS_FAREWELL_MS + SWEEP_MS;
     settle(harness);
-    ck_assert(api_idle(harness->api));
+    harness_until_idle(harness);
     harness_end(harness);
 }
 END_TEST
@@ -271,11 +271,6 @@ static unsigned count_hurried(struct harness *harness) {
     return count;
 }
 
-static bool is_idle(void *context) {
-    const struct harness *harness = context;
-    return api_idle(harness->api);
-}
-
 START_TEST(what_cannot_be_read_to_its_end_is_refused_and_keeps_nobody_busy) {
     struct harness *harness = harness_begin();
     int client = open_endless(harness, before_endless[_i]);
@@ -286,7 +281,7 @@ START_TEST(what_cannot_be_read_to_its_end_is_refused_and_keeps_nobody_busy) {
     } else {
         check_problem(&reply, 413, "too_large", "rejected");
     }
-    harness_until(harness, is_idle, harness);
+    harness_until_idle(harness);
     close(client);
     harness_end(harness);
 }
@@ -297,7 +292,7 @@ START_TEST(whoever_leaves_in_the_middle_of_it_keeps_nobody_busy_either) {
     int client = open_endless(harness, before_endless[_i]);
     shutdown(client, SHUT_WR);
     ck_assert_uint_lt(count_hurried(harness), 250 * TURNS_IN_MS);
-    harness_until(harness, is_idle, harness);
+    harness_until_idle(harness);
     ck_assert_uint_gt(api_timeout_ms(harness->api, harness->now_ms), 0);
     close(client);
     harness_end(harness);

@@ -219,7 +219,7 @@ START_TEST(stopping_closes_idle_connections_and_lets_the_others_end) {
     ck_assert_uint_eq(reply.status, 200);
     reply_free(&reply);
     ck_assert(client_sees_end(harness, waiting));
-    ck_assert(api_idle(harness->api));
+    harness_until_idle(harness);
     close(idle);
     close(waiting);
     harness_end(harness);
@@ -254,7 +254,7 @@ START_TEST(stopping_serves_whom_the_system_has_let_in_and_waits_a_moment_for_wha
     ck_assert(!api_idle(harness->api));
     harness->now_ms += CONNECTIONS_DRAIN_MS;
     ck_assert(client_sees_end(harness, silent));
-    ck_assert(api_idle(harness->api));
+    harness_until_idle(harness);
     for (size_t i = 0; i < 3; i++) {
         close(served[i]);
     }

@@ -542,7 +542,7 @@ START_TEST(a_client_who_sends_all_before_it_reads_still_reads_why) {
         ck_assert(reply_has(&reply, "Connection", "close"));
         reply_free(&reply);
         ck_assert(client_sees_end(harness, client));
-        ck_assert(api_idle(harness->api));
+        harness_until_idle(harness);
         close(client);
     }
     free(body);

@@ -138,10 +138,7 @@ START_TEST(an_answer_that_comes_after_the_peer_hung_up_is_dropped) {
     client_send_text(harness, first, text);
     harness_until_calls(harness, 1);
     close(first);
-    for (int i = 0; i < 100 && !api_idle(harness->api); i++) {
-        harness_turn(harness);
-    }
-    ck_assert(api_idle(harness->api));
+    harness_until_idle(harness);
     /* Another request may have taken the place of the first: it must not get its answer. */
     int second = client_open(harness);
     client_send_text(harness, second, text);

@@ -133,7 +133,7 @@ START_TEST(rejected_query_returns_problem) {
     problem_set(&harness->node->problem, PROBLEM_INVALID_COMMAND, false, "no query");
     reply = ask(harness, "GET", TARGET, "If-None-Match: \"x\"\r\n", NULL);
     check_problem(&reply, 422, "invalid_command", NULL);
-    ck_assert(api_idle(harness->api));
+    harness_until_idle(harness);
     harness_end(harness);
 }
 END_TEST

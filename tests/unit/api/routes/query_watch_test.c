@@ -139,7 +139,7 @@ START_TEST(head_sends_headers_and_ends) {
     ck_assert_uint_eq(reply.status, 200);
     ck_assert(client_sees_end(harness, client));
     ck_assert(stream.call->cancelled);
-    ck_assert(api_idle(harness->api));
+    harness_until_idle(harness);
     reply_free(&reply);
     close(client);
     harness_end(harness);

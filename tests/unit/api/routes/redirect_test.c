@@ -198,10 +198,7 @@ START_TEST(a_client_that_hangs_up_while_the_leader_is_asked_is_forgotten) {
     close(client);
     harness_turn(pair.follower);
     pair.follower->now_ms += CONNECTIONS_FAREWELL_MS + 200;
-    for (int i = 0; i < 100 && !api_idle(pair.follower->api); i++) {
-        harness_turn(pair.follower);
-    }
-    ck_assert(api_idle(pair.follower->api));
+    harness_until_idle(pair.follower);
     ck_assert_uint_eq(pair.follower->api->redirects, 0);
     end(&pair);
 }

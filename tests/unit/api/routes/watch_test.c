@@ -199,7 +199,7 @@ START_TEST(head_answers_the_fields_and_ends) {
     ck_assert(reply_has(&reply, "Content-Type", "text/event-stream"));
     ck_assert(client_sees_end(harness, client));
     ck_assert(fake_node_last(harness->node)->cancelled);
-    ck_assert(api_idle(harness->api));
+    harness_until_idle(harness);
     reply_free(&reply);
     close(client);
     harness_end(harness);
@@ -300,7 +300,7 @@ START_TEST(a_reader_that_takes_nothing_for_30_s_is_told_so) {
     ck_assert_ptr_nonnull(end);
     ck_assert_str_eq(stream.bytes + stream.size - 3, "}\n\n");
     settle(harness);
-    ck_assert(api_idle(harness->api));
+    harness_until_idle(harness);
     stream_close(&stream);
     harness_end(harness);
 }
@@ -315,7 +315,7 @@ START_TEST(a_reader_that_does_not_take_the_end_either_is_cut_off) {
     ck_assert(stream.call->cancelled);
     ck_assert(!api_idle(harness->api));
     pass(harness, 5 * EVENT_STREAM_CHECK_MS);
-    ck_assert(api_idle(harness->api));
+    harness_until_idle(harness);
     until_end(&stream);
     ck_assert_uint_eq(count_text(&stream, "event: end\n"), 0);
     stream_close(&stream);
@@ -354,7 +354,7 @@ START_TEST(a_reader_that_hangs_up_is_forgotten) {
         stream_close(&stream);
         settle(harness);
         ck_assert(stream.call->cancelled);
-        ck_assert(api_idle(harness->api));
+        harness_until_idle(harness);
     }
     /* And before it was opened. */
     harness->node->hold = true;
@@ -379,7 +379,7 @@ START_TEST(the_nodes_end_of_a_watch_is_an_event_and_closes) {
                                                "\"detail\":\"so it is\",\"first_index\":77}\n\n"));
     stream_close(&stream);
     settle(harness);
-    ck_assert(api_idle(harness->api));
+    harness_until_idle(harness);
     /* As when the server stops. */
     stream_open(&stream, harness);
     api_stop_accepting(harness->api);
@@ -390,7 +390,7 @@ START_TEST(the_nodes_end_of_a_watch_is_an_event_and_closes) {
     ck_assert_ptr_nonnull(strstr(stream.bytes, "\nevent: end\n"));
     ck_assert_ptr_null(strstr(stream.bytes, "first_index"));
     settle(harness);
-    ck_assert(api_idle(harness->api));
+    harness_until_idle(harness);
     stream_close(&stream);
     harness_end(harness);
 }

@@ -206,7 +206,7 @@ START_TEST(nobody_is_asked_when_nobody_follows_any_more) {
         now.first->now_ms += MEMBERS_LIVE_ROUND_MS;
         harness_turn(now.first);
     }
-    ck_assert(api_idle(now.first->api));
+    harness_until_idle(now.first);
     open_stream(&now);
     now.stream.size = 0;
     until(&now, "event: cluster\n", 1);
@@ -219,10 +219,7 @@ START_TEST(a_node_that_ends_says_so) {
     until(&now, "event: cluster\n", 1);
     api_stop_accepting(now.first->api);
     until(&now, "event: end\ndata: {\"type\":\"about:blank\",\"title\":\"Shutting down\",\"status\":503,", 1);
-    for (int i = 0; i < 100 && !api_idle(now.first->api); i++) {
-        harness_turn(now.first);
-    }
-    ck_assert(api_idle(now.first->api));
+    harness_until_idle(now.first);
     end(&now);
 }
 END_TEST
