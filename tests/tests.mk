@@ -133,7 +133,10 @@ THREAD_TESTS := $(foreach test,$(foreach r,$(ARCHIVES),$(call unit_sources,$(r),
     $(filter backups_test.c disk_test.c disk_jobs_test.c doctor_test.c health_test.c peers_test.c peers_exchange_test.c,$(notdir $(filter tests/unit/server/%,$(test))))),$(test)))
 
 .PHONY: archive-units units thread-units corpora preloads cluster-tests objects unlinked
-archive-units: $(ARCHIVES:%=unit-%)
+# One queue keeps the cores busy. The archives with the longest tests come first.
+slow_archives := api storage machine server
+archive-units: $(foreach a,$(slow_archives) $(filter-out $(slow_archives),$(ARCHIVES)),$($(a)_tests))
+	@tests/run-units $^
 units: archive-units unit-thesis unit-crash unit-linear ## run all unit tests; SANITIZE= builds them with sanitizers
 
 thread-units: $(THREAD_TESTS:%.c=$(BUILD)/%) ## run the unit tests that have threads (for SANITIZE=thread)
@@ -150,10 +153,11 @@ cluster-tests: all preloads linear ## run the tests that start real processes: C
 	@tests/run-cluster-tests $(BUILD)/raftd $(BUILD)/tests/cluster $(CLUSTER_TESTS)
 
 # Every program that `make test` runs.
-.PHONY: test-programs unit-programs thread-programs
+.PHONY: test-programs unit-programs thread-programs crash-programs
 test-programs: all libraries preloads unit-programs
 unit-programs: linear simulate-program $(BUILD)/scenarios $(FUZZERS:%=$(BUILD)/tests/fuzz/%_replay) \
     $(foreach a,$(ARCHIVES),$($(a)_tests)) $(thesis_tests) $(crash_tests) $(linear_tests)
+crash-programs: $(crash_tests)
 thread-programs: $(THREAD_TESTS:%.c=$(BUILD)/%)
 
 .PHONY: test sanitized-tests soak test-all
