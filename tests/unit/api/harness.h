@@ -36,7 +36,7 @@ void harness_turn(struct harness *harness);
 void harness_until(struct harness *harness, bool (*done)(void *context), void *context);
 /* Turns until the node has been called `count` times. */
 void harness_until_calls(struct harness *harness, size_t count);
-/* Turns until no request is open. The clock stands still, so no timeout can end one. */
+/* Turns until no request is open. The test's clock stands still, but a request to a peer times out in real time. */
 void harness_until_idle(struct harness *harness);
 /* Closes the client's end and lets the time pass in which it might only have closed its side. */
 void harness_hang_up(struct harness *harness, int client);

@@ -198,7 +198,10 @@ START_TEST(a_client_that_hangs_up_while_the_leader_is_asked_is_forgotten) {
     close(client);
     harness_turn(pair.follower);
     pair.follower->now_ms += CONNECTIONS_FAREWELL_MS + 200;
-    harness_until_idle(pair.follower);
+    for (int i = 0; i < 100 && !api_idle(pair.follower->api); i++) {
+        harness_turn(pair.follower);
+    }
+    ck_assert(api_idle(pair.follower->api));
     ck_assert_uint_eq(pair.follower->api->redirects, 0);
     end(&pair);
 }

@@ -165,7 +165,7 @@ START_TEST(a_client_that_hangs_up_meanwhile_is_forgotten) {
     client_send_text(pair.first, client, "GET /v1/cluster HTTP/1.1\r\nHost: localhost\r\n\r\n");
     harness_turn(pair.first);
     harness_hang_up(pair.first, client);
-    harness_until_idle(pair.first);
+    ck_assert(api_idle(pair.first->api));
     end(&pair);
 }
 END_TEST
