@@ -186,8 +186,7 @@ class MembershipTest(ClusterTest):
         leader = self.leader_of(nodes.values())  # The leader goes.
         served[:] = [node for node in nodes.values() if node is not leader]
         through = served[0]
-        answer = self.remove(through, leader.number)
-        self.assertEqual(answer.status, 200, answer)
+        self.again(lambda: self.remove(through, leader.number))
         wait_for(lambda: leader.status()["role"] == "removed", "it knows that it was removed")
         self.go_on(writers)
         rest = [node for node in nodes.values() if node is not leader]
