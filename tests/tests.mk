@@ -132,12 +132,14 @@ include tests/fuzz/fuzz.mk tests/vector/vector.mk tests/bench/bench.mk tests/clu
 THREAD_TESTS := $(foreach test,$(foreach r,$(ARCHIVES),$(call unit_sources,$(r),*_test.c)),$(if $(or $(findstring thread,$(notdir $(test))), \
     $(filter backups_test.c disk_test.c disk_jobs_test.c doctor_test.c health_test.c peers_test.c peers_exchange_test.c,$(notdir $(filter tests/unit/server/%,$(test))))),$(test)))
 
-.PHONY: archive-units units thread-units corpora preloads cluster-tests objects unlinked
+.PHONY: archive-units other-units units thread-units corpora preloads cluster-tests objects unlinked
 # One queue keeps the cores busy. The archives with the longest tests come first.
 slow_archives := api storage machine server
 archive-units: $(foreach a,$(slow_archives) $(filter-out $(slow_archives),$(ARCHIVES)),$($(a)_tests))
 	@tests/run-units $^
-units: archive-units unit-thesis unit-crash unit-linear ## run all unit tests; SANITIZE= builds them with sanitizers
+other-units: unit-thesis unit-linear
+# tests/run-all names these three parts.
+units: archive-units unit-crash other-units ## run all unit tests; SANITIZE= builds them with sanitizers
 
 thread-units: $(THREAD_TESTS:%.c=$(BUILD)/%) ## run the unit tests that have threads (for SANITIZE=thread)
 	@TSAN_OPTIONS="suppressions='$(CURDIR)/tests/tsan.supp'" tests/run-units $^

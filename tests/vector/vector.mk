@@ -5,7 +5,7 @@ $(vector_test): $(vector_test_sources:%.c=$(BUILD)/%.o) $(patsubst %,$(LIB)/lib%
 	$(call say,link)$(CC) $(ALL_LDFLAGS) -o $@ $^
 
 .PHONY: unit-vector neon
-units: unit-vector
+other-units: unit-vector
 unit-programs: $(vector_test)
 unit-vector: $(vector_test)
 	@tests/run-units $^
