@@ -263,12 +263,12 @@ static void terminate_child(const struct child *child) {
 
 /* Continues a stopped command that no shell can continue, because it would hold the lock forever. Without this process its
  * group would be orphaned: the kernel would have ignored Ctrl-Z, or sent SIGHUP when the shell ended. */
-static void continue_if_orphaned(const struct background *background, const struct child *child, bool had_shell) {
-    if (child->stopped_by == 0 || (!had_shell && child->stopped_by == SIGSTOP) ||
+static void continue_if_orphaned(const struct background *background, const struct child *child) {
+    if (child->stopped_by == 0 || (!background->had_shell && child->stopped_by == SIGSTOP) ||
         descendants_have_shell(background->group)) {
         return;
     }
-    if (had_shell || child->stopped_by != SIGTSTP) {
+    if (background->had_shell || child->stopped_by != SIGTSTP) {
         kill(-background->group, SIGHUP);
     }
     kill(-background->group, SIGCONT);
@@ -278,7 +278,7 @@ static void continue_if_orphaned(const struct background *background, const stru
 static bool supervise_command(const struct lock_holder *holder, const struct background *background, struct child *child) {
     const uint64_t grace_ms = holder->lease->ttl_ms / 5;
     uint64_t kill_ms = UINT64_MAX; /* When to send SIGKILL. Set when SIGTERM is sent. */
-    bool held = true, had_shell = descendants_have_shell(background->group);
+    bool held = true;
     while (child_is_running(child)) {
         uint64_t now_ms = lease_now_ms(), until_ms = atomic_load(&holder->until_ms);
         if (held && now_ms + grace_ms >= until_ms) {
@@ -295,7 +295,7 @@ static bool supervise_command(const struct lock_holder *holder, const struct bac
         uint64_t next_ms = kill_ms == UINT64_MAX ? until_ms - grace_ms : kill_ms;
         child_wait(child,
                    next_ms > now_ms && next_ms - now_ms < LOCK_HOLDER_POLL_MS ? next_ms - now_ms : LOCK_HOLDER_POLL_MS);
-        continue_if_orphaned(background, child, had_shell);
+        continue_if_orphaned(background, child);
     }
     return held;
 }

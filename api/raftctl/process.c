@@ -284,7 +284,8 @@ static void kill_descendants(void) {
 }
 
 int background_run(background_work work, void *context, int if_killed) {
-    struct background background = {.foreground = getpid(), .group = getpgrp()};
+    struct background background = {
+        .foreground = getpid(), .group = getpgrp(), .had_shell = descendants_have_shell(getpgrp())};
     sigset_t signals = child_signals();
     sigaddset(&signals, SIGCHLD);
     sigprocmask(SIG_BLOCK, &signals, &background.mask);

@@ -75,6 +75,7 @@ struct background {
     pid_t foreground; /* The process that the shell started. */
     pid_t group;      /* The process group of `foreground`. */
     sigset_t mask;    /* The signal mask that `foreground` started with. */
+    bool had_shell;   /* A shell with job control was able to continue `group` when the work started. */
 };
 
 /* Returns the outcome of the work as a wait status, as from waitpid. */

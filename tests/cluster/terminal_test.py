@@ -1,11 +1,17 @@
 """raftctl in an interactive terminal: pagers, Ctrl-C, Ctrl-Z, and closing the window."""
 
 import os
+import signal
 import unittest
 
 from ctl_test import url
 from harness import ClusterTest, wait_for
 from terminal import CTRL_C, CTRL_Z, PROMPT, Terminal
+
+
+def is_stopped(pid):
+    with open(f"/proc/{pid}/stat", encoding="ascii") as file:
+        return file.read().rpartition(")")[2].split()[0] == "T"
 
 
 class TerminalTest(ClusterTest):
@@ -115,6 +121,23 @@ class LockTest(TerminalTest):
         terminal.wait("Stopped")
         terminal.shell.kill()
         self.wait_free()
+
+    def test_a_stopped_command_ends_with_a_shell_that_ended_before_the_supervision_began(self):
+        self.start_node_and_terminal()
+        for _ in range(10):  # The signal does not always stop the supervisor that early.
+            terminal = self.open_terminal()
+            terminal.run("raftctl lock job --ttl 60s -- sh -c 'kill -STOP $PPID; echo $PPID $$ >pids; exec tee started'")
+            wait_for(lambda: self.file_exists("started"), "the command runs")
+            with open(os.path.join(self.work_dir, "pids"), encoding="ascii") as file:
+                supervisor, command = map(int, file.read().split())
+            terminal.type(CTRL_Z)
+            terminal.wait("Stopped")
+            wait_for(lambda command=command: is_stopped(command), "the command is stopped")
+            terminal.shell.kill()
+            terminal.shell.wait()
+            os.kill(supervisor, signal.SIGCONT)
+            self.wait_free()
+            os.unlink(os.path.join(self.work_dir, "started"))
 
     def test_closing_the_terminal_ends_the_command(self):
         terminal = self.start_node_and_terminal()
