@@ -220,9 +220,9 @@ class Node:
 
 
 class Cluster:
-    """Nodes that list each other in --cluster, in one temporary directory."""
+    """Nodes that list each other in --cluster, in one temporary directory. With a shorter election timeout, a busy host changes the leader."""
 
-    def __init__(self, count=3, heartbeat="50ms", election="300ms", extra=(), environment=None, urls=None):
+    def __init__(self, count=3, heartbeat="50ms", election="1s", extra=(), environment=None, urls=None):
         self.directory = tempfile.mkdtemp(prefix="raftd-test-")
         ports = free_ports(count)
         urls = urls(ports) if urls else [f"http://127.0.0.1:{port}" for port in ports]
