@@ -71,7 +71,7 @@ def free_ports(count):
 def wait_for(condition, what, seconds=DEADLINE):
     """Asks until the condition's answer is true, and answers it. Errors of a node that is not there count as not yet."""
     end = time.monotonic() + seconds
-    last = None
+    last, pause = None, 0.01
     while time.monotonic() < end:
         try:
             last = condition()
@@ -79,7 +79,8 @@ def wait_for(condition, what, seconds=DEADLINE):
                 return last
         except (OSError, http.client.HTTPException, ValueError, KeyError, TypeError) as error:
             last = error
-        time.sleep(0.02)
+        time.sleep(pause)
+        pause = min(1.5 * pause, 0.06)  # Each attempt is usually a request, and long waits would spend much CPU time on them.
     raise AssertionError(f"not within {seconds} s: {what} (last: {last!r})")
 
 
