@@ -1,7 +1,7 @@
 #include "storage/leveldb/creation.h"
 
 #include "storage/leveldb/batch.h"
-#include "storage/leveldb/database.h"
+#include "storage/leveldb/internals/database.h"
 #include "storage/failure.h"
 #include "storage/floor.h"
 #include "storage/identity.h"

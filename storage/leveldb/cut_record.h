@@ -2,7 +2,7 @@
 #ifndef RAFTD_CUT_RECORD_H
 #define RAFTD_CUT_RECORD_H
 
-#include "storage/leveldb/database.h"
+#include "storage/leveldb/internals/database.h"
 #include "storage/storage.h"
 
 /* A write whose truncation point may lie inside a record. That record is deleted with the rest of the old tail, so its

@@ -2,7 +2,7 @@
 #ifndef RAFTD_ENTRIES_H
 #define RAFTD_ENTRIES_H
 
-#include "storage/leveldb/database.h"
+#include "storage/leveldb/internals/database.h"
 #include "storage/record.h"
 #include "storage/storage.h"
 

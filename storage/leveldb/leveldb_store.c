@@ -2,16 +2,16 @@
 #include "storage/leveldb/batch.h"
 #include "storage/leveldb/creation.h"
 #include "storage/leveldb/cut_record.h"
-#include "storage/leveldb/database.h"
+#include "storage/leveldb/internals/database.h"
 #include "storage/directory.h"
 #include "storage/leveldb/entries.h"
 #include "storage/failure.h"
 #include "storage/floor.h"
 #include "storage/file.h"
-#include "storage/leveldb/manifest_choice.h"
-#include "storage/leveldb/recovery.h"
+#include "storage/leveldb/internals/manifest_choice.h"
+#include "storage/leveldb/internals/recovery.h"
 #include "storage/leveldb/removal.h"
-#include "storage/leveldb/reclaim.h"
+#include "storage/leveldb/internals/reclaim.h"
 #include "storage/space.h"
 #include "storage/store.h"
 #include "storage/store_reading.h"
@@ -21,6 +21,7 @@
 #include "server/base/now.h"
 
 #include <errno.h>
+#include <inttypes.h>
 #include <pthread.h>
 #include <stdatomic.h>
 #include <stdio.h>
@@ -453,6 +454,24 @@ static enum storage_error open_parts(struct leveldb_store *store, const struct s
                : failure_tell(out_message, STORAGE_FAILED, "cannot write the file floor: %s", strerror(errno));
 }
 
+/* Drops the log if it ends before the snapshot, which covers all of it. */
+static enum storage_error drop_covered_log(struct leveldb_store *store, struct storage_message *out_message) {
+    const struct storage_state *state = &store->storage.state;
+    if (state->snapshot.id.index <= state->last.index) {
+        return STORAGE_OK;
+    }
+    if (store->log != NULL) {
+        char line[160];
+        snprintf(line, sizeof line,
+                 "dropped the log, which ends with entry %" PRIu64 ", before the snapshot as of entry %" PRIu64,
+                 state->last.index, state->snapshot.id.index);
+        store->log(store->log_context, line);
+    }
+    const struct storage_write write = {
+        .replaced_by = state->snapshot.id, .snapshot_changed = true, .snapshot = state->snapshot};
+    return leveldb_store_write(&store->storage, &write, out_message);
+}
+
 enum storage_error storage_open(const char *path, raft_node_id node_id, void (*log)(void *context, const char *line),
                                 void *log_context, struct storage **out_storage, struct storage_message *out_message) {
     struct directory *directory = NULL;
@@ -488,7 +507,7 @@ enum storage_error storage_open(const char *path, raft_node_id node_id, void (*l
     }
     if (error == STORAGE_OK) {
         recovery_log_repairs(&repairs, log, log_context);
-        error = recovery_drop_covered_log(&store->storage, log, log_context, out_message);
+        error = drop_covered_log(store, out_message);
     }
     if (error != STORAGE_OK) {
         leveldb_store_close(&store->storage);

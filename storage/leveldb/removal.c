@@ -1,7 +1,7 @@
 #include "storage/leveldb/removal.h"
 
 #include "storage/leveldb/entries.h"
-#include "storage/leveldb/reclaim.h"
+#include "storage/leveldb/internals/reclaim.h"
 #include "storage/record.h"
 #include "storage/space.h"
 

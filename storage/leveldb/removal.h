@@ -3,7 +3,7 @@
 #ifndef RAFTD_REMOVAL_H
 #define RAFTD_REMOVAL_H
 
-#include "storage/leveldb/database.h"
+#include "storage/leveldb/internals/database.h"
 
 enum { REMOVAL_CHUNK = 1000 /* Records that are read for one batch: a write beside it waits for one batch at most. */ };
 

@@ -4,7 +4,7 @@
 #ifndef RAFTD_VERIFY_H
 #define RAFTD_VERIFY_H
 
-#include "storage/leveldb/database.h"
+#include "storage/leveldb/internals/database.h"
 #include "storage/record.h"
 #include "storage/storage.h"
 

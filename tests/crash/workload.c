@@ -1,6 +1,6 @@
 #include "tests/crash/workload.h"
 
-#include "storage/leveldb/reclaim.h"
+#include "storage/leveldb/internals/reclaim.h"
 #include "tests/crash/inject.h"
 #include "tests/crash/journal.h"
 

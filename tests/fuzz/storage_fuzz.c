@@ -19,8 +19,8 @@
 #include "storage/crc32c.h"
 #include "storage/floor.h"
 #include "storage/identity.h"
-#include "storage/leveldb/log_file.h"
-#include "storage/leveldb/manifest.h"
+#include "storage/leveldb/internals/log_file.h"
+#include "storage/leveldb/internals/manifest.h"
 #include "storage/packing.h"
 #include "storage/record.h"
 

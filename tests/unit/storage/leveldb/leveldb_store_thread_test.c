@@ -1,5 +1,5 @@
 /* A reader beside a writer, on both stores; watched by ThreadSanitizer. */
-#include "storage/leveldb/reclaim.h"
+#include "storage/leveldb/internals/reclaim.h"
 #include "tests/support/check_main.h"
 #include "tests/unit/storage/fixture.h"
 

@@ -1,6 +1,6 @@
 /* The sequential layout: LevelDB writes each entry to one table, and the store still detects a lost end. */
-#include "storage/leveldb/database.h"
-#include "storage/leveldb/reclaim.h"
+#include "storage/leveldb/internals/database.h"
+#include "storage/leveldb/internals/reclaim.h"
 #include "tests/support/check_main.h"
 #include "tests/unit/storage/fixture.h"
 

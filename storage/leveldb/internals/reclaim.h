@@ -3,7 +3,7 @@
 #define RAFTD_RECLAIM_H
 
 #include "storage/directory.h"
-#include "storage/leveldb/database.h"
+#include "storage/leveldb/internals/database.h"
 #include "storage/record.h"
 
 /* -- LevelDB's current tables and the entries that each of them spans, parsed from the property "leveldb.sstables" -- */

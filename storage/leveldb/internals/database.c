@@ -1,4 +1,4 @@
-#include "storage/leveldb/database.h"
+#include "storage/leveldb/internals/database.h"
 
 #include "storage/failure.h"
 

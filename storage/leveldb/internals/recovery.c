@@ -1,10 +1,9 @@
-#include "storage/leveldb/recovery.h"
+#include "storage/leveldb/internals/recovery.h"
 
-#include "storage/leveldb/database_files.h"
+#include "storage/leveldb/internals/database_files.h"
 #include "storage/failure.h"
-#include "storage/leveldb/log_file.h"
-#include "storage/leveldb/manifest_choice.h"
-#include "storage/store.h"
+#include "storage/leveldb/internals/log_file.h"
+#include "storage/leveldb/internals/manifest_choice.h"
 
 #include "server/base/memory.h"
 
@@ -154,22 +153,4 @@ void recovery_log_repairs(const struct recovery_repairs *repairs, void (*log)(vo
     for (size_t i = 0; i < repairs->count && log != NULL; i++) {
         log(log_context, repairs->lines[i].text);
     }
-}
-
-enum storage_error recovery_drop_covered_log(struct storage *storage, void (*log)(void *context, const char *line),
-                                             void *log_context, struct storage_message *out_message) {
-    const struct storage_state *state = &storage->state;
-    if (state->snapshot.id.index <= state->last.index) {
-        return STORAGE_OK;
-    }
-    if (log != NULL) {
-        char line[160];
-        snprintf(line, sizeof line,
-                 "dropped the log, which ends with entry %" PRIu64 ", before the snapshot as of entry %" PRIu64,
-                 state->last.index, state->snapshot.id.index);
-        log(log_context, line);
-    }
-    const struct storage_write write = {
-        .replaced_by = state->snapshot.id, .snapshot_changed = true, .snapshot = state->snapshot};
-    return storage->operations->write(storage, &write, out_message);
 }

@@ -1,5 +1,5 @@
 /* What is looked at, and mended, before LevelDB opens its files, because LevelDB itself would take less for all: CURRENT,
- * the MANIFEST it names, and every .log in use. Only recovery_drop_covered_log runs after LevelDB has opened. */
+ * the MANIFEST it names, and every .log in use. */
 #ifndef RAFTD_RECOVERY_H
 #define RAFTD_RECOVERY_H
 
@@ -23,9 +23,5 @@ void recovery_note_repair(void *context, const char *line);
 /* Passes the lines to `log`, unless that is NULL. */
 void recovery_log_repairs(const struct recovery_repairs *repairs, void (*log)(void *context, const char *line),
                           void *log_context);
-
-/* Drops the log of an open store if it ends before the snapshot, which covers all of it. */
-enum storage_error recovery_drop_covered_log(struct storage *storage, void (*log)(void *context, const char *line),
-                                             void *log_context, struct storage_message *out_message);
 
 #endif

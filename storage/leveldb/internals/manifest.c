@@ -1,6 +1,6 @@
-#include "storage/leveldb/manifest.h"
+#include "storage/leveldb/internals/manifest.h"
 
-#include "storage/leveldb/log_file.h"
+#include "storage/leveldb/internals/log_file.h"
 #include "storage/record.h"
 
 #include "server/base/memory.h"

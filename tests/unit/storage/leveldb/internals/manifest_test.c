@@ -1,4 +1,4 @@
-#include "storage/leveldb/manifest.h"
+#include "storage/leveldb/internals/manifest.h"
 
 #include "storage/crc32c.h"
 #include "tests/support/check_main.h"

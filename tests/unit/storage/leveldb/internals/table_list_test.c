@@ -1,4 +1,4 @@
-#include "storage/leveldb/reclaim.h"
+#include "storage/leveldb/internals/reclaim.h"
 
 #include "tests/support/check_main.h"
 

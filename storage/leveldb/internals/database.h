@@ -3,7 +3,7 @@
 #define RAFTD_DATABASE_H
 
 #include "storage/record.h"
-#include "storage/leveldb/zeros_ahead.h"
+#include "storage/leveldb/internals/zeros_ahead.h"
 #include "storage/storage.h"
 
 #include <leveldb/c.h>

@@ -1,10 +1,10 @@
 /* Tests the preallocation of LevelDB's log by reading the files as a killed process would leave them. */
-#include "storage/leveldb/zeros_ahead.h"
+#include "storage/leveldb/internals/zeros_ahead.h"
 
-#include "storage/leveldb/database.h"
+#include "storage/leveldb/internals/database.h"
 #include "storage/directory.h"
 #include "storage/file.h"
-#include "storage/leveldb/log_file.h"
+#include "storage/leveldb/internals/log_file.h"
 
 #include "tests/support/check_main.h"
 #include "tests/unit/storage/fixture.h"

@@ -1,4 +1,4 @@
-#include "storage/leveldb/database.h"
+#include "storage/leveldb/internals/database.h"
 
 #include "tests/support/check_main.h"
 #include "tests/unit/storage/fixture.h"

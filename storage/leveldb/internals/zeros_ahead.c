@@ -1,8 +1,8 @@
-#include "storage/leveldb/zeros_ahead.h"
+#include "storage/leveldb/internals/zeros_ahead.h"
 
 #include "storage/directory.h"
 #include "storage/file.h"
-#include "storage/leveldb/log_file.h"
+#include "storage/leveldb/internals/log_file.h"
 
 #include "server/base/memory.h"
 

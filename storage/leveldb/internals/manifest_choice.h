@@ -12,8 +12,8 @@
 #ifndef RAFTD_MANIFEST_CHOICE_H
 #define RAFTD_MANIFEST_CHOICE_H
 
-#include "storage/leveldb/database_files.h"
-#include "storage/leveldb/manifest.h"
+#include "storage/leveldb/internals/database_files.h"
+#include "storage/leveldb/internals/manifest.h"
 
 /* Returns its contents and its name. The caller frees the contents, unless there is an error. */
 enum storage_error manifest_choose(const struct database_files *files, struct manifest *out_manifest,

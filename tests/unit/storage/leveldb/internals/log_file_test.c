@@ -1,4 +1,4 @@
-#include "storage/leveldb/log_file.h"
+#include "storage/leveldb/internals/log_file.h"
 
 #include "storage/crc32c.h"
 #include "server/base/memory.h"

@@ -1,11 +1,11 @@
 /* Frees the space of compacted entries in LevelDB's tables, by merging the tables or by dropping them. */
-#include "storage/leveldb/reclaim.h"
+#include "storage/leveldb/internals/reclaim.h"
 
 #include "server/base/memory.h"
 #include "server/base/now.h"
 #include "storage/file.h"
-#include "storage/leveldb/log_file.h"
-#include "storage/leveldb/manifest_choice.h"
+#include "storage/leveldb/internals/log_file.h"
+#include "storage/leveldb/internals/manifest_choice.h"
 #include "storage/space.h"
 
 #include <ctype.h>

@@ -1,4 +1,4 @@
-#include "storage/leveldb/database_files.h"
+#include "storage/leveldb/internals/database_files.h"
 
 #include "storage/failure.h"
 #include "storage/file.h"

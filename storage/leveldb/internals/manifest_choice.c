@@ -1,7 +1,7 @@
-#include "storage/leveldb/manifest_choice.h"
+#include "storage/leveldb/internals/manifest_choice.h"
 
 #include "storage/file.h"
-#include "storage/leveldb/log_file.h"
+#include "storage/leveldb/internals/log_file.h"
 
 #include "server/base/memory.h"
 

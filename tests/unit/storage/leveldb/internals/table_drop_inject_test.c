@@ -1,5 +1,5 @@
 /* Tests the cases in which the store must keep LevelDB open instead of dropping tables. */
-#include "storage/leveldb/reclaim.h"
+#include "storage/leveldb/internals/reclaim.h"
 
 #include "tests/support/check_main.h"
 #include "tests/crash/inject.h"
