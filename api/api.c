@@ -139,10 +139,11 @@ struct api *api_create(const struct api_options *options, const struct api_host 
         .allow_hosts = options->allow_hosts,
         .allow_origins = options->allow_origins,
     };
-    api->bodies.max = limit_of(options->limits.unread_bytes_max, API_BODIES_MAX);
+    api->account.size = options->limits.account_bytes != 0 ? options->limits.account_bytes : API_ACCOUNT_BYTES;
+    api->bodies.max = limit_of(options->limits.account_bytes, API_BODIES_MAX);
     api->throttle = (struct throttle){
         .node = node, .bodies = &api->bodies, .capacity = node_queued_bytes_max(node) / THROTTLE_QUEUE_PART};
-    api->responses.max = limit_of(options->limits.unread_bytes_max, API_RESPONSES_MAX);
+    api->responses.max = limit_of(options->limits.account_bytes, API_RESPONSES_MAX);
     api->now_ms = options->started_ms;
     api->started_wall_ms = now_us(CLOCK_REALTIME) / 1000;
     api->find_route = route_find;
@@ -266,6 +267,7 @@ void api_run(struct api *api, uint64_t now_ms, unsigned ready) {
         http_run(api->http, ready);
     }
     grpc_run(api->grpc, (ready & READY_GRPC) != 0);
+    account_settle(&api->account);
 }
 
 void api_reply(void *context, uint64_t ticket, const struct message_answer *answer) {

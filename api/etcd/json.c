@@ -92,8 +92,11 @@ struct gateway_call *gateway_json_create_call(struct request *request) {
     call->transport = &json_transport;
     call->request = request;
     call->principal = request->who;
-    call->pending = (struct submission){
-        .api = call->api, .principal = &call->principal, .wait = {GATEWAY_TIMEOUT_MS, true}, .begun_us = request->begun_us};
+    call->pending = (struct submission){.api = call->api,
+                                        .principal = &call->principal,
+                                        .client = request->client,
+                                        .wait = {GATEWAY_TIMEOUT_MS, true},
+                                        .begun_us = request->begun_us};
     grpc_counters_find(grpc_counters(call->api->grpc), &call->method->rpc)->started += call->method->rpc.streams ? 0 : 1;
     return call;
 }

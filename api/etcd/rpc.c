@@ -204,6 +204,7 @@ struct gateway_call *gateway_rpc_create_call(struct grpc_call *rpc) {
         .principal = rpc->principal,
         .pending = {.api = rpc->api,
                     .principal = &call->principal,
+                    .client = rpc->client,
                     .wait = {choose_timeout_ms(rpc), true},
                     .begun_us = rpc->begun_us},
     };

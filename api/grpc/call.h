@@ -67,9 +67,10 @@ struct grpc_call {
     struct api *api;
     const struct grpc_method *method;
     struct access_principal principal;
-    bool inside;            /* The client used the host of a member's own URL. Only for ROUTE_CLASS_STATUS. */
-    bool has_token;         /* The call carries a token. */
-    bool from_java;         /* The user agent is grpc-java, which jetcd uses (outcome.c). */
+    struct account_client *client; /* Pays for what the call holds; shared by the calls of a connection. */
+    bool inside;                   /* The client used the host of a member's own URL. Only for ROUTE_CLASS_STATUS. */
+    bool has_token;                /* The call carries a token. */
+    bool from_java;                /* The user agent is grpc-java, which jetcd uses (outcome.c). */
     bool requires_leader;   /* Metadata "hasleader: true": the call ends if the node has an outage without a leader. */
     bool has_no_other_node; /* The client has repeated a refused call at this node (api/grpc/failover.c). */
     /* Set by the method, at the latest in `cancel`: a command of the call has taken effect, or still may (outcome.h). */

@@ -64,6 +64,7 @@ static void destroy_connection(struct grpc_connection *connection) {
         grpc_stream_destroy(connection->streams);
     }
     unschedule_connection(connection);
+    account_remove_client(connection->client);
     nghttp2_session_del(connection->session);
     LIST_UNLINK(grpc->connections, connection);
     grpc->api->grpc_connections--;
@@ -339,6 +340,12 @@ static void sweep_deadlines(struct grpc *grpc) {
 
 /* -- New connections -- */
 
+static void on_drop(void *context, enum limit limit) {
+    struct grpc_connection *connection = context;
+    api_record_limit(connection->grpc->api, limit);
+    destroy_connection(connection);
+}
+
 static struct grpc_connection *create_connection(struct grpc *grpc, int descriptor, enum listener_kind listener,
                                                  bool secured) {
     struct grpc_connection *connection = memory_zalloc(sizeof *connection);
@@ -355,6 +362,7 @@ static struct grpc_connection *create_connection(struct grpc *grpc, int descript
         abort();
     }
     connection->grpc = grpc;
+    connection->client = account_add_client(&grpc->api->account, on_drop, connection);
     connection->listener = listener;
     connection->begun_ms = connection->received_ms = grpc->api->now_ms;
     LIST_PUSH(grpc->connections, connection);

@@ -243,6 +243,7 @@ void grpc_http_stream_begin(struct grpc_stream *stream, bool has_body) {
     http->transport = (struct connection_transport){.context = stream,
                                                     .fields = connection->fields,
                                                     .listener = connection->listener,
+                                                    .client = connection->client,
                                                     .session = connection->channel.session,
                                                     .certified = &connection->certified,
                                                     .respond = on_respond,

@@ -192,7 +192,8 @@ struct grpc_connection {
     struct grpc_connection *previous;
     struct grpc_connection *next;
     struct grpc_connection *next_busy;
-    bool busy; /* The connection is in the run queue. */
+    bool busy;                     /* The connection is in the run queue. */
+    struct account_client *client; /* Owned. */
     struct grpc_channel channel;
     nghttp2_session *session;
     struct grpc_stream *streams;

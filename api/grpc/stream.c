@@ -18,7 +18,7 @@ enum { TEXT_SIZE = 256 };
 struct grpc_stream *grpc_stream_create(struct grpc_connection *connection, int32_t id) {
     struct grpc_stream *stream = memory_alloc(sizeof *stream);
     *stream = (struct grpc_stream){
-        .call = {.api = connection->grpc->api},
+        .call = {.api = connection->grpc->api, .client = connection->client},
         .connection = connection,
         .id = id,
         .message_due_ms = UINT64_MAX,

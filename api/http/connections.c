@@ -182,9 +182,16 @@ static void begin_draining(struct connection *connection) {
     }
 }
 
+static void on_drop(void *context, enum limit limit) {
+    struct connection *connection = context;
+    api_record_limit(connection->all->api, limit);
+    connections_shut(connection);
+}
+
 struct connection *connections_add(struct connections *connections, struct MHD_Connection *mhd, int descriptor) {
     struct connection *connection = add_slot(connections, descriptor);
     connection->mhd = mhd;
+    connection->request.client = account_add_client(&connections->api->account, on_drop, connection);
     connection->listener = connections->expected[descriptor];
     if (connections->api->stopping) { /* libmicrohttpd 1.0 adds a connection only in its next run. */
         begin_draining(connection);
@@ -205,6 +212,7 @@ struct connection *connections_add_multiplexed(struct connections *connections,
                                                const struct connection_transport *transport, int descriptor) {
     struct connection *connection = add_slot(connections, descriptor);
     connection->transport = transport;
+    connection->request.client = transport->client;
     connection->listener = transport->listener;
     connections->multiplexed++;
     return connection;
@@ -221,6 +229,7 @@ void connections_remove(struct connection *connection) {
         connections->multiplexed--;
     } else {
         (void)epoll_ctl(connections->hang_ups, EPOLL_CTL_DEL, connection->descriptor, NULL);
+        account_remove_client(connection->request.client);
     }
     if ((connection->unread || (connection->may_be_rejected && !connection->used)) && !connection->closing) {
         connections_linger(connections, connection->descriptor);

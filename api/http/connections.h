@@ -35,6 +35,7 @@ struct connection_transport {
     void *context;
     struct header_list fields;
     enum listener_kind listener;
+    struct account_client *client;          /* Borrowed from the HTTP/2 connection. */
     gnutls_session_t session;               /* Borrowed from the HTTP/2 connection; NULL: it has no TLS. */
     struct certificate_identity *certified; /* Borrowed from the HTTP/2 connection, so that it is verified once. */
     /* Sends the response, and takes ownership of its body or source. */

@@ -13,6 +13,7 @@
 #include "api/metrics/samples.h"
 #include "server/access/log_limit.h"
 #include "server/access/ports.h"
+#include "server/common/account.h"
 #include "server/peers/peer_hosts.h"
 
 struct acceptor;
@@ -25,6 +26,7 @@ enum {
     API_DROPPED_BODY_MAX = 64 * 1024,      /* A rejected body up to this size is read, to keep the connection. */
     API_ANONYMOUS_BODY_MAX = 4096,         /* A body for a route that needs no token. */
     API_RECHECK_MS = 10000,                /* Interval at which open requests are checked for an expired certificate. */
+    API_ACCOUNT_BYTES = 640 * 1024 * 1024, /* The size of the account if the options give none. */
     API_BODIES_MAX = 256 * 1024 * 1024,    /* All bodies being read, except small ones and peers'. */
     API_RESPONSES_MAX = 256 * 1024 * 1024, /* All unread responses, except small ones and peers'. */
     API_SMALL_BODY = 64 * 1024,            /* Size up to which a body or response is small. */
@@ -44,6 +46,7 @@ struct api {
     struct peers *peers;
     struct guard guard;
     struct client_urls client_urls;
+    struct account account;                 /* The memory that the node holds for clients. */
     struct allowance bodies;                /* Large bodies being read, up to API_BODIES_MAX. */
     struct throttle throttle;               /* Large writes that are in progress, or wait. */
     struct allowance responses;             /* Large unread responses, up to API_RESPONSES_MAX. */

@@ -43,6 +43,7 @@ struct request_body {
 struct request {
     struct api *api;
     struct connection *connection;
+    struct account_client *client; /* Pays for what the request holds; shared by the requests of a connection. */
     enum request_stage stage;
     const char *method;
     const struct route *route;             /* NULL: none. */

@@ -380,8 +380,11 @@ bool api_read(struct submission *submission, struct api_read read, struct proble
 /* -- Clients that leave -- */
 
 struct submission *api_prepare_submission(struct request *request) {
-    request->submission = (struct submission){
-        .api = request->api, .principal = &request->who, .wait = request->parameters.wait, .begun_us = request->begun_us};
+    request->submission = (struct submission){.api = request->api,
+                                              .principal = &request->who,
+                                              .client = request->client,
+                                              .wait = request->parameters.wait,
+                                              .begun_us = request->begun_us};
     return &request->submission;
 }
 

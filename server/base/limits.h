@@ -12,7 +12,7 @@ struct limits {
     uint64_t txn_operations_max;  /* Operations in a txn of `etcd`; 0: the default. */
     uint64_t query_bytes_max;
     uint64_t ndjson_bytes_max;
-    uint64_t unread_bytes_max;    /* Lowers API_BODIES_MAX and API_RESPONSES_MAX if memory is short; 0: does not. */
+    uint64_t account_bytes;       /* Memory for all clients (server/common/account.h); 0: the default. */
     uint64_t connections_max;     /* Client connections; beyond it the longest idle one is closed. */
     uint32_t idle_timeout_ms;     /* An idle client connection is closed after this long. */
     uint64_t queued_bytes_max;    /* Size of the commands that await a response; beyond it: 429. */

@@ -11,6 +11,8 @@ uint64_t memory_limit_bytes(const char *root);
 uint64_t memory_limit_machine_bytes(void);
 /* Returns the default of --max-state-bytes for the lower of both sizes, or 0 if neither is known. */
 uint64_t memory_limit_state_bytes(uint64_t limit_bytes, uint64_t machine_bytes);
+/* Returns the size of the account of clients' memory, which has space for one request of `request_bytes`. */
+uint64_t memory_limit_account_bytes(uint64_t limit_bytes, uint64_t machine_bytes, uint64_t request_bytes);
 /* Returns the default of --max-connections for the state machine `etcd`, whose clients keep many connections open. */
 uint64_t memory_limit_etcd_connections(uint64_t limit_bytes, uint64_t machine_bytes);
 

@@ -357,8 +357,8 @@ static void settle_memory(const struct given *given, struct options *options) {
         options->limits.connections_max =
             memory_limit_etcd_connections(memory_limit_bytes(""), memory_limit_machine_bytes());
     }
-    options->limits.unread_bytes_max =
-        2 * part > options->limits.ndjson_bytes_max ? 2 * part : options->limits.ndjson_bytes_max;
+    options->limits.account_bytes =
+        memory_limit_account_bytes(memory_limit_bytes(""), memory_limit_machine_bytes(), options->limits.ndjson_bytes_max);
 }
 
 static bool settle(const struct given *given, struct options *options, struct options_message *out_message) {

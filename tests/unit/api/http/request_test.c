@@ -740,7 +740,7 @@ static bool is_half_of_memory_used(void *context) {
 START_TEST(large_bodies_together_are_bounded) {
     struct harness *harness = harness_create();
     harness->options.limits.command_bytes_max = 2 * (size_t)API_SMALL_BODY;
-    harness->options.limits.unread_bytes_max = 2 * (size_t)1024 * 1024;
+    harness->options.limits.account_bytes = 2 * (size_t)1024 * 1024;
     harness_start(harness);
     static char bytes[4 * API_SMALL_BODY], command[2 * API_SMALL_BODY + 1];
     memset(bytes, '1', sizeof bytes);

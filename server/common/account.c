@@ -1,0 +1,140 @@
+#include "server/common/account.h"
+
+#include "server/base/list.h"
+#include "server/base/memory.h"
+
+#include <stdlib.h>
+
+/* Large charges leave this part of the account free, so that a small request rarely costs another client its connection. */
+enum { RESERVE_PART = 16 };
+
+struct account_client {
+    struct account *account;
+    struct account_client *previous;
+    struct account_client *next;
+    account_drop drop; /* NULL: the client was dropped or removed, and is not in the account's list. */
+    void *context;
+    size_t references; /* One for each open charge, and one until account_remove_client. */
+    size_t held;
+    size_t held_by_kind[CHARGE_KIND_COUNT];
+};
+
+struct account_client *account_add_client(struct account *account, account_drop drop, void *context) {
+    struct account_client *client = memory_alloc(sizeof *client);
+    *client = (struct account_client){.account = account, .drop = drop, .context = context, .references = 1};
+    LIST_PUSH(account->clients, client);
+    return client;
+}
+
+static void unlist_client(struct account_client *client) {
+    if (client->drop != NULL) {
+        client->drop = NULL;
+        LIST_UNLINK(client->account->clients, client);
+    }
+}
+
+static void release_client(struct account_client *client) {
+    if (--client->references == 0) {
+        free(client);
+    }
+}
+
+void account_remove_client(struct account_client *client) {
+    if (client != NULL) {
+        unlist_client(client);
+        release_client(client);
+    }
+}
+
+size_t account_held(const struct account_client *client) {
+    return client->held;
+}
+
+/* Returns the client that holds most, or NULL. The total leaves out dropped clients, whose memory will soon be free. */
+static struct account_client *find_largest(const struct account *account, size_t *out_total) {
+    struct account_client *largest = account->clients;
+    *out_total = 0;
+    for (struct account_client *client = largest; client != NULL; client = client->next) {
+        *out_total += client->held;
+        largest = client->held >= largest->held ? client : largest; /* A tie goes to the oldest. */
+    }
+    return largest;
+}
+
+bool account_admits(const struct account_client *client, size_t bytes) {
+    if (client == NULL || client->held + bytes <= ACCOUNT_SMALL_BYTES) {
+        return true;
+    }
+    struct account *account = client->account;
+    if (account->used + bytes <= account->size - account->size / RESERVE_PART) {
+        return true;
+    }
+    if (account->largest == 0 && account->clients != NULL) { /* One walk in a turn, however many charges are rejected. */
+        size_t total;
+        account->largest = find_largest(account, &total)->held;
+    }
+    /* The factor keeps clients of similar size from evicting each other, so that some of them finish. */
+    return 2 * (client->held + bytes) < account->largest && account->used + bytes <= account->size + account->largest;
+}
+
+static enum limit name_largest_kind(const struct account_client *client) {
+    enum charge_kind largest = CHARGE_REQUEST;
+    for (enum charge_kind kind = largest; kind < CHARGE_KIND_COUNT; kind++) {
+        largest = client->held_by_kind[kind] > client->held_by_kind[largest] ? kind : largest;
+    }
+    return charge_limit(largest);
+}
+
+void account_settle(struct account *account) {
+    account->largest = 0;
+    while (account->used > account->size) {
+        size_t total;
+        struct account_client *client = find_largest(account, &total);
+        if (total <= account->size) {
+            return;
+        }
+        account_drop drop = client->drop;
+        unlist_client(client);
+        drop(client->context, name_largest_kind(client));
+    }
+}
+
+struct charge charge_open(struct account_client *client, enum charge_kind kind) {
+    if (client != NULL) {
+        client->references++;
+    }
+    return (struct charge){.client = client, .kind = kind};
+}
+
+bool charge_try(struct charge *charge, size_t bytes) {
+    if (bytes > charge->bytes && !account_admits(charge->client, bytes - charge->bytes)) {
+        return false;
+    }
+    charge_set(charge, bytes);
+    return true;
+}
+
+void charge_set(struct charge *charge, size_t bytes) {
+    struct account_client *client = charge->client;
+    size_t growth = bytes - charge->bytes; /* Wraps around if the charge shrinks, and so do the sums. */
+    charge->bytes = bytes;
+    if (client != NULL) {
+        struct account *account = client->account;
+        client->held += growth;
+        client->held_by_kind[charge->kind] += growth;
+        account->used += growth;
+        account->peak = account->used > account->peak ? account->used : account->peak;
+    }
+}
+
+void charge_close(struct charge *charge) {
+    charge_set(charge, 0);
+    if (charge->client != NULL) {
+        release_client(charge->client);
+        charge->client = NULL;
+    }
+}
+
+enum limit charge_limit(enum charge_kind kind) {
+    return kind == CHARGE_REQUEST ? LIMIT_REQUEST_MEMORY : kind == CHARGE_RESPONSE ? LIMIT_RESPONSE_MEMORY : LIMIT_WATCHES;
+}

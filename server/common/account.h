@@ -1,0 +1,65 @@
+/* The account of all memory that a node holds for its clients (docs/limits.md). A client is one connection. Each thing that
+ * the node holds for it, such as a body, a response or a watch, embeds a charge.
+ *
+ * When the account is nearly used up, a charge may grow only if its client holds little, or much less than another client.
+ * When it is overdrawn, account_settle drops the clients that hold most. Everything runs on the reactor's thread. */
+#ifndef RAFTD_COMMON_ACCOUNT_H
+#define RAFTD_COMMON_ACCOUNT_H
+
+#include "server/base/cause.h"
+
+#include <stdbool.h>
+#include <stddef.h>
+
+enum { ACCOUNT_SMALL_BYTES = 64 * 1024 }; /* A client may always hold this much. */
+
+enum charge_kind {
+    CHARGE_REQUEST,  /* Open calls, their bodies and commands, and waiting locks. */
+    CHARGE_RESPONSE, /* Unread responses, and the old states that they keep alive. */
+    CHARGE_WATCH,    /* Watches, observers and their keys. */
+    CHARGE_KIND_COUNT
+};
+
+struct account_client;
+
+/* Must be zero-initialized, except for `size`. */
+struct account {
+    size_t size; /* Bytes. */
+    size_t used; /* Bytes of all charges. */
+    size_t peak; /* The highest value of `used`. */
+    struct account_client *clients;
+    size_t largest; /* The bytes of the client that held most at some time since account_settle; 0: not known. */
+};
+
+/* All zero: the charge is closed. It may be moved in memory. */
+struct charge {
+    struct account_client *client; /* NULL: the charge counts nowhere, and can always grow. */
+    size_t bytes;
+    enum charge_kind kind;
+};
+
+/* Closes the client's connection, which must release its charges, now or soon. `limit` names what it holds most of. */
+typedef void (*account_drop)(void *context, enum limit limit);
+
+struct account_client *account_add_client(struct account *account, account_drop drop, void *context);
+/* Ends the client. Its open charges stay valid, and count until they are closed. Accepts NULL. */
+void account_remove_client(struct account_client *client);
+/* Returns the bytes that the client holds. */
+size_t account_held(const struct account_client *client);
+/* Returns true if the client may hold `bytes` more. `client` may be NULL. */
+bool account_admits(const struct account_client *client, size_t bytes);
+/* Drops clients while the account is overdrawn. Call it in every turn, outside the callbacks of any client. */
+void account_settle(struct account *account);
+
+/* Returns an empty charge, which the caller must close. `client` may be NULL. */
+struct charge charge_open(struct account_client *client, enum charge_kind kind);
+/* Sets the size of the charge. Returns false, and changes nothing, if it would grow and account_admits rejects that. */
+bool charge_try(struct charge *charge, size_t bytes);
+/* Sets the size of the charge, for memory that cannot be rejected. Drops no client before account_settle. */
+void charge_set(struct charge *charge, size_t bytes);
+/* Releases the bytes and the client. Does nothing if the charge is closed. */
+void charge_close(struct charge *charge);
+/* Returns the limit that a rejected charge of this kind has hit. */
+enum limit charge_limit(enum charge_kind kind);
+
+#endif
