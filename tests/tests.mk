@@ -55,7 +55,7 @@ precompiled_users := $(patsubst %.c,$(BUILD)/%.o,$(filter-out $(RANDOMIZED), \
     $(foreach r,$(ARCHIVES),$(call unit_sources,$(r),*_test.c)) $(wildcard tests/raft/thesis/*_test.c)))
 $(precompiled): tests/support/check/precompiled.h tests/support/check/check.h $(BUILD)/flags | $(SETUP)-test
 	@mkdir -p $(@D)
-	$(call say,compile)$(CC) $(ALL_CFLAGS) $(TEST_CFLAGS) -O0 -c -o $@ $<
+	$(call say,compile)$(CC) $(ALL_CFLAGS) $(TEST_CFLAGS) -O0 $(QUICK) -c -o $@ $<
 $(precompiled_users): $(precompiled)
 $(precompiled_users): private PRECOMPILED := -I$(dir $(precompiled)) -include precompiled.h
 endif

@@ -37,8 +37,9 @@ WARNINGS := -Wall -Wextra -Wpedantic -Wshadow -Wconversion
 ifneq ($(WERROR),)
 WARNINGS += -Werror
 endif
-# gold links the hundreds of test programs in half the time.
-FAST_LINKER := $(if $(CROSS_COMPILE),,$(if $(shell command -v ld.gold),-fuse-ld=gold))
+# gold links the hundreds of test programs in half the time, and faster still without gcc's plugin for link-time optimization.
+NO_PLUGIN := $(if $(findstring clang,$(CC))$(findstring -flto,$(CFLAGS)),,-fno-use-linker-plugin)
+FAST_LINKER := $(if $(CROSS_COMPILE),,$(if $(shell command -v ld.gold),-fuse-ld=gold $(NO_PLUGIN)))
 ifneq ($(SANITIZE),)
 OPTIMIZE ?= -O1
 SANITIZE_FLAGS := -fsanitize=$(SANITIZE) -fno-omit-frame-pointer -fno-sanitize-recover=all
@@ -61,8 +62,11 @@ HARDENED_LINK := -pie -Wl,-z,relro,-z,now,-z,noexecstack
 endif
 # Tests override functions of the C library. _FORTIFY_SOURCE would bypass the overrides with its inline variants (raftd and LevelDB use none
 # of those for system calls on files). Default visibility lets shared libraries resolve to the overrides, too.
-TEST_CFLAGS = $(if $(filter tests/%,$<),-isystem tests/support/check -U_FORTIFY_SOURCE -fvisibility=default) $(if $(UNOPTIMIZED),-O0)
-# Optimizing a test takes longer than running it. The randomized tests are the exception, unless sanitizers are on.
+TEST_CFLAGS = $(if $(filter tests/%,$<),-isystem tests/support/check -U_FORTIFY_SOURCE -fvisibility=default) $(TEST_OPTIMIZE)
+# Optimizing a test takes longer than running it. The randomized tests and the simulator are the exception.
+TEST_OPTIMIZE = $(if $(UNOPTIMIZED),-O0 $(QUICK),$(if $(filter -O2,$(OPTIMIZE)),$(if $(filter %_random_test.c tests/simulation/%,$<),-O1 $(QUICK))))
+# Line numbers and hardening take an eighth of a test's compile time. Sanitizers or other CFLAGS keep them.
+QUICK := $(if $(SANITIZE)$(subst -g1,,$(CFLAGS)),,-g0 -fno-stack-protector -fno-stack-clash-protection)
 RANDOMIZED := %_random_test.c tests/raft/thesis/random% tests/raft/thesis/cluster% tests/fuzz/vector_fuzz.c
 UNOPTIMIZED = $(strip $(if $(SANITIZE),$(filter tests/unit/% tests/raft/thesis/% tests/crash/%,$<), \
     $(filter-out $(RANDOMIZED),$(filter tests/unit/% tests/raft/% tests/fuzz/%,$<))))

@@ -52,7 +52,8 @@ class ScriptsTest(ClusterTest):
         path, folder = os.path.join(EXAMPLES, name), self.folder()
         program = os.path.join(folder, "raft")
         if name.endswith(".go"):
-            self.build("go", "build", "-o", program, path, env={**os.environ, "GO111MODULE": "off", "GOCACHE": os.path.join(folder, "cache")})
+            self.build("go", "build", "-ldflags=-s -w", "-o", program, path,
+                       env={**os.environ, "GO111MODULE": "off", "GOCACHE": os.path.join(folder, "cache")})
             return [program]
         if name.endswith(".java"):
             self.build("javac", *(f"-J{flag}" for flag in JVM_FLAGS), "-Xlint:all", "-Werror", "-d", folder, path)

@@ -3,6 +3,7 @@
 #ifndef RAFTD_TESTS_FAKE_TLS_H
 #define RAFTD_TESTS_FAKE_TLS_H
 
+#include "tests/support/copy_certificates.h"
 #include "tests/support/expired.h"
 
 #include <arpa/inet.h>
@@ -55,12 +56,13 @@ static inline void fake_tls_make_files(struct fake_tls *server) {
     char command[640];
     snprintf(server->folder, sizeof server->folder, "/tmp/raftd-fake-tls-XXXXXX");
     ck_assert_ptr_nonnull(mkdtemp(server->folder));
+    copy_certificates(server->folder);
     snprintf(
         command, sizeof command,
-        "{ server/certs.sh %s 1 && cd %s && echo subjectAltName=IP:127.0.0.1 >e && openssl req -new -key node1.key -subj "
+        "{ cd %s && echo subjectAltName=IP:127.0.0.1 >e && openssl req -new -key node1.key -subj "
         "/CN=x | openssl x509 -req -CA ca.pem -CAkey ca.key -CAcreateserial -extfile e -out late.pem; } "
         ">/dev/null 2>&1",
-        server->folder, server->folder);
+        server->folder);
     ck_assert_int_eq(system(command), 0);
     expire_certificate(server->folder, "late");
 }

@@ -4,6 +4,7 @@
 
 #include "server/access/tls.h"
 #include "tests/support/check_main.h"
+#include "tests/support/copy_certificates.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -39,11 +40,9 @@ static inline void issue(const char *name, const char *lines, const char *more) 
 }
 
 static inline void make_files(void) {
-    char command[128];
     snprintf(folder, sizeof folder, "/tmp/raftd-tls-XXXXXX");
     ck_assert_ptr_nonnull(mkdtemp(folder));
-    snprintf(command, sizeof command, "server/certs.sh %s 2 >/dev/null", folder);
-    ck_assert_int_eq(system(command), 0);
+    copy_certificates(folder);
     static const char *const names[] = {"node1.pem", "node1.key", "ca.pem"};
     for (int i = 0; i < 3; i++) {
         snprintf(paths[i], sizeof paths[i], "%s/%s", folder, names[i]);
