@@ -1,6 +1,6 @@
 # Each rule in calm and in trouble: `promtool test rules alerts_test.yml`. "1x20 0x40": 1 and 20 times more 1, then the same with 0.
 rule_files: [alerts.yml]
-evaluation_interval: 15s
+evaluation_interval: 30s
 
 tests:
   - name: "RaftdNoLeader: node 3, which is not scraped, leads until 5 minutes"
@@ -10,7 +10,7 @@ tests:
       - {series: 'raftd_leader{job="raftd", instance="a"}', values: '3x20 0x40'}
       - {series: 'raftd_leader{job="raftd", instance="b"}', values: '0x60'}
     promql_expr_test:
-      - {expr: 'ALERTS{alertname="RaftdNoLeader", alertstate="firing"}', eval_time: 5m15s, exp_samples: []}
+      - {expr: 'ALERTS{alertname="RaftdNoLeader", alertstate="firing"}', eval_time: 5m30s, exp_samples: []}
       - expr: 'ALERTS{alertname="RaftdNoLeader", alertstate="firing"}'
         eval_time: 6m
         exp_samples: [{labels: 'ALERTS{alertname="RaftdNoLeader", alertstate="firing", job="raftd", severity="critical"}', value: 1}]
@@ -21,7 +21,7 @@ tests:
       - {series: 'up{job="raftd", instance="a"}', values: '1x20 0x40'}
       - {series: 'up{job="raftd", instance="b"}', values: '0x60'}
     promql_expr_test:
-      - {expr: 'ALERTS{alertname="RaftdAllDown", alertstate="firing"}', eval_time: 5m15s, exp_samples: []}
+      - {expr: 'ALERTS{alertname="RaftdAllDown", alertstate="firing"}', eval_time: 5m30s, exp_samples: []}
       - expr: 'ALERTS{alertname="RaftdAllDown", alertstate="firing"}'
         eval_time: 6m
         exp_samples: [{labels: 'ALERTS{alertname="RaftdAllDown", alertstate="firing", severity="critical"}', value: 1}]
@@ -32,7 +32,7 @@ tests:
       - {series: 'up{job="raftd", instance="a"}', values: '1x20 0x40'}
       - {series: 'up{job="raftd", instance="b"}', values: '1x60'}
     promql_expr_test:
-      - {expr: 'ALERTS{alertname="RaftdNodeDown", alertstate="firing"}', eval_time: 5m45s, exp_samples: []}
+      - {expr: 'ALERTS{alertname="RaftdNodeDown", alertstate="firing"}', eval_time: 6m, exp_samples: []}
       - expr: 'ALERTS{alertname="RaftdNodeDown", alertstate="firing"}'
         eval_time: 6m30s
         exp_samples: [{labels: 'ALERTS{alertname="RaftdNodeDown", alertstate="firing", instance="a", job="raftd", severity="warning"}', value: 1}]
@@ -60,7 +60,7 @@ tests:
       - {series: 'raftd_ready{job="raftd", instance="a"}', values: '1x20 0x40'}
       - {series: 'raftd_ready{job="raftd", instance="b"}', values: '1x60'}
     promql_expr_test:
-      - {expr: 'ALERTS{alertname="RaftdNotReady", alertstate="firing"}', eval_time: 6m45s, exp_samples: []}
+      - {expr: 'ALERTS{alertname="RaftdNotReady", alertstate="firing"}', eval_time: 7m, exp_samples: []}
       - expr: 'ALERTS{alertname="RaftdNotReady", alertstate="firing"}'
         eval_time: 7m30s
         exp_samples: [{labels: 'ALERTS{alertname="RaftdNotReady", alertstate="firing", instance="a", job="raftd", severity="warning"}', value: 1}]
@@ -92,7 +92,7 @@ tests:
       - {series: 'raftd_peer_lag_entries{job="raftd", instance="a", peer="2"}', values: '3x80'}
       - {series: 'raftd_peer_lag_entries{job="raftd", instance="a", peer="3"}', values: '3x20 20000x60'}
     promql_expr_test:
-      - {expr: 'ALERTS{alertname="RaftdMemberBehind", alertstate="firing"}', eval_time: 9m45s, exp_samples: []}
+      - {expr: 'ALERTS{alertname="RaftdMemberBehind", alertstate="firing"}', eval_time: 10m, exp_samples: []}
       - expr: 'ALERTS{alertname="RaftdMemberBehind", alertstate="firing"}'
         eval_time: 11m
         exp_samples: [{labels: 'ALERTS{alertname="RaftdMemberBehind", alertstate="firing", instance="a", peer="3", job="raftd", severity="warning"}', value: 1}]
@@ -199,7 +199,7 @@ tests:
     input_series:
       - {series: 'raftd_http_requests_overloaded_total{job="raftd", instance="a"}', values: '3x20 3+150x40'}
     promql_expr_test:
-      - {expr: 'ALERTS{alertname="RaftdQueueLong", alertstate="firing"}', eval_time: 5m45s, exp_samples: []}
+      - {expr: 'ALERTS{alertname="RaftdQueueLong", alertstate="firing"}', eval_time: 6m, exp_samples: []}
       - expr: 'ALERTS{alertname="RaftdQueueLong", alertstate="firing"}'
         eval_time: 7m
         exp_samples: [{labels: 'ALERTS{alertname="RaftdQueueLong", alertstate="firing", instance="a", job="raftd", severity="warning"}', value: 1}]

@@ -134,7 +134,7 @@ class Metrics(ClusterTest):
     @unittest.skipUnless(PROMTOOL, "no promtool here (Debian: prometheus)")
     def test_the_rules_hold_in_calm_and_in_trouble(self):
         for arguments in (["check", "config", "prometheus.yml"], ["test", "rules", "alerts_test.yml"]):
-            told = subprocess.run([PROMTOOL, *arguments], cwd=FOLDER, capture_output=True, timeout=60)
+            told = subprocess.run([PROMTOOL, *arguments], cwd=FOLDER, env={**os.environ, "GOGC": "400"}, capture_output=True, timeout=60)
             self.assertEqual(told.returncode, 0, told.stdout + told.stderr)
 
 

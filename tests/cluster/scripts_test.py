@@ -65,7 +65,7 @@ class ScriptsTest(ClusterTest):
 [profile.dev]\ndebug = false\nincremental = false\ncodegen-units = 1\n
 [dependencies]\nureq = {{ version = "2", default-features = false }}\n''')
             self.build("cargo", "build", "--offline", "--config", "source.crates-io.replace-with='debian'", "--config",
-                       f"source.debian.directory='{CRATES}'", cwd=folder)
+                       f"source.debian.directory='{CRATES}'", cwd=folder, env={**os.environ, "GLIBC_TUNABLES": "glibc.malloc.hugetlb=1"})
             return [os.path.join(folder, "target", "debug", "raft")]
         if name.endswith(".cs"):
             with open(f"{program}.cs", "w", encoding="utf-8") as file:
