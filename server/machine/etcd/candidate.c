@@ -1,13 +1,12 @@
 #include "server/machine/etcd/candidate.h"
 
-#include "server/base/fatal_message.h"
 #include "server/base/list.h"
 #include "server/base/memory.h"
+#include "server/base/table.h"
 #include "server/machine/etcd/listing.h"
 #include "server/machine/etcd/response.h"
 
 #include <inttypes.h>
-#include <search.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -137,22 +136,19 @@ static int64_t revision_of(const struct pair *holder) {
 
 static struct etcd_election *find_or_add_election(struct etcd_candidate_index *index, const struct store *store,
                                                   const struct key_range *range) {
-    struct etcd_election *const *found =
-        tfind(&(struct etcd_election){.watcher.range = *range}, &index->elections, compare_elections);
-    if (found != NULL) {
-        return *found;
+    struct etcd_election *election =
+        table_find(&index->elections, &(struct etcd_election){.watcher.range = *range}, compare_elections);
+    if (election != NULL) {
+        return election;
     }
-    struct etcd_election *election = memory_zalloc(sizeof *election + range->begin.size + range->end.size);
+    election = memory_zalloc(sizeof *election + range->begin.size + range->end.size);
     char *end = election->bytes + range->begin.size;
     memcpy(election->bytes, range->begin.data, range->begin.size);
     memcpy(end, range->end.data, range->end.size);
     election->watcher.range = (struct key_range){range->kind, {election->bytes, range->begin.size}, {end, range->end.size}};
     election->watcher.owner = election;
     election->holder_revision = revision_of(etcd_candidate_find_holder(store, range));
-    if (tsearch(election, &index->elections, compare_elections) == NULL) {
-        fatal_message_print("raftd: out of memory for a lock\n");
-        abort();
-    }
+    table_add(&index->elections, election, compare_elections);
     etcd_watcher_index_add(&index->prefixes, store, &election->watcher, store->revision + 1);
     return election;
 }
@@ -185,7 +181,7 @@ void etcd_candidate_index_remove(struct etcd_candidate_index *index, struct etcd
     }
     if (--election->waiter_count == 0) {
         etcd_watcher_index_remove(&index->prefixes, &election->watcher);
-        (void)tdelete(election, &index->elections, compare_elections);
+        table_remove(&index->elections, election, compare_elections);
         free(election);
     }
 }

@@ -47,7 +47,7 @@ struct etcd_waiter {
 struct etcd_candidate_index {
     struct etcd_watcher_index waiters;
     struct etcd_watcher_index prefixes; /* One watcher for each election. */
-    void *elections;                    /* A tree of tsearch(3), ordered by prefix. */
+    void *elections;                    /* A table (server/base/table.h), ordered by prefix. */
 };
 
 /* Makes the waiter wait for changes after the store's revision. `range` has all keys of the lock or election. `key` is the
