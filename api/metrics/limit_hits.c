@@ -87,6 +87,8 @@ static const struct limit_row rows[LIMIT_COUNT] = {
                        "remove members first, or make the change in smaller steps"},
     [LIMIT_CATCH_UP] = {"catch_up", "", LIMIT_OF_CLIENT, "a new member did not catch up",
                         "check the new node and its network, and add it again"},
+    [LIMIT_WORK] = {"work", "", LIMIT_OF_CLIENT, "a request would have visited too many keys in one step",
+                    "split the txn, or narrow its ranges"},
 };
 
 const struct limit_row *limit_row_of(enum limit limit) {

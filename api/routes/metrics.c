@@ -142,6 +142,10 @@ static void write_quota(struct exposition *text, const struct node_quota_status 
 static void write_machine(struct exposition *text, const struct api *api, const struct node_status *status) {
     exposition_begin(text, "raftd_apply_duration_seconds", "histogram", "How long it took to apply one log entry.");
     exposition_histogram(text, NULL, &node_measures(api->node)->apply, FIRST_OF_APPLYING);
+    exposition_begin(text, "raftd_work_total", "counter", "Work of the event loop: keys visited, and units of 256 bytes.");
+    exposition_number(text, NULL, node_measures(api->node)->work);
+    exposition_gauge(text, "raftd_work_turn_max", "The most work that one turn of the event loop has done.",
+                     node_measures(api->node)->turn_work_max);
     write_quota(text, &status->quota);
     exposition_gauge(text, "raftd_sessions", "Open sessions; some may have expired.", status->sessions);
     exposition_gauge(text, "raftd_idempotency_keys", "Idempotency keys remembered; some may have expired.", status->keys);

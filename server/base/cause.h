@@ -48,6 +48,7 @@ enum limit {
     LIMIT_ANONYMOUS_BYTES,
     LIMIT_MEMBERS,
     LIMIT_CATCH_UP,
+    LIMIT_WORK,
     LIMIT_COUNT
 };
 

@@ -1,5 +1,6 @@
 #include "server/node/applier.h"
 
+#include "server/base/work.h"
 #include "server/machine/registry.h"
 #include "server/machine/operation.h"
 #include "server/node/node_state.h"
@@ -62,6 +63,7 @@ static void run_machine(struct node *node, const struct raft_entry *entry, const
     enum machine_verdict verdict =
         node->options.machine->apply(applier->state, entry->id.index, entry->data, entry->size, operation_output(&reply));
     struct json_span result = {applier->result.data, applier->result.size};
+    work_count(1, entry->size + result.size);
     bool refused = verdict == MACHINE_REFUSED;
     sessions_end(applier->sessions, origin, find_compared_bytes(node, entry), entry->id, refused, result);
     if (refused) {
@@ -245,8 +247,9 @@ static void run(struct node *node, raft_index commit_index) {
     struct applier *applier = &node->applier;
     uint64_t turn_us = applier->applied.index < commit_index ? node_metrics_now_us(node) : 0;
     uint64_t begun_us = turn_us;
+    uint64_t slice = work_done;
     while (applier->applied.index < commit_index && applier->load_token == 0) {
-        if (begun_us - turn_us >= APPLIER_TURN_US) {
+        if (begun_us - turn_us >= APPLIER_TURN_US || work_slice_is_over(slice)) {
             node->work = true;
             return;
         }
@@ -288,7 +291,8 @@ bool applier_loaded(struct node *node, uint64_t token, const struct raft_entry *
     assert(count > 0); /* Committed entries are on this disk or in the cache; the read itself was checked. */
     uint64_t turn_us = node_metrics_now_us(node);
     uint64_t begun_us = turn_us;
-    for (size_t i = 0; i < count && begun_us - turn_us < APPLIER_TURN_US; i++) {
+    uint64_t slice = work_done;
+    for (size_t i = 0; i < count && begun_us - turn_us < APPLIER_TURN_US && !work_slice_is_over(slice); i++) {
         apply(node, &entries[i]);
         begun_us = node_metrics_applied(node, begun_us);
     }

@@ -15,7 +15,7 @@ struct node;
 
 enum {
     APPLIER_READ_BYTES = 256 * 1024, /* Asked of the disk at once: memory that malloc has at hand. */
-    APPLIER_TURN_US = 10000,         /* After so long the loop turns: heartbeats and clients wait for it. */
+    APPLIER_TURN_US = 10000,         /* Ends a slice (server/base/work.h) early: not all work is counted. */
     APPLIER_BEHIND_MS = 10000        /* A machine that is behind for so long is slow, and not only busy. */
 };
 

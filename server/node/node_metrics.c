@@ -1,6 +1,7 @@
 #include "server/node/node_metrics.h"
 
 #include "server/base/memory.h"
+#include "server/base/work.h"
 #include "server/node/node_state.h"
 #include "server/node/requests_in_flight.h"
 
@@ -23,6 +24,15 @@ uint64_t node_metrics_applied(struct node *node, uint64_t begun_us) {
         histogram_add(&node->node_metrics->apply, now_us - begun_us);
     }
     return now_us;
+}
+
+void node_metrics_turn_ended(struct node *node) {
+    struct node_metrics *metrics = node->node_metrics;
+    uint64_t work = metrics->has_turned ? work_done - metrics->meter : 0;
+    metrics->work += work;
+    metrics->turn_work_max = work > metrics->turn_work_max ? work : metrics->turn_work_max;
+    metrics->meter = work_done;
+    metrics->has_turned = true;
 }
 
 /* Returns the slot of a peer that is no longer a member, or the last slot if all are members. */

@@ -25,6 +25,10 @@ struct node_metrics_peer {
 
 struct node_metrics {
     struct histogram apply;                                  /* The time to apply one entry of any type. */
+    uint64_t work;                                           /* Units of all turns (server/base/work.h). */
+    uint64_t turn_work_max;                                  /* Units of the longest turn. */
+    uint64_t meter;                                          /* `work_done` after the last turn. */
+    bool has_turned;                                         /* `meter` is set. The replay at a start is not a turn. */
     size_t peer_count;                                       /* The number of peers that requests were sent to. */
     struct node_metrics_peer *peers[NODE_METRICS_PEERS_MAX]; /* Owned. */
 };
@@ -40,6 +44,8 @@ void node_metrics_clear(struct node_metrics *metrics);
 uint64_t node_metrics_now_us(const struct node *node);
 /* Records the time taken to apply an entry since `begun_us`. Returns the current time, which is the next entry's start. */
 uint64_t node_metrics_applied(struct node *node, uint64_t begun_us);
+/* Records the work since the end of the previous turn. */
+void node_metrics_turn_ended(struct node *node);
 /* Records the round trip or the failure of an outgoing request. */
 void node_metrics_call_ended(struct node *node, const struct call *call, bool responded);
 

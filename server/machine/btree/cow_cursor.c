@@ -1,5 +1,7 @@
 #include "server/machine/btree/cow_cursor.h"
 
+#include "server/base/work.h"
+
 #include <assert.h>
 
 static void enter(struct cow_cursor *cursor, const struct cow_node *node, size_t place) {
@@ -73,6 +75,7 @@ const struct pair *cow_cursor_next(struct cow_cursor *cursor) {
             enter_first(cursor, node->children[at + 1]);
             prefetch_leaf(cursor);
         }
+        work_count(1, 0);
         return node->pairs[at];
     }
     return NULL;

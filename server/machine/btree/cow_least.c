@@ -1,5 +1,7 @@
 #include "server/machine/btree/cow_least.h"
 
+#include "server/base/work.h"
+
 /* A slot numbers the children and pairs of a node in key order: children[i] is 2i, and pairs[i] is 2i + 1. */
 _Static_assert(2 * COW_NODE_PAIRS_MAX < COW_NODE_SLOT_UNKNOWN, "a slot fits in `least_slot`");
 
@@ -25,6 +27,7 @@ static const struct pair *search_node(struct cow_node *node, uint64_t offset, ui
         if (offset + size > first) {
             const struct pair *pair =
                 is_child ? search_node(node->children[slot / 2], offset, first, end, rank) : node->pairs[slot / 2];
+            work_count(1, 0);
             int64_t pair_rank = rank(pair);
             if (least == NULL || pair_rank < least_rank) {
                 least = pair;

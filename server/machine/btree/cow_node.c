@@ -1,10 +1,13 @@
 #include "server/machine/btree/cow_node.h"
 
 #include "server/base/memory.h"
+#include "server/base/work.h"
 
 #include <assert.h>
 #include <stdlib.h>
 #include <string.h>
+
+enum { SEARCHED_PAIRS = 4 /* Pairs that the search of a node compares, on average. */ };
 
 struct cow_node *cow_node_create(bool leaf) {
     size_t children = leaf ? 0 : (COW_NODE_PAIRS_MAX + 1) * sizeof(struct cow_node *);
@@ -66,6 +69,7 @@ struct cow_node *cow_node_own(struct cow_node **slot) {
 size_t cow_node_search(const struct cow_node *node, const char *key, size_t key_size, bool *out_found) {
     size_t low = 0;
     size_t high = node->count;
+    work_count(SEARCHED_PAIRS, key_size);
     while (low < high) {
         size_t middle = (low + high) / 2;
         int order = pair_compare(key, key_size, node->pairs[middle]);

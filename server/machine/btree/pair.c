@@ -1,6 +1,7 @@
 #include "server/machine/btree/pair.h"
 
 #include "server/base/memory.h"
+#include "server/base/work.h"
 
 #include <assert.h>
 #include <stdlib.h>
@@ -18,6 +19,7 @@ static struct pair *allocate_pair(const char *key, size_t key_size, size_t value
      * millions of pairs. */
     char *block = memory_alloc(head_size + offsetof(struct pair, bytes) + key_size + value_size);
     struct pair *pair = (struct pair *)(void *)(block + head_size);
+    work_count(1, key_size + value_size);
     pair->value_size = value_size;
     pair->references = 1;
     pair->key_size = (uint16_t)key_size;
@@ -64,6 +66,7 @@ void pair_release(struct pair *pair) {
         return;
     }
     assert(pair->references > 0);
+    work_count(1, 0);
     if (--pair->references == 0) {
         free(pair_mutable_head(pair));
     }

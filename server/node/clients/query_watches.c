@@ -1,6 +1,7 @@
 #include "server/node/clients/query_watches.h"
 
 #include "server/base/memory.h"
+#include "server/base/work.h"
 #include "server/node/clients/reads.h"
 #include "server/node/node_state.h"
 #include "server/node/state_differs.h"
@@ -284,10 +285,11 @@ static void poll_topics(struct node *node) {
     struct query_watches *watches = node->query_watches;
     uint64_t begun_us = node_metrics_now_us(node);
     uint64_t spent_us = 0;
+    uint64_t slice = work_done;
     size_t count = watches->count; /* Topics that callbacks add wait for the next round. */
     size_t first = watches->from < count ? watches->from : 0;
     watches->polled_index = node->applier.applied.index;
-    for (size_t i = 0; i < count && spent_us < APPLIER_TURN_US; i++) {
+    for (size_t i = 0; i < count && spent_us < APPLIER_TURN_US && !work_slice_is_over(slice); i++) {
         struct query_watches_topic *topic = watches->list[(first + i) % count];
         if (is_due(topic, watches->polled_index) && node->now_ms >= next_poll_ms(watches, topic)) {
             poll_topic(node, topic);

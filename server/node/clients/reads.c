@@ -1,6 +1,7 @@
 #include "server/node/clients/reads.h"
 
 #include "server/base/memory.h"
+#include "server/base/work.h"
 #include "server/machine/registry.h"
 #include "server/machine/operation.h"
 #include "server/node/node_state.h"
@@ -291,6 +292,7 @@ bool reads_ask_machine(const struct node *node, struct json_span query, struct j
     if (verdict == MACHINE_DONE) {
         verdict = machine_query(node->options.machine, node->applier.state, query, operation_output(&reply));
     }
+    work_count(1, query.size + out_result->size);
     if (verdict == MACHINE_REFUSED) {
         problem_set_invalid(out_problem, reply.cause, out_result->data, out_result->size);
     }
@@ -403,7 +405,7 @@ static void deliver_one(struct node *node, const struct reads_query *query, cons
 }
 
 /* From one place in the list to another. False: it has taken so long that the loop must turn first. */
-static bool deliver_between(struct node *node, size_t from, size_t to, uint64_t begun_us) {
+static bool deliver_between(struct node *node, size_t from, size_t to, uint64_t begun_us, uint64_t slice) {
     struct reads *reads = node->reads;
     /* Callbacks may add queries at the end of the list, which may move it: everything is taken out before it is answered.
      */
@@ -421,7 +423,7 @@ static bool deliver_between(struct node *node, size_t from, size_t to, uint64_t 
         reads->list[i] = reads->list[--reads->count];
         deliver_one(node, &query, ready ? NULL : &problem);
         buffer_release(query.body);
-        if (ready && node_metrics_now_us(node) - begun_us >= APPLIER_TURN_US) {
+        if (ready && (node_metrics_now_us(node) - begun_us >= APPLIER_TURN_US || work_slice_is_over(slice))) {
             reads->from = i + 1; /* Not where a newer one has just taken the place. */
             return false;
         }
@@ -435,9 +437,10 @@ void reads_deliver(struct node *node) {
         return;
     }
     uint64_t begun_us = node_metrics_now_us(node);
+    uint64_t slice = work_done;
     size_t from = reads->from < reads->count ? reads->from : 0;
     reads->from = 0;
-    if (!deliver_between(node, from, SIZE_MAX, begun_us) || !deliver_between(node, 0, from, begun_us)) {
+    if (!deliver_between(node, from, SIZE_MAX, begun_us, slice) || !deliver_between(node, 0, from, begun_us, slice)) {
         node->work = true;
     }
 }

@@ -1,0 +1,3 @@
+#include "server/base/work.h"
+
+_Thread_local uint64_t work_done;
