@@ -165,6 +165,7 @@ static void swap(struct node *node, struct restored *restored) {
     members_history_reset(&node->members_history, restored->head.id.index, restored->head.configuration_index,
                           &restored->members);
     cluster_clock_see(&node->clock, sessions_time_ms(node->applier.sessions));
+    snapshots_record_state_size(node);
     *restored = old;
 }
 
@@ -246,7 +247,9 @@ static void replay(struct log_reading *reading, const struct raft_entry *entry) 
     if (entry->id.index % REPLAY_LOOK_ENTRIES == 0 && node_metrics_now_us(node) >= reading->deadline_us) {
         reading->replay_through = 0;
     }
-    if (entry->id.index <= reading->replay_through && entry->id.index > node->applier.applied.index) {
+    if (entry->id.index <= node->applier.applied.index) {
+        snapshots_applied(node, entry);
+    } else if (entry->id.index <= reading->replay_through) {
         applier_replay(node, entry);
     }
 }

@@ -21,10 +21,6 @@ const struct storage_snapshot *snapshots_current(const struct node *node) {
     return &node->snapshots->current;
 }
 
-void snapshots_applied(struct node *node, const struct raft_entry *entry) {
-    node->snapshots->bytes += SNAPSHOTS_ENTRY_BYTES + entry->size;
-}
-
 /* -- Taking -- */
 
 void snapshots_want(struct node *node) {
@@ -78,6 +74,49 @@ static uint64_t in_turn(const struct node *node, uint64_t limit) {
     return limit + limit / SNAPSHOTS_SHIFT_DIVISOR * ((node->options.id - 1) % SNAPSHOTS_SHIFTS);
 }
 
+/* Returns the step of `recent`, which is the usual tail of a small state's log. */
+static uint64_t get_step_bytes(const struct node *node) {
+    return log_bytes_max(node, 0) / SNAPSHOTS_TAIL_DIVISOR;
+}
+
+void snapshots_applied(struct node *node, const struct raft_entry *entry) {
+    struct snapshots *snapshots = node->snapshots;
+    uint64_t bytes = SNAPSHOTS_ENTRY_BYTES + entry->size;
+    snapshots->bytes += entry->id.index > snapshots->current.id.index ? bytes : 0;
+    if (log_window_add(&snapshots->recent, entry->id.index, bytes, get_step_bytes(node)) || snapshots->idle_ms == 0) {
+        snapshots->idle_ms = node->now_ms + in_turn(node, SNAPSHOTS_IDLE_MS);
+        node_wake(node, snapshots->idle_ms);
+    }
+}
+
+/* Returns the expected size of a snapshot. */
+static uint64_t measure_state(const struct node *node) {
+    const struct machine *machine = node->options.machine;
+    uint64_t bytes = machine->size == NULL ? node->snapshots->current.length : machine->size(node->applier.state);
+    return bytes + machine_history_bytes(machine, node->applier.state);
+}
+
+void snapshots_record_state_size(struct node *node) {
+    node->snapshots->state_bytes = measure_state(node);
+}
+
+/* Frees the disk space that a load has left behind. After a snapshot, `log_bytes` and `shrinkage` are at their minimum, so
+ * the next one needs a new load. */
+static void on_idle(struct node *node) {
+    struct snapshots *snapshots = node->snapshots;
+    uint64_t state_bytes = measure_state(node);
+    uint64_t log_bytes = larger(snapshots->bytes, 2 * get_step_bytes(node));
+    uint64_t shrinkage = larger(snapshots->state_bytes, state_bytes) - state_bytes;
+    /* A snapshot may be much larger than the size that the state machine reports. */
+    uint64_t cost = larger(state_bytes + shrinkage, snapshots->current.length) - shrinkage;
+    if (log_bytes + shrinkage > cost + log_bytes_max(node, 0)) {
+        snapshots_want(node);
+    }
+    snapshots->idle_first = snapshots->recent.first;
+    snapshots->idle_ms = 0;
+    node->work = true; /* The next turn cuts the log. */
+}
+
 static bool log_is_long(const struct node *node) {
     const struct snapshots *snapshots = node->snapshots;
     uint64_t state_bytes = snapshots->current.length;
@@ -95,12 +134,10 @@ static uint64_t discount_turn(const struct node *node, uint64_t amount) {
 /* Returns true if a long log should grow further. It does not if the options request a short one. */
 static bool is_delayed(const struct node *node) {
     const struct snapshots *snapshots = node->snapshots;
-    const struct machine *machine = node->options.machine;
     if (node->options.snapshot_entries < SNAPSHOT_DELAY_ENTRIES_MIN || node->options.snapshot_log_bytes != 0) {
         return false;
     }
-    uint64_t state_bytes = machine->size == NULL ? snapshots->current.length : machine->size(node->applier.state);
-    const struct snapshot_cost cost = {.state_bytes = state_bytes + machine_history_bytes(machine, node->applier.state),
+    const struct snapshot_cost cost = {.state_bytes = measure_state(node),
                                        .state_bytes_max = discount_turn(node, SNAPSHOT_DELAY_STATE_BYTES),
                                        .entries = discount_turn(node, node->applier.applied.index - covered(snapshots)),
                                        .log_bytes = discount_turn(node, snapshots->bytes),
@@ -191,6 +228,7 @@ static void begin(struct node *node) {
     snapshots->pressed = disk_wants_one(node);
     snapshots->taking_bytes = snapshots->bytes;
     snapshots->taking_since_ms = node->now_ms;
+    snapshots_record_state_size(node);
     snapshots->taking = snapshot_taking_begin(node, taken);
 }
 
@@ -206,7 +244,8 @@ static raft_index cut_goal(const struct node *node) {
     if (disk_space_is_full(node)) {
         tail = 0;
     }
-    return index > tail ? index - tail : 0;
+    raft_index first = larger(index > tail ? index - tail + 1 : 1, node->snapshots->idle_first);
+    return first > index ? index : first - 1;
 }
 
 /* The same, less what others still need. */
@@ -437,6 +476,9 @@ void snapshots_turn(struct node *node, raft_index kept) {
     }
     if (snapshots->drop_due && snapshots->holds == 0 && node->snapshot_receipt->storing == 0 && !node->shutting_down) {
         drop_overtaken(node);
+    }
+    if (idle && snapshots->idle_ms != 0 && node_is_due(node, snapshots->idle_ms)) {
+        on_idle(node);
     }
     if (idle && is_due(node)) {
         begin(node);

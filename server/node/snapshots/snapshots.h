@@ -9,6 +9,9 @@
  * and on a full disk (disk_space.h) nothing of the log is kept for others but what a transfer needs: each
  * node does that for its own disk. The file may use the reserve (storage/space.h).
  *
+ * A load may leave a long log (snapshot_delay.h), or a snapshot of a state that has shrunk since. Once the log has stopped
+ * growing quickly, the node cuts it to its most recent bytes, and takes a snapshot if that frees much more than it costs.
+ *
  * A snapshot from the leader (server/node/snapshots/snapshot_receipt) takes the same way from its naming on: whoever
  * receives it calls snapshots_hold before the file gets its name, snapshots_name in the turn in which it takes effect, and
  * snapshots_release when snapshots_current is that one or it came to nothing. */
@@ -16,6 +19,7 @@
 #define RAFTD_SNAPSHOTS_H
 
 #include "server/node/snapshots/snapshot_taking.h"
+#include "storage/log_window.h"
 
 enum {
     SNAPSHOTS_ENTRY_BYTES = 32, /* What an entry takes in the log besides its payload, about. */
@@ -39,7 +43,8 @@ enum {
     SNAPSHOTS_RETRY_MS = 5000,           /* After a failure, twice as long after each further one, up to */
     SNAPSHOTS_RETRY_MAX_MS = 300000,
     /* A node that starts with a larger store frees the space of any entries that the last process compacted. */
-    SNAPSHOTS_RESUME_BYTES = 256 << 20
+    SNAPSHOTS_RESUME_BYTES = 16 << 20,
+    SNAPSHOTS_IDLE_MS = 8000 /* The node is idle if `recent` has not advanced for this long. */
 };
 
 struct snapshots {
@@ -50,6 +55,11 @@ struct snapshots {
     uint64_t fitting;                /* Entries like those before it, in as much of the log as there may be. */
     raft_index wanted;               /* One that covers this is wanted; 0: none. */
     raft_index asked;                /* The same, and by somebody who waits: a failure before does not matter. */
+
+    uint64_t state_bytes;     /* The size of the state when the last snapshot was begun or loaded. */
+    struct log_window recent; /* The entries that an idle node keeps in its log. */
+    uint64_t idle_ms;         /* When the node becomes idle; 0 if it has applied nothing since it last did. */
+    raft_index idle_first;    /* The first index of `recent` at that time. */
 
     struct snapshot_taking *taking; /* NULL: none is being written. */
     uint64_t taking_bytes;          /* Of the log, up to what it covers. */
@@ -79,8 +89,10 @@ struct snapshots {
 };
 
 void snapshots_init(struct node *node, struct storage *storage, const struct storage_snapshot *current);
-/* An entry has been applied. */
+/* Counts an entry that was applied, or that a start has found in the log before the snapshot. */
 void snapshots_applied(struct node *node, const struct raft_entry *entry);
+/* Records the size of the state, which a snapshot has or is about to have. */
+void snapshots_record_state_size(struct node *node);
 /* Before the turn's actions are taken: begins what is due, cuts the log, but not what is `kept` after that index. */
 void snapshots_turn(struct node *node, raft_index kept);
 /* True, once: a snapshot could not be written since this was asked last. */
