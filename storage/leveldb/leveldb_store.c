@@ -12,6 +12,7 @@
 #include "storage/leveldb/internals/recovery.h"
 #include "storage/leveldb/removal.h"
 #include "storage/leveldb/internals/reclaim.h"
+#include "storage/log_window.h"
 #include "storage/space.h"
 #include "storage/store.h"
 #include "storage/store_reading.h"
@@ -55,6 +56,7 @@ struct leveldb_store {
     size_t read_bytes;               /* Read by storage_read since memory was last given back; its thread's. */
     int floor;                       /* Descriptor of the file, -1 before it is open. */
     uint64_t number;                 /* Of the newest write. */
+    struct log_window recent;        /* Covers more entries than LevelDB's write buffer holds. */
     _Atomic raft_index base_on_disk; /* storage.state.base's, for storage_compact beside a write. */
     bool failed;                     /* A write has failed: what LevelDB holds is unknown, so nothing more is written. */
     struct storage_message failure;  /* Of that write. */
@@ -188,7 +190,9 @@ static enum storage_error open_database(struct leveldb_store *store, struct stor
     return error;
 }
 
-/* What is there must be all that was promised; of the write that failed all may be there, or nothing. */
+/* Checks that every acknowledged write is there; the failed one may be there whole, or not at all. `reads_entries` adds the
+ * entries that LevelDB has just recovered. Older ones are in tables that it has not changed, and their readers check them.
+ */
 static enum storage_error check_promised(const struct leveldb_store *store, bool reads_entries,
                                          struct storage_message *out_message) {
     const struct storage_state *state = &store->storage.state;
@@ -199,7 +203,7 @@ static enum storage_error check_promised(const struct leveldb_store *store, bool
     struct storage_state found_state;
     enum storage_error error = verify_facts(store->database, &found_state, &found.newest, out_message);
     if (error == STORAGE_OK && reads_entries) {
-        error = verify_entries(store->database, &found_state, out_message);
+        error = verify_entries(store->database, &found_state, store->recent.first, out_message);
     }
     if (error != STORAGE_OK) {
         return error;
@@ -331,6 +335,8 @@ static enum storage_error write_all(struct leveldb_store *store, const struct st
     }
     storage->state = after;
     store->number = floor.newest.number;
+    log_window_add(&store->recent, after.last.index + 1 - write->entry_count, store->batch->batch_bytes,
+                   store->database->buffer_bytes);
     bool has_new_base = atomic_exchange(&store->base_on_disk, after.base.index) < after.base.index;
     return has_new_base ? drop_tables(store, out_message) : STORAGE_OK;
 }
@@ -441,6 +447,7 @@ static enum storage_error open_parts(struct leveldb_store *store, const struct s
     }
     found.hard_state = store->storage.state.hard_state;
     store->number = found.newest.number;
+    store->recent = (struct log_window){.first = found.newest.last.index, .step = found.newest.last.index};
     error = check_against_files(store, identity, &found, out_message);
     if (error != STORAGE_OK) {
         return error;

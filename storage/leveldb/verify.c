@@ -197,8 +197,8 @@ enum storage_error verify_facts(const struct database *database, struct storage_
     return error;
 }
 
-enum storage_error verify_entries(const struct database *database, const struct storage_state *state,
+enum storage_error verify_entries(const struct database *database, const struct storage_state *state, raft_index first,
                                   struct storage_message *out_message) {
-    struct log_order sequence = log_order_begin(state, 0, NULL, NULL, out_message);
-    return log_order_end(&sequence, entries_visit(database, 0, log_order_pass, &sequence, out_message));
+    struct log_order sequence = log_order_begin(state, first, NULL, NULL, out_message);
+    return log_order_end(&sequence, entries_visit(database, first, log_order_pass, &sequence, out_message));
 }

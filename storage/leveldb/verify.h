@@ -12,8 +12,8 @@
 enum storage_error verify_facts(const struct database *database, struct storage_state *out_state,
                                 struct record_newest_write *out_newest, struct storage_message *out_message);
 
-/* Reads every entry, for nothing but the check, against facts that are in order. */
-enum storage_error verify_entries(const struct database *database, const struct storage_state *state,
+/* Reads the entries from `first` on, for nothing but the check, against facts that are in order. */
+enum storage_error verify_entries(const struct database *database, const struct storage_state *state, raft_index first,
                                   struct storage_message *out_message);
 
 #endif

@@ -43,7 +43,7 @@ static void scene_expect(struct scene *scene, enum storage_error expected, const
     struct record_newest_write newest;
     struct storage_message message = {""};
     enum storage_error error = verify_facts(scene->database, &state, &newest, &message);
-    error = error == STORAGE_OK ? verify_entries(scene->database, &state, &message) : error;
+    error = error == STORAGE_OK ? verify_entries(scene->database, &state, 0, &message) : error;
     ck_assert_int_eq(error, expected);
     ck_assert_msg(strstr(message.text, reason) != NULL, "%s", message.text);
     database_close(scene->database);
@@ -64,7 +64,7 @@ START_TEST(an_untouched_store_is_whole) {
     struct record_newest_write newest;
     struct storage_message message = {""};
     ck_assert_int_eq(verify_facts(scene.database, &state, &newest, &message), STORAGE_OK);
-    ck_assert_int_eq(verify_entries(scene.database, &state, &message), STORAGE_OK);
+    ck_assert_int_eq(verify_entries(scene.database, &state, 0, &message), STORAGE_OK);
     ck_assert_uint_eq(state.last.index, 4);
     ck_assert_uint_eq(state.last.term, 2);
     ck_assert_uint_eq(state.hard_state.term, 2);
