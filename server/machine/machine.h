@@ -186,8 +186,10 @@ struct machine {
     uint64_t (*size)(const void *state);
     /* Returns about how many bytes the command would add to `size`. 0 means none: such a command is admitted even if the
      * state has reached its quota. An estimate that is too high only delays commands. Called on the leader before the log,
-     * also for commands that `check` has not seen. NULL: at the quota, the leader tries one command at a time, and rejects
-     * all commands for a second after one that has grown the state. */
+     * also for commands that `check` has not seen; `state` may lack the commands just before this one. UINT64_MAX means
+     * that there is no bound, or that the command changes what later ones add: those wait until it is applied.
+     * NULL: at the quota, the leader tries one command at a time, and rejects all commands for a second after one that has
+     * grown the state. */
     uint64_t (*growth)(const void *state, const char *command, size_t size);
 
     /* Reports every key that the command or query could read or change in any state, for tokens that are limited to
@@ -195,6 +197,10 @@ struct machine {
      * request is unknown or concerns the whole state. A limited token then gets 403, as it does for a MACHINE_GROUP.
      * NULL: false for every request. */
     bool (*keys)(const char *request, size_t size, bool is_query, struct machine_keys_output output);
+
+    /* Returns a limit that `apply` never lets `size` exceed. If the quota is at least as large, no command waits for it,
+     * and `growth` is not called. NULL: there is no such limit. */
+    uint64_t (*size_max)(void);
 };
 
 /* What a shared library exports: its table, which stays where it is. */

@@ -262,6 +262,7 @@ const struct machine_traits register_traits = {
     .revision = get_revision,
     .list_ignored = list_ignored,
     .read_outcome = operation_read_outcome,
+    .growth_factor = 1,
 };
 
 const struct machine *machine_register(void) {

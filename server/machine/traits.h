@@ -61,6 +61,11 @@ struct machine_traits {
     uint64_t command_bytes_default; /* Raises the default of --max-command-bytes. */
     bool has_many_clients;          /* The default of --max-connections follows the memory. */
 
+    /* A command that copies no stored value adds at most this multiple of its size to the state and the history. */
+    uint32_t growth_factor;
+    /* Returns an upper bound for the number of stored values that a command copies. It is much cheaper than `growth`. */
+    uint64_t (*count_copies)(struct json_span command);
+
     /* The feature level that every raftd with this state machine supports, so that no member must be probed for it. */
     uint32_t founding_level;
     /* The benefit of each feature level for the state machine's users. */

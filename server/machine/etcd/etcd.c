@@ -527,6 +527,8 @@ const struct machine_traits etcd_traits = {
     /* etcd's clients write up to 1.5 MiB at once. In base64 that is 2 MiB, beside names and keys. */
     .command_bytes_default = UINT64_C(2112) * 1024,
     .has_many_clients = true,
+    .growth_factor = 16,
+    .count_copies = etcd_count_copies,
     .founding_level = MACHINE_LEVEL_TIME,
     .level_adds = {[MACHINE_LEVEL_LIMITS] = "a longer history for watches and more keys on a lease",
                    [MACHINE_LEVEL_EVENTS] = "larger txns and deletions, and watches that start at the compacted revision",

@@ -5,6 +5,8 @@
 #include "server/machine/operation.h"
 #include "server/machine/registry.h"
 
+#include <string.h>
+
 enum {
     PUT_OVERHEAD_BYTES = 256,    /* An upper bound for the metadata of a pair, its attachment and its change. */
     SKIPPED_REVISIONS_MAX = 100, /* Bounds the search of skip_deletions, which the leader may repeat in each turn. */
@@ -63,6 +65,16 @@ uint64_t etcd_growth(const void *state, const char *command, size_t size) {
     uint64_t growth = valid ? estimate_request(store, &request) : 0;
     etcd_arena_free(&arena);
     return growth;
+}
+
+/* Only ignore_value copies. This counts the strings that may spell it, in camel case and with escapes too. */
+uint64_t etcd_count_copies(struct json_span command) {
+    const char *end = command.data + command.size;
+    uint64_t count = 0;
+    for (const char *at = command.data; end - at > 2 && (at = memchr(at, '"', (size_t)(end - at) - 2)) != NULL; at++) {
+        count += at[1] == '\\' || (at[1] == 'i' && (at[2] == 'g' || at[2] == '\\'));
+    }
+    return count;
 }
 
 /* -- The history -- */

@@ -12,6 +12,7 @@ uint64_t etcd_growth(const void *state, const char *command, size_t size);
 
 /* The traits behind the functions for limits in server/machine/registry.h. */
 enum machine_verdict etcd_check_operations(struct json_span request, uint32_t limit, struct machine_output why);
+uint64_t etcd_count_copies(struct json_span command);
 uint64_t etcd_history_bytes(const void *state);
 bool etcd_write_compaction(const void *state, uint64_t keep_bytes, struct json_writer *writer);
 

@@ -186,6 +186,10 @@ static uint64_t measure_size(const void *opaque) {
     return image_used_bytes(state->image);
 }
 
+static uint64_t get_size_max(void) {
+    return (uint64_t)PAGES_MAX * PAGE_BYTES;
+}
+
 /* Returns the text after any white space and comments. */
 static const char *skip_comments(const char *sql) {
     for (;;) {
@@ -203,23 +207,43 @@ static bool starts_with(const char *sql, const char *keyword) {
     return sqlite3_strnicmp(skip_comments(sql), keyword, (int)strlen(keyword)) == 0;
 }
 
-/* Returns true if the statement can fire a trigger that inserts or updates rows, also through a foreign key. */
-static bool has_writing_trigger(struct connection *reader, const char *sql) {
-    sqlite3_stmt *statement = NULL;
-    reload_schema(reader);
-    reader->inspects = true;
-    reader->trigger_writes = false;
-    (void)went_well(sqlite3_prepare_v2(reader->db, sql, -1, &statement, NULL)); /* `apply` reports any error. */
-    sqlite3_finalize(statement);
-    reader->inspects = false;
-    return reader->trigger_writes;
+/* Returns the most bytes that a statement writes, from the rows of its EXPLAIN. Returns UINT64_MAX if that depends on the
+ * stored rows: with a loop that passes rows on, a recursion, a trigger or foreign key action, or a change of the schema. */
+static uint64_t bound_writes(sqlite3_stmt *listing) {
+    uint64_t records = 0;
+    uint64_t rounds = 1;  /* A coroutine yields each row of a VALUES list. */
+    int last_output = -1; /* The address of the last instruction that passes a row on. */
+    int code;
+    while ((code = sqlite3_step(listing)) == SQLITE_ROW) {
+        char opcode[32];
+        snprintf(opcode, sizeof opcode, " %s ", (const char *)sqlite3_column_text(listing, 1));
+        bool repeats_output = strstr(" Next Prev VNext ", opcode) != NULL && sqlite3_column_int(listing, 3) <= last_output;
+        if (repeats_output || strstr(" OpenPseudo Program SetCookie ", opcode) != NULL) {
+            break;
+        }
+        if (strstr(" Insert IdxInsert Yield Gosub RowSetAdd ", opcode) != NULL) {
+            last_output = sqlite3_column_int(listing, 0);
+            records += strstr(opcode, "Insert") != NULL;
+            rounds += strstr(opcode, "Insert") == NULL;
+        }
+    }
+    return code == SQLITE_DONE ? 1 + (records * rounds * VALUE_BYTES_MAX) : UINT64_MAX; /* Short SQL can make a long row. */
 }
 
-static bool may_grow(struct connection *reader, const char *sql) {
-    if (starts_with(sql, "DELETE") || starts_with(sql, "DROP")) {
-        return has_writing_trigger(reader, sql);
-    }
-    return !starts_with(sql, "SELECT");
+/* Returns the growth of a statement. A deletion has none unless it can fire a trigger that inserts or updates rows. */
+static uint64_t estimate_statement(struct connection *reader, const char *sql) {
+    bool deletes = starts_with(sql, "DELETE") || starts_with(sql, "DROP");
+    char *explained = sqlite3_mprintf("%s%s", deletes ? "" : "EXPLAIN ", sql);
+    sqlite3_stmt *statement = NULL;
+    reader->inspects = true;
+    reader->trigger_writes = false;
+    /* `apply` reports any other error. */
+    (void)went_well(explained != NULL ? sqlite3_prepare_v2(reader->db, explained, -1, &statement, NULL) : SQLITE_NOMEM);
+    reader->inspects = false;
+    uint64_t growth = reader->trigger_writes ? UINT64_MAX : deletes ? 0 : bound_writes(statement);
+    sqlite3_finalize(statement);
+    sqlite3_free(explained);
+    return growth;
 }
 
 struct estimate {
@@ -233,17 +257,17 @@ static bool add_growth(void *context, struct value statement, struct text *why) 
     size_t size;
     (void)why;
     char *text = value_member(statement, "sql", &sql) && sql.data[0] == '"' ? value_text(sql, &size) : NULL;
-    if (text != NULL && may_grow(estimate->reader, text)) {
-        estimate->growth += VALUE_BYTES_MAX + statement.size; /* A short statement can compute a long row. */
-    }
+    uint64_t growth = text != NULL && !starts_with(text, "SELECT") ? estimate_statement(estimate->reader, text) : 0;
+    estimate->growth = growth < UINT64_MAX - estimate->growth ? estimate->growth + growth : UINT64_MAX;
     free(text);
-    return true;
+    return estimate->growth < UINT64_MAX;
 }
 
 static uint64_t estimate_growth(const void *opaque, const char *command, size_t size) {
     const struct state *state = opaque;
     struct text why = {0};
     struct estimate estimate = {.reader = state->reader};
+    reload_schema(state->reader);
     connection_begin(state->reader);
     (void)each_statement((struct value){command, size}, add_growth, &estimate, &why);
     free(why.bytes);
@@ -307,6 +331,7 @@ const struct machine *raftd_machine(void) {
         .restore = restore,
         .size = measure_size,
         .growth = estimate_growth,
+        .size_max = get_size_max,
     };
     return &machine;
 }

@@ -278,7 +278,7 @@ static bool append_first(struct node *node, uint64_t time_ms, struct proposal_li
     if (!append_chunk(node, proposal, decision.count, time_ms)) {
         return false;
     }
-    state_quota_record(node, decision.growth);
+    state_quota_record(node, &decision);
     proposal_list_push(&proposals->appended, proposal_list_pop(&proposals->queued));
     note_deadline(proposals, proposal);
     return true;

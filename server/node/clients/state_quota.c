@@ -12,11 +12,8 @@
 #include <inttypes.h>
 
 enum {
-    /* While half of the quota is free, each command counts as this much plus a multiple of its size. That saves the call of
-     * `growth`, which parses the command. */
-    ASSUMED_BYTES = 1024 * 1024,
-    ASSUMED_FACTOR = 8,
-    OVERHEAD_BYTES = 128 /* Added to a command's size if the state machine has no `growth`. */
+    OVERHEAD_BYTES = 128, /* Added to a command's size if the state machine has no `growth`. */
+    DECAY_ENTRIES = 1024  /* Each applied entry lowers `largest_growth` by this fraction. */
 };
 
 static bool is_enforced(const struct node *node) {
@@ -74,11 +71,9 @@ static uint64_t count_unapplied_bytes(const struct state_quota *quota) {
 static void begin_term(struct node *node) {
     struct state_quota *quota = node->state_quota;
     quota->term = raft_current_term(node->core);
-    quota->inherited = raft_last_index(node->core);
-    quota->compaction = quota->inherited; /* An earlier leader may have proposed one. */
-    quota->older = (struct state_quota_batch){.index = quota->inherited,
-                                              .bytes = (quota->inherited - node->applier.applied.index) * ASSUMED_BYTES};
-    quota->newer = (struct state_quota_batch){0};
+    quota->compaction = raft_last_index(node->core); /* An earlier leader may have proposed one. */
+    quota->barrier = 0;
+    quota->older = quota->newer = (struct state_quota_batch){0};
 }
 
 static void drop_applied_batches(struct state_quota *quota, raft_index applied) {
@@ -88,18 +83,35 @@ static void drop_applied_batches(struct state_quota *quota, raft_index applied) 
     }
 }
 
-void state_quota_record(struct node *node, uint64_t growth) {
+static void reserve_space(struct node *node, uint64_t bytes) {
+    node->state_quota->newer.index = raft_last_index(node->core);
+    node->state_quota->newer.bytes += bytes;
+}
+
+void state_quota_record(struct node *node, const struct state_quota_decision *decision) {
     struct state_quota *quota = node->state_quota;
-    if (growth > 0) {
-        quota->newer.index = raft_last_index(node->core);
-        quota->newer.bytes += growth;
+    if (decision->growth > 0) {
+        reserve_space(node, decision->growth);
+        quota->barrier = decision->is_unbounded ? quota->newer.index : 0;
         quota->admitted_at_bytes = quota->bytes;
         quota->admitted_ms = node->now_ms;
     }
 }
 
 void state_quota_applied(struct node *node) {
-    node->work = node->work || node->state_quota->has_waiters;
+    struct state_quota *quota = node->state_quota;
+    node->work = node->work || quota->has_waiters;
+    if (!is_enforced(node) || !node_is_leader(node)) {
+        return;
+    }
+    uint64_t before = quota->bytes;
+    quota->bytes = node->options.machine->size(node->applier.state);
+    quota->largest_growth -= quota->largest_growth / DECAY_ENTRIES;
+    if (quota->bytes < before) {
+        reserve_space(node, before - quota->bytes); /* An unapplied overwrite of what was freed has counted as no growth. */
+    } else if (quota->bytes - before > quota->largest_growth) {
+        quota->largest_growth = quota->bytes - before;
+    }
 }
 
 /* -- Retries -- */
@@ -129,25 +141,29 @@ static void start_read(struct node *node) {
 
 /* -- Decisions -- */
 
-/* Returns the estimated growth of a command, at most the quota. `used` includes all entries before it. */
-static uint64_t estimate_growth(const struct node *node, struct json_span command, uint64_t used) {
+/* Returns the estimated growth of a command, or UINT64_MAX. `ahead` is the growth of all unapplied entries before it. */
+static uint64_t estimate_growth(const struct node *node, struct json_span command, uint64_t ahead) {
+    const struct state_quota *quota = node->state_quota;
     const struct machine *machine = node->options.machine;
-    uint64_t max_bytes = get_max_bytes(node);
-    uint64_t growth = ASSUMED_BYTES + (ASSUMED_FACTOR * (uint64_t)command.size);
-    if (used + growth > max_bytes / 2) {
-        growth = machine->growth != NULL ? machine->growth(node->applier.state, command.data, command.size)
-                                         : command.size + OVERHEAD_BYTES;
+    const struct machine_traits *traits = machine_traits_of(machine);
+    if (machine->growth == NULL) {
+        return command.size + OVERHEAD_BYTES + quota->largest_growth;
     }
-    return growth < max_bytes ? growth : max_bytes;
+    uint64_t copies = traits->count_copies != NULL ? traits->count_copies(command) : 0;
+    uint64_t bound = copies == 0 ? traits->growth_factor * (uint64_t)command.size : 0;
+    if (bound > 0 && quota->bytes + quota->history_bytes + ahead + bound <= get_max_bytes(node) / 2) {
+        return bound; /* `growth` would parse the command once more. */
+    }
+    /* `growth` knows only the applied values. An unapplied entry may store a larger one. */
+    uint64_t value_max = ahead < node->options.limits.command_bytes_max ? ahead : node->options.limits.command_bytes_max;
+    uint64_t growth = machine->growth(node->applier.state, command.data, command.size);
+    return growth > 0 ? growth + (copies * value_max) : 0;
 }
 
 /* Decides on a command that may grow a state that has reached the quota. */
 static enum state_quota_verdict judge_when_full(struct node *node, const struct proposal *proposal, bool may_be_retry,
                                                 bool is_idle) {
     const struct state_quota *quota = node->state_quota;
-    if (node->applier.applied.index < quota->inherited) {
-        return STATE_QUOTA_WAIT; /* A deletion that the last leader has acknowledged may be among these entries. */
-    }
     if (node->options.machine->growth == NULL) {
         if (!is_idle) {
             return STATE_QUOTA_WAIT;
@@ -170,7 +186,7 @@ static enum state_quota_verdict judge_command(struct node *node, const struct pr
     const struct origin *origin = proposal->origins != NULL ? &proposal->origins[line] : NULL;
     uint64_t used = quota->bytes + quota->history_bytes + ahead;
     bool is_command = origin == NULL || origin->type == RAFT_COMMAND;
-    *out_growth = is_command ? estimate_growth(node, proposal->commands[line], used) : 0;
+    *out_growth = is_command ? estimate_growth(node, proposal->commands[line], ahead) : 0;
     if (*out_growth == 0 || used < get_max_bytes(node)) {
         return STATE_QUOTA_ADMIT;
     }
@@ -189,23 +205,36 @@ static enum state_quota_verdict judge_command(struct node *node, const struct pr
     return STATE_QUOTA_WAIT;
 }
 
+/* Returns true if an unapplied entry has an unknown effect, so that no estimate holds: it is a barrier, or of an earlier
+ * term. */
+static bool is_blocked(const struct node *node) {
+    return node->applier.applied.index < node->state_quota->barrier ||
+           node->applier.applied.term != raft_current_term(node->core);
+}
+
 void state_quota_decide(struct node *node, struct proposal *proposal, struct state_quota_decision *out_decision) {
     struct state_quota *quota = node->state_quota;
-    if (proposal->waits_for_quota && quota->lacks_space) {
+    const struct machine *machine = node->options.machine;
+    uint64_t max_bytes = get_max_bytes(node);
+    bool is_judged = is_enforced(node) && (machine->size_max == NULL || machine->size_max() > max_bytes);
+    if (is_judged && (is_blocked(node) || (proposal->waits_for_quota && quota->lacks_space))) {
         *out_decision = (struct state_quota_decision){.verdict = STATE_QUOTA_WAIT};
+        quota->has_waiters = true;
         return;
     }
     uint64_t bytes;
-    size_t count = proposal_piece(node, proposal, &bytes);
+    bool is_sample = is_judged && machine->growth == NULL && proposal->resolved == 0;
+    size_t count = is_sample ? 1 : proposal_piece(node, proposal, &bytes);
     enum state_quota_verdict verdict = STATE_QUOTA_ADMIT;
-    *out_decision = (struct state_quota_decision){.count = is_enforced(node) ? 0 : count};
-    while (verdict == STATE_QUOTA_ADMIT && out_decision->count < count) {
+    *out_decision = (struct state_quota_decision){.count = is_judged ? 0 : count};
+    while (verdict == STATE_QUOTA_ADMIT && out_decision->count < count && !out_decision->is_unbounded) {
         uint64_t growth;
         verdict = judge_command(node, proposal, proposal->resolved + out_decision->count,
                                 count_unapplied_bytes(quota) + out_decision->growth, &growth);
         if (verdict == STATE_QUOTA_ADMIT) {
             out_decision->count++;
-            out_decision->growth += growth;
+            out_decision->growth += growth < max_bytes ? growth : max_bytes;
+            out_decision->is_unbounded = growth == UINT64_MAX;
         }
     }
     out_decision->verdict = out_decision->count > 0 ? STATE_QUOTA_ADMIT : verdict;

@@ -5,11 +5,14 @@
  * - Any other command is rejected once the applied state has reached the quota. Below the quota it is admitted if the
  *   estimated growth of all unapplied entries leaves space, and waits for those entries otherwise. So a burst exceeds the
  *   quota by one command, and an estimate that is too high only delays commands.
+ * - Estimates rest on the applied state. So all commands wait behind one whose growth has no bound, and behind the entries
+ *   of earlier terms. Freed space counts once the entries that were in the log by then are applied.
  * - A command with an idempotency key or a session may be a retry. It is rejected only after a linearizable read has shown
  *   that it was not applied before.
  * - The history of `etcd` gets the space that the state leaves. The leader proposes a compaction when that is nearly used.
  * - If a state machine has `size` but no `growth`, any command may be the one that frees space. At the quota the leader
- *   admits one command at a time, and rejects all for STATE_QUOTA_PAUSE_MS after one that has grown the state.
+ *   admits one command at a time, and rejects all for STATE_QUOTA_PAUSE_MS after one that has grown the state. Below the
+ *   quota it expects as much growth as the largest of the recent entries had, and applies a batch's first command alone.
  * - The default quota must not stop a state that an earlier release has stored without one.
  *   A node that finds one (applier_inherited_bytes) extends its quota until it stops. */
 #ifndef RAFTD_STATE_QUOTA_H
@@ -33,12 +36,13 @@ struct state_quota_batch {
 enum state_quota_usage { STATE_QUOTA_NORMAL, STATE_QUOTA_HIGH, STATE_QUOTA_FULL };
 
 struct state_quota {
-    uint64_t bytes;         /* The size of the state at the start of this turn. */
-    uint64_t history_bytes; /* The size of its history at that time. */
+    uint64_t bytes;         /* The size of the applied state. */
+    uint64_t history_bytes; /* The size of its history at the start of this turn. */
     bool is_extended;       /* The quota is STATE_QUOTA_EXTENSION times the default. */
 
-    raft_term term;       /* The term in which this node last led. */
-    raft_index inherited; /* The last index of the log when it began to lead. */
+    raft_term term;          /* The term in which this node last led. */
+    raft_index barrier;      /* The index of the last command whose growth has no bound, at least until it is applied. */
+    uint64_t largest_growth; /* The most bytes that one of the recently applied entries has added. */
     /* The unapplied entries. New ones join `newer`, which replaces `older` once that is applied. */
     struct state_quota_batch older;
     struct state_quota_batch newer;
@@ -65,6 +69,7 @@ struct state_quota_decision {
     enum state_quota_verdict verdict; /* For the proposal's next command. */
     size_t count;                     /* The number of commands that are admitted, from that one on. */
     uint64_t growth;                  /* Their estimated growth. */
+    bool is_unbounded;                /* The growth of the last one has no bound. */
 };
 
 /* Measures the state, and on the leader proposes a compaction if one is due. Call it before proposals_turn. */
@@ -72,10 +77,10 @@ void state_quota_turn(struct node *node);
 /* Decides how much of the proposal's next chunk may enter the log. Leader only. */
 void state_quota_decide(struct node *node, struct proposal *proposal, struct state_quota_decision *out_decision);
 /* Records the growth of the entries that were just appended. */
-void state_quota_record(struct node *node, uint64_t growth);
+void state_quota_record(struct node *node, const struct state_quota_decision *decision);
 /* Sets the problem of a rejected command. */
 void state_quota_set_problem(const struct node *node, struct problem *out_problem);
-/* Schedules a turn if proposals wait. Call it for each applied entry. */
+/* Measures the growth of an entry, and schedules a turn if proposals wait. Call it for each applied entry. */
 void state_quota_applied(struct node *node);
 /* Records whether the leader that sent this AppendEntries is at its quota. */
 void state_quota_receive(struct node *node, const struct message_request *request);

@@ -50,6 +50,7 @@ START_TEST(only_puts_and_grants_grow_the_state_and_by_no_more_than_estimated) {
         driver_apply(&etcd, growing[i]);
         ck_assert_uint_gt(measure(&etcd), before);
         ck_assert_uint_le(measure(&etcd), before + growth);
+        ck_assert_uint_le(growth, etcd_traits.growth_factor * strlen(growing[i]));
     }
     struct driver restored = etcd_driver();
     struct bytes snapshot = driver_snapshot(&etcd);

@@ -442,6 +442,48 @@ START_TEST(deletion_counts_as_growth_if_it_fires_a_trigger_that_writes) {
 }
 END_TEST
 
+START_TEST(growth_has_a_bound_unless_it_depends_on_the_stored_rows) {
+    static const struct {
+        const char *sql;
+        bool has_bound;
+    } cases[] = {
+        {"INSERT INTO t (k, v) VALUES (zeroblob(400000), zeroblob(500000))", true},
+        {"INSERT INTO t (v) VALUES (zeroblob(999000)), (zeroblob(999000)), (zeroblob(999000)), (zeroblob(999000))", true},
+        {"INSERT INTO t (k, v) VALUES (1, 1) ON CONFLICT (k) DO UPDATE SET v = v + 1", true},
+        {"REPLACE INTO t (k, v) VALUES (1, 1)", true},
+        {"UPDATE t SET v = zeroblob(900000) WHERE k = 1", true},
+        {"UPDATE t SET v = 2 WHERE id = 1", true},
+        {"INSERT INTO child VALUES (1)", true},
+        {"UPDATE t SET v = 1", false},
+        {"UPDATE t SET v = 1 WHERE id > 1", false},
+        {"UPDATE t SET id = id + 100 WHERE v = 7", false},
+        {"INSERT INTO child SELECT id FROM t", false},
+        {"INSERT INTO child SELECT min(id) FROM t GROUP BY k", false},
+        {"INSERT INTO child SELECT id FROM t ORDER BY v", false},
+        {"INSERT INTO t (v) SELECT 1 FROM (VALUES (1), (2)), (VALUES (1), (2))", false},
+        {"INSERT INTO t (v) SELECT value FROM json_each('[1]')", false},
+        {"WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n LIMIT 9) INSERT INTO t (v) SELECT i FROM n",
+         false},
+        {"CREATE INDEX i ON t (v)", false},
+        {"CREATE TRIGGER g AFTER INSERT ON child BEGIN UPDATE t SET v = 1; END", false},
+        {"INSERT INTO child VALUES (1)", false},
+    };
+    struct driver driver = sqlite_driver();
+    sqlite_apply(&driver, "{\"sql\":\"CREATE TABLE t (id INTEGER PRIMARY KEY AUTOINCREMENT, k UNIQUE, v)\"}", MACHINE_DONE);
+    sqlite_apply(&driver, "{\"sql\":\"CREATE TABLE child (id REFERENCES t)\"}", MACHINE_DONE);
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+        char command[200];
+        snprintf(command, sizeof command, "{\"sql\":\"%s\"}", cases[i].sql);
+        uint64_t before = driver.machine->size(driver.state);
+        uint64_t growth = estimate_growth(&driver, command);
+        ck_assert_msg((growth < UINT64_MAX) == cases[i].has_bound, "%s", cases[i].sql);
+        sqlite_apply(&driver, command, MACHINE_DONE);
+        ck_assert_msg(!cases[i].has_bound || driver.machine->size(driver.state) <= before + growth, "%s", cases[i].sql);
+    }
+    driver_destroy(&driver);
+}
+END_TEST
+
 static void add_tests(TCase *tcase) {
     if (!sqlite_there()) {
         return;
@@ -455,6 +497,7 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, each_limit_holds);
     tcase_add_test(tcase, size_counts_the_pages_in_use_and_deletions_do_not_grow_it);
     tcase_add_test(tcase, deletion_counts_as_growth_if_it_fires_a_trigger_that_writes);
+    tcase_add_test(tcase, growth_has_a_bound_unless_it_depends_on_the_stored_rows);
     tcase_add_test(tcase, a_frozen_view_stays_as_it_was);
     tcase_add_test(tcase, bytes_that_are_no_database_are_refused);
     tcase_add_test(tcase, query_sees_the_current_schema);

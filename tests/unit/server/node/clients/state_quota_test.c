@@ -337,6 +337,157 @@ START_TEST(etcd_drops_history_before_it_rejects_a_put) {
 }
 END_TEST
 
+/* Proposes `count` copies of a command after `first`, in one batch or each in its own request.
+ * Returns the largest size of the leader's state and history. */
+static uint64_t send_burst(struct setting setting, const char *first, const char *command, int count, bool is_batch) {
+    struct node *leader = cluster_node(setting.cluster, setting.leader);
+    struct json_writer lines = {0};
+    uint64_t peak = 0;
+    json_write_bytes(&lines, first, strlen(first));
+    struct client *last = is_batch ? NULL : cluster_propose(setting.cluster, setting.leader, first);
+    for (int i = 0; i < count; i++) {
+        json_write_bytes(&lines, "\n", 1);
+        json_write_bytes(&lines, command, strlen(command));
+        last = is_batch ? NULL : cluster_propose(setting.cluster, setting.leader, command);
+    }
+    json_write_bytes(&lines, "", 1);
+    last = is_batch ? cluster_propose(setting.cluster, setting.follower, lines.data) : last;
+    while (last->answers == 0) {
+        cluster_run(setting.cluster, 1);
+        struct node_quota_status quota = state_quota_status(leader);
+        peak = quota.bytes + quota.history_bytes > peak ? quota.bytes + quota.history_bytes : peak;
+    }
+    json_writer_discard(&lines);
+    return peak;
+}
+
+/* The value is not yet applied when the leader judges the commands that copy it. */
+START_TEST(copies_of_an_unapplied_value_count) {
+    static const char *const copies[] = {"{\"put\":{\"key\":\"YQ==\",\"ignore_value\":true}}",
+                                         "{\"put\":{\"key\":\"YQ==\",\"i\\u0067noreValue\":true}}"};
+    static char put[4100];
+    snprintf(put, sizeof put, "{\"put\":{\"key\":\"YQ==\",\"value\":\"%04000d\"}}", 0);
+    struct setting setting = start_cluster(machine_etcd());
+    setting.cluster->network_ms = setting.cluster->disk_ms = 2;
+    cluster_node(setting.cluster, setting.leader)->options.limits.command_bytes_max = sizeof put;
+    uint64_t peak = send_burst(setting, put, copies[_i], 12, _i == 0);
+    ck_assert(peak > QUOTA / 2 && peak < QUOTA + sizeof put);
+    cluster_destroy(setting.cluster);
+}
+END_TEST
+
+/* Lets each byte of the state count as many. */
+static uint64_t magnify_size(const void *state) {
+    return machine_hashmap()->size(state) * KEY_BYTES;
+}
+
+static uint64_t report_no_bound(const void *state, const char *command, size_t size) {
+    return machine_hashmap()->growth(state, command, size) > 0 ? UINT64_MAX : 0;
+}
+
+static void *create_foreign_state(void) {
+    return machine_hashmap()->create();
+}
+
+/* Returns `hashmap` as a library would be: without traits. A key of FOUR_PUTS counts 52,000 bytes. */
+static struct machine *make_library(void) {
+    static struct machine machine;
+    machine = *machine_hashmap();
+    machine.create = create_foreign_state;
+    machine.size = magnify_size;
+    machine.growth = report_no_bound;
+    return &machine;
+}
+
+static struct setting start_library(const struct machine *machine) {
+    struct setting setting = start_cluster(machine);
+    for (size_t i = 0; i < 3; i++) {
+        cluster_node(setting.cluster, i)->options.limits.state_bytes_max = 100000;
+    }
+    return setting;
+}
+
+#define FOUR_PUTS PUT("k00", "1") "\n" PUT("k01", "1") "\n" PUT("k02", "1") "\n" PUT("k03", "1")
+
+START_TEST(short_commands_of_a_library_exceed_the_quota_by_one) {
+    struct machine *machine = make_library();
+    machine->growth = _i == 0 ? machine->growth : NULL;
+    struct setting setting = start_library(machine);
+    const struct client *batch = client_await(cluster_propose(setting.cluster, setting.follower, FOUR_PUTS));
+    ck_assert_int_eq(batch->lines[1].problem.code, PROBLEM_NONE);
+    ck_assert_int_eq(batch->lines[2].problem.code, PROBLEM_STORAGE_FULL);
+    cluster_destroy(setting.cluster);
+}
+END_TEST
+
+static uint64_t get_size_max(void) {
+    return 100000;
+}
+
+static struct cluster_fate delay_10_ms(void *context, size_t from, size_t to, enum message_kind kind, bool is_answer) {
+    (void)context, (void)from, (void)to, (void)kind, (void)is_answer;
+    return (struct cluster_fate){.delay_ms = 10};
+}
+
+static raft_index count_unapplied(struct setting setting) {
+    const struct node *leader = cluster_node(setting.cluster, setting.leader);
+    return raft_last_index(leader->core) - leader->applier.applied.index;
+}
+
+START_TEST(even_a_deletion_waits_behind_unbounded_growth_unless_the_quota_is_out_of_reach) {
+    struct machine *machine = make_library();
+    machine->size_max = _i == 0 ? NULL : get_size_max;
+    struct setting setting = start_library(machine);
+    setting.cluster->fate = delay_10_ms;
+    cluster_propose(setting.cluster, setting.leader, PUT("a", "1"));
+    struct client *deletion = cluster_propose(setting.cluster, setting.leader, DELETE("b"));
+    cluster_run(setting.cluster, 2);
+    ck_assert_uint_eq(count_unapplied(setting), _i == 0 ? 1 : 2);
+    assert_result(client_await(deletion), "{\"deleted\":false}");
+    cluster_destroy(setting.cluster);
+}
+END_TEST
+
+/* The followers have the put in their logs, but do not know that it is committed. */
+START_TEST(new_leader_applies_inherited_entries_before_it_admits_commands) {
+    struct setting setting = start_library(make_library());
+    struct cluster *cluster = setting.cluster;
+    for (size_t i = 0; i < 3; i++) {
+        cluster_node(cluster, i)->options.limits.state_bytes_max = 40000000;
+    }
+    static char put[50000];
+    snprintf(put, sizeof put, "{\"op\":\"put\",\"key\":\"k\",\"value\":\"%040000d\"}", 0);
+    cluster->fate = delay_10_ms;
+    cluster_propose(cluster, setting.leader, put);
+    cluster_run(cluster, 15);
+    cluster_kill(cluster, setting.leader);
+    size_t other = 3 - setting.leader - setting.follower;
+    while (!node_is_leader(cluster_node(cluster, other)) && !node_is_leader(cluster_node(cluster, setting.follower))) {
+        cluster_run(cluster, 1);
+    }
+    setting.leader = node_is_leader(cluster_node(cluster, other)) ? other : setting.follower;
+    ck_assert_uint_eq(count_unapplied(setting), 2);
+    ck_assert_int_eq(propose(setting, setting.leader, PUT("a", "1")), PROBLEM_STORAGE_FULL);
+    cluster_destroy(cluster);
+}
+END_TEST
+
+/* The overwrite counts as no growth, because the deletion before it is not yet applied. */
+START_TEST(freed_space_is_not_given_away_twice) {
+    struct setting setting = start_cluster(machine_hashmap());
+    struct cluster *cluster = setting.cluster;
+    fill(setting, 0, 10);
+    cluster->fate = delay_10_ms;
+    struct client *deletion = cluster_propose(cluster, setting.leader, DELETE("k00"));
+    cluster_run(cluster, 8);
+    cluster_propose(cluster, setting.leader, format_put(0));
+    client_await(deletion);
+    ck_assert_uint_eq(count_unapplied(setting), 1);
+    ck_assert_int_eq(propose(setting, setting.leader, format_put(10)), PROBLEM_STORAGE_FULL);
+    cluster_destroy(cluster);
+}
+END_TEST
+
 static void add_tests(TCase *tcase) {
     tcase_add_loop_test(tcase, full_state_rejects_only_growth_and_recovers_by_itself, 0, 2);
     tcase_add_test(tcase, follower_with_a_lower_quota_applies_everything);
@@ -351,6 +502,11 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, inherited_state_grows_under_any_leader_after_the_upgrade);
     tcase_add_test(tcase, new_cluster_far_beyond_its_default_quota_never_extends_it);
     tcase_add_test(tcase, etcd_drops_history_before_it_rejects_a_put);
+    tcase_add_loop_test(tcase, copies_of_an_unapplied_value_count, 0, 2);
+    tcase_add_loop_test(tcase, short_commands_of_a_library_exceed_the_quota_by_one, 0, 2);
+    tcase_add_loop_test(tcase, even_a_deletion_waits_behind_unbounded_growth_unless_the_quota_is_out_of_reach, 0, 2);
+    tcase_add_test(tcase, new_leader_applies_inherited_entries_before_it_admits_commands);
+    tcase_add_test(tcase, freed_space_is_not_given_away_twice);
 }
 
 CHECK_MAIN(add_tests)
