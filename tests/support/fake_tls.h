@@ -57,12 +57,11 @@ static inline void fake_tls_make_files(struct fake_tls *server) {
     snprintf(server->folder, sizeof server->folder, "/tmp/raftd-fake-tls-XXXXXX");
     ck_assert_ptr_nonnull(mkdtemp(server->folder));
     copy_certificates(server->folder);
-    snprintf(
-        command, sizeof command,
-        "{ cd %s && echo subjectAltName=IP:127.0.0.1 >e && openssl req -new -key node1.key -subj "
-        "/CN=x | openssl x509 -req -CA ca.pem -CAkey ca.key -CAcreateserial -extfile e -out late.pem; } "
-        ">/dev/null 2>&1",
-        server->folder);
+    snprintf(command, sizeof command,
+             "{ cd %s && echo subjectAltName=IP:127.0.0.1 >e && openssl req -new -key node1.key -subj "
+             "/CN=x | openssl x509 -req -CA ca.pem -CAkey ca.key -CAcreateserial -extfile e -out late.pem; } "
+             ">/dev/null 2>&1",
+             server->folder);
     ck_assert_int_eq(system(command), 0);
     expire_certificate(server->folder, "late");
 }
