@@ -11,7 +11,6 @@
 
 #include <errno.h>
 #include <fcntl.h>
-#include <inttypes.h>
 #include <libgen.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -236,32 +235,6 @@ uint64_t directory_size_bytes(const struct directory *directory) {
         }
     }
     return size_bytes;
-}
-
-static void note_log(void *context, int directory, const char *name) {
-    uint64_t *newest = context;
-    uint64_t number = 0;
-    int end = 0;
-    (void)directory;
-    if (sscanf(name, "%20" SCNu64 ".log%n", &number, &end) == 1 && end > 0 && name[end] == '\0' && number > *newest) {
-        *newest = number;
-    }
-}
-
-uint64_t directory_newest_log(int database) {
-    uint64_t newest = 0;
-    return file_each_name(database, note_log, &newest) ? newest : 0;
-}
-
-bool directory_has_lost_log(int database) {
-    uint64_t newest = 0;
-    /* Twice: LevelDB may have gone on to another one during the first listing. */
-    for (int time = 0; time < 2 && newest == 0; time++) {
-        if (!file_each_name(database, note_log, &newest)) {
-            return false;
-        }
-    }
-    return newest == 0;
 }
 
 int directory_open_database(const struct directory *directory) {

@@ -39,13 +39,6 @@ bool directory_look(const struct directory *directory, enum directory_contents *
 /* Bytes of the files in the directory, the ballast not counted, in LevelDB's and in that of the snapshots. */
 uint64_t directory_size_bytes(const struct directory *directory);
 
-/* LevelDB always has a .log that it writes to, and makes the next one before it removes the last: without any, somebody
- * else has deleted it. `database` is LevelDB's directory, open. */
-bool directory_has_lost_log(int database);
-
-/* The number of the .log that LevelDB began last; 0: there is none, or the directory cannot be read. */
-uint64_t directory_newest_log(int database);
-
 /* Returns a descriptor of LevelDB's directory, which the caller closes, or -1 with errno. */
 int directory_open_database(const struct directory *directory);
 

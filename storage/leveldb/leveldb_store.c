@@ -24,6 +24,7 @@
 #include <errno.h>
 #include <inttypes.h>
 #include <pthread.h>
+#include <stdarg.h>
 #include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -35,6 +36,8 @@
 enum {
     RELEASE_AFTER_BYTES = 16 << 20, /* Of reading for followers; giving memory back costs a tenth of a millisecond. */
     VISIT_RELEASE_BYTES = 64 << 20, /* The same for a visit of the whole log: 64 mapped tables may have 500 MB. */
+    RELEASE_BYTES_MIN = 1 << 20,    /* Fewer bytes are not worth a search for the mapped tables. */
+    WRITES_PER_CHECK = 1024,        /* Between two checks of the size of LevelDB's LOG, unless the base moves. */
     DROP_WAIT_US = 100000,          /* Longest wait for readers before tables are dropped. */
     TRIES = 3                       /* Of a write that has no room, with LevelDB opened anew between them. */
 };
@@ -55,6 +58,8 @@ struct leveldb_store {
     bool files_deleted;              /* this: some were not there. */
     size_t read_bytes;               /* Read by storage_read since memory was last given back; its thread's. */
     int floor;                       /* Descriptor of the file, -1 before it is open. */
+    uint64_t writes;                 /* Since the store was opened. */
+    bool needs_reopen;               /* LevelDB's LOG and MANIFEST are to be replaced as soon as the lock is free. */
     uint64_t number;                 /* Of the newest write. */
     struct log_window recent;        /* Covers more entries than LevelDB's write buffer holds. */
     _Atomic raft_index base_on_disk; /* storage.state.base's, for storage_compact beside a write. */
@@ -78,6 +83,17 @@ static void leveldb_store_close(struct storage *storage) {
     directory_close(store->directory); /* Last: it holds the lock. */
     pthread_rwlock_destroy(&store->lock);
     free(store);
+}
+
+__attribute__((format(printf, 2, 3))) static void log_line(const struct leveldb_store *store, const char *format, ...) {
+    char line[sizeof store->failure.text + 100];
+    va_list arguments;
+    va_start(arguments, format);
+    vsnprintf(line, sizeof line, format, arguments);
+    va_end(arguments);
+    if (store->log != NULL) {
+        store->log(store->log_context, line);
+    }
 }
 
 static void release_memory(const struct leveldb_store *store) {
@@ -121,7 +137,9 @@ static enum storage_error leveldb_store_visit(struct storage *storage, raft_inde
     struct leveldb_store *store = self(storage);
     struct long_visit whole = {.store = store, .visit = visit, .context = context};
     enum storage_error error = visit_entries(store, first, visit_and_release, &whole, out_message);
-    release_memory(store);
+    if (whole.bytes >= RELEASE_BYTES_MIN) {
+        release_memory(store);
+    }
     return error;
 }
 
@@ -264,22 +282,23 @@ static bool may_close_database(const struct leveldb_store *store) {
            space_has_slack(store->directory->descriptor, space_measure_directory);
 }
 
-/* Drops the tables up to a new base, if that pays. Leaves them to storage_compact if the lock is not free soon. */
-static enum storage_error drop_tables(struct leveldb_store *store, struct storage_message *out_message) {
-    raft_index base = store->storage.state.base.index;
+/* Reopens LevelDB, which replaces its LOG and MANIFEST. With `drops`, also drops the tables up to the base. Does nothing if
+ * the lock is not free: a later write or storage_compact does the work then. */
+static enum storage_error cycle_database(struct leveldb_store *store, bool drops, struct storage_message *out_message) {
     uint64_t until_us = now_us(CLOCK_REALTIME) + DROP_WAIT_US;
     const struct timespec until = {.tv_sec = (time_t)(until_us / 1000000), .tv_nsec = (long)(until_us % 1000000 * 1000)};
-    if (!table_drop_is_due(store->database, base) || !may_close_database(store) ||
-        pthread_rwlock_timedwrlock(&store->lock, &until) != 0) {
+    if ((drops ? pthread_rwlock_timedwrlock(&store->lock, &until) : pthread_rwlock_trywrlock(&store->lock)) != 0) {
         return STORAGE_OK;
     }
+    store->needs_reopen = false;
     /* storage_compact may have failed since the batch. Closing LevelDB would hide that from the next write. */
-    if (database_has_failed(store->database, NULL)) {
+    if (database_has_failed(store->database, NULL) || !may_close_database(store)) {
         pthread_rwlock_unlock(&store->lock);
         return STORAGE_OK;
     }
     close_database(store);
-    enum storage_error error = table_drop_run(store->directory, base, out_message);
+    enum storage_error error =
+        drops ? table_drop_run(store->directory, store->storage.state.base.index, out_message) : STORAGE_OK;
     if (error == STORAGE_OK) {
         error = reopen_database(store, false, out_message);
     }
@@ -296,11 +315,7 @@ static enum storage_error put_with_reserve(struct leveldb_store *store, const st
                                            struct storage_message *out_message) {
     enum storage_error error = put_on_disk(store, floor, out_message);
     for (size_t tried = 1; lacks_room(error, out_message) && tried < TRIES;) {
-        if (store->log != NULL) {
-            char line[sizeof out_message->text + 100];
-            snprintf(line, sizeof line, "%s: the log is opened again, and the reserved space is freed", out_message->text);
-            store->log(store->log_context, line);
-        }
+        log_line(store, "%s: the log is opened again, and the reserved space is freed", out_message->text);
         error = open_anew(store, &tried, out_message);
         if (error == STORAGE_OK) {
             error = put_on_disk(store, floor, out_message);
@@ -338,7 +353,11 @@ static enum storage_error write_all(struct leveldb_store *store, const struct st
     log_window_add(&store->recent, after.last.index + 1 - write->entry_count, store->batch->batch_bytes,
                    store->database->buffer_bytes);
     bool has_new_base = atomic_exchange(&store->base_on_disk, after.base.index) < after.base.index;
-    return has_new_base ? drop_tables(store, out_message) : STORAGE_OK;
+    if (has_new_base || store->writes % WRITES_PER_CHECK == 0) {
+        store->needs_reopen = database_files_need_reopen(store->names.descriptor);
+    }
+    bool drops = has_new_base && table_drop_is_due(store->database, after.base.index);
+    return drops || store->needs_reopen ? cycle_database(store, drops, out_message) : STORAGE_OK;
 }
 
 static enum storage_error leveldb_store_write(struct storage *storage, const struct storage_write *write,
@@ -346,6 +365,11 @@ static enum storage_error leveldb_store_write(struct storage *storage, const str
     struct leveldb_store *store = self(storage);
     if (store->failed) {
         return failure_tell(out_message, STORAGE_FAILED, "an earlier write has failed: %.400s", store->failure.text);
+    }
+    /* Not in storage_open, whose lines `raftd inspect` reports as repairs. */
+    if (store->writes++ == 0 && !database_is_tested()) {
+        log_line(store, "LevelDB %d.%d is untested: space is freed through its public API alone, which slows writes",
+                 leveldb_major_version(), leveldb_minor_version());
     }
     space_make_way(&store->space);
     if (write_all(store, write, &store->failure) == STORAGE_OK) {
@@ -362,8 +386,8 @@ static void look_for_files(struct leveldb_store *store) {
     clock_gettime(CLOCK_MONOTONIC_COARSE, &now);
     if (!store->files_deleted && now.tv_sec != store->looked_s) {
         store->looked_s = now.tv_sec;
-        store->files_deleted =
-            (fstat(store->floor, &floor) == 0 && floor.st_nlink == 0) || directory_has_lost_log(store->names.descriptor);
+        store->files_deleted = (fstat(store->floor, &floor) == 0 && floor.st_nlink == 0) ||
+                               database_files_have_lost_log(store->names.descriptor);
     }
 }
 
@@ -391,8 +415,11 @@ static bool leveldb_store_compact(struct storage *storage) {
     pthread_rwlock_rdlock(&store->lock);
     bool done = store->database == NULL ||
                 removal_run(store->database, store->directory->descriptor, atomic_load(&store->base_on_disk));
+    if (store->database != NULL &&
+        database_measure(store->database, record_entry_key(0), record_sequential_key(UINT64_MAX)) >= RELEASE_BYTES_MIN) {
+        release_memory(store);
+    }
     pthread_rwlock_unlock(&store->lock);
-    release_memory(store);
     return done;
 }
 
@@ -467,13 +494,8 @@ static enum storage_error drop_covered_log(struct leveldb_store *store, struct s
     if (state->snapshot.id.index <= state->last.index) {
         return STORAGE_OK;
     }
-    if (store->log != NULL) {
-        char line[160];
-        snprintf(line, sizeof line,
-                 "dropped the log, which ends with entry %" PRIu64 ", before the snapshot as of entry %" PRIu64,
-                 state->last.index, state->snapshot.id.index);
-        store->log(store->log_context, line);
-    }
+    log_line(store, "dropped the log, which ends with entry %" PRIu64 ", before the snapshot as of entry %" PRIu64,
+             state->last.index, state->snapshot.id.index);
     const struct storage_write write = {
         .replaced_by = state->snapshot.id, .snapshot_changed = true, .snapshot = state->snapshot};
     return leveldb_store_write(&store->storage, &write, out_message);

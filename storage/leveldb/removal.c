@@ -5,11 +5,19 @@
 #include "storage/record.h"
 #include "storage/space.h"
 
+#include "server/base/now.h"
+
+#include <unistd.h>
+
 enum {
     LARGE_ENTRY_BYTES = 1 << 10,
     /* Deletions of large entries in one batch. LevelDB rewrites each table that has deletions, and between two batches
      * large entries may fill a whole table. */
-    LARGE_CHUNK = 32000
+    LARGE_CHUNK = 32000,
+    SLICE_BYTES = 8 << 20, /* Of deleted entries in one compaction, for which writes wait. */
+    /* Bytes of deleted entries that may stay. What reclaim_space leaves is rarely worth making writes wait. */
+    SPARED_BYTES = 16 << 10,
+    SPARED_BYTES_AFTER_RECLAIM = 1 << 20
 };
 
 /* Adds deletions for a chunk of indexes from `*inout_from` on, whether or not a record has them as its key. */
@@ -48,29 +56,67 @@ static bool collect(const struct database *database, leveldb_writebatch_t *batch
     return count > 0;
 }
 
-/* Synced, though nothing rests on it: an unsynced record in front of a synced one is what a loss of power could leave
- * torn in the middle of a .log, which is to be told from damage (log_file.h). */
-static bool write_deletions(struct database *database, leveldb_writebatch_t *batch) {
-    char *text = database_write(database, batch);
-    bool ok = text == NULL;
-    leveldb_free(text);
-    return ok;
+typedef struct record_key make_key(raft_index index);
+
+/* Returns the bytes in tables of the entries up to `last`, in the layout of `key`. */
+static uint64_t measure_up_to(const struct database *database, make_key *key, raft_index last) {
+    return database_measure(database, key(0), key(last + 1));
+}
+
+/* Returns the first index at which the entries fill a slice, or `base`. */
+static raft_index find_slice_end(const struct database *database, make_key *key, raft_index base) {
+    raft_index low = 0;
+    raft_index high = base;
+    while (low < high) {
+        raft_index middle = low + (high - low) / 2;
+        if (measure_up_to(database, key, middle) >= SLICE_BYTES) {
+            high = middle;
+        } else {
+            low = middle + 1;
+        }
+    }
+    return high;
+}
+
+/* Frees the deleted entries of one layout through LevelDB's API alone. Returns false if it must continue later. */
+static bool compact_in_slices(struct database *database, int directory, make_key *key, raft_index base) {
+    uint64_t until_us = now_us(CLOCK_MONOTONIC) + RECLAIM_MS_MAX * UINT64_C(1000);
+    uint64_t spared = database_is_tested() ? SPARED_BYTES_AFTER_RECLAIM : SPARED_BYTES;
+    uint64_t before = UINT64_MAX;
+    for (uint64_t left; (left = measure_up_to(database, key, base)) > spared; before = left) {
+        uint64_t begin_us = now_us(CLOCK_MONOTONIC);
+        raft_index last = find_slice_end(database, key, base);
+        /* If the last slice freed nothing, LevelDB has failed, or it skips a table because none lies above it. */
+        if (begin_us >= until_us || !space_has_slack(directory, space_measure_directory) ||
+            (left >= before && !database_delete_pair(database, key(0), key(last)))) {
+            return false;
+        }
+        database_compact(database, key(0), key(last));
+        usleep((useconds_t)((now_us(CLOCK_MONOTONIC) - begin_us) / 2)); /* Writes get a third of the time. */
+    }
+    return true;
+}
+
+static bool free_space(struct database *database, int directory, raft_index base) {
+    if (!database_is_tested()) {
+        database_compact(database, record_entry_key(0), record_entry_key(0)); /* Only tables can be measured. */
+    } else if (!reclaim_space(database, directory, base)) {
+        return false;
+    }
+    return compact_in_slices(database, directory, record_entry_key, base) &&
+           compact_in_slices(database, directory, record_sequential_key, base);
 }
 
 bool removal_run(struct database *database, int directory, raft_index base) {
     leveldb_writebatch_t *batch = leveldb_writebatch_create();
     raft_index from = database->removed + 1;
     bool ok = true;
-    bool has_slack = true;
-    while (ok && has_slack && collect(database, batch, &from, base)) {
-        has_slack = space_has_slack(directory, space_measure_directory);
-        ok = has_slack && write_deletions(database, batch);
+    while (ok && collect(database, batch, &from, base)) {
+        ok = space_has_slack(directory, space_measure_directory) && database_try_write(database, batch);
         database->removed = ok ? from - 1 : database->removed;
         leveldb_writebatch_clear(batch);
     }
     leveldb_writebatch_destroy(batch);
-    if (!has_slack || !space_has_slack(directory, space_measure_directory)) {
-        return false;
-    }
-    return ok && (base == 0 || reclaim_space(database, directory, base));
+    return ok && space_has_slack(directory, space_measure_directory) &&
+           (base == 0 || free_space(database, directory, base));
 }

@@ -11,7 +11,7 @@ enum { REMOVAL_CHUNK = 1000 /* Records that are read for one batch: a write besi
  * which never touch these keys. When it fails all later writes are refused (database_write), which tell (or, for want of
  * room, open it anew). So it does not even begin while the slack of the file system that `directory` (of the data; -1: not
  * asked) is on is used up, and stops when it comes to that: false, and the rest is to be removed another time. It also
- * returns false after a failed write, and if reclaim_space does. */
+ * returns false after a failed write, and if freeing the space takes too long. */
 bool removal_run(struct database *database, int directory, raft_index base);
 
 #endif

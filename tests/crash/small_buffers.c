@@ -13,6 +13,13 @@ void leveldb_options_set_write_buffer_size(leveldb_options_t *options, size_t si
     real(options, size < WRITE_BUFFER_BYTES ? size : WRITE_BUFFER_BYTES);
 }
 
+/* CRASH_UNTESTED_LEVELDB makes the store take LevelDB for a version that it was not tested with. */
+int leveldb_minor_version(void) {
+    int (*real)(void);
+    *(void **)&real = dlsym(RTLD_NEXT, "leveldb_minor_version");
+    return getenv("CRASH_UNTESTED_LEVELDB") != NULL ? 999 : real();
+}
+
 char *leveldb_property_value(leveldb_t *database, const char *name) {
     char *(*real)(leveldb_t * database, const char *name);
     *(void **)&real = dlsym(RTLD_NEXT, "leveldb_property_value");

@@ -1,5 +1,6 @@
 #include "tests/crash/workload.h"
 
+#include "storage/leveldb/internals/database_files.h"
 #include "storage/leveldb/internals/reclaim.h"
 #include "tests/crash/inject.h"
 #include "tests/crash/journal.h"
@@ -342,6 +343,13 @@ static bool make_file(struct work *work, struct snapshot_directory *directory, s
     return ok;
 }
 
+/* Makes the store reopen LevelDB when the base moves next. */
+static void lengthen_info_log(const struct work *work) {
+    char path[FIXTURE_PATH];
+    fixture_path(path, work->fixture, "log.db/LOG");
+    ck_assert(truncate(path, DATABASE_FILES_INFO_LOG_BYTES) == 0 || errno == ENOENT);
+}
+
 static void step_snapshot(struct work *work) {
     struct storage_state state = state_of(work);
     if (state.last.index == state.snapshot.id.index) {
@@ -355,6 +363,9 @@ static void step_snapshot(struct work *work) {
     if (make_file(work, work->snapshots, id, &write.snapshot)) {
         raft_index tail = draw(work, 2) == 0 ? 0 : draw(work, 10);
         write.compact_through = index > tail ? index - tail : 0;
+        if (index % 2 == 0) {
+            lengthen_info_log(work);
+        }
         if (write_all(work, &write)) {
             snapshot_directory_clean(work->snapshots, &write.snapshot);
         }

@@ -6,7 +6,6 @@
 #include "server/base/now.h"
 
 #include <errno.h>
-#include <inttypes.h>
 #include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -28,6 +27,10 @@ enum {
 };
 
 static bool is_memory_short;
+
+bool database_is_tested(void) {
+    return leveldb_major_version() == 1 && leveldb_minor_version() == 23; /* Debian 12 and 13. */
+}
 
 void storage_fit(uint64_t limit_bytes) {
     is_memory_short = limit_bytes < AMPLE_MEMORY_BYTES;
@@ -105,7 +108,9 @@ enum storage_error database_open(const char *path, bool is_new, raft_node_id nod
         database_close(database);
         return error;
     }
-    zeros_ahead_open(&database->reserve, path);
+    if (database_is_tested()) {
+        zeros_ahead_open(&database->reserve, path);
+    }
     *out_database = database;
     return STORAGE_OK;
 }
@@ -139,7 +144,7 @@ static void cut_reserve(struct database *database) {
     }
 }
 
-void database_compact_key(struct database *database, struct record_key key) {
+void database_flush(struct database *database) {
     pthread_mutex_lock(&database->writing);
     cut_reserve(database); /* It begins with another log. */
     bool may_flush = database->failure == NULL;
@@ -148,15 +153,28 @@ void database_compact_key(struct database *database, struct record_key key) {
     if (!may_flush) {
         return;
     }
-    leveldb_compact_range(database->handle, key.bytes, key.size, key.bytes, key.size);
+    /* The range must overlap no table. The empty key sorts before all records. */
+    leveldb_compact_range(database->handle, "", 0, "", 0);
     pthread_mutex_lock(&database->writing);
     database->flushing = false;
     pthread_mutex_unlock(&database->writing);
 }
 
-void database_flush(struct database *database) {
-    /* The range must overlap no table (storage/leveldb/README.md). The empty key sorts before all records. */
-    database_compact_key(database, (struct record_key){.size = 0});
+void database_compact(struct database *database, struct record_key first, struct record_key last) {
+    pthread_mutex_lock(&database->writing);
+    cut_reserve(database);
+    if (database->failure == NULL) {
+        leveldb_compact_range(database->handle, first.bytes, first.size, last.bytes, last.size);
+    }
+    pthread_mutex_unlock(&database->writing);
+}
+
+uint64_t database_measure(const struct database *database, struct record_key first, struct record_key end) {
+    const char *first_bytes = first.bytes;
+    const char *end_bytes = end.bytes;
+    uint64_t bytes = 0;
+    leveldb_approximate_sizes(database->handle, 1, &first_bytes, &first.size, &end_bytes, &end.size, &bytes);
+    return bytes;
 }
 
 bool database_has_failed(struct database *database, struct storage_message *out_message) {
@@ -209,6 +227,22 @@ char *database_write(struct database *database, leveldb_writebatch_t *batch) {
     return text;
 }
 
+bool database_try_write(struct database *database, leveldb_writebatch_t *batch) {
+    char *error = database_write(database, batch);
+    bool ok = error == NULL;
+    leveldb_free(error);
+    return ok;
+}
+
+bool database_delete_pair(struct database *database, struct record_key first, struct record_key last) {
+    leveldb_writebatch_t *batch = leveldb_writebatch_create();
+    leveldb_writebatch_delete(batch, first.bytes, first.size);
+    leveldb_writebatch_delete(batch, last.bytes, last.size);
+    bool ok = database_try_write(database, batch);
+    leveldb_writebatch_destroy(batch);
+    return ok;
+}
+
 char *database_append(struct database *database, leveldb_writebatch_t *batch, size_t bytes) {
     if (bytes <= PAUSE_BATCH_BYTES || !atomic_load(&database->reclaiming)) {
         return database_write(database, batch);
@@ -256,27 +290,24 @@ enum storage_error database_end_of_loop(const leveldb_iterator_t *iterator, stru
     return error;
 }
 
-/* Is this line of /proc/self/maps a file in `directory`? Then what it maps. */
-static bool parse_line(const char *line, const char *directory, uintptr_t *out_start, uintptr_t *out_end) {
-    int path_at = 0;
-    if (sscanf(line, "%" SCNxPTR "-%" SCNxPTR " %*s %*s %*s %*s %n", out_start, out_end, &path_at) != 2 || path_at == 0) {
-        return false;
-    }
-    size_t size = strlen(directory);
-    return strncmp(line + path_at, directory, size) == 0 && line[path_at + (int)size] == '/';
+/* Returns NULL if no pages may be released. */
+static FILE *open_maps(void) {
+    return database_is_tested() ? fopen("/proc/self/maps", "re") : NULL;
 }
 
 void resident_release(const char *directory) {
-    FILE *maps = fopen("/proc/self/maps", "re");
+    FILE *maps = open_maps();
     if (maps == NULL) {
         return; /* Nothing is promised, so nothing is lost. */
     }
     char *line = NULL;
     size_t capacity = 0;
     while (getline(&line, &capacity, maps) > 0) {
-        uintptr_t start = 0;
-        uintptr_t end = 0;
-        if (parse_line(line, directory, &start, &end)) {
+        char *rest;
+        uintptr_t start = strtoul(line, &rest, 16);
+        uintptr_t end = strtoul(rest + 1, &rest, 16);
+        const char *path = strchr(rest, '/');
+        if (path != NULL && strncmp(path, directory, strlen(directory)) == 0 && path[strlen(directory)] == '/') {
             /* Not MADV_DONTNEED: LevelDB's thread may have put something else at this address since the line was read, and
              * that would lose its contents. */
             (void)madvise((void *)start, end - start, MADV_PAGEOUT);
@@ -287,7 +318,7 @@ void resident_release(const char *directory) {
 }
 
 bool resident_release_before(const void *pinned) {
-    FILE *maps = fopen("/proc/self/maps", "re");
+    FILE *maps = open_maps();
     if (maps == NULL) {
         return false;
     }

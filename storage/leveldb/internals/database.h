@@ -26,6 +26,9 @@ struct database {
     char *failure;              /* What the first write that failed said, under `writing`; owned, NULL: none has. */
 };
 
+/* Returns true if the loaded LevelDB is a version for which the assumptions in README.md have been tested. */
+bool database_is_tested(void);
+
 /* Opens what is at `path`; with `is_new`, makes it, and what is there already is an error. The node's id only decides when
  * LevelDB writes its tables: not when the other members' do. */
 enum storage_error database_open(const char *path, bool is_new, raft_node_id node_id, struct database **out_database,
@@ -39,6 +42,14 @@ void database_close(struct database *database); /* NULL is a no-op. */
  * database is opened anew, which cuts that part off. */
 char *database_write(struct database *database, leveldb_writebatch_t *batch);
 
+/* Same as database_write, for a batch that nothing depends on. Returns false if it fails. It is synced anyway: a power
+ * failure could tear an unsynced record in the middle of a .log, which would look like damage (log_file.h). */
+bool database_try_write(struct database *database, leveldb_writebatch_t *batch);
+
+/* Deletes two keys, so that the next table spans all keys between them. Returns false if the write fails, as it does after
+ * any error of LevelDB's background thread. */
+bool database_delete_pair(struct database *database, struct record_key first, struct record_key last);
+
 /* Same as database_write, for the log's own batches of `bytes`, on one thread. While space is being reclaimed, it pauses
  * between large batches: LevelDB's thread writes tables first, and would otherwise never get to its merges. */
 char *database_append(struct database *database, leveldb_writebatch_t *batch, size_t bytes);
@@ -47,12 +58,16 @@ char *database_append(struct database *database, leveldb_writebatch_t *batch, si
 void database_reserve(struct database *database);
 
 /* Makes LevelDB write its buffer to a table and delete obsolete files, and waits for that. Runs concurrently with writes,
- * on one thread at a time. Does nothing after a failed write. If the flush fails, the next write returns the error. */
+ * on one thread at a time, and so needs a tested version. Does nothing after a failed write. If the flush fails, the next
+ * write returns the error. */
 void database_flush(struct database *database);
 
-/* Same as database_flush, and also merges all tables that span `key`. A last resort: LevelDB 1.23 may crash if a write
- * fails during it (storage/leveldb/README.md). */
-void database_compact_key(struct database *database, struct record_key key);
+/* Flushes, and merges all tables that have keys from `first` to `last`. Writes wait meanwhile, because LevelDB 1.23 may
+ * crash if one of them fails during the merge. */
+void database_compact(struct database *database, struct record_key first, struct record_key last);
+
+/* Returns the approximate bytes that the keys from `first` up to, but without, `end` take in tables. */
+uint64_t database_measure(const struct database *database, struct record_key first, struct record_key end);
 
 /* Returns true if a write has failed, and its error in `out_message` unless that is NULL. */
 bool database_has_failed(struct database *database, struct storage_message *out_message);
@@ -64,7 +79,7 @@ enum storage_error database_remove(const char *path, struct storage_message *out
 enum storage_error database_end_of_loop(const leveldb_iterator_t *iterator, struct storage_message *out_message);
 
 /* LevelDB maps its tables and keeps up to 64 of them mapped: after the log was read once, a hundred megabytes of it count
- * as memory of this process. This gives the pages back. */
+ * as memory of this process. This gives the pages back, but only with a tested version. */
 
 /* Asks the kernel to page out what is mapped of the files in `directory` (a real path). Harmless at any time and beside any
  * thread: contents do not change, and what is needed again is read again. */

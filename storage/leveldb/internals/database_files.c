@@ -5,6 +5,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <inttypes.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
@@ -86,4 +87,35 @@ enum storage_error database_files_sync(const struct database_files *files, const
         close(descriptor);
     }
     return error;
+}
+
+static void note_log(void *context, int directory, const char *name) {
+    uint64_t *newest = context;
+    uint64_t number = 0;
+    int end = 0;
+    (void)directory;
+    if (sscanf(name, "%20" SCNu64 ".log%n", &number, &end) == 1 && end > 0 && name[end] == '\0' && number > *newest) {
+        *newest = number;
+    }
+}
+
+uint64_t database_files_newest_log(int database) {
+    uint64_t newest = 0;
+    return file_each_name(database, note_log, &newest) ? newest : 0;
+}
+
+bool database_files_have_lost_log(int database) {
+    uint64_t newest = 0;
+    /* Twice: LevelDB may have gone on to another one during the first listing. */
+    for (int time = 0; time < 2 && newest == 0; time++) {
+        if (!file_each_name(database, note_log, &newest)) {
+            return false;
+        }
+    }
+    return newest == 0;
+}
+
+bool database_files_need_reopen(int database) {
+    struct stat status;
+    return fstatat(database, "LOG", &status, 0) == 0 ? status.st_size >= DATABASE_FILES_INFO_LOG_BYTES : errno == ENOENT;
 }

@@ -1,11 +1,10 @@
-/* LevelDB's directory before LevelDB opens it: reading its files, and putting right what a loss of power has left. Private
- * to this folder. */
+/* LevelDB's directory: reading its files, and repairing what a loss of power has left. */
 #ifndef RAFTD_DATABASE_FILES_H
 #define RAFTD_DATABASE_FILES_H
 
 #include "storage/directory.h"
 
-enum { DATABASE_FILES_NAME_MAX = 64 };
+enum { DATABASE_FILES_NAME_MAX = 64, DATABASE_FILES_INFO_LOG_BYTES = 1 << 20 };
 
 #define DATABASE_FILES_TEMPORARY "000000.dbtmp" /* LevelDB deletes it when it opens. */
 
@@ -33,5 +32,17 @@ enum storage_error database_files_is_there(const struct database_files *files, c
 enum storage_error database_files_cut(const struct database_files *files, const char *name, size_t end, size_t size);
 /* What was read of it stays, whatever happens. */
 enum storage_error database_files_sync(const struct database_files *files, const char *name);
+
+/* -- While LevelDB is open. `database` is a descriptor of its directory. -- */
+
+/* Returns the number of the .log that LevelDB began last, or 0 if there is none or the directory cannot be read. */
+uint64_t database_files_newest_log(int database);
+
+/* Returns true if another program has deleted all .log files. LevelDB creates the next before it deletes the last. */
+bool database_files_have_lost_log(int database);
+
+/* Returns true if the file LOG has DATABASE_FILES_INFO_LOG_BYTES or is gone. LOG and the MANIFEST grow until LevelDB is
+ * reopened, and LOG grows faster. */
+bool database_files_need_reopen(int database);
 
 #endif

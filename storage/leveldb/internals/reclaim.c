@@ -17,11 +17,6 @@
 
 /* -- The list of tables -- */
 
-enum {
-    SINGLE_BYTES_MIN = 48 << 10, /* Snappy does not shrink a record that fills the write buffer below this size. */
-    HUGE_BYTES_MIN = 16 << 20    /* Somewhat below LevelDB's MaxGrandParentOverlapBytes. */
-};
-
 static bool is_escape(const char *text) {
     return text[0] == '\\' && text[1] == 'x' && isxdigit((unsigned char)text[2]) && isxdigit((unsigned char)text[3]);
 }
@@ -110,35 +105,6 @@ bool table_list_find_overlap(const struct table_list *list, uint64_t *out_positi
     return false;
 }
 
-bool table_list_find_single(const struct table_list *list, uint64_t *out_position) {
-    *out_position = 0;
-    for (size_t j = 0; j < list->count; j++) {
-        const struct table_span *lower = &list->tables[j];
-        bool is_single = lower->first == lower->last && lower->bytes >= SINGLE_BYTES_MIN;
-        for (size_t i = 0; is_single && i < j && lower->first > *out_position; i++) {
-            if (list->tables[i].first <= lower->first && lower->first < list->tables[i].last) {
-                *out_position = lower->first;
-            }
-        }
-    }
-    return *out_position != 0;
-}
-
-/* Finds a table that has one record of about 20 MiB or more, and that an upper table spans or ends at. LevelDB ends the
- * upper table at such a record, and then no read starts their merge. Returns false if there is none. */
-static bool table_list_find_huge(const struct table_list *list, uint64_t *out_position) {
-    for (size_t j = 0; j < list->count; j++) {
-        const struct table_span *lower = &list->tables[j];
-        for (size_t i = 0; i < j && lower->first == lower->last && lower->bytes >= HUGE_BYTES_MIN; i++) {
-            if (list->tables[i].first <= lower->first && lower->first <= list->tables[i].last) {
-                *out_position = lower->first;
-                return true;
-            }
-        }
-    }
-    return false;
-}
-
 /* -- Merging tables -- */
 
 enum {
@@ -146,11 +112,8 @@ enum {
      * such lookup for each 16 KiB of its size, and 100 at least (Version::UpdateStats). */
     LOOKUPS_MIN = 100,
     BYTES_PER_LOOKUP = 16 << 10,
-    /* It charges the same for each MiB that an iterator passes (DBImpl::RecordReadSample). */
-    SEEKS_PER_POLL = 16,
     PAUSE_MS_MAX = 8,
-    POLLS_PER_PROBE = 32, /* Polls without a change, before a write checks for a background error. */
-    WAIT_MS_MAX = 5000    /* Snapshots wait for the same thread. */
+    POLLS_PER_PROBE = 32 /* Polls without a change, before a write checks for a background error. */
 };
 
 struct reclaim {
@@ -187,20 +150,14 @@ static uint64_t count_lookups(const struct table_list *list, uint64_t position) 
     return count;
 }
 
-/* Returns options without checksums, for a read whose result is not used. */
-static leveldb_readoptions_t *create_fast_options(void) {
-    leveldb_readoptions_t *options = leveldb_readoptions_create();
-    leveldb_readoptions_set_fill_cache(options, 0);
-    return options;
-}
-
 /* Looks up a key just after `position`. No record has it, so LevelDB reads every table that spans it. Returns false
  * if a table cannot be read. */
 static bool look_up_gap(const struct database *database, uint64_t position, uint64_t count) {
     struct record_key entry = table_key_at(position);
     char key[sizeof entry.bytes + 1] = {0};
     memcpy(key, entry.bytes, entry.size);
-    leveldb_readoptions_t *options = create_fast_options();
+    leveldb_readoptions_t *options = leveldb_readoptions_create(); /* Without checksums: the result is not used. */
+    leveldb_readoptions_set_fill_cache(options, 0);
     char *error = NULL;
     for (uint64_t i = 0; i < count && error == NULL; i++) {
         size_t size = 0;
@@ -212,48 +169,20 @@ static bool look_up_gap(const struct database *database, uint64_t position, uint
     return ok;
 }
 
-/* Passes the deleted record at `position` several times. A lookup would end at its deletion, and so read one table only.
- * Returns false if a table cannot be read. */
-static bool pass_record(const struct database *database, uint64_t position) {
-    const struct record_key key = table_key_at(position);
-    leveldb_readoptions_t *options = create_fast_options();
-    leveldb_iterator_t *iterator = leveldb_create_iterator(database->handle, options);
-    for (unsigned i = 0; i < SEEKS_PER_POLL; i++) {
-        leveldb_iter_seek(iterator, key.bytes, key.size);
-    }
-    bool ok = database_end_of_loop(iterator, NULL) == STORAGE_OK;
-    leveldb_iter_destroy(iterator);
-    leveldb_readoptions_destroy(options);
-    return ok;
-}
-
-/* Returns the base's key, in the sequential layout if a table has such keys up to the base. */
-static struct record_key find_last_key(const struct reclaim *reclaim) {
+/* Deletes the keys at both ends of the range, so that the next table spans all of it. The range ends in the sequential
+ * layout if a table has such keys up to the base. Returns false if the write fails. */
+static bool delete_bounds(const struct reclaim *reclaim) {
+    struct record_key last = record_entry_key(reclaim->base);
     for (size_t i = 0; i < reclaim->list.count; i++) {
         if (reclaim->list.tables[i].last > TABLE_SEQUENTIAL) {
-            return record_sequential_key(reclaim->base);
+            last = record_sequential_key(reclaim->base);
         }
     }
-    return record_entry_key(reclaim->base);
-}
-
-/* Deletes the keys at both ends of the range, so that the next table spans all of it. Returns false if the write fails,
- * as it does after any error of LevelDB's background thread. */
-static bool delete_bounds(const struct reclaim *reclaim) {
-    const struct record_key first = record_entry_key(0);
-    const struct record_key last = find_last_key(reclaim);
-    leveldb_writebatch_t *batch = leveldb_writebatch_create();
-    leveldb_writebatch_delete(batch, first.bytes, first.size);
-    leveldb_writebatch_delete(batch, last.bytes, last.size);
-    char *error = database_write(reclaim->database, batch);
-    bool ok = error == NULL;
-    leveldb_free(error);
-    leveldb_writebatch_destroy(batch);
-    return ok;
+    return database_delete_pair(reclaim->database, record_entry_key(0), last);
 }
 
 static bool may_continue(const struct reclaim *reclaim) {
-    return reclaim->waited_ms < WAIT_MS_MAX && !database_has_failed(reclaim->database, NULL) &&
+    return reclaim->waited_ms < RECLAIM_MS_MAX && !database_has_failed(reclaim->database, NULL) &&
            space_has_slack(reclaim->directory, space_measure_directory);
 }
 
@@ -276,16 +205,10 @@ static bool merge_tables(struct reclaim *reclaim) {
     while (may_continue(reclaim)) {
         uint64_t position = 0;
         uint64_t begin_us = now_us(CLOCK_MONOTONIC);
-        bool ok = true;
-        if (table_list_find_overlap(&reclaim->list, &position)) {
-            ok = look_up_gap(reclaim->database, position, polls == 0 ? count_lookups(&reclaim->list, position) : 1);
-        } else if (table_list_find_huge(&reclaim->list, &position)) {
-            database_compact_key(reclaim->database, table_key_at(position));
-        } else if (table_list_find_single(&reclaim->list, &position)) {
-            ok = pass_record(reclaim->database, position);
-        } else {
+        if (!table_list_find_overlap(&reclaim->list, &position)) {
             return true;
         }
+        bool ok = look_up_gap(reclaim->database, position, polls == 0 ? count_lookups(&reclaim->list, position) : 1);
         if (!ok || (polls > 0 && polls % POLLS_PER_PROBE == 0 && !delete_bounds(reclaim))) {
             return false;
         }
@@ -320,16 +243,8 @@ bool reclaim_space(struct database *database, int directory, raft_index base) {
 uint64_t table_drop_bytes_min = 64 << 20;
 
 bool table_drop_is_due(const struct database *database, raft_index base) {
-    char *description = leveldb_property_value(database->handle, "leveldb.sstables");
-    struct table_list list = table_list_parse(description, base);
-    uint64_t bytes = 0;
-    for (size_t i = 0; i < list.count; i++) {
-        const struct table_span *table = &list.tables[i];
-        bytes += table->first > TABLE_SEQUENTIAL && table->last - TABLE_SEQUENTIAL <= base ? table->bytes : 0;
-    }
-    free(list.tables);
-    leveldb_free(description);
-    return bytes >= table_drop_bytes_min;
+    return database_is_tested() &&
+           database_measure(database, record_sequential_key(0), record_sequential_key(base + 1)) >= table_drop_bytes_min;
 }
 
 /* Removes from the list every table that may hold anything but entries up to `base`. */

@@ -1,4 +1,4 @@
-/* Frees the space of deleted entries without LevelDB's manual compaction, which can crash (storage/leveldb/README.md). */
+/* Frees the space of deleted entries while writes continue, which LevelDB's API cannot do safely (README.md). */
 #ifndef RAFTD_RECLAIM_H
 #define RAFTD_RECLAIM_H
 
@@ -34,15 +34,14 @@ struct table_list table_list_parse(const char *text, raft_index base);
  * levels. Returns false if there are none. */
 bool table_list_find_overlap(const struct table_list *list, uint64_t *out_position);
 
-/* Finds the last table that has one large record and nothing else, and that an upper table spans. Such a table has no gap.
- * Returns false if there is none. */
-bool table_list_find_single(const struct table_list *list, uint64_t *out_position);
-
 /* -- Merging tables -- */
 
+enum { RECLAIM_MS_MAX = 5000 }; /* Snapshots wait for the same thread. */
+
 /* Makes LevelDB merge the tables that hold entries up to `base`, which the caller has deleted. Runs concurrently with
- * writes. Returns false if the caller should try again later: a read or write has failed, less than the entry reserve is
- * free on the file system of `directory` (-1: not checked), or LevelDB has not finished within five seconds. */
+ * writes. Leaves tables with a single record. Needs a tested version. Returns false if the caller should try again later:
+ * a read or write has failed, less than the entry reserve is free on the file system of `directory` (-1: not checked), or
+ * LevelDB has not finished within RECLAIM_MS_MAX. */
 bool reclaim_space(struct database *database, int directory, raft_index base);
 
 /* -- Dropping tables -- */
@@ -56,7 +55,7 @@ bool reclaim_space(struct database *database, int directory, raft_index base);
 /* Merging fewer bytes is cheaper than reopening LevelDB. Only tests change it. */
 extern uint64_t table_drop_bytes_min;
 
-/* Returns true if the tables with only sequential entries up to `base` are worth dropping. */
+/* Returns true if the version of LevelDB is tested, and the sequential entries up to `base` are worth dropping. */
 bool table_drop_is_due(const struct database *database, raft_index base);
 
 /* Removes these tables from the MANIFEST, and renames their files so that LevelDB does not delete them while it opens.

@@ -1,7 +1,7 @@
 #include "storage/leveldb/internals/zeros_ahead.h"
 
-#include "storage/directory.h"
 #include "storage/file.h"
+#include "storage/leveldb/internals/database_files.h"
 #include "storage/leveldb/internals/log_file.h"
 
 #include "server/base/memory.h"
@@ -50,7 +50,7 @@ static bool is_overwritten_in_place(int file) {
 
 static void open_log(struct zeros_ahead *zeros) {
     char name[32];
-    uint64_t number = zeros->directory < 0 ? 0 : directory_newest_log(zeros->directory);
+    uint64_t number = zeros->directory < 0 ? 0 : database_files_newest_log(zeros->directory);
     if (number != 0) {
         snprintf(name, sizeof name, "%06" PRIu64 ".log", number);
         zeros->log = openat(zeros->directory, name, O_RDWR | O_CLOEXEC);

@@ -13,6 +13,13 @@ static atomic_int syncs_until_pause; /* Syncs of the MANIFEST; the one that make
 static atomic_bool paused;
 static atomic_bool log_is_full;
 static atomic_bool removal_ended;
+static atomic_bool writes_wait;
+static int minor_version;
+
+/* Replaces LevelDB's function. */
+int leveldb_minor_version(void) {
+    return minor_version;
+}
 
 /* Replaces the C library's function for LevelDB. */
 __attribute__((visibility("default"))) int fdatasync(int descriptor) {
@@ -23,7 +30,7 @@ __attribute__((visibility("default"))) int fdatasync(int descriptor) {
     const char *name = strrchr(path, '/');
     if (strstr(name, "MANIFEST") != NULL && --syncs_until_pause == 0) {
         paused = true;
-        while (!removal_ended) {
+        while (!removal_ended && !writes_wait) {
             usleep(1000);
         }
     } else if (strstr(name, ".log") != NULL && log_is_full) {
@@ -60,7 +67,7 @@ static bool fail_write_during_sync(int nth) {
     struct database *database = NULL;
     struct storage_message message;
     syncs_until_pause = 0;
-    paused = log_is_full = removal_ended = false;
+    paused = log_is_full = removal_ended = writes_wait = false;
     ck_assert_int_eq(database_open(fixture.data, true, 1, &database, &message), STORAGE_OK);
     ck_assert(put_entries(database, 500));
     database_flush(database);
@@ -69,6 +76,10 @@ static bool fail_write_during_sync(int nth) {
     ck_assert_int_eq(pthread_create(&thread, NULL, run_removal, database), 0);
     while (!paused && !removal_ended) {
         usleep(1000);
+    }
+    writes_wait = pthread_mutex_trylock(&database->writing) != 0;
+    if (!writes_wait) {
+        pthread_mutex_unlock(&database->writing);
     }
     log_is_full = true;
     ck_assert(!put_entries(database, 1));
@@ -79,6 +90,7 @@ static bool fail_write_during_sync(int nth) {
 }
 
 START_TEST(failed_write_during_a_merge_does_not_crash) {
+    minor_version = _i == 0 ? 23 : 999;
     int nth = 1;
     while (fail_write_during_sync(nth)) {
         ck_assert_int_lt(++nth, 20);
@@ -88,7 +100,7 @@ START_TEST(failed_write_during_a_merge_does_not_crash) {
 END_TEST
 
 static void add_tests(TCase *tcase) {
-    tcase_add_test(tcase, failed_write_during_a_merge_does_not_crash);
+    tcase_add_loop_test(tcase, failed_write_during_a_merge_does_not_crash, 0, 2);
 }
 
 CHECK_MAIN(add_tests)

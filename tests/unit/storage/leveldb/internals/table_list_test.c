@@ -64,23 +64,11 @@ START_TEST(a_table_that_begins_with_a_truncated_entry_still_reaches_the_base) {
 }
 END_TEST
 
-START_TEST(finds_the_last_large_single_record_below_another_table) {
-    enum { LARGE = 1 << 20 };
-    struct table_span tables[] = {{.first = 5, .last = 9}, {LARGE, 9, 9}, {100, 8, 8},  {LARGE, 4, 4},
-                                  {LARGE, 5, 5},           {LARGE, 7, 7}, {LARGE, 6, 6}};
-    uint64_t position = 0;
-    ck_assert(!table_list_find_single(&(struct table_list){tables, 4}, &position));
-    ck_assert(table_list_find_single(&(struct table_list){tables, 7}, &position));
-    ck_assert_uint_eq(position, 7);
-}
-END_TEST
-
 static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, parses_tables_that_begin_at_or_below_the_base);
     tcase_add_test(tcase, sequential_keys_follow_the_other_records);
     tcase_add_test(tcase, tables_overlap_only_if_they_share_a_gap);
     tcase_add_test(tcase, a_table_that_begins_with_a_truncated_entry_still_reaches_the_base);
-    tcase_add_test(tcase, finds_the_last_large_single_record_below_another_table);
 }
 
 CHECK_MAIN(add_tests)

@@ -2,6 +2,7 @@
 #include "storage/leveldb/internals/zeros_ahead.h"
 
 #include "storage/leveldb/internals/database.h"
+#include "storage/leveldb/internals/database_files.h"
 #include "storage/directory.h"
 #include "storage/file.h"
 #include "storage/leveldb/internals/log_file.h"
@@ -68,7 +69,7 @@ static size_t check_log(const struct scene *scene, const char *name, struct log_
 }
 
 static void name_newest(const struct scene *scene, char out_name[32]) {
-    snprintf(out_name, 32, "%06llu.log", (unsigned long long)directory_newest_log(scene->directory));
+    snprintf(out_name, 32, "%06llu.log", (unsigned long long)database_files_newest_log(scene->directory));
 }
 
 static size_t check_newest_log(const struct scene *scene, struct log_file_verdict *out_verdict) {
@@ -110,13 +111,13 @@ START_TEST(previous_log_is_complete_after_rotation) {
     struct scene scene;
     struct log_file_verdict verdict;
     open_scene(&scene);
-    uint64_t newest = directory_newest_log(scene.directory);
+    uint64_t newest = database_files_newest_log(scene.directory);
     keep_newest(&scene);
     for (unsigned begun = 0; begun < 4;) {
         database_reserve(scene.database);
         write_record(&scene, 500 + scene.written * 37 % 9000);
-        if (directory_newest_log(scene.directory) != newest) {
-            newest = directory_newest_log(scene.directory);
+        if (database_files_newest_log(scene.directory) != newest) {
+            newest = database_files_newest_log(scene.directory);
             begun++;
             check_log(&scene, "kept", &verdict);
             ck_assert_int_eq(verdict.state, LOG_FILE_WHOLE);
