@@ -16,7 +16,6 @@
 #include "server/raftd_run.h"
 #include "server/reactor.h"
 #include "server/subcommands/recover.h"
-#include "server/supervisor.h"
 #include "storage/storage.h"
 
 #include <curl/curl.h>
@@ -49,11 +48,15 @@ static int run_health(const char *const *arguments, const char *const *environme
     struct health_request request;
     struct options_message message;
     int code;
-    if (!is_to_run(health_read(arguments, environment, &request, &message), &message, &code)) {
-        return code;
-    }
     char line[1200];
-    bool well = health_ask(&request, line, sizeof line);
+    bool well, is_starting;
+    do { /* A node records its URL at the end of its start, so each round reads it again. */
+        if (!is_to_run(health_read(arguments, environment, &request, &message), &message, &code)) {
+            return code;
+        }
+        is_starting = request.own && local_node_is_starting(getenv("RAFTD_DATA_DIR"));
+        well = health_ask(&request, line, sizeof line);
+    } while (!well && is_starting && sleep(1) == 0);
     fprintf(well ? stdout : stderr, "%s\n", line);
     return well ? EXIT_SUCCESS : EXIT_FAILURE;
 }
@@ -150,19 +153,12 @@ static void ignore_signals(void) {
     }
 }
 
-static void announce_restore(const char *file) {
-    struct supervisor *supervisor = supervisor_open(getenv("NOTIFY_SOCKET"), NULL, NULL);
-    supervisor_expect_restore(supervisor, file);
-    supervisor_close(supervisor);
-}
-
 /* With SIGHUP it reads certificates and tokens anew. */
 static enum raftd_end run_node(struct options *options) {
     const bool as_etcd = options->member.name != NULL;
     ignore_signals();
     close_up(options);
     raise_descriptor_limit();
-    announce_restore(options->restore_file);
     char why[RAFTD_MESSAGE_SIZE];
     sigset_t signals = reactor_ending_signals();
     sigaddset(&signals, SIGHUP);

@@ -18,6 +18,7 @@
 #include "server/bootstrap/named_member.h"
 #include "server/bootstrap/discover_self.h"
 #include "server/supervisor.h"
+#include "storage/start_progress.h"
 
 #include <assert.h>
 #include <curl/curl.h>
@@ -32,7 +33,11 @@
 
 enum {
     LOCK_WAIT_MS = 3000, /* For whoever uses the data directory to be gone. */
-    LOCK_LOOK_MS = 20
+    LOCK_LOOK_MS = 20,
+    /* A start with a smaller store is silent at first, so that its first line has the address, or the reason of a failure.
+     */
+    LARGE_STORE_BYTES = 32 << 20,
+    START_TIMEOUT_S = 300 /* The longest time without progress, as TimeoutStartSec in raftd.service. */
 };
 
 struct raftd {
@@ -43,6 +48,7 @@ struct raftd {
     struct restore_check restore_check;
     struct storage *storage;
     struct reactor *reactor;
+    struct supervisor *supervisor; /* Owned; NULL if there is none, and for a node on its own thread. */
     pthread_t thread;
     bool global;    /* libcurl was told of us. */
     bool cut_short; /* Told to end before it began. */
@@ -256,10 +262,24 @@ static void warn_of_own_cluster(const struct raftd *node, const char *option) {
                       option, value[0] != '\0' ? " " : "", value, options->advertise_url, options->data_dir);
 }
 
+static void on_progress(void *context, const char *line) {
+    const struct raftd *node = context;
+    diagnostics_write(&node->diagnostics, DIAGNOSTICS_INFO, "start", "%s", line);
+    supervisor_extend_start(node->supervisor, START_TIMEOUT_S);
+    supervisor_status(node->supervisor, line);
+    local_node_record_progress(node->options.data_dir);
+}
+
 static enum raftd_end build(struct raftd *node, const sigset_t *signals) {
     const struct options *options = &node->options;
     struct storage_message message = {.text = ""};
-    heap_expect(storage_size_bytes(node->storage)); /* About what the state takes. */
+    const uint64_t store_bytes = storage_size_bytes(node->storage);
+    if (store_bytes >= LARGE_STORE_BYTES) {
+        snprintf(message.text, sizeof message.text, "reading %llu bytes of snapshot and log",
+                 (unsigned long long)store_bytes);
+        on_progress(node, message.text);
+    }
+    heap_expect(store_bytes); /* About what the state takes. */
     node->reactor = reactor_create(options, &node->watched, node->storage, &node->diagnostics, signals, &message);
     heap_settle();
     if (node->reactor == NULL) {
@@ -337,6 +357,11 @@ static enum raftd_end begin(struct raftd *node, const struct raftd_options *opti
     standard_streams_fill(); /* Or files of the store take their places. */
     node->global = curl_global_init(CURL_GLOBAL_DEFAULT) == CURLE_OK;
     enum raftd_end end = node->global ? read_options(node, &given) : fail(node, RAFTD_UNUSABLE, "libcurl cannot be used");
+    if (end == RAFTD_ENDED && signals != NULL) {
+        node->supervisor = supervisor_open(getenv("NOTIFY_SOCKET"), getenv("WATCHDOG_USEC"), getenv("WATCHDOG_PID"));
+        supervisor_expect_restore(node->supervisor, node->options.restore_file);
+    }
+    start_progress_observe(on_progress, node);
     enum raftd_end (*const steps[])(struct raftd *) = {open_tokens, open_tls, open_audit};
     end = end == RAFTD_ENDED ? find_self(node) : end;
     if (end == RAFTD_ENDED) {
@@ -361,6 +386,7 @@ static enum raftd_end begin(struct raftd *node, const struct raftd_options *opti
 /* What there is of it. */
 static void finish(struct raftd *node) {
     reactor_destroy(node->reactor);
+    supervisor_close(node->supervisor);
     storage_close(node->storage);
     audit_close(node->watched.audit);
     if (node->watched.certificates.list[TLS_MAIN] != NULL) {
@@ -414,6 +440,7 @@ static void leave(const struct caller *caller) {
     }
     pthread_sigmask(SIG_SETMASK, &caller->signals, NULL);
     uselocale(caller->locale);
+    start_progress_observe(NULL, NULL);
 }
 
 static enum raftd_end run_to_end(struct raftd *node, const struct raftd_options *options, sigset_t signals, char *message,
@@ -423,10 +450,7 @@ static enum raftd_end run_to_end(struct raftd *node, const struct raftd_options 
     enum raftd_end end = begin(node, options, &signals);
     pthread_mutex_unlock(&beginning);
     if (end == RAFTD_ENDED && !node->cut_short) {
-        struct supervisor *supervisor =
-            supervisor_open(getenv("NOTIFY_SOCKET"), getenv("WATCHDOG_USEC"), getenv("WATCHDOG_PID"));
-        reactor_run(node->reactor, supervisor);
-        supervisor_close(supervisor);
+        reactor_run(node->reactor, node->supervisor);
     }
     const struct timespec at_once = {0};
     signals = reactor_ending_signals();

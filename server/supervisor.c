@@ -79,15 +79,20 @@ static void tell(const struct supervisor *supervisor, const char *lines) {
     (void)sent; /* Nobody there, or too busy: it will ask by its watchdog, or it does not care. */
 }
 
+void supervisor_extend_start(struct supervisor *supervisor, uint64_t seconds) {
+    if (supervisor != NULL) {
+        char line[64];
+        snprintf(line, sizeof line, "EXTEND_TIMEOUT_USEC=%llu000000", (unsigned long long)seconds);
+        tell(supervisor, line);
+    }
+}
+
 void supervisor_expect_restore(struct supervisor *supervisor, const char *path) {
     /* The stages of a restore block, so one generous extension covers them all, and the wait for the other nodes. */
     enum { BASE_S = 600, BYTES_PER_S = 1 << 20 };
     struct stat status;
     if (supervisor != NULL && path != NULL && stat(path, &status) == 0) {
-        char line[64];
-        snprintf(line, sizeof line, "EXTEND_TIMEOUT_USEC=%llu000000",
-                 BASE_S + ((unsigned long long)status.st_size / BYTES_PER_S));
-        tell(supervisor, line);
+        supervisor_extend_start(supervisor, BASE_S + ((uint64_t)status.st_size / BYTES_PER_S));
     }
 }
 

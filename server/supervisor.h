@@ -20,6 +20,8 @@ enum { SUPERVISOR_STATUS_SIZE = 128 /* Bytes of a status line with its NUL; what
 struct supervisor *supervisor_open(const char *socket_path, const char *watchdog_us, const char *watchdog_process);
 void supervisor_close(struct supervisor *supervisor);
 
+/* Moves the manager's deadline for the start to `seconds` from now, unless it is later already. */
+void supervisor_extend_start(struct supervisor *supervisor, uint64_t seconds);
 /* Extends the manager's timeout for the start by enough to restore the file at `path`. NULL is a no-op. */
 void supervisor_expect_restore(struct supervisor *supervisor, const char *path);
 /* It serves. */

@@ -25,7 +25,7 @@ services:
     healthcheck:
       test: [CMD, raftd, health, --ready]
       interval: 5s
-      timeout: 6s
+      timeout: 24h # The check ends after 5 s, unless a long start makes progress.
       retries: 3
       start_period: 30s
     restart: unless-stopped

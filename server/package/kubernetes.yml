@@ -104,10 +104,11 @@ spec:
           # Until all of Kubernetes knows that the pod goes, clients are still sent to it.
           lifecycle:
             preStop: {exec: {command: [sleep, "5"]}}
-          # The log is read before it listens, which may take long; then the loop must turn; and only who knows a leader gets requests.
+          # The node listens once it has read its log. `raftd health` waits while that makes progress, and otherwise ends within 5 s.
           startupProbe:
-            httpGet: {path: /healthz, port: http}
+            exec: {command: [raftd, health]}
             periodSeconds: 2
+            timeoutSeconds: 86400
             failureThreshold: 150
           livenessProbe:
             httpGet: {path: /healthz, port: http}

@@ -12,6 +12,7 @@
 #include <limits.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 /* Converts a listen address to a URL. A wildcard address becomes loopback. [::] becomes localhost, because it includes IPv4
@@ -72,6 +73,23 @@ void local_node_record_listeners(const char *data_dir, const struct listener *cl
         snprintf(text, sizeof text, "%s\n%s", url, probe_url);
         record_text(data_dir, text);
     }
+}
+
+/* The record is a modification time of the lock file in the future. Unlike a write, that works on a full disk. */
+enum { PROGRESS_VALID_S = 30 };
+
+void local_node_record_progress(const char *data_dir) {
+    char path[PATH_MAX];
+    const struct timespec times[] = {{.tv_nsec = UTIME_OMIT}, {.tv_sec = time(NULL) + PROGRESS_VALID_S}};
+    (void)(format_lock_path(data_dir, path) && utimensat(AT_FDCWD, path, times, AT_SYMLINK_NOFOLLOW) == 0);
+}
+
+bool local_node_is_starting(const char *data_dir) {
+    char path[PATH_MAX];
+    struct stat lock;
+    /* An ordinary write may be stamped a little ahead of time(), and the clock may have been set back. */
+    return data_dir != NULL && format_lock_path(data_dir, path) && stat(path, &lock) == 0 &&
+           lock.st_mtime > time(NULL) + 1 && lock.st_mtime <= time(NULL) + PROGRESS_VALID_S;
 }
 
 /* The file has the node's URL, and may have that of the probes on a second line. */

@@ -30,6 +30,11 @@ void local_node_record_url(const struct options *options);
 /* Records the URLs of a node with separate ports. `metrics` may be NULL. */
 void local_node_record_listeners(const char *data_dir, const struct listener *client, const struct listener *metrics);
 
+/* Records that a long start makes progress. The record expires after 30 s, or when the node records its URL. */
+void local_node_record_progress(const char *data_dir);
+/* Returns true while that record is valid. `data_dir` may be NULL. */
+bool local_node_is_starting(const char *data_dir);
+
 /* Locates the node at `url`. If `url` is NULL, uses the URL recorded in RAFTD_DATA_DIR, or else RAFTD_LISTEN, with https if
  * RAFTD_TLS_CERT is set. Returns false with a message; for an invalid `url`, it begins with the subcommand's `name`. */
 bool local_node_read(const char *name, const char *url, const char *const *environment, struct local_node *out_local,

@@ -4,6 +4,7 @@
 #include "storage/bytes.h"
 #include "storage/crc32c.h"
 #include "storage/failure.h"
+#include "storage/start_progress.h"
 
 #include "server/base/memory.h"
 
@@ -39,6 +40,7 @@ static bool refill(struct scan *scan) {
         scan->error = errno;
         return false;
     }
+    start_progress_advance(scan->position);
     scan->crc = crc32c_extend(scan->crc, scan->piece, size);
     scan->at = 0;
     scan->filled = size;
@@ -131,6 +133,7 @@ enum storage_error snapshot_check(struct snapshot_blob *blob, const char *name, 
     struct scan scan = {.blob = blob, .end = blob->size - SNAPSHOT_FORMAT_END, .piece = memory_alloc(PIECE_BYTES)};
     struct snapshot_layout layout = {.sections = {0}};
     bool is_newer = false;
+    start_progress_begin("checking the snapshot", blob->size, 0, blob->size);
     const char *wrong = walk(&scan, &layout, &is_newer);
     free(scan.piece);
     layout.snapshot.id = layout.head.id;

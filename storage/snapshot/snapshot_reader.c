@@ -3,6 +3,7 @@
 
 #include "storage/bytes.h"
 #include "storage/failure.h"
+#include "storage/start_progress.h"
 #include "storage/snapshot/snapshot_envelope.h"
 
 #include "server/base/fatal_message.h"
@@ -50,6 +51,7 @@ static enum storage_error open_blob(struct snapshot_blob *blob, const char *name
     for (int i = 0; i < SNAPSHOT_SECTION_COUNT; i++) {
         file->cursors[i].next = layout.sections[i];
     }
+    start_progress_begin("loading the snapshot", blob->size, 0, blob->size);
     *out_file = file;
     return STORAGE_OK;
 }
@@ -105,6 +107,7 @@ static bool next_frame(struct snapshot_file *file, struct cursor *cursor) {
         return false;
     }
     char head[SNAPSHOT_FORMAT_FRAME_HEAD];
+    start_progress_advance(cursor->next);
     read_or_end(file, cursor->next, head, sizeof head);
     uint32_t size = bytes_get_u32(head);
     if (size > SNAPSHOT_FORMAT_FRAME_MAX) {

@@ -5,6 +5,7 @@
 #include "server/node/node_state.h"
 #include "server/node/snapshots/snapshots.h"
 #include "storage/failure.h"
+#include "storage/start_progress.h"
 
 #include <assert.h>
 #include <inttypes.h>
@@ -278,6 +279,7 @@ static bool restore_entry(void *context, const struct raft_entry *entry) {
     cluster_level_appended(reading->node, entry);
     cluster_clock_see(&reading->node->clock, entry->time_ms);
     raft_restore_entry(reading->core, &restored);
+    start_progress_advance(entry->id.index);
     replay(reading, entry);
     return true;
 }
@@ -288,7 +290,10 @@ struct raft *restoring_start(struct node *node, struct storage *storage, const s
     struct log_reading reading = {
         .node = node, .core = node_make_core(node, state->hard_state), .ok = true, .replay_through = committed};
     bool well = state->snapshot.length == 0 || start_from_snapshot(node, state, reading.core, out_message);
+    const uint64_t store_bytes = storage_size_bytes(storage);
+    const uint64_t log_bytes = store_bytes > state->snapshot.length ? store_bytes - state->snapshot.length : 0;
     if (well) {
+        start_progress_begin("reading the log", log_bytes, state->base.index, state->last.index);
         reading.deadline_us = node_metrics_now_us(node) + REPLAY_MS_MAX * UINT64_C(1000);
         well = storage_visit(storage, state->base.index + 1, restore_entry, &reading, out_message) == STORAGE_OK;
     }
@@ -307,6 +312,7 @@ struct raft *restoring_start(struct node *node, struct storage *storage, const s
         raft_destroy(reading.core);
         return NULL;
     }
+    start_progress_begin("applying the log", log_bytes, state->base.index, committed); /* For entries that are left. */
     raft_restore_commit(reading.core, committed);
     return reading.core;
 }

@@ -7,6 +7,7 @@
 #include "server/node/snapshots/snapshot_delay.h"
 #include "server/node/snapshots/snapshot_receipt.h"
 #include "server/node/state_differs.h"
+#include "storage/start_progress.h"
 
 #include <assert.h>
 #include <inttypes.h>
@@ -82,6 +83,7 @@ static uint64_t get_step_bytes(const struct node *node) {
 void snapshots_applied(struct node *node, const struct raft_entry *entry) {
     struct snapshots *snapshots = node->snapshots;
     uint64_t bytes = SNAPSHOTS_ENTRY_BYTES + entry->size;
+    start_progress_advance(entry->id.index);
     snapshots->bytes += entry->id.index > snapshots->current.id.index ? bytes : 0;
     if (log_window_add(&snapshots->recent, entry->id.index, bytes, get_step_bytes(node)) || snapshots->idle_ms == 0) {
         snapshots->idle_ms = node->now_ms + in_turn(node, SNAPSHOTS_IDLE_MS);

@@ -3,6 +3,7 @@
 #include "server/base/memory.h"
 #include "storage/bytes.h"
 #include "storage/crc32c.h"
+#include "storage/start_progress.h"
 
 #include <string.h>
 
@@ -51,6 +52,7 @@ enum log_file_step log_file_next(const uint8_t *file, size_t size, size_t *offse
         return LOG_FILE_BAD;
     }
     *offset += LOG_FILE_HEADER_BYTES + out_fragment->size;
+    start_progress_advance(*offset);
     return LOG_FILE_FRAGMENT;
 }
 
@@ -115,6 +117,7 @@ struct log_file_verdict log_file_check(const uint8_t *file, size_t size) {
     bool inside = false; /* Between FIRST and LAST. */
     size_t offset = 0;
     struct log_file_fragment fragment;
+    start_progress_begin("checking a file of the log", size, 0, size);
     enum log_file_step step = log_file_next(file, size, &offset, &fragment);
     while (step == LOG_FILE_FRAGMENT && begins(fragment.type) != inside) {
         inside = fragment.type == LOG_FILE_FIRST || fragment.type == LOG_FILE_MIDDLE;
