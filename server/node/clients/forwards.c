@@ -21,8 +21,7 @@ void forwards_clear(struct forwards *forwards) {
     while (forwards->list != NULL) {
         struct forward *forward = forwards->list;
         forwards->list = forward->next;
-        struct proposals gone = {.queued = forward->proposals};
-        proposals_clear(&gone);
+        proposal_list_clear(&forward->proposals);
         free(forward);
     }
     free(forwards->senders);
@@ -55,6 +54,7 @@ static struct forward *fill(struct node *node, size_t *out_count, uint64_t *out_
         alone = goes_alone(node, proposal);
         traces_forwarding(node, proposal->ticket, forward->number);
         bytes += proposal->bytes;
+        proposal->is_forwarded = true;
         proposal->moved_ms = proposal->moved_ms != 0 ? proposal->moved_ms : node->now_ms;
         *out_count += proposal->count - proposal->resolved;
         if (proposal->deadline_ms > *out_deadline_ms) {
@@ -297,18 +297,6 @@ bool forwards_has_clients(const struct forwards *forwards) {
         }
     }
     return false;
-}
-
-bool forwards_cancel(struct node *node, uint64_t ticket, bool withdraw) {
-    struct proposal *found = NULL;
-    for (const struct forward *forward = node->forwards->list; forward != NULL && found == NULL; forward = forward->next) {
-        found = proposal_list_find(&forward->proposals, ticket);
-    }
-    if (found != NULL) {
-        found->done = NULL;
-        found->withdrawn = withdraw;
-    }
-    return found != NULL;
 }
 
 /* -- The leader's side -- */

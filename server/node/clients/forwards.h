@@ -54,8 +54,6 @@ bool forwards_is_misunderstood(const struct node *node, const struct call *call,
 /* The end of a forward. `answer` is NULL unless answered. */
 void forwards_ended(struct node *node, uint64_t number, enum transport_end end, const struct message_answer *answer,
                     const char *why);
-/* As proposals_cancel, and with `withdraw` as proposals_withdraw, of what is with another node. */
-bool forwards_cancel(struct node *node, uint64_t ticket, bool withdraw);
 
 /* The leader's side: a peer's MESSAGE_PROPOSE. */
 void forwards_receive(struct node *node, const struct message_request *request, struct buffer *body, uint64_t ticket);

@@ -169,12 +169,10 @@ struct proposal *proposal_list_pop(struct proposal_list *list) {
     return proposal;
 }
 
-struct proposal *proposal_list_find(const struct proposal_list *list, uint64_t ticket) {
-    struct proposal *proposal = list->head;
-    while (proposal != NULL && proposal->ticket != ticket) {
-        proposal = proposal->next;
+void proposal_list_clear(struct proposal_list *list) {
+    while (list->head != NULL) {
+        proposal_destroy(proposal_list_pop(list));
     }
-    return proposal;
 }
 
 struct proposal_list proposal_list_take_if(struct proposal_list *from,

@@ -14,16 +14,22 @@
 #include <stdlib.h>
 
 void proposals_clear(struct proposals *proposals) {
-    struct proposal_list *lists[] = {&proposals->queued, &proposals->appended, &proposals->finished, &proposals->held};
-    for (size_t i = 0; i < sizeof lists / sizeof *lists; i++) {
-        struct proposal *proposal;
-        while ((proposal = proposal_list_pop(lists[i])) != NULL) {
-            proposal_destroy(proposal);
-        }
-    }
+    proposal_list_clear(&proposals->queued);
+    proposal_list_clear(&proposals->appended);
+    proposal_list_clear(&proposals->finished);
+    proposal_list_clear(&proposals->held);
 }
 
 /* -- The life cycle of a proposal -- */
+
+/* Returns the link that points to the proposal with this ticket, or to NULL. */
+static struct proposal **find_link(struct proposals *proposals, uint64_t ticket) {
+    struct proposal **link = &proposals->buckets[ticket % PROPOSALS_BUCKETS];
+    while (*link != NULL && (*link)->ticket != ticket) {
+        link = &(*link)->next_in_bucket;
+    }
+    return link;
+}
 
 /* Returns true if the proposal must wait for a feature level. A request to raise the level is queued instead, because it
  * must reach the leader first. */
@@ -50,6 +56,7 @@ uint64_t node_propose(struct node *node, const struct node_proposal *content, st
     proposals_count_in(node, proposal);
     node->work = true;
     uint64_t ticket = proposal->ticket;
+    *find_link(proposals, ticket) = proposal;
     struct problem problem;
     if (node->shutting_down) {
         waiting_shutting_down_problem(node, false, &problem);
@@ -113,6 +120,7 @@ void proposals_fail(struct node *node, struct proposal *proposal, const struct p
 void proposals_answer_early(struct node *node, struct proposal *proposal, const struct problem *problem) {
     struct proposal *copy = memory_zalloc(sizeof *copy);
     *copy = (struct proposal){
+        .next_in_bucket = proposal->next_in_bucket,
         .ticket = proposal->ticket,
         .count = proposal->count,
         .resolved = proposal->resolved,
@@ -121,6 +129,7 @@ void proposals_answer_early(struct node *node, struct proposal *proposal, const 
         .done = proposal->done,
         .context = proposal->context,
     };
+    *find_link(node->proposals, proposal->ticket) = copy;
     proposal->outcomes = memory_zalloc(proposal->count * sizeof *proposal->outcomes);
     proposal->results = (struct json_writer){0};
     proposal->done = NULL;
@@ -137,6 +146,7 @@ static void drop_proposal(struct node *node, struct proposal *proposal) {
 }
 
 void proposals_requeue(struct node *node, struct proposal *proposal) {
+    proposal->is_forwarded = false;
     if (node->shutting_down) {
         reject_shutting_down(node, proposal);
         return;
@@ -152,6 +162,8 @@ void proposals_requeue(struct node *node, struct proposal *proposal) {
 void proposals_deliver(struct node *node) {
     struct proposal *proposal;
     while ((proposal = proposal_list_pop(&node->proposals->finished)) != NULL) {
+        struct proposal **link = find_link(node->proposals, proposal->ticket);
+        *link = *link == proposal ? proposal->next_in_bucket : *link; /* Not if its client has got an early response. */
         proposal_notify(proposal, proposal->outcomes, proposal->count);
         if (proposal->done != NULL) {
             served_record(&node->served, proposal->outcomes, proposal->count);
@@ -164,19 +176,8 @@ void proposals_deliver(struct node *node) {
     }
 }
 
-static struct proposal *find_proposal(const struct node *node, uint64_t ticket) {
-    const struct proposals *proposals = node->proposals;
-    const struct proposal_list *lists[] = {&proposals->queued, &proposals->appended, &proposals->finished,
-                                           &proposals->held};
-    struct proposal *found = NULL;
-    for (size_t i = 0; i < sizeof lists / sizeof *lists && found == NULL; i++) {
-        found = proposal_list_find(lists[i], ticket);
-    }
-    return found;
-}
-
 bool proposals_cancel(struct node *node, uint64_t ticket) {
-    struct proposal *proposal = find_proposal(node, ticket);
+    struct proposal *proposal = *find_link(node->proposals, ticket);
     if (proposal != NULL) {
         proposal->done = NULL;
     }
@@ -189,19 +190,24 @@ static bool is_withdrawn(const struct node *node, const struct proposal *proposa
 }
 
 bool proposals_withdraw(struct node *node, uint64_t ticket, bool *out_dropped) {
-    struct proposal *proposal = find_proposal(node, ticket);
+    struct proposal *proposal = *find_link(node->proposals, ticket);
     if (proposal == NULL) {
         return false;
     }
     proposal->done = NULL;
     proposal->withdrawn = true;
-    *out_dropped = proposal->resolved == 0 && proposal->in_log == 0;
+    *out_dropped = proposal->resolved == 0 && proposal->in_log == 0 && !proposal->is_forwarded;
+    node->proposals->has_withdrawn = node->work = true;
+    return true;
+}
+
+static void drop_withdrawn(struct node *node) {
+    struct proposal *proposal;
     struct proposal_list queued = proposal_list_take_if(&node->proposals->queued, is_withdrawn, node);
     struct proposal_list held = proposal_list_take_if(&node->proposals->held, is_withdrawn, node);
     while ((proposal = proposal_list_pop(&queued)) != NULL || (proposal = proposal_list_pop(&held)) != NULL) {
         drop_proposal(node, proposal);
     }
-    return true;
 }
 
 /* -- The turn: the leader appends the queued proposals, or rejects them for lack of space -- */
@@ -342,6 +348,10 @@ static void reject_unforwardable(struct node *node) {
 }
 
 void proposals_turn(struct node *node) {
+    if (node->proposals->has_withdrawn) {
+        node->proposals->has_withdrawn = false;
+        drop_withdrawn(node);
+    }
     bool has_queued = node->proposals->queued.head != NULL;
     if (has_queued && !node_is_leader(node)) {
         reject_unforwardable(node);

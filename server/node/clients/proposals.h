@@ -25,16 +25,19 @@ enum {
     PROPOSALS_PIECE_PART = 32,               /* This part of the limits goes into the log at once of one request, */
     PROPOSALS_PIECE_BYTES_MIN = 256 * 1024,  /* but no less than this, or PROPOSALS_COMMANDS_MIN. */
     PROPOSALS_SMALL_BYTES = 4096,            /* Size up to which a long import leaves space for a request. */
+    PROPOSALS_BUCKETS = 16381,               /* A prime, so that tickets at any stride spread evenly. */
     PROPOSALS_RESULTS_MAX = 64 * 1024 * 1024 /* Of one request's results; of all that are not yet told four times that. */
 };
 
 struct proposal {
     struct proposal *next;
+    struct proposal *next_in_bucket;
     uint64_t ticket;
     uint64_t until_ms;          /* So long the client waits, */
     uint64_t deadline_ms;       /* or shorter, while nobody knows what became of its entries. */
     bool forward;               /* May be passed on to another node. */
     bool withdrawn;             /* Not to be proposed (again). */
+    bool is_forwarded;          /* Another node has it, and may append it. */
     bool lost;                  /* Appended, and the term of leadership is over since. */
     struct buffer *body;        /* One reference. */
     struct json_span *commands; /* Owned; spans into the body. */
@@ -74,6 +77,9 @@ struct proposals {
     /* How many may wait now: as many as are answered before anybody waits long. */
     uint64_t commands_window;
     uint64_t appended_due_ms; /* No proposal in `appended` has an earlier deadline. */
+    bool has_withdrawn;       /* `queued` or `held` may have a withdrawn proposal. */
+    /* All proposals by ticket, also the forwarded ones. Unlike server/base/table.h, this costs a write no allocation. */
+    struct proposal *buckets[PROPOSALS_BUCKETS];
 };
 
 void proposals_init(struct node *node);
@@ -130,8 +136,8 @@ bool proposal_raises(const struct proposal *proposal);
 /* -- Lists (proposal.c) -- */
 
 void proposal_list_push(struct proposal_list *list, struct proposal *proposal);
-struct proposal *proposal_list_pop(struct proposal_list *list);                         /* NULL: it is empty. */
-struct proposal *proposal_list_find(const struct proposal_list *list, uint64_t ticket); /* NULL: it is not in there. */
+struct proposal *proposal_list_pop(struct proposal_list *list); /* NULL: it is empty. */
+void proposal_list_clear(struct proposal_list *list);
 /* Moves all out of `from` that `wanted` names, in order; the others stay. */
 struct proposal_list proposal_list_take_if(struct proposal_list *from,
                                            bool (*wanted)(const struct node *, const struct proposal *),

@@ -375,7 +375,7 @@ const void *node_machine_state(const struct node *node) {
 }
 
 void node_cancel(struct node *node, uint64_t ticket) {
-    if (!proposals_cancel(node, ticket) && !forwards_cancel(node, ticket, false) && !reads_cancel(node->reads, ticket) &&
+    if (!proposals_cancel(node, ticket) && !reads_cancel(node->reads, ticket) &&
         !leader_transfer_cancel(node->leader_transfer, ticket) && !member_requests_cancel(node->member_requests, ticket) &&
         !watches_cancel(node->watches, ticket) && !query_watches_cancel(node, ticket) &&
         !key_streams_cancel(node, ticket) && !snapshot_requests_cancel(node->snapshot_requests, ticket)) {
@@ -388,8 +388,7 @@ bool node_withdraw(struct node *node, uint64_t ticket) {
     if (proposals_withdraw(node, ticket, &dropped)) {
         return dropped;
     }
-    if (forwards_cancel(node, ticket, true) || leader_transfer_cancel(node->leader_transfer, ticket) ||
-        member_requests_cancel(node->member_requests, ticket)) {
+    if (leader_transfer_cancel(node->leader_transfer, ticket) || member_requests_cancel(node->member_requests, ticket)) {
         return false;
     }
     node_cancel(node, ticket);

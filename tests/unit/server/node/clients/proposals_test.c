@@ -152,6 +152,40 @@ START_TEST(a_command_that_is_withdrawn_while_it_is_held_is_never_proposed) {
 }
 END_TEST
 
+static void count_outcomes(void *context, const struct message_outcome *outcomes, size_t count) {
+    (void)outcomes;
+    *(size_t *)context += count;
+}
+
+/* There are more proposals than buckets. A withdrawal must not walk the queue, so the queue keeps them until the turn. */
+START_TEST(many_pending_commands_are_withdrawn_in_one_pass) {
+    enum { COUNT = 2 * PROPOSALS_BUCKETS };
+    static uint64_t tickets[COUNT];
+    struct cluster *cluster = cluster_create(3, 25);
+    cluster_form(cluster);
+    struct node *node = cluster_node(cluster, lose_leader(cluster));
+    struct buffer *body = buffer_copy(PUT("a", "1"), strlen(PUT("a", "1")));
+    const struct json_span command = {body->data, body->size};
+    const struct node_proposal proposal = {.body = body, .commands = &command, .count = 1};
+    size_t outcomes = 0;
+    size_t dropped = 0;
+    node->options.limits.queued_commands_max = node->proposals->commands_window = COUNT;
+    for (size_t i = 0; i < COUNT; i++) {
+        tickets[i] = node_propose(node, &proposal, (struct node_wait){1, true}, count_outcomes, &outcomes);
+    }
+    for (size_t i = 0; i < COUNT; i += 2) {
+        dropped += node_withdraw(node, tickets[i]);
+    }
+    ck_assert_uint_eq(dropped, COUNT / 2);
+    ck_assert_uint_eq(node->proposals->commands_waiting, COUNT);
+    cluster_run(cluster, 2);
+    ck_assert_uint_eq(outcomes, COUNT / 2);
+    ck_assert(memory_rest_is_zero(node->proposals->buckets, 0, sizeof node->proposals->buckets));
+    buffer_release(body);
+    cluster_destroy(cluster);
+}
+END_TEST
+
 /* -- Entries whose fate is open -- */
 
 START_TEST(when_time_is_over_for_an_entry_in_the_log_its_outcome_is_unknown) {
@@ -447,6 +481,7 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, without_a_leader_a_command_is_held_until_there_is_one);
     tcase_add_test(tcase, a_command_held_until_its_time_is_over_was_never_taken);
     tcase_add_test(tcase, a_command_that_is_withdrawn_while_it_is_held_is_never_proposed);
+    tcase_add_test(tcase, many_pending_commands_are_withdrawn_in_one_pass);
     tcase_add_test(tcase, when_time_is_over_for_an_entry_in_the_log_its_outcome_is_unknown);
     tcase_add_test(tcase, an_entry_that_another_one_replaced_is_rejected_when_that_one_is_committed);
     tcase_add_test(tcase, an_entry_that_the_next_leader_commits_is_done);
