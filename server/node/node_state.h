@@ -77,7 +77,9 @@ struct node {
     struct members_history members_history;
     struct entry_cache cache;
     struct applier applier;
-    struct node_state_hold *state_hold; /* The hold on applier.state; NULL if it has no holder. */
+    struct node_state_hold *state_hold; /* The newest hold on applier.state; NULL if it has no holder. */
+    uint64_t replaced_bytes;            /* An upper estimate of the memory that all changes of keys have replaced. */
+    uint64_t charged_bytes;             /* `replaced_bytes` when the holds were last charged. */
     struct cluster_clock clock;
     struct cluster_level cluster_level;
     struct own_membership own_membership;

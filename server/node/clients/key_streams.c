@@ -440,6 +440,7 @@ static void on_key_changed(void *context, const struct key_change *change) {
     struct node *node = context;
     struct key_streams *streams = node->key_streams;
     streams->views.churn_bytes += KEY_VIEWS_CHANGE_BYTES + change->replaced_bytes;
+    node->replaced_bytes += KEY_VIEWS_CHANGE_BYTES + change->replaced_bytes;
     if (change->kind != KEY_CHANGE_RENEW) {
         key_journal_append(&streams->journal, node->applier.applied.index + 1, change);
         key_topics_match(&streams->topics, change->key, on_topic_changed, node);

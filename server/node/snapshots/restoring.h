@@ -34,6 +34,9 @@ void restoring_discard_elsewhere(struct node *node, const struct restored *resto
  * wait are the caller's. */
 void restoring_adopt(struct node *node, struct restored *restored);
 
+/* Updates the charges of node_charge_hold. Called in every turn. */
+void node_recharge_holds(struct node *node);
+
 /* At the start: state and log as the store has them, the snapshot first. The consensus module, or NULL when what is there
  * makes no sense. */
 struct raft *restoring_start(struct node *node, struct storage *storage, const struct storage_state *state,

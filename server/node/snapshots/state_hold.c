@@ -1,39 +1,77 @@
 /* Postpones the destruction of a replaced state while responses still share its memory. Reference counts within a state are
- * not atomic, so the state goes to another thread only after the last response has dropped its references. */
+ * not atomic, so the state goes to another thread only after the last response has dropped its references.
+ *
+ * A holder also keeps alive what later commands replace. This file charges that memory to the holder's client. */
+#include "server/base/list.h"
 #include "server/base/memory.h"
+#include "server/common/account.h"
 #include "server/node/node_state.h"
 #include "server/node/snapshots/restoring.h"
 
 #include <stdlib.h>
 
-/* All holders of one state share it. It owns the state once that is replaced (restoring_adopt). */
+enum { RECHARGE_BYTES = 1024 * 1024 /* The holds are charged again whenever commands have replaced this much. */ };
+
+/* The holds on one state form a list, newest first. They own the state once that is replaced (restoring_adopt). */
 struct node_state_hold {
+    struct node_state_hold *next;
+    struct node_state_hold *previous;
     struct node *node;
     void *state;
-    size_t holders;
+    struct charge charge;
+    uint64_t replaced_bytes; /* The node's `replaced_bytes` when the hold was taken. */
+    size_t own_bytes;        /* As passed to node_charge_hold. */
+    size_t shared_bytes;     /* As passed to node_charge_hold. */
+    size_t kept_bytes;       /* The part of `shared_bytes` that the state may no longer have. */
 };
 
 struct node_state_hold *node_hold_state(struct node *node) {
-    if (node->state_hold == NULL) {
-        node->state_hold = memory_alloc(sizeof *node->state_hold);
-        *node->state_hold = (struct node_state_hold){.node = node, .state = node->applier.state};
+    struct node_state_hold *hold = memory_alloc(sizeof *hold);
+    *hold = (struct node_state_hold){.node = node, .state = node->applier.state, .replaced_bytes = node->replaced_bytes};
+    LIST_PUSH(node->state_hold, hold);
+    return hold;
+}
+
+void node_charge_hold(struct node_state_hold *hold, struct account_client *client, size_t own_bytes, size_t shared_bytes) {
+    if (hold->charge.client == NULL) {
+        hold->charge = charge_open(client, CHARGE_RESPONSE);
     }
-    node->state_hold->holders++;
-    return node->state_hold;
+    hold->own_bytes = own_bytes;
+    hold->shared_bytes = shared_bytes;
+    charge_set(&hold->charge, own_bytes + hold->kept_bytes);
+}
+
+/* A replaced byte is charged once: to the newest hold that may keep it. */
+void node_recharge_holds(struct node *node) {
+    if (node->replaced_bytes - node->charged_bytes < RECHARGE_BYTES) {
+        return;
+    }
+    node->charged_bytes = node->replaced_bytes;
+    uint64_t charged = 0;
+    for (struct node_state_hold *hold = node->state_hold; hold != NULL; hold = hold->next) {
+        uint64_t left = node->replaced_bytes - hold->replaced_bytes - charged;
+        hold->kept_bytes = left < hold->shared_bytes ? (size_t)left : hold->shared_bytes;
+        charged += hold->kept_bytes;
+        charge_set(&hold->charge, hold->own_bytes + hold->kept_bytes);
+    }
 }
 
 void node_release_state(struct node_state_hold *hold) {
-    if (hold == NULL || --hold->holders > 0) {
+    if (hold == NULL) {
         return;
     }
     struct node *node = hold->node;
     struct restored replaced = {.machine = node->options.machine, .state = hold->state};
-    if (node->state_hold == hold) {
-        node->state_hold = NULL;
+    if (hold->state == node->applier.state) {
+        LIST_UNLINK(node->state_hold, hold);
+    } else if (hold->previous != NULL || hold->next != NULL) {
+        struct node_state_hold *first = hold->previous != NULL ? hold->previous : hold;
+        LIST_UNLINK(first, hold);
     } else if (node->disk_ended) {
         restoring_discard(&replaced);
     } else {
         restoring_discard_elsewhere(node, &replaced);
     }
+    charge_close(&hold->charge);
     free(hold);
 }

@@ -298,6 +298,7 @@ void node_turn(struct node *node, uint64_t now_ms) {
     member_requests_deliver(node);
     snapshot_requests_deliver(node);
     events_turn(node, snapshots_current(node)->id.index);
+    node_recharge_holds(node);
     node_metrics_turn_ended(node);
 }
 

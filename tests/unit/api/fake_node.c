@@ -461,6 +461,13 @@ struct node_state_hold *node_hold_state(struct node *node) {
     return (void *)node;
 }
 
+void node_charge_hold(struct node_state_hold *hold, struct account_client *client, size_t own_bytes, size_t shared_bytes) {
+    (void)client;
+    (void)own_bytes;
+    (void)shared_bytes;
+    assert(((struct node *)(void *)hold)->state_holds > 0);
+}
+
 void node_release_state(struct node_state_hold *hold) {
     struct node *node = (void *)hold;
     if (node != NULL) {

@@ -1,4 +1,5 @@
 /* A replaced state is destroyed on another thread, while listings of it are read and closed on the event loop. */
+#include "server/common/account.h"
 #include "server/machine/etcd/etcd.h"
 #include "server/machine/etcd/listing.h"
 #include "server/node/snapshots/restoring.h"
@@ -157,7 +158,37 @@ START_TEST(release_after_the_disk_threads_have_ended_starts_no_job) {
 }
 END_TEST
 
+START_TEST(replaced_bytes_are_charged_once_and_up_to_what_a_hold_shares) {
+    const size_t mib = (size_t)1024 * 1024;
+    struct scene scene;
+    open_scene(&scene);
+    struct account account = {.size = 100 * mib};
+    struct account_client *clients[2];
+    struct node_state_hold *holds[2];
+    for (size_t i = 0; i < 2; i++) {
+        clients[i] = account_add_client(&account, NULL, NULL);
+        holds[i] = node_hold_state(scene.node);
+        node_charge_hold(holds[i], clients[i], 100, 3 * mib);
+    }
+    ck_assert_uint_eq(account.used, 200);
+    scene.node->replaced_bytes += 4 * mib;
+    node_recharge_holds(scene.node);
+    ck_assert_uint_eq(account_held(clients[0]), 100 + mib);
+    ck_assert_uint_eq(account_held(clients[1]), 100 + (3 * mib));
+    node_release_state(holds[1]);
+    scene.node->replaced_bytes += mib;
+    node_recharge_holds(scene.node);
+    ck_assert_uint_eq(account.used, 100 + (3 * mib));
+    node_release_state(holds[0]);
+    ck_assert_uint_eq(account.used, 0);
+    account_remove_client(clients[0]);
+    account_remove_client(clients[1]);
+    node_destroy(scene.node);
+}
+END_TEST
+
 static void add_tests(TCase *tcase) {
+    tcase_add_test(tcase, replaced_bytes_are_charged_once_and_up_to_what_a_hold_shares);
     tcase_add_test(tcase, listing_does_not_race_with_destruction);
     tcase_add_test(tcase, each_state_is_destroyed_after_its_last_listing);
     tcase_add_test(tcase, release_after_the_disk_threads_have_ended_starts_no_job);
