@@ -118,11 +118,6 @@ static bool start(struct api *api, struct storage_message *out_message) {
     return false;
 }
 
-/* 0: nobody has said. */
-static size_t limit_of(size_t given, size_t most) {
-    return given != 0 && given < most ? given : most;
-}
-
 struct api *api_create(const struct api_options *options, const struct api_host *host, struct node *node,
                        struct peers *peers, struct storage_message *out_message) {
     struct api *api = memory_zalloc(sizeof *api);
@@ -140,10 +135,9 @@ struct api *api_create(const struct api_options *options, const struct api_host 
         .allow_origins = options->allow_origins,
     };
     api->account.size = options->limits.account_bytes != 0 ? options->limits.account_bytes : API_ACCOUNT_BYTES;
-    api->bodies.max = limit_of(options->limits.account_bytes, API_BODIES_MAX);
+    api->anonymous.size = api->account.size / API_ANONYMOUS_PART;
     api->throttle = (struct throttle){
-        .node = node, .bodies = &api->bodies, .capacity = node_queued_bytes_max(node) / THROTTLE_QUEUE_PART};
-    api->responses.max = limit_of(options->limits.account_bytes, API_RESPONSES_MAX);
+        .node = node, .account = &api->account, .capacity = node_queued_bytes_max(node) / THROTTLE_QUEUE_PART};
     api->now_ms = options->started_ms;
     api->started_wall_ms = now_us(CLOCK_REALTIME) / 1000;
     api->find_route = route_find;
@@ -267,6 +261,7 @@ void api_run(struct api *api, uint64_t now_ms, unsigned ready) {
         http_run(api->http, ready);
     }
     grpc_run(api->grpc, (ready & READY_GRPC) != 0);
+    account_settle(&api->anonymous);
     account_settle(&api->account);
 }
 

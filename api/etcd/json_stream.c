@@ -30,6 +30,10 @@ static size_t pending_bytes(const struct gateway_json_stream *stream) {
     return stream->out.size - stream->sent;
 }
 
+static void charge_buffers(const struct gateway_json_stream *stream) {
+    charge_set(&stream->request->response_charge, stream->out.size + stream->later.size);
+}
+
 static void free_stream(struct gateway_json_stream *stream) {
     http_release_stream(stream->request->api->http);
     stream->request->revoke = NULL;
@@ -82,6 +86,7 @@ static void read_source(struct gateway_json_stream *stream) {
         json_writer_discard(&stream->later);
         stream->out.need_comma = false;
     }
+    charge_buffers(stream);
 }
 
 /* Copies the next output into the HTTP library's buffer. Returns the number of bytes (0 if nothing is queued), or
@@ -102,6 +107,7 @@ static ssize_t read_output(struct request *request, char *buffer, size_t capacit
     if (pending_bytes(stream) == 0) {
         stream->sent = 0;
         json_writer_discard(&stream->out);
+        charge_buffers(stream);
         if (stream->source.write != NULL) {
             read_source(stream);
         } else if (!stream->ended) {
@@ -131,6 +137,7 @@ static struct json_writer *begin_message(struct gateway_json_stream *stream) {
 static void end_message(struct gateway_json_stream *stream, struct json_writer *writer) {
     json_write_bytes(writer, "\n", 1);
     writer->need_comma = false;
+    charge_buffers(stream);
     http_resume(stream->request);
 }
 

@@ -11,15 +11,13 @@
 #include <gnutls/crypto.h>
 #include <stdlib.h>
 
-enum {
-    CHUNK_BYTES = 32 * 1024,
-    DOWNLOADS_MEMORY_MAX = 128 << 20 /* No download starts while those in progress may take this much memory. */
-};
+enum { CHUNK_BYTES = 32 * 1024 };
 
 /* A download in progress. The disk threads convert and close the file. */
 struct backup {
     struct api *api;
     struct gateway_call *call;
+    struct charge charge;
     bool has_job;    /* A disk thread owns the members after `call_ended`. */
     bool call_ended; /* The call has ended. */
     struct snapshot_file *file;
@@ -36,6 +34,7 @@ static void free_backup(struct backup *backup) {
     node_snapshot_close(backup->api->node, backup->file);
     gnutls_hash_deinit(backup->hash, NULL);
     backup->api->downloads--;
+    charge_close(&backup->charge);
     free(backup);
 }
 
@@ -113,8 +112,10 @@ static void on_snapshot_opened(void *context, const struct node_snapshot_answer 
         gateway_fail_problem(call, &result->problem);
         return;
     }
+    /* One download must be possible, however many keys the quota allows. */
     uint64_t memory = etcd_export_estimate_memory(node_machine_state(api->node), result->snapshot.length);
-    if (api->downloads >= SNAPSHOT_DOWNLOADS_MAX || api->downloads * memory >= DOWNLOADS_MEMORY_MAX) {
+    memory = memory < api->account.size / 2 ? memory : api->account.size / 2;
+    if (api->downloads >= SNAPSHOT_DOWNLOADS_MAX || !account_admits(call->pending.client, memory)) {
         api_record_limit(api, LIMIT_DOWNLOADS);
         node_snapshot_close(api->node, result->file);
         gateway_fail(call, GRPC_UNAVAILABLE, "etcdserver: too many requests");
@@ -124,6 +125,8 @@ static void on_snapshot_opened(void *context, const struct node_snapshot_answer 
     struct backup *backup = memory_zalloc(sizeof *backup);
     backup->api = api;
     backup->call = call;
+    backup->charge = charge_open(call->pending.client, CHARGE_RESPONSE);
+    charge_set(&backup->charge, memory);
     backup->file = result->file;
     if (gnutls_hash_init(&backup->hash, GNUTLS_DIG_SHA256) != 0) {
         abort(); /* Out of memory. */

@@ -89,8 +89,8 @@ struct grpc_call {
     bool unprocessed;
 };
 
-/* Queues a message and takes ownership of `bytes`, which must come from malloc. If the budget for unsent responses is used
- * up, drops the message; the call then fails at grpc_end, or is cancelled soon. */
+/* Queues a message and takes ownership of `bytes`, which must come from malloc. If the account rejects it,
+ * drops the message; the call then fails at grpc_end, or is cancelled soon. */
 void grpc_send(struct grpc_call *call, char *bytes, size_t size);
 /* Queues a message of `size` bytes, which are read from `source` as the connection can take them. */
 void grpc_send_source(struct grpc_call *call, size_t size, const struct grpc_source *source);

@@ -107,6 +107,18 @@ static bool is_from_foreign_page(const struct grpc_connection *connection) {
     return guard_origin(&guard, &head, host_allowed) == GUARD_FOREIGN;
 }
 
+void grpc_stream_mark_authenticated(struct grpc_stream *stream) {
+    struct grpc_connection *connection = stream->connection;
+    stream->anonymous = false;
+    stream->call.client = connection->client;
+    charge_move(&stream->charge, connection->client);
+    charge_move(&stream->incoming_charge, connection->client);
+    charge_move(&stream->outgoing_charge, connection->client);
+    connection->authenticated = true;
+    connection->authenticated_streams++;
+    connection->grpc->authenticated_streams++;
+}
+
 bool grpc_stream_authenticate(struct grpc_stream *stream, const struct grpc_method *method, struct problem *out_problem) {
     struct grpc_call *call = &stream->call;
     struct grpc_connection *connection = stream->connection;
@@ -123,8 +135,7 @@ bool grpc_stream_authenticate(struct grpc_stream *stream, const struct grpc_meth
     bool allowed =
         access_check(call->api->options.tokens, find_certificate(stream), &route, &head, &call->principal, out_problem);
     if (allowed && (needs_role(method) || (call->principal.role != TOKENS_NO_ROLE && !call->principal.missing))) {
-        grpc_anonymous_remove(stream);
-        connection->authenticated = true;
+        grpc_stream_mark_authenticated(stream);
     }
     if (!needs_role(method)) {
         return true;

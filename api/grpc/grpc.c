@@ -1,5 +1,5 @@
 /* Runs the gRPC server and its connections: admits them, gives them turns to read and write, and closes them on a timeout,
- * beyond a budget, or at shutdown. */
+ * for their memory, or at shutdown. */
 #include "api/grpc/internal.h"
 
 #include "api/grpc/outcome.h"
@@ -11,7 +11,6 @@
 #include "server/base/memory.h"
 #include "server/base/now.h"
 
-#include <assert.h>
 #include <stdlib.h>
 #include <sys/epoll.h>
 #include <unistd.h>
@@ -21,8 +20,9 @@ enum {
     WRITES_AT_ONCE = 8,                  /* Limits one turn, because other connections wait for theirs. */
     SWEEP_MS = 50,                       /* Minimum interval between sweeps. */
     EVENTS_AT_ONCE = 64,
-    TURNS_US = 5000, /* Time limit for the turns of one run: peers are waiting for responses. */
-    POLL_US = 1000   /* Time limit for polling again in one run, while polls find events. */
+    QUEUED_FRAME_BYTES = 256, /* Memory of a frame that waits in nghttp2. */
+    TURNS_US = 5000,          /* Time limit for the turns of one run: peers are waiting for responses. */
+    POLL_US = 1000            /* Time limit for polling again in one run, while polls find events. */
 };
 
 /* -- The run queue and the next sweep -- */
@@ -31,6 +31,7 @@ void grpc_connection_wake(struct grpc_connection *connection) {
     struct grpc *grpc = connection->grpc;
     if (!connection->busy) {
         connection->busy = true;
+        connection->previous_busy = grpc->last_busy;
         connection->next_busy = NULL;
         *(grpc->last_busy != NULL ? &grpc->last_busy->next_busy : &grpc->busy) = connection;
         grpc->last_busy = connection;
@@ -43,14 +44,10 @@ static void unschedule_connection(struct grpc_connection *connection) {
         return;
     }
     struct grpc *grpc = connection->grpc;
-    struct grpc_connection *previous = NULL;
-    for (struct grpc_connection *at = grpc->busy; at != connection; at = at->next_busy) {
-        previous = at;
-    }
-    *(previous != NULL ? &previous->next_busy : &grpc->busy) = connection->next_busy;
-    if (grpc->last_busy == connection) {
-        grpc->last_busy = previous;
-    }
+    struct grpc_connection *previous = connection->previous_busy;
+    struct grpc_connection *next = connection->next_busy;
+    *(previous != NULL ? &previous->next_busy : &grpc->busy) = next;
+    *(next != NULL ? &next->previous_busy : &grpc->last_busy) = previous;
     connection->busy = false;
 }
 
@@ -64,7 +61,9 @@ static void destroy_connection(struct grpc_connection *connection) {
         grpc_stream_destroy(connection->streams);
     }
     unschedule_connection(connection);
+    charge_close(&connection->backlog_charge);
     account_remove_client(connection->client);
+    account_remove_client(connection->anonymous);
     nghttp2_session_del(connection->session);
     LIST_UNLINK(grpc->connections, connection);
     grpc->api->grpc_connections--;
@@ -208,15 +207,15 @@ static bool is_finished(const struct grpc_connection *connection) {
     return connection->too_many_pings || nghttp2_session_want_read(connection->session) == 0;
 }
 
-/* Returns true, and records the hit, if an anonymous client causes many frames, such as acknowledgements or errors, and
- * does not read them. */
-static bool detect_flood(const struct grpc_connection *connection) {
-    bool floods = !connection->authenticated && connection->backlog != NULL &&
-                  nghttp2_session_get_outbound_queue_size(connection->session) > GRPC_ANONYMOUS_FRAMES_MAX;
-    if (floods) {
-        api_record_limit(connection->grpc->api, LIMIT_ANONYMOUS_BYTES);
+/* A client can cause many frames, such as acknowledgements or errors, and not read them. */
+static void charge_backlog(struct grpc_connection *connection) {
+    charge_close(&connection->backlog_charge);
+    if (connection->backlog != NULL) {
+        size_t frames = nghttp2_session_get_outbound_queue_size(connection->session);
+        connection->backlog_charge =
+            charge_open(connection->authenticated ? connection->client : connection->anonymous, CHARGE_RESPONSE);
+        charge_set(&connection->backlog_charge, connection->backlog_size + (frames * QUEUED_FRAME_BYTES));
     }
-    return floods;
 }
 
 /* Returns true while the server holds back its first frame. Clients send no call on the connection until they have it. */
@@ -249,10 +248,11 @@ static void run_turn(struct grpc_connection *connection) {
     if (alive && (channel->handshaking || is_held(connection))) {
         return;
     }
-    if (!alive || !write_output(connection) || detect_flood(connection) || !read_input(connection)) {
+    if (!alive || !write_output(connection) || !read_input(connection)) {
         destroy_connection(connection);
         return;
     }
+    charge_backlog(connection);
     bool writes = wants_write(connection) || connection->drain.wanted > connection->drain.sent;
     /* Closes only the sending side. If the client has sent more, close(2) would reset the connection and discard responses
      * that the client has not read. */
@@ -346,6 +346,10 @@ static void on_drop(void *context, enum limit limit) {
     destroy_connection(connection);
 }
 
+static void on_drop_anonymous(void *context, enum limit limit) {
+    on_drop(context, limit == LIMIT_REQUEST_MEMORY ? LIMIT_ANONYMOUS_CALLS : LIMIT_ANONYMOUS_BYTES);
+}
+
 static struct grpc_connection *create_connection(struct grpc *grpc, int descriptor, enum listener_kind listener,
                                                  bool secured) {
     struct grpc_connection *connection = memory_zalloc(sizeof *connection);
@@ -363,6 +367,7 @@ static struct grpc_connection *create_connection(struct grpc *grpc, int descript
     }
     connection->grpc = grpc;
     connection->client = account_add_client(&grpc->api->account, on_drop, connection);
+    connection->anonymous = account_add_client(&grpc->api->anonymous, on_drop_anonymous, connection);
     connection->listener = listener;
     connection->begun_ms = connection->received_ms = grpc->api->now_ms;
     LIST_PUSH(grpc->connections, connection);
@@ -375,7 +380,7 @@ static struct grpc_connection *create_connection(struct grpc *grpc, int descript
 static struct grpc_connection *find_longest_idle(const struct grpc *grpc, bool established) {
     struct grpc_connection *found = NULL;
     for (struct grpc_connection *at = grpc->connections; at != NULL; at = at->next) {
-        if (at->established == established && at->stream_count == at->anonymous.streams &&
+        if (at->established == established && at->authenticated_streams == 0 &&
             (found == NULL || at->received_ms < found->received_ms)) {
             found = at;
         }
@@ -417,91 +422,6 @@ void grpc_add_connection(struct grpc *grpc, const struct accepted_connection *ac
     }
     grpc_schedule_sweep(grpc, connection->begun_ms + GRPC_HANDSHAKE_MS);
     grpc_connection_wake(connection);
-}
-
-/* -- The budget of anonymous calls -- */
-
-/* When the budget of calls without valid credentials is used up, the connection that holds most of it pays, not the newest
- * call: probes and logins are anonymous too, and must get through. */
-
-void grpc_anonymous_add(struct grpc_stream *stream) {
-    stream->anonymous = true;
-    stream->connection->anonymous.streams++;
-    stream->connection->grpc->anonymous.streams++;
-}
-
-bool grpc_anonymous_admit(struct grpc_stream *stream) {
-    if (stream->connection->anonymous.open >= GRPC_ANONYMOUS_CONNECTION_MAX) {
-        return false;
-    }
-    stream->admitted = true;
-    stream->connection->anonymous.open++;
-    stream->connection->grpc->anonymous.open++;
-    return true;
-}
-
-void grpc_anonymous_close(struct grpc_stream *stream) {
-    if (stream->admitted) {
-        stream->admitted = false;
-        stream->connection->anonymous.open--;
-        stream->connection->grpc->anonymous.open--;
-    }
-}
-
-void grpc_anonymous_remove(struct grpc_stream *stream) {
-    grpc_anonymous_close(stream);
-    if (stream->anonymous) {
-        stream->anonymous = false;
-        stream->connection->anonymous.streams--;
-        stream->connection->grpc->anonymous.streams--;
-    }
-}
-
-/* Returns the call that must end because too many are open: the oldest of the connection that has most. NULL: none must. */
-static struct grpc_stream *find_excess_call(const struct grpc *grpc) {
-    if (grpc->anonymous.open <= GRPC_ANONYMOUS_OPEN_MAX) {
-        return NULL;
-    }
-    /* The list begins with the newest connection, so a tie goes to the oldest. */
-    const struct grpc_connection *largest = grpc->connections;
-    assert(largest != NULL);
-    for (const struct grpc_connection *at = largest; at != NULL; at = at->next) {
-        largest = at->anonymous.open >= largest->anonymous.open ? at : largest;
-    }
-    struct grpc_stream *oldest = NULL;
-    for (struct grpc_stream *stream = largest->streams; stream != NULL; stream = stream->next) {
-        oldest = stream->admitted ? stream : oldest;
-    }
-    return oldest;
-}
-
-/* Returns the connection that must be closed because too many responses are unread. NULL: none must. */
-static struct grpc_connection *find_excess_connection(const struct grpc *grpc) {
-    if (grpc->anonymous.streams <= GRPC_ANONYMOUS_STREAMS_MAX) {
-        return NULL;
-    }
-    struct grpc_connection *largest = grpc->connections;
-    for (struct grpc_connection *at = largest; at != NULL; at = at->next) {
-        largest = at->anonymous.streams >= largest->anonymous.streams ? at : largest;
-    }
-    return largest;
-}
-
-struct allowance *grpc_stream_budget(const struct grpc_stream *stream, struct allowance *shared) {
-    return stream->anonymous ? &stream->connection->grpc->anonymous_bytes : shared;
-}
-
-static void enforce_anonymous_budget(const struct grpc *grpc) {
-    struct grpc_connection *connection;
-    while ((connection = find_excess_connection(grpc)) != NULL) {
-        api_record_limit(grpc->api, LIMIT_ANONYMOUS_CALLS);
-        destroy_connection(connection);
-    }
-    struct grpc_stream *stream;
-    while ((stream = find_excess_call(grpc)) != NULL) {
-        api_record_limit(grpc->api, LIMIT_ANONYMOUS_CALLS);
-        grpc_stream_fail(stream, GRPC_UNAVAILABLE, GRPC_TOO_MANY_ANONYMOUS);
-    }
 }
 
 /* -- One run of the server -- */
@@ -551,7 +471,6 @@ void grpc_run(struct grpc *grpc, bool ready) {
     do {
         run_busy_connections(grpc, begin_us + TURNS_US);
     } while (now_us(CLOCK_BOOTTIME) < begin_us + POLL_US && poll_events(grpc));
-    enforce_anonymous_budget(grpc);
 }
 
 /* -- The server -- */
@@ -560,7 +479,6 @@ struct grpc *grpc_create(struct api *api, grpc_find_method find) {
     struct grpc *grpc = memory_zalloc(sizeof *grpc);
     grpc->api = api;
     grpc->find = find;
-    grpc->anonymous_bytes.max = GRPC_ANONYMOUS_BYTES_MAX;
     grpc->next_sweep_ms = UINT64_MAX;
     grpc->events = epoll_create1(EPOLL_CLOEXEC);
     grpc->callbacks = grpc_session_callbacks();

@@ -29,17 +29,10 @@ enum {
     GRPC_PINGS_MAX = 1000              /* Client PINGs per GRPC_SILENCE_MS with no HEADERS or DATA between them. */
 };
 
-/* The budget of anonymous calls: those without valid credentials, whether their method needs none or they are rejected.
- * A call that is granted its role because tokens are off or optional is not anonymous. Anonymous calls do not count toward
- * grpc_calls_max. */
-enum {
-    GRPC_ANONYMOUS_CONNECTION_MAX = 256, /* Open calls on a connection. */
-    GRPC_ANONYMOUS_OPEN_MAX = 2048,      /* Open calls of all connections. */
-    GRPC_ANONYMOUS_STREAMS_MAX = 8192,   /* Open calls, plus ended calls whose response is not sent yet. */
-    GRPC_ANONYMOUS_MESSAGE_MAX = 1024,   /* Bytes of a request. */
-    GRPC_ANONYMOUS_BYTES_MAX = 16 << 20, /* Incomplete requests, and large unsent responses. */
-    GRPC_ANONYMOUS_FRAMES_MAX = 1024     /* Queued frames for a client that does not read, and has never authenticated. */
-};
+/* An anonymous call has no valid credentials, whether its method needs none or it is rejected. A call that is granted its
+ * role because tokens are off or optional is not anonymous. Anonymous calls are charged to api->anonymous, and do not count
+ * toward grpc_calls_max. */
+enum { GRPC_ANONYMOUS_MESSAGE_MAX = 1024 }; /* Bytes of the request of an anonymous call. */
 
 /* etcd's default limits. --max-command-bytes replaces the second, and raises the first with it. */
 enum { GRPC_MESSAGE_MAX = 2 * 1024 * 1024, GRPC_WRITE_DEFAULT = 1536 * 1024 };

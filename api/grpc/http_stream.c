@@ -26,7 +26,6 @@ struct grpc_http_stream {
     struct answer_source source; /* All zero: none. */
     size_t size;                 /* Bytes of the response body. */
     size_t sent;                 /* Bytes of it that nghttp2 has taken. */
-    size_t held;                 /* Bytes reserved in the stream's budget for large header fields. */
     bool reset;                  /* The stream is being reset or freed, so nothing more is sent. */
 };
 
@@ -133,6 +132,9 @@ static void on_reset(void *context) {
         stream->http->reset = true;
         free(stream->http->owned_body); /* The stream lasts until the client has read enough for RST_STREAM to go out. */
         stream->http->owned_body = NULL;
+        if (stream->http->request != NULL) {
+            charge_set(&stream->http->request->response_charge, 0);
+        }
         nghttp2_submit_rst_stream(stream->connection->session, NGHTTP2_FLAG_NONE, stream->id, NGHTTP2_CANCEL);
         grpc_connection_wake(stream->connection);
     }
@@ -199,51 +201,46 @@ static bool is_accepted(const struct request *request) {
     return expects_body(request) && !request->refused;
 }
 
-/* Returns the bytes to reserve for these fields, and for the request's two copies of its target. Large fields need a
- * budget, because HPACK lets a client repeat them in a few bytes. */
-static size_t fields_footprint(const struct header_list *fields) {
-    return fields->capacity > HEADER_LIST_SMALL_BYTES ? fields->capacity + 2 * fields->size : 0;
+/* Returns the memory of a request with these fields, which has two copies of its target. HPACK lets a client repeat large
+ * fields in a few bytes. */
+static size_t request_footprint(const struct header_list *fields) {
+    return GRPC_STREAM_BYTES + GRPC_HANDLER_BYTES + sizeof(struct connection) + fields->capacity + (2 * fields->size);
 }
 
 /* Responds without creating a request, and therefore without a body. */
-static void reject_large_fields(struct grpc_stream *stream) {
+static void reject_unread(struct grpc_stream *stream) {
     const nghttp2_nv list[] = {make_field(":status", "429"), make_field("Retry-After", "1")};
     api_record_limit(stream->call.api, LIMIT_ANONYMOUS_BYTES);
     grpc_stream_record(stream, GRPC_RESOURCE_EXHAUSTED, NULL);
     nghttp2_submit_response(stream->connection->session, stream->id, list, sizeof list / sizeof list[0], NULL);
 }
 
-/* Takes a request with a role out of the anonymous budget. Rejects it if too many such streams are open. */
+/* Marks a request with a role as authenticated. Rejects it if too many such streams are open. */
 static void count_authenticated(struct grpc_stream *stream, struct request *request) {
     struct grpc *grpc = stream->connection->grpc;
-    size_t held = 0;
-    bool is_full = grpc->stream_count - grpc->anonymous.streams >= grpc_calls_max(grpc->api);
-    if (is_full || !allowance_grow(&grpc->api->bodies, &held, stream->http->held)) {
+    bool is_full = grpc->authenticated_streams >= grpc_calls_max(grpc->api);
+    if (is_full || !account_admits(stream->connection->client, stream->charge.bytes)) {
         api_record_limit(grpc->api, is_full ? LIMIT_OPEN_CALLS : LIMIT_REQUEST_MEMORY);
         struct problem problem;
         problem_set(&problem, PROBLEM_OVERLOADED, false, "too many HTTP/2 streams are open; try again soon");
         answer_problem(request, &problem);
         return;
     }
-    allowance_release(&grpc->anonymous_bytes, &stream->http->held);
-    stream->http->held = held;
-    grpc_anonymous_remove(stream);
-    stream->connection->authenticated = true;
+    grpc_stream_mark_authenticated(stream);
+    connections_set_client(request->connection, stream->call.client);
 }
 
 void grpc_http_stream_begin(struct grpc_stream *stream, bool has_body) {
     struct grpc_connection *connection = stream->connection;
-    size_t held = 0;
-    if (!allowance_grow(&connection->grpc->anonymous_bytes, &held, fields_footprint(&connection->fields))) {
-        reject_large_fields(stream);
+    if (!charge_try(&stream->charge, request_footprint(&connection->fields))) {
+        reject_unread(stream);
         return;
     }
     struct grpc_http_stream *http = memory_zalloc(sizeof *http);
-    http->held = held;
     http->transport = (struct connection_transport){.context = stream,
                                                     .fields = connection->fields,
                                                     .listener = connection->listener,
-                                                    .client = connection->client,
+                                                    .client = stream->call.client,
                                                     .session = connection->channel.session,
                                                     .certified = &connection->certified,
                                                     .respond = on_respond,
@@ -306,7 +303,6 @@ void grpc_http_stream_destroy(struct grpc_stream *stream) {
     }
     free(http->owned_body);
     free(http->transport.fields.text);
-    allowance_release(grpc_stream_budget(stream, &stream->call.api->bodies), &http->held);
     free(http);
     stream->http = NULL;
 }

@@ -87,7 +87,9 @@ enum {
     GRPC_FIRST_WINDOW_BYTES = THROTTLE_MEDIUM_BYTES, /* Flow control window of a new stream. */
     GRPC_WINDOW_BYTES = 2 * 1024 * 1024, /* The window of a stream with a large request, and of each connection. */
     GRPC_STATUS_TEXT_SIZE = 1024,
-    GRPC_REFUSALS_MAX = 1024 /* Refused calls that the server remembers. */
+    GRPC_STREAM_BYTES = 1024,  /* Memory of a stream, here and in nghttp2. */
+    GRPC_HANDLER_BYTES = 1024, /* Memory of an open call in its handler and in the node, without its request. */
+    GRPC_REFUSALS_MAX = 1024   /* Refused calls that the server remembers. */
 };
 
 /* The request message that is arriving. Must be zero-initialized. */
@@ -97,7 +99,6 @@ struct grpc_incoming {
     char *bytes;        /* Owned; buffer for a message that spans frames. */
     size_t size;
     size_t capacity;
-    size_t held; /* Bytes reserved in the budget. */
     bool paused; /* The message waits, so its buffer must not grow ahead of its bytes. */
 };
 
@@ -136,13 +137,15 @@ struct grpc_stream {
     bool drained;         /* The stream is in the connection's `drained` list. */
     bool ended;           /* The call has ended; `code` and `text` follow the queued messages. */
     bool recorded;        /* The outcome has been recorded in the metrics and the audit log. */
-    bool overflowed;      /* A response message exceeded the budget, so the call fails. */
-    bool anonymous;       /* The stream counts in the budget of anonymous calls. */
-    bool admitted;        /* The stream counts as an open call in the anonymous budget. */
+    bool overflowed;      /* The account has rejected a response message, so the call fails. */
+    bool anonymous;       /* The stream has shown no valid credentials. */
     bool refused;         /* The call had no effect, and the client may repeat it. It gets no status. */
     uint64_t fingerprint; /* A hash of the method and of the first request. */
     enum grpc_code code;
-    char *text; /* Owned; NULL: none. */
+    char *text;                    /* Owned; NULL: none. */
+    struct charge charge;          /* The stream, its handler, and what that keeps of the request. */
+    struct charge incoming_charge; /* The buffer of `incoming`. */
+    struct charge outgoing_charge; /* The queued messages. */
     struct grpc_incoming incoming;
     struct throttle_entry throttled; /* Only for a call; a request by HTTP has its own. */
     bool widened;                    /* The window has grown to GRPC_WINDOW_BYTES. */
@@ -150,17 +153,9 @@ struct grpc_stream {
     struct grpc_outgoing *last;
     struct grpc_outgoing inline_message; /* Holds a message that finds the queue empty, as most do. */
     size_t unsent;
-    size_t owned;            /* Memory that the queued messages take. */
-    size_t held;             /* Bytes reserved in the budget for unsent responses. */
     uint64_t progress_ms;    /* When bytes were last sent, or the queue became non-empty. */
     uint64_t message_due_ms; /* Deadline for the expected request message; UINT64_MAX: none. */
     uint64_t deadline_ms;    /* UINT64_MAX: none. */
-};
-
-/* The use of the budget of anonymous calls. */
-struct grpc_anonymous_use {
-    size_t streams;
-    size_t open;
 };
 
 enum grpc_drain_step {
@@ -191,19 +186,21 @@ struct grpc_connection {
     struct grpc *grpc;
     struct grpc_connection *previous;
     struct grpc_connection *next;
+    struct grpc_connection *previous_busy;
     struct grpc_connection *next_busy;
-    bool busy;                     /* The connection is in the run queue. */
-    struct account_client *client; /* Owned. */
+    bool busy;                        /* The connection is in the run queue. */
+    struct account_client *client;    /* Owned. */
+    struct account_client *anonymous; /* Owned; pays for the anonymous streams. */
+    struct charge backlog_charge;     /* `backlog`, and the frames that wait behind it. */
     struct grpc_channel channel;
     nghttp2_session *session;
     struct grpc_stream *streams;
-    struct grpc_stream *drained; /* Streams whose `drained` callback is due. */
-    size_t stream_count;
-    struct grpc_headers headers; /* The header block being received. */
-    struct header_list fields;   /* The same block, complete, in case it is not that of a gRPC call. */
+    struct grpc_stream *drained;  /* Streams whose `drained` callback is due. */
+    size_t authenticated_streams; /* The streams that are not anonymous. */
+    struct grpc_headers headers;  /* The header block being received. */
+    struct header_list fields;    /* The same block, complete, in case it is not that of a gRPC call. */
     enum listener_kind listener;
     struct certificate_identity certified;
-    struct grpc_anonymous_use anonymous;
     bool authenticated;        /* The connection has had a call that was not anonymous. */
     bool established;          /* The client's first frame has arrived. */
     bool too_many_pings;       /* The client has sent too many PINGs, and gets GOAWAY. */
@@ -237,9 +234,7 @@ struct grpc {
     struct grpc_connection *connections;
     struct grpc_connection *busy; /* Run queue: connections with work to do, oldest first. */
     struct grpc_connection *last_busy;
-    size_t stream_count;
-    struct grpc_anonymous_use anonymous;
-    struct allowance anonymous_bytes;
+    size_t authenticated_streams; /* The streams that are not anonymous. */
     uint64_t next_sweep_ms;
     uint64_t outage_check_ms;            /* When the connections are next checked during an outage. */
     uint64_t delay_until_ms;             /* Until then, new connections are delayed because of an outage. */
@@ -269,22 +264,12 @@ static inline enum grpc_code grpc_code_for_retry(const struct grpc_method *metho
     return method != NULL && method->streams ? GRPC_UNAVAILABLE : code;
 }
 
-/* -- grpc.c: the run queue, and the budget of anonymous calls -- */
+/* -- grpc.c: the run queue -- */
 
 /* Adds the connection to the run queue. It gets its turn in this run of the loop, or in the next. */
 void grpc_connection_wake(struct grpc_connection *connection);
 /* Schedules a sweep, which checks all deadlines, for `at_ms` unless an earlier one is scheduled. */
 void grpc_schedule_sweep(struct grpc *grpc, uint64_t at_ms);
-/* Counts a new stream. Every stream is anonymous until its headers are checked. */
-void grpc_anonymous_add(struct grpc_stream *stream);
-/* Counts an anonymous call as open. Returns false if its connection has too many. */
-bool grpc_anonymous_admit(struct grpc_stream *stream);
-/* Stops counting a call as open. */
-void grpc_anonymous_close(struct grpc_stream *stream);
-/* Stops counting a stream as anonymous, and as open. */
-void grpc_anonymous_remove(struct grpc_stream *stream);
-/* Returns the budget for the bytes of this stream: `shared`, unless it is anonymous. */
-struct allowance *grpc_stream_budget(const struct grpc_stream *stream, struct allowance *shared);
 
 /* -- failover.c: GOAWAY, refused calls and outages -- */
 
@@ -318,6 +303,7 @@ nghttp2_session_callbacks *grpc_session_callbacks(void);
 
 /* -- stream.c -- */
 
+/* Returns a new stream, which is anonymous until its headers are checked. */
 struct grpc_stream *grpc_stream_create(struct grpc_connection *connection, int32_t id);
 void grpc_stream_destroy(struct grpc_stream *stream);
 /* Begins the call, or rejects it. connection->headers must hold its complete header block. */
@@ -337,10 +323,10 @@ void grpc_stream_receive(struct grpc_stream *stream, const char *bytes, size_t s
 void grpc_stream_half_close(struct grpc_stream *stream);
 /* Reads the next message from `*inout_bytes`, and advances the input past the consumed bytes. With GRPC_INCOMING_MESSAGE,
  * `*out_message` is valid until the next call. */
-enum grpc_incoming_result grpc_incoming_next(struct grpc_incoming *incoming, struct allowance *allowance, size_t limit,
+enum grpc_incoming_result grpc_incoming_next(struct grpc_incoming *incoming, struct charge *charge, size_t limit,
                                              const char **inout_bytes, size_t *inout_size, const char **out_message,
                                              size_t *out_size);
-void grpc_incoming_clear(struct grpc_incoming *incoming, struct allowance *allowance);
+void grpc_incoming_clear(struct grpc_incoming *incoming, struct charge *charge);
 /* Lets the client send more on the stream if its window is nearly used up, or if `widen` is set. */
 void grpc_stream_open_window(struct grpc_stream *stream, bool widen);
 
@@ -355,7 +341,9 @@ void grpc_http_stream_destroy(struct grpc_stream *stream);
 
 /* -- credentials.c -- */
 
-/* Finds the client's role from the headers, and takes an authenticated stream out of the anonymous budget. Returns false
+/* Ends the anonymity of the stream, and moves its charges to the connection's own client. */
+void grpc_stream_mark_authenticated(struct grpc_stream *stream);
+/* Finds the client's role from the headers, and marks the stream if it is authenticated. Returns false
  * and sets the problem if the call may not begin. `method` may be NULL. */
 bool grpc_stream_authenticate(struct grpc_stream *stream, const struct grpc_method *method, struct problem *out_problem);
 /* Checks the credentials of an open call again. Returns false with the problem if the call must end. */

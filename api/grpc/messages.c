@@ -13,8 +13,8 @@ enum { TEXT_SIZE = 256 };
 /* -- Reassembly -- */
 
 /* Each message has a prefix: one byte for the compression flag and four for the length. A frame may end anywhere. A message
- * that lies within one frame is not copied. For the others, memory grows with the bytes received, and counts in a shared
- * budget. */
+ * that lies within one frame is not copied. For the others, memory grows with the bytes received, and is charged to the
+ * client. */
 
 /* Returns the length that the current message's prefix declares, as needed after GRPC_INCOMING_TOO_LARGE. */
 static size_t declared_length(const struct grpc_incoming *incoming) {
@@ -22,9 +22,9 @@ static size_t declared_length(const struct grpc_incoming *incoming) {
     return (size_t)at[1] << 24 | (size_t)at[2] << 16 | (size_t)at[3] << 8 | at[4];
 }
 
-void grpc_incoming_clear(struct grpc_incoming *incoming, struct allowance *allowance) {
+void grpc_incoming_clear(struct grpc_incoming *incoming, struct charge *charge) {
     free(incoming->bytes);
-    allowance_release(allowance, &incoming->held);
+    charge_set(charge, 0);
     *incoming = (struct grpc_incoming){0};
 }
 
@@ -44,13 +44,13 @@ static bool read_prefix(struct grpc_incoming *incoming, const char **inout_bytes
     return taken == missing;
 }
 
-/* Makes space for `needed` bytes of a message of that `length`. Returns false if the budget is used up. */
-static bool grow_buffer(struct grpc_incoming *incoming, struct allowance *allowance, size_t needed, size_t length) {
+/* Makes space for `needed` bytes of a message of that `length`. Returns false if the account rejects it. */
+static bool grow_buffer(struct grpc_incoming *incoming, struct charge *charge, size_t needed, size_t length) {
     if (needed <= incoming->capacity) {
         return true;
     }
     size_t capacity = throttle_buffer_size(incoming->paused, needed, length);
-    if (!allowance_grow(allowance, &incoming->held, capacity)) {
+    if (!charge_try(charge, capacity)) {
         return false;
     }
     incoming->bytes = memory_realloc(incoming->bytes, capacity);
@@ -58,11 +58,11 @@ static bool grow_buffer(struct grpc_incoming *incoming, struct allowance *allowa
     return true;
 }
 
-enum grpc_incoming_result grpc_incoming_next(struct grpc_incoming *incoming, struct allowance *allowance, size_t limit,
+enum grpc_incoming_result grpc_incoming_next(struct grpc_incoming *incoming, struct charge *charge, size_t limit,
                                              const char **inout_bytes, size_t *inout_size, const char **out_message,
                                              size_t *out_size) {
     if (incoming->bytes != NULL && is_between_messages(incoming)) {
-        grpc_incoming_clear(incoming, allowance); /* The caller has borrowed the previous message until now. */
+        grpc_incoming_clear(incoming, charge); /* The caller has borrowed the previous message until now. */
     }
     if (!read_prefix(incoming, inout_bytes, inout_size)) {
         return GRPC_INCOMING_PARTIAL;
@@ -86,7 +86,7 @@ enum grpc_incoming_result grpc_incoming_next(struct grpc_incoming *incoming, str
         return GRPC_INCOMING_MESSAGE;
     }
     if (taken > 0) {
-        if (!grow_buffer(incoming, allowance, incoming->size + taken, length)) {
+        if (!grow_buffer(incoming, charge, incoming->size + taken, length)) {
             return GRPC_INCOMING_NO_SPACE;
         }
         memcpy(incoming->bytes + incoming->size, bytes, taken);
@@ -96,14 +96,14 @@ enum grpc_incoming_result grpc_incoming_next(struct grpc_incoming *incoming, str
     return incoming->size == length ? GRPC_INCOMING_MESSAGE : GRPC_INCOMING_PARTIAL;
 }
 
-/* Keeps the message that grpc_incoming_next has just returned in `bytes`. It must not be empty. Returns false if the budget
- * is used up. */
-static bool keep_message(struct grpc_incoming *incoming, struct allowance *allowance, const char *message) {
+/* Keeps the message that grpc_incoming_next has just returned in `bytes`. It must not be empty. Returns false if the
+ * account rejects it. */
+static bool keep_message(struct grpc_incoming *incoming, struct charge *charge, const char *message) {
     size_t length = declared_length(incoming);
     if (message == incoming->bytes) {
         return true;
     }
-    if (!grow_buffer(incoming, allowance, length, length)) {
+    if (!grow_buffer(incoming, charge, length, length)) {
         return false;
     }
     memcpy(incoming->bytes, message, length);
@@ -166,11 +166,11 @@ static void reject_message(struct grpc_stream *stream, enum grpc_incoming_result
     }
 }
 
-static struct allowance *budget_of(const struct grpc_stream *stream) {
-    return grpc_stream_budget(stream, &stream->call.api->bodies);
-}
-
 static void deliver_message(struct grpc_stream *stream, const char *message, size_t length) {
+    if (!stream->call.method->streams) { /* Its command or query lasts as long as the call. */
+        charge_set(&stream->incoming_charge, 0);
+        charge_set(&stream->charge, stream->charge.bytes + length);
+    }
     stream->call.method->message(&stream->call, message, length);
     if (stream->call.long_lived) { /* A lock or a campaign may wait for hours. */
         throttle_leave(&stream->call.api->throttle, &stream->throttled);
@@ -207,7 +207,7 @@ static void on_decided(struct throttle_entry *entry) {
     } else {
         deliver_message(stream, stream->incoming.bytes, stream->incoming.size);
     }
-    grpc_incoming_clear(&stream->incoming, budget_of(stream));
+    grpc_incoming_clear(&stream->incoming, &stream->incoming_charge);
     if (stream->half_closed) {
         notify_half_closed(stream);
     }
@@ -235,7 +235,7 @@ static void receive_message(struct grpc_stream *stream, const char *message, siz
         reject_overloaded(stream);
     } else if (state != THROTTLE_WAITING) {
         deliver_message(stream, message, length);
-    } else if (keep_message(&stream->incoming, budget_of(stream), message)) {
+    } else if (keep_message(&stream->incoming, &stream->incoming_charge, message)) {
         stream->call.needs_cluster = true;
     } else {
         reject_message(stream, GRPC_INCOMING_NO_SPACE);
@@ -271,22 +271,22 @@ void grpc_stream_receive(struct grpc_stream *stream, const char *bytes, size_t s
         }
         const char *message;
         size_t length;
-        enum grpc_incoming_result result = grpc_incoming_next(&stream->incoming, budget_of(stream), message_limit(stream),
-                                                              &bytes, &size, &message, &length);
+        enum grpc_incoming_result result = grpc_incoming_next(&stream->incoming, &stream->incoming_charge,
+                                                              message_limit(stream), &bytes, &size, &message, &length);
         if (result != GRPC_INCOMING_MESSAGE) {
             reject_message(stream, result);
             continue;
         }
         receive_message(stream, message, length);
         if (stream->throttled.state != THROTTLE_WAITING) {
-            grpc_incoming_clear(&stream->incoming, budget_of(stream));
+            grpc_incoming_clear(&stream->incoming, &stream->incoming_charge);
         }
     }
     if (stream->open && !is_between_messages(&stream->incoming)) {
         await_rest(stream);
     }
     if (!stream->open) {
-        grpc_incoming_clear(&stream->incoming, budget_of(stream));
+        grpc_incoming_clear(&stream->incoming, &stream->incoming_charge);
     } else if (stream->throttled.state != THROTTLE_WAITING && (stream->call.method->streams || !stream->has_message)) {
         grpc_stream_open_window(stream, stream->throttled.state == THROTTLE_ARRIVING);
     }

@@ -8,11 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum {
-    PREFIX_BYTES = 5,
-    MALLOC_OVERHEAD = 16,
-    SMALL_BYTES = 4096 /* A queue up to this size needs no budget. Low: a connection may have thousands of calls. */
-};
+enum { PREFIX_BYTES = 5, MALLOC_OVERHEAD = 16 };
 
 static size_t framed_size(const struct grpc_outgoing *message) {
     return PREFIX_BYTES + message->size;
@@ -113,14 +109,12 @@ static size_t message_footprint(char *bytes) {
     return sizeof(struct grpc_outgoing) + 2 * MALLOC_OVERHEAD + malloc_usable_size(bytes);
 }
 
-/* Accounts for `size` more queued bytes. A queue above SMALL_BYTES counts in the stream's budget, because clients may
- * request much and read nothing. Returns false and marks the call as overflowed if the budget is used up. Every later
+/* Charges `size` more queued bytes. Returns false and marks the call as overflowed if the account rejects them. Every later
  * message of that call is dropped, too. */
 static bool reserve_space(struct grpc_stream *stream, size_t size) {
-    struct allowance *allowance = grpc_stream_budget(stream, &stream->call.api->responses);
-    size_t owned = stream->owned + size;
-    if (!stream->overflowed && (owned <= SMALL_BYTES || allowance_grow(allowance, &stream->held, owned))) {
-        stream->owned = owned;
+    struct charge *charge = &stream->outgoing_charge;
+    if (!stream->overflowed && (charge->bytes + size <= API_SMALL_RESPONSE || account_admits(charge->client, size))) {
+        charge_set(charge, charge->bytes + size);
         return true;
     }
     if (!stream->overflowed) {
@@ -175,11 +169,10 @@ size_t grpc_unsent(const struct grpc_call *call) {
 static void drop_first(struct grpc_stream *stream) {
     struct grpc_outgoing *message = stream->first;
     stream->unsent -= framed_size(message) - message->sent;
-    stream->owned -= message_footprint(message->bytes);
+    charge_set(&stream->outgoing_charge, stream->outgoing_charge.bytes - message_footprint(message->bytes));
     stream->first = message->next;
     if (stream->first == NULL) {
         stream->last = NULL;
-        allowance_release(grpc_stream_budget(stream, &stream->call.api->responses), &stream->held);
     }
     if (message->source.close != NULL) {
         message->source.close(message->source.context);

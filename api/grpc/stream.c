@@ -18,16 +18,18 @@ enum { TEXT_SIZE = 256 };
 struct grpc_stream *grpc_stream_create(struct grpc_connection *connection, int32_t id) {
     struct grpc_stream *stream = memory_alloc(sizeof *stream);
     *stream = (struct grpc_stream){
-        .call = {.api = connection->grpc->api, .client = connection->client},
+        .call = {.api = connection->grpc->api, .client = connection->anonymous},
         .connection = connection,
         .id = id,
+        .anonymous = true,
+        .charge = charge_open(connection->anonymous, CHARGE_REQUEST),
+        .incoming_charge = charge_open(connection->anonymous, CHARGE_REQUEST),
+        .outgoing_charge = charge_open(connection->anonymous, CHARGE_RESPONSE),
         .message_due_ms = UINT64_MAX,
         .deadline_ms = UINT64_MAX,
     };
     LIST_PUSH(connection->streams, stream);
-    connection->stream_count++;
-    connection->grpc->stream_count++;
-    grpc_anonymous_add(stream);
+    charge_set(&stream->charge, GRPC_STREAM_BYTES);
     return stream;
 }
 
@@ -35,7 +37,6 @@ struct grpc_stream *grpc_stream_create(struct grpc_connection *connection, int32
 static void cancel_method(struct grpc_stream *stream) {
     if (stream->open) {
         stream->open = false;
-        grpc_anonymous_close(stream);
         throttle_leave(&stream->call.api->throttle, &stream->throttled);
         if (stream->call.method->cancel != NULL) {
             stream->call.method->cancel(&stream->call);
@@ -65,14 +66,16 @@ void grpc_stream_destroy(struct grpc_stream *stream) {
         unlink_drained(stream);
     }
     grpc_stream_drop_output(stream);
-    grpc_incoming_clear(&stream->incoming, grpc_stream_budget(stream, &connection->grpc->api->bodies));
-    grpc_anonymous_remove(stream);
+    grpc_incoming_clear(&stream->incoming, &stream->incoming_charge);
+    charge_close(&stream->charge);
+    charge_close(&stream->incoming_charge);
+    charge_close(&stream->outgoing_charge);
     if (!stream->refused && stream->id > connection->drain.last_closed_id) {
         connection->drain.last_closed_id = stream->id;
     }
     LIST_UNLINK(connection->streams, stream);
-    connection->stream_count--;
-    connection->grpc->stream_count--;
+    connection->authenticated_streams -= stream->anonymous ? 0 : 1;
+    connection->grpc->authenticated_streams -= stream->anonymous ? 0 : 1;
     free(stream->text);
     free(stream);
 }
@@ -93,7 +96,7 @@ static void end_call(struct grpc_stream *stream, enum grpc_code code, const char
     }
     grpc_stream_count_end(stream, code);
     stream->open = false;
-    grpc_anonymous_close(stream);
+    charge_set(&stream->charge, GRPC_STREAM_BYTES);
     throttle_leave(&stream->call.api->throttle, &stream->throttled);
     if (grpc_stream_try_refuse(stream)) {
         return;
@@ -153,11 +156,14 @@ static bool admit_call(struct grpc_stream *stream, bool allowed, const struct pr
         reject_unknown_method(stream);
     } else if (!allowed) {
         deny_call(stream, problem);
-    } else if (stream->anonymous && !grpc_anonymous_admit(stream)) {
+    } else if (charge_try(&stream->charge, GRPC_STREAM_BYTES + GRPC_HANDLER_BYTES)) {
+        return true;
+    } else if (stream->anonymous) {
         api_record_limit(stream->call.api, LIMIT_ANONYMOUS_CALLS);
         grpc_stream_fail(stream, GRPC_RESOURCE_EXHAUSTED, GRPC_TOO_MANY_ANONYMOUS);
     } else {
-        return true;
+        api_record_limit(stream->call.api, LIMIT_REQUEST_MEMORY);
+        grpc_stream_fail(stream, grpc_code_for_retry(stream->call.method, GRPC_RESOURCE_EXHAUSTED), GRPC_TOO_MANY_REQUESTS);
     }
     return false;
 }
@@ -169,7 +175,7 @@ static bool check_preconditions(struct grpc_stream *stream, const struct grpc_me
         grpc_stream_refuse(stream, NULL);
     } else if (stream->connection->too_many_pings) { /* GOAWAY reports this stream as not processed. */
         grpc_stream_fail(stream, GRPC_UNAVAILABLE, "grpc: the connection is closing");
-    } else if (!stream->anonymous && grpc->stream_count - grpc->anonymous.streams > grpc_calls_max(grpc->api)) {
+    } else if (!stream->anonymous && grpc->authenticated_streams > grpc_calls_max(grpc->api)) {
         api_record_limit(grpc->api, LIMIT_OPEN_CALLS);
         grpc_stream_fail(stream, grpc_code_for_retry(method, GRPC_RESOURCE_EXHAUSTED), GRPC_TOO_MANY_REQUESTS);
     } else if (headers->bad_timeout) {

@@ -214,9 +214,13 @@ static bool is_changing(const struct request *request) {
     return request->method != NULL;
 }
 
+static bool is_to_peer(const struct request *request) {
+    return request->route != NULL && request->route->role == TOKENS_PEER;
+}
+
 bool answer_has_room(struct request *request, size_t size) {
-    bool counts = size > API_SMALL_BODY && (request->route == NULL || request->route->role != TOKENS_PEER);
-    if (counts && !allowance_grow(&request->api->responses, &request->answer_held, size)) {
+    bool grows = size > API_SMALL_RESPONSE && size > request->response_charge.bytes && !is_to_peer(request);
+    if (grows && !charge_try(&request->response_charge, size)) {
         api_record_limit(request->api, LIMIT_RESPONSE_MEMORY);
         return false;
     }
@@ -241,6 +245,9 @@ void answer_send(struct request *request, const struct answer *answer) {
     if (answer->body != NULL && !is_changing(request) && !answer_has_room(request, answer->size)) {
         refuse_for_room(request, answer);
         return;
+    }
+    if (answer->body != NULL && !is_to_peer(request)) {
+        charge_set(&request->response_charge, answer->size);
     }
     throttle_leave(&request->api->throttle, &request->throttled);
     struct fields fields;

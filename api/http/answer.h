@@ -48,8 +48,8 @@ struct answer {
     bool preflight;     /* What a page of a listed origin may do at this path. */
 };
 
-/* Room in what all answers together may take. False: there is none; what only reads is then answered 429 by answer_send,
- * but who has changed something must find a shorter answer. */
+/* Reserves space for the response in the account. False: there is none; what only reads is then answered 429 by
+ * answer_send, but who has changed something must find a shorter answer. */
 bool answer_has_room(struct request *request, size_t size);
 
 /* Answers a request, whether it waits or not. */

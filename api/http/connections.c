@@ -1,6 +1,7 @@
 #include "api/http/connections.h"
 
 #include "server/access/tls_policy.h"
+#include "server/base/list.h"
 #include "server/base/memory.h"
 
 #include <assert.h>
@@ -54,19 +55,20 @@ static void sweep_by(struct connections *connections, uint64_t deadline_ms) {
     }
 }
 
+/* A quarter of the slots stays free, so that the search is short on average. */
 static size_t free_slot(struct connections *connections) {
-    for (size_t i = 0; i < connections->slot_count; i++) {
-        if (connections->slots[i] == NULL) {
-            return i;
-        }
+    if (connections->open >= connections->slot_count / 4 * 3) {
+        size_t old = connections->slot_count;
+        size_t grown = old == 0 ? 64 : old * 2;
+        assert(grown <= (size_t)1 << CONNECTIONS_SLOT_BITS);
+        connections->slots = memory_realloc(connections->slots, grown * sizeof *connections->slots);
+        memset(connections->slots + old, 0, (grown - old) * sizeof *connections->slots);
+        connections->slot_count = grown;
     }
-    size_t old = connections->slot_count;
-    size_t grown = old == 0 ? 64 : old * 2;
-    assert(grown <= (size_t)1 << CONNECTIONS_SLOT_BITS);
-    connections->slots = memory_realloc(connections->slots, grown * sizeof *connections->slots);
-    memset(connections->slots + old, 0, (grown - old) * sizeof *connections->slots);
-    connections->slot_count = grown;
-    return old;
+    while (connections->slots[connections->next_slot] != NULL) {
+        connections->next_slot = (connections->next_slot + 1) % connections->slot_count;
+    }
+    return connections->next_slot;
 }
 
 static void end_draining(struct connection *connection) {
@@ -121,31 +123,45 @@ void connections_suspend(struct connection *connection) {
     MHD_suspend_connection(connection->mhd);
 }
 
-/* The one of a kind that has been quiet for the longest, the newcomer aside. */
-static struct connection *quietest(struct connections *connections, bool served, const struct connection *newcomer) {
-    struct connection *found = NULL;
-    for (size_t i = 0; i < connections->slot_count; i++) {
-        struct connection *connection = connections->slots[i];
-        if (connection == NULL || connection == newcomer || connection->closing || connection->peer ||
-            is_served(connection) != served || connection->request.stage == REQUEST_STREAMING) {
-            continue;
-        }
-        if (found == NULL || connection->quiet_since_ms < found->quiet_since_ms) {
-            found = connection;
-        }
+/* Moves the connection to the end of `queue`, or to none if that is NULL. */
+static void move_to_queue(struct connection *connection, struct connection_queue *queue) {
+    if (connection->queue != NULL) {
+        QUEUE_UNLINK(connection->queue->first, connection->queue->last, connection);
     }
-    return found;
+    connection->queue = queue;
+    if (queue != NULL) {
+        QUEUE_APPEND(queue->first, queue->last, connection);
+    }
 }
 
-static void make_room(struct connections *connections, const struct connection *newcomer) {
+void connections_mark_quiet(struct connection *connection) {
+    connection->quiet_since_ms = connection->all->api->now_ms;
+    move_to_queue(connection, &connection->all->idle);
+}
+
+/* Returns the first connection of the queue that may be evicted, or NULL. Those before it leave the queue until their
+ * request ends, so no later search passes them again. */
+static struct connection *find_quietest(struct connections *connections, struct connection_queue *queue) {
+    struct connection *connection;
+    while ((connection = queue->first) != NULL) {
+        bool is_exempt = connection->closing || connection->peer || connection->request.stage == REQUEST_STREAMING;
+        if (!is_exempt && (queue == &connections->served || !is_served(connection))) {
+            break;
+        }
+        move_to_queue(connection, is_exempt ? NULL : &connections->served);
+    }
+    return connection;
+}
+
+static void make_room(struct connections *connections) {
     size_t maximum = connections->api->options.limits.connections_max;
     size_t open = connections->open - connections->closing + connections->api->grpc_connections;
     if (open <= maximum) {
         return;
     }
-    struct connection *victim = quietest(connections, false, newcomer);
+    struct connection *victim = find_quietest(connections, &connections->idle);
     if (victim == NULL && open > 2 * maximum) {
-        victim = quietest(connections, true, newcomer);
+        victim = find_quietest(connections, &connections->served);
     }
     if (victim != NULL) {
         api_record_limit(connections->api, is_served(victim) ? LIMIT_CONNECTIONS : LIMIT_IDLE_CONNECTIONS);
@@ -158,13 +174,14 @@ static struct connection *add_slot(struct connections *connections, int descript
     connection->all = connections;
     connection->descriptor = descriptor;
     connection->slot = free_slot(connections);
-    connection->quiet_since_ms = connections->api->now_ms;
+    connection->request.response_charge.kind = CHARGE_RESPONSE;
     connection->request.api = connections->api;
     connection->request.connection = connection;
     connections->slots[connection->slot] = connection;
     connections->open++;
     connections_set_deadline(connection, CONNECTIONS_HEAD_MS);
-    make_room(connections, connection);
+    make_room(connections);
+    connections_mark_quiet(connection);
     return connection;
 }
 
@@ -182,6 +199,12 @@ static void begin_draining(struct connection *connection) {
     }
 }
 
+void connections_set_client(struct connection *connection, struct account_client *client) {
+    connection->request.client = client;
+    charge_move(&connection->request.body_charge, client);
+    charge_move(&connection->request.response_charge, client);
+}
+
 static void on_drop(void *context, enum limit limit) {
     struct connection *connection = context;
     api_record_limit(connection->all->api, limit);
@@ -191,7 +214,7 @@ static void on_drop(void *context, enum limit limit) {
 struct connection *connections_add(struct connections *connections, struct MHD_Connection *mhd, int descriptor) {
     struct connection *connection = add_slot(connections, descriptor);
     connection->mhd = mhd;
-    connection->request.client = account_add_client(&connections->api->account, on_drop, connection);
+    connections_set_client(connection, account_add_client(&connections->api->account, on_drop, connection));
     connection->listener = connections->expected[descriptor];
     if (connections->api->stopping) { /* libmicrohttpd 1.0 adds a connection only in its next run. */
         begin_draining(connection);
@@ -212,7 +235,7 @@ struct connection *connections_add_multiplexed(struct connections *connections,
                                                const struct connection_transport *transport, int descriptor) {
     struct connection *connection = add_slot(connections, descriptor);
     connection->transport = transport;
-    connection->request.client = transport->client;
+    connections_set_client(connection, transport->client);
     connection->listener = transport->listener;
     connections->multiplexed++;
     return connection;
@@ -234,6 +257,9 @@ void connections_remove(struct connection *connection) {
     if ((connection->unread || (connection->may_be_rejected && !connection->used)) && !connection->closing) {
         connections_linger(connections, connection->descriptor);
     }
+    charge_close(&connection->request.body_charge);
+    charge_close(&connection->request.response_charge);
+    move_to_queue(connection, NULL);
     connections->slots[connection->slot] = NULL;
     connections->open--;
     end_draining(connection);

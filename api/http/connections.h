@@ -35,7 +35,7 @@ struct connection_transport {
     void *context;
     struct header_list fields;
     enum listener_kind listener;
-    struct account_client *client;          /* Borrowed from the HTTP/2 connection. */
+    struct account_client *client;          /* Borrowed from the HTTP/2 connection; pays until connections_set_client. */
     gnutls_session_t session;               /* Borrowed from the HTTP/2 connection; NULL: it has no TLS. */
     struct certificate_identity *certified; /* Borrowed from the HTTP/2 connection, so that it is verified once. */
     /* Sends the response, and takes ownership of its body or source. */
@@ -44,9 +44,17 @@ struct connection_transport {
     void (*reset)(void *context);  /* Ends the stream in whatever state it is. */
 };
 
+struct connection_queue {
+    struct connection *first;
+    struct connection *last;
+};
+
 /* An HTTP/1 connection, or one request of an HTTP/2 connection. */
 struct connection {
     struct connections *all;
+    struct connection_queue *queue; /* The queue that `previous` and `next` link; NULL: none. */
+    struct connection *previous;
+    struct connection *next;
     struct MHD_Connection *mhd;                   /* NULL: HTTP/2. */
     const struct connection_transport *transport; /* NULL: HTTP/1. */
     int descriptor;
@@ -90,6 +98,10 @@ struct connections {
     int hang_ups;              /* Our epoll descriptor. */
     struct connection **slots; /* Owned array of owned connections; NULL: free. */
     size_t slot_count;
+    size_t next_slot; /* Where the search for a free slot continues. */
+    /* The candidates for eviction, quietest first. One that is being served stays in `idle` until a search passes it. */
+    struct connection_queue idle;
+    struct connection_queue served;
     enum listener_kind *expected; /* Owned; the arguments of connections_expect, by descriptor. */
     size_t expected_capacity;
     size_t open;
@@ -125,6 +137,10 @@ struct connection *connections_add(struct connections *connections, struct MHD_C
 /* Adds a request by HTTP/2, which counts toward the same limit. `descriptor` stays the transport's. */
 struct connection *connections_add_multiplexed(struct connections *connections,
                                                const struct connection_transport *transport, int descriptor);
+/* Makes `client` pay for the request. */
+void connections_set_client(struct connection *connection, struct account_client *client);
+/* Records that the connection was accepted, or has ended a request, so that it is evicted last. */
+void connections_mark_quiet(struct connection *connection);
 void connections_remove(struct connection *connection);
 /* Keeps a socket that the caller is about to close, so that its client can read the last response or TLS alert. */
 void connections_linger(struct connections *connections, int descriptor);

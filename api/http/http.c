@@ -76,7 +76,7 @@ static void complete_request(struct connection *connection) {
         connection->busy = false;
         connection->all->busy--;
     }
-    connection->quiet_since_ms = connection->all->api->now_ms;
+    connections_mark_quiet(connection);
     uint64_t idle_ms = connection->all->api->options.limits.idle_timeout_ms;
     connections_await(connection,
                       connection->peer && idle_ms < CONNECTIONS_PEER_IDLE_MS ? CONNECTIONS_PEER_IDLE_MS : idle_ms);

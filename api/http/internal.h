@@ -2,7 +2,6 @@
 #ifndef RAFTD_API_HTTP_INTERNAL_H
 #define RAFTD_API_HTTP_INTERNAL_H
 
-#include "api/limits/allowance.h"
 #include "api/http/api_options.h"
 #include "api/http/client_urls.h"
 #include "api/metrics/http_metrics.h"
@@ -27,9 +26,9 @@ enum {
     API_ANONYMOUS_BODY_MAX = 4096,         /* A body for a route that needs no token. */
     API_RECHECK_MS = 10000,                /* Interval at which open requests are checked for an expired certificate. */
     API_ACCOUNT_BYTES = 640 * 1024 * 1024, /* The size of the account if the options give none. */
-    API_BODIES_MAX = 256 * 1024 * 1024,    /* All bodies being read, except small ones and peers'. */
-    API_RESPONSES_MAX = 256 * 1024 * 1024, /* All unread responses, except small ones and peers'. */
-    API_SMALL_BODY = 64 * 1024,            /* Size up to which a body or response is small. */
+    API_ANONYMOUS_PART = 8,                /* Anonymous calls get the size of the account divided by this. */
+    API_SMALL_RESPONSE = 1024,             /* Size up to which a response, such as an error, is never rejected. */
+    API_SMALL_BODY = 64 * 1024,            /* Size up to which a body is allocated at once. */
     API_BODY_STEP = 2 * 1024 * 1024,       /* Size up to which a peer's body is allocated at once. */
     API_LINE_BYTES = 512,                  /* Maximum size of the response to one line, without its result. */
     API_DOCTORS_MAX = 4,                   /* Concurrent GET /v1/doctor: each queries all members, and they each other. */
@@ -46,10 +45,9 @@ struct api {
     struct peers *peers;
     struct guard guard;
     struct client_urls client_urls;
-    struct account account;                 /* The memory that the node holds for clients. */
-    struct allowance bodies;                /* Large bodies being read, up to API_BODIES_MAX. */
-    struct throttle throttle;               /* Large writes that are in progress, or wait. */
-    struct allowance responses;             /* Large unread responses, up to API_RESPONSES_MAX. */
+    struct account account;   /* The memory that the node holds for clients. */
+    struct account anonymous; /* The same for anonymous calls by HTTP/2, so that they displace no other client. */
+    struct throttle throttle; /* Large writes that are in progress, or wait. */
     struct propose_latency propose_latency; /* Latency of the proposals that this node received. */
     struct http_metrics http_metrics;
     struct samples samples;

@@ -371,10 +371,10 @@ void request_handle(struct request *request) {
 
 static void forget_body(struct request *request) {
     free(request->body.data);
-    allowance_release(&request->api->bodies, &request->body.held);
+    charge_set(&request->body_charge, 0);
     throttle_leave(&request->api->throttle, &request->throttled);
     request->throttled.complete = false;
-    allowance_release(&request->api->responses, &request->answer_held);
+    charge_set(&request->response_charge, 0);
     request->body = (struct request_body){0};
 }
 
@@ -474,6 +474,8 @@ struct buffer *request_take_body(struct request *request) {
     struct request_body *body = &request->body;
     struct buffer *buffer = buffer_take(body->data != NULL ? body->data : memory_alloc(1), body->size);
     body->data = NULL;
-    allowance_release(&request->api->bodies, &body->held);
+    if (request->body_charge.bytes > body->size) { /* The rest of the buffer was never touched. */
+        charge_set(&request->body_charge, body->size);
+    }
     return buffer;
 }

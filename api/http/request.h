@@ -36,8 +36,7 @@ struct request_body {
     size_t size;
     size_t capacity;
     size_t limit;
-    size_t held; /* Of the allowance for large bodies. */
-    bool drop;   /* Read and forget. */
+    bool drop; /* Read and forget. */
 };
 
 struct request {
@@ -60,7 +59,8 @@ struct request {
     uint64_t path_id;  /* The number in the path, where the route has one. */
     struct request_body body;
     struct throttle_entry throttled;
-    size_t answer_held; /* Of the allowance for answers. */
+    struct charge body_charge;     /* Lasts until the request ends, because its command or query keeps the body. */
+    struct charge response_charge; /* The buffer of the response, or the space that is reserved for it. */
     bool v1;
     bool preflight; /* A browser asks for a page of a listed origin whether it may ask. */
     bool refused;   /* To be answered with `problem` as soon as may be. */

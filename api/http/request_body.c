@@ -38,7 +38,7 @@ const struct problem *request_body_check_capacity(const struct request *request)
     if (is_write(request) && throttle_rejects(&api->throttle, size, api->now_ms)) {
         return &queue_is_full;
     }
-    return smaller_of(size, UNKNOWN_SIZE) > api->bodies.max - api->bodies.used ? &memory_is_full : NULL;
+    return account_admits(request->client, smaller_of(size, UNKNOWN_SIZE)) ? NULL : &memory_is_full;
 }
 
 /* -- The throttle -- */
@@ -118,7 +118,7 @@ void request_body_dispatch(struct request *request) {
 /* Returns the capacity for a body of which `needed` bytes have arrived. */
 static size_t choose_capacity(const struct request *request, size_t needed) {
     size_t declared = (size_t)request->head.body_bytes;
-    if (declared < needed && needed <= API_SMALL_BODY) { /* It needs no budget yet. */
+    if (declared < needed && needed <= API_SMALL_BODY) {
         return smaller_of(2 * (uint64_t)needed, API_SMALL_BODY);
     }
     if (declared >= needed && declared <= (is_from_peer(request) ? API_BODY_STEP : API_SMALL_BODY)) {
@@ -133,7 +133,7 @@ const struct problem *request_body_append(struct request *request, const char *b
     struct request_body *body = &request->body;
     if (body->size + size > body->capacity) {
         size_t capacity = choose_capacity(request, body->size + size);
-        if (capacity > API_SMALL_BODY && !is_from_peer(request) && !allowance_grow(&api->bodies, &body->held, capacity)) {
+        if (!is_from_peer(request) && !charge_try(&request->body_charge, capacity)) {
             return &memory_is_full;
         }
         body->data = memory_realloc(body->data, capacity);

@@ -26,12 +26,12 @@ static bool has_capacity(const struct throttle *throttle, const struct throttle_
         return true;
     }
     return lane->used + share_of(throttle, size) <= throttle->capacity &&
-           (complete || throttle->bodies->used <= throttle->bodies->max / 4 * 3);
+           (complete || throttle->account->used <= throttle->account->size / 4 * 3);
 }
 
 /* Returns true if a new request may wait. The waiting ones must leave memory for those that are admitted. */
 static bool accepts_waiting(const struct throttle *throttle, const struct throttle_lane *lane, uint64_t now_ms) {
-    return !lane->stalled && now_ms >= lane->reject_until_ms && throttle->bodies->used <= throttle->bodies->max / 2;
+    return !lane->stalled && now_ms >= lane->reject_until_ms && throttle->account->used <= throttle->account->size / 3 * 2;
 }
 
 static uint64_t deadline_of(const struct throttle_entry *entry) {

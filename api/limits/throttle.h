@@ -11,7 +11,7 @@
 #ifndef RAFTD_API_HTTP_THROTTLE_H
 #define RAFTD_API_HTTP_THROTTLE_H
 
-#include "api/limits/allowance.h"
+#include "server/common/account.h"
 #include "server/node/node.h"
 
 enum {
@@ -69,9 +69,9 @@ struct throttle_lane {
 
 struct throttle {
     const struct node *node;
-    const struct allowance *bodies; /* The memory of the requests that are arriving or waiting. */
-    size_t capacity;                /* Bytes of each lane. */
-    bool draining;                  /* The node is stopping, so only its queue limits the requests. */
+    const struct account *account; /* Pays for the requests that are arriving or waiting. */
+    size_t capacity;               /* Bytes of each lane. */
+    bool draining;                 /* The node is stopping, so only its queue limits the requests. */
     struct throttle_lane medium;
     struct throttle_lane large;
 };

@@ -36,6 +36,7 @@ struct json_writer *event_stream_write(struct event_stream *stream) {
 /* An event ends with an empty line. */
 bool event_stream_send(struct event_stream *stream) {
     json_write_bytes(&stream->out, "\n\n", 2);
+    charge_set(&stream->request->response_charge, stream->out.size);
     http_resume(stream->request);
     stream->paused = pending_bytes(stream) >= EVENT_STREAM_PENDING_MAX;
     return !stream->paused;
@@ -68,7 +69,7 @@ static void clear_buffer(struct event_stream *stream) {
     if (stream->out.capacity > BUFFER_KEPT_MAX) {
         json_writer_discard(&stream->out);
     }
-    allowance_release(&stream->request->api->responses, &stream->request->answer_held);
+    charge_set(&stream->request->response_charge, 0);
 }
 
 static ssize_t on_read(struct request *request, char *buffer, size_t capacity) {

@@ -103,11 +103,13 @@ static void write_queues(struct exposition *text, const struct api *api, const s
     exposition_gauge(text, "raftd_queries_waiting", "Queries accepted and not yet answered.", status->queries_waiting);
     exposition_gauge(text, "raftd_peer_requests_waiting", "Requests to other nodes that have no answer yet.",
                      status->calls);
-    exposition_gauge(text, "raftd_client_memory_bytes", "Memory that this node holds for its clients.", api->account.used);
+    exposition_gauge(text, "raftd_client_memory_bytes", "Memory that this node holds for its clients.",
+                     api->account.used + api->anonymous.used);
     exposition_gauge(text, "raftd_client_memory_peak_bytes", "Highest value of raftd_client_memory_bytes since the start.",
-                     api->account.peak);
+                     api->account.peak + api->anonymous.peak);
     exposition_gauge(text, "raftd_client_memory_max_bytes",
-                     "Memory for clients; beyond it the client that holds most is rejected or dropped.", api->account.size);
+                     "Memory for clients; beyond it the client that holds most is rejected or dropped.",
+                     api->account.size + api->anonymous.size);
 }
 
 /* -- Other nodes -- */

@@ -317,6 +317,7 @@ void propose_lines_handle(struct request *request) {
         return;
     }
     struct buffer *body = request_take_body(request);
+    charge_set(&request->body_charge, 0); /* The queue counts it from here on, and the response needs the space. */
     size_t offset;
     if (is_joined(body, &offset)) {
         request->api->http_metrics.commands[HTTP_METRICS_INVALID]++;

@@ -12,6 +12,9 @@ static void write_text(struct json_writer *out, const char *text) {
 
 static bool on_command(void *context, const struct raft_entry *entry) {
     struct event_stream *stream = context;
+    if (!event_stream_reserve(stream, entry->size)) {
+        return false;
+    }
     struct json_writer *out = event_stream_write(stream);
     write_text(out, "event: command\nid: ");
     json_write_uint64(out, entry->id.index);

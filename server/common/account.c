@@ -127,6 +127,14 @@ void charge_set(struct charge *charge, size_t bytes) {
     }
 }
 
+void charge_move(struct charge *charge, struct account_client *client) {
+    struct charge moved = charge_open(client, charge->kind);
+    size_t bytes = charge->bytes;
+    charge_close(charge);
+    charge_set(&moved, bytes);
+    *charge = moved;
+}
+
 void charge_close(struct charge *charge) {
     charge_set(charge, 0);
     if (charge->client != NULL) {

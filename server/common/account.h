@@ -57,6 +57,8 @@ struct charge charge_open(struct account_client *client, enum charge_kind kind);
 bool charge_try(struct charge *charge, size_t bytes);
 /* Sets the size of the charge, for memory that cannot be rejected. Drops no client before account_settle. */
 void charge_set(struct charge *charge, size_t bytes);
+/* Moves the charge to another client, which cannot reject it. */
+void charge_move(struct charge *charge, struct account_client *client);
 /* Releases the bytes and the client. Does nothing if the charge is closed. */
 void charge_close(struct charge *charge);
 /* Returns the limit that a rejected charge of this kind has hit. */

@@ -206,8 +206,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
         .now_ms = 1000000,
         .find_route = find_route,
         .options = {.machine = machine_hashmap(), .limits.connections_max = 2, .limits.command_bytes_max = 300},
-        .bodies = {.max = 100000},
-        .responses = {.max = 100000}};
+        .account = {.size = 100000},
+        .anonymous = {.size = 100000}};
     int sockets[2];
     require(socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0, sockets) == 0, "no sockets");
     struct world world = {.api = &api, .client = sockets[0]};
@@ -222,7 +222,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
     close(world.client);
     run_turn(&world);
     require(api.grpc_connections == 0 && open_calls == 0, "something is left of a client that has gone");
-    require(api.bodies.used == 0 && api.responses.used == 0, "some of an allowance is gone");
+    require(api.account.used == 0 && api.anonymous.used == 0, "a charge outlives its client");
     require(http_is_idle(api.http), "a request has outlived its connection");
     grpc_destroy(api.grpc);
     http_destroy(api.http);

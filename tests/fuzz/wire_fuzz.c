@@ -15,7 +15,7 @@
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
-enum { INPUT_MAX = 32 * 1024, ALLOWED = 16 * 1024 };
+enum { INPUT_MAX = 32 * 1024 };
 
 static void require(bool condition, const char *what) {
     if (!condition) {
@@ -57,7 +57,7 @@ static bool read_reference(const char *bytes, size_t size, size_t *inout_at, con
 
 static void check_messages(const char *bytes, size_t size, size_t chunk_size) {
     struct grpc_incoming incoming = {0};
-    struct allowance allowance = {.max = ALLOWED};
+    struct charge charge = {0};
     enum grpc_incoming_result found = GRPC_INCOMING_PARTIAL;
     size_t plain = 0;
     const char *wanted;
@@ -67,18 +67,18 @@ static void check_messages(const char *bytes, size_t size, size_t chunk_size) {
         size_t left_size = chunk_size < size - at ? chunk_size : size - at;
         const char *message;
         size_t length;
-        while ((found = grpc_incoming_next(&incoming, &allowance, GRPC_MESSAGE_MAX, &left, &left_size, &message,
-                                           &length)) == GRPC_INCOMING_MESSAGE) {
+        while ((found = grpc_incoming_next(&incoming, &charge, GRPC_MESSAGE_MAX, &left, &left_size, &message, &length)) ==
+               GRPC_INCOMING_MESSAGE) {
             require(read_reference(bytes, size, &plain, &wanted, &wanted_size), "a message that is not there");
             require(length == wanted_size && memcmp(message, wanted, length) == 0, "another message");
         }
         require(found != GRPC_INCOMING_PARTIAL || left_size == 0, "bytes that nobody took");
-        require(allowance.used <= ALLOWED, "more than is allowed");
+        require(charge.bytes == incoming.capacity, "a buffer that is not charged");
     }
     require(found != GRPC_INCOMING_PARTIAL || !read_reference(bytes, size, &plain, &wanted, &wanted_size),
             "a message was missed");
-    grpc_incoming_clear(&incoming, &allowance);
-    require(allowance.used == 0, "some of the allowance is gone");
+    grpc_incoming_clear(&incoming, &charge);
+    require(charge.bytes == 0, "a charge outlives its buffer");
 }
 
 /* Parses each line of the input as a header field: name, colon, value. */

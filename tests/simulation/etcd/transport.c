@@ -239,7 +239,7 @@ static void start_server(struct world *world, size_t at) {
     api_select_machine(&api->options, machine_etcd());
     api->options.limits.ndjson_bytes_max = SCOPE_BYTES_MAX;
     api->host.storage_bytes = measure_storage;
-    api->responses.max = API_RESPONSES_MAX;
+    api->account.size = API_ACCOUNT_BYTES;
     api->now_ms = member_now_ms(member);
     api->extension_state = gateway_api.create(api);
     ((struct gateway *)api->extension_state)->range_message_bytes = RANGE_MESSAGE_BYTES;

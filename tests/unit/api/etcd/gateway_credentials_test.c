@@ -112,7 +112,13 @@ static void send_calls(int client, const char *method, unsigned count) {
 }
 
 static bool has_streams(void *context) {
-    return harness->api->grpc->stream_count == *(const size_t *)context;
+    size_t count = 0;
+    for (const struct grpc_connection *at = harness->api->grpc->connections; at != NULL; at = at->next) {
+        for (const struct grpc_stream *stream = at->streams; stream != NULL; stream = stream->next) {
+            count++;
+        }
+    }
+    return count == *(const size_t *)context;
 }
 
 static void await_streams(size_t count) {
@@ -168,7 +174,7 @@ START_TEST(revoked_call_stops_waiting_for_a_lock_or_an_election) {
 }
 END_TEST
 
-/* -- The budget of anonymous calls -- */
+/* -- The memory of anonymous calls -- */
 
 static void check_probe_login_and_watch(void) {
     struct caller *caller = caller_open(harness);
@@ -211,52 +217,43 @@ START_TEST(anonymous_request_is_small) {
 }
 END_TEST
 
-static bool has_all_open(void *context) {
-    return harness->api->grpc->anonymous.open == *(const size_t *)context;
+enum { ANONYMOUS_CALLS = 512, CALL_BYTES = GRPC_STREAM_BYTES + GRPC_HANDLER_BYTES };
+
+static bool has_connections(void *context) {
+    return harness->api->grpc_connections == *(const size_t *)context;
 }
 
-START_TEST(connection_has_few_anonymous_calls) {
-    int client = open_raw();
-    send_calls(client, HEALTH_WATCH, GRPC_ANONYMOUS_CONNECTION_MAX + 100);
-    send_headers(client, 99999, WATCH, "stays");
-    await_streams(GRPC_ANONYMOUS_CONNECTION_MAX + 1);
-    ck_assert_uint_eq(harness->api->grpc->anonymous.open, GRPC_ANONYMOUS_CONNECTION_MAX);
+START_TEST(anonymous_calls_are_rejected_when_their_memory_is_used_up) {
+    harness->api->anonymous.size = (size_t)ANONYMOUS_CALLS * CALL_BYTES;
+    struct caller *caller = caller_open(harness);
+    struct charge earlier = {0};
+    open_stream(caller, HEALTH_WATCH, "", NULL);
+    charge_move(&earlier, harness->api->grpc->connections->anonymous);
+    charge_set(&earlier, harness->api->anonymous.size / 16 * 15);
+    check_call(caller, HEALTH_CHECK, "", "8", NULL);
+    ck_assert_uint_eq(harness->api->limit_hits[LIMIT_ANONYMOUS_CALLS].count, 1);
+    open_stream(caller, WATCH, CREATE_WATCH, "stays");
     check_probe_login_and_watch();
-    close(client);
+    charge_close(&earlier);
+    caller_close(caller);
 }
 END_TEST
 
-START_TEST(full_budget_ends_calls_of_the_largest_holder) {
-    enum { CLIENTS = GRPC_ANONYMOUS_OPEN_MAX / GRPC_ANONYMOUS_CONNECTION_MAX + 1 };
+START_TEST(connection_with_most_anonymous_calls_is_closed) {
+    harness->api->anonymous.size = (size_t)ANONYMOUS_CALLS * CALL_BYTES;
     struct caller *modest = caller_open(harness);
     struct call_reply *watch = open_stream(modest, HEALTH_WATCH, "", NULL);
-    int clients[CLIENTS];
-    for (size_t i = 0; i < CLIENTS; i++) {
-        clients[i] = open_raw();
-        send_calls(clients[i], HEALTH_WATCH, GRPC_ANONYMOUS_CONNECTION_MAX);
-        await_streams(1 + (i + 1) * GRPC_ANONYMOUS_CONNECTION_MAX); /* Ended calls wait for a window. */
-    }
-    harness_until(harness, has_all_open, &(size_t){GRPC_ANONYMOUS_OPEN_MAX});
+    int client = open_raw();
+    send_calls(client, _i == 0 ? HEALTH_WATCH : HEALTH_CHECK, ANONYMOUS_CALLS / 2);
+    await_streams(1 + (ANONYMOUS_CALLS / 2)); /* Ended calls wait for a window. */
+    ck_assert_uint_lt(harness->api->account.used, CALL_BYTES);
+    harness->api->anonymous.size = harness->api->anonymous.used;
     check_probe_login_and_watch();
+    harness_until(harness, has_connections, &(size_t){1});
+    ck_assert_uint_eq(harness->api->limit_hits[LIMIT_ANONYMOUS_CALLS].count, 1);
     check_call(modest, HEALTH_CHECK, "", "0", "\x08\x01");
     ck_assert(!watch->closed);
     caller_close(modest);
-    for (size_t i = 0; i < CLIENTS; i++) {
-        close(clients[i]);
-    }
-}
-END_TEST
-
-START_TEST(too_many_unread_anonymous_responses_close_the_connection) {
-    int client = open_raw();
-    send_calls(client, HEALTH_CHECK, GRPC_ANONYMOUS_STREAMS_MAX);
-    await_streams(GRPC_ANONYMOUS_STREAMS_MAX);
-    struct caller *caller = caller_open(harness);
-    open_stream(caller, HEALTH_WATCH, "", NULL);
-    await_streams(1);
-    ck_assert_uint_eq(harness->api->grpc_connections, 1);
-    check_probe_login_and_watch();
-    caller_close(caller);
     close(client);
 }
 END_TEST
@@ -295,7 +292,7 @@ START_TEST(small_unread_responses_count_with_their_memory) {
         send_message(client, 1, RENEW_LEASE, 2);
         harness_until(harness, has_unread, &i);
     }
-    ck_assert_uint_ge(harness->api->responses.used, count * sizeof(struct grpc_outgoing));
+    ck_assert_uint_ge(harness->api->account.used, count * sizeof(struct grpc_outgoing));
     close(client);
 }
 END_TEST
@@ -328,9 +325,8 @@ static void add_tests(TCase *tcase) {
     tcase_add_loop_test(tcase, revoked_call_stops_waiting_for_a_lock_or_an_election, 0, 2);
     tcase_add_test(tcase, health_watch_takes_one_request);
     tcase_add_test(tcase, anonymous_request_is_small);
-    tcase_add_test(tcase, connection_has_few_anonymous_calls);
-    tcase_add_test(tcase, full_budget_ends_calls_of_the_largest_holder);
-    tcase_add_test(tcase, too_many_unread_anonymous_responses_close_the_connection);
+    tcase_add_test(tcase, anonymous_calls_are_rejected_when_their_memory_is_used_up);
+    tcase_add_loop_test(tcase, connection_with_most_anonymous_calls_is_closed, 0, 2);
     tcase_add_test(tcase, anonymous_calls_do_not_hold_connections);
     tcase_add_test(tcase, small_unread_responses_count_with_their_memory);
     tcase_add_test(tcase, progress_responses_wait_for_the_reader);

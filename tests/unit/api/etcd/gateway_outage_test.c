@@ -463,7 +463,7 @@ static struct etcd_watch_response read_response(struct caller *caller, struct ca
 START_TEST(revision_larger_than_the_budget_is_delivered_even_if_it_is_compacted_meanwhile) {
     struct caller *caller = start();
     bool fragments = _i == 1;
-    harness->api->responses.max = 1 << 20;
+    harness->api->account.size = 1 << 20;
     put_large_values();
     apply("{\"deleterange\":{\"key\":\"aw==\",\"range_end\":\"bA==\"}}");
     char request[200];

@@ -181,16 +181,12 @@ START_TEST(a_dropped_response_reports_that_the_command_was_applied) {
     char body[100000];
     snprintf(body, sizeof body, "{\"key\":\"YQ==\",\"value\":\"%096000d\"}", 0);
     post_ok(harness, "/v3/kv/put", body);
-    struct allowance before = harness->api->responses;
-    size_t held = 0;
-    while (allowance_grow(&harness->api->responses, &held, held + 1024)) {
-    }
+    harness->api->account.size = ACCOUNT_SMALL_BYTES;
     struct call_reply *reply = begin_call(caller, writes[PUT].path, etcd_request_schema(ETCD_CALL_PUT),
                                           "{\"key\":\"YQ==\",\"prev_kv\":true}", true);
     caller_await(caller, reply);
     ck_assert_str_eq(reply->status, "2");
     ck_assert_str_eq(reply->text, GRPC_RESPONSE_DROPPED);
-    harness->api->responses = before;
     end(caller);
 }
 END_TEST

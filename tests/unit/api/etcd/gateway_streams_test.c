@@ -110,6 +110,11 @@ START_TEST(backup_of_an_invalid_state_fails) {
 }
 END_TEST
 
+static void fail_drop(void *context, enum limit limit) {
+    (void)context;
+    ck_abort_msg("a client was dropped for the limit %d", limit);
+}
+
 START_TEST(second_backup_of_many_keys_is_rejected) {
     struct harness *harness = gateway_begin();
     make_snapshot(harness, 1);
@@ -118,10 +123,15 @@ START_TEST(second_backup_of_many_keys_is_rejected) {
     struct cow_tree keys = store->keys;
     struct caller *caller = caller_open(harness);
     store->keys.root = &many;
-    harness->api->downloads = (unsigned)_i;
+    harness->api->account.size = 64 << 20;
+    struct account_client *other = account_add_client(&harness->api->account, fail_drop, NULL);
+    struct charge download = charge_open(other, CHARGE_RESPONSE);
+    charge_set(&download, (size_t)_i * (32 << 20));
     struct call_reply *reply = begin_call(caller, "/etcdserverpb.Maintenance/Snapshot", &etcd_empty_request, "{}", true);
     caller_await(caller, reply);
     ck_assert_str_eq(reply->status, _i == 0 ? "0" : "14");
+    charge_close(&download);
+    account_remove_client(other);
     store->keys = keys;
     caller_close(caller);
     struct snapshot_directory *directory = harness->node->snapshots;

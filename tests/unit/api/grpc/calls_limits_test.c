@@ -84,10 +84,10 @@ START_TEST(incomplete_message_times_out) {
     caller_until(caller, has_begun);
     advance_seconds(caller, GRPC_MESSAGE_MS / 1000 - 1);
     ck_assert(!reply->closed);
-    ck_assert_uint_gt(caller->harness->api->bodies.used, 0);
+    ck_assert_uint_gt(caller->harness->api->account.used, 100000);
     advance_seconds(caller, 2);
     ck_assert_str_eq(reply->status, "4");
-    ck_assert_uint_eq(caller->harness->api->bodies.used, 0);
+    ck_assert_uint_eq(caller->harness->api->account.used, 0);
     check_limit_hits(caller->harness, LIMIT_BODY_TIME, 1);
     stop_server(caller);
 }
@@ -157,7 +157,7 @@ END_TEST
 
 START_TEST(unread_large_responses_are_bounded) {
     struct harness *harness = start_server();
-    harness->api->responses.max = 1000000;
+    harness->api->account.size = 1000000;
     struct caller *caller = caller_open(harness);
     caller->not_reading = true;
     for (int i = 0; i < 60; i++) {
@@ -166,20 +166,26 @@ START_TEST(unread_large_responses_are_bounded) {
     for (int i = 0; i < 2000; i++) {
         caller_turn(caller);
     }
-    ck_assert_uint_gt(harness->api->responses.used, 0);
-    ck_assert_uint_le(harness->api->responses.used, 1000000);
+    ck_assert_uint_gt(harness->api->account.used, 0);
+    ck_assert_uint_le(harness->api->account.used, 1000000);
     ck_assert_uint_gt(api_timeout_ms(harness->api, harness->now_ms), 0); /* The server does not spin. */
     /* Other clients still get small responses. */
     struct caller *other = caller_open(harness);
     check_call(other, "/test.Echo/One", "hello", "0", "hello");
-    struct call_reply *reply = caller_begin(other, "/test.Echo/Whole", "300000", 6, true, NULL, NULL);
+    struct call_reply *reply = caller_begin(other, "/test.Echo/Whole", "600000", 6, true, NULL, NULL);
     caller_await(other, reply);
     ck_assert_str_eq(reply->status, "14");
     ck_assert_uint_eq(reply->size, 0);
     ck_assert_uint_gt(harness->api->limit_hits[LIMIT_RESPONSE_MEMORY].count, 0);
+    if (_i == 1) { /* A much smaller response displaces the unread ones. */
+        reply = caller_begin(other, "/test.Echo/Whole", "300000", 6, true, NULL, NULL);
+        caller_await(other, reply);
+        ck_assert_str_eq(reply->status, "0");
+        ck_assert_uint_eq(harness->api->grpc_connections, 1);
+    }
     caller_close(other);
     advance_seconds(caller, 120);
-    ck_assert_uint_eq(harness->api->responses.used, 0);
+    ck_assert_uint_eq(harness->api->account.used, 0);
     stop_server(caller);
 }
 END_TEST
@@ -380,7 +386,7 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, connection_without_a_first_frame_is_closed);
     tcase_add_loop_test(tcase, unfinished_header_block_closes_the_connection, 0, 2);
     tcase_add_loop_test(tcase, header_timeout_applies_to_an_established_connection, 0, 2);
-    tcase_add_test(tcase, unread_large_responses_are_bounded);
+    tcase_add_loop_test(tcase, unread_large_responses_are_bounded, 0, 2);
     tcase_add_test(tcase, unread_stream_is_reset);
     tcase_add_test(tcase, reset_calls_are_all_cancelled);
     tcase_add_test(tcase, pings_between_calls_are_acknowledged_but_a_flood_gets_goaway);

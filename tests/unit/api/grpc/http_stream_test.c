@@ -261,19 +261,18 @@ END_TEST
 START_TEST(large_header_fields_count_toward_a_budget) {
     struct harness *harness = gateway_begin();
     struct caller *caller = caller_open(harness);
-    char cookie[4000] = "";
+    char cookie[16000] = "";
     memset(cookie, 'c', sizeof cookie - 1);
-    struct allowance *anonymous = &harness->api->grpc->anonymous_bytes;
-    anonymous->max = 5 * sizeof cookie; /* Enough for one such request. */
+    struct account *anonymous = &harness->api->anonymous;
+    anonymous->size = 6 * sizeof cookie; /* Enough for one such request. */
     caller_request(caller, "POST", "/v3/kv/put", FIELDS("cookie", cookie), "{", false);
     caller_request(caller, "POST", "/nothing", FIELDS("cookie", cookie, "content-length", "2"), "{", false);
     check_response(fetch(caller, "GET", "/healthz", FIELDS("cookie", cookie), NULL), "429", "");
-    anonymous->max = anonymous->used;
     check_response(fetch(caller, "GET", "/healthz", NULL, NULL), "200", "");
-    ck_assert_uint_gt(harness->api->bodies.used, sizeof cookie); /* The put is not anonymous. */
+    ck_assert_uint_gt(harness->api->account.used, sizeof cookie); /* The put is not anonymous. */
     shutdown(caller->client, SHUT_WR);
     caller_until(caller, has_no_requests);
-    ck_assert_uint_eq(harness->api->bodies.used + anonymous->used, 0);
+    ck_assert_uint_eq(harness->api->account.used + anonymous->used, 0);
     finish(caller);
 }
 END_TEST

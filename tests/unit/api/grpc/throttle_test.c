@@ -59,7 +59,7 @@ static void stop_server(void) {
         }
     }
     caller_close(test.caller);
-    while (api->bodies.used + api->throttle.medium.used + api->throttle.large.used > 0) {
+    while (api->account.used + api->throttle.medium.used + api->throttle.large.used > 0) {
         test.harness->now_ms += 1000;
         harness_turn(test.harness);
     }
@@ -189,7 +189,8 @@ START_TEST(writes_wait_in_line_and_all_succeed) {
     check_call(test.caller, "/test.Echo/One", "other streams go on", "0", "other streams go on");
     begin_write(CHUNK);
     await_counts(AT_ONCE + 1, CLIENTS - AT_ONCE);
-    ck_assert_uint_le(test.harness->api->bodies.used, (CLIENTS - AT_ONCE) * (size_t)LARGE / 2);
+    ck_assert_uint_le(test.harness->api->account.used,
+                      (AT_ONCE * (size_t)LARGE) + ((CLIENTS - AT_ONCE) * (size_t)LARGE / 2));
     test.harness->now_ms += THROTTLE_STALL_MS - 1;
     respond_to_all();
     await_counts(CLIENTS + 1, 0);
@@ -341,9 +342,9 @@ static void ignore_decision(struct throttle_entry *entry) {
 
 START_TEST(a_line_that_moves_too_slowly_rejects_its_rest_and_new_writes_for_a_second) {
     enum { ENTRIES = 30 };
-    const struct allowance bodies = {.max = LARGE};
+    const struct account account = {.size = LARGE};
     struct node *node = fake_node_create();
-    struct throttle throttle = {.node = node, .bodies = &bodies, .capacity = (size_t)AT_ONCE * MEDIUM};
+    struct throttle throttle = {.node = node, .account = &account, .capacity = (size_t)AT_ONCE * MEDIUM};
     struct throttle_entry entries[ENTRIES];
     for (size_t i = 0; i < ENTRIES; i++) {
         entries[i] = (struct throttle_entry){.on_decided = ignore_decision, .timeout_ms = i == ENTRIES - 1 ? 2000 : 0};
@@ -367,10 +368,10 @@ START_TEST(a_line_that_moves_too_slowly_rejects_its_rest_and_new_writes_for_a_se
 END_TEST
 
 START_TEST(an_import_that_finds_no_space_does_not_get_the_writes_behind_it_rejected) {
-    const struct allowance bodies = {.max = LARGE};
+    const struct account account = {.size = LARGE};
     struct node *node = fake_node_create();
     node->free_bytes = 2 * (uint64_t)LARGE;
-    struct throttle throttle = {.node = node, .bodies = &bodies, .capacity = (size_t)AT_ONCE * LARGE};
+    struct throttle throttle = {.node = node, .account = &account, .capacity = (size_t)AT_ONCE * LARGE};
     struct throttle_entry import = {.on_decided = ignore_decision};
     struct throttle_entry write = import;
     ck_assert_int_eq(throttle_complete(&throttle, &import, 100 * (size_t)LARGE, 0), THROTTLE_WAITING);

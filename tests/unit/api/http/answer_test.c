@@ -116,9 +116,30 @@ START_TEST(a_code_that_the_route_cannot_have_is_relayed_all_the_same) {
 }
 END_TEST
 
+START_TEST(client_that_reads_nothing_is_dropped_for_a_smaller_one) {
+    struct harness *harness = harness_begin();
+    const size_t size = 16 << 20;
+    char *result = memory_zalloc(size + 1);
+    harness->node->result = memset(result, '1', size);
+    int sleeper = ask_and_sleep(harness, "/v1/query?q=1");
+    harness->api->account.size = size + 100000;
+    result[7 << 20] = '\0';
+    struct reply reply = get(harness, "/v1/query?q=1");
+    ck_assert_uint_eq(reply.status, 200);
+    reply_free(&reply);
+    harness_until_idle(harness);
+    ck_assert_uint_eq(harness->api->account.used, 0);
+    ck_assert_uint_eq(harness->api->limit_hits[LIMIT_RESPONSE_MEMORY].count, 1);
+    close(sleeper);
+    harness_end(harness);
+    free(result);
+}
+END_TEST
+
 START_TEST(large_answers_together_are_bounded_and_none_is_lost_that_changed_something) {
     struct harness *harness = harness_begin();
-    const size_t size = API_RESPONSES_MAX / 2;
+    const size_t size = 16 << 20;
+    harness->api->account.size = 2 * size;
     char *result = memory_alloc(size + 1);
     memset(result, 'x', size);
     result[0] = result[size - 1] = '"';
@@ -151,6 +172,7 @@ END_TEST
 
 static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, a_code_that_the_route_cannot_have_is_relayed_all_the_same);
+    tcase_add_test(tcase, client_that_reads_nothing_is_dropped_for_a_smaller_one);
     tcase_add_test(tcase, large_answers_together_are_bounded_and_none_is_lost_that_changed_something);
     tcase_add_test(tcase, every_answer_below_v1_carries_the_raft_fields_errors_included);
     tcase_add_test(tcase, other_answers_do_not);

@@ -322,7 +322,8 @@ START_TEST(room_for_the_answers_lines_is_there_before_anything_is_appended) {
     harness->options.limits.ndjson_bytes_max = (size_t)3 * API_NDJSON_LINES_MAX;
     harness_start(harness);
     harness->node->hold = true;
-    enum { FIT = API_RESPONSES_MAX / (API_NDJSON_LINES_MAX * API_LINE_BYTES) };
+    enum { FIT = 2 };
+    harness->api->account.size = (size_t)(FIT + 1) * API_NDJSON_LINES_MAX * API_LINE_BYTES;
     char *body = memory_alloc(2 * API_NDJSON_LINES_MAX + 1);
     for (size_t i = 0; i < API_NDJSON_LINES_MAX; i++) {
         memcpy(body + 2 * i, "1\n", 3);

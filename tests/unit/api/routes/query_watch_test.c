@@ -173,8 +173,9 @@ START_TEST(slow_client_pauses_watch_until_buffer_drains) {
 END_TEST
 
 START_TEST(large_results_together_are_bounded) {
-    enum { SIZE = 16 * 1024 * 1024, COUNT = API_RESPONSES_MAX / SIZE };
+    enum { SIZE = 1024 * 1024, COUNT = 4 };
     struct harness *harness = harness_begin();
+    harness->api->account.size = (size_t)(COUNT + 1) * SIZE;
     static struct stream streams[COUNT + 1];
     char *text = big_result(SIZE);
     for (size_t i = 0; i <= COUNT; i++) {

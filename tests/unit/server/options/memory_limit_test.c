@@ -70,12 +70,23 @@ START_TEST(default_connections_of_etcd_shrink_with_the_memory) {
 }
 END_TEST
 
+START_TEST(account_follows_the_memory_and_has_space_for_the_largest_request) {
+    const uint64_t mib = UINT64_C(1) << 20;
+    ck_assert_uint_eq(memory_limit_account_bytes(192 * mib, 8192 * mib, 24 * mib), 32 * mib);
+    ck_assert_uint_eq(memory_limit_account_bytes(192 * mib, 8192 * mib, 64 * mib), 80 * mib);
+    ck_assert_uint_eq(memory_limit_account_bytes(UINT64_MAX, 2048 * mib, 64 * mib) / mib, 650);
+    ck_assert_uint_eq(memory_limit_account_bytes(UINT64_MAX, 5032 * mib, 64 * mib), 1000 * mib);
+    ck_assert_uint_eq(memory_limit_account_bytes(UINT64_MAX, UINT64_MAX, 64 * mib) / mib, 650);
+}
+END_TEST
+
 static void add_tests(TCase *tcase) {
     tcase_add_checked_fixture(tcase, make_root, remove_root);
     tcase_add_test(tcase, without_a_group_there_is_no_limit);
     tcase_add_test(tcase, lowest_limit_of_group_and_ancestors_applies);
     tcase_add_test(tcase, default_quota_is_two_fifths_of_the_lower_memory_after_the_program);
     tcase_add_test(tcase, default_connections_of_etcd_shrink_with_the_memory);
+    tcase_add_test(tcase, account_follows_the_memory_and_has_space_for_the_largest_request);
     tcase_add_test(tcase, a_container_sees_its_own_group_as_the_root);
 }
 
