@@ -34,8 +34,7 @@
 enum {
     LOCK_WAIT_MS = 3000, /* For whoever uses the data directory to be gone. */
     LOCK_LOOK_MS = 20,
-    /* A start with a smaller store is silent at first, so that its first line has the address, or the reason of a failure.
-     */
+    /* A start with a smaller store is not announced, so that its log begins with the address, or with the error. */
     LARGE_STORE_BYTES = 32 << 20,
     START_TIMEOUT_S = 300 /* The longest time without progress, as TimeoutStartSec in raftd.service. */
 };

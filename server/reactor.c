@@ -184,38 +184,28 @@ static void end_founding(struct reactor *reactor) {
     disk.run(disk.context, DISK_LANE_SHORT, &job);
 }
 
+/* Returns `wait`, or the time until `due_ms` if that is shorter. */
+static uint64_t shorten_wait(uint64_t wait, uint64_t due_ms, uint64_t now_ms) {
+    uint64_t left = due_ms > now_ms ? due_ms - now_ms : 0;
+    return left < wait ? left : wait;
+}
+
 /* How long nothing needs to be done unless a descriptor becomes ready. */
 static int wait_ms(const struct reactor *reactor, uint64_t now_ms) {
-    uint64_t deadline_ms = node_next_deadline_ms(reactor->node);
-    uint64_t wait = deadline_ms > now_ms ? deadline_ms - now_ms : 0;
-    uint64_t api_wait = api_timeout_ms(reactor->api, now_ms);
-    wait = api_wait < wait ? api_wait : wait;
-    uint64_t supervisor_due_ms = supervisor_next_deadline_ms(reactor->supervisor);
-    if (reactor->ready_by_ms != 0 && reactor->ready_by_ms < supervisor_due_ms && !reactor->shutting_down) {
-        supervisor_due_ms = reactor->ready_by_ms;
-    }
-    uint64_t supervisor_wait = supervisor_due_ms > now_ms ? supervisor_due_ms - now_ms : 0;
-    wait = supervisor_wait < wait ? supervisor_wait : wait;
-    uint64_t backup_due_ms = backups_deadline_ms(reactor->backups);
-    uint64_t backup_wait = backup_due_ms > now_ms ? backup_due_ms - now_ms : 0;
-    wait = backup_wait < wait ? backup_wait : wait;
-    uint64_t touch_due_ms = downtimes_deadline_ms(&reactor->downtimes);
-    uint64_t touch_wait = touch_due_ms > now_ms ? touch_due_ms - now_ms : 0;
-    wait = touch_wait < wait ? touch_wait : wait;
-    if (has_watched(reactor)) {
-        uint64_t left = reactor->refresh_ms > now_ms ? reactor->refresh_ms - now_ms : 0;
-        wait = left < wait ? left : wait;
-    }
+    uint64_t wait = shorten_wait(api_timeout_ms(reactor->api, now_ms), node_next_deadline_ms(reactor->node), now_ms);
+    wait = shorten_wait(wait, supervisor_next_deadline_ms(reactor->supervisor), now_ms);
+    wait = shorten_wait(wait, backups_deadline_ms(reactor->backups), now_ms);
+    wait = shorten_wait(wait, downtimes_deadline_ms(&reactor->downtimes), now_ms);
+    wait = has_watched(reactor) ? shorten_wait(wait, reactor->refresh_ms, now_ms) : wait;
     if (reactor->shutting_down) {
-        uint64_t left = reactor->shutdown_deadline_ms > now_ms ? reactor->shutdown_deadline_ms - now_ms : 0;
-        wait = left < wait ? left : wait;
-        uint64_t open = reactor->closing_ms > now_ms ? reactor->closing_ms - now_ms : wait;
-        wait = open < wait ? open : wait;
-        uint64_t drain = reactor->drain_until_ms > now_ms ? reactor->drain_until_ms - now_ms : wait;
-        wait = drain < wait ? drain : wait;
+        wait = shorten_wait(wait, reactor->shutdown_deadline_ms, now_ms);
+        wait = reactor->closing_ms > now_ms ? shorten_wait(wait, reactor->closing_ms, now_ms) : wait;
+        wait = reactor->drain_until_ms > now_ms ? shorten_wait(wait, reactor->drain_until_ms, now_ms) : wait;
         if (reactor->drain_until_ms != 0 && wait > REACTOR_HANDSHAKE_POLL_MS) {
             wait = REACTOR_HANDSHAKE_POLL_MS; /* No event reports that a writer has paused. */
         }
+    } else if (reactor->ready_by_ms != 0) {
+        wait = shorten_wait(wait, reactor->ready_by_ms, now_ms);
     }
     return wait < REACTOR_WAIT_MAX_MS ? (int)wait : REACTOR_WAIT_MAX_MS;
 }
