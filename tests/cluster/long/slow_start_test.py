@@ -8,7 +8,7 @@ import sys
 import unittest
 
 sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
-from harness import DEADLINE, RAFTD, ClusterTest, Node, wait_for
+from harness import DEADLINE, RAFTD, ClusterTest, Node, wait_for  # noqa: E402
 
 # A state machine that is slow while a file with the name of the command exists.
 PROGRAM = '''#!/usr/bin/env python3

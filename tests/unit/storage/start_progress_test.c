@@ -5,6 +5,7 @@
 #include "tests/unit/storage/fixture.h"
 
 #include <sys/syscall.h>
+#include <time.h>
 
 static uint64_t clock_ms = 1000;
 static uint64_t tick_ms; /* Added at each reading of the clock. */

@@ -7,6 +7,7 @@
 
 #include <errno.h>
 #include <glob.h>
+#include <inttypes.h>
 
 enum { ENTRY_BYTES = 128 << 10, ENTRIES = 64, MARK_BYTES = 16 };
 
