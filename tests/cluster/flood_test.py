@@ -20,7 +20,7 @@ CONNECTIONS = 256
 QUERY = "/v1/query?q=%7B%22op%22%3A%22count%22%7D"
 
 # The sum of the page's table, without watches, of which there are none here.
-DOCUMENTED_MIB = sum(mib for row, mib in manual.memory_mib().items() if row != "watches")
+DOCUMENTED_MIB = sum(manual.memory_mib().values())
 
 
 def resident_most_mib(node):

@@ -18,8 +18,7 @@ from harness import RAFTD, ROOT, ClusterTest, wait_for
 NDJSON = {"Content-Type": "application/x-ndjson"}
 TURNS_AWAY = re.compile(r"\b[45]\d\d\b|^ code \d|with code|closed|cancelled|reset|rejected|compacted|omitted")
 # Rows that end no request of a client: it has had its response or has left, or the node stops.
-WITHOUT_A_NAME = ("an idle connection", "rejected body", "data that a client sends after", "time for which it sends", "a pause in that data",
-                  "clients that send such data", "time to respond to a client that has closed", "commands and queries in flight",
+WITHOUT_A_NAME = ("an idle connection", "rejected body", "time to respond to a client that has closed", "commands and queries in flight",
                   "open connections when", "response of another node")
 
 

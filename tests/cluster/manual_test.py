@@ -53,7 +53,7 @@ class ManualTest(unittest.TestCase):
 
     def test_the_sum_of_the_memory_table_is_right(self):
         parts = manual.memory_mib()
-        self.assertEqual(len(parts), 10)
+        self.assertEqual(len(parts), 6)
         self.assertIn(f"The sum is {sum(parts.values()) / 1024:.1f} GiB by default", manual.page("docs/limits.md", "Memory"))
 
     def test_troubleshooting_has_every_finding_of_the_doctor(self):

@@ -82,7 +82,7 @@ void proposals_resolve(struct proposals *proposals, struct proposal *proposal, c
     *own = *outcome;
     size_t size = outcome->result.size;
     bool one_too_many = proposal->results.size > 0 && size > PROPOSALS_RESULTS_MAX - proposal->results.size;
-    bool many = proposals->results_bytes > 3 * (uint64_t)PROPOSALS_RESULTS_MAX;
+    bool many = proposals->results_bytes > proposals->results_max;
     if (size > 0 && (one_too_many || many || proposal->done == NULL)) {
         own->omitted = true;
         own->result = (struct json_span){0};

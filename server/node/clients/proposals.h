@@ -26,7 +26,7 @@ enum {
     PROPOSALS_PIECE_BYTES_MIN = 256 * 1024,  /* but no less than this, or PROPOSALS_COMMANDS_MIN. */
     PROPOSALS_SMALL_BYTES = 4096,            /* Size up to which a long import leaves space for a request. */
     PROPOSALS_BUCKETS = 16381,               /* A prime, so that tickets at any stride spread evenly. */
-    PROPOSALS_RESULTS_MAX = 64 * 1024 * 1024 /* Of one request's results; of all that are not yet told four times that. */
+    PROPOSALS_RESULTS_MAX = 64 * 1024 * 1024 /* Of one request's results. */
 };
 
 struct proposal {
@@ -74,6 +74,7 @@ struct proposals {
     size_t commands_ahead; /* The same, but of each request a piece at most: what newcomers wait for. */
     uint64_t bytes_ahead;
     uint64_t results_bytes; /* Of all that are not yet told. */
+    uint64_t results_max;   /* Beyond this value of `results_bytes`, further results are omitted. */
     /* How many may wait now: as many as are answered before anybody waits long. */
     uint64_t commands_window;
     uint64_t appended_due_ms; /* No proposal in `appended` has an earlier deadline. */

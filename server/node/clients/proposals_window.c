@@ -36,6 +36,9 @@ static uint64_t grow_window(uint64_t window, uint64_t more, uint64_t limit) {
 }
 
 void proposals_init(struct node *node) {
+    uint64_t deliverable = node->options.limits.account_bytes / 4 * 3; /* More would not fit into the responses. */
+    node->proposals->results_max =
+        smaller_of(deliverable != 0 ? deliverable : UINT64_MAX, 3 * (uint64_t)PROPOSALS_RESULTS_MAX);
     node->proposals->commands_window = node->options.limits.queued_commands_max;
 }
 
