@@ -200,7 +200,8 @@ uint64_t api_timeout_ms(const struct api *api, uint64_t now_ms) {
     uint64_t throttle = throttle_timeout_ms(&api->throttle, now_ms);
     uint64_t least = http < door ? http : door;
     least = least < throttle ? least : throttle;
-    return least < grpc ? least : grpc;
+    least = least < grpc ? least : grpc;
+    return api->has_work ? 0 : least;
 }
 
 static void take_sample(struct api *api) {
@@ -248,6 +249,7 @@ static void recheck_access(struct api *api) {
 
 void api_run(struct api *api, uint64_t now_ms, unsigned ready) {
     api->now_ms = now_ms;
+    api->has_work = false;
     recheck_access(api);
     take_sample(api);
     if (api->extension_state != NULL) {

@@ -4,19 +4,24 @@
 
 #include "server/base/list.h"
 #include "server/base/memory.h"
+#include "server/base/work.h"
 #include "server/machine/etcd/candidate.h"
 #include "server/machine/etcd/service_request.h"
 
 #include <stdlib.h>
 #include <string.h>
 
-enum { LEASE_TTL_S = 60 /* TTL of the lease that is granted if the request has none. */ };
+enum {
+    LEASE_TTL_S = 60, /* TTL of the lease that is granted if the request has none. */
+    CHECK_WORK = 64   /* Units of work to check a candidate and to respond, besides keys and values. */
+};
 
 /* A call that waits for a lock or for leadership, or that reads or observes the leader. */
 struct gateway_candidate {
     struct gateway_candidate *next; /* In the gateway's list, while it waits. */
     struct gateway_candidate *previous;
     struct gateway_call *call;
+    struct charge charge;
     struct etcd_waiter waiter;
     struct key_range range; /* All keys of the lock or election. */
     bool waiting;
@@ -27,7 +32,7 @@ struct gateway_candidate {
     int64_t updated;       /* The create revision of the key whose value this call has replaced; 0 if there is none. */
     uint64_t put_revision; /* The revision in the result of the command that put or found `key`; 0 until then. */
     int64_t sent_revision; /* Observers: the mod revision of the leader key last sent. */
-    struct json_span name;
+    struct json_span name; /* Shares its bytes with `prefix` and `key`. */
     struct json_span value;
     struct json_span key;        /* The candidate's key; empty for an observer. */
     struct json_span prefix;     /* The name and a slash. */
@@ -120,6 +125,7 @@ static void stop_waiting(struct gateway_candidate *candidate) {
 
 static void free_candidate(void *state) {
     stop_waiting(state);
+    charge_close(&((struct gateway_candidate *)state)->charge);
     free(state);
 }
 
@@ -142,18 +148,27 @@ static struct json_span append_text(char **inout_at, struct json_span first, con
     return (struct json_span){begin, (size_t)(*inout_at - begin)};
 }
 
+/* Returns NULL if the account of memory rejects the candidate; the call has then failed. */
 static struct gateway_candidate *create_candidate(struct gateway_call *call, const struct etcd_lock_request *request) {
-    size_t name = request->name.size;
-    struct gateway_candidate *candidate =
-        memory_zalloc(sizeof *candidate + 4 * name + request->value.size + sizeof "/0" + ETCD_CANDIDATE_SUFFIX_SIZE);
+    size_t bounds = 2 * (request->name.size + 1);
+    size_t size = sizeof(struct gateway_candidate) + bounds + request->value.size + ETCD_CANDIDATE_SUFFIX_SIZE;
+    struct charge charge = charge_open(call->pending.client, call->method->streams ? CHARGE_WATCH : CHARGE_REQUEST);
+    if (!charge_try(&charge, size + bounds)) { /* The index has a copy of the bounds for each name. */
+        struct gateway_error error = {
+            .code = GRPC_RESOURCE_EXHAUSTED, .text = "etcdserver: too many requests", .limit = charge_limit(charge.kind)};
+        charge_close(&charge);
+        gateway_fail_error(call, call->method->streams ? &gateway_no_watch_memory : &error);
+        return NULL;
+    }
+    struct gateway_candidate *candidate = memory_zalloc(size);
+    candidate->charge = charge;
     char *at = candidate->bytes;
     candidate->call = call;
     candidate->lease = request->lease;
-    candidate->name = append_text(&at, request->name, "");
     candidate->value = append_text(&at, request->value, "");
-    candidate->prefix = append_text(&at, request->name, "/");
     candidate->prefix_end = append_text(&at, request->name, "0"); /* '0' follows '/' in ASCII. */
-    candidate->key = (struct json_span){at, 0};
+    candidate->prefix = append_text(&at, request->name, "/");
+    candidate->name = (struct json_span){candidate->prefix.data, request->name.size};
     candidate->range = key_range_of(candidate->prefix, candidate->prefix_end);
     candidate->waiter.watcher.owner = candidate;
     call->state = candidate;
@@ -162,10 +177,9 @@ static struct gateway_candidate *create_candidate(struct gateway_call *call, con
 }
 
 static void build_key(struct gateway_candidate *candidate) {
-    char suffix[ETCD_CANDIDATE_SUFFIX_SIZE];
-    etcd_candidate_format_suffix(candidate->lease, suffix);
-    char *at = (char *)(uintptr_t)candidate->key.data;
-    candidate->key = append_text(&at, candidate->name, suffix);
+    char *suffix = (char *)(uintptr_t)candidate->name.data + candidate->name.size;
+    etcd_candidate_format_suffix(candidate->lease, suffix); /* It begins with the slash of `prefix`. */
+    candidate->key = (struct json_span){candidate->name.data, candidate->name.size + strlen(suffix)};
 }
 
 static bool is_lock(const struct gateway_candidate *candidate) {
@@ -324,7 +338,7 @@ static void cancel_campaign(struct gateway_call *call) {
 
 void gateway_campaign(struct gateway_call *call, const void *message) {
     struct gateway_candidate *candidate = create_candidate(call, message);
-    if (!check_access(candidate)) {
+    if (candidate == NULL || !check_access(candidate)) {
         return;
     }
     call->on_cancel = cancel_campaign;
@@ -396,6 +410,9 @@ void gateway_proclaim(struct gateway_call *call, const void *message) {
     const struct etcd_lock_request copied = {
         .name = request->leader->key, .lease = request->leader->lease, .value = request->value};
     struct gateway_candidate *leader = create_candidate(call, &copied);
+    if (leader == NULL) {
+        return;
+    }
     leader->key = leader->name;
     leader->created = request->leader->rev;
     if (leader->lease == 0) { /* Without a lease, the key would lead forever. */
@@ -421,6 +438,7 @@ static void send_leader(struct gateway_candidate *candidate, const struct pair *
     struct kv key_value = gateway_describe_pair(holder, false);
     struct etcd_header header = gateway_header(call->api, (uint64_t)store->revision);
     struct etcd_leader_response response = {.header = &header, .kv = &key_value};
+    work_count(0, kv_size(holder));
     candidate->sent_revision = key_value.mod_revision;
     (last ? call->transport->respond : call->transport->send)(call, &etcd_leader_response_schema, &response);
 }
@@ -451,7 +469,7 @@ static void on_leader_readable(struct gateway_call *call) {
 }
 
 void gateway_leader(struct gateway_call *call, const void *message) {
-    if (check_access(create_candidate(call, message))) {
+    if (create_candidate(call, message) != NULL && check_access(call->state)) {
         gateway_read(call, (struct api_read){.adopts = true, .metrics = SUBMISSION_COUNTED}, on_leader_readable);
     }
 }
@@ -481,14 +499,17 @@ void gateway_elections_turn(struct gateway *gateway, const struct gateway_ending
         return;
     }
     struct gateway_candidate *candidate;
-    etcd_candidate_index_update(&gateway->elections, node_machine_state(gateway->api->node));
-    while ((candidate = etcd_candidate_index_next(&gateway->elections)) != NULL) {
+    gateway->api->has_work |= !etcd_candidate_index_update(&gateway->elections, node_machine_state(gateway->api->node));
+    uint64_t slice = work_done;
+    while (!work_slice_is_over(slice) && (candidate = etcd_candidate_index_next(&gateway->elections)) != NULL) {
+        work_count(CHECK_WORK, candidate->name.size);
         if (candidate->call->method->streams) {
             observe_leader(candidate);
         } else {
             check_acquired(candidate);
         }
     }
+    gateway->api->has_work |= work_slice_is_over(slice);
 }
 
 void gateway_elections_recheck(struct gateway *gateway) {

@@ -9,6 +9,8 @@
 #define PERMISSION_DENIED "etcdserver: permission denied"
 
 const struct gateway_error gateway_response_dropped = {.code = GRPC_UNKNOWN, .text = GRPC_RESPONSE_DROPPED};
+const struct gateway_error gateway_no_watch_memory = {
+    .code = GRPC_UNAVAILABLE, .text = "etcdserver: too many watches are open at once", .limit = LIMIT_WATCHES};
 
 bool gateway_read_error(struct json_span result, char text[PROBLEM_DETAIL_SIZE], struct gateway_error *out_error) {
     static const char prefix[] = "{\"error\":";

@@ -14,6 +14,8 @@ static void *create_gateway(struct api *api) {
 static void destroy_gateway(void *state) {
     struct gateway *gateway = state;
     assert(gateway->streams == NULL);
+    while (!gateway_watches_collect(gateway)) {
+    }
     free(state);
 }
 

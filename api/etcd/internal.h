@@ -104,6 +104,7 @@ struct gateway_call {
 struct gateway {
     struct api *api;
     struct gateway_stream *streams;        /* Watch streams; each is owned by its request or call. */
+    struct gateway_stream *closed_streams; /* Owned; streams whose call has ended. */
     struct etcd_watcher_index watchers;    /* The key ranges that watches wait on. */
     struct gateway_candidate *candidates;  /* Waiting candidates and observers; each is owned by its call. */
     struct etcd_candidate_index elections; /* Finds the candidates and observers that a write affects. */
@@ -204,6 +205,8 @@ void gateway_read(struct gateway_call *call, struct api_read read, void (*on_rea
 /* -- error.c -- */
 
 extern const struct gateway_error gateway_response_dropped;
+/* The error for a watch or an observer that the account of memory rejects. etcd's clients resume after it. */
+extern const struct gateway_error gateway_no_watch_memory;
 /* Parses the state machine's {"error":TEXT,"code":N}. Returns false if `result` is not an error. `text` receives the
  * decoded message, which `out_error` borrows. */
 bool gateway_read_error(struct json_span result, char text[PROBLEM_DETAIL_SIZE], struct gateway_error *out_error);
@@ -305,6 +308,8 @@ void gateway_watch_begin(struct grpc_call *call);
 void gateway_watch_message(struct grpc_call *call, const char *bytes, size_t size);
 /* Advances the watches whose keys have changed. First ends the streams to which `ending` applies, unless it is NULL. */
 void gateway_watches_turn(struct gateway *gateway, const struct gateway_ending *ending);
+/* Frees the closed streams for one slice of work. Returns true if none is left. */
+bool gateway_watches_collect(struct gateway *gateway);
 /* Ends the streams that have a watch outside their token's present prefixes. */
 void gateway_watches_recheck(struct gateway *gateway);
 

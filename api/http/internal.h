@@ -64,6 +64,7 @@ struct api {
     /* Looks up a route in the table of all routes, like route_search. */
     const struct route *(*find_route)(const char *method, const char *path, size_t size, char out_allow[ROUTE_ALLOW_SIZE]);
     void *extension_state; /* State of options.extension_api; NULL: there is none. */
+    bool has_work;         /* The extension API has yielded, so the loop must not sleep. */
     size_t watches;        /* Open watches of this node's clients. */
     size_t doctors;        /* GET /v1/doctor requests in progress. */
     size_t traces;         /* GET /v1/trace and /v1/failover requests in progress. */

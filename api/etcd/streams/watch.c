@@ -3,6 +3,8 @@
 #include "api/permission/permission.h"
 #include "server/base/list.h"
 #include "server/base/memory.h"
+#include "server/base/table.h"
+#include "server/base/work.h"
 #include "server/machine/etcd/etcd.h"
 #include "server/machine/etcd/scope.h"
 
@@ -10,24 +12,36 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum { NO_WATCH = -1, PROGRESS_CHECK_MS = 1000, UNSENT_BYTES_MAX = 256 * 1024 };
+enum {
+    NO_WATCH = -1,
+    PROGRESS_CHECK_MS = 1000,
+    UNSENT_BYTES_MAX = 256 * 1024,
+    MESSAGE_WORK = 32,  /* Units of work to send a message, besides its events. */
+    OVERHEAD_BYTES = 64 /* The memory of a watch in the table of IDs, and in the allocator. */
+};
+
+struct gateway_start {
+    struct gateway_start *next;
+    struct gateway_start *previous;
+    uint64_t revision; /* 0: the start is not in its stream's list. */
+};
 
 struct gateway_watch {
-    struct gateway_watch *next; /* In its stream's list. */
+    int64_t id;                 /* Must be first, for the table. */
+    struct gateway_watch *next; /* In `due` of its stream if the watcher is idle, otherwise in `waiting`. */
     struct gateway_watch *previous;
     struct gateway_stream *stream;
-    struct submission pending;
     struct etcd_watcher watcher;
     struct etcd_watch_create create; /* Its keys point into `bytes`. */
-    int64_t id;
+    struct gateway_start start;
+    uint64_t number;  /* The value of `requested` in its stream after its create request. */
     char *rejection;  /* Owned; why the watch is rejected, or NULL. */
     uint64_t from;    /* The next revision to send; 0 to start after the current one. */
     bool begun;       /* The `created` response has been sent. */
-    bool held;        /* The `created` response waits for that of the watch before it. */
-    bool cancelled;   /* The client cancelled the watch before it had begun. */
+    bool cancelled;   /* The client has cancelled the watch, but the response has to wait. */
     bool caught_up;   /* All history has been sent; each revision now gets its own message. */
     bool synced;      /* The watch has waited in the index, and its client has not held it back since. */
-    uint64_t sent_ms; /* When the last response was sent. */
+    uint64_t sent_ms; /* When the last response was sent, or the last notification skipped. */
     char bytes[];
 };
 
@@ -38,17 +52,65 @@ static struct api *api_of(const struct gateway_watch *watch) {
 /* Returns false if the send buffer is full. Watches then pause until it has drained. */
 static bool has_space(const struct gateway_stream *stream) {
     struct gateway_call *call = stream->call;
-    return call->rpc != NULL ? grpc_unsent(call->rpc) < UNSENT_BYTES_MAX : call->transport->has_space(call);
+    return call != NULL &&
+           (call->rpc != NULL ? grpc_unsent(call->rpc) < UNSENT_BYTES_MAX : call->transport->has_space(call));
 }
 
 static struct etcd_watch make_request(struct gateway_watch *watch) {
     return (struct etcd_watch){.create_request = &watch->create, .from = (int64_t)watch->from, .synced = watch->synced};
 }
 
+/* -- The watches of a stream -- */
+
+static size_t watch_bytes(const struct etcd_watch_create *create, const char *rejection) {
+    return sizeof(struct gateway_watch) + OVERHEAD_BYTES + create->key.size + create->range_end.size +
+           (rejection != NULL ? strlen(rejection) : 0);
+}
+
+/* Takes the watch out of its queue, and out of the index. */
+static void unlink_watch(struct gateway_watch *watch) {
+    struct gateway_stream *stream = watch->stream;
+    if (watch->watcher.status == ETCD_WATCHER_IDLE) {
+        QUEUE_UNLINK(stream->due, stream->last_due, watch);
+    } else {
+        QUEUE_UNLINK(stream->waiting, stream->last_waiting, watch);
+        etcd_watcher_index_remove(&stream->gateway->watchers, &watch->watcher);
+    }
+}
+
+static void make_due(struct gateway_watch *watch) {
+    unlink_watch(watch);
+    watch->synced = watch->synced && has_space(watch->stream);
+    QUEUE_APPEND(watch->stream->due, watch->stream->last_due, watch);
+}
+
+static void forget_start(struct gateway_stream *stream, struct gateway_start *start) {
+    start->revision = 0;
+    LIST_UNLINK(stream->starts, start);
+}
+
+static void free_watch(struct gateway_watch *watch) {
+    struct gateway_stream *stream = watch->stream;
+    work_count(MESSAGE_WORK, 0);
+    unlink_watch(watch);
+    if (watch->rejection == NULL && !watch->cancelled) {
+        table_remove(&stream->ids, watch, table_by_id);
+    }
+    if (watch->start.revision != 0) {
+        forget_start(stream, &watch->start);
+    }
+    charge_set(&stream->charge, stream->charge.bytes - watch_bytes(&watch->create, watch->rejection));
+    stream->count--;
+    api_of(watch)->watches--;
+    free(watch->rejection);
+    free(watch);
+}
+
 /* -- Messages -- */
 
 static void send_response(struct gateway_watch *watch, uint64_t revision, struct etcd_watch_response *response) {
     struct etcd_header header = gateway_header(api_of(watch), revision);
+    work_count(MESSAGE_WORK, 0);
     response->header = &header;
     response->watch_id = watch->id;
     watch->sent_ms = api_of(watch)->now_ms;
@@ -82,31 +144,48 @@ static void send_changes(struct gateway_watch *watch, const struct etcd_changes 
     }
 }
 
-/* Sends the large revision `watch->from`. Returns false if it fits in no message. */
-static bool send_large_revision(struct gateway_watch *watch, uint64_t current_revision) {
-    struct gateway_stream *stream = watch->stream;
-    const struct store *store = node_machine_state(api_of(watch)->node);
-    struct etcd_header header = gateway_header(api_of(watch), watch->caught_up ? watch->from : current_revision);
-    const struct etcd_watch_response response = {.header = &header, .watch_id = watch->id};
-    watch->sent_ms = api_of(watch)->now_ms;
+/* Makes the revision `watch->from` the stream's large one. */
+static void open_large_revision(struct gateway_watch *watch, uint64_t current_revision) {
+    struct node *node = api_of(watch)->node;
     const struct etcd_watch request = make_request(watch);
+    const struct gateway_revision revision = {.cursor = etcd_event_cursor_open(node_machine_state(node), &request),
+                                              .hold = node_hold_state(node),
+                                              .references = 1,
+                                              .header_revision = watch->caught_up ? watch->from : current_revision};
+    watch->stream->large = memory_copy(&revision, sizeof revision);
     watch->from++;
-    return stream->transport->send_large(stream, &response, etcd_event_cursor_open(store, &request),
-                                         watch->create.fragment);
+}
+
+void gateway_revision_release(struct gateway_revision *revision) {
+    if (revision != NULL && --revision->references == 0) {
+        etcd_event_cursor_close(revision->cursor);
+        node_release_state(revision->hold);
+        free(revision);
+    }
+}
+
+/* Sends a part of the stream's large revision. Returns false if the watch has ended and is freed. */
+static bool send_large_revision(struct gateway_watch *watch) {
+    struct gateway_stream *stream = watch->stream;
+    struct etcd_header header = gateway_header(api_of(watch), stream->large->header_revision);
+    struct etcd_watch_response response = {.header = &header, .watch_id = watch->id};
+    enum gateway_sending sending = stream->transport->send_large(stream, &response, watch->create.fragment);
+    watch->sent_ms = api_of(watch)->now_ms;
+    if (sending != GATEWAY_SENDING) {
+        gateway_revision_release(stream->large);
+        stream->large = NULL;
+    }
+    if (sending == GATEWAY_TOO_LARGE) {
+        api_record_limit(api_of(watch), LIMIT_RESULT_BYTES);
+        response.canceled = true;
+        response.cancel_reason = json_span_of("etcdserver: a revision exceeds 2 GiB; watch with fragments");
+        send_response(watch, gateway_revision(api_of(watch)), &response);
+        free_watch(watch);
+    }
+    return sending != GATEWAY_TOO_LARGE;
 }
 
 /* -- Progress -- */
-
-static void free_watch(struct gateway_watch *watch) {
-    struct gateway_stream *stream = watch->stream;
-    (void)api_withdraw(&watch->pending);
-    etcd_watcher_index_remove(&stream->gateway->watchers, &watch->watcher);
-    LIST_UNLINK(stream->watches, watch);
-    stream->count--;
-    api_of(watch)->watches--;
-    free(watch->rejection);
-    free(watch);
-}
 
 /* Returns true if the watch must not get progress at `revision`: a client resumes after the revision of its last
  * notification, and would then receive events from before its start revision. */
@@ -114,27 +193,28 @@ static bool starts_in_future(const struct gateway_watch *watch, uint64_t revisio
     return watch->create.start_revision > (int64_t)revision + 1;
 }
 
+static bool is_idle(const struct gateway_watch *watch) {
+    return api_of(watch)->now_ms - watch->sent_ms >= GATEWAY_PROGRESS_MS;
+}
+
+/* Sends a progress notification if the watch has requested them. After a broken connection the client resumes from that
+ * revision; the revision of its last event may have been compacted. */
+static void notify_idle_watch(struct gateway_watch *watch, uint64_t revision) {
+    watch->sent_ms = api_of(watch)->now_ms;
+    if (watch->create.progress_notify && !starts_in_future(watch, revision)) {
+        send_response(watch, revision, &(struct etcd_watch_response){.created = false});
+    }
+}
+
 /* Returns a revision above `revision` that the stream's progress requests must wait for, or 0 if there is none. */
-static uint64_t find_awaited_revision(const struct gateway_stream *stream, uint64_t revision) {
+static uint64_t find_awaited_revision(struct gateway_stream *stream, uint64_t revision) {
     if (revision < stream->progress_revision) {
         return stream->progress_revision;
     }
-    const struct gateway_watch *watch = stream->watches;
-    while (watch != NULL && !starts_in_future(watch, revision)) {
-        watch = watch->next;
+    while (stream->starts != NULL && stream->starts->revision <= revision + 1) {
+        forget_start(stream, stream->starts);
     }
-    return watch != NULL ? (uint64_t)watch->create.start_revision - 1 : 0;
-}
-
-/* Returns true if all watches of the stream have sent every event and wait for more, and none starts beyond the revision
- * after `revision`. */
-static bool is_up_to_date(const struct gateway_stream *stream, uint64_t revision) {
-    for (const struct gateway_watch *watch = stream->watches; watch != NULL; watch = watch->next) {
-        if (watch->watcher.status != ETCD_WATCHER_WAITING || watch->from > revision + 1) {
-            return false;
-        }
-    }
-    return true;
+    return stream->starts != NULL ? stream->starts->revision - 1 : 0;
 }
 
 /* Responds to the pending progress requests if the stream is up to date. The ID NO_WATCH addresses all of its watches. */
@@ -148,7 +228,7 @@ static void send_progress(struct gateway_stream *stream) {
     if (awaited != 0 && (gateway->progress_due == 0 || awaited < gateway->progress_due)) {
         gateway->progress_due = awaited;
     }
-    if (awaited != 0 || !is_up_to_date(stream, revision)) {
+    if (awaited != 0 || stream->due != NULL) {
         return;
     }
     struct etcd_header header = gateway_header(gateway->api, revision);
@@ -160,9 +240,6 @@ static void send_progress(struct gateway_stream *stream) {
 
 /* -- Reading events -- */
 
-static void advance_watch(struct gateway_watch *watch);
-static void query_events(struct gateway_watch *watch, bool adopts);
-
 static void send_created(struct gateway_watch *watch, uint64_t revision) {
     watch->begun = true;
     struct etcd_watch_response response = {.created = true};
@@ -172,10 +249,6 @@ static void send_created(struct gateway_watch *watch, uint64_t revision) {
         response.cancel_reason = json_span_of(watch->rejection);
     }
     send_response(watch, revision, &response);
-    if (watch->previous != NULL && watch->previous->held) {
-        watch->previous->held = false;
-        query_events(watch->previous, false);
-    }
 }
 
 static void cancel_watch(struct gateway_watch *watch) {
@@ -207,13 +280,8 @@ static bool process_changes(struct gateway_watch *watch, const struct etcd_chang
     }
     send_changes(watch, changes, arena);
     watch->from = (uint64_t)changes->next;
-    if (changes->next_is_large && !send_large_revision(watch, revision)) {
-        api_record_limit(api_of(watch), LIMIT_RESULT_BYTES);
-        struct etcd_watch_response response = {
-            .canceled = true, .cancel_reason = json_span_of("etcdserver: a revision exceeds 2 GiB; watch with fragments")};
-        send_response(watch, revision, &response);
-        free_watch(watch);
-        return false;
+    if (changes->next_is_large) {
+        open_large_revision(watch, revision);
     }
     watch->caught_up = watch->caught_up || watch->from > revision;
     return true;
@@ -226,63 +294,84 @@ static void fail_stream(struct gateway_stream *stream, const struct problem *pro
     stream->transport->end(stream, &error);
 }
 
-static void on_readable(void *context, const struct node_query_answer *result) {
-    struct gateway_watch *watch = context;
+/* Moves a due watch that has caught up into the index, and any other to the end of the queue. */
+static void advance_watch(struct gateway_watch *watch, const struct store *store) {
     struct gateway_stream *stream = watch->stream;
-    if (result->problem.code != PROBLEM_NONE) {
-        fail_stream(watch->stream, &result->problem);
+    if (watch->cancelled || (uint64_t)store->revision >= watch->from) {
+        make_due(watch);
         return;
     }
-    /* Clients match `created` responses to their requests by order. The list has the newest watch first. */
-    if (!watch->begun && watch->next != NULL && !watch->next->begun) {
-        watch->held = true;
-        return;
+    if (is_idle(watch)) { /* Changes that a filter drops may wake the watch too often for notify_idle_watches. */
+        notify_idle_watch(watch, (uint64_t)store->revision);
     }
+    unlink_watch(watch);
+    watch->synced = true;
+    etcd_watcher_index_add(&stream->gateway->watchers, store, &watch->watcher, (int64_t)watch->from);
+    QUEUE_APPEND(stream->waiting, stream->last_waiting, watch);
+}
+
+/* Sends the next events of the first due watch. May end the stream. */
+static void serve_watch(struct gateway_stream *stream, const struct store *store) {
+    struct gateway_watch *watch = stream->due;
     struct etcd_arena arena = {0};
-    const struct etcd_watch request = make_request(watch);
-    const struct store *store = node_machine_state(api_of(watch)->node);
-    struct etcd_changes changes = etcd_events_read_small(store, &request, stream->large_bytes, &arena);
     bool cancelled = watch->cancelled;
-    bool active = process_changes(watch, &changes, &arena);
-    etcd_arena_free(&arena);
-    if (!active && stream->transport->single_watch) {
-        stream->transport->end(stream, NULL);
-        return;
+    bool active;
+    if (stream->large != NULL) {
+        active = send_large_revision(watch);
+    } else {
+        const struct etcd_watch request = make_request(watch);
+        struct etcd_changes changes = etcd_events_read(store, &request, stream->large_bytes, &arena);
+        active = process_changes(watch, &changes, &arena);
     }
-    if (active) {
-        advance_watch(watch);
-    } else if (stream->watches == NULL && !cancelled) {
+    etcd_arena_free(&arena);
+    if (active && stream->large == NULL) {
+        advance_watch(watch, store);
+    } else if (!active && stream->transport->single_watch) {
+        stream->transport->end(stream, NULL);
+    } else if (stream->count == 0 && !cancelled) {
         stream->progress_requests = 0; /* As in etcd, a stream whose watches have failed gets no progress. */
     }
-    send_progress(stream);
 }
 
-/* Only the first read of a watch adopts the state, and only that one can fail before this returns. */
-static void query_events(struct gateway_watch *watch, bool adopts) {
-    struct problem problem;
-    const struct node_query query = {.consistency = NODE_STALE,
-                                     .catch_up = watch->begun ? NODE_CATCH_UP_NONE : NODE_CATCH_UP_REQUIRED};
-    const struct api_read read = {.query = query, .adopts = adopts, .done = on_readable, .context = watch};
-    if (!api_read(&watch->pending, read, &problem)) {
-        fail_stream(watch->stream, &problem);
-    }
-}
+static void on_readable(void *context, const struct node_query_answer *result);
 
-/* Queries the next events if there are any and the stream has space. A watch that has caught up waits in the index. */
-static void advance_watch(struct gateway_watch *watch) {
-    struct gateway_stream *stream = watch->stream;
-    const void *state = node_machine_state(api_of(watch)->node);
-    if (!watch->begun || watch->pending.ticket != 0 || watch->watcher.status != ETCD_WATCHER_IDLE) {
+/* Responds to progress requests, or begins a read if watches are due and the stream has space. May end the stream. */
+static void continue_stream(struct gateway_stream *stream) {
+    if (stream->call == NULL) {
         return;
     }
-    if (etcd_revision(state) < watch->from) {
-        watch->synced = true;
-        etcd_watcher_index_add(&stream->gateway->watchers, state, &watch->watcher, (int64_t)watch->from);
-    } else if (has_space(stream)) {
-        query_events(watch, false);
-    } else {
-        watch->synced = false;
+    send_progress(stream);
+    if (stream->due == NULL || stream->call->pending.ticket != 0 || !has_space(stream)) {
+        return;
     }
+    struct problem problem;
+    bool has_new = stream->covered < stream->requested;
+    const struct node_query query = {.consistency = NODE_STALE,
+                                     .catch_up = has_new ? NODE_CATCH_UP_REQUIRED : NODE_CATCH_UP_NONE};
+    const struct api_read read = {.query = query, .adopts = has_new, .done = on_readable, .context = stream};
+    stream->covered = stream->requested;
+    if (!api_read(&stream->call->pending, read, &problem)) {
+        fail_stream(stream, &problem);
+    }
+}
+
+/* A watch that was requested after the read began needs another read. So do those behind it: clients match `created`
+ * responses to their requests by order. */
+static void on_readable(void *context, const struct node_query_answer *result) {
+    struct gateway_stream *stream = context;
+    if (result->problem.code != PROBLEM_NONE) {
+        fail_stream(stream, &result->problem);
+        return;
+    }
+    const struct store *store = node_machine_state(stream->gateway->api->node);
+    uint64_t revision = (uint64_t)store->revision;
+    stream->progress_revision = revision > stream->progress_revision ? revision : stream->progress_revision;
+    uint64_t slice = work_done;
+    while (stream->due != NULL && stream->due->number <= stream->covered && has_space(stream) &&
+           !work_slice_is_over(slice)) {
+        serve_watch(stream, store);
+    }
+    continue_stream(stream);
 }
 
 /* -- Permissions -- */
@@ -306,33 +395,16 @@ static char *deny_watch(const struct gateway_stream *stream, const struct proble
 
 /* -- Streams -- */
 
-static void register_stream(struct gateway_stream *stream) {
-    struct gateway *gateway = stream->gateway;
-    if (gateway->streams == stream || stream->previous != NULL) {
-        return;
-    }
-    stream->begun_ms = gateway->api->now_ms;
-    LIST_PUSH(gateway->streams, stream);
-}
-
 static struct gateway_watch *find_watch(const struct gateway_stream *stream, int64_t id) {
-    struct gateway_watch *watch = stream->watches;
-    while (watch != NULL && (watch->id != id || watch->cancelled || watch->rejection != NULL)) {
-        watch = watch->next;
-    }
-    return watch;
+    return table_find(&stream->ids, &id, table_by_id);
 }
 
 /* Returns `requested`, or the next free ID if it is 0. */
 static int64_t choose_id(struct gateway_stream *stream, int64_t requested) {
-    stream->has_client_ids = stream->has_client_ids || requested != 0;
-    if (requested != 0) {
-        return requested;
-    }
-    while (stream->has_client_ids && find_watch(stream, stream->next_id) != NULL) {
+    while (requested == 0 && find_watch(stream, stream->next_id) != NULL) {
         stream->next_id++;
     }
-    return stream->next_id++;
+    return requested != 0 ? requested : stream->next_id++;
 }
 
 /* Returns the reason to reject the watch, or NULL. Records a limit that it hits. */
@@ -353,23 +425,47 @@ static const char *check_create_request(const struct gateway_stream *stream, con
     return duplicate ? "mvcc: duplicate watch ID provided on the WatchStream" : NULL;
 }
 
-/* Copies the request's keys into the watch. An empty key stands for the smallest key, "\0". */
-static void copy_keys(struct gateway_watch *watch, const struct etcd_watch_create *create) {
-    struct json_span key = create->key.size > 0 ? create->key : (struct json_span){"", 1};
-    memcpy(watch->bytes, key.data, key.size);
+/* Cuts a bound of a range after the bytes that can matter in a comparison with a key. */
+static struct json_span cut_bound(struct json_span bound) {
+    return (struct json_span){bound.data, bound.size <= PAIR_KEY_SIZE_MAX ? bound.size : PAIR_KEY_SIZE_MAX + 1};
+}
+
+/* Adds a due watch, with a copy of the request's keys. Takes ownership of `rejection`. */
+static void add_watch(struct gateway_stream *stream, const struct etcd_watch_create *create, char *rejection) {
+    struct gateway_watch *watch = memory_zalloc(sizeof *watch + create->key.size + create->range_end.size);
+    watch->stream = stream;
+    watch->number = ++stream->requested;
+    watch->rejection = rejection;
+    watch->from = create->start_revision > 0 ? (uint64_t)create->start_revision : 0;
+    watch->create = *create;
+    watch->create.key.data = memcpy(watch->bytes, create->key.data, create->key.size);
     if (create->range_end.size > 0) {
-        memcpy(watch->bytes + key.size, create->range_end.data, create->range_end.size);
+        watch->create.range_end.data =
+            memcpy(watch->bytes + create->key.size, create->range_end.data, create->range_end.size);
     }
-    watch->create.key = (struct json_span){watch->bytes, key.size};
-    watch->create.range_end = (struct json_span){watch->bytes + key.size, create->range_end.size};
     watch->watcher.range = key_range_of(watch->create.key, watch->create.range_end);
     watch->watcher.owner = watch;
+    if (rejection == NULL) {
+        watch->id = choose_id(stream, create->watch_id);
+        table_add(&stream->ids, watch, table_by_id);
+    }
+    if (watch->from != 0) {
+        watch->start.revision = watch->from;
+        LIST_PUSH(stream->starts, &watch->start);
+    }
+    QUEUE_APPEND(stream->due, stream->last_due, watch);
+    stream->count++;
+    api_of(watch)->watches++;
+    if (stream->requested == 1) {
+        stream->begun_ms = api_of(watch)->now_ms;
+        LIST_PUSH(stream->gateway->streams, stream);
+    }
 }
 
 void gateway_stream_create_watch(struct gateway_stream *stream, const struct etcd_watch_create *create) {
     struct problem problem;
     bool allowed = check_access(stream, create, &problem);
-    if (!allowed && stream->watches == NULL) { /* With other watches, the stream goes on, as in etcd. */
+    if (!allowed && stream->count == 0) { /* With other watches, the stream goes on, as in etcd. */
         fail_stream(stream, &problem);
         return;
     }
@@ -377,56 +473,55 @@ void gateway_stream_create_watch(struct gateway_stream *stream, const struct etc
     char *rejection = !allowed          ? deny_watch(stream, &problem)
                       : invalid != NULL ? memory_text(invalid, strlen(invalid))
                                         : NULL;
-    struct gateway_watch *watch = memory_zalloc(sizeof *watch + create->key.size + create->range_end.size + 1);
-    watch->stream = stream;
-    watch->rejection = rejection;
-    watch->id = rejection != NULL ? NO_WATCH : choose_id(stream, create->watch_id);
-    watch->from = create->start_revision > 0 ? (uint64_t)create->start_revision : 0;
-    watch->create = *create;
-    copy_keys(watch, create);
-    LIST_PUSH(stream->watches, watch);
-    stream->count++;
-    api_of(watch)->watches++;
-    register_stream(stream);
-    watch->pending = stream->call->pending;
-    query_events(watch, true);
+    struct etcd_watch_create kept = *create;
+    kept.key = create->key.size > 0 ? cut_bound(create->key) : (struct json_span){"", 1}; /* The smallest key, "\0". */
+    kept.range_end = cut_bound(create->range_end);
+    if (!charge_try(&stream->charge, stream->charge.bytes + watch_bytes(&kept, rejection))) {
+        free(rejection);
+        api_record_limit(stream->gateway->api, gateway_no_watch_memory.limit);
+        stream->transport->end(stream, &gateway_no_watch_memory);
+        return;
+    }
+    add_watch(stream, &kept, rejection);
+    continue_stream(stream);
 }
 
+/* The response must neither precede the `created` response, nor stand between the fragments of a revision. */
 void gateway_stream_cancel_watch(struct gateway_stream *stream, int64_t id) {
     struct gateway_watch *watch = find_watch(stream, id);
-    if (watch != NULL && watch->begun) {
+    if (watch != NULL && watch->begun && stream->large == NULL) {
         cancel_watch(watch);
-        send_progress(stream);
     } else if (watch != NULL) {
-        watch->cancelled = true; /* The `created` response comes first. */
+        watch->cancelled = true;
+        table_remove(&stream->ids, watch, table_by_id);
+        if (watch->watcher.status != ETCD_WATCHER_IDLE) {
+            make_due(watch);
+        }
     }
+    continue_stream(stream);
 }
 
 void gateway_stream_request_progress(struct gateway_stream *stream) {
-    stream->progress_requests = stream->watches != NULL ? stream->progress_requests + 1 : 0;
+    stream->progress_requests = stream->count > 0 ? stream->progress_requests + 1 : 0;
     stream->progress_revision = gateway_revision(stream->gateway->api);
     send_progress(stream);
 }
 
 static void on_drained(struct gateway_call *call) {
-    struct gateway_stream *stream = call->state;
-    for (struct gateway_watch *watch = stream->watches; watch != NULL; watch = watch->next) {
-        advance_watch(watch);
-    }
-    send_progress(stream);
+    continue_stream(call->state);
 }
 
-static void free_stream(void *state) {
+static void close_stream(void *state) {
     struct gateway_stream *stream = state;
     struct gateway *gateway = stream->gateway;
-    for (struct gateway_watch *next, *watch = stream->watches; watch != NULL; watch = next) {
-        next = watch->next;
-        free_watch(watch);
-    }
-    if (gateway->streams == stream || stream->previous != NULL) {
+    (void)api_withdraw(&stream->call->pending);
+    gateway_revision_release(stream->large);
+    stream->call = NULL;
+    if (stream->requested > 0) {
         LIST_UNLINK(gateway->streams, stream);
     }
-    free(stream);
+    LIST_PUSH(gateway->closed_streams, stream);
+    gateway->api->has_work = true;
 }
 
 struct gateway_stream *gateway_stream_create(struct gateway_call *call, const struct gateway_stream_transport *transport) {
@@ -437,33 +532,49 @@ struct gateway_stream *gateway_stream_create(struct gateway_call *call, const st
                                       .principal = call->rpc != NULL ? &call->rpc->principal : &call->request->who,
                                       .has_token = call->rpc != NULL ? call->rpc->has_token
                                                                      : call->request->head.authorization.count > 0,
-                                      .large_bytes = EVENTS_LARGE_BYTES};
+                                      .large_bytes = EVENTS_LARGE_BYTES,
+                                      .charge = charge_open(call->pending.client, CHARGE_WATCH)};
     call->state = stream;
-    call->release = free_stream;
+    call->release = close_stream;
     call->on_drained = on_drained;
     return stream;
 }
 
 /* -- The event loop -- */
 
-/* Sends a progress notification to each idle watch that requested them. After a broken connection the client resumes from
- * that revision; the revision of its last event may have been compacted. */
-static void notify_idle_watches(struct gateway *gateway) {
-    uint64_t now_ms = gateway->api->now_ms;
-    if (now_ms < gateway->next_progress_ms) {
-        return;
-    }
-    gateway->next_progress_ms = now_ms + PROGRESS_CHECK_MS;
-    for (struct gateway_stream *stream = gateway->streams; stream != NULL; stream = stream->next) {
-        for (struct gateway_watch *watch = stream->watches; watch != NULL; watch = watch->next) {
-            if (watch->create.progress_notify && watch->watcher.status == ETCD_WATCHER_WAITING &&
-                !starts_in_future(watch, (uint64_t)gateway->watchers.revision) &&
-                now_ms - watch->sent_ms >= GATEWAY_PROGRESS_MS && has_space(stream)) {
-                struct etcd_watch_response response = {.created = false};
-                send_response(watch, (uint64_t)etcd_watcher_revision(&gateway->watchers, &watch->watcher), &response);
-            }
+bool gateway_watches_collect(struct gateway *gateway) {
+    for (uint64_t slice = work_done; gateway->closed_streams != NULL && !work_slice_is_over(slice);) {
+        struct gateway_stream *stream = gateway->closed_streams;
+        if (stream->count > 0) {
+            free_watch(stream->due != NULL ? stream->due : stream->waiting);
+        } else {
+            LIST_UNLINK(gateway->closed_streams, stream);
+            charge_close(&stream->charge);
+            free(stream);
         }
     }
+    return gateway->closed_streams == NULL;
+}
+
+/* Returns false if it has yielded before it has finished. */
+static bool notify_idle_watches(struct gateway *gateway) {
+    uint64_t revision = (uint64_t)gateway->watchers.revision;
+    uint64_t slice = work_done;
+    for (struct gateway_stream *stream = gateway->streams; stream != NULL; stream = stream->next) {
+        struct gateway_watch *watch;
+        while ((watch = stream->waiting) != NULL && is_idle(watch) && stream->progress_revision <= revision &&
+               stream->large == NULL && has_space(stream)) {
+            if (work_slice_is_over(slice)) {
+                return false;
+            }
+            work_count(1, 0);
+            notify_idle_watch(watch, revision);
+            QUEUE_UNLINK(stream->waiting, stream->last_waiting, watch);
+            QUEUE_APPEND(stream->waiting, stream->last_waiting, watch);
+        }
+    }
+    gateway->next_progress_ms = gateway->api->now_ms + PROGRESS_CHECK_MS;
+    return true;
 }
 
 static void send_deferred_progress(struct gateway *gateway) {
@@ -485,16 +596,20 @@ static void end_old_streams(struct gateway *gateway, const struct gateway_ending
     }
 }
 
+/* Returns true if the client may still read the keys of all watches in the queue. */
+static bool check_queue(const struct gateway_watch *watch, struct problem *out_problem) {
+    while (watch != NULL && (watch->rejection != NULL || check_access(watch->stream, &watch->create, out_problem))) {
+        watch = watch->next;
+    }
+    return watch == NULL;
+}
+
 void gateway_watches_recheck(struct gateway *gateway) {
     struct gateway_stream *following;
     for (struct gateway_stream *stream = gateway->streams; stream != NULL; stream = following) {
         following = stream->next;
         struct problem problem;
-        const struct gateway_watch *watch = stream->watches;
-        while (watch != NULL && (watch->rejection != NULL || check_access(stream, &watch->create, &problem))) {
-            watch = watch->next;
-        }
-        if (watch != NULL) {
+        if (!check_queue(stream->due, &problem) || !check_queue(stream->waiting, &problem)) {
             fail_stream(stream, &problem);
         }
     }
@@ -504,16 +619,19 @@ void gateway_watches_turn(struct gateway *gateway, const struct gateway_ending *
     if (ending != NULL) {
         end_old_streams(gateway, ending);
     }
-    if (gateway->streams == NULL) {
+    if (gateway->streams == NULL && gateway->closed_streams == NULL) {
         return;
     }
-    struct etcd_watcher *watcher;
-    etcd_watcher_index_update(&gateway->watchers, node_machine_state(gateway->api->node));
-    while ((watcher = etcd_watcher_index_next(&gateway->watchers)) != NULL) {
-        struct gateway_watch *watch = watcher->owner;
-        watch->from = (uint64_t)watcher->from;
-        advance_watch(watch);
+    gateway->api->has_work |= !gateway_watches_collect(gateway);
+    gateway->api->has_work |= !etcd_watcher_index_update(&gateway->watchers, node_machine_state(gateway->api->node));
+    while (gateway->watchers.ready != NULL) {
+        struct gateway_watch *watch = gateway->watchers.ready->owner;
+        watch->from = (uint64_t)watch->watcher.from;
+        make_due(watch);
+        continue_stream(watch->stream);
     }
     send_deferred_progress(gateway);
-    notify_idle_watches(gateway);
+    if (gateway->api->now_ms >= gateway->next_progress_ms && !notify_idle_watches(gateway)) {
+        gateway->api->has_work = true;
+    }
 }

@@ -14,10 +14,9 @@ static void send_json(struct gateway_stream *stream, const struct etcd_watch_res
 /* -- Large revisions. They are written while the client reads, so that a million events do not block the node. -- */
 
 struct large_revision {
-    struct etcd_event_cursor *cursor;
-    struct node_state_hold *hold;
-    struct json_writer head; /* The message up to its first event; empty once it is written. */
-    size_t at;               /* The cursor's position. */
+    struct gateway_revision *events; /* One reference. */
+    struct json_writer head;         /* The message up to its first event; empty once it is written. */
+    size_t at;                       /* The cursor's position. */
 };
 
 static bool write_large_revision(void *context, struct json_writer *writer) {
@@ -28,7 +27,7 @@ static bool write_large_revision(void *context, struct json_writer *writer) {
         json_write_bytes(writer, revision->head.data, revision->head.size);
         json_writer_discard(&revision->head);
     }
-    if (!etcd_event_cursor_next(revision->cursor, &revision->at, &next)) {
+    if (!etcd_event_cursor_next(revision->events->cursor, &revision->at, &next)) {
         json_write_bytes(writer, "]}}", strlen("]}}"));
         return false;
     }
@@ -39,16 +38,16 @@ static bool write_large_revision(void *context, struct json_writer *writer) {
 
 static void close_large_revision(void *context) {
     struct large_revision *revision = context;
-    etcd_event_cursor_close(revision->cursor);
-    node_release_state(revision->hold);
+    gateway_revision_release(revision->events);
     free(revision);
 }
 
-static bool send_large(struct gateway_stream *stream, const struct etcd_watch_response *response,
-                       struct etcd_event_cursor *cursor, bool may_fragment) {
+static enum gateway_sending send_large(struct gateway_stream *stream, const struct etcd_watch_response *response,
+                                       bool may_fragment) {
     (void)may_fragment;
     struct large_revision *revision = memory_alloc(sizeof *revision);
-    *revision = (struct large_revision){.cursor = cursor, .hold = node_hold_state(stream->gateway->api->node)};
+    *revision = (struct large_revision){.events = stream->large};
+    stream->large->references++;
     json_write_object_begin(&revision->head);
     json_write_name(&revision->head, "result");
     etcd_message_write(&etcd_watch_response_schema, response, &revision->head);
@@ -58,7 +57,7 @@ static bool send_large(struct gateway_stream *stream, const struct etcd_watch_re
     const struct gateway_json_source source = {
         .context = revision, .write = write_large_revision, .close = close_large_revision};
     gateway_json_stream_send_source(stream->call, &source);
-    return true;
+    return GATEWAY_SENT;
 }
 
 /* -- The transport -- */

@@ -2,14 +2,12 @@
 #include "api/etcd/streams/watch.h"
 
 #include "server/base/memory.h"
+#include "server/base/work.h"
 
 #include <stdlib.h>
 #include <string.h>
 
-enum {
-    FRAGMENT_BYTES_MAX = 1536 * 1024, /* Larger responses are fragmented if the client allows it. */
-    REJECTED_MAX = 1000               /* Watches beyond the limit of a stream that may wait for their rejection. */
-};
+enum { FRAGMENT_BYTES_MAX = 1536 * 1024 /* Larger responses are fragmented if the client allows it. */ };
 
 static size_t encoded_size(const struct etcd_watch_response *response) {
     struct protobuf_writer writer = {.count_only = true};
@@ -55,33 +53,18 @@ static void send_protobuf(struct gateway_stream *stream, const struct etcd_watch
     stream->call->transport->send(stream->call, &etcd_watch_response_schema, &part);
 }
 
-/* -- Large revisions. They are encoded while they are sent, so their size does not count in the budget for responses. All
- * fragments are queued at once, because clients expect no other message between them. -- */
-
-/* The revision, which its fragments share. */
-struct revision {
-    struct etcd_event_cursor *cursor;
-    struct node_state_hold *hold;
-    size_t references;
-};
+/* -- Large revisions. They are encoded while they are sent. The size of a message precedes it, so it is measured first. --
+ */
 
 /* One message: a chunk without events, and one for each event. */
 struct fragment {
     struct gateway_chunks chunks; /* Must be first. */
-    struct revision *revision;
+    struct gateway_revision *revision;
     size_t at; /* The cursor's position for the next event. */
 };
 
-static void release_revision(struct revision *revision) {
-    if (--revision->references == 0) {
-        etcd_event_cursor_close(revision->cursor);
-        node_release_state(revision->hold);
-        free(revision);
-    }
-}
-
 /* Encodes the event at `*io_at`, and advances the position. Returns false if there is none. */
-static bool write_event(const struct revision *revision, size_t *io_at, struct protobuf_writer *writer) {
+static bool write_event(const struct gateway_revision *revision, size_t *io_at, struct protobuf_writer *writer) {
     struct etcd_cursor_event next;
     if (!etcd_event_cursor_next(revision->cursor, io_at, &next)) {
         return false;
@@ -98,54 +81,46 @@ static void write_next_event(void *context, struct protobuf_writer *writer) {
 
 static void close_fragment(void *context) {
     struct fragment *fragment = context;
-    release_revision(fragment->revision);
+    gateway_revision_release(fragment->revision);
     free(fragment->chunks.writer.data);
     free(fragment);
 }
 
-/* Advances `*io_at` past the events that fit in `limit` bytes, at least one. Returns their encoded size. */
-static size_t measure_events(const struct revision *revision, size_t *io_at, size_t limit, bool *out_more) {
-    struct protobuf_writer counter = {.count_only = true};
-    size_t size = 0;
-    size_t at = *io_at;
-    while ((*out_more = write_event(revision, &at, &counter)) && (size == 0 || counter.size <= limit)) {
-        size = counter.size;
-        *io_at = at;
-    }
-    return size;
-}
-
-static void send_fragment(struct grpc_call *rpc, const struct etcd_watch_response *response, struct revision *revision,
-                          size_t at, size_t events_size) {
+static void send_fragment(struct grpc_call *rpc, const struct etcd_watch_response *response,
+                          struct gateway_revision *revision) {
     struct fragment *fragment = memory_alloc(sizeof *fragment);
-    *fragment = (struct fragment){.chunks.write_next = write_next_event, .revision = revision, .at = at};
+    *fragment = (struct fragment){.chunks.write_next = write_next_event, .revision = revision, .at = revision->begin};
     revision->references++;
     protobuf_write(&etcd_watch_response_schema, response, &fragment->chunks.writer);
-    fragment->chunks.left = fragment->chunks.writer.size + events_size;
+    fragment->chunks.left = fragment->chunks.writer.size + revision->size;
     const struct grpc_source source = {.context = fragment, .read = gateway_read_chunks, .close = close_fragment};
     grpc_send_source(rpc, fragment->chunks.left, &source);
+    revision->begin = revision->end;
+    revision->size = 0;
 }
 
-static bool send_large(struct gateway_stream *stream, const struct etcd_watch_response *response,
-                       struct etcd_event_cursor *cursor, bool may_fragment) {
-    struct grpc_call *rpc = stream->call->rpc;
+/* Measures the next message, which has at least one event, and sends it. */
+static enum gateway_sending send_large(struct gateway_stream *stream, const struct etcd_watch_response *response,
+                                       bool may_fragment) {
     enum { HEAD_BYTES = 128 /* Upper bound of a response without events. */ };
     size_t limit = (may_fragment ? stream->fragment_bytes : INT32_MAX) - HEAD_BYTES;
-    struct revision *revision = memory_alloc(sizeof *revision);
-    *revision = (struct revision){.cursor = cursor, .hold = node_hold_state(rpc->api->node), .references = 1};
+    struct gateway_revision *revision = stream->large;
+    struct protobuf_writer counter = {.count_only = true, .size = revision->size};
     struct etcd_watch_response part = *response;
-    size_t end = 0;
-    bool fits = true;
-    do {
-        size_t begin = end;
-        size_t size = measure_events(revision, &end, limit, &part.fragment);
-        fits = may_fragment || !part.fragment;
-        if (fits) {
-            send_fragment(rpc, &part, revision, begin, size);
+    size_t at = revision->end;
+    uint64_t slice = work_done;
+    while ((part.fragment = write_event(revision, &at, &counter)) && (revision->size == 0 || counter.size <= limit)) {
+        revision->size = counter.size;
+        revision->end = at;
+        if (work_slice_is_over(slice)) {
+            return GATEWAY_SENDING;
         }
-    } while (fits && part.fragment);
-    release_revision(revision);
-    return fits;
+    }
+    if (part.fragment && !may_fragment) {
+        return GATEWAY_TOO_LARGE;
+    }
+    send_fragment(stream->call->rpc, &part, revision);
+    return part.fragment ? GATEWAY_SENDING : GATEWAY_SENT;
 }
 
 /* -- The transport -- */
@@ -200,9 +175,6 @@ void gateway_watch_message(struct grpc_call *call, const char *bytes, size_t siz
     } else if (belongs_elsewhere(stream)) {
         call->unprocessed = true;
         end_stream(stream, &(struct gateway_error){.code = GRPC_UNAVAILABLE, .text = GRPC_CANNOT_SERVE});
-    } else if (message.create_request != NULL && stream->count >= GATEWAY_STREAM_WATCHES_MAX + REJECTED_MAX) {
-        end_stream(stream, &(struct gateway_error){.code = GRPC_RESOURCE_EXHAUSTED,
-                                                   .text = "etcdserver: a stream may have at most 100000 watches"});
     } else if (message.create_request != NULL) {
         gateway_stream_create_watch(stream, message.create_request);
     } else if (message.cancel_request != NULL) {

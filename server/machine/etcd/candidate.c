@@ -3,6 +3,7 @@
 #include "server/base/list.h"
 #include "server/base/memory.h"
 #include "server/base/table.h"
+#include "server/base/work.h"
 #include "server/machine/etcd/listing.h"
 #include "server/machine/etcd/response.h"
 
@@ -198,14 +199,16 @@ static void wake_for_holder(struct etcd_candidate_index *index, struct etcd_elec
     }
 }
 
-void etcd_candidate_index_update(struct etcd_candidate_index *index, const struct store *store) {
+bool etcd_candidate_index_update(struct etcd_candidate_index *index, const struct store *store) {
     struct etcd_watcher *watcher;
-    etcd_watcher_index_update(&index->waiters, store);
-    etcd_watcher_index_update(&index->prefixes, store);
-    while ((watcher = etcd_watcher_index_next(&index->prefixes)) != NULL) {
+    bool has_all_keys = etcd_watcher_index_update(&index->waiters, store);
+    bool has_all_prefixes = etcd_watcher_index_update(&index->prefixes, store);
+    uint64_t slice = work_done;
+    while (!work_slice_is_over(slice) && (watcher = etcd_watcher_index_next(&index->prefixes)) != NULL) {
         wake_for_holder(index, watcher->owner, etcd_candidate_find_holder(store, &watcher->range));
         etcd_watcher_index_add(&index->prefixes, store, watcher, store->revision + 1);
     }
+    return has_all_keys && has_all_prefixes && index->prefixes.ready == NULL;
 }
 
 void *etcd_candidate_index_next(struct etcd_candidate_index *index) {

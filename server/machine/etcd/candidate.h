@@ -58,8 +58,9 @@ void etcd_candidate_index_add(struct etcd_candidate_index *index, const struct s
 /* Removes a waiter, which must be in the index. */
 void etcd_candidate_index_remove(struct etcd_candidate_index *index, struct etcd_waiter *waiter);
 
-/* Processes the changes since the last update, and marks the affected waiters as ready. */
-void etcd_candidate_index_update(struct etcd_candidate_index *index, const struct store *store);
+/* Processes the changes since the last update, and marks the affected waiters as ready. Returns false if it has yielded
+ * before it has finished. */
+bool etcd_candidate_index_update(struct etcd_candidate_index *index, const struct store *store);
 /* Returns the owner of a ready waiter, or NULL if there is none. */
 void *etcd_candidate_index_next(struct etcd_candidate_index *index);
 

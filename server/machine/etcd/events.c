@@ -1,9 +1,12 @@
 #include "server/machine/etcd/events.h"
 
 #include "server/base/memory.h"
+#include "server/base/work.h"
 
 #include <stdlib.h>
 #include <string.h>
+
+enum { EVENT_WORK = 16 /* Units of work to encode an event, besides its bytes. */ };
 
 struct selector {
     const struct etcd_watch_create *create;
@@ -25,6 +28,7 @@ static struct selector make_selector(const struct store *store, const struct etc
 
 static bool is_wanted(const struct selector *selector, const struct etcd_change *change) {
     uint32_t filter = change->pair != NULL ? ETCD_FILTER_PUTS : ETCD_FILTER_DELETES;
+    work_count(1, selector->range.begin.size);
     return (selector->create->filters & filter) == 0 && key_range_has(&selector->range, change_key(change));
 }
 
@@ -55,12 +59,11 @@ static const struct pair *find_previous(const struct selector *selector, size_t 
         return change->previous;
     }
     /* One transaction can put and delete a key several times. Its first change of the key has the previous pair. */
-    const struct etcd_change *first = change;
-    while (at > 0 && history_at(selector->history, --at)->revision == change->revision) {
-        const struct etcd_change *earlier = history_at(selector->history, at);
-        first = key_compare(change_key(earlier), change_key(change)) == 0 ? earlier : first;
-    }
-    return first->previous;
+    const struct selector same_key = {.create = &(struct etcd_watch_create){.filters = 0},
+                                      .range = {.kind = KEY_RANGE_ONE, .begin = change_key(change)},
+                                      .history = selector->history};
+    size_t first = find_wanted(&same_key, history_find(selector->history, change->revision), at);
+    return history_at(selector->history, first)->previous;
 }
 
 /* Fills in the event for the change at `at`. Returns the approximate size of its keys and values. */
@@ -77,56 +80,39 @@ static size_t fill_event(const struct selector *selector, size_t at, struct etcd
         out_event->event.prev_kv = &out_event->prev_kv;
         bytes += kv_size(previous);
     }
+    work_count(EVENT_WORK, bytes);
     return bytes;
 }
 
-static struct etcd_event make_event(const struct selector *selector, size_t at, struct etcd_arena *arena,
-                                    size_t *io_bytes) {
-    struct etcd_cursor_event *made = etcd_arena_alloc(arena, sizeof *made);
-    *io_bytes += fill_event(selector, at, made);
-    return made->event;
-}
-
-/* Returns the selected events of the revision that starts at position `*io_at`, and advances `*io_at` to the next
- * revision. */
-static struct etcd_revision_events collect_revision(const struct selector *selector, size_t *io_at,
-                                                    struct etcd_arena *arena, size_t *io_bytes) {
-    const struct history *history = selector->history;
-    struct etcd_revision_events batch = {.revision = history_at(history, *io_at)->revision};
-    size_t end = find_revision_end(history, *io_at);
-    size_t first = find_wanted(selector, *io_at, end);
-    size_t count = 0;
-    for (size_t at = first; at < end; at = find_wanted(selector, at + 1, end)) {
-        count++;
-    }
-    if (count > 0) {
-        struct etcd_event *events = etcd_arena_alloc(arena, count * sizeof *events);
-        batch.events.items = events;
-        for (size_t at = first; batch.events.count < count; at++) {
-            at = find_wanted(selector, at, end);
-            events[batch.events.count++] = make_event(selector, at, arena, io_bytes);
-        }
-    }
-    *io_at = end;
-    return batch;
-}
-
-/* Returns true if the selected events of the revision that starts at position `at` exceed `large_bytes`. */
-static bool is_large(const struct selector *selector, size_t at, size_t large_bytes) {
-    const struct history *history = selector->history;
-    size_t end = find_revision_end(history, at);
+/* Returns the number of selected events from position `at`, which must be one of them or `end`, up to `end`. Returns
+ * SIZE_MAX if they exceed `large_bytes`. */
+static size_t count_events(const struct selector *selector, size_t at, size_t end, size_t large_bytes) {
     size_t bytes = 0;
-    for (at = find_wanted(selector, at, end); at < end && bytes <= large_bytes; at = find_wanted(selector, at + 1, end)) {
-        const struct etcd_change *change = history_at(history, at);
+    size_t count = 0;
+    for (; at < end && bytes <= large_bytes; at = find_wanted(selector, at + 1, end), count++) {
+        const struct etcd_change *change = history_at(selector->history, at);
         bytes +=
             sizeof(struct etcd_cursor_event) + (change->pair != NULL ? kv_size(change->pair) : change_key(change).size);
         bytes += selector->create->prev_kv && change->previous != NULL ? kv_size(change->previous) : 0;
     }
-    return bytes > large_bytes;
+    return bytes > large_bytes ? SIZE_MAX : count;
 }
 
-struct etcd_changes etcd_events_read_small(const struct store *store, const struct etcd_watch *watch, size_t large_bytes,
-                                           struct etcd_arena *arena) {
+/* Returns the `count` selected events from position `at` up to `end`. */
+static struct etcd_list collect_events(const struct selector *selector, size_t at, size_t end, size_t count,
+                                       struct etcd_arena *arena, size_t *io_bytes) {
+    struct etcd_event *events = etcd_arena_alloc(arena, count * sizeof *events);
+    struct etcd_cursor_event *parts = etcd_arena_alloc(arena, count * sizeof *parts);
+    for (size_t i = 0; i < count; i++, at++) {
+        at = find_wanted(selector, at, end);
+        *io_bytes += fill_event(selector, at, &parts[i]);
+        events[i] = parts[i].event;
+    }
+    return (struct etcd_list){.items = events, .count = count};
+}
+
+struct etcd_changes etcd_events_read(const struct store *store, const struct etcd_watch *watch, size_t large_bytes,
+                                     struct etcd_arena *arena) {
     struct etcd_changes changes = {.revision = store->revision};
     int64_t from = watch->from > 0 ? watch->from : store->revision + 1; /* 0 means the next revision. */
     if (from < (watch->synced ? store_first_followable(store) : store_first_watchable(store))) {
@@ -140,31 +126,36 @@ struct etcd_changes etcd_events_read_small(const struct store *store, const stru
     size_t at = history_find(history, from);
     size_t capacity = history->count - at < EVENTS_REVISIONS_MAX ? history->count - at : EVENTS_REVISIONS_MAX;
     struct etcd_revision_events *list = etcd_arena_alloc(arena, capacity * sizeof *list);
-    for (size_t seen = 0; at < history->count; seen++) {
-        bool is_full = seen == EVENTS_REVISIONS_MAX || changes.bytes > EVENTS_RESULT_BYTES || changes.bytes > large_bytes;
-        changes.next_is_large = !is_full && large_bytes != SIZE_MAX && is_large(&selector, at, large_bytes);
-        if (is_full || changes.next_is_large) {
-            changes.next = history_at(history, at)->revision;
+    uint64_t slice = work_done;
+    for (size_t seen = 0, end; at < history->count; seen++, at = end) {
+        int64_t revision = history_at(history, at)->revision;
+        if (seen == EVENTS_REVISIONS_MAX || changes.bytes > EVENTS_RESULT_BYTES || changes.bytes > large_bytes ||
+            work_slice_is_over(slice)) {
+            changes.next = revision;
             break;
         }
-        list[changes.count] = collect_revision(&selector, &at, arena, &changes.bytes);
-        changes.count += list[changes.count].events.count > 0 ? 1 : 0;
+        end = find_revision_end(history, at);
+        at = find_wanted(&selector, at, end);
+        size_t count = count_events(&selector, at, end, large_bytes);
+        if (count == SIZE_MAX) {
+            changes.next = revision;
+            changes.next_is_large = true;
+            break;
+        }
+        if (count > 0) {
+            list[changes.count++] = (struct etcd_revision_events){
+                .revision = revision, .events = collect_events(&selector, at, end, count, arena, &changes.bytes)};
+        }
     }
     changes.list = list;
     return changes;
-}
-
-struct etcd_changes etcd_events_read(const struct store *store, const struct etcd_watch *watch, struct etcd_arena *arena) {
-    return etcd_events_read_small(store, watch, SIZE_MAX, arena);
 }
 
 /* -- Cursors -- */
 
 struct etcd_event_cursor {
     struct selector selector;
-    struct history history;          /* Shared with the store. */
-    size_t begin;                    /* The position of the revision's first change in `history`. */
-    size_t end;                      /* The position after its last change. */
+    struct history history;          /* The changes of the revision; shared with the store. */
     struct etcd_watch_create create; /* Its keys point into `bytes`. */
     char bytes[];
 };
@@ -185,10 +176,13 @@ struct etcd_event_cursor *etcd_event_cursor_open(const struct store *store, cons
     struct etcd_watch copy = *watch;
     copy.create_request = &cursor->create;
     cursor->selector = make_selector(store, &copy, watch->from < store_first_watchable(store));
-    cursor->history = history_share(cursor->selector.history);
+    struct history part = *cursor->selector.history; /* The cursor must not keep other revisions alive. */
+    size_t begin = history_find(&part, watch->from);
+    part.count = history_find(&part, watch->from + 1) - begin;
+    part.first += begin;
+    part.block_count = (part.first + part.count + HISTORY_BLOCK_SIZE - 1) / HISTORY_BLOCK_SIZE;
+    cursor->history = history_share(&part);
     cursor->selector.history = &cursor->history;
-    cursor->begin = history_find(&cursor->history, watch->from);
-    cursor->end = history_find(&cursor->history, watch->from + 1);
     return cursor;
 }
 
@@ -198,12 +192,12 @@ void etcd_event_cursor_close(struct etcd_event_cursor *cursor) {
 }
 
 bool etcd_event_cursor_next(const struct etcd_event_cursor *cursor, size_t *io_at, struct etcd_cursor_event *out_event) {
-    size_t at = find_wanted(&cursor->selector, cursor->begin + *io_at, cursor->end);
-    if (at >= cursor->end) {
+    size_t at = find_wanted(&cursor->selector, *io_at, cursor->history.count);
+    if (at >= cursor->history.count) {
         return false;
     }
     (void)fill_event(&cursor->selector, at, out_event);
-    *io_at = at + 1 - cursor->begin;
+    *io_at = at + 1;
     return true;
 }
 
@@ -229,8 +223,9 @@ static void write_changes(const struct etcd_changes *changes, struct json_writer
 const struct etcd_error *etcd_events_write(const struct store *store, const struct etcd_watch *watch,
                                            struct json_writer *writer) {
     struct etcd_arena arena = {0};
-    struct etcd_changes changes = etcd_events_read(store, watch, &arena);
-    bool fits = changes.bytes <= REPLY_BYTES_MAX;
+    enum { MEMORY_PER_BYTE = 5 /* The most memory that an event takes for each byte of its JSON. */ };
+    struct etcd_changes changes = etcd_events_read(store, watch, (size_t)MEMORY_PER_BYTE * REPLY_BYTES_MAX, &arena);
+    bool fits = changes.bytes <= REPLY_BYTES_MAX && !(changes.next_is_large && changes.count == 0);
     if (fits) {
         write_changes(&changes, writer);
     }

@@ -14,7 +14,7 @@
 enum {
     EVENTS_REVISIONS_MAX = 1000,         /* Revisions examined for one result, as in one message of etcd. */
     EVENTS_RESULT_BYTES = 1024 * 1024,   /* A result ends after the revision that exceeds this size. */
-    EVENTS_LARGE_BYTES = 4 * 1024 * 1024 /* The usual `large_bytes` of etcd_events_read_small. */
+    EVENTS_LARGE_BYTES = 4 * 1024 * 1024 /* The usual `large_bytes` of etcd_events_read. */
 };
 
 struct etcd_changes {
@@ -28,13 +28,10 @@ struct etcd_changes {
 };
 
 /* Returns the events for a watch. They are allocated in `arena` and borrow their keys and values from the store, so they
- * are valid only until the store changes. */
-struct etcd_changes etcd_events_read(const struct store *store, const struct etcd_watch *watch, struct etcd_arena *arena);
-
-/* Like etcd_events_read, but stops before a revision whose events take more than `large_bytes`. The caller reads that one
- * with a cursor. */
-struct etcd_changes etcd_events_read_small(const struct store *store, const struct etcd_watch *watch, size_t large_bytes,
-                                           struct etcd_arena *arena);
+ * are valid only until the store changes. Stops after one slice of work (server/base/work.h), and before a revision whose
+ * events take more than `large_bytes`. The caller reads that one with a cursor. */
+struct etcd_changes etcd_events_read(const struct store *store, const struct etcd_watch *watch, size_t large_bytes,
+                                     struct etcd_arena *arena);
 
 /* The events of one revision for one watch, which stay readable while the store changes. A cursor shares reference counts
  * with the store, like a listing (listing.h). */

@@ -1,5 +1,7 @@
 #include "server/machine/etcd/watcher_index.h"
 
+#include "server/base/list.h"
+#include "server/base/work.h"
 #include "server/machine/etcd/store.h"
 
 #include <assert.h>
@@ -31,13 +33,16 @@ static bool sorts_before(const struct etcd_watcher *left, const struct etcd_watc
 
 /* -- The tree -- */
 
-static void update_farthest(struct etcd_watcher *top) {
+static void update_bounds(struct etcd_watcher *top) {
+    work_count(2, top->range.begin.size);
     top->farthest = top;
+    top->earliest = top->from;
     for (int i = 0; i < 2; i++) {
         const struct etcd_watcher *child = i == 0 ? top->left : top->right;
         if (child != NULL && ends_before(&top->farthest->range, &child->farthest->range)) {
             top->farthest = child->farthest;
         }
+        top->earliest = child != NULL && child->earliest < top->earliest ? child->earliest : top->earliest;
     }
 }
 
@@ -50,11 +55,11 @@ static void split_tree(struct etcd_watcher *top, const struct etcd_watcher *at, 
     } else if (sorts_before(top, at)) {
         split_tree(top->right, at, &top->right, out_after);
         *out_before = top;
-        update_farthest(top);
+        update_bounds(top);
     } else {
         split_tree(top->left, at, out_before, &top->left);
         *out_after = top;
-        update_farthest(top);
+        update_bounds(top);
     }
 }
 
@@ -68,7 +73,7 @@ static struct etcd_watcher *join_trees(struct etcd_watcher *before, struct etcd_
     } else {
         after->left = join_trees(before, after->left);
     }
-    update_farthest(top);
+    update_bounds(top);
     return top;
 }
 
@@ -81,7 +86,7 @@ static struct etcd_watcher *insert_watcher(struct etcd_watcher *top, struct etcd
     } else {
         top->right = insert_watcher(top->right, watcher);
     }
-    update_farthest(top);
+    update_bounds(top);
     return top;
 }
 
@@ -95,13 +100,14 @@ static struct etcd_watcher *remove_watcher(struct etcd_watcher *top, const struc
     } else {
         top->right = remove_watcher(top->right, watcher);
     }
-    update_farthest(top);
+    update_bounds(top);
     return top;
 }
 
 /* Returns any waiting watcher that a change of `key` at `revision` affects, or NULL. */
 static struct etcd_watcher *find_watcher(struct etcd_watcher *top, struct json_span key, int64_t revision) {
-    if (top == NULL || is_past_end(key, &top->farthest->range)) {
+    work_count(1, key.size);
+    if (top == NULL || top->earliest > revision || is_past_end(key, &top->farthest->range)) {
         return NULL;
     }
     struct etcd_watcher *found = find_watcher(top->left, key, revision);
@@ -112,17 +118,15 @@ static struct etcd_watcher *find_watcher(struct etcd_watcher *top, struct json_s
     return found;
 }
 
-/* -- Adding and removing -- */
-
-static void mark_ready(struct etcd_watcher_index *index, struct etcd_watcher *watcher) {
-    watcher->status = ETCD_WATCHER_READY;
-    watcher->left = NULL;
-    watcher->right = index->ready;
-    if (index->ready != NULL) {
-        index->ready->left = watcher;
+/* Returns a watcher with the lowest `from`. The tree must not be empty. */
+static struct etcd_watcher *find_earliest(struct etcd_watcher *top) {
+    while (top->from != top->earliest) {
+        top = top->left != NULL && top->left->earliest == top->earliest ? top->left : top->right;
     }
-    index->ready = watcher;
+    return top;
 }
+
+/* -- Adding and removing -- */
 
 static void mark_waiting(struct etcd_watcher_index *index, struct etcd_watcher *watcher) {
     index->seed = index->seed * 1664525U + 1013904223U;
@@ -137,12 +141,14 @@ static void mark_waiting(struct etcd_watcher_index *index, struct etcd_watcher *
 void etcd_watcher_index_add(struct etcd_watcher_index *index, const void *state, struct etcd_watcher *watcher,
                             int64_t from) {
     assert(watcher->status == ETCD_WATCHER_IDLE);
-    etcd_watcher_index_update(index, state);
+    if (index->root == NULL) {
+        (void)etcd_watcher_index_update(index, state); /* Skips the changes that no watcher has waited for. */
+    }
     watcher->from = from;
-    if (from > index->revision) {
+    if (from > ((const struct store *)state)->revision) {
         mark_waiting(index, watcher);
     } else {
-        mark_ready(index, watcher);
+        etcd_watcher_index_wake(index, watcher);
     }
 }
 
@@ -150,69 +156,83 @@ void etcd_watcher_index_remove(struct etcd_watcher_index *index, struct etcd_wat
     if (watcher->status == ETCD_WATCHER_WAITING) {
         index->root = remove_watcher(index->root, watcher);
     } else if (watcher->status == ETCD_WATCHER_READY) {
-        *(watcher->left != NULL ? &watcher->left->right : &index->ready) = watcher->right;
-        if (watcher->right != NULL) {
-            watcher->right->left = watcher->left;
-        }
+        QUEUE_UNLINK(index->ready, index->last_ready, watcher);
     }
     watcher->status = ETCD_WATCHER_IDLE;
 }
 
 /* -- Processing changes -- */
 
-static void wake_watchers(struct etcd_watcher_index *index, struct json_span key, int64_t revision) {
+/* These functions return false if the slice of work that began at `slice` ends before they have finished. */
+
+static bool wake_watchers(struct etcd_watcher_index *index, struct json_span key, int64_t revision, uint64_t slice) {
     struct etcd_watcher *watcher;
     while ((watcher = find_watcher(index->root, key, revision)) != NULL) {
-        etcd_watcher_index_remove(index, watcher);
+        etcd_watcher_index_wake(index, watcher);
         watcher->from = revision;
-        mark_ready(index, watcher);
+        if (work_slice_is_over(slice)) {
+            return false;
+        }
     }
+    return true;
 }
 
-/* Handles a gap in the history: marks all watchers of the detached tree `top` as ready, except those that start after
- * `revision`, which are inserted again. */
-static void wake_after_compaction(struct etcd_watcher_index *index, struct etcd_watcher *top, int64_t revision) {
-    if (top == NULL) {
-        return;
+/* Handles a gap in the history: wakes the watchers that may have missed a change before the revision `first`. */
+static bool process_gap(struct etcd_watcher_index *index, int64_t first, uint64_t slice) {
+    while (index->root != NULL && index->root->earliest < first) {
+        struct etcd_watcher *watcher = find_earliest(index->root);
+        etcd_watcher_index_wake(index, watcher);
+        watcher->from = watcher->from > index->revision ? watcher->from : index->revision + 1;
+        if (work_slice_is_over(slice)) {
+            return false;
+        }
     }
-    struct etcd_watcher *left = top->left;
-    struct etcd_watcher *right = top->right;
-    if (top->from > revision) {
-        mark_waiting(index, top);
-    } else {
-        top->from = top->from > index->revision ? top->from : index->revision + 1;
-        mark_ready(index, top);
-    }
-    wake_after_compaction(index, left, revision);
-    wake_after_compaction(index, right, revision);
+    index->revision = first - 1;
+    index->processed = 0;
+    return true;
 }
 
-static void process_history(struct etcd_watcher_index *index, const struct history *history) {
-    for (size_t i = history_find(history, index->revision + 1); i < history->count && index->root != NULL; i++) {
+static bool process_history(struct etcd_watcher_index *index, const struct history *history, uint64_t slice) {
+    for (size_t i = history_find(history, index->revision + 1) + index->processed;
+         i < history->count && index->root != NULL; i++) {
         const struct etcd_change *change = history_at(history, i);
-        wake_watchers(index, change_key(change), change->revision);
+        if (work_slice_is_over(slice) || !wake_watchers(index, change_key(change), change->revision, slice)) {
+            return false;
+        }
+        index->processed++;
+        if (i + 1 == history->count || history_at(history, i + 1)->revision != change->revision) {
+            index->revision = change->revision;
+            index->processed = 0;
+        }
     }
+    return true;
 }
 
-void etcd_watcher_index_update(struct etcd_watcher_index *index, const void *state) {
+bool etcd_watcher_index_update(struct etcd_watcher_index *index, const void *state) {
     const struct store *store = state;
-    if (index->root != NULL && store_first_followable(store) > index->revision + 1) {
-        struct etcd_watcher *root = index->root;
-        index->root = NULL;
-        wake_after_compaction(index, root, store->revision);
+    uint64_t slice = work_done;
+    bool has_gap = store_first_followable(store) > index->revision + 1;
+    if ((has_gap && !process_gap(index, store_first_followable(store), slice)) ||
+        !process_history(index, &store->tail.changes, slice) || !process_history(index, &store->history, slice)) {
+        return false;
     }
-    process_history(index, &store->tail.changes);
-    process_history(index, &store->history);
     index->revision = store->revision;
+    index->processed = 0;
+    return true;
 }
 
 void etcd_watcher_index_wake_key(struct etcd_watcher_index *index, struct json_span key) {
-    wake_watchers(index, key, INT64_MAX);
+    while (!wake_watchers(index, key, INT64_MAX, work_done)) {
+    }
 }
 
 void etcd_watcher_index_wake(struct etcd_watcher_index *index, struct etcd_watcher *watcher) {
-    etcd_watcher_index_remove(index, watcher);
-    mark_ready(index, watcher);
+    work_count(1, 0);
+    if (watcher->status != ETCD_WATCHER_READY) {
+        etcd_watcher_index_remove(index, watcher);
+        watcher->status = ETCD_WATCHER_READY;
+        QUEUE_APPEND(index->ready, index->last_ready, watcher);
+    }
 }
 
 struct etcd_watcher *etcd_watcher_index_next(struct etcd_watcher_index *index) {
@@ -221,8 +241,4 @@ struct etcd_watcher *etcd_watcher_index_next(struct etcd_watcher_index *index) {
         etcd_watcher_index_remove(index, next);
     }
     return next;
-}
-
-int64_t etcd_watcher_revision(const struct etcd_watcher_index *index, const struct etcd_watcher *watcher) {
-    return watcher->status == ETCD_WATCHER_WAITING ? index->revision : watcher->from - 1;
 }

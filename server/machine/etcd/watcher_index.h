@@ -12,9 +12,10 @@
  *         query_events(watcher->owner, watcher->from);
  *     }
  *
- * A waiting watcher has no pending events up to etcd_watcher_revision, so a progress notification can report that
- * revision. If changes have left the history and its tail unseen, or the state was replaced, all watchers that may have
- * missed a change become ready. Their queries then return the missed events, or report the compaction.
+ * An update yields after one slice of work (server/base/work.h), so the index can lag behind the store. A waiting watcher
+ * has no pending events up to the index's `revision`, so a progress notification can report that revision. If changes have
+ * left the history and its tail unseen, or the state was replaced, all watchers that may have missed a change become ready.
+ * Their queries then return the missed events, or report the compaction.
  *
  * The caller owns all memory. The index borrows the keys in `range` while the watcher waits. */
 #ifndef RAFTD_MACHINE_ETCD_WATCHER_INDEX_H
@@ -31,22 +32,27 @@ struct etcd_watcher {
     int64_t from; /* The first revision that may affect the watcher. */
 
     /* Only the index changes the members below. Waiting watchers form a treap, ordered by the start of their ranges, with
-     * higher priorities nearer the root. Ready watchers form a doubly linked list. */
+     * higher priorities nearer the root. Ready watchers form a queue. */
     enum { ETCD_WATCHER_IDLE, ETCD_WATCHER_WAITING, ETCD_WATCHER_READY } status;
     uint32_t priority;
-    uint64_t number;           /* Unique among the waiting watchers. */
-    struct etcd_watcher *left; /* In the ready list, `left` is the previous watcher and `right` the next. */
+    uint64_t number; /* Unique among the waiting watchers. */
+    struct etcd_watcher *left;
     struct etcd_watcher *right;
     const struct etcd_watcher *farthest; /* The watcher in this subtree whose range ends last. */
+    int64_t earliest;                    /* The lowest `from` in this subtree. */
+    struct etcd_watcher *next;
+    struct etcd_watcher *previous;
 };
 
 /* Zero-initialise before use. */
 struct etcd_watcher_index {
     struct etcd_watcher *root;
     struct etcd_watcher *ready;
+    struct etcd_watcher *last_ready;
     uint32_t seed;
     uint64_t insertions;
     int64_t revision; /* The last revision that the index has processed. */
+    size_t processed; /* The number of changes of the following revision that it has processed. */
 };
 
 /* Adds a watcher, which must be idle. `state` is the state machine's state. `from` is `next` in the result with which the
@@ -56,16 +62,14 @@ void etcd_watcher_index_add(struct etcd_watcher_index *index, const void *state,
 /* Removes a watcher. Does nothing if it is idle. */
 void etcd_watcher_index_remove(struct etcd_watcher_index *index, struct etcd_watcher *watcher);
 
-/* Processes the changes since the last update, and marks the affected watchers as ready. */
-void etcd_watcher_index_update(struct etcd_watcher_index *index, const void *state);
+/* Processes the changes since the last update, and marks the affected watchers as ready. Returns false if some changes are
+ * left for the next update. */
+bool etcd_watcher_index_update(struct etcd_watcher_index *index, const void *state);
 /* Marks the waiting watchers of `key` as ready, although it has not changed. Their `from` becomes meaningless. */
 void etcd_watcher_index_wake_key(struct etcd_watcher_index *index, struct json_span key);
-/* Marks a watcher as ready, whatever its status. */
+/* Marks a watcher as ready, whatever its status. A ready one keeps its place. */
 void etcd_watcher_index_wake(struct etcd_watcher_index *index, struct etcd_watcher *watcher);
 /* Removes and returns a ready watcher. Returns NULL if there is none. */
 struct etcd_watcher *etcd_watcher_index_next(struct etcd_watcher_index *index);
-
-/* Returns the revision up to which the watcher has no pending events. The watcher must be waiting or ready. */
-int64_t etcd_watcher_revision(const struct etcd_watcher_index *index, const struct etcd_watcher *watcher);
 
 #endif

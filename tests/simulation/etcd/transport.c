@@ -6,6 +6,7 @@
 #include "api/etcd/streams/watch.h"
 #include "api/grpc/outcome.h"
 #include "server/base/list.h"
+#include "server/base/work.h"
 #include "server/machine/etcd/scope.h"
 
 enum {
@@ -125,6 +126,7 @@ static void enqueue_message(struct rpc *rpc, struct queued_message message) {
     rpc->queue = memory_grow(rpc->queue, &rpc->queue_capacity, rpc->queue_count + 1, sizeof *rpc->queue);
     rpc->queue[rpc->queue_count++] = message;
     rpc->unsent += message.size;
+    work_count(rpc->number % 4 == 0 ? WORK_SLICE / 2 : 0, 0); /* Makes the loops that send yield. */
     rpc->world->cluster->moments++;
 }
 

@@ -19,7 +19,7 @@ static int64_t find_cancellation(const struct store *store, int64_t from) {
     struct etcd_arena arena = {0};
     struct etcd_watch_create create = {.key = json_span_of("a")};
     const struct etcd_watch watch = {.create_request = &create, .from = from, .synced = true};
-    struct etcd_changes changes = etcd_events_read(store, &watch, &arena);
+    struct etcd_changes changes = etcd_events_read(store, &watch, SIZE_MAX, &arena);
     ck_assert(changes.compact_revision != 0 || (changes.count > 0 && changes.list[0].revision == from));
     etcd_arena_free(&arena);
     return changes.compact_revision;

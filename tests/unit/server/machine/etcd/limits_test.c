@@ -299,7 +299,7 @@ START_TEST(watch_finds_its_keys_in_a_large_deletion_and_skips_the_others) {
         create.range_end = count > 1 ? make_key(first + count, &keys[1]) : (struct json_span){0};
         struct etcd_arena arena = {0};
         struct etcd_changes changes =
-            etcd_events_read(store, &(struct etcd_watch){.create_request = &create, .from = 3}, &arena);
+            etcd_events_read(store, &(struct etcd_watch){.create_request = &create, .from = 3}, SIZE_MAX, &arena);
         ck_assert_uint_eq(changes.count, 1);
         ck_assert_uint_eq(changes.list[0].events.count, first + count < KEYS ? count : KEYS - first);
         etcd_arena_free(&arena);

@@ -2,6 +2,7 @@
 
 #include "tests/unit/server/machine/etcd/etcd.h"
 
+#include "server/base/work.h"
 #include "server/machine/etcd/store.h"
 
 #include <stdio.h>
@@ -64,7 +65,7 @@ START_TEST(write_wakes_only_the_watchers_of_its_key) {
     ck_assert_str_eq(ready_watchers(&index, etcd.state), "");
     put_key(&etcd, "a");
     ck_assert_str_eq(ready_watchers(&index, etcd.state), "");
-    ck_assert_int_eq(etcd_watcher_revision(&index, &watches[0].watcher), 2);
+    ck_assert_int_eq(index.revision, 2);
     put_key(&etcd, "b");
     put_key(&etcd, "c");
     put_key(&etcd, "b");
@@ -93,7 +94,7 @@ START_TEST(lagging_watcher_is_ready_at_once_and_can_be_removed) {
     etcd_watcher_index_add(&index, etcd.state, &first.watcher, 2);
     etcd_watcher_index_add(&index, etcd.state, &second.watcher, 1);
     etcd_watcher_index_add(&index, etcd.state, &third.watcher, 2);
-    ck_assert_int_eq(etcd_watcher_revision(&index, &first.watcher), 1);
+    ck_assert_int_eq(first.watcher.from, 2);
     etcd_watcher_index_remove(&index, &second.watcher);
     etcd_watcher_index_remove(&index, &second.watcher);
     ck_assert_str_eq(ready_watchers(&index, etcd.state), " first:2 third:2");
@@ -110,7 +111,7 @@ START_TEST(watcher_waits_for_its_start_revision) {
     put_key(&etcd, "b");
     put_key(&etcd, "b");
     ck_assert_str_eq(ready_watchers(&index, etcd.state), "");
-    ck_assert_int_eq(etcd_watcher_revision(&index, &watch.watcher), 3);
+    ck_assert_int_eq(index.revision, 3);
     put_key(&etcd, "b");
     ck_assert_str_eq(ready_watchers(&index, etcd.state), " watch:4");
     driver_destroy(&etcd);
@@ -135,6 +136,70 @@ START_TEST(compaction_wakes_watchers_that_may_have_missed_changes) {
     put_key(&etcd, "b");
     put_key(&etcd, "b");
     ck_assert_str_eq(ready_watchers(&index, etcd.state), " later:7");
+    driver_destroy(&etcd);
+}
+END_TEST
+
+/* -- Slices of work -- */
+
+enum { MANY = 10000 };
+
+/* Updates the index until it has caught up. Each watcher that wakes waits again at once. Returns their number. */
+static size_t wake_in_slices(struct etcd_watcher_index *index, const struct store *store, int64_t from) {
+    size_t woken = 0;
+    size_t slices = 0;
+    for (bool is_done = false; !is_done; slices++) {
+        uint64_t before = work_done;
+        is_done = etcd_watcher_index_update(index, store);
+        ck_assert_uint_lt(work_done - before, WORK_SLICE + 2000);
+        for (struct etcd_watcher *watcher; (watcher = etcd_watcher_index_next(index)) != NULL; woken++) {
+            ck_assert(watcher->from == from);
+            etcd_watcher_index_add(index, store, watcher, store->revision + 1);
+        }
+    }
+    ck_assert(slices > 1 && slices < 100);
+    ck_assert_int_eq(index->revision, store->revision);
+    return woken;
+}
+
+/* With `_i`, the change has left the history. */
+START_TEST(many_watchers_of_one_key_wake_once_in_several_slices) {
+    static struct etcd_watcher watchers[MANY];
+    struct driver etcd = etcd_driver();
+    struct store *store = etcd.state;
+    struct etcd_watcher_index index = {0};
+    for (size_t i = 0; i < MANY; i++) {
+        watchers[i] = watch_of("", "b", "").watcher;
+        etcd_watcher_index_add(&index, store, &watchers[i], 2);
+    }
+    put_key(&etcd, "b");
+    put_key(&etcd, "a");
+    if (_i == 1) {
+        store_compact(store, 3);
+        store->tail.begin = 3;
+    }
+    ck_assert_uint_eq(wake_in_slices(&index, store, 2), MANY);
+    driver_destroy(&etcd);
+}
+END_TEST
+
+START_TEST(update_continues_within_a_large_revision) {
+    static char keys[MANY / 10][PAIR_KEY_SIZE_MAX / 2];
+    static struct etcd_watcher watchers[MANY / 10];
+    struct driver etcd = etcd_driver();
+    struct store *store = etcd.state;
+    struct etcd_watcher_index index = {0};
+    for (size_t i = 0; i < MANY / 10; i++) {
+        memcpy(keys[i], &i, sizeof i);
+        watchers[i] = (struct etcd_watcher){.range.begin = {keys[i], sizeof keys[i]}};
+        etcd_watcher_index_add(&index, store, &watchers[i], 2);
+    }
+    store_begin(store);
+    for (size_t i = 0; i < MANY / 10; i++) {
+        store_put(store, watchers[i].range.begin, json_span_of(""), 0);
+    }
+    store_end(store);
+    ck_assert_uint_eq(wake_in_slices(&index, store, 2), MANY / 10);
     driver_destroy(&etcd);
 }
 END_TEST
@@ -194,6 +259,8 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, lagging_watcher_is_ready_at_once_and_can_be_removed);
     tcase_add_test(tcase, watcher_waits_for_its_start_revision);
     tcase_add_test(tcase, compaction_wakes_watchers_that_may_have_missed_changes);
+    tcase_add_loop_test(tcase, many_watchers_of_one_key_wake_once_in_several_slices, 0, 2);
+    tcase_add_test(tcase, update_continues_within_a_large_revision);
     tcase_add_loop_test(tcase, random_watchers_agree_with_a_linear_scan, 0, 5);
 }
 
