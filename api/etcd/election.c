@@ -11,10 +11,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum {
-    LEASE_TTL_S = 60, /* TTL of the lease that is granted if the request has none. */
-    CHECK_WORK = 64   /* Units of work to check a candidate and to respond, besides keys and values. */
-};
+enum { LEASE_TTL_S = 60 /* TTL of the lease that is granted if the request has none. */ };
 
 /* A call that waits for a lock or for leadership, or that reads or observes the leader. */
 struct gateway_candidate {
@@ -502,7 +499,7 @@ void gateway_elections_turn(struct gateway *gateway, const struct gateway_ending
     gateway->api->has_work |= !etcd_candidate_index_update(&gateway->elections, node_machine_state(gateway->api->node));
     uint64_t slice = work_done;
     while (!work_slice_is_over(slice) && (candidate = etcd_candidate_index_next(&gateway->elections)) != NULL) {
-        work_count(CHECK_WORK, candidate->name.size);
+        work_count(NODE_MESSAGE_WORK, candidate->name.size);
         if (candidate->call->method->streams) {
             observe_leader(candidate);
         } else {

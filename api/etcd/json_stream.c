@@ -8,6 +8,7 @@
 #include "api/routes/event_stream.h"
 
 #include "server/base/memory.h"
+#include "server/base/work.h"
 
 #include <assert.h>
 #include <stdlib.h>
@@ -144,10 +145,13 @@ static void end_message(struct gateway_json_stream *stream, struct json_writer *
 static void send_message(struct gateway_call *call, const struct etcd_message *schema, const void *message) {
     struct gateway_json_stream *stream = call->json_stream;
     struct json_writer *writer = begin_message(stream);
+    size_t begin = writer->size;
     json_write_object_begin(writer);
     json_write_name(writer, "result");
     etcd_message_write(schema, message, writer);
     json_write_object_end(writer);
+    /* The account cannot reject these bytes. They weigh more, so that a slice of work overdraws it by little. */
+    work_count(0, 4 * (uint64_t)(writer->size - begin));
     end_message(stream, writer);
 }
 

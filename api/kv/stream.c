@@ -180,7 +180,7 @@ void kv_stream_begin(struct request *request, const struct kv_dialect *dialect, 
     stream->on_idle = on_idle;
     request_wait_due(request, on_timer);
     http_set_due(request, QUERY_WATCH_OPEN_MS);
-    const struct key_watcher watcher = {.context = stream, .event = on_event, .ended = on_ended};
+    const struct key_watcher watcher = {.context = stream, .client = request->client, .event = on_event, .ended = on_ended};
     /* The keys are checked already, so this cannot fail. */
     (void)api_read(api_prepare_submission(request), (struct api_read){.key_watch = &watch, .key_watcher = &watcher},
                    &problem);

@@ -36,6 +36,7 @@ struct key_event {
 
 struct key_watcher {
     void *context;
+    struct account_client *client; /* Pays for the replaced values that the stream keeps alive; may be NULL. */
     /* Returns false if the caller has no space for further events. None follow until node_watch_keys_resume. */
     bool (*event)(void *context, const struct key_event *event);
     /* The initial read has failed, the node stops, or it has an outage. The client continues from `position`. */

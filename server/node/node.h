@@ -85,7 +85,6 @@ struct node_options {
     uint32_t batch_entries;      /* In one AppendEntries; 0: NODE_BATCH_ENTRIES_MAX, which is the most. */
     uint32_t piece_bytes;        /* Of a snapshot in one request; 0: MESSAGE_CHUNK_BYTES_MAX, which is the most. */
     uint32_t journal_changes;    /* For tests: replaces KEY_JOURNAL_CHANGES unless it is 0. */
-    uint64_t view_bytes_max;     /* For tests: replaces KEY_VIEWS_BYTES_MAX unless it is 0. */
 };
 
 struct node_io {
@@ -215,6 +214,8 @@ struct account_client;
  * size of the part of the state that the holder refers to, which counts only as commands replace keys. A later call updates
  * the sizes, and keeps the client. */
 void node_charge_hold(struct node_state_hold *hold, struct account_client *client, size_t own_bytes, size_t shared_bytes);
+
+enum { NODE_MESSAGE_WORK = 32 /* Units of work (server/base/work.h) to send a client a message, besides its bytes. */ };
 
 enum node_consistency {
     NODE_LINEARIZABLE,

@@ -147,7 +147,7 @@ static void open_stream(struct copy *copy, struct member *member) {
     copy->floor = watch.consistency == NODE_STALE ? 0 : simulation->floor;
     copy->paused = copy->broken = false;
     TELL(simulation, "copy %zu of '%s' connects to node %zu", copy->number, copy->key, member->at + 1);
-    copy->ticket = node_watch_keys(member->node, &watch, &(struct key_watcher){copy, on_event, on_ended});
+    copy->ticket = node_watch_keys(member->node, &watch, &(struct key_watcher){copy, NULL, on_event, on_ended});
 }
 
 static bool has_stream(const struct copy *copy) {
@@ -237,9 +237,8 @@ void copies_create(struct simulation *simulation) {
         copy->key = keys[pick(simulation, sizeof keys / sizeof *keys)];
         copy->is_prefix = pick(simulation, 4) > 0;
     }
-    for (size_t i = 0; i < cluster->count; i++) { /* Small limits make journals overflow, and revoke views. */
+    for (size_t i = 0; i < cluster->count; i++) { /* Small limits make journals overflow. */
         cluster->members[i].options.journal_changes = 2U << pick(simulation, 10);
-        cluster->members[i].options.view_bytes_max = 1 + pick(simulation, 1000);
     }
 }
 

@@ -16,7 +16,7 @@ enum {
     NO_WATCH = -1,
     PROGRESS_CHECK_MS = 1000,
     UNSENT_BYTES_MAX = 256 * 1024,
-    MESSAGE_WORK = 32,  /* Units of work to send a message, besides its events. */
+    FREE_WORK = 16,     /* Units of work to free a watch. */
     OVERHEAD_BYTES = 64 /* The memory of a watch in the table of IDs, and in the allocator. */
 };
 
@@ -91,7 +91,7 @@ static void forget_start(struct gateway_stream *stream, struct gateway_start *st
 
 static void free_watch(struct gateway_watch *watch) {
     struct gateway_stream *stream = watch->stream;
-    work_count(MESSAGE_WORK, 0);
+    work_count(FREE_WORK, 0);
     unlink_watch(watch);
     if (watch->rejection == NULL && !watch->cancelled) {
         table_remove(&stream->ids, watch, table_by_id);
@@ -110,7 +110,7 @@ static void free_watch(struct gateway_watch *watch) {
 
 static void send_response(struct gateway_watch *watch, uint64_t revision, struct etcd_watch_response *response) {
     struct etcd_header header = gateway_header(api_of(watch), revision);
-    work_count(MESSAGE_WORK, 0);
+    work_count(NODE_MESSAGE_WORK, 0);
     response->header = &header;
     response->watch_id = watch->id;
     watch->sent_ms = api_of(watch)->now_ms;
@@ -147,11 +147,13 @@ static void send_changes(struct gateway_watch *watch, const struct etcd_changes 
 /* Makes the revision `watch->from` the stream's large one. */
 static void open_large_revision(struct gateway_watch *watch, uint64_t current_revision) {
     struct node *node = api_of(watch)->node;
+    const struct store *store = node_machine_state(node);
     const struct etcd_watch request = make_request(watch);
-    const struct gateway_revision revision = {.cursor = etcd_event_cursor_open(node_machine_state(node), &request),
+    const struct gateway_revision revision = {.cursor = etcd_event_cursor_open(store, &request),
                                               .hold = node_hold_state(node),
                                               .references = 1,
                                               .header_revision = watch->caught_up ? watch->from : current_revision};
+    node_charge_hold(revision.hold, watch->stream->charge.client, 0, history_memory_bytes(&store->history));
     watch->stream->large = memory_copy(&revision, sizeof revision);
     watch->from++;
 }

@@ -3,6 +3,8 @@
 
 #include "server/base/list.h"
 #include "server/base/memory.h"
+#include "server/base/table.h"
+#include "server/base/work.h"
 #include "server/machine/btree/cow_cursor.h"
 #include "server/machine/btree/cow_garbage.h"
 #include "server/machine/registry.h"
@@ -15,13 +17,21 @@
 #include <stdlib.h>
 
 enum {
-    KEY_STREAMS_TURN_US = 2000, /* The time budget for sending in one turn, and that for freeing views. */
-    KEY_STREAMS_SLICE = 512,    /* The steps of a round after which the next stream proceeds. */
-    /* The memory that all views but the oldest may keep alive. The oldest is limited by the size of its state. */
-    KEY_VIEWS_BYTES_MAX = 64 * 1024 * 1024,
+    KEY_STREAMS_TURN_US = 2000,   /* The time budget for sending in one turn. */
+    KEY_STREAMS_SLICE = 512,      /* The steps of a round after which the next stream proceeds. */
     KEY_VIEWS_CHANGE_BYTES = 512, /* An estimate for the tree nodes that a change copies. */
-    COLLECTED_NODES = 64,         /* Tree nodes that one call frees, with at most 2,000 pairs. */
-    CHECKS_PER_BUDGET = 64
+    COLLECTED_NODES = 64          /* Tree nodes that one call frees, with at most 2,000 pairs. */
+};
+
+/* A frozen version of the state machine's keys, from which a stream reads one round. Freezing takes constant time, but a
+ * view keeps all pairs alive that are replaced later. So its client pays for them, and it is freed a few nodes at a time.
+ */
+struct key_view {
+    struct cow_tree tree;
+    raft_index index;
+    struct node_state_hold *hold; /* The tree shares reference counts with this state. */
+    struct cow_garbage garbage;   /* The rest of the tree, once the view is released. */
+    struct key_view *next;        /* In the stack of released views. */
 };
 
 /* A client's position, and the progress of its current round. */
@@ -41,6 +51,8 @@ enum key_stream_state {
 };
 
 struct key_stream {
+    uint64_t ticket; /* Must be first, for the table. */
+    size_t at;       /* The position in `list` of struct key_streams. */
     struct node *node;
     struct key_topic *topic; /* NULL once the stream is gone. */
     struct key_stream *next; /* The other streams of the topic. */
@@ -48,27 +60,14 @@ struct key_stream {
     struct key_stream *next_ready;
     bool is_ready; /* The stream is in the ready queue. */
     enum key_stream_state state;
-    uint64_t ticket;
     uint64_t read; /* The ticket of the initial read. */
     bool stale;    /* The stream allows stale reads, so it needs no leader. */
     uint64_t added_ms;
     bool behind;             /* Another round is needed, after the current one if there is one. */
     raft_index behind_since; /* The position's `since` for that round. */
-    struct key_view *view;   /* The view of the current round; NULL between rounds. */
+    struct key_view *view;   /* Owned; the view of the current round. NULL between rounds. */
     struct key_round round;
     struct key_watcher watcher;
-};
-
-struct key_streams_slot {
-    uint64_t ticket;
-    struct key_stream *stream; /* Owned. */
-};
-
-/* The tree of a view that is being freed. */
-struct key_view_remains {
-    struct key_view_remains *next;
-    struct cow_garbage garbage;
-    struct node_state_hold *hold; /* The tree shares reference counts with this state. */
 };
 
 /* -- The journal -- */
@@ -191,85 +190,39 @@ void key_topics_match(const struct key_topics *topics, struct json_span key,
 
 /* -- Views -- */
 
-/* Returns a view of `tree`, which must be that of the node's current state. The caller must release it. */
-static struct key_view *acquire_view(struct key_views *views, struct node *node, const struct cow_tree *tree) {
-    struct key_view *view = views->newest;
-    if (view == NULL || view->index != node->applier.applied.index) {
-        view = memory_alloc(sizeof *view);
-        *view = (struct key_view){.tree = cow_tree_share(tree),
-                                  .index = node->applier.applied.index,
-                                  .state_bytes = node->options.machine->size(node->applier.state),
-                                  .churn_bytes = views->churn_bytes,
-                                  .hold = node_hold_state(node)};
-        QUEUE_APPEND(views->oldest, views->newest, view);
-    }
-    view->readers++;
-    return view;
-}
-
-static void revoke_view(struct key_views *views, struct key_view *view) {
-    struct key_view_remains *remains = memory_alloc(sizeof *remains);
-    *remains = (struct key_view_remains){.next = views->remains, .hold = view->hold};
-    cow_garbage_add(&remains->garbage, &view->tree);
-    views->remains = remains;
-    view->hold = NULL;
-    view->revoked = true;
-    QUEUE_UNLINK(views->oldest, views->newest, view);
+/* Gives the stream a view of the node's current state. */
+static void acquire_view(struct key_stream *stream) {
+    struct node *node = stream->node;
+    stream->view = memory_alloc(sizeof *stream->view);
+    *stream->view = (struct key_view){.tree = cow_tree_share(node->key_streams->source->tree(node->applier.state)),
+                                      .index = node->applier.applied.index,
+                                      .hold = node_hold_state(node)};
+    node_charge_hold(stream->view->hold, stream->watcher.client, 0, node->options.machine->size(node->applier.state));
 }
 
 static void release_view(struct key_stream *stream) {
     struct key_view *view = stream->view;
-    stream->view = NULL;
-    if (view != NULL && --view->readers == 0) {
-        if (!view->revoked) {
-            revoke_view(&stream->node->key_streams->views, view);
+    if (view != NULL) {
+        stream->view = NULL;
+        cow_garbage_add(&view->garbage, &view->tree);
+        view->next = stream->node->key_streams->remains;
+        stream->node->key_streams->remains = view;
+    }
+}
+
+/* Frees released views for one slice of work. Returns true if more are left. */
+static bool collect_remains(struct key_streams *streams) {
+    for (uint64_t slice = work_done; streams->remains != NULL && !work_slice_is_over(slice);) {
+        struct key_view *view = streams->remains;
+        cow_garbage_collect(&view->garbage, COLLECTED_NODES);
+        if (view->garbage.count == 0) {
+            streams->remains = view->next;
+            cow_garbage_clear(&view->garbage);
+            node_release_state(view->hold);
+            free(view);
         }
-        free(view);
     }
-}
-
-/* Returns an upper estimate of the memory that the view has, and neither the next view nor the current state. */
-static uint64_t retained_bytes(const struct key_views *views, const struct key_view *view) {
-    uint64_t churn_bytes = (view->next != NULL ? view->next->churn_bytes : views->churn_bytes) - view->churn_bytes;
-    return churn_bytes < view->state_bytes ? churn_bytes : view->state_bytes;
-}
-
-/* Returns the view to revoke, or NULL if the views are within their budget. */
-static struct key_view *find_excess(const struct key_views *views, uint64_t bytes_max) {
-    struct key_view *largest = views->oldest->next;
-    uint64_t total = 0;
-    for (struct key_view *view = largest; view != NULL; view = view->next) {
-        total += retained_bytes(views, view);
-        largest = retained_bytes(views, view) > retained_bytes(views, largest) ? view : largest;
-    }
-    return total > bytes_max ? largest : NULL;
-}
-
-/* Revokes views until the others keep at most `bytes_max` alive. Spares the oldest, so that even a slow reader finishes. */
-static void trim_views(struct key_views *views, uint64_t bytes_max) {
-    if (views->oldest == NULL || views->churn_bytes - views->checked_bytes <= bytes_max / CHECKS_PER_BUDGET) {
-        return;
-    }
-    views->checked_bytes = views->churn_bytes;
-    for (struct key_view *view; (view = find_excess(views, bytes_max)) != NULL;) {
-        revoke_view(views, view);
-    }
-}
-
-/* Frees a part of the remains. Returns true if more are left. */
-static bool collect_remains(struct key_views *views) {
-    struct key_view_remains *remains = views->remains;
-    if (remains == NULL) {
-        return false;
-    }
-    cow_garbage_collect(&remains->garbage, COLLECTED_NODES);
-    if (remains->garbage.count == 0) {
-        views->remains = remains->next;
-        cow_garbage_clear(&remains->garbage);
-        node_release_state(remains->hold);
-        free(remains);
-    }
-    return views->remains != NULL;
+    return streams->remains != NULL;
 }
 
 /* -- Rounds -- */
@@ -290,14 +243,13 @@ static void set_last_key(struct key_round *round, struct json_span key) {
 
 /* Begins a round with a view of the current state, which must not be older than the position. */
 static void begin_round(struct key_stream *stream) {
-    struct node *node = stream->node;
-    struct key_streams *streams = node->key_streams;
+    struct key_streams *streams = stream->node->key_streams;
     struct key_round *round = &stream->round;
     struct key_position *position = &round->position;
     position->since = stream->behind_since;
     stream->behind = false;
     stream->topic->has_current = true;
-    stream->view = acquire_view(&streams->views, node, streams->source->tree(node->applier.state));
+    acquire_view(stream);
     assert(stream->view->index >= position->seen);
     bool has_keys = position->copy == KEY_COPY_PARTIAL || position->copy == KEY_COPY_WHOLE;
     if (has_keys && position->since < streams->journal.horizon) {
@@ -439,7 +391,6 @@ static void on_topic_changed(void *context, struct key_topic *topic) {
 static void on_key_changed(void *context, const struct key_change *change) {
     struct node *node = context;
     struct key_streams *streams = node->key_streams;
-    streams->views.churn_bytes += KEY_VIEWS_CHANGE_BYTES + change->replaced_bytes;
     node->replaced_bytes += KEY_VIEWS_CHANGE_BYTES + change->replaced_bytes;
     if (change->kind != KEY_CHANGE_RENEW) {
         key_journal_append(&streams->journal, node->applier.applied.index + 1, change);
@@ -453,7 +404,7 @@ static void on_keys_invalidated(void *context, uint64_t index) {
     streams->journal.first = streams->journal.end;
     streams->journal.horizon = index;
     for (size_t i = 0; i < streams->count; i++) {
-        struct key_stream *stream = streams->slots[i].stream;
+        struct key_stream *stream = streams->list[i];
         if (stream->state != KEY_STREAM_READING) {
             restart_round(stream);
             streams->resets += stream->round.position.copy != KEY_COPY_UNKNOWN;
@@ -468,7 +419,6 @@ void key_streams_init(struct node *node) {
     const struct node_options *options = &node->options;
     streams->journal.capacity = options->journal_changes != 0 ? options->journal_changes : KEY_JOURNAL_CHANGES;
     assert((streams->journal.capacity & (streams->journal.capacity - 1)) == 0);
-    streams->view_bytes_max = options->view_bytes_max != 0 ? options->view_bytes_max : KEY_VIEWS_BYTES_MAX;
     streams->source = machine_traits_of(options->machine)->key_source;
     if (streams->source != NULL) {
         streams->observer =
@@ -479,15 +429,16 @@ void key_streams_init(struct node *node) {
 
 /* -- Opening and closing -- */
 
-static struct key_streams_slot *find_slot(const struct key_streams *streams, uint64_t ticket) {
-    return waiting_find(streams->slots, streams->count, sizeof *streams->slots, ticket);
+static struct key_stream *find_stream(const struct node *node, uint64_t ticket) {
+    return table_find(&node->key_streams->tickets, &ticket, table_by_id);
 }
 
 /* The stream stays allocated until it leaves the ready queue, so a callback may cancel any stream. */
-static void close_stream(struct key_streams *streams, struct key_streams_slot *slot) {
-    struct key_stream *stream = slot->stream;
+static void close_stream(struct key_streams *streams, struct key_stream *stream) {
     assert(stream->topic != NULL);
-    *slot = streams->slots[--streams->count];
+    table_remove(&streams->tickets, stream, table_by_id);
+    streams->list[stream->at] = streams->list[--streams->count];
+    streams->list[stream->at]->at = stream->at;
     release_view(stream);
     LIST_UNLINK(stream->topic->streams, stream);
     if (stream->topic->streams == NULL) {
@@ -506,14 +457,14 @@ static void free_stream(struct key_stream *stream) {
 
 void key_streams_clear(struct key_streams *streams) {
     while (streams->count > 0) {
-        close_stream(streams, &streams->slots[0]);
+        close_stream(streams, streams->list[0]);
     }
     while (streams->first_ready != NULL) {
         free_stream(pop_ready(streams));
     }
-    free(streams->slots);
-    assert(streams->views.oldest == NULL && streams->topics.count == 0);
-    while (collect_remains(&streams->views)) {
+    free((void *)streams->list);
+    assert(streams->topics.count == 0);
+    while (collect_remains(streams)) {
     }
     free((void *)streams->topics.list);
     free(streams->journal.changes);
@@ -533,9 +484,8 @@ static struct key_position current_position(const struct key_stream *stream) {
 }
 
 static void end_stream(struct key_stream *stream, const struct problem *problem) {
-    struct key_streams *streams = stream->node->key_streams;
     const struct key_position position = current_position(stream);
-    close_stream(streams, find_slot(streams, stream->ticket));
+    close_stream(stream->node->key_streams, stream);
     stream->watcher.ended(stream->watcher.context, problem, &position);
 }
 
@@ -572,8 +522,11 @@ uint64_t node_watch_keys(struct node *node, const struct key_watch *watch, const
         stream->topic->journal_end = streams->journal.end;
     }
     LIST_PUSH(stream->topic->streams, stream);
-    streams->slots = memory_grow(streams->slots, &streams->capacity, streams->count + 1, sizeof *streams->slots);
-    streams->slots[streams->count++] = (struct key_streams_slot){stream->ticket, stream};
+    table_add(&streams->tickets, stream, table_by_id);
+    streams->list =
+        (struct key_stream **)memory_grow((void *)streams->list, &streams->capacity, streams->count + 1, sizeof(void *));
+    stream->at = streams->count++;
+    streams->list[stream->at] = stream;
     raft_index min_index = watch->position.seen > watch->min_index ? watch->position.seen : watch->min_index;
     const struct node_query read = {.consistency = watch->consistency, .min_index = min_index, .wait = watch->wait};
     stream->read = node_query(node, &read, on_initial_read, stream);
@@ -581,30 +534,30 @@ uint64_t node_watch_keys(struct node *node, const struct key_watch *watch, const
 }
 
 bool key_streams_cancel(struct node *node, uint64_t ticket) {
-    struct key_streams_slot *slot = find_slot(node->key_streams, ticket);
-    if (slot == NULL) {
+    struct key_stream *stream = find_stream(node, ticket);
+    if (stream == NULL) {
         return false;
     }
-    if (slot->stream->state == KEY_STREAM_READING) {
-        reads_cancel(node->reads, slot->stream->read);
+    if (stream->state == KEY_STREAM_READING) {
+        reads_cancel(node->reads, stream->read);
     }
-    close_stream(node->key_streams, slot);
+    close_stream(node->key_streams, stream);
     return true;
 }
 
 void node_watch_keys_resume(struct node *node, uint64_t ticket) {
-    const struct key_streams_slot *slot = find_slot(node->key_streams, ticket);
-    if (slot != NULL && slot->stream->state == KEY_STREAM_PAUSED) {
-        slot->stream->state = KEY_STREAM_OPEN;
-        wake_stream(slot->stream);
+    struct key_stream *stream = find_stream(node, ticket);
+    if (stream != NULL && stream->state == KEY_STREAM_PAUSED) {
+        stream->state = KEY_STREAM_OPEN;
+        wake_stream(stream);
         node->work = true;
     }
 }
 
 struct key_position node_watch_keys_position(const struct node *node, uint64_t ticket) {
-    const struct key_streams_slot *slot = find_slot(node->key_streams, ticket);
-    assert(slot != NULL);
-    return current_position(slot->stream);
+    struct key_stream *stream = find_stream(node, ticket);
+    assert(stream != NULL);
+    return current_position(stream);
 }
 
 /* -- Sending -- */
@@ -612,7 +565,7 @@ struct key_position node_watch_keys_position(const struct node *node, uint64_t t
 static void send_slice(struct key_stream *stream) {
     const struct key_round *round = &stream->round;
     bool has_lost_changes = round->next < round->end && round->next < stream->node->key_streams->journal.first;
-    if (stream->view != NULL && (stream->view->revoked || has_lost_changes)) {
+    if (stream->view != NULL && has_lost_changes) {
         restart_round(stream);
     }
     if (stream->view == NULL) {
@@ -623,6 +576,7 @@ static void send_slice(struct key_stream *stream) {
         if (!step_round(stream, &event)) {
             continue;
         }
+        work_count(NODE_MESSAGE_WORK, event.entry.value.size);
         if (event.kind == KEY_EVENT_SYNCED) {
             release_view(stream);
         }
@@ -661,20 +615,10 @@ static void serve_streams(struct node *node) {
     }
 }
 
-static void free_views(struct node *node) {
-    const uint64_t begun_us = node_metrics_now_us(node);
-    while (collect_remains(&node->key_streams->views)) {
-        if (node_metrics_now_us(node) - begun_us >= KEY_STREAMS_TURN_US) {
-            node->work = true;
-            return;
-        }
-    }
-}
-
 static void end_unservable_streams(struct node *node) {
     struct key_streams *streams = node->key_streams;
     for (size_t i = streams->count; i > 0; i = i - 1 < streams->count ? i - 1 : streams->count) {
-        struct key_stream *stream = streams->slots[i - 1].stream;
+        struct key_stream *stream = streams->list[i - 1];
         struct problem problem;
         if (stream->state != KEY_STREAM_READING &&
             query_watches_must_end(node, stream->stale, stream->added_ms, &problem)) {
@@ -685,14 +629,11 @@ static void end_unservable_streams(struct node *node) {
 
 void key_streams_turn(struct node *node) {
     struct key_streams *streams = node->key_streams;
-    trim_views(&streams->views, streams->view_bytes_max);
     if (streams->first_ready != NULL) {
         serve_streams(node);
     }
     if (node->shutting_down || node_outage(node) != NULL) {
         end_unservable_streams(node);
     }
-    if (streams->views.remains != NULL) {
-        free_views(node);
-    }
+    node->work |= collect_remains(streams);
 }

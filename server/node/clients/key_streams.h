@@ -87,32 +87,6 @@ static inline bool key_topic_covers(const struct key_topic *topic, struct json_s
            memcmp(key.data, topic->key.data, topic->key.size) == 0;
 }
 
-/* -- Views -- */
-
-/* Frozen versions of the state machine's keys, from which streams read. Freezing takes constant time, but a view keeps all
- * pairs alive that are replaced later. So the views have a budget, and are freed a few nodes at a time. */
-
-struct key_view {
-    struct key_view *next;
-    struct key_view *previous;
-    struct cow_tree tree;
-    raft_index index;
-    size_t readers;
-    bool revoked;         /* The tree is gone. Readers must release the view. */
-    uint64_t state_bytes; /* The size of the state at `index`. */
-    uint64_t churn_bytes; /* The value of `churn_bytes` in struct key_views at `index`. */
-    struct node_state_hold *hold;
-};
-
-/* Zero-initialise before use. */
-struct key_views {
-    struct key_view *oldest; /* A queue of the views that are not revoked. */
-    struct key_view *newest;
-    struct key_view_remains *remains; /* Owned; a stack. */
-    uint64_t churn_bytes;             /* The memory that all changes so far have replaced. */
-    uint64_t checked_bytes;           /* `churn_bytes` at the last check of the budget. */
-};
-
 /* -- Streams -- */
 
 struct key_streams {
@@ -120,9 +94,9 @@ struct key_streams {
     struct key_observer observer;
     struct key_journal journal;
     struct key_topics topics;
-    struct key_views views;
-    uint64_t view_bytes_max;
-    struct key_streams_slot *slots; /* Owned; the streams that are not gone. */
+    struct key_view *remains; /* Owned; a stack of the views that are being freed. */
+    struct key_stream **list; /* Owned; the streams that are not gone. */
+    void *tickets;            /* A table (server/base/table.h) of the same streams. */
     size_t count;
     size_t capacity;
     struct key_stream *first_ready; /* The queue of streams that can proceed. */

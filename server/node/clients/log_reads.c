@@ -1,6 +1,8 @@
 #include "server/node/clients/log_reads.h"
 
 #include "server/base/memory.h"
+#include "server/base/table.h"
+#include "server/base/work.h"
 #include "server/node/node_state.h"
 
 #include <assert.h>
@@ -25,7 +27,8 @@ uint64_t node_read_log(struct node *node, raft_index from, size_t limit, node_lo
 }
 
 bool log_reads_cancel(struct log_reads *reads, uint64_t ticket) {
-    struct log_read *read = waiting_find(reads->list, reads->count, sizeof *reads->list, ticket);
+    struct log_read *read =
+        reads->count == 0 ? NULL : bsearch(&ticket, reads->list, reads->count, sizeof *reads->list, table_by_id);
     if (read != NULL) {
         read->done = NULL;
     }
@@ -50,6 +53,7 @@ static void finish(struct node *node, size_t at, const struct node_log_answer *a
     struct log_reads *reads = node->log_reads;
     struct log_read read = reads->list[at];
     reads->count--;
+    work_count(NODE_MESSAGE_WORK, (reads->count - at) * sizeof *reads->list);
     memmove(reads->list + at, reads->list + at + 1, (reads->count - at) * sizeof *reads->list);
     if (read.done != NULL) {
         read.done(read.context, answer);
@@ -71,6 +75,7 @@ static size_t fit(const struct raft_entry *entries, size_t count) {
     while (fitting < count && (fitting == 0 || bytes + entries[fitting].size <= LOG_READS_BYTES_MAX)) {
         bytes += entries[fitting++].size;
     }
+    work_count(fitting * NODE_MESSAGE_WORK, bytes); /* The caller sends them. */
     return fitting;
 }
 
@@ -110,7 +115,8 @@ static void begin(struct node *node, size_t at) {
 /* In the order in which they came. */
 void log_reads_turn(struct node *node) {
     struct log_reads *reads = node->log_reads;
-    for (size_t i = 0; i < reads->count;) {
+    uint64_t slice = work_done;
+    for (size_t i = 0; i < reads->count && !work_slice_is_over(slice);) {
         uint64_t ticket = reads->list[i].ticket;
         if (reads->list[i].token == 0 && reads->list[i].done == NULL) {
             finish(node, i, NULL); /* Its client has gone before its turn. */
@@ -119,6 +125,7 @@ void log_reads_turn(struct node *node) {
         }
         i += i < reads->count && reads->list[i].ticket == ticket ? 1 : 0;
     }
+    node->work = node->work || work_slice_is_over(slice);
 }
 
 /* The read's entries from the disk and, after them, as many from the cache as belong to it. The module may be a turn ahead

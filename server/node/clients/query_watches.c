@@ -1,6 +1,8 @@
 #include "server/node/clients/query_watches.h"
 
+#include "server/base/list.h"
 #include "server/base/memory.h"
+#include "server/base/table.h"
 #include "server/base/work.h"
 #include "server/node/clients/reads.h"
 #include "server/node/node_state.h"
@@ -12,80 +14,62 @@
 
 /* -- Topics and their watches -- */
 
-static void free_topic(struct query_watches_topic *topic) {
-    buffer_release(topic->body);
-    free(topic);
-}
-
-void query_watches_clear(struct query_watches *watches) {
-    for (size_t i = 0; i < watches->count; i++) {
-        for (struct query_watches_watch *watch = watches->list[i]->first, *next; watch != NULL; watch = next) {
-            next = watch->next;
-            free(watch);
-        }
-        free_topic(watches->list[i]);
-    }
-    free(watches->list);
-    *watches = (struct query_watches){0};
+static int compare_topics(const void *left, const void *right) {
+    struct json_span a = ((const struct query_watches_topic *)left)->query;
+    struct json_span b = ((const struct query_watches_topic *)right)->query;
+    return a.size != b.size ? (a.size > b.size) - (a.size < b.size) : memcmp(a.data, b.data, a.size);
 }
 
 static struct query_watches_topic *find_or_add_topic(struct query_watches *watches, struct buffer *body,
                                                      struct json_span query) {
-    struct sessions_hash query_hash = sessions_hash_of(query);
-    for (size_t i = 0; i < watches->count; i++) {
-        struct query_watches_topic *topic = watches->list[i];
-        if (sessions_hash_equal(topic->query_hash, query_hash) && topic->query.size == query.size &&
-            memcmp(topic->query.data, query.data, query.size) == 0) {
-            return topic;
-        }
+    struct query_watches_topic *topic =
+        table_find(&watches->topics, &(struct query_watches_topic){.query = query}, compare_topics);
+    if (topic == NULL) {
+        topic = memory_alloc(sizeof *topic);
+        *topic = (struct query_watches_topic){.body = buffer_retain(body), .query = query, .at = watches->count};
+        table_add(&watches->topics, topic, compare_topics);
+        watches->list = memory_grow(watches->list, &watches->capacity, watches->count + 1, sizeof(void *));
+        watches->list[watches->count++] = topic;
     }
-    struct query_watches_topic *topic = memory_zalloc(sizeof *topic);
-    topic->body = buffer_retain(body);
-    topic->query = query;
-    topic->query_hash = query_hash;
-    watches->list = memory_grow(watches->list, &watches->capacity, watches->count + 1, sizeof(void *));
-    watches->list[watches->count++] = topic;
     return topic;
 }
 
 static struct query_watches_watch *find_watch(const struct query_watches *watches, uint64_t ticket) {
-    for (size_t i = 0; i < watches->count; i++) {
-        for (struct query_watches_watch *watch = watches->list[i]->first; watch != NULL; watch = watch->next) {
-            if (watch->ticket == ticket && watch->state != QUERY_WATCHES_GONE) {
-                return watch;
-            }
-        }
-    }
-    return NULL;
+    return table_find(&watches->tickets, &ticket, table_by_id);
 }
 
-static void mark_gone(struct query_watches_watch *watch) {
+static void mark_gone(struct query_watches *watches, struct query_watches_watch *watch) {
+    table_remove(&watches->tickets, watch, table_by_id);
+    watches->watch_count--;
     watch->state = QUERY_WATCHES_GONE;
-    watch->node->query_watches->gone++;
+    watch->next_gone = watches->gone;
+    watches->gone = watch;
 }
 
 /* Frees ended watches and empty topics. Nothing is freed elsewhere, so callbacks may cancel any watch. */
 static void free_gone(struct query_watches *watches) {
-    for (size_t i = 0; i < watches->count && watches->gone > 0;) {
-        struct query_watches_topic *topic = watches->list[i];
-        for (struct query_watches_watch **at = &topic->first; *at != NULL;) {
-            struct query_watches_watch *watch = *at;
-            if (watch->state != QUERY_WATCHES_GONE) {
-                at = &watch->next;
-                continue;
-            }
-            *at = watch->next;
-            free(watch);
-            watches->gone--;
-            watches->watch_count--;
-        }
+    while (watches->gone != NULL) {
+        struct query_watches_watch *watch = watches->gone;
+        struct query_watches_topic *topic = watch->topic;
+        watches->gone = watch->next_gone;
+        QUEUE_UNLINK(topic->first, topic->last, watch);
+        free(watch);
         if (topic->first == NULL) {
-            watches->list[i] = watches->list[--watches->count];
-            free_topic(topic);
-        } else {
-            i++;
+            table_remove(&watches->topics, topic, compare_topics);
+            watches->list[topic->at] = watches->list[--watches->count];
+            watches->list[topic->at]->at = topic->at;
+            buffer_release(topic->body);
+            free(topic);
         }
     }
+}
+
+void query_watches_clear(struct query_watches *watches) {
+    for (free_gone(watches); watches->count > 0; free_gone(watches)) {
+        mark_gone(watches, watches->list[0]->first);
+    }
+    free(watches->list);
+    *watches = (struct query_watches){0};
 }
 
 /* -- From clients -- */
@@ -97,7 +81,7 @@ static void request_result(struct query_watches_topic *topic, struct query_watch
 }
 
 static void end_watch(struct query_watches_watch *watch, const struct problem *problem) {
-    mark_gone(watch);
+    mark_gone(watch->node->query_watches, watch);
     watch->watcher.ended(watch->watcher.context, problem);
 }
 
@@ -130,8 +114,8 @@ uint64_t node_watch_query(struct node *node, const struct node_query *query, con
     if (known != NULL) {
         added->hash = *known;
     }
-    added->next = added->topic->first;
-    added->topic->first = added;
+    QUEUE_APPEND(added->topic->first, added->topic->last, added);
+    table_add(&watches->tickets, added, table_by_id);
     watches->watch_count++;
     const struct node_query read = {.consistency = query->consistency, .min_index = query->min_index, .wait = query->wait};
     added->read = node_query(node, &read, on_initial_read, added);
@@ -146,7 +130,7 @@ bool query_watches_cancel(struct node *node, uint64_t ticket) {
     if (watch->state == QUERY_WATCHES_READING) {
         reads_cancel(node->reads, watch->read);
     }
-    mark_gone(watch);
+    mark_gone(node->query_watches, watch);
     node->work = true;
     return true;
 }
@@ -187,6 +171,7 @@ static void notify_watch(struct query_watches_watch *watch, const struct node_qu
         watch->hash = result->hash;
         watch->has_hash = watch->begun = true;
         watch->resend = false;
+        work_count(NODE_MESSAGE_WORK, result->result.size);
         bool has_space = watch->watcher.result(watch->watcher.context, result);
         if (!has_space && watch->state == QUERY_WATCHES_OPEN) {
             watch->state = QUERY_WATCHES_PAUSED;
@@ -197,13 +182,21 @@ static void notify_watch(struct query_watches_watch *watch, const struct node_qu
     }
 }
 
-/* Notifies the topic's open watches. Watches that a callback adds are still in the READING state and are skipped. */
+/* Notifies the topic's open watches for one slice of work. The others are first in line for the next result, which they
+ * request. Watches that a callback adds are still in the READING state and are skipped. */
 static void notify_topic(struct query_watches_topic *topic, const struct node_query_result *result) {
-    for (struct query_watches_watch *watch = topic->first; watch != NULL; watch = watch->next) {
+    const struct query_watches_watch *last = topic->last;
+    struct query_watches_watch *watch;
+    uint64_t slice = work_done;
+    do {
+        watch = topic->first;
+        QUEUE_UNLINK(topic->first, topic->last, watch);
+        QUEUE_APPEND(topic->first, topic->last, watch);
         if (watch->state == QUERY_WATCHES_OPEN) {
             notify_watch(watch, result);
         }
-    }
+    } while (watch != last && !work_slice_is_over(slice));
+    topic->wanted |= watch != last;
 }
 
 static void end_all(struct query_watches_topic *topic, const struct problem *problem) {

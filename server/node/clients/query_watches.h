@@ -25,10 +25,12 @@ enum query_watches_state {
 struct query_watches_topic;
 
 struct query_watches_watch {
+    uint64_t ticket; /* Must be first, for the table. */
     struct node *node;
     struct query_watches_topic *topic;
-    struct query_watches_watch *next; /* The next watch of the same topic. */
-    uint64_t ticket;
+    struct query_watches_watch *next; /* In the queue of its topic. */
+    struct query_watches_watch *previous;
+    struct query_watches_watch *next_gone;
     uint64_t read; /* The ticket of the initial read. */
     enum query_watches_state state;
     bool stale;    /* The watch allows stale reads, so it needs no leader. */
@@ -44,10 +46,11 @@ struct query_watches_watch {
 struct query_watches_topic {
     struct buffer *body; /* One reference. */
     struct json_span query;
-    struct sessions_hash query_hash;   /* The hash of the query. */
-    struct query_watches_watch *first; /* Owned. */
-    bool wanted;                       /* A watcher waits for the result, even if nothing new was applied. */
-    raft_index checked;                /* The newest index at which the result is known to have `hash`; 0 if none. */
+    size_t at;                         /* The position in `list` of struct query_watches. */
+    struct query_watches_watch *first; /* Owned; a queue. */
+    struct query_watches_watch *last;
+    bool wanted;        /* A watcher waits for the result, even if nothing new was applied. */
+    raft_index checked; /* The newest index at which the result is known to have `hash`; 0 if none. */
     struct sessions_hash hash;
     uint64_t next_ms; /* The earliest time at which the query may run again. */
 };
@@ -56,16 +59,18 @@ struct query_watches {
     struct query_watches_topic **list; /* Owned. */
     size_t count;
     size_t capacity;
-    size_t watch_count;
-    size_t gone;             /* The number of watches in the GONE state. */
-    size_t from;             /* The position in `list` at which the next round starts. */
-    bool behind;             /* Some topic is due and has not been polled yet. */
-    raft_index polled_index; /* The applied index at the last round. */
-    uint64_t next_ms;        /* The earliest time for the next round. */
-    uint64_t rest_ms;        /* Until this time, only `wanted` topics are polled. */
-    uint64_t replaced;       /* The value of `applier.replaced` at the last check. */
-    uint64_t reads;          /* The number of queries run since the process started. */
-    uint64_t diverged_ms;    /* Since when the state is known to differ; 0 if it does not. */
+    void *topics;                     /* A table (server/base/table.h) of the same topics, by their query. */
+    void *tickets;                    /* A table of the watches that are not gone. */
+    size_t watch_count;               /* The number of those watches. */
+    struct query_watches_watch *gone; /* A stack of the other watches. */
+    size_t from;                      /* The position in `list` at which the next round starts. */
+    bool behind;                      /* Some topic is due and has not been polled yet. */
+    raft_index polled_index;          /* The applied index at the last round. */
+    uint64_t next_ms;                 /* The earliest time for the next round. */
+    uint64_t rest_ms;                 /* Until this time, only `wanted` topics are polled. */
+    uint64_t replaced;                /* The value of `applier.replaced` at the last check. */
+    uint64_t reads;                   /* The number of queries run since the process started. */
+    uint64_t diverged_ms;             /* Since when the state is known to differ; 0 if it does not. */
 };
 
 void query_watches_clear(struct query_watches *watches);

@@ -1,6 +1,8 @@
 #include "server/node/clients/watches.h"
 
 #include "server/base/memory.h"
+#include "server/base/table.h"
+#include "server/base/work.h"
 #include "server/node/clients/reads.h"
 #include "server/node/node_state.h"
 #include "server/node/state_differs.h"
@@ -29,7 +31,8 @@ uint64_t node_watch(struct node *node, raft_index from, const struct node_watche
 }
 
 static struct watches_watch *find(struct watches *watches, uint64_t ticket) {
-    struct watches_watch *watch = waiting_find(watches->list, watches->count, sizeof *watches->list, ticket);
+    struct watches_watch *watch =
+        watches->count == 0 ? NULL : bsearch(&ticket, watches->list, watches->count, sizeof *watches->list, table_by_id);
     return watch != NULL && watch->state != WATCHES_GONE ? watch : NULL;
 }
 
@@ -68,6 +71,7 @@ static void hand_out(struct node *node, size_t at, const struct raft_entry *entr
         return;
     }
     struct node_watcher watcher = watch->watcher;
+    work_count(NODE_MESSAGE_WORK, entry->size);
     bool room = watcher.command(watcher.context, entry);
     watch = watch_at(node, at);
     if (!room && watch->state == WATCHES_OPEN) {
@@ -190,7 +194,13 @@ void watches_turn(struct node *node) {
     }
     raft_index first = node->core == NULL ? 0 : first_index(node);
     size_t begin = node->watches->turn++ % count;
+    uint64_t slice = work_done;
     for (size_t i = 0; i < count; i++) {
+        if (work_slice_is_over(slice)) {
+            node->watches->turn = begin + i;
+            node->work = true;
+            break;
+        }
         move_on(node, (begin + i) % count, first);
     }
     forget_gone(node->watches);

@@ -33,7 +33,7 @@ struct watches_watch {
 };
 
 struct watches {
-    struct watches_watch *list; /* Owned. */
+    struct watches_watch *list; /* Owned; in the order of the tickets. */
     size_t count;
     size_t capacity;
     size_t reads; /* On their way from the disk. */

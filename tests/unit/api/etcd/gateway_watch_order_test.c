@@ -1,4 +1,6 @@
-/* When a watch stream sends created, canceled and progress responses, and in which order. */
+/* When a watch stream sends created, canceled and progress responses, and in which order; and what it may hold. */
+#include "server/base/memory.h"
+#include "server/machine/etcd/store.h"
 #include "tests/unit/api/etcd/rpc.h"
 
 #define CREATE(rest)  "{\"create_request\":{\"key\":\"YQ==\"" rest "}}"
@@ -180,6 +182,126 @@ START_TEST(synced_watches_survive_a_compaction_of_changes_that_they_have_not_see
 }
 END_TEST
 
+/* -- Many watches, long keys and large revisions -- */
+
+/* Sends a create request whose key is `size` bytes "a". */
+static void send_long_key(struct caller *caller, struct call_reply *reply, size_t size) {
+    struct json_span key = {memset(memory_alloc(size), 'a', size), size};
+    struct protobuf_writer writer = {0};
+    const struct etcd_watch_message message = {.create_request =
+                                                   &(struct etcd_watch_create){.key = key, .range_end = json_span_of("b")}};
+    protobuf_write(&etcd_watch_message_schema, &message, &writer);
+    char *bytes = protobuf_take(&writer, &size);
+    caller_send_message(caller, reply, bytes, size);
+    caller_settle(caller);
+    free(bytes);
+    free((void *)key.data);
+}
+
+static size_t count_messages(const struct call_reply *reply) {
+    size_t count = 0;
+    for (size_t at = 0; at + 5 <= reply->size; count++) {
+        const unsigned char *prefix = (const unsigned char *)reply->bytes + at;
+        at += 5 + ((size_t)prefix[2] << 16 | (size_t)prefix[3] << 8 | prefix[4]);
+    }
+    return count;
+}
+
+static void put_long_key(struct harness *harness, size_t size) {
+    static char key[PAIR_KEY_SIZE_MAX];
+    struct store *store = harness->node->machine_state;
+    memset(key, 'a', sizeof key);
+    store_begin(store);
+    store_put(store, (struct json_span){key, size}, json_span_of(""), 0);
+    store_end(store);
+}
+
+START_TEST(watches_of_a_stream_share_one_read_and_are_freed_after_a_disconnect) {
+    enum { COUNT = 10 };
+    struct watching stream = open_stream(CREATE(""), false);
+    struct harness *harness = stream.harness;
+    for (int i = 1; i < COUNT; i++) {
+        send_message(&stream, CREATE(""));
+    }
+    size_t calls = harness->node->call_count;
+    put_long_key(harness, 1);
+    caller_settle(stream.caller);
+    ck_assert_uint_eq(count_messages(stream.reply), 2 * COUNT);
+    ck_assert_uint_eq(harness->node->call_count, calls + 1);
+    caller_close(stream.caller);
+    while (harness->api->watches > 0 || harness->api->account.used > 0) {
+        harness_turn(harness);
+    }
+    gateway_end(harness);
+}
+END_TEST
+
+START_TEST(watch_keeps_only_the_bytes_of_a_bound_that_matter) {
+    struct watching stream = open_stream(CREATE(""), false);
+    size_t used = stream.harness->api->account.used;
+    send_long_key(stream.caller, stream.reply, 30000);
+    ck_assert_uint_lt(stream.harness->api->account.used - used, 2 * PAIR_KEY_SIZE_MAX);
+    put_long_key(stream.harness, PAIR_KEY_SIZE_MAX); /* It sorts before the bound. */
+    caller_settle(stream.caller);
+    ck_assert_uint_eq(count_messages(stream.reply), 2);
+    stream.at = stream.reply->size;
+    close_stream(&stream);
+}
+END_TEST
+
+START_TEST(watch_beyond_the_account_ends_its_stream_so_that_the_client_resumes) {
+    struct watching stream = open_stream(CREATE(""), false);
+    stream.harness->api->account.size = ACCOUNT_SMALL_BYTES + 10000;
+    for (int i = 0; i < 100 && stream.reply->status[0] == '\0'; i++) {
+        send_long_key(stream.caller, stream.reply, 4000);
+    }
+    ck_assert_str_eq(stream.reply->status, "14");
+    ck_assert_str_eq(stream.reply->text, "etcdserver: too many watches are open at once");
+    stream.at = stream.reply->size;
+    close_stream(&stream);
+}
+END_TEST
+
+START_TEST(observer_or_lock_beyond_the_account_is_rejected) {
+    static char request[4 + 30000] = "\x0a\xb0\xea\x01"; /* A name of 30,000 bytes. */
+    struct harness *harness = gateway_begin();
+    struct caller *caller = caller_open(harness);
+    harness->api->account.size = 100000;
+    const char *path = _i == 0 ? "/v3electionpb.Election/Observe" : "/v3lockpb.Lock/Lock";
+    struct call_reply *reply = caller_begin(caller, path, request, sizeof request, true, NULL, NULL);
+    caller_await(caller, reply);
+    ck_assert_str_eq(reply->status, _i == 0 ? "14" : "8");
+    caller_close(caller);
+    gateway_end(harness);
+}
+END_TEST
+
+/* The events count so much work that their size is measured in several slices. */
+START_TEST(large_revision_is_one_message_although_it_is_measured_in_slices) {
+    enum { KEYS = 30000 };
+    struct watching stream = open_stream(CREATE(",\"range_end\":\"Yg==\""), false);
+    struct store *store = stream.harness->node->machine_state;
+    store_raise(store, MACHINE_LEVEL_EVENTS); /* For a longer history. */
+    store_begin(store);
+    for (uint32_t i = 0; i < KEYS; i++) {
+        const char key[] = {'a', (char)(i >> 8), (char)i};
+        store_put(store, (struct json_span){key, sizeof key}, json_span_of(""), 0);
+    }
+    store_end(store);
+    size_t calls = stream.harness->node->call_count;
+    send_message(&stream, PROGRESS);
+    while (count_messages(stream.reply) < 3) {
+        caller_settle(stream.caller);
+    }
+    ck_assert_uint_gt(stream.harness->node->call_count, calls + 1);
+    ck_assert_uint_eq(stream.harness->node->state_holds_taken, 1);
+    ck_assert_uint_eq(count_messages(stream.reply), 3);
+    ck_assert_uint_gt(stream.reply->size, KEYS * 10);
+    stream.at = stream.reply->size;
+    close_stream(&stream);
+}
+END_TEST
+
 static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, negative_start_revision_is_rejected_and_uses_no_id);
     tcase_add_test(tcase, watch_of_a_future_revision_gets_no_notification_before_it);
@@ -189,6 +311,11 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, rejected_watch_cannot_be_cancelled);
     tcase_add_test(tcase, watches_are_created_in_the_order_of_their_requests);
     tcase_add_test(tcase, synced_watches_survive_a_compaction_of_changes_that_they_have_not_seen);
+    tcase_add_test(tcase, watches_of_a_stream_share_one_read_and_are_freed_after_a_disconnect);
+    tcase_add_test(tcase, watch_keeps_only_the_bytes_of_a_bound_that_matter);
+    tcase_add_test(tcase, watch_beyond_the_account_ends_its_stream_so_that_the_client_resumes);
+    tcase_add_loop_test(tcase, observer_or_lock_beyond_the_account_is_rejected, 0, 2);
+    tcase_add_test(tcase, large_revision_is_one_message_although_it_is_measured_in_slices);
 }
 
 CHECK_MAIN(add_tests)

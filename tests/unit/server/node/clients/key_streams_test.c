@@ -1,5 +1,6 @@
 #include "server/node/clients/key_streams.h"
 
+#include "server/common/account.h"
 #include "tests/unit/server/cluster.h"
 #include "tests/unit/server/cluster_diverging.h"
 #include "tests/support/check_main.h"
@@ -8,6 +9,7 @@
 
 /* A client that records its events as text, and has space for `space` more. */
 struct reader {
+    struct account_client *client;
     struct node *node;
     uint64_t ticket;
     size_t space;
@@ -60,7 +62,8 @@ static void connect_reader(struct reader *reader, struct cluster *cluster, size_
     }
     reader->node = cluster_node(cluster, at);
     reader->space = space;
-    reader->ticket = node_watch_keys(reader->node, &watch, &(struct key_watcher){reader, on_event, on_ended});
+    reader->ticket =
+        node_watch_keys(reader->node, &watch, &(struct key_watcher){reader, reader->client, on_event, on_ended});
     cluster_run(cluster, HEARTBEAT_MS);
 }
 
@@ -94,7 +97,6 @@ static struct cluster *create_cluster(void) {
     struct cluster *cluster = cluster_create(3, 5);
     for (size_t i = 0; i < 3; i++) {
         cluster->members[i].options.journal_changes = 16;
-        cluster->members[i].options.view_bytes_max = 1;
         cluster->members[i].options.snapshot_entries = 10;
     }
     cluster_form(cluster);
@@ -177,7 +179,7 @@ START_TEST(writes_to_other_keys_do_not_touch_a_stream) {
     connect_reader(&reader, cluster, 0, "a/", SIZE_MAX);
     expect_events(&reader, "reset a/1=1 a/2=2 a/3=3 synced ");
     commit_times(cluster, PUT("a0", "1"), 40);
-    ck_assert_ptr_null(reader.node->key_streams->views.oldest);
+    ck_assert_ptr_null(reader.node->state_hold);
     commit(cluster, PUT("a/1", "7"));
     expect_events(&reader, "a/1=7 synced ");
     commit_times(cluster, PUT("a0", "1"), 40);
@@ -188,21 +190,24 @@ START_TEST(writes_to_other_keys_do_not_touch_a_stream) {
 }
 END_TEST
 
-START_TEST(views_beyond_the_budget_are_revoked_but_not_the_oldest) {
+static void ignore_drop(void *context, enum limit limit) {
+    (void)context;
+    (void)limit;
+}
+
+START_TEST(paused_stream_pays_for_the_values_that_it_keeps_alive) {
     struct cluster *cluster = create_cluster();
-    struct reader first = {0};
-    struct reader second = {0};
-    connect_reader(&first, cluster, 0, "a/", 2);
-    commit(cluster, PUT("a/3", "4"));
-    connect_reader(&second, cluster, 0, "a/", 2);
+    struct account account = {.size = SIZE_MAX};
+    struct reader reader = {.client = account_add_client(&account, ignore_drop, NULL)};
+    connect_reader(&reader, cluster, 0, "a/", 2);
+    ck_assert_uint_eq(account.used, 0);
+    reader.node->replaced_bytes += 1 << 20; /* The node updates the charges in steps of this size. */
     commit(cluster, PUT("a/3", "5") "\n" PUT("a/1", "6"));
-    const struct key_views *views = &first.node->key_streams->views;
-    ck_assert(views->oldest != NULL && views->oldest == views->newest && views->remains == NULL);
-    resume_reader(&first, cluster);
-    resume_reader(&second, cluster);
-    expect_events(&first, "reset a/1=1 a/2=2 a/3=3 synced a/3=5 a/1=6 synced ");
-    expect_events(&second, "reset a/1=1 a/1=6 a/2=2 a/3=5 synced ");
-    ck_assert(views->oldest == NULL && first.node->state_hold == NULL);
+    ck_assert_uint_gt(account.used, 0);
+    resume_reader(&reader, cluster);
+    expect_events(&reader, "reset a/1=1 a/2=2 a/3=3 synced a/3=5 a/1=6 synced ");
+    ck_assert(account.used == 0 && reader.node->state_hold == NULL);
+    account_remove_client(reader.client);
     cluster_destroy(cluster);
 }
 END_TEST
@@ -348,7 +353,7 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, listing_continues_on_another_node);
     tcase_add_loop_test(tcase, stream_continues_while_the_journal_has_all_changes, 0, 2);
     tcase_add_test(tcase, writes_to_other_keys_do_not_touch_a_stream);
-    tcase_add_test(tcase, views_beyond_the_budget_are_revoked_but_not_the_oldest);
+    tcase_add_test(tcase, paused_stream_pays_for_the_values_that_it_keeps_alive);
     tcase_add_test(tcase, lagging_node_waits_for_the_position_and_resets_after_a_snapshot);
     tcase_add_test(tcase, copy_from_a_diverged_state_is_reset);
     tcase_add_test(tcase, shutdown_ends_a_paused_stream_with_its_position);

@@ -1,3 +1,4 @@
+#include "server/base/work.h"
 #include "tests/unit/server/cluster.h"
 #include "tests/unit/server/cluster_diverging.h"
 #include "tests/unit/server/cluster_members.h"
@@ -44,6 +45,7 @@ struct seen {
     char last[128];
     struct sessions_hash hash;
     struct problem problem;
+    bool is_costly;   /* Each result takes a slice of work. */
     bool cancel;      /* Cancel the watch at the next result. */
     struct seen *add; /* A watcher to start at the next result. */
 };
@@ -66,6 +68,7 @@ static bool on_result(void *context, const struct node_query_result *update) {
     ck_assert_uint_eq(update->term, seen->node->applier.applied.term);
     ck_assert(sessions_hash_equal(update->hash, sessions_hash_of(update->result)));
     seen->results++;
+    work_count(seen->is_costly ? WORK_SLICE : 0, 0);
     seen->index = update->index;
     seen->hash = update->hash;
     snprintf(seen->last, sizeof seen->last, "%.*s", (int)update->result.size, update->result.data);
@@ -287,6 +290,24 @@ START_TEST(paused_watcher_gets_the_result_that_was_sent_to_others) {
     wait_out_pause(cluster);
     ck_assert_str_eq(slow.last, FOUND("2"));
     ck_assert_uint_eq(quick.results, 2);
+    cluster_destroy(cluster);
+}
+END_TEST
+
+START_TEST(watchers_that_a_slice_does_not_reach_are_first_for_the_next_result) {
+    struct cluster *cluster = begin();
+    struct seen seen[2] = {0};
+    seen_watch(cluster_node(cluster, 0), &seen[0]);
+    seen_watch(cluster_node(cluster, 0), &seen[1]);
+    wait_out_pause(cluster);
+    seen[0].is_costly = seen[1].is_costly = true;
+    put(cluster, 0, PUT("a", "2"));
+    ck_assert_uint_eq(seen[0].results + seen[1].results, 3);
+    put(cluster, 0, PUT("a", "3"));
+    wait_out_pause(cluster);
+    ck_assert_str_eq(seen[1].last, FOUND("3"));
+    wait_out_pause(cluster);
+    ck_assert_str_eq(seen[0].last, FOUND("3"));
     cluster_destroy(cluster);
 }
 END_TEST
@@ -544,6 +565,7 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, query_is_skipped_if_the_machine_reports_no_change);
     tcase_add_test(tcase, paused_watcher_gets_the_newest_result_on_resume);
     tcase_add_test(tcase, paused_watcher_gets_the_result_that_was_sent_to_others);
+    tcase_add_test(tcase, watchers_that_a_slice_does_not_reach_are_first_for_the_next_result);
     tcase_add_test(tcase, rejected_query_ends_its_watches);
     tcase_add_test(tcase, cancelled_watch_gets_no_more_callbacks);
     tcase_add_test(tcase, first_result_meets_the_requested_consistency);

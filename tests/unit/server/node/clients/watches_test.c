@@ -1,3 +1,4 @@
+#include "server/base/work.h"
 #include "tests/unit/server/cluster.h"
 #include "tests/support/check_main.h"
 
@@ -15,6 +16,7 @@ struct seen {
     unsigned ended;
     struct problem problem;
     raft_index first_index;
+    bool is_costly;   /* Each command takes a slice of work. */
     bool cancel;      /* At the next command. */
     struct seen *add; /* To be begun at the next command. */
 };
@@ -40,6 +42,7 @@ static bool command(void *context, const struct raft_entry *entry) {
     seen->indexes[seen->count++] = entry->id.index;
     seen->next = entry->id.index + 1;
     seen->term = entry->id.term;
+    work_count(seen->is_costly ? WORK_SLICE : 0, 0);
     snprintf(seen->last, sizeof seen->last, "%.*s", (int)entry->size, entry->data);
     if (seen->cancel) {
         node_cancel(seen->node, seen->ticket);
@@ -92,6 +95,23 @@ static struct cluster *begin(size_t count, size_t cached) {
     }
     return cluster;
 }
+
+START_TEST(watches_are_served_in_slices) {
+    static struct seen seen[3];
+    struct cluster *cluster = begin(1, 1000);
+    struct node *node = cluster_node(cluster, 0);
+    for (size_t i = 0; i < 3; i++) {
+        seen[i].is_costly = true;
+        seen_watch(node, 1, &seen[i]);
+    }
+    for (size_t i = 1; i <= 3; i++) {
+        ck_assert(node_has_work(node));
+        node_turn(node, node->now_ms);
+        ck_assert_uint_eq(seen[0].count + seen[1].count + seen[2].count, i);
+    }
+    cluster_destroy(cluster);
+}
+END_TEST
 
 START_TEST(the_past_then_what_comes_wherever_it_lies) {
     /* Given a log of 1 to 22: all in the cache; nothing; the last half. */
@@ -573,6 +593,7 @@ START_TEST(follower_with_a_full_disk_ends_its_watches) {
 END_TEST
 
 static void add_tests(TCase *tcase) {
+    tcase_add_test(tcase, watches_are_served_in_slices);
     tcase_add_test(tcase, follower_with_a_full_disk_ends_its_watches);
     tcase_add_loop_test(tcase, a_watch_from_before_the_log_never_begins, 0, 2);
     tcase_add_test(tcase, a_slow_watch_ends_when_what_is_next_is_compacted);
