@@ -363,7 +363,7 @@ static void step_snapshot(struct work *work) {
     if (make_file(work, work->snapshots, id, &write.snapshot)) {
         raft_index tail = draw(work, 2) == 0 ? 0 : draw(work, 10);
         write.compact_through = index > tail ? index - tail : 0;
-        if (index % 2 == 0) {
+        if (index % 2 == 0 && getenv("CRASH_REOPENS") != NULL) {
             lengthen_info_log(work);
         }
         if (write_all(work, &write)) {
