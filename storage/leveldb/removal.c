@@ -14,10 +14,11 @@ enum {
     /* Deletions of large entries in one batch. LevelDB rewrites each table that has deletions, and between two batches
      * large entries may fill a whole table. */
     LARGE_CHUNK = 32000,
-    SLICE_BYTES = 8 << 20, /* Of deleted entries in one compaction, for which writes wait. */
-    /* Bytes of deleted entries that may stay. What reclaim_space leaves is rarely worth making writes wait. */
-    SPARED_BYTES = 16 << 10,
-    SPARED_BYTES_AFTER_RECLAIM = 1 << 20
+    SLICE_BYTES = 8 << 20,  /* Of deleted entries in one compaction, for which writes wait. */
+    SPARED_BYTES = 1 << 10, /* Of deleted entries, which may stay. */
+    /* What reclaim_space leaves is not worth making writes wait, unless it has more bytes or tables than this. */
+    LEFTOVER_BYTES = 1 << 20,
+    LEFTOVER_TABLES = 8
 };
 
 /* Adds deletions for a chunk of indexes from `*inout_from` on, whether or not a record has them as its key. */
@@ -79,9 +80,8 @@ static raft_index find_slice_end(const struct database *database, make_key *key,
 }
 
 /* Frees the deleted entries of one layout through LevelDB's API alone. Returns false if it must continue later. */
-static bool compact_in_slices(struct database *database, int directory, make_key *key, raft_index base) {
+static bool compact_in_slices(struct database *database, int directory, make_key *key, raft_index base, uint64_t spared) {
     uint64_t until_us = now_us(CLOCK_MONOTONIC) + RECLAIM_MS_MAX * UINT64_C(1000);
-    uint64_t spared = database_is_tested() ? SPARED_BYTES_AFTER_RECLAIM : SPARED_BYTES;
     uint64_t before = UINT64_MAX;
     for (uint64_t left; (left = measure_up_to(database, key, base)) > spared; before = left) {
         uint64_t begin_us = now_us(CLOCK_MONOTONIC);
@@ -98,13 +98,15 @@ static bool compact_in_slices(struct database *database, int directory, make_key
 }
 
 static bool free_space(struct database *database, int directory, raft_index base) {
+    size_t tables = SIZE_MAX;
     if (!database_is_tested()) {
         database_compact(database, record_entry_key(0), record_entry_key(0)); /* Only tables can be measured. */
-    } else if (!reclaim_space(database, directory, base)) {
+    } else if (!reclaim_space(database, directory, base, &tables)) {
         return false;
     }
-    return compact_in_slices(database, directory, record_entry_key, base) &&
-           compact_in_slices(database, directory, record_sequential_key, base);
+    uint64_t spared = tables <= LEFTOVER_TABLES ? LEFTOVER_BYTES : SPARED_BYTES;
+    return compact_in_slices(database, directory, record_entry_key, base, spared) &&
+           compact_in_slices(database, directory, record_sequential_key, base, spared);
 }
 
 bool removal_run(struct database *database, int directory, raft_index base) {

@@ -343,6 +343,11 @@ static bool make_file(struct work *work, struct snapshot_directory *directory, s
     return ok;
 }
 
+/* Each reopening of LevelDB adds hundreds of disk images, so only the long runs ask for it. */
+static bool reopens_often(void) {
+    return getenv("CRASH_REOPENS") != NULL;
+}
+
 /* Makes the store reopen LevelDB when the base moves next. */
 static void lengthen_info_log(const struct work *work) {
     char path[FIXTURE_PATH];
@@ -363,7 +368,7 @@ static void step_snapshot(struct work *work) {
     if (make_file(work, work->snapshots, id, &write.snapshot)) {
         raft_index tail = draw(work, 2) == 0 ? 0 : draw(work, 10);
         write.compact_through = index > tail ? index - tail : 0;
-        if (index % 2 == 0 && getenv("CRASH_REOPENS") != NULL) {
+        if (index % 2 == 0 && reopens_often()) {
             lengthen_info_log(work);
         }
         if (write_all(work, &write)) {
@@ -529,7 +534,7 @@ struct workload_report workload_run(const struct fixture *fixture, const struct 
     struct work work = {.fixture = fixture, .settings = settings, .random = settings->seed};
     inject_space(SPACE_TOTAL, SPACE_MUCH);
     const uint64_t usual_bytes_min = table_drop_bytes_min;
-    table_drop_bytes_min = 1;
+    table_drop_bytes_min = settings->drops_tables || reopens_often() ? 1 : usual_bytes_min;
     make(&work);
     for (size_t i = 0; i < settings->steps; i++) {
         if (settings->drops_tables) {

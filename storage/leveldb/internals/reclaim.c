@@ -220,7 +220,7 @@ static bool merge_tables(struct reclaim *reclaim) {
     return false;
 }
 
-bool reclaim_space(struct database *database, int directory, raft_index base) {
+bool reclaim_space(struct database *database, int directory, raft_index base, size_t *out_tables) {
     struct reclaim reclaim = {.database = database, .directory = directory, .base = base};
     atomic_store(&database->reclaiming, true);
     bool done = merge_tables(&reclaim);
@@ -233,6 +233,7 @@ bool reclaim_space(struct database *database, int directory, raft_index base) {
     if (reclaim.waited_ms > 0 && space_has_slack(directory, space_measure_directory)) {
         database_flush(database);
     }
+    *out_tables = reclaim.list.count;
     leveldb_free(reclaim.description);
     free(reclaim.list.tables);
     return done;

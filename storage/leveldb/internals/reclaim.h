@@ -39,10 +39,10 @@ bool table_list_find_overlap(const struct table_list *list, uint64_t *out_positi
 enum { RECLAIM_MS_MAX = 5000 }; /* Snapshots wait for the same thread. */
 
 /* Makes LevelDB merge the tables that hold entries up to `base`, which the caller has deleted. Runs concurrently with
- * writes. Leaves tables with a single record. Needs a tested version. Returns false if the caller should try again later:
- * a read or write has failed, less than the entry reserve is free on the file system of `directory` (-1: not checked), or
- * LevelDB has not finished within RECLAIM_MS_MAX. */
-bool reclaim_space(struct database *database, int directory, raft_index base);
+ * writes. Leaves tables with a single record; `*out_tables` counts all that still reach the base. Needs a tested version.
+ * Returns false if the caller should try again later: a read or write has failed, less than the entry reserve is free on
+ * the file system of `directory` (-1: not checked), or LevelDB has not finished within RECLAIM_MS_MAX. */
+bool reclaim_space(struct database *database, int directory, raft_index base, size_t *out_tables);
 
 /* -- Dropping tables -- */
 

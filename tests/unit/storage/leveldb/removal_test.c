@@ -128,11 +128,29 @@ START_TEST(the_space_is_given_back) {
 }
 END_TEST
 
+/* Under slow writes, a flush may find one entry in the buffer. No lookup merges such a table. */
+START_TEST(tables_with_one_small_entry_do_not_pile_up) {
+    enum { TABLES = 12 };
+    struct scene scene = scene_create();
+    for (raft_index index = 1; index <= TABLES; index++) {
+        const struct record_key key = record_sequential_key(index);
+        char *error = NULL;
+        leveldb_put(scene.database->handle, scene.database->synced, key.bytes, key.size, "1", 1, &error);
+        ck_assert_ptr_null(error);
+        database_flush(scene.database);
+    }
+    remove_up_to(&scene, TABLES);
+    ck_assert_uint_eq(database_measure(scene.database, record_sequential_key(0), record_sequential_key(TABLES + 1)), 0);
+    scene_destroy(&scene);
+}
+END_TEST
+
 static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, entries_up_to_the_base_go_and_nothing_else);
     tcase_add_test(tcase, a_base_far_above_what_is_left_costs_no_deletion_of_what_never_was);
     tcase_add_test(tcase, space_of_entries_in_the_write_buffer_is_freed);
     tcase_add_test(tcase, the_space_is_given_back);
+    tcase_add_test(tcase, tables_with_one_small_entry_do_not_pile_up);
 }
 
 CHECK_MAIN(add_tests)
