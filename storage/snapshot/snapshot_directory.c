@@ -34,7 +34,7 @@ enum snapshot_name snapshot_name_parse(const char *name, struct storage_snapshot
     unsigned number = 0;
     struct storage_snapshot found = {.length = 0};
     char again[SNAPSHOT_NAME_SIZE];
-    if (sscanf(name, "%9u.", &number) == 1) {
+    if (sscanf(name, "%10u.", &number) == 1) {
         snapshot_name_writing(number, again);
         if (strcmp(name, again) == 0) {
             return SNAPSHOT_WRITING;

@@ -18,6 +18,8 @@ START_TEST(names_are_read_as_they_are_written) {
     ck_assert(snapshot_same(&found, &snapshot));
     snapshot_name_writing(7, name);
     ck_assert_int_eq(snapshot_name_parse(name, &found), SNAPSHOT_WRITING);
+    snapshot_name_writing(UINT32_MAX, name);
+    ck_assert_int_eq(snapshot_name_parse(name, &found), SNAPSHOT_WRITING);
     const struct storage_snapshot largest = {.id = {UINT64_MAX, UINT64_MAX}, .length = UINT64_MAX, .crc = UINT32_MAX};
     snapshot_name_incoming(&largest, name);
     ck_assert_int_eq(snapshot_name_parse(name, &found), SNAPSHOT_INCOMING);
