@@ -63,11 +63,13 @@ static void add_raft_fields(struct fields *fields, const struct request *request
 }
 
 /* Returns true if the client's certificate is invalid or about to expire. A client presents a renewed certificate
- * only in its next handshake. Peers reconnect every minute by themselves. */
-static bool needs_new_handshake(const struct request *request) {
+ * only in its next handshake. Peers reconnect every minute by themselves, so only a rejected one must. */
+static bool needs_new_handshake(const struct request *request, const struct answer *answer) {
     const struct certificate_identity *certificate = &request->connection->certified;
-    if (!certificate->presented || request->head.authorization.count > 0 ||
-        (request->route != NULL && request->route->class == ROUTE_CLASS_PEER)) {
+    if (request->route != NULL && request->route->class == ROUTE_CLASS_PEER) {
+        return answer->status == 403 && certificate->presented && !certificate->verified;
+    }
+    if (!certificate->presented || request->head.authorization.count > 0) {
         return false;
     }
     return !certificate->verified || certificate->expires_ms <= request->api->now_ms + CERTIFICATE_MARGIN_MS;
@@ -107,7 +109,7 @@ static void collect(struct fields *fields, const struct request *request, const 
         add(fields, "Vary", "Origin");
     }
     bool drains = request->api->draining && (request->route == NULL || request->route->class != ROUTE_CLASS_PEER);
-    add(fields, "Connection", request->api->stopping || drains || needs_new_handshake(request) ? "close" : NULL);
+    add(fields, "Connection", request->api->stopping || drains || needs_new_handshake(request, answer) ? "close" : NULL);
 }
 
 /* Past the library, which takes no answer in the middle of a body. Nothing of this connection is on its way to the client,
