@@ -30,6 +30,18 @@ START_TEST(one_port_serves_grpc_and_http_1) {
 }
 END_TEST
 
+START_TEST(call_with_the_last_stream_id_is_served) {
+    struct harness *harness = start_server();
+    struct caller *caller = caller_open(harness);
+    ck_assert_int_eq(nghttp2_session_set_next_stream_id(caller->session, INT32_MAX - 2), 0);
+    check_call(caller, "/test.Echo/One", "hello", "0", "hello");
+    check_call(caller, "/test.Echo/One", "last", "0", "last");
+    ck_assert_int_eq(caller->replies[1].id, INT32_MAX);
+    caller_close(caller);
+    harness_end(harness);
+}
+END_TEST
+
 START_TEST(an_error_has_a_code_and_a_text_and_no_message) {
     struct harness *harness = start_server();
     struct caller *caller = caller_open(harness);
@@ -137,6 +149,7 @@ END_TEST
 
 static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, one_port_serves_grpc_and_http_1);
+    tcase_add_test(tcase, call_with_the_last_stream_id_is_served);
     tcase_add_test(tcase, an_error_has_a_code_and_a_text_and_no_message);
     tcase_add_test(tcase, stream_stays_open_until_client_half_closes);
     tcase_add_test(tcase, large_response_is_streamed_from_its_source);
