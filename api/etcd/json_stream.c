@@ -131,6 +131,7 @@ static struct json_writer *begin_message(struct gateway_json_stream *stream) {
     }
     if (pending_bytes(stream) == 0) {
         stream->progress_ms = request->api->now_ms;
+        work_count(EVENT_STREAM_WAKE_WORK, 0);
     }
     return stream->source.write != NULL ? &stream->later : &stream->out;
 }

@@ -3,6 +3,7 @@
 #include "api/http/http.h"
 
 #include "server/base/memory.h"
+#include "server/base/work.h"
 
 #include <assert.h>
 #include <stdlib.h>
@@ -24,6 +25,7 @@ struct json_writer *event_stream_write(struct event_stream *stream) {
     stream->written_ms = now_ms;
     if (pending_bytes(stream) == 0) {
         stream->progress_ms = now_ms;
+        work_count(EVENT_STREAM_WAKE_WORK, 0);
     }
     if (stream->sent > 0) {
         memmove(stream->out.data, stream->out.data + stream->sent, pending_bytes(stream));

@@ -16,7 +16,8 @@ enum {
     EVENT_STREAM_PENDING_MAX = 64 * 1024, /* May be exceeded by one event. */
     EVENT_STREAM_COMMENT_MS = 10000,      /* After this idle time, the stream sends a keep-alive comment. */
     EVENT_STREAM_STALLED_MS = 30000,
-    EVENT_STREAM_CHECK_MS = 1000 /* Interval of the progress checks on a client that is behind. */
+    EVENT_STREAM_WAKE_WORK = 128, /* Units of work for the system calls that send a buffer. */
+    EVENT_STREAM_CHECK_MS = 1000  /* Interval of the progress checks on a client that is behind. */
 };
 
 struct event_stream {

@@ -289,7 +289,7 @@ static bool process_changes(struct gateway_watch *watch, const struct etcd_chang
     return true;
 }
 
-/* Ends the stream with the problem, and frees it. */
+/* Ends the stream's call with the problem. */
 static void fail_stream(struct gateway_stream *stream, const struct problem *problem) {
     api_record_limit_of_problem(stream->gateway->api, problem);
     struct gateway_error error = gateway_error_of(problem, stream->principal, stream->has_token);

@@ -15,40 +15,22 @@ static size_t encoded_size(const struct etcd_watch_response *response) {
     return writer.size;
 }
 
-/* Returns how many events fit in one fragment; at least one. */
-static size_t count_fitting_events(const struct etcd_watch_response *response, size_t fragment_bytes) {
-    const struct etcd_event *events = response->events.items;
-    struct etcd_watch_response part = *response;
-    part.events.count = 0;
-    size_t size = encoded_size(&part);
-    size_t count = 0;
-    while (count < response->events.count) {
-        const struct etcd_watch_response one = {.events = {.items = (void *)(uintptr_t)&events[count], .count = 1}};
-        size += encoded_size(&one);
-        if (count > 0 && size > fragment_bytes) {
-            break;
-        }
-        count++;
-    }
-    return count;
-}
-
+/* A fragment has as many events as fit, and at least one. */
 static void send_protobuf(struct gateway_stream *stream, const struct etcd_watch_response *response, bool may_fragment) {
-    struct etcd_watch_response part = *response;
     struct etcd_event *events = response->events.items;
-    for (size_t left = response->events.count; may_fragment && left > 0;) {
-        part.events = (struct etcd_list){.items = events, .count = left};
-        size_t count = count_fitting_events(&part, stream->fragment_bytes);
-        if (count == left) {
-            break;
+    struct etcd_watch_response part = *response;
+    part.events.count = may_fragment ? 0 : part.events.count;
+    size_t head_size = may_fragment ? encoded_size(&part) : 0;
+    for (size_t i = part.events.count, size = head_size; i < response->events.count; i++, part.events.count++) {
+        size_t event_size = encoded_size(&(struct etcd_watch_response){.events = {.items = &events[i], .count = 1}});
+        if (part.events.count > 0 && size + event_size > stream->fragment_bytes) {
+            part.fragment = true;
+            stream->call->transport->send(stream->call, &etcd_watch_response_schema, &part);
+            part.fragment = false;
+            part.events = (struct etcd_list){.items = &events[i]};
+            size = head_size;
         }
-        part.events.count = count;
-        part.fragment = true;
-        stream->call->transport->send(stream->call, &etcd_watch_response_schema, &part);
-        part.fragment = false;
-        events += count;
-        left -= count;
-        part.events = (struct etcd_list){.items = events, .count = left};
+        size += event_size;
     }
     stream->call->transport->send(stream->call, &etcd_watch_response_schema, &part);
 }

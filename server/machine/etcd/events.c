@@ -223,7 +223,7 @@ static void write_changes(const struct etcd_changes *changes, struct json_writer
 const struct etcd_error *etcd_events_write(const struct store *store, const struct etcd_watch *watch,
                                            struct json_writer *writer) {
     struct etcd_arena arena = {0};
-    enum { MEMORY_PER_BYTE = 5 /* The most memory that an event takes for each byte of its JSON. */ };
+    enum { MEMORY_PER_BYTE = 3 /* The most memory that an event takes for each byte of its JSON. */ };
     struct etcd_changes changes = etcd_events_read(store, watch, (size_t)MEMORY_PER_BYTE * REPLY_BYTES_MAX, &arena);
     bool fits = changes.bytes <= REPLY_BYTES_MAX && !(changes.next_is_large && changes.count == 0);
     if (fits) {

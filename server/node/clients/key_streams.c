@@ -7,6 +7,7 @@
 #include "server/base/work.h"
 #include "server/machine/btree/cow_cursor.h"
 #include "server/machine/btree/cow_garbage.h"
+#include "server/machine/btree/key_walk.h"
 #include "server/machine/registry.h"
 #include "server/node/clients/query_watches.h"
 #include "server/node/clients/reads.h"
@@ -119,13 +120,8 @@ uint64_t key_journal_find(const struct key_journal *journal, raft_index index) {
 
 /* -- Topics -- */
 
-static int compare_keys(struct json_span left, struct json_span right) {
-    int order = memcmp(left.data, right.data, left.size < right.size ? left.size : right.size);
-    return order != 0 ? order : (left.size > right.size) - (left.size < right.size);
-}
-
 static int compare_topic(const struct key_topic *topic, struct json_span key, bool is_prefix) {
-    int order = compare_keys(topic->key, key);
+    int order = key_compare(topic->key, key);
     return order != 0 ? order : is_prefix - topic->is_prefix;
 }
 
@@ -268,7 +264,7 @@ static void begin_round(struct key_stream *stream) {
 
 static bool is_in_copy(const struct key_round *round, const struct key_topic *topic, struct json_span key) {
     return key_topic_covers(topic, key) &&
-           (round->position.copy == KEY_COPY_WHOLE || compare_keys(key, round->position.last_key) <= 0);
+           (round->position.copy == KEY_COPY_WHOLE || key_compare(key, round->position.last_key) <= 0);
 }
 
 /* Examines the next change. It gives no event if the view shows that a later change in this round supersedes it. */

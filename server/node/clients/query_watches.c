@@ -4,20 +4,19 @@
 #include "server/base/memory.h"
 #include "server/base/table.h"
 #include "server/base/work.h"
+#include "server/machine/btree/key_walk.h"
 #include "server/node/clients/reads.h"
 #include "server/node/node_state.h"
 #include "server/node/state_differs.h"
 
 #include <assert.h>
 #include <stdlib.h>
-#include <string.h>
 
 /* -- Topics and their watches -- */
 
 static int compare_topics(const void *left, const void *right) {
-    struct json_span a = ((const struct query_watches_topic *)left)->query;
-    struct json_span b = ((const struct query_watches_topic *)right)->query;
-    return a.size != b.size ? (a.size > b.size) - (a.size < b.size) : memcmp(a.data, b.data, a.size);
+    return key_compare(((const struct query_watches_topic *)left)->query,
+                       ((const struct query_watches_topic *)right)->query);
 }
 
 static struct query_watches_topic *find_or_add_topic(struct query_watches *watches, struct buffer *body,
