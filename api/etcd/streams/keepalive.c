@@ -12,6 +12,7 @@
 
 enum {
     WAITING_MAX = 100000, /* Pending renewals of a call. */
+    RENEWAL_BYTES = 1024, /* The memory of a pending renewal, with its command in the node's queue. */
     LINE_BYTES = 320      /* Upper bound of one line of a JSON response. */
 };
 
@@ -21,6 +22,7 @@ struct renewal {
     struct renewal *previous;
     struct gateway_call *call;
     struct submission pending;
+    struct charge charge;
 };
 
 /* The state of a call. */
@@ -37,6 +39,7 @@ static void free_renewal(struct renewal *renewal) {
     struct renewals *renewals = renewal->call->state;
     LIST_UNLINK(renewals->first, renewal);
     renewals->count--;
+    charge_close(&renewal->charge);
     free(renewal);
 }
 
@@ -91,7 +94,9 @@ static void renew_leases(struct gateway_call *call, struct api_write write) {
     struct renewals *renewals = call->state;
     struct renewal *renewal = memory_alloc(sizeof *renewal);
     struct problem problem;
-    *renewal = (struct renewal){.call = call, .pending = call->pending};
+    *renewal = (struct renewal){
+        .call = call, .pending = call->pending, .charge = charge_open(call->pending.client, CHARGE_REQUEST)};
+    charge_set(&renewal->charge, RENEWAL_BYTES);
     LIST_PUSH(renewals->first, renewal);
     renewals->count++;
     write.done = on_renewed;

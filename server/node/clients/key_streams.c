@@ -120,45 +120,56 @@ uint64_t key_journal_find(const struct key_journal *journal, raft_index index) {
 
 /* -- Topics -- */
 
-static int compare_topic(const struct key_topic *topic, struct json_span key, bool is_prefix) {
+/* Places among the topics of one key. A topic's place is its `is_prefix`, and higher places sort first. */
+enum topic_place { PLACE_KEY, PLACE_PREFIX, PLACE_BEFORE };
+
+static int compare_topic(const struct key_topic *topic, struct json_span key, enum topic_place place) {
     int order = key_compare(topic->key, key);
-    return order != 0 ? order : is_prefix - topic->is_prefix;
+    return order != 0 ? order : (int)place - topic->is_prefix;
 }
 
-/* Returns how many of the first `count` topics do not sort after the given one. */
-static size_t count_up_to(const struct key_topics *topics, size_t count, struct json_span key, bool is_prefix) {
-    size_t low = 0;
-    while (low < count) {
-        size_t middle = low + (count - low) / 2;
-        if (compare_topic(topics->list[middle], key, is_prefix) <= 0) {
-            low = middle + 1;
-        } else {
-            count = middle;
-        }
+static int compare_topics(const void *left, const void *right) {
+    const struct key_topic *other = right;
+    return compare_topic(left, other->key, other->is_prefix);
+}
+
+struct topic_search {
+    struct json_span key;
+    enum topic_place place;
+    struct key_topic **found;
+};
+
+/* Steers a search down the table, and records the last topic that it passes. It never reports a match. */
+static int steer_search(const void *context, const void *topic) {
+    const struct topic_search *search = context;
+    if (compare_topic(topic, search->key, search->place) > 0) {
+        return -1;
     }
-    return low;
+    *search->found = (struct key_topic *)(uintptr_t)topic;
+    return 1;
+}
+
+/* Returns the last topic that does not sort after the given place, or NULL. */
+static struct key_topic *find_last_topic(const struct key_topics *topics, struct json_span key, enum topic_place place) {
+    struct key_topic *found = NULL;
+    (void)table_find(&topics->table, &(struct topic_search){key, place, &found}, steer_search);
+    return found;
 }
 
 struct key_topic *key_topics_add(struct key_topics *topics, struct json_span key, bool is_prefix) {
-    size_t at = count_up_to(topics, topics->count, key, is_prefix);
-    if (at > 0 && compare_topic(topics->list[at - 1], key, is_prefix) == 0) {
-        return topics->list[at - 1];
+    struct key_topic *topic =
+        table_find(&topics->table, &(struct key_topic){.key = key, .is_prefix = is_prefix}, compare_topics);
+    if (topic == NULL) {
+        topic = memory_zalloc(sizeof *topic + key.size);
+        topic->key = (struct json_span){memcpy(topic->bytes, key.data, key.size), key.size};
+        topic->is_prefix = is_prefix;
+        table_add(&topics->table, topic, compare_topics);
     }
-    struct key_topic *topic = memory_zalloc(sizeof *topic + key.size);
-    memcpy(topic->bytes, key.data, key.size);
-    topic->key = (struct json_span){topic->bytes, key.size};
-    topic->is_prefix = is_prefix;
-    topics->list =
-        (struct key_topic **)memory_grow((void *)topics->list, &topics->capacity, topics->count + 1, sizeof(void *));
-    memmove((void *)&topics->list[at + 1], (void *)&topics->list[at], (topics->count++ - at) * sizeof(void *));
-    topics->list[at] = topic;
     return topic;
 }
 
 void key_topics_remove(struct key_topics *topics, struct key_topic *topic) {
-    size_t at = count_up_to(topics, topics->count, topic->key, topic->is_prefix) - 1;
-    assert(topics->list[at] == topic);
-    memmove((void *)&topics->list[at], (void *)&topics->list[at + 1], (--topics->count - at) * sizeof(void *));
+    table_remove(&topics->table, topic, compare_topics);
     free(topic);
 }
 
@@ -174,13 +185,13 @@ static size_t common_size(struct json_span left, struct json_span right) {
  * and each topic that it finds limits the length of the remaining matches. */
 void key_topics_match(const struct key_topics *topics, struct json_span key,
                       void (*visit)(void *context, struct key_topic *topic), void *context) {
-    size_t count = count_up_to(topics, topics->count, key, false);
-    while (count > 0) {
-        struct key_topic *topic = topics->list[count - 1];
-        if (key_topic_covers(topic, key)) {
+    for (struct key_topic *topic = find_last_topic(topics, key, PLACE_KEY); topic != NULL;) {
+        bool covers = key_topic_covers(topic, key);
+        if (covers) {
             visit(context, topic);
         }
-        count = count_up_to(topics, count - 1, (struct json_span){key.data, common_size(topic->key, key)}, true);
+        topic = find_last_topic(topics, (struct json_span){key.data, common_size(topic->key, key)},
+                                covers && topic->is_prefix ? PLACE_BEFORE : PLACE_PREFIX);
     }
 }
 
@@ -459,10 +470,9 @@ void key_streams_clear(struct key_streams *streams) {
         free_stream(pop_ready(streams));
     }
     free((void *)streams->list);
-    assert(streams->topics.count == 0);
+    assert(streams->topics.table == NULL);
     while (collect_remains(streams)) {
     }
-    free((void *)streams->topics.list);
     free(streams->journal.changes);
     free(streams->journal.keys);
 }

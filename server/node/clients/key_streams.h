@@ -54,7 +54,7 @@ static inline struct json_span key_journal_key(const struct key_journal *journal
 
 /* -- Topics -- */
 
-/* The keys and prefixes that streams watch. Finding those that a write affects takes a few binary searches, and does not
+/* The keys and prefixes that streams watch. Finding those that a write affects takes a few searches, and does not
  * visit the others. */
 
 /* Shared by all streams of one key or prefix. */
@@ -69,9 +69,7 @@ struct key_topic {
 
 /* Zero-initialise before use. */
 struct key_topics {
-    struct key_topic **list; /* Owned. Sorted by key; a prefix precedes the equal key. */
-    size_t count;
-    size_t capacity;
+    void *table; /* Owns the topics (server/base/table.h). Sorted by key; a prefix precedes the equal key. */
 };
 
 /* Returns the topic, which is created if it does not exist. */

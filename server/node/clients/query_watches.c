@@ -57,6 +57,7 @@ static void free_gone(struct query_watches *watches) {
             table_remove(&watches->topics, topic, compare_topics);
             watches->list[topic->at] = watches->list[--watches->count];
             watches->list[topic->at]->at = topic->at;
+            watches->settled = watches->behind ? 0 : watches->count; /* The topic that has moved may be due. */
             buffer_release(topic->body);
             free(topic);
         }
@@ -76,6 +77,7 @@ void query_watches_clear(struct query_watches *watches) {
 static void request_result(struct query_watches_topic *topic, struct query_watches *watches) {
     topic->wanted = true;
     watches->behind = true;
+    watches->settled = topic->at < watches->settled ? topic->at : watches->settled;
     watches->next_ms = topic->next_ms < watches->next_ms ? topic->next_ms : watches->next_ms;
 }
 
@@ -261,14 +263,15 @@ static uint64_t next_poll_ms(const struct query_watches *watches, const struct q
  * entries have been applied. */
 static void plan_round(struct query_watches *watches) {
     uint64_t due_ms = UINT64_MAX;
-    uint64_t idle_ms = UINT64_MAX;
-    for (size_t i = 0; i < watches->count; i++) {
+    uint64_t idle_ms = watches->settled > 0 ? watches->rest_ms : UINT64_MAX;
+    for (size_t i = watches->settled; i < watches->count; i++) {
         const struct query_watches_topic *topic = watches->list[i];
         uint64_t *soonest_ms = is_due(topic, watches->polled_index) ? &due_ms : &idle_ms;
         uint64_t at_ms = next_poll_ms(watches, topic);
         *soonest_ms = at_ms < *soonest_ms ? at_ms : *soonest_ms;
     }
     watches->behind = due_ms != UINT64_MAX;
+    watches->settled = watches->behind ? watches->settled : watches->count;
     watches->next_ms = watches->behind ? due_ms : idle_ms;
 }
 
@@ -278,11 +281,13 @@ static void poll_topics(struct node *node) {
     uint64_t begun_us = node_metrics_now_us(node);
     uint64_t spent_us = 0;
     uint64_t slice = work_done;
-    size_t count = watches->count; /* Topics that callbacks add wait for the next round. */
+    watches->settled = watches->polled_index == node->applier.applied.index ? watches->settled : 0;
+    size_t begin = watches->settled;
+    size_t count = watches->count - begin; /* Topics that callbacks add wait for the next round. */
     size_t first = watches->from < count ? watches->from : 0;
     watches->polled_index = node->applier.applied.index;
     for (size_t i = 0; i < count && spent_us < APPLIER_TURN_US && !work_slice_is_over(slice); i++) {
-        struct query_watches_topic *topic = watches->list[(first + i) % count];
+        struct query_watches_topic *topic = watches->list[begin + ((first + i) % count)];
         if (is_due(topic, watches->polled_index) && node->now_ms >= next_poll_ms(watches, topic)) {
             poll_topic(node, topic);
             spent_us = node_metrics_now_us(node) - begun_us;
@@ -312,6 +317,7 @@ static bool check_state(struct node *node) {
         return false;
     }
     for (size_t i = 0; i < watches->count && watches->replaced != node->applier.replaced; i++) {
+        watches->settled = 0;
         watches->list[i]->checked = 0; /* Snapshots do not contain the state machine's change tracking. */
     }
     watches->replaced = node->applier.replaced;

@@ -40,6 +40,7 @@ bool watches_cancel(struct watches *watches, uint64_t ticket) {
     struct watches_watch *watch = find(watches, ticket);
     if (watch != NULL) {
         watch->state = WATCHES_GONE;
+        watches->gone++;
     }
     return watch != NULL;
 }
@@ -48,6 +49,7 @@ void node_watch_resume(struct node *node, uint64_t ticket) {
     struct watches_watch *watch = find(node->watches, ticket);
     if (watch != NULL && watch->state == WATCHES_PAUSED) {
         watch->state = WATCHES_OPEN;
+        node->watches->settled = 0;
         node->work = true;
     }
 }
@@ -60,6 +62,7 @@ static struct watches_watch *watch_at(struct node *node, size_t at) {
 static void end(struct node *node, size_t at, const struct problem *problem, raft_index first_index) {
     struct node_watcher watcher = watch_at(node, at)->watcher;
     watch_at(node, at)->state = WATCHES_GONE;
+    node->watches->gone++;
     watcher.ended(watcher.context, problem, first_index);
 }
 
@@ -184,26 +187,43 @@ static void forget_gone(struct watches *watches) {
             watches->list[kept++] = watches->list[i];
         }
     }
+    watches->gone -= watches->count - kept;
     watches->count = kept;
+    watches->settled = 0;
+}
+
+static bool is_settled(const struct watches_watch *watch, raft_index applied) {
+    return watch->state != WATCHES_NEW && (watch->state != WATCHES_OPEN || watch->next > applied);
 }
 
 void watches_turn(struct node *node) {
-    size_t count = node->watches->count; /* Those that callbacks add have their turn in the next. */
-    if (count == 0) {
+    struct watches *watches = node->watches;
+    if (watches->count == 0) {
         return;
     }
     raft_index first = node->core == NULL ? 0 : first_index(node);
-    size_t begin = node->watches->turn++ % count;
-    uint64_t slice = work_done;
-    for (size_t i = 0; i < count; i++) {
-        if (work_slice_is_over(slice)) {
-            node->watches->turn = begin + i;
-            node->work = true;
-            break;
-        }
-        move_on(node, (begin + i) % count, first);
+    if (watches->applied != node->applier.applied.index || watches->first != first || node->shutting_down ||
+        node_outage(node) != NULL || own_membership_is_removed(node)) {
+        watches->applied = node->applier.applied.index;
+        watches->first = first;
+        watches->settled = 0;
     }
-    forget_gone(node->watches);
+    size_t begin = watches->settled;
+    size_t count = watches->count - begin; /* Those that callbacks add have their turn in the next. */
+    uint64_t slice = work_done;
+    size_t visited = 0;
+    for (; visited < count && !work_slice_is_over(slice); visited++) {
+        move_on(node, begin + (watches->turn + visited) % count, first);
+    }
+    watches->turn += visited < count ? visited : 1;
+    node->work = node->work || visited < count;
+    while (visited == count && watches->settled < watches->count &&
+           is_settled(watch_at(node, watches->settled), watches->applied)) {
+        watches->settled++;
+    }
+    if (2 * watches->gone >= watches->count) {
+        forget_gone(watches);
+    }
 }
 
 bool watches_loaded(struct node *node, uint64_t token, const struct raft_entry *entries, size_t count) {

@@ -36,8 +36,12 @@ struct watches {
     struct watches_watch *list; /* Owned; in the order of the tickets. */
     size_t count;
     size_t capacity;
-    size_t reads; /* On their way from the disk. */
-    size_t turn;  /* Who comes first changes from turn to turn, so that the disk's few places go round. */
+    size_t gone;        /* The number of watches in the list that are gone. */
+    size_t settled;     /* This many first watches need nothing while `applied` and `first` are current. */
+    raft_index applied; /* The applied index in the last turn. */
+    raft_index first;   /* The first index of the log in the last turn. */
+    size_t reads;       /* On their way from the disk. */
+    size_t turn;        /* Who comes first changes from turn to turn, so that the disk's few places go round. */
 };
 
 void watches_clear(struct watches *watches);

@@ -323,26 +323,35 @@ static struct json_span draw_key(uint64_t *random, char out_bytes[4]) {
 
 START_TEST(topics_match_exactly_those_that_cover_a_key) {
     struct key_topics topics = {0};
+    struct key_topic *list[256];
+    size_t count = 0;
     uint64_t random = 1;
     char bytes[4];
     for (int round = 0; round < 3000; round++) {
         struct key_topic *topic = key_topics_add(&topics, draw_key(&random, bytes), round % 3 != 0);
+        size_t at = 0;
+        while (at < count && list[at] != topic) {
+            at++;
+        }
+        list[at] = topic;
+        count += at == count;
         if (random_next(&random) % 2 == 0) {
             key_topics_remove(&topics, topic);
+            list[at] = list[--count];
         }
         struct json_span key = draw_key(&random, bytes);
         key_topics_match(&topics, key, count_visit, NULL);
         size_t wrong = 0;
-        for (size_t i = 0; i < topics.count; i++) {
-            wrong += topics.list[i]->journal_end != key_topic_covers(topics.list[i], key);
-            topics.list[i]->journal_end = 0;
+        for (size_t i = 0; i < count; i++) {
+            wrong += list[i]->journal_end != key_topic_covers(list[i], key);
+            list[i]->journal_end = 0;
         }
         ck_assert_uint_eq(wrong, 0);
     }
-    while (topics.count > 0) {
-        key_topics_remove(&topics, topics.list[0]);
+    while (count > 0) {
+        key_topics_remove(&topics, list[--count]);
     }
-    free((void *)topics.list);
+    ck_assert_ptr_null(topics.table);
 }
 END_TEST
 
