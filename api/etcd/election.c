@@ -432,7 +432,7 @@ void gateway_resign(struct gateway_call *call, const void *message) {
 static void send_leader(struct gateway_candidate *candidate, const struct pair *holder, bool last) {
     struct gateway_call *call = candidate->call;
     const struct store *store = node_machine_state(call->api->node);
-    struct kv key_value = gateway_describe_pair(holder, false);
+    struct kv key_value = kv_of(holder);
     struct etcd_header header = gateway_header(call->api, (uint64_t)store->revision);
     struct etcd_leader_response response = {.header = &header, .kv = &key_value};
     work_count(0, kv_size(holder));

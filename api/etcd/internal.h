@@ -61,9 +61,6 @@ struct gateway_transport {
     void (*respond)(struct gateway_call *call, const struct etcd_message *schema, const void *message);
     /* Responds with a result of the state machine, whose header contains only the revision. */
     void (*respond_result)(struct gateway_call *call, struct json_span result);
-    /* Responds to a range request. Takes ownership of the listing. */
-    void (*respond_listing)(struct gateway_call *call, struct etcd_listing *listing, const struct etcd_listing_head *head,
-                            bool keys_only);
     void (*fail)(struct gateway_call *call, const struct gateway_error *error);
     /* Streams only: sends one message, whose header the caller has set. */
     void (*send)(struct gateway_call *call, const struct etcd_message *schema, const void *message);
@@ -71,7 +68,7 @@ struct gateway_transport {
     void (*send_result)(struct gateway_call *call, struct json_span result);
     /* Streams only: returns true if the send buffer has space for another message. */
     bool (*has_space)(struct gateway_call *call);
-    /* Streams only: ends the stream without an error. */
+    /* Streams and gRPC only: ends the call without an error. */
     void (*end)(struct gateway_call *call);
 };
 
@@ -111,7 +108,7 @@ struct gateway {
     uint64_t next_progress_ms;             /* When idle watches are next checked for progress notifications. */
     uint64_t served_revision;              /* The highest revision in a response. */
     uint64_t progress_due;                 /* The lowest revision that a progress request waits for, or 0. */
-    size_t range_message_bytes;            /* The size of a message of RangeStream; 0: the default. */
+    size_t range_message_bytes;            /* The size of a batch of a range's pairs; 0: the default. */
 };
 
 /* The reason why watches and waiting calls end. */
@@ -226,12 +223,18 @@ void gateway_call_machine(struct gateway_call *call, const void *message);
 /* Handles Range and RangeStream. */
 void gateway_range(struct gateway_call *call, const void *message);
 
-/* Returns a stored pair as a message, which borrows its bytes. */
-static inline struct kv gateway_describe_pair(const struct pair *pair, bool keys_only) {
-    struct kv kv = kv_of(pair);
-    kv.value = keys_only ? (struct json_span){0} : kv.value;
-    return kv;
-}
+/* The listing of a call that may take several turns. Zero-initialise before use. */
+struct gateway_listing {
+    struct etcd_listing *pairs;   /* Owned; NULL until it is opened. */
+    struct node_state_hold *hold; /* Keeps it valid if a snapshot replaces the state; NULL during the first turn. */
+    struct etcd_listing_head head;
+};
+/* Opens the listing, or continues to prepare it, in a callback of gateway_read. Returns true if it is ready. Otherwise the
+ * call has failed or yielded. */
+bool gateway_prepare_listing(struct gateway_call *call, struct gateway_listing *listing, const struct etcd_range *range);
+/* Calls the callback of gateway_read again, after the other reads and the event loop have had their turn. */
+void gateway_yield(struct gateway_call *call, struct gateway_listing *listing);
+void gateway_close_listing(struct gateway_listing *listing);
 
 /* -- rpc.c -- */
 

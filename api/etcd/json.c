@@ -52,19 +52,6 @@ static void respond_result(struct gateway_call *call, struct json_span result) {
     gateway_call_end(call);
 }
 
-static void respond_listing(struct gateway_call *call, struct etcd_listing *listing, const struct etcd_listing_head *head,
-                            bool keys_only) {
-    struct json_writer writer = {0};
-    const struct etcd_error *error = etcd_listing_write(listing, head, keys_only, &writer);
-    etcd_listing_close(listing);
-    if (error != NULL) {
-        gateway_fail_machine(call, error);
-    } else {
-        respond_result(call, (struct json_span){writer.data, writer.size});
-    }
-    json_writer_discard(&writer);
-}
-
 static void fail_call(struct gateway_call *call, const struct gateway_error *error) {
     gateway_json_fail(call->request, error);
     call->code = error->code;
@@ -75,7 +62,6 @@ static const struct gateway_transport json_transport = {
     .no_leader_text = GRPC_NO_LEADER,
     .respond = respond_message,
     .respond_result = respond_result,
-    .respond_listing = respond_listing,
     .fail = fail_call,
 };
 

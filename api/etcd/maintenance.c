@@ -108,12 +108,10 @@ void gateway_downgrade(struct gateway_call *call, const void *message) {
 
 /* -- Hashes of the keys at a revision: the same on every node -- */
 
-enum { PAIRS_PER_TURN = 5000 /* Pairs hashed in one turn of the event loop. */ };
+enum { HASHED_BYTE_COST = 8 /* Hashing a byte takes as long as copying this many. */ };
 
 struct hashing {
-    struct etcd_listing *listing;
-    struct node_state_hold *hold;
-    struct etcd_listing_head head;
+    struct gateway_listing listing;
     int64_t revision;  /* The requested revision; 0 for the latest. */
     int64_t compacted; /* The compact revision when the listing was opened; 0 unless the call is HashKV. */
     uint64_t hash;
@@ -121,8 +119,7 @@ struct hashing {
 
 static void free_hashing(void *state) {
     struct hashing *hashing = state;
-    etcd_listing_close(hashing->listing);
-    node_release_state(hashing->hold);
+    gateway_close_listing(&hashing->listing);
     free(hashing);
 }
 
@@ -154,37 +151,30 @@ static uint64_t mix_pair(uint64_t hash, const struct pair *pair) {
     return mix_bytes(hash, kv.value.data, kv.value.size);
 }
 
-static const struct etcd_error *open_listing(struct gateway_call *call, struct hashing *hashing) {
+static void hash_next_batch(struct gateway_call *call) {
     static const struct json_span all = {.data = "", .size = 1};
-    const struct etcd_range range = {.key = all, .range_end = all, .revision = hashing->revision};
+    struct hashing *hashing = call->state;
     const struct store *store = node_machine_state(call->api->node);
-    hashing->hold = node_hold_state(call->api->node);
-    hashing->hash = 0xCBF29CE484222325U;
-    if (call->method->handle == gateway_hash_kv) { /* A compaction at revision 0 drops nothing, and counts as none. */
+    if (hashing->listing.pairs == NULL && call->method->handle == gateway_hash_kv) {
+        /* A compaction at revision 0 drops nothing, and counts as none. */
         hashing->compacted = store->compacted > 0 ? store->compacted : -1;
     }
-    return etcd_listing_open(store, &range, &hashing->listing, &hashing->head);
-}
-
-static void hash_next_batch(struct gateway_call *call) {
-    struct hashing *hashing = call->state;
-    const struct etcd_error *error = NULL;
-    if (hashing->listing == NULL && (error = open_listing(call, hashing)) != NULL) {
-        gateway_fail_machine(call, error);
+    const struct etcd_range range = {.key = all, .range_end = all, .revision = hashing->revision};
+    if (!gateway_prepare_listing(call, &hashing->listing, &range)) {
         return;
     }
-    for (int i = 0; i < PAIRS_PER_TURN; i++) {
-        const struct pair *pair = etcd_listing_next(hashing->listing);
+    for (uint64_t slice = work_done; !work_slice_is_over(slice);) {
+        const struct pair *pair = etcd_listing_next(hashing->listing.pairs);
         if (pair == NULL) {
             struct etcd_hash_response response = {.hash = (uint32_t)(hashing->hash ^ hashing->hash >> 32),
                                                   .compact_revision = hashing->compacted};
-            gateway_respond(call, (uint64_t)hashing->head.revision, &response);
+            gateway_respond(call, (uint64_t)hashing->listing.head.revision, &response);
             return;
         }
         hashing->hash = mix_pair(hashing->hash, pair);
+        work_count(1, HASHED_BYTE_COST * kv_size(pair));
     }
-    gateway_read(call, (struct api_read){.query = {.consistency = NODE_STALE, .catch_up = NODE_CATCH_UP_NONE}},
-                 hash_next_batch);
+    gateway_yield(call, &hashing->listing);
 }
 
 void gateway_hash(struct gateway_call *call, const void *message) {
@@ -196,6 +186,7 @@ void gateway_hash_kv(struct gateway_call *call, const void *message) {
     const struct etcd_hash_request *request = message;
     struct hashing *hashing = memory_zalloc(sizeof *hashing);
     hashing->revision = request->revision;
+    hashing->hash = 0xCBF29CE484222325U;
     call->state = hashing;
     call->release = free_hashing;
     gateway_read(call, (struct api_read){.query = {.consistency = NODE_STALE, .catch_up = NODE_CATCH_UP_REQUIRED}},

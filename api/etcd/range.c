@@ -7,86 +7,177 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* -- RangeStream: the pairs of one revision, in as many messages as it takes. Each message is encoded only when the client
- * has read the earlier ones. -- */
-
 enum {
-    MESSAGE_BYTES = 64 * 1024, /* A message ends with the pair that reaches this size. */
+    MESSAGE_BYTES = 64 * 1024, /* A batch of pairs ends with the one that reaches this size. */
+    MESSAGE_PAIRS = 512,       /* Limit for the pairs of a batch. */
     PAIR_OVERHEAD_BYTES = 32   /* The approximate size of a pair's numbers and tags. */
 };
 
-struct range_stream {
-    struct etcd_listing *listing; /* Owned. */
-    struct node_state_hold *hold; /* Keeps the listing valid if a snapshot replaces the state. */
-    struct etcd_listing_head head;
-    bool keys_only;
-    struct kv *pairs; /* Owned. The pairs of the current message. */
-    size_t capacity;
+/* -- Listings that take several turns -- */
+
+void gateway_close_listing(struct gateway_listing *listing) {
+    etcd_listing_close(listing->pairs);
+    node_release_state(listing->hold);
+}
+
+static void charge_listing(const struct gateway_listing *listing, struct account_client *client, size_t buffer_bytes) {
+    struct etcd_listing_memory memory = etcd_listing_memory(listing->pairs);
+    node_charge_hold(listing->hold, client, memory.own_bytes + buffer_bytes, memory.shared_bytes);
+}
+
+/* Keeps the listing beyond this turn, at the client's expense. */
+static void keep_listing(struct gateway_call *call, struct gateway_listing *listing) {
+    listing->hold = listing->hold != NULL ? listing->hold : node_hold_state(call->api->node);
+    charge_listing(listing, call->pending.client, 0);
+}
+
+void gateway_yield(struct gateway_call *call, struct gateway_listing *listing) {
+    keep_listing(call, listing);
+    gateway_read(call, (struct api_read){.query = {.consistency = NODE_STALE, .catch_up = NODE_CATCH_UP_NONE}},
+                 call->on_readable);
+}
+
+bool gateway_prepare_listing(struct gateway_call *call, struct gateway_listing *listing, const struct etcd_range *range) {
+    const struct etcd_error *error = NULL;
+    if (listing->pairs == NULL) {
+        error = etcd_listing_open(node_machine_state(call->api->node), range, &listing->pairs, &listing->head);
+    } else if (!listing->head.is_ready) {
+        error = etcd_listing_resume(listing->pairs, &listing->head);
+    }
+    bool is_ready = listing->head.is_ready;
+    if (error != NULL) {
+        gateway_fail_machine(call, error);
+    } else if (!is_ready) {
+        gateway_yield(call, listing);
+    }
+    return is_ready;
+}
+
+/* -- Responses. A large one takes two passes: the first measures it, and the second encodes it as the client reads. -- */
+
+struct range_read {
+    struct gateway_chunks chunks; /* Must be first. The response to a Range by gRPC. */
+    struct gateway_listing listing;
+    size_t batch_bytes;
+    struct etcd_range range; /* Its keys point into `bytes`. */
+    char bytes[];
 };
 
-static void free_stream(void *state) {
-    struct range_stream *stream = state;
-    etcd_listing_close(stream->listing);
-    node_release_state(stream->hold);
-    free(stream->pairs);
-    free(stream);
+static void free_read(void *state) {
+    struct range_read *read = state;
+    gateway_close_listing(&read->listing);
+    free(read->chunks.writer.data);
+    free(read);
 }
 
-/* Collects the pairs of the next message. Returns true if the listing has ended. */
-static bool collect_pairs(struct range_stream *stream, size_t size_limit, struct etcd_list *out_pairs) {
-    size_t size = 0;
-    size_t count = 0;
-    while (size < size_limit && etcd_listing_has_next(stream->listing)) {
-        stream->pairs = memory_grow(stream->pairs, &stream->capacity, count + 1, sizeof *stream->pairs);
-        struct kv *pair = &stream->pairs[count++];
-        *pair = gateway_describe_pair(etcd_listing_next(stream->listing), stream->keys_only);
-        size += pair->key.size + pair->value.size + PAIR_OVERHEAD_BYTES;
+/* Returns the next batch of pairs, stored in `pairs`. The last one has the fields that follow the pairs. */
+static struct etcd_range_response read_batch(struct range_read *read, struct kv pairs[MESSAGE_PAIRS], size_t *out_size) {
+    struct etcd_range_response batch = {.kvs.items = pairs};
+    *out_size = 0;
+    while (*out_size < read->batch_bytes && batch.kvs.count < MESSAGE_PAIRS && etcd_listing_has_next(read->listing.pairs)) {
+        struct kv *pair = &pairs[batch.kvs.count++];
+        *pair = kv_of(etcd_listing_next(read->listing.pairs));
+        pair->value.size = read->range.keys_only ? 0 : pair->value.size;
+        *out_size += pair->key.size + pair->value.size + PAIR_OVERHEAD_BYTES;
     }
-    *out_pairs = (struct etcd_list){.items = stream->pairs, .count = count};
-    return !etcd_listing_has_next(stream->listing);
+    work_count(REPLY_PAIR_UNITS * batch.kvs.count, *out_size);
+    if (!etcd_listing_has_next(read->listing.pairs)) {
+        batch.more = read->listing.head.more;
+        batch.count = read->listing.head.count;
+    }
+    return batch;
 }
 
+static void write_next_chunk(void *context, struct protobuf_writer *writer) {
+    struct range_read *read = context;
+    struct kv pairs[MESSAGE_PAIRS];
+    size_t size;
+    const struct etcd_range_response batch = read_batch(read, pairs, &size);
+    protobuf_write(&etcd_range_response_schema, &batch, writer);
+    charge_listing(&read->listing, NULL, writer->capacity);
+}
+
+/* Passes the read on to the transport, which frees it once the client has read the response. */
+static void send_in_chunks(struct gateway_call *call) {
+    struct range_read *read = call->state;
+    struct etcd_header header = gateway_header(call->api, (uint64_t)read->listing.head.revision);
+    protobuf_write(&etcd_range_response_schema, &(struct etcd_range_response){.header = &header}, &read->chunks.writer);
+    read->chunks.left += read->chunks.writer.size;
+    read->chunks.write_next = write_next_chunk;
+    call->release = NULL;
+    grpc_send_source(call->rpc, read->chunks.left,
+                     &(struct grpc_source){.context = read, .read = gateway_read_chunks, .close = free_read});
+    call->transport->end(call);
+}
+
+/* RangeStream: sends a batch in each message. */
 static void send_messages(struct gateway_call *call) {
-    struct range_stream *stream = call->state;
-    const struct gateway *gateway = call->api->extension_state;
-    size_t size_limit = gateway->range_message_bytes != 0 ? gateway->range_message_bytes : MESSAGE_BYTES;
+    struct range_read *read = call->state;
     bool is_last = false;
     while (!is_last && call->transport->has_space(call)) {
+        struct kv pairs[MESSAGE_PAIRS];
+        size_t size;
         struct etcd_header header;
-        struct etcd_range_response part = {0};
-        is_last = collect_pairs(stream, size_limit, &part.kvs);
+        struct etcd_range_response batch = read_batch(read, pairs, &size);
+        is_last = !etcd_listing_has_next(read->listing.pairs);
         if (is_last) {
-            header = gateway_header(call->api, (uint64_t)stream->head.revision);
-            part.header = &header;
-            part.more = stream->head.more;
-            part.count = stream->head.count;
+            header = gateway_header(call->api, (uint64_t)read->listing.head.revision);
+            batch.header = &header;
         }
-        call->transport->send(call, call->method->response, &(struct etcd_range_stream_response){&part});
+        call->transport->send(call, call->method->response, &(struct etcd_range_stream_response){&batch});
     }
     if (is_last) {
         call->transport->end(call);
     }
 }
 
-/* Takes ownership of the listing. */
-static void stream_listing(struct gateway_call *call, struct etcd_listing *listing, const struct etcd_listing_head *head,
-                           bool keys_only) {
-    struct range_stream *stream = memory_alloc(sizeof *stream);
-    *stream = (struct range_stream){
-        .listing = listing, .hold = node_hold_state(call->api->node), .head = *head, .keys_only = keys_only};
-    call->release(call->state);
-    call->state = stream;
-    call->release = free_stream;
-    call->on_drained = send_messages;
-    send_messages(call);
+/* Continues the first pass. Responds at once if that consists of one small batch. */
+static void measure_response(struct gateway_call *call) {
+    struct range_read *read = call->state;
+    uint64_t slice = work_done;
+    do {
+        struct kv pairs[MESSAGE_PAIRS];
+        size_t size;
+        struct etcd_range_response batch = read_batch(read, pairs, &size);
+        struct protobuf_writer counter = {.count_only = true};
+        if (!call->method->streams) {
+            if (read->chunks.left == 0 && size <= read->batch_bytes && !etcd_listing_has_next(read->listing.pairs)) {
+                struct etcd_header header = gateway_header(call->api, (uint64_t)read->listing.head.revision);
+                batch.header = &header;
+                call->transport->respond(call, &etcd_range_response_schema, &batch);
+                return;
+            }
+            protobuf_write(&etcd_range_response_schema, &batch, &counter);
+        }
+        read->chunks.left += counter.size;
+    } while (etcd_listing_has_next(read->listing.pairs) && !work_slice_is_over(slice));
+    if (etcd_listing_has_next(read->listing.pairs)) {
+        gateway_yield(call, &read->listing);
+        return;
+    }
+    etcd_listing_trim(read->listing.pairs);
+    keep_listing(call, &read->listing);
+    if (call->method->streams) {
+        call->on_drained = send_messages;
+        send_messages(call);
+    } else {
+        send_in_chunks(call);
+    }
+}
+
+static void respond_json(struct gateway_call *call, struct etcd_listing *listing) {
+    struct json_writer writer = {0};
+    const struct etcd_error *error = etcd_listing_write(listing, &writer);
+    work_count(0, writer.size);
+    if (error != NULL) {
+        gateway_fail_machine(call, error);
+    } else {
+        call->transport->respond_result(call, (struct json_span){writer.data, writer.size});
+    }
+    json_writer_discard(&writer);
 }
 
 /* -- The request -- */
-
-struct range_query {
-    struct etcd_range range; /* Its keys point into `bytes`. */
-    char bytes[];
-};
 
 static struct json_span copy_span(struct json_span bytes, char *to) {
     if (bytes.size > 0) {
@@ -96,16 +187,14 @@ static struct json_span copy_span(struct json_span bytes, char *to) {
 }
 
 static void on_readable(struct gateway_call *call) {
-    const struct range_query *saved = call->state;
-    struct etcd_listing *listing;
-    struct etcd_listing_head head;
-    const struct etcd_error *error = etcd_listing_open(node_machine_state(call->api->node), &saved->range, &listing, &head);
-    if (error != NULL) {
-        gateway_fail_machine(call, error);
-    } else if (call->method->streams) {
-        stream_listing(call, listing, &head, saved->range.keys_only);
+    struct range_read *read = call->state;
+    if (!gateway_prepare_listing(call, &read->listing, &read->range)) {
+        return;
+    }
+    if (call->rpc == NULL && !call->method->streams) {
+        respond_json(call, read->listing.pairs);
     } else {
-        call->transport->respond_listing(call, listing, &head, saved->range.keys_only);
+        measure_response(call);
     }
 }
 
@@ -157,12 +246,14 @@ void gateway_range(struct gateway_call *call, const void *message) {
     if (is_health_check(range) && !check_health(call, range)) {
         return;
     }
-    struct range_query *saved = memory_alloc(sizeof *saved + range->key.size + range->range_end.size);
-    saved->range = *range;
+    struct range_read *saved = memory_alloc(sizeof *saved + range->key.size + range->range_end.size);
+    const struct gateway *gateway = call->api->extension_state;
+    *saved = (struct range_read){
+        .range = *range, .batch_bytes = gateway->range_message_bytes != 0 ? gateway->range_message_bytes : MESSAGE_BYTES};
     saved->range.key = copy_span(range->key, saved->bytes);
     saved->range.range_end = copy_span(range->range_end, saved->bytes + range->key.size);
     call->state = saved;
-    call->release = free;
+    call->release = free_read;
     const struct machine_keys keys = etcd_keys_of_range(range->key, range->range_end, false);
     const struct node_query query = {.consistency = range->serializable ? NODE_STALE : NODE_LINEARIZABLE,
                                      .catch_up = NODE_CATCH_UP_REQUIRED};

@@ -8,10 +8,8 @@
 #include <stdlib.h>
 
 enum {
-    TIMEOUT_MS = 7000,            /* etcd's request timeout, after which its clients expect an error. */
-    UNSENT_BYTES_MAX = 64 * 1024, /* A stream pauses while this much is unsent. */
-    SMALL_RANGE_PAIRS = 4,        /* A range with at most this many pairs is encoded at once. */
-    SMALL_RANGE_BYTES = 64 * 1024 /* A range with more bytes is encoded in chunks, however few its pairs. */
+    TIMEOUT_MS = 7000,           /* etcd's request timeout, after which its clients expect an error. */
+    UNSENT_BYTES_MAX = 64 * 1024 /* A stream pauses while this much is unsent. */
 };
 
 /* -- Responses -- */
@@ -65,33 +63,6 @@ static void fail_call(struct gateway_call *call, const struct gateway_error *err
     end_call(call, (enum grpc_code)error->code, seems_final ? GRPC_CANNOT_SERVE : error->text);
 }
 
-/* -- Ranges, which may be large and are encoded while they are sent -- */
-
-struct range_source {
-    struct gateway_chunks chunks; /* Must be first. */
-    struct etcd_listing *listing;
-    struct node_state_hold *hold;
-    bool keys_only;
-    struct etcd_range_response last; /* The fields that follow the pairs. */
-};
-
-static void write_pair(const struct pair *pair, bool keys_only, struct protobuf_writer *writer) {
-    struct kv key_value = gateway_describe_pair(pair, keys_only);
-    const struct etcd_range_response one = {.kvs = {.items = &key_value, .count = 1}};
-    protobuf_write(&etcd_range_response_schema, &one, writer);
-}
-
-/* Encodes the next pair, or the final fields. */
-static void write_next_chunk(void *context, struct protobuf_writer *writer) {
-    struct range_source *source = context;
-    const struct pair *pair = etcd_listing_next(source->listing);
-    if (pair != NULL) {
-        write_pair(pair, source->keys_only, writer);
-    } else {
-        protobuf_write(&etcd_range_response_schema, &source->last, writer);
-    }
-}
-
 size_t gateway_read_chunks(void *context, char *bytes, size_t capacity) {
     struct gateway_chunks *chunks = context;
     struct protobuf_writer *writer = &chunks->writer;
@@ -112,61 +83,6 @@ size_t gateway_read_chunks(void *context, char *bytes, size_t capacity) {
     return capacity;
 }
 
-static void close_range_source(void *context) {
-    struct range_source *source = context;
-    etcd_listing_close(source->listing);
-    node_release_state(source->hold);
-    free(source->chunks.writer.data);
-    free(source);
-}
-
-static size_t encoded_size(struct etcd_listing *listing, bool keys_only) {
-    struct protobuf_writer writer = {.count_only = true};
-    const struct pair *pair;
-    while ((pair = etcd_listing_next(listing)) != NULL) {
-        write_pair(pair, keys_only, &writer);
-    }
-    return writer.size;
-}
-
-static void send_range_in_chunks(struct gateway_call *call, struct etcd_listing *listing,
-                                 const struct etcd_range_response *response, bool keys_only) {
-    struct range_source *source = memory_alloc(sizeof *source);
-    *source = (struct range_source){.chunks.write_next = write_next_chunk,
-                                    .listing = listing,
-                                    .keys_only = keys_only,
-                                    .last = {.more = response->more, .count = response->count}};
-    source->hold = node_hold_state(call->api->node);
-    const struct etcd_range_response first = {.header = response->header};
-    protobuf_write(&etcd_range_response_schema, &first, &source->chunks.writer);
-    struct protobuf_writer last = {.count_only = true};
-    protobuf_write(&etcd_range_response_schema, &source->last, &last);
-    source->chunks.left = source->chunks.writer.size + encoded_size(listing, keys_only) + last.size;
-    const struct grpc_source reader = {.context = source, .read = gateway_read_chunks, .close = close_range_source};
-    grpc_send_source(call->rpc, source->chunks.left, &reader);
-}
-
-static void respond_listing(struct gateway_call *call, struct etcd_listing *listing, const struct etcd_listing_head *head,
-                            bool keys_only) {
-    struct etcd_header header = gateway_header(call->api, (uint64_t)head->revision);
-    struct kv key_values[SMALL_RANGE_PAIRS];
-    struct etcd_range_response response = {
-        .header = &header, .kvs.items = key_values, .more = head->more, .count = head->count};
-    size_t size = 0;
-    const struct pair *pair;
-    while (head->count <= SMALL_RANGE_PAIRS && (pair = etcd_listing_next(listing)) != NULL) {
-        key_values[response.kvs.count++] = gateway_describe_pair(pair, keys_only);
-        size += kv_size(pair);
-    }
-    if (head->count <= SMALL_RANGE_PAIRS && size <= SMALL_RANGE_BYTES) {
-        send_message(call, &etcd_range_response_schema, &response);
-        etcd_listing_close(listing);
-    } else {
-        send_range_in_chunks(call, listing, &response, keys_only);
-    }
-    end_call(call, GRPC_OK, NULL);
-}
-
 static bool has_space(struct gateway_call *call) {
     return grpc_unsent(call->rpc) < UNSENT_BYTES_MAX;
 }
@@ -179,7 +95,6 @@ static const struct gateway_transport rpc_transport = {
     .no_leader_text = GRPC_TIMED_OUT,
     .respond = respond_message,
     .respond_result = respond_result,
-    .respond_listing = respond_listing,
     .fail = fail_call,
     .send = send_message,
     .send_result = send_result,

@@ -1,6 +1,6 @@
 /* The budget of work, which keeps any request from blocking the event loop.
  *
- * A unit of work is one key that is visited, or WORK_UNIT_BYTES that are copied or compared. It takes some 30 ns.
+ * A unit of work is one key that is visited, or WORK_UNIT_BYTES that are copied or compared. It takes 20 to 60 ns.
  *
  * The meter counts the work of a thread. The B-tree counts the keys that it visits or frees, and the node the bytes of
  * requests and results, so most callers count nothing. A loop that can resume later yields after one slice.
@@ -16,11 +16,13 @@
 enum {
     WORK_UNIT_BYTES = 256,     /* Decides the results of commands, so it must not change. */
     WORK_SLICE = 200000,       /* Units after which a part of the event loop yields. */
-    WORK_REQUEST_MAX = 2000000 /* Units in the budget of a request. Decides the results of commands, too. */
+    WORK_REQUEST_MAX = 1500000 /* Units in the budget of a request. Decides the results of commands, too. */
 };
 
 /* The meter: the units that this thread has done so far. */
 extern _Thread_local uint64_t work_done;
+/* WORK_SLICE, unless a test has lowered it so that small states yield, too. */
+extern uint64_t work_slice;
 
 static inline uint64_t work_units(uint64_t keys, uint64_t bytes) {
     return keys + (bytes / WORK_UNIT_BYTES);
@@ -32,7 +34,7 @@ static inline void work_count(uint64_t keys, uint64_t bytes) {
 
 /* Returns true if the caller must yield. `begun` is the value of `work_done` when its slice began. */
 static inline bool work_slice_is_over(uint64_t begun) {
-    return work_done - begun >= WORK_SLICE;
+    return work_done - begun >= work_slice;
 }
 
 struct work_budget {

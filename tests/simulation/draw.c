@@ -1,6 +1,8 @@
 /* What the seed makes of a cluster. */
 #include "simulation.h"
 
+#include "server/base/work.h"
+
 #include "copies.h"
 #include "etcd/etcd.h"
 
@@ -149,6 +151,8 @@ static uint64_t extreme(struct simulation *simulation, uint64_t bound) {
     return draw(simulation, FAULT_EXTREMES, bound);
 }
 
+enum { SHORT_SLICE = 8 /* Units of work: a range of a few keys yields. */ };
+
 /* Each look takes so long that a node applies two entries in a turn. */
 static uint64_t slow_clock_us(void *context) {
     static uint64_t now_us = 1;
@@ -161,6 +165,7 @@ static uint64_t slow_clock_us(void *context) {
  * and go into the log piece by piece; some machines are slow; some logs count by bytes. */
 static void draw_extremes(struct simulation *simulation) {
     struct plan *plan = &simulation->plan;
+    work_slice = WORK_SLICE;
     if (plan->rate[FAULT_EXTREMES] == 0) {
         return;
     }
@@ -177,6 +182,7 @@ static void draw_extremes(struct simulation *simulation) {
         }
         simulation->cluster->members[i].clock_us = extreme(simulation, 3) == 0 ? slow_clock_us : NULL;
     }
+    work_slice = simulation->cluster->members[0].clock_us != NULL ? SHORT_SLICE : WORK_SLICE;
     for (size_t i = 0; i < simulation->cluster->count; i++) {
         uint64_t log_bytes = 200 + extreme(simulation, 4000);
         uint32_t queued = 2 + (uint32_t)extreme(simulation, 8);

@@ -57,13 +57,15 @@ static char to_lower(char letter) {
 }
 
 /* Returns true if the key contains the search text after the prefix, which all keys share. */
-static bool matches_search(const struct key_query *query, struct json_span key) {
+static bool matches_search(struct key_walk *walk, struct json_span key) {
+    const struct key_query *query = &walk->query;
     struct json_span text = query->contains;
     for (size_t at = query->prefix.size; at + text.size <= key.size; at++) {
         size_t same = 0;
         while (same < text.size && to_lower(key.data[at + same]) == to_lower(text.data[same])) {
             same++;
         }
+        walk->compared += same + 1;
         if (same == text.size) {
             return true;
         }
@@ -93,7 +95,8 @@ enum key_walk_state key_walk_next(struct key_walk *walk) {
     const struct key_query *query = &walk->query;
     for (;;) {
         /* `pair` stays at the last key examined, so that the caller can resume after it. */
-        if (query->contains.size > 0 && walk->searched == KEY_WALK_SEARCHED_MAX) {
+        if (query->contains.size > 0 &&
+            (walk->searched == KEY_WALK_SEARCHED_MAX || walk->compared >= KEY_WALK_COMPARED_MAX)) {
             return KEY_WALK_PAUSED;
         }
         const struct pair *pair = cow_cursor_next(&walk->cursor);
@@ -107,7 +110,7 @@ enum key_walk_state key_walk_next(struct key_walk *walk) {
             struct json_span folder = {.data = pair->bytes, .size = walk->folder_size};
             walk->count = key_walk_count(walk->tree, folder);
             walk->cursor = seek_past_prefix(walk->tree, folder);
-        } else if (query->contains.size > 0 && !matches_search(query, key_of(pair))) {
+        } else if (query->contains.size > 0 && !matches_search(walk, key_of(pair))) {
             continue;
         }
         return KEY_WALK_FOUND;

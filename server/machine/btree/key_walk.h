@@ -10,7 +10,7 @@
 
 #include <string.h>
 
-enum { KEY_WALK_SEARCHED_MAX = 50000 };
+enum { KEY_WALK_SEARCHED_MAX = 50000, KEY_WALK_COMPARED_MAX = 16 * 1024 * 1024 };
 
 struct key_query {
     struct json_span prefix;    /* Empty for all keys. */
@@ -29,6 +29,7 @@ struct key_walk {
     size_t folder_size;      /* Size of the folder's name, a prefix of the pair's key; 0 if the entry is a key. */
     uint64_t count;          /* Number of keys in the folder. */
     uint64_t searched;       /* Number of keys examined. */
+    uint64_t compared;       /* Number of bytes that a search has compared. */
 };
 
 struct key_walk key_walk_open(const struct cow_tree *tree, const struct key_query *query);

@@ -1,6 +1,9 @@
 #include "server/machine/etcd/checkpoints.h"
 
+#include <stdlib.h>
 #include <string.h>
+
+enum { SET_KEY_UNITS = 16 /* The work of undoing one change. Decides the results of commands. */ };
 
 static void drop_oldest(struct checkpoints *checkpoints, size_t count) {
     for (size_t i = 0; i < count; i++) {
@@ -51,26 +54,34 @@ static void set_key(struct cow_tree *keys, const struct etcd_change *change, str
     pair_release(pair != NULL ? cow_tree_put(keys, pair_retain(pair)) : cow_tree_remove(keys, key.data, key.size));
 }
 
-struct cow_tree checkpoints_view(const struct checkpoints *checkpoints, const struct cow_tree *newest,
-                                 const struct history *history, int64_t revision, const struct key_range *range) {
+struct rewind rewind_begin(const struct checkpoints *checkpoints, const struct cow_tree *newest,
+                           const struct history *history, int64_t revision) {
+    int64_t target = (int64_t)history_find(history, revision + 1);
+    struct rewind rewind = {.keys = *newest, .from = INT64_MAX, .distance = (int64_t)history->count - target};
+    for (size_t i = 0; checkpoints != NULL && i < checkpoints->count; i++) {
+        const struct checkpoint *checkpoint = &checkpoints->list[i];
+        int64_t distance = (int64_t)history_find(history, checkpoint->revision + 1) - target;
+        if (llabs(distance) < llabs(rewind.distance)) {
+            rewind = (struct rewind){.keys = checkpoint->keys, .from = checkpoint->revision, .distance = distance};
+        }
+    }
+    rewind.keys = cow_tree_share(&rewind.keys);
+    return rewind;
+}
+
+void rewind_continue(struct rewind *rewind, const struct history *history, int64_t revision, const struct key_range *range,
+                     struct work_budget *budget) {
     /* A position in the history identifies the state in which all changes before it are applied. */
-    size_t target = history_find(history, revision + 1);
-    size_t at = history->count;
-    const struct cow_tree *nearest = newest;
-    for (size_t i = 0; i < checkpoints->count; i++) {
-        size_t position = history_find(history, checkpoints->list[i].revision + 1);
-        if ((position > target ? position - target : target - position) < (at > target ? at - target : target - at)) {
-            at = position;
-            nearest = &checkpoints->list[i].keys;
+    int64_t target = (int64_t)history_find(history, revision + 1);
+    while (rewind->distance != 0 && !work_is_exceeded(budget)) {
+        bool undoes = rewind->distance > 0;
+        const struct etcd_change *change =
+            history_at(history, (size_t)(target + (undoes ? --rewind->distance : rewind->distance++)));
+        bool is_inside = key_range_has(range, change_key(change));
+        (void)work_spend(budget, is_inside ? SET_KEY_UNITS : 1, change_key(change).size);
+        if (is_inside) {
+            set_key(&rewind->keys, change, undoes ? change->previous : change->pair);
+            rewind->changed++;
         }
     }
-    struct cow_tree view = cow_tree_share(nearest);
-    while (at != target) {
-        bool undoes = at > target;
-        const struct etcd_change *change = history_at(history, undoes ? --at : at++);
-        if (key_range_has(range, change_key(change))) {
-            set_key(&view, change, undoes ? change->previous : change->pair);
-        }
-    }
-    return view;
 }

@@ -6,6 +6,7 @@
 #ifndef RAFTD_MACHINE_ETCD_CHECKPOINTS_H
 #define RAFTD_MACHINE_ETCD_CHECKPOINTS_H
 
+#include "server/base/work.h"
 #include "server/machine/btree/cow_garbage.h"
 #include "server/machine/etcd/history.h"
 #include "server/machine/etcd/key_range.h"
@@ -34,9 +35,20 @@ void checkpoints_record_undo(struct checkpoints *checkpoints, size_t changes, in
 /* Drops the checkpoints before `revision`, and moves their trees to `garbage`. */
 void checkpoints_drop_before(struct checkpoints *checkpoints, int64_t revision, struct cow_garbage *garbage);
 
-/* Returns a tree with the keys of `range` as they were at `revision`. Keys outside the range may be at another revision.
- * The history must contain all changes after `revision`. The caller releases the tree with cow_tree_clear. */
-struct cow_tree checkpoints_view(const struct checkpoints *checkpoints, const struct cow_tree *newest,
-                                 const struct history *history, int64_t revision, const struct key_range *range);
+/* A tree that is being brought to an old revision. Only the keys of one range are; the others stay at `from`. */
+struct rewind {
+    struct cow_tree keys; /* Owned. */
+    int64_t from;         /* The revision of the checkpoint that it began with; INT64_MAX for the newest tree. */
+    int64_t distance;     /* Changes left to undo; negative if they must be redone. 0 when it is done. */
+    size_t changed;       /* Number of changes made to `keys`: about the most nodes that they have copied. */
+};
+
+/* Begins with the tree that is nearest to `revision`. `checkpoints` may be NULL. */
+struct rewind rewind_begin(const struct checkpoints *checkpoints, const struct cow_tree *newest,
+                           const struct history *history, int64_t revision);
+/* Continues until the rewind is done, or the budget is exceeded. The history may have grown since the last call, but must
+ * still contain all changes after `revision`, and after `from`. */
+void rewind_continue(struct rewind *rewind, const struct history *history, int64_t revision, const struct key_range *range,
+                     struct work_budget *budget);
 
 #endif

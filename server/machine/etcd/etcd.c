@@ -101,12 +101,21 @@ static void renew_lease(struct store *store, int64_t id, struct json_writer *wri
     write_lease(store, id, found ? lease.ttl_s : 0, writer);
 }
 
+struct key_list {
+    struct json_writer *writer;
+    struct work_budget *budget;
+};
+
 static void write_key(void *context, struct json_span key) {
-    base64_write(context, key);
+    enum { ENCODED_BYTE_COST = 8 /* A result is encoded, hashed and decoded again. */ };
+    const struct key_list *list = context;
+    if (work_spend(list->budget, 1, ENCODED_BYTE_COST * key.size)) {
+        base64_write(list->writer, key);
+    }
 }
 
-static void write_time_to_live(const struct store *store, const struct etcd_lease_request *request,
-                               struct json_writer *writer) {
+static const struct etcd_error *write_time_to_live(const struct store *store, const struct etcd_lease_request *request,
+                                                   struct work_budget budget, struct json_writer *writer) {
     struct lease lease;
     bool found = !request->is_hidden && leases_find(&store->leases, request->id, &lease);
     /* Whole seconds, not counting the current one. */
@@ -119,10 +128,11 @@ static void write_time_to_live(const struct store *store, const struct etcd_leas
     if (found && request->keys && lease.keys > 0) {
         json_write_name(writer, "keys");
         json_write_array_begin(writer);
-        leases_each_key(&store->leases, request->id, write_key, writer);
+        leases_each_key(&store->leases, request->id, write_key, &(struct key_list){writer, &budget});
         json_write_array_end(writer);
     }
     json_write_object_end(writer);
+    return work_is_exceeded(&budget) ? &etcd_error_too_much_work : NULL;
 }
 
 static void write_lease_id(void *context, int64_t id) {
@@ -177,15 +187,13 @@ static const struct etcd_error *run_command(struct store *store, uint64_t index,
         renew_lease(store, request->lease.id, writer);
         return NULL;
     case ETCD_CALL_TIMETOLIVE:
-        write_time_to_live(store, &request->lease, writer);
-        return NULL;
+        return write_time_to_live(store, &request->lease, store_budget(store, true).work, writer);
     case ETCD_CALL_ADOPT:
         store_adopt(store, request->adoption.cluster);
         write_revision(store, writer);
         return NULL;
     case ETCD_CALL_PUT_EXPIRING:
-        etcd_expiring_put_run(store, index, &request->expiring_put, writer);
-        return NULL;
+        return etcd_expiring_put_run(store, index, &request->expiring_put, writer);
     case ETCD_CALL_DELETE_PREFIX:
         etcd_prefix_deletion_run(store, request->prefix_deletion.prefix, writer);
         return NULL;
@@ -249,16 +257,16 @@ static bool is_read_only(const struct etcd_request *request) {
 /* Runs a request for which is_read_only is true. */
 static const struct etcd_error *run_query(const struct store *store, struct etcd_request *request,
                                           struct json_writer *writer) {
+    struct store_budget budget = store_budget(store, false);
     switch (request->call) {
     case ETCD_CALL_RANGE:
-        return etcd_range_write(store, &request->range, writer);
+        return etcd_range_write(store, &request->range, &budget, writer);
     case ETCD_CALL_TXN:
         return etcd_txn_query(store, &request->txn, writer);
     case ETCD_CALL_WATCH:
         return etcd_events_write(store, &request->watch, writer);
     case ETCD_CALL_TIMETOLIVE:
-        write_time_to_live(store, &request->lease, writer);
-        return NULL;
+        return write_time_to_live(store, &request->lease, budget.work, writer);
     case ETCD_CALL_LEASES:
         list_leases(store, writer);
         return NULL;

@@ -6,6 +6,7 @@
 #ifndef RAFTD_MACHINE_ETCD_HISTORY_H
 #define RAFTD_MACHINE_ETCD_HISTORY_H
 
+#include "server/base/work.h"
 #include "server/machine/etcd/key_range.h"
 #include "server/machine/etcd/kv.h"
 
@@ -71,6 +72,7 @@ bool history_is_placeholder(const struct pair *pair);
 /* Returns the change at position `at`. The oldest change is at 0. */
 static inline const struct etcd_change *history_at(const struct history *history, size_t at) {
     size_t place = history->first + at;
+    work_count(1, 0);
     return &history->blocks[place / HISTORY_BLOCK_SIZE]->list[place % HISTORY_BLOCK_SIZE];
 }
 /* Returns the position of the first change at or after `revision`, or `count` if there is none. */

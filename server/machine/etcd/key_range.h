@@ -32,4 +32,15 @@ static inline bool key_range_has(const struct key_range *range, struct json_span
                : range->kind == KEY_RANGE_FROM || (range->kind == KEY_RANGE_UP_TO && key_compare(key, range->end) < 0);
 }
 
+/* Returns the number of keys of the tree that are in the range. */
+static inline uint64_t key_range_count(const struct key_range *range, const struct cow_tree *keys) {
+    if (range->kind == KEY_RANGE_ONE) {
+        return cow_tree_get(keys, range->begin.data, range->begin.size) != NULL;
+    }
+    uint64_t first = cow_tree_count_below(keys, range->begin.data, range->begin.size);
+    uint64_t end =
+        range->kind == KEY_RANGE_FROM ? cow_tree_count(keys) : cow_tree_count_below(keys, range->end.data, range->end.size);
+    return end > first ? end - first : 0;
+}
+
 #endif

@@ -4,15 +4,44 @@
 #include "server/machine/btree/cow_least.h"
 #include "server/machine/btree/key_walk.h"
 
+#include <endian.h>
 #include <stdlib.h>
 
+/* The price of sorting. It decides the results of commands. */
+enum {
+    SHORT_HEAP_PAIRS = 1000, /* Finding the first so many pairs costs about as much as the walk. */
+    SORT_UNITS = 8,          /* The work for each key of a longer list. */
+    VALUE_SORT_UNITS = 16    /* The same for a list of any length that is sorted by value. */
+};
+
+enum { FREED_NODES = 4096 /* Nodes of an outdated tree that closing a listing frees. Later writes free the rest. */ };
+
+/* A pair that has passed the filters. */
+struct selected {
+    uint64_t rank;   /* Orders the pairs without reading them. For a value, it holds the first bytes. */
+    size_t position; /* In key order. Equal pairs stay in that order, so all nodes return the same result. */
+    const struct pair *pair;
+};
+
+/* A listing is prepared in steps: it rewinds the tree, selects pairs, and sorts them. Most listings need none of these. */
 struct etcd_listing {
-    struct cow_tree keys;         /* This reference keeps the nodes and pairs unchanged. */
-    struct cow_cursor first;      /* Start of each pass. */
-    struct cow_cursor cursor;     /* Position of the current pass. */
-    const struct pair **selected; /* Owned. The filtered or sorted pairs; NULL if `cursor` supplies the pairs. */
-    size_t count;                 /* Number of pairs in a pass. */
-    size_t position;              /* Number of pairs that the current pass has returned. */
+    const struct store *store;
+    struct etcd_range request;
+    struct etcd_listing_head head;
+    struct rewind view;        /* Its tree keeps the nodes and pairs unchanged. */
+    bool is_rewound;           /* The members below are set. */
+    bool selects;              /* `selected` supplies the pairs, and not `cursor`. */
+    bool sorts;                /* The order is not ascending key order. */
+    bool is_trimmed;           /* The tree has only the pairs of `span`. */
+    struct cow_cursor cursor;  /* Position of the selection, or of the current pass. */
+    size_t span;               /* Number of pairs, from the start of the range, that the listing needs. */
+    size_t visited;            /* Number of those that have been read. */
+    size_t visited_bytes;      /* Their memory. */
+    struct selected *selected; /* Owned. */
+    size_t capacity;
+    size_t heap_size; /* Number of selected pairs that still form a heap, with the last in order on top. */
+    size_t count;     /* Number of pairs in a pass. */
+    size_t position;  /* Number of pairs that the current pass has returned. */
 };
 
 const struct etcd_error *etcd_listing_check_revision(const struct store *store, const struct etcd_range *request) {
@@ -67,82 +96,168 @@ static bool needs_sorting(const struct store *store, const struct etcd_range *re
     return !by_key && request->sort_target >= 0 && request->sort_target < ETCD_SORT_TARGETS;
 }
 
-/* Returns the number of keys in the range. `first` is a cursor at its start. */
-static int64_t count_keys(const struct cow_tree *keys, struct cow_cursor first, const struct key_range *range) {
-    if (range->kind == KEY_RANGE_ONE) {
-        return etcd_range_next(&first, range) != NULL;
+/* -- Sorting. A heap keeps only as many pairs as the limit allows, and can stop after any of them. -- */
+
+static uint64_t rank_pair(const struct etcd_range *request, const struct pair *pair, size_t position) {
+    struct kv kv = kv_of(pair);
+    uint64_t rank = position;
+    if (request->sort_target == ETCD_BY_VALUE) {
+        rank = 0;
+        memcpy(&rank, kv.value.data, kv.value.size < sizeof rank ? kv.value.size : sizeof rank);
+        rank = be64toh(rank);
+    } else if (request->sort_target != ETCD_BY_KEY) {
+        int64_t number = request->sort_target == ETCD_BY_VERSION  ? kv.version
+                         : request->sort_target == ETCD_BY_CREATE ? kv.create_revision
+                                                                  : kv.mod_revision;
+        rank = (uint64_t)number - (uint64_t)INT64_MIN;
     }
-    uint64_t before = cow_tree_count_below(keys, range->begin.data, range->begin.size);
-    uint64_t end =
-        range->kind == KEY_RANGE_FROM ? cow_tree_count(keys) : cow_tree_count_below(keys, range->end.data, range->end.size);
-    return end > before ? (int64_t)(end - before) : 0;
+    return request->sort_order == ETCD_DESCEND ? ~rank : rank;
 }
 
-/* -- Sorting -- */
-
-static int compare_numbers(int64_t left, int64_t right) {
-    return (left > right) - (left < right);
+static bool precedes(const struct etcd_range *request, const struct selected *left, const struct selected *right) {
+    if (left->rank != right->rank) {
+        return left->rank < right->rank;
+    }
+    int order = 0;
+    if (request->sort_target == ETCD_BY_VALUE) {
+        order = key_compare(kv_of(left->pair).value, kv_of(right->pair).value);
+        work_count(2, left->pair->value_size);
+    }
+    return order != 0 ? (order < 0) != (request->sort_order == ETCD_DESCEND) : left->position < right->position;
 }
 
-static int compare_pairs(const struct pair *left_pair, const struct pair *right_pair, int32_t target) {
-    struct kv left = kv_of(left_pair);
-    struct kv right = kv_of(right_pair);
-    switch (target) {
-    case ETCD_BY_KEY:
-        return key_compare(left.key, right.key);
-    case ETCD_BY_VERSION:
-        return compare_numbers(left.version, right.version);
-    case ETCD_BY_CREATE:
-        return compare_numbers(left.create_revision, right.create_revision);
-    case ETCD_BY_MOD:
-        return compare_numbers(left.mod_revision, right.mod_revision);
-    default:
-        return key_compare(left.value, right.value);
+/* Fills the vacant place `at` of the heap. The vacancy sinks to the bottom, and the pair rises from there. */
+static void place_in_heap(struct etcd_listing *listing, size_t at, struct selected pair) {
+    struct selected *heap = listing->selected;
+    for (size_t child = (2 * at) + 1; child < listing->heap_size; at = child, child = (2 * at) + 1) {
+        child += child + 1 < listing->heap_size && precedes(&listing->request, &heap[child], &heap[child + 1]);
+        heap[at] = heap[child];
+        work_count(1, 0);
     }
+    for (; at > 0 && precedes(&listing->request, &heap[(at - 1) / 2], &pair); at = (at - 1) / 2) {
+        heap[at] = heap[(at - 1) / 2];
+        work_count(1, 0);
+    }
+    heap[at] = pair;
 }
 
-/* Sorts stably: equal pairs stay in key order, so all nodes return the same result. */
-static void merge_sort(const struct pair **list, const struct pair **scratch, size_t count, int32_t target, int sign) {
-    if (count < 2) {
-        return;
-    }
-    size_t half = count / 2;
-    merge_sort(list, scratch, half, target, sign);
-    merge_sort(list + half, scratch, count - half, target, sign);
-    size_t left = 0;
-    size_t right = half;
-    for (size_t i = 0; i < count; i++) {
-        bool from_left = right == count || (left < half && sign * compare_pairs(list[left], list[right], target) <= 0);
-        scratch[i] = from_left ? list[left++] : list[right++];
-    }
-    for (size_t i = 0; i < count; i++) {
-        list[i] = scratch[i];
-    }
-}
-
-static void select_pairs(struct etcd_listing *listing, const struct key_range *range, const struct etcd_range *request,
-                         bool sorts) {
-    /* As in etcd, a limit without a sort order applies before sorting. One extra pair shows whether there are more. */
-    bool cut_first = request->limit > 0 && request->sort_order == ETCD_UNSORTED && !etcd_range_is_filtered(request);
-    size_t count_max = cut_first ? (size_t)request->limit + 1 : SIZE_MAX;
-    size_t capacity = 0;
-    struct cow_cursor cursor = listing->first;
-    const struct pair *pair;
-    while (listing->count < count_max && (pair = etcd_range_next(&cursor, range)) != NULL) {
-        if (passes_filters(request, pair)) {
-            listing->selected = memory_grow(listing->selected, &capacity, listing->count + 1, sizeof *listing->selected);
-            listing->selected[listing->count++] = pair;
+/* Returns true if the pair is, so far, among the first that the limit allows. */
+static bool select_pair(struct etcd_listing *listing, const struct pair *pair) {
+    const struct etcd_range *request = &listing->request;
+    const struct selected selected = {rank_pair(request, pair, listing->visited), listing->visited, pair};
+    if (request->limit <= 0 || listing->count < (uint64_t)request->limit) {
+        listing->selected = memory_grow(listing->selected, &listing->capacity, listing->count + 1, sizeof selected);
+        listing->selected[listing->count++] = selected;
+        if (listing->sorts) {
+            place_in_heap(listing, listing->heap_size++, selected);
         }
+        return true;
     }
-    if (sorts && listing->count > 1) {
-        const struct pair **scratch = memory_alloc(listing->count * sizeof *scratch);
-        merge_sort(listing->selected, scratch, listing->count, request->sort_target,
-                   request->sort_order == ETCD_DESCEND ? -1 : 1);
-        free((void *)scratch);
+    listing->head.more = true;
+    listing->span = listing->sorts ? listing->span : listing->visited;
+    bool displaces = listing->sorts && precedes(request, &selected, &listing->selected[0]);
+    if (displaces) {
+        place_in_heap(listing, 0, selected);
     }
+    return displaces;
+}
+
+/* Returns the units that a budget is charged for visiting a pair, and for sorting it if it was selected. */
+static uint64_t price_pair(const struct etcd_listing *listing, const struct pair *pair, bool is_selected) {
+    if (listing->sorts && listing->request.sort_target == ETCD_BY_VALUE) {
+        return (is_selected && listing->count > 1 ? VALUE_SORT_UNITS : 1) * work_units(1, pair->value_size);
+    }
+    return is_selected && listing->sorts && listing->count > SHORT_HEAP_PAIRS ? SORT_UNITS : 1;
 }
 
 /* -- The listing -- */
+
+static struct key_range range_of(const struct etcd_listing *listing) {
+    return key_range_of(listing->request.key, listing->request.range_end);
+}
+
+static void seek_first(struct etcd_listing *listing) {
+    listing->cursor = cow_cursor_seek(&listing->view.keys, listing->request.key.data, listing->request.key.size, false);
+}
+
+static const struct pair *visit_pair(struct etcd_listing *listing) {
+    const struct pair *pair = cow_cursor_next(&listing->cursor);
+    listing->visited++;
+    listing->visited_bytes += STORE_KEY_OVERHEAD_BYTES + kv_size(pair);
+    return pair;
+}
+
+/* Counts the keys of the rewound tree, and decides which of them the listing needs. */
+static void plan_listing(struct etcd_listing *listing) {
+    const struct etcd_range *request = &listing->request;
+    const struct key_range range = range_of(listing);
+    seek_first(listing);
+    struct cow_cursor first = listing->cursor; /* Saves the read of one key a second search. */
+    size_t count = range.kind == KEY_RANGE_ONE ? etcd_range_next(&first, &range) != NULL
+                                               : (size_t)key_range_count(&range, &listing->view.keys);
+    listing->head.count = (int64_t)count;
+    listing->is_rewound = true;
+    listing->sorts = needs_sorting(listing->store, request);
+    listing->selects = listing->sorts || etcd_range_is_filtered(request);
+    listing->span = request->count_only ? 0 : count;
+    bool is_cut = request->limit > 0 && listing->span > (uint64_t)request->limit;
+    if (!listing->selects) {
+        listing->count = listing->span = is_cut ? (size_t)request->limit : listing->span;
+        listing->head.more = is_cut;
+    } else if (is_cut && request->sort_order == ETCD_UNSORTED && !etcd_range_is_filtered(request)) {
+        /* As in etcd, a limit without a sort order applies before sorting. One extra pair shows whether there are more. */
+        listing->span = (size_t)request->limit + 1;
+    }
+}
+
+/* Prepares the listing until it is ready, or the budget is exceeded. If it `yields`, it also stops after a slice. */
+static void prepare_listing(struct etcd_listing *listing, struct work_budget *budget, bool yields) {
+    uint64_t slice = work_done;
+    if (listing->view.distance != 0) {
+        const struct key_range range = range_of(listing);
+        rewind_continue(&listing->view, &listing->store->history, listing->request.revision, &range, budget);
+    }
+    if (work_is_exceeded(budget)) {
+        return;
+    }
+    if (!listing->is_rewound) {
+        plan_listing(listing);
+    }
+    while (listing->selects && listing->visited < listing->span) {
+        const struct pair *pair = visit_pair(listing);
+        bool is_selected = passes_filters(&listing->request, pair) && select_pair(listing, pair);
+        if (yields ? work_slice_is_over(slice) : !work_spend(budget, price_pair(listing, pair, is_selected), 0)) {
+            return;
+        }
+    }
+    while (listing->heap_size > 1) {
+        struct selected last = listing->selected[--listing->heap_size];
+        listing->selected[listing->heap_size] = listing->selected[0];
+        place_in_heap(listing, 0, last);
+        if (yields && work_slice_is_over(slice)) {
+            return;
+        }
+    }
+    listing->head.is_ready = true;
+}
+
+/* Returns the tree from which the requested revision is reached. */
+static struct rewind begin_view(const struct store *store, const struct etcd_range *request,
+                                const struct checkpoints *checkpoints) {
+    const struct pair *pair = request->revision > 0 && request->range_end.size == 0 ? store_get(store, request->key) : NULL;
+    if (request->revision <= 0 || (pair != NULL && kv_of(pair).mod_revision <= request->revision)) {
+        return (struct rewind){.keys = cow_tree_share(&store->keys)};
+    }
+    return rewind_begin(checkpoints, &store->keys, &store->history, request->revision);
+}
+
+static struct etcd_listing begin_listing(const struct store *store, const struct etcd_range *request,
+                                         const struct checkpoints *checkpoints) {
+    return (struct etcd_listing){.store = store,
+                                 .request = *request,
+                                 .head.revision = store_revision(store),
+                                 .view = begin_view(store, request, checkpoints)};
+}
 
 const struct etcd_error *etcd_listing_open(const void *state, const struct etcd_range *request,
                                            struct etcd_listing **out_listing, struct etcd_listing_head *out_head) {
@@ -151,39 +266,57 @@ const struct etcd_error *etcd_listing_open(const void *state, const struct etcd_
     if (error != NULL) {
         return error;
     }
-    int64_t revision = store_revision(store);
-    struct key_range range = key_range_of(request->key, request->range_end);
-    struct etcd_listing *listing = memory_alloc(sizeof *listing);
-    listing->keys = store_view(store, request->revision > 0 ? request->revision : revision, &range);
-    listing->first = cow_cursor_seek(&listing->keys, range.begin.data, range.begin.size, false);
-    listing->cursor = listing->first;
-    listing->selected = NULL;
-    listing->count = 0;
-    listing->position = 0;
-    *out_head =
-        (struct etcd_listing_head){.revision = revision, .count = count_keys(&listing->keys, listing->first, &range)};
-    if (!request->count_only) {
-        bool sorts = needs_sorting(store, request);
-        if (etcd_range_is_filtered(request) || sorts) {
-            select_pairs(listing, &range, request, sorts);
-        } else {
-            listing->count = (size_t)out_head->count;
-        }
-        if (request->limit > 0 && listing->count > (uint64_t)request->limit) {
-            listing->count = (size_t)request->limit;
-            out_head->more = true;
-        }
+    *out_listing = memory_alloc(sizeof **out_listing);
+    **out_listing = begin_listing(store, request, &store->checkpoints);
+    return etcd_listing_resume(*out_listing, out_head);
+}
+
+const struct etcd_error *etcd_listing_resume(struct etcd_listing *listing, struct etcd_listing_head *out_head) {
+    const struct store *store = listing->store;
+    if (listing->view.distance != 0 && listing->request.revision < store->compacted) {
+        return &etcd_error_compacted;
     }
-    *out_listing = listing;
+    if (listing->view.distance != 0 && listing->view.from < store->compacted) {
+        cow_tree_clear(&listing->view.keys);
+        listing->view = begin_view(store, &listing->request, &store->checkpoints);
+    }
+    prepare_listing(listing, &(struct work_budget){.limit = work_slice}, true);
+    *out_head = listing->head;
     return NULL;
 }
 
+void etcd_listing_trim(struct etcd_listing *listing) {
+    struct cow_tree *keys = &listing->view.keys;
+    uint64_t first = cow_tree_count_below(keys, listing->request.key.data, listing->request.key.size);
+    cow_tree_remove_run(keys, first + listing->span, cow_tree_count(keys) - first - listing->span);
+    cow_tree_remove_run(keys, 0, first);
+    listing->request.key = (struct json_span){"", 0};
+    listing->position = 0;
+    listing->is_trimmed = true;
+    size_t nodes_max = (listing->span / COW_NODE_PAIRS_MIN) + COW_NODE_LEVELS_MAX;
+    listing->view.changed = listing->view.changed < nodes_max ? listing->view.changed : nodes_max;
+    seek_first(listing);
+}
+
+struct etcd_listing_memory etcd_listing_memory(const struct etcd_listing *listing) {
+    bool is_known = listing->is_trimmed && listing->visited == listing->span;
+    return (struct etcd_listing_memory){.own_bytes = sizeof *listing + (listing->capacity * sizeof *listing->selected) +
+                                                     (listing->view.changed * sizeof(struct cow_node)),
+                                        .shared_bytes = is_known ? listing->visited_bytes : SIZE_MAX};
+}
+
 void etcd_listing_close(struct etcd_listing *listing) {
-    if (listing != NULL) {
-        free((void *)listing->selected);
-        cow_tree_clear(&listing->keys);
-        free(listing);
+    if (listing == NULL) {
+        return;
     }
+    struct cow_garbage *garbage = (struct cow_garbage *)&listing->store->garbage; /* It is not part of the contents. */
+    size_t count = garbage->count;
+    cow_garbage_add(garbage, &listing->view.keys);
+    if (garbage->count > count) { /* A reader frees at least the nodes that it has copied. */
+        cow_garbage_collect(garbage, FREED_NODES + (2 * listing->view.changed));
+    }
+    free(listing->selected);
+    free(listing);
 }
 
 bool etcd_listing_has_next(const struct etcd_listing *listing) {
@@ -192,17 +325,17 @@ bool etcd_listing_has_next(const struct etcd_listing *listing) {
 
 const struct pair *etcd_listing_next(struct etcd_listing *listing) {
     if (listing->position == listing->count) {
-        listing->position = 0;
-        listing->cursor = listing->first;
         return NULL;
     }
     size_t at = listing->position++;
-    return listing->selected != NULL ? listing->selected[at] : cow_cursor_next(&listing->cursor);
+    return listing->selects         ? listing->selected[at].pair
+           : at == listing->visited ? visit_pair(listing)
+                                    : cow_cursor_next(&listing->cursor);
 }
 
 /* -- JSON -- */
 
-static const struct etcd_error *write_pairs(struct etcd_listing *listing, bool keys_only, struct json_writer *writer) {
+static const struct etcd_error *write_pairs(struct etcd_listing *listing, struct json_writer *writer) {
     const struct pair *pair = etcd_listing_next(listing);
     if (pair == NULL) {
         return NULL;
@@ -210,7 +343,7 @@ static const struct etcd_error *write_pairs(struct etcd_listing *listing, bool k
     json_write_name(writer, "kvs");
     json_write_array_begin(writer);
     for (; pair != NULL; pair = etcd_listing_next(listing)) {
-        reply_kv(writer, pair, keys_only);
+        reply_kv(writer, pair, listing->request.keys_only);
         if (writer->size > REPLY_BYTES_MAX) {
             return &etcd_error_too_large;
         }
@@ -219,11 +352,11 @@ static const struct etcd_error *write_pairs(struct etcd_listing *listing, bool k
     return NULL;
 }
 
-const struct etcd_error *etcd_listing_write(struct etcd_listing *listing, const struct etcd_listing_head *head,
-                                            bool keys_only, struct json_writer *writer) {
+const struct etcd_error *etcd_listing_write(struct etcd_listing *listing, struct json_writer *writer) {
+    const struct etcd_listing_head *head = &listing->head;
     json_write_object_begin(writer);
     reply_header(writer, head->revision);
-    const struct etcd_error *error = write_pairs(listing, keys_only, writer);
+    const struct etcd_error *error = write_pairs(listing, writer);
     if (error == NULL) {
         reply_true(writer, "more", head->more);
         reply_int64(writer, "count", head->count);
@@ -233,14 +366,16 @@ const struct etcd_error *etcd_listing_write(struct etcd_listing *listing, const 
 }
 
 const struct etcd_error *etcd_range_write(const struct store *store, const struct etcd_range *request,
-                                          struct json_writer *writer) {
-    struct etcd_listing *listing;
-    struct etcd_listing_head head;
-    const struct etcd_error *error = etcd_listing_open(store, request, &listing, &head);
-    if (error == NULL) {
-        error = etcd_listing_write(listing, &head, request->keys_only, writer);
-        etcd_listing_close(listing);
+                                          struct store_budget *budget, struct json_writer *writer) {
+    const struct etcd_error *error = etcd_listing_check_revision(store, request);
+    if (error != NULL) {
+        return error;
     }
+    struct etcd_listing listing = begin_listing(store, request, budget->checkpoints);
+    prepare_listing(&listing, &budget->work, false);
+    error = listing.head.is_ready ? etcd_listing_write(&listing, writer) : &etcd_error_too_much_work;
+    cow_tree_clear(&listing.view.keys);
+    free(listing.selected);
     return error;
 }
 

@@ -4,8 +4,6 @@
 #include "server/machine/etcd/lease.h"
 #include "server/machine/etcd/store.h"
 
-#include <inttypes.h>
-#include <stdio.h>
 #include <string.h>
 
 enum { INVALID_ARGUMENT = 3, NOT_FOUND = 5, RESOURCE_EXHAUSTED = 8, FAILED_PRECONDITION = 9, OUT_OF_RANGE = 11 };
@@ -30,13 +28,27 @@ const struct etcd_error etcd_error_request_deletes_too_many = {
     LIMIT_DELETED_KEYS};
 const struct etcd_error etcd_error_too_large = {
     RESOURCE_EXHAUSTED, "etcdserver: the answer would be too large; ask for less with a limit", LIMIT_RESULT_BYTES};
+const struct etcd_error etcd_error_too_much_work = {
+    RESOURCE_EXHAUSTED, "etcdserver: the request would visit too many keys; split it, or narrow its ranges", LIMIT_WORK};
 
+/* Does without snprintf, which would take most of the time of a long list. */
 void reply_int64(struct json_writer *writer, const char *name, int64_t number) {
-    char text[sizeof "-9223372036854775808"];
-    if (number != 0) {
-        snprintf(text, sizeof text, "%" PRId64, number);
-        json_write_member_text(writer, name, text);
+    char text[sizeof "\"-9223372036854775808\""];
+    char *end = text + sizeof text;
+    char *first = end;
+    if (number == 0) {
+        return;
     }
+    *--first = '"';
+    for (uint64_t left = number < 0 ? 0 - (uint64_t)number : (uint64_t)number; left > 0; left /= 10) {
+        *--first = (char)('0' + (left % 10));
+    }
+    if (number < 0) {
+        *--first = '-';
+    }
+    *--first = '"';
+    json_write_name(writer, name);
+    json_write_value(writer, (struct json_span){first, (size_t)(end - first)});
 }
 
 void reply_bytes(struct json_writer *writer, const char *name, struct json_span bytes) {
@@ -61,6 +73,7 @@ void reply_header(struct json_writer *writer, int64_t revision) {
 
 void reply_kv(struct json_writer *writer, const struct pair *pair, bool key_only) {
     struct kv kv = kv_of(pair);
+    work_count(REPLY_PAIR_UNITS, 0);
     json_write_object_begin(writer);
     reply_bytes(writer, "key", kv.key);
     reply_int64(writer, "create_revision", kv.create_revision);
@@ -88,10 +101,10 @@ void reply_error(struct json_writer *writer, const struct etcd_error *error) {
 }
 
 const struct etcd_error *reply_find_limit_error(const char *text) {
-    static const struct etcd_error *const errors[] = {&etcd_error_compacted,        &etcd_error_lease_ttl,
-                                                      &etcd_error_lease_full[0],    &etcd_error_lease_full[1],
-                                                      &etcd_error_too_many_deleted, &etcd_error_request_deletes_too_many,
-                                                      &etcd_error_too_large,        NULL};
+    static const struct etcd_error *const errors[] = {
+        &etcd_error_compacted,     &etcd_error_lease_ttl,        &etcd_error_lease_full[0],
+        &etcd_error_lease_full[1], &etcd_error_too_many_deleted, &etcd_error_request_deletes_too_many,
+        &etcd_error_too_large,     &etcd_error_too_much_work,    NULL};
     const struct etcd_error *const *error = errors;
     while (*error != NULL && strcmp((*error)->text, text) != 0) {
         error++;

@@ -22,9 +22,11 @@ extern const struct etcd_error etcd_error_key_not_found;
 extern const struct etcd_error etcd_error_too_many_deleted; /* Below MACHINE_LEVEL_EVENTS. */
 extern const struct etcd_error etcd_error_request_deletes_too_many;
 extern const struct etcd_error etcd_error_too_large;
+extern const struct etcd_error etcd_error_too_much_work;
 
 /* Limit for the size of one result as JSON. It leaves a margin below MACHINE_RESULT_BYTES_MAX, 16 MiB. */
 enum { REPLY_BYTES_MAX = 15 * 1024 * 1024 };
+enum { REPLY_PAIR_UNITS = 4 /* The work of encoding a pair, besides its bytes (server/base/work.h). */ };
 
 void reply_int64(struct json_writer *writer, const char *name, int64_t number);
 void reply_bytes(struct json_writer *writer, const char *name, struct json_span bytes);

@@ -163,7 +163,7 @@ bool store_may_delete(const struct store *store, uint64_t count) {
 }
 
 void store_delete_range(struct store *store, const struct key_range *range) {
-    uint64_t count = store_count_range(store, range);
+    uint64_t count = key_range_count(range, &store->keys);
     store->txn_deleted += count;
     if (count == 0) {
         return;
@@ -331,21 +331,22 @@ void store_adopt(struct store *store, struct json_span cluster) {
 
 /* -- Reading -- */
 
-uint64_t store_count_range(const struct store *store, const struct key_range *range) {
-    if (range->kind == KEY_RANGE_ONE) {
-        return store_get(store, range->begin) != NULL;
-    }
-    uint64_t first = cow_tree_count_below(&store->keys, range->begin.data, range->begin.size);
-    uint64_t end = range->kind == KEY_RANGE_FROM ? cow_tree_count(&store->keys)
-                                                 : cow_tree_count_below(&store->keys, range->end.data, range->end.size);
-    return end > first ? end - first : 0;
-}
-
 uint64_t store_pair_bytes(const struct pair *pair) {
     uint64_t attachment = kv_of(pair).lease != 0 ? LEASE_ATTACHMENT_BYTES + pair->key_size : 0;
     return STORE_KEY_OVERHEAD_BYTES + kv_size(pair) + attachment;
 }
 
 struct cow_tree store_view(const struct store *store, int64_t revision, const struct key_range *range) {
-    return checkpoints_view(&store->checkpoints, &store->keys, &store->history, revision, range);
+    struct rewind rewind = rewind_begin(&store->checkpoints, &store->keys, &store->history, revision);
+    rewind_continue(&rewind, &store->history, revision, range, &(struct work_budget){.limit = UINT64_MAX});
+    return rewind.keys;
+}
+
+struct store_budget store_budget(const struct store *store, bool is_command) {
+    if (is_command && store->level < MACHINE_LEVEL_LEASES) {
+        return (struct store_budget){.work.limit = UINT64_MAX, .checkpoints = &store->checkpoints};
+    }
+    uint64_t walk = cow_tree_count(&store->keys) * 3 / 2;
+    return (struct store_budget){.work.limit = walk > WORK_REQUEST_MAX ? walk : WORK_REQUEST_MAX,
+                                 .checkpoints = is_command ? NULL : &store->checkpoints};
 }

@@ -115,8 +115,6 @@ static inline const struct pair *store_get(const struct store *store, struct jso
     return cow_tree_get(&store->keys, key.data, key.size);
 }
 
-/* Returns the number of keys in the range. */
-uint64_t store_count_range(const struct store *store, const struct key_range *range);
 /* Returns the bytes that a key counts towards the quota, with its attachment to a lease. */
 uint64_t store_pair_bytes(const struct pair *pair);
 
@@ -130,7 +128,14 @@ static inline int64_t store_first_followable(const struct store *store) {
     return store->tail.end == store_first_watchable(store) ? store->tail.begin : store_first_watchable(store);
 }
 
-/* Returns the keys of `range` at `revision`, which must not be below `compacted`. See checkpoints_view. */
+/* Returns the keys of `range` at `revision`, which must not be below `compacted`. See struct rewind. */
 struct cow_tree store_view(const struct store *store, int64_t revision, const struct key_range *range);
+
+/* The budget of a request that runs in one step. It always suffices to walk all keys once. */
+struct store_budget {
+    struct work_budget work;
+    const struct checkpoints *checkpoints; /* NULL if the work decides a command's result: they differ between nodes. */
+};
+struct store_budget store_budget(const struct store *store, bool is_command);
 
 #endif

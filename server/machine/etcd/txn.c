@@ -52,8 +52,8 @@ static bool kv_matches(const struct etcd_compare *compare, const struct kv *kv) 
 }
 
 /* Returns true if every key in the range satisfies the comparison. If the range has no key, all numbers are 0 and every
- * comparison of the value fails. */
-static bool evaluate_compare(const struct store *store, const struct etcd_compare *compare) {
+ * comparison of the value fails. The result is meaningless if the budget is exceeded. */
+static bool evaluate_compare(const struct store *store, const struct etcd_compare *compare, struct work_budget *budget) {
     struct key_range range = key_range_of(compare->key, compare->range_end);
     struct cow_cursor cursor = cow_cursor_seek(&store->keys, range.begin.data, range.begin.size, false);
     const struct pair *pair = etcd_range_next(&cursor, &range);
@@ -67,7 +67,10 @@ static bool evaluate_compare(const struct store *store, const struct etcd_compar
     }
     for (; pair != NULL; pair = etcd_range_next(&cursor, &range)) {
         struct kv kv = kv_of(pair);
-        if (!kv_matches(compare, &kv)) {
+        size_t bytes = kv.key.size + (compare->target == ETCD_VALUE ? compare->value.size : 0);
+        bytes = bytes < kv_size(pair) ? bytes : kv_size(pair);
+        work_count(0, bytes);
+        if (!work_spend(budget, 1, bytes) || !kv_matches(compare, &kv)) {
             return false;
         }
     }
@@ -81,17 +84,17 @@ static struct etcd_operation *chosen_branch(const struct etcd_txn *txn, size_t *
     return list->items;
 }
 
-static void choose_branches(const struct store *store, struct etcd_txn *txn) {
+static void choose_branches(const struct store *store, struct etcd_txn *txn, struct work_budget *budget) {
     const struct etcd_compare *compares = txn->compare.items;
     txn->succeeded = true;
     for (size_t i = 0; i < txn->compare.count && txn->succeeded; i++) {
-        txn->succeeded = evaluate_compare(store, &compares[i]);
+        txn->succeeded = evaluate_compare(store, &compares[i], budget);
     }
     size_t count;
     struct etcd_operation *operations = chosen_branch(txn, &count);
     for (size_t i = 0; i < count; i++) {
         if (operations[i].txn != NULL) {
-            choose_branches(store, operations[i].txn);
+            choose_branches(store, operations[i].txn, budget);
         }
     }
 }
@@ -177,7 +180,7 @@ static void put_key(struct store *store, const struct etcd_put *put, struct json
 static const struct etcd_error *delete_keys(struct store *store, const struct etcd_delete *request,
                                             struct json_writer *writer) {
     struct key_range range = key_range_of(request->key, request->range_end);
-    uint64_t count = store_count_range(store, &range);
+    uint64_t count = key_range_count(&range, &store->keys);
     if (!store_may_delete(store, count)) {
         return store->level < MACHINE_LEVEL_EVENTS ? &etcd_error_too_many_deleted : &etcd_error_request_deletes_too_many;
     }
@@ -205,9 +208,16 @@ static const struct etcd_error *delete_keys(struct store *store, const struct et
 struct access {
     const struct store *readable;
     struct store *writable; /* The same store; NULL in a query. */
+    struct store_budget *budget;
 };
 
 static const struct etcd_error *run_txn(struct access store, const struct etcd_txn *txn, struct json_writer *writer);
+
+/* Charges the budget for a value that a put has copied. Any other value is part of the request, whose size is limited. */
+static const struct etcd_error *spend_on_put(struct access store, const struct etcd_put *put) {
+    size_t copied = put->ignore_value ? store_get(store.readable, put->key)->value_size : 0;
+    return work_spend(&store.budget->work, 0, copied) ? NULL : &etcd_error_too_much_work;
+}
 
 static const struct etcd_error *run_operation(struct access store, const struct etcd_operation *operation,
                                               struct json_writer *writer) {
@@ -215,13 +225,13 @@ static const struct etcd_error *run_operation(struct access store, const struct 
     json_write_object_begin(writer);
     if (operation->range != NULL) {
         json_write_name(writer, "response_range");
-        error = etcd_range_write(store.readable, operation->range, writer);
+        error = etcd_range_write(store.readable, operation->range, store.budget, writer);
     } else if (operation->put != NULL) {
         json_write_name(writer, "response_put");
         error = store.readable->level >= MACHINE_LEVEL_EVENTS ? check_lease(store.readable, operation->put) : NULL;
         if (error == NULL) {
             put_key(store.writable, operation->put, writer);
-            error = writer->size > REPLY_BYTES_MAX ? &etcd_error_too_large : NULL;
+            error = writer->size > REPLY_BYTES_MAX ? &etcd_error_too_large : spend_on_put(store, operation->put);
         }
     } else if (operation->delete_range != NULL) {
         assert(store.writable != NULL);
@@ -285,7 +295,12 @@ const struct etcd_error *etcd_delete_run(struct store *store, const struct etcd_
 }
 
 static const struct etcd_error *execute_txn(struct access store, struct etcd_txn *txn, struct json_writer *writer) {
-    choose_branches(store.readable, txn);
+    struct store_budget budget = store_budget(store.readable, store.writable != NULL);
+    store.budget = &budget;
+    choose_branches(store.readable, txn, &budget.work);
+    if (work_is_exceeded(&budget.work)) {
+        return &etcd_error_too_much_work;
+    }
     const struct etcd_error *error = check_operations(store.readable, txn, check_put);
     error = error != NULL ? error : check_operations(store.readable, txn, check_range);
     if (error != NULL) {
@@ -324,11 +339,15 @@ static void remove_revealing_lease(struct store *store, int64_t id, struct json_
     }
 }
 
-void etcd_expiring_put_run(struct store *store, uint64_t index, const struct etcd_expiring_put *put,
-                           struct json_writer *writer) {
+const struct etcd_error *etcd_expiring_put_run(struct store *store, uint64_t index, const struct etcd_expiring_put *put,
+                                               struct json_writer *writer) {
     struct etcd_txn conditions = {.compare = put->compare};
     int64_t id = 0;
-    choose_branches(store, &conditions);
+    struct store_budget budget = store_budget(store, true);
+    choose_branches(store, &conditions, &budget.work);
+    if (work_is_exceeded(&budget.work)) {
+        return &etcd_error_too_much_work;
+    }
     bool succeeded = conditions.succeeded != put->negate;
     if (succeeded) {
         int64_t ttl_s = (put->ttl_ms + 999) / 1000; /* For keep-alives. The first expiry is exact. */
@@ -347,13 +366,14 @@ void etcd_expiring_put_run(struct store *store, uint64_t index, const struct etc
     reply_true(writer, "succeeded", succeeded);
     reply_int64(writer, "ID", id);
     json_write_object_end(writer);
+    return NULL;
 }
 
 void etcd_prefix_deletion_run(struct store *store, struct json_span prefix, struct json_writer *writer) {
     char end[PAIR_KEY_SIZE_MAX];
     struct key_range range = {.begin = prefix.size > 0 ? prefix : json_span_of(""), .end = {end, 0}};
     range.kind = key_walk_find_prefix_end(prefix, end, &range.end.size) ? KEY_RANGE_UP_TO : KEY_RANGE_FROM;
-    uint64_t count = store_count_range(store, &range);
+    uint64_t count = key_range_count(&range, &store->keys);
     store_begin(store);
     store_delete_range(store, &range);
     store_end(store);

@@ -13,9 +13,9 @@ const struct etcd_error *etcd_delete_run(struct store *store, const struct etcd_
                                          struct json_writer *writer);
 const struct etcd_error *etcd_txn_run(struct store *store, struct etcd_txn *txn, struct json_writer *writer);
 
-/* raftd's own commands, for /v1/kv. They cannot fail. `index` is that of the log entry. */
-void etcd_expiring_put_run(struct store *store, uint64_t index, const struct etcd_expiring_put *put,
-                           struct json_writer *writer);
+/* raftd's own commands, for /v1/kv. `index` is that of the log entry. */
+const struct etcd_error *etcd_expiring_put_run(struct store *store, uint64_t index, const struct etcd_expiring_put *put,
+                                               struct json_writer *writer);
 void etcd_prefix_deletion_run(struct store *store, struct json_span prefix, struct json_writer *writer);
 
 /* Returns true if no branch of the transaction, nested ones included, has a put or a delete. */

@@ -196,13 +196,16 @@ static bool process_history(struct etcd_watcher_index *index, const struct histo
     for (size_t i = history_find(history, index->revision + 1) + index->processed;
          i < history->count && index->root != NULL; i++) {
         const struct etcd_change *change = history_at(history, i);
-        if (work_slice_is_over(slice) || !wake_watchers(index, change_key(change), change->revision, slice)) {
+        if (!wake_watchers(index, change_key(change), change->revision, slice)) {
             return false;
         }
         index->processed++;
         if (i + 1 == history->count || history_at(history, i + 1)->revision != change->revision) {
             index->revision = change->revision;
             index->processed = 0;
+        }
+        if (work_slice_is_over(slice)) {
+            return false;
         }
     }
     return true;

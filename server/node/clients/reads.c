@@ -70,12 +70,24 @@ uint64_t reads_catch_up(struct node *node, uint32_t timeout_ms) {
     return mark->ticket;
 }
 
+static int compare_ticket(const void *ticket, const void *query) {
+    uint64_t left = *(const uint64_t *)ticket;
+    uint64_t right = ((const struct reads_query *)query)->ticket;
+    return (left > right) - (left < right);
+}
+
+static struct reads_query *find_query(const struct reads *reads, uint64_t ticket) {
+    struct reads_query *query =
+        reads->count > 0 ? bsearch(&ticket, reads->list, reads->count, sizeof *reads->list, compare_ticket) : NULL;
+    return query != NULL && query->state != READS_ENDED ? query : NULL;
+}
+
 bool reads_is_catching_up(const struct reads *reads, uint64_t ticket) {
-    return waiting_find(reads->list, reads->count, sizeof *reads->list, ticket) != NULL;
+    return find_query(reads, ticket) != NULL;
 }
 
 bool reads_cancel(struct reads *reads, uint64_t ticket) {
-    struct reads_query *query = waiting_find(reads->list, reads->count, sizeof *reads->list, ticket);
+    struct reads_query *query = find_query(reads, ticket);
     if (query != NULL) {
         query->done = NULL;
     }
@@ -404,43 +416,35 @@ static void deliver_one(struct node *node, const struct reads_query *query, cons
     query->done(query->context, &answer);
 }
 
-/* From one place in the list to another. False: it has taken so long that the loop must turn first. */
-static bool deliver_between(struct node *node, size_t from, size_t to, uint64_t begun_us, uint64_t slice) {
+/* Responds in order of arrival, until a slice is over. Callbacks may add queries, which may move the list, and cancel
+ * others. So the list keeps its order, and a query that has ended stays in it until the end. */
+void reads_deliver(struct node *node) {
     struct reads *reads = node->reads;
-    /* Callbacks may add queries at the end of the list, which may move it: everything is taken out before it is answered.
-     */
-    for (size_t i = from; i < reads->count && i < to;) {
+    uint64_t begun_us = reads->count > 0 ? node_metrics_now_us(node) : 0;
+    uint64_t slice = work_done;
+    for (size_t i = 0; i < reads->count; i++) {
         struct reads_query query = reads->list[i];
         struct problem problem;
         bool over = is_over(node, &query, &problem);
         /* At the end there may be no other turn, so nothing is begun that takes long. */
         bool ready = !is_ending(node) && is_ready(node, &query);
         if (!over && !ready && (query.done != NULL || query.mark)) {
-            i++;
             continue;
         }
         node->work = node->work || query.mark; /* Whoever waits for it looks in the next turn. */
-        reads->list[i] = reads->list[--reads->count];
+        reads->list[i].state = READS_ENDED;
         deliver_one(node, &query, ready ? NULL : &problem);
         buffer_release(query.body);
         if (ready && (node_metrics_now_us(node) - begun_us >= APPLIER_TURN_US || work_slice_is_over(slice))) {
-            reads->from = i + 1; /* Not where a newer one has just taken the place. */
-            return false;
+            node->work = true;
+            break;
         }
     }
-    return true;
-}
-
-void reads_deliver(struct node *node) {
-    struct reads *reads = node->reads;
-    if (reads->count == 0) {
-        return;
+    size_t kept = 0;
+    for (size_t i = 0; i < reads->count; i++) {
+        if (reads->list[i].state != READS_ENDED) {
+            reads->list[kept++] = reads->list[i];
+        }
     }
-    uint64_t begun_us = node_metrics_now_us(node);
-    uint64_t slice = work_done;
-    size_t from = reads->from < reads->count ? reads->from : 0;
-    reads->from = 0;
-    if (!deliver_between(node, from, SIZE_MAX, begun_us, slice) || !deliver_between(node, 0, from, begun_us, slice)) {
-        node->work = true;
-    }
+    reads->count = kept;
 }

@@ -16,9 +16,10 @@ enum {
 };
 
 enum reads_state {
-    READS_NEW,    /* Nobody has been asked. */
-    READS_ASKING, /* Part of the question `question`. */
-    READS_WAITING /* `index` must be applied. */
+    READS_NEW,     /* Nobody has been asked. */
+    READS_ASKING,  /* Part of the question `question`. */
+    READS_WAITING, /* `index` must be applied. */
+    READS_ENDED    /* Only during reads_deliver. */
 };
 
 struct reads_query {
@@ -57,10 +58,9 @@ struct reads_peer {
 };
 
 struct reads {
-    struct reads_query *list; /* Owned. */
+    struct reads_query *list; /* Owned. In order of tickets. */
     size_t count;
     size_t capacity;
-    size_t from;              /* Where the next turn goes on to answer; 0: at the beginning. */
     struct reads_peer *peers; /* Owned. */
     size_t peer_count;
     size_t peer_capacity;

@@ -134,6 +134,7 @@ END_TEST
 
 /* The response is encoded while it is sent. Concurrent writes must not change it. */
 START_TEST(large_range_is_read_at_one_revision) {
+    work_slice = _i == 0 ? WORK_SLICE : 1;
     struct harness *harness = gateway_begin();
     struct caller *caller = caller_open(harness);
     char *value = memory_zalloc(40000 + 1);
@@ -486,7 +487,7 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, recorded_etcdctl_connection_is_served);
     tcase_add_test(tcase, keys_and_leases_mean_the_same_as_in_json);
     tcase_add_loop_test(tcase, write_size_limit_and_its_error_match_etcd, 0, 3);
-    tcase_add_test(tcase, large_range_is_read_at_one_revision);
+    tcase_add_loop_test(tcase, large_range_is_read_at_one_revision, 0, 2);
     tcase_add_test(tcase, one_stream_has_several_watches);
     tcase_add_test(tcase, health_check_reports_serving_without_a_leader);
     tcase_add_test(tcase, half_closed_watch_still_receives_events);

@@ -193,9 +193,11 @@ START_TEST(hash_covers_the_keys_at_a_revision) {
     reply = post(harness, "/v3/kv/put", "{\"key\":\"YQ==\",\"value\":\"Mg==\"}");
     reply_free(&reply);
     char *second = fetch_hash(harness, "/v3/maintenance/hashkv", "{}");
+    work_slice = 1;
     char *old = fetch_hash(harness, "/v3/maintenance/hashkv", "{\"revision\":2}");
+    work_slice = WORK_SLICE;
     char *all = fetch_hash(harness, "/v3/maintenance/hash", "{}");
-    ck_assert_uint_eq(harness->node->state_holds_taken, 4);
+    ck_assert_uint_eq(harness->node->state_holds_taken, 1); /* Only a hash that yields outlives the turn. */
     ck_assert_str_ne(first, second);
     ck_assert_str_eq(first, old);
     ck_assert_ptr_nonnull(strstr(first, "\"compact_revision\":\"-1\""));

@@ -52,15 +52,17 @@ static void check_equal(struct cow_tree *left, struct cow_tree *right, const str
 
 /* Compares reads of old revisions with and without checkpoints. */
 static void check_views(const struct store *store, uint64_t *random) {
-    const struct checkpoints none = {0};
     ck_assert_uint_gt(store->checkpoints.count, 0);
     for (int i = 0; i < READS; i++) {
         int64_t oldest = store->compacted > 1 ? store->compacted : 1;
         int64_t revision = oldest + (int64_t)(draw(random) % (uint64_t)(store->revision - oldest + 1));
         struct key_range range = key_range_of((struct json_span){"100", 3}, (struct json_span){"3", 1});
         struct cow_tree view = store_view(store, revision, &range);
-        struct cow_tree plain = checkpoints_view(&none, &store->keys, &store->history, revision, &range);
-        check_equal(&view, &plain, &range);
+        struct rewind plain = rewind_begin(NULL, &store->keys, &store->history, revision);
+        while (plain.distance != 0) {
+            rewind_continue(&plain, &store->history, revision, &range, &(struct work_budget){.limit = WORK_SLICE});
+        }
+        check_equal(&view, &plain.keys, &range);
     }
 }
 

@@ -58,6 +58,7 @@ START_TEST(listing_returns_the_requested_keys_on_every_pass) {
     ck_assert_int_eq(head.count, listings[_i].head.count);
     ck_assert_int_eq(head.more, listings[_i].head.more);
     ck_assert_str_eq(list_keys(listing), listings[_i].keys);
+    etcd_listing_trim(listing);
     ck_assert_str_eq(list_keys(listing), listings[_i].keys);
     etcd_listing_close(listing);
     driver_destroy(&etcd);
@@ -79,6 +80,7 @@ START_TEST(listing_is_unaffected_by_later_writes_and_compaction) {
     ck_assert_int_eq(key_compare(kv_key(pair), json_span_of("b")), 0);
     ck_assert_int_eq(key_compare(kv_of(pair).value, json_span_of("1")), 0);
     ck_assert_str_eq(list_keys(listing), "c");
+    etcd_listing_trim(listing);
     ck_assert_str_eq(list_keys(listing), "abc");
     etcd_listing_close(listing);
     driver_destroy(&etcd);

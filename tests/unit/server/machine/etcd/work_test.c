@@ -1,0 +1,200 @@
+/* The budget of work: listings yield, and requests that run in one step are rejected by the same rule on every node. */
+#include "server/machine/etcd/listing.h"
+#include "tests/unit/server/machine/etcd/etcd.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#define TOO_MUCH                                                                                                           \
+    "{\"error\":\"etcdserver: the request would visit too many keys; split it, or narrow its ranges\",\"code\":8}"
+#define COMPARE "{" ALL ",\"target\":\"MOD\",\"result\":\"GREATER\"}"
+#define WRITE   "{\"request_put\":{" KEY("YQ==") "}}"
+
+enum { KEYS = 12000, WALKS = WORK_REQUEST_MAX / KEYS, STRIDE = 7919 /* A prime, which shuffles the keys. */ };
+
+static const struct json_span zero = {.data = "", .size = 1};
+
+/* Puts each key in a revision of its own. Many values are equal, and all begin with the same eight bytes. */
+static void put_keys(struct store *store, size_t count) {
+    for (size_t i = 0; i < count; i++) {
+        char key[16];
+        char value[16];
+        (void)snprintf(key, sizeof key, "k%05zu", i * STRIDE % KEYS);
+        (void)snprintf(value, sizeof value, "the same%zu", i % 1000);
+        store_begin(store);
+        store_put(store, json_span_of(key), json_span_of(value), 0);
+        store_end(store);
+    }
+}
+
+/* Makes the tenth put of an empty store, at revision 11, a checkpoint. */
+static void plan_checkpoint(struct store *store) {
+    store->checkpoints.changes = CHECKPOINTS_DISTANCE - 10;
+}
+
+static struct driver fill_store(uint32_t level) {
+    struct driver etcd = etcd_driver_at(level);
+    put_keys(etcd.state, KEYS);
+    return etcd;
+}
+
+/* Returns `before`, a list of `count` items, and `after`. */
+static const char *repeat_item(const char *before, const char *item, size_t count, const char *after) {
+    static char text[32 * 1024];
+    size_t size = (size_t)snprintf(text, sizeof text, "%s", before);
+    for (size_t i = 0; i < count; i++) {
+        size += (size_t)snprintf(text + size, sizeof text - size, "%s%s", item, i + 1 < count ? "," : after);
+    }
+    return text;
+}
+
+static const char *compare_and_write(size_t walks) {
+    return repeat_item("{\"txn\":{\"success\":[" WRITE "],\"compare\":[", COMPARE, walks, "]}}");
+}
+
+START_TEST(command_is_rejected_exactly_beyond_its_budget) {
+    struct driver etcd = fill_store(MACHINE_LEVEL_LEASES);
+    ck_assert_str_eq(driver_apply(&etcd, compare_and_write(WALKS + 1)), TOO_MUCH);
+    ck_assert_ptr_nonnull(strstr(driver_apply(&etcd, compare_and_write(WALKS)), "\"succeeded\":true"));
+    ck_assert_int_eq(((struct store *)etcd.state)->revision, KEYS + 2);
+    ck_assert_str_eq(driver_apply(&etcd, repeat_item("{\"putexpiring\":{" KEY("Yg==") ",\"ttl_ms\":9,\"compare\":[",
+                                                     COMPARE, WALKS + 1, "]}}")),
+                     TOO_MUCH);
+    driver_destroy(&etcd);
+}
+END_TEST
+
+START_TEST(old_command_replays_although_the_query_is_rejected) {
+    struct driver etcd = fill_store(MACHINE_LEVEL_EVENTS);
+    const char *txn = repeat_item("{\"txn\":{\"compare\":[", COMPARE, WALKS + 1, "]}}");
+    ck_assert_str_eq(driver_query(&etcd, txn), TOO_MUCH);
+    ck_assert_ptr_nonnull(strstr(driver_apply(&etcd, txn), "\"succeeded\":true"));
+    driver_destroy(&etcd);
+}
+END_TEST
+
+/* A checkpoint is near the revision, but a node that has restored a snapshot has other checkpoints. */
+START_TEST(command_is_charged_as_if_there_were_no_checkpoints) {
+    static const char range[] = "{\"request_range\":{" KEY("eg==") ",\"revision\":11}}";
+    struct driver etcd = etcd_driver_at(MACHINE_LEVEL_LEASES);
+    plan_checkpoint(etcd.state);
+    put_keys(etcd.state, 10 + KEYS);
+    ck_assert_str_ne(driver_query(&etcd, repeat_item("{\"txn\":{\"success\":[", range, WALKS + 1, "]}}")), TOO_MUCH);
+    ck_assert_str_eq(driver_apply(&etcd, repeat_item("{\"txn\":{\"success\":[" WRITE ",", range, WALKS + 1, "]}}")),
+                     TOO_MUCH);
+    ck_assert_ptr_null(store_get(etcd.state, json_span_of("a")));
+    driver_destroy(&etcd);
+}
+END_TEST
+
+START_TEST(long_keys_of_a_lease_exceed_the_budget) {
+    static char key[4000];
+    struct driver etcd = etcd_driver_at(MACHINE_LEVEL_LEASES);
+    driver_apply(&etcd, "{\"grant\":{\"ID\":7,\"TTL\":60}}");
+    for (uint32_t i = 0; i < WORK_REQUEST_MAX / (sizeof key / 32); i++) {
+        memcpy(key, &i, sizeof i);
+        leases_attach(&((struct store *)etcd.state)->leases, 7, (struct json_span){key, sizeof key});
+    }
+    ck_assert_str_eq(driver_query(&etcd, "{\"timetolive\":{\"ID\":7,\"keys\":true}}"), TOO_MUCH);
+    driver_destroy(&etcd);
+}
+END_TEST
+
+/* Resumes the listing until it is ready, with a write before each slice. Returns the number of slices. */
+static size_t prepare_in_slices(struct store *store, struct etcd_listing *listing, struct etcd_listing_head *head) {
+    size_t slices = 1;
+    for (; !head->is_ready; slices++) {
+        put_keys(store, 1);
+        uint64_t begun = work_done;
+        ck_assert_ptr_null(etcd_listing_resume(listing, head));
+        ck_assert_uint_lt(work_done - begun, 3 * work_slice);
+    }
+    return slices;
+}
+
+START_TEST(sort_at_an_old_revision_yields_and_is_stable) {
+    work_slice = KEYS;
+    struct driver etcd = fill_store(MACHINE_LEVEL_LEASES);
+    put_keys(etcd.state, KEYS / 2);
+    const struct etcd_range request = {.key = zero,
+                                       .range_end = zero,
+                                       .revision = KEYS + 1,
+                                       .limit = KEYS - 1,
+                                       .sort_order = ETCD_DESCEND,
+                                       .sort_target = ETCD_BY_VALUE};
+    struct etcd_listing *listing;
+    struct etcd_listing_head head;
+    ck_assert_ptr_null(etcd_listing_open(etcd.state, &request, &listing, &head));
+    ck_assert_uint_gt(prepare_in_slices(etcd.state, listing, &head), 3);
+    ck_assert(head.more && head.count == KEYS);
+    struct kv last = kv_of(etcd_listing_next(listing));
+    size_t ordered = 1;
+    while (etcd_listing_has_next(listing)) {
+        struct kv kv = kv_of(etcd_listing_next(listing));
+        int order = key_compare(last.value, kv.value);
+        ordered += kv.version == 1 && (order > 0 || (order == 0 && key_compare(last.key, kv.key) < 0));
+        last = kv;
+    }
+    ck_assert_uint_eq(ordered, KEYS - 1);
+    etcd_listing_close(listing);
+    driver_destroy(&etcd);
+}
+END_TEST
+
+/* The listing starts from the checkpoint before its revision. Run 0 compacts that checkpoint, and run 1 the revision. */
+START_TEST(compaction_between_slices_fails_only_a_compacted_revision) {
+    enum { REVISION = 500 };
+    work_slice = REVISION;
+    struct driver etcd = etcd_driver_at(MACHINE_LEVEL_LEASES);
+    plan_checkpoint(etcd.state);
+    put_keys(etcd.state, 3 * (size_t)REVISION);
+    const struct etcd_range request = {.key = zero, .range_end = zero, .revision = REVISION, .min_mod_revision = REVISION};
+    struct etcd_listing *listing;
+    struct etcd_listing_head head;
+    ck_assert_ptr_null(etcd_listing_open(etcd.state, &request, &listing, &head));
+    ck_assert(!head.is_ready);
+    store_compact(etcd.state, REVISION + _i);
+    if (_i == 0) {
+        prepare_in_slices(etcd.state, listing, &head);
+        ck_assert_int_eq(kv_of(etcd_listing_next(listing)).mod_revision, REVISION);
+        ck_assert(!etcd_listing_has_next(listing));
+    } else {
+        ck_assert_ptr_eq(etcd_listing_resume(listing, &head), &etcd_error_compacted);
+    }
+    etcd_listing_close(listing);
+    driver_destroy(&etcd);
+}
+END_TEST
+
+START_TEST(trimmed_listing_keeps_only_its_own_pairs) {
+    struct driver etcd = etcd_driver_at(MACHINE_LEVEL_LEASES);
+    struct store *store = etcd.state;
+    driver_apply(&etcd, PUT("YQ==", ""));
+    driver_apply(&etcd, PUT("Yg==", ""));
+    driver_apply(&etcd, PUT("Yw==", ""));
+    const struct etcd_range request = {.key = {"b", 1}, .range_end = zero, .limit = 1};
+    struct etcd_listing *listing;
+    struct etcd_listing_head head;
+    ck_assert_ptr_null(etcd_listing_open(store, &request, &listing, &head));
+    const struct pair *listed = etcd_listing_next(listing);
+    etcd_listing_trim(listing);
+    ck_assert_uint_eq(etcd_listing_memory(listing).shared_bytes, store_pair_bytes(listed));
+    driver_apply(&etcd, PUT("ZA==", "")); /* Copies the leaf if it is still shared. */
+    ck_assert_uint_eq(store_get(store, json_span_of("a"))->references, listed->references - 1);
+    ck_assert_uint_eq(store_get(store, json_span_of("c"))->references, listed->references - 1);
+    etcd_listing_close(listing);
+    driver_destroy(&etcd);
+}
+END_TEST
+
+static void add_tests(TCase *tcase) {
+    tcase_add_test(tcase, command_is_rejected_exactly_beyond_its_budget);
+    tcase_add_test(tcase, old_command_replays_although_the_query_is_rejected);
+    tcase_add_test(tcase, command_is_charged_as_if_there_were_no_checkpoints);
+    tcase_add_test(tcase, long_keys_of_a_lease_exceed_the_budget);
+    tcase_add_test(tcase, sort_at_an_old_revision_yields_and_is_stable);
+    tcase_add_loop_test(tcase, compaction_between_slices_fails_only_a_compacted_revision, 0, 2);
+    tcase_add_test(tcase, trimmed_listing_keeps_only_its_own_pairs);
+}
+
+CHECK_MAIN(add_tests)
