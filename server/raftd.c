@@ -36,7 +36,7 @@ enum {
     LOCK_LOOK_MS = 20,
     /* A start with a smaller store is not announced, so that its log begins with the address, or with the error. */
     LARGE_STORE_BYTES = 32 << 20,
-    START_TIMEOUT_S = 300 /* The longest time without progress, as TimeoutStartSec in raftd.service. */
+    START_TIMEOUT_S = 300 /* Each report of progress extends the service manager's timeout to this. */
 };
 
 struct raftd {
