@@ -6,6 +6,7 @@
 #include <stdlib.h>
 
 enum { COLLECTED_NODES = 16 /* Nodes of garbage that an entry frees, besides those for its puts. */ };
+enum { RELEASED_NODES = 4096 /* Nodes that the release of a frozen view frees at once. */ };
 
 static void *create(void) {
     return memory_zalloc(sizeof(struct hashmap));
@@ -80,9 +81,10 @@ static bool write(const void *frozen, struct machine_output snapshot) {
 }
 
 static void release(void *state, void *frozen) {
-    (void)state; /* The view holds its own references. */
+    struct hashmap *map = state;
     struct hashmap_view *view = frozen;
-    cow_tree_clear(&view->tree);
+    cow_garbage_add(&map->garbage, &view->tree); /* The view may be the last holder of a million keys. */
+    cow_garbage_collect(&map->garbage, RELEASED_NODES);
     free(view);
 }
 

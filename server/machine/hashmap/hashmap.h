@@ -82,12 +82,12 @@ struct hashmap_undo {
     struct hashmap_step *steps; /* Owned. */
     size_t count;
     size_t capacity;
+    uint64_t deleted; /* The number of keys that were deleted by prefix. */
 };
-/* Takes all of it back. */
+/* Takes all of it back, and frees `undo`. */
 void hashmap_undo_run(struct hashmap *map, struct hashmap_undo *undo);
-/* Reports the changes to the observer, once the transaction has succeeded. */
-void hashmap_undo_report(const struct hashmap *map, const struct hashmap_undo *undo);
-void hashmap_undo_discard(struct hashmap_undo *undo);
+/* Completes the changes once the transaction has succeeded, reports them to the observer, and frees `undo`. */
+void hashmap_undo_commit(struct hashmap *map, struct hashmap_undo *undo);
 
 /* -- hashmap_command.c: a command taken apart -- */
 

@@ -74,15 +74,21 @@ void hashmap_expiry_remove(struct hashmap_expiry *queue, const struct pair *pair
 void hashmap_expiry_mark(struct hashmap_expiry *queue, const struct pair *pair) {
     size_t at = ttl_head_of(pair)->position;
     assert(at < queue->count);
-    queue->heap[at].pair = NULL;
+    queue->marks = queue->marks != NULL ? queue->marks : memory_zalloc(queue->count / 8 + 1);
+    queue->marks[at / 8] |= (uint8_t)(1 << at % 8);
 }
 
 void hashmap_expiry_sweep(struct hashmap_expiry *queue) {
     size_t count = queue->count;
+    if (queue->marks == NULL) {
+        return;
+    }
     queue->count = 0;
     for (size_t at = 0; at < count; at++) {
-        if (queue->heap[at].pair != NULL) {
+        if ((queue->marks[at / 8] >> at % 8 & 1) == 0) {
             sift_up(queue, queue->count++, queue->heap[at]);
         }
     }
+    free(queue->marks);
+    queue->marks = NULL;
 }

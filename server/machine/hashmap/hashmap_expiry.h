@@ -28,6 +28,7 @@ struct hashmap_expiry {
     struct hashmap_expiry_item *heap; /* Owned. */
     size_t count;
     size_t capacity;
+    uint8_t *marks; /* Owned; one bit for each item, or NULL if none is marked. Unlike the heap, they fit in the cache. */
 };
 
 void hashmap_expiry_clear(struct hashmap_expiry *queue);

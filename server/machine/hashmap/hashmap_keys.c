@@ -46,11 +46,19 @@ enum {
     SWEEP_DIVISOR = 8          /* A deletion of this part of the expiry queue rebuilds it. */
 };
 
-/* One change of a key, for undo. A pair is NULL if the key did not exist at that point. */
+/* One change of a key, or one deletion by prefix, for undo. A pair is NULL if the key did not exist at that point. */
 struct hashmap_step {
-    struct pair *before; /* The step holds one reference to each pair. */
+    struct pair *before; /* The step holds one reference to each pair. For a prefix, this is the first key. */
     struct pair *after;
+    uint64_t count;       /* The number of keys that were deleted by prefix; otherwise 0. */
+    struct cow_tree tree; /* All keys before that deletion. */
 };
+
+static void add_step(struct hashmap_undo *undo, struct hashmap_step step) {
+    undo->steps = memory_grow(undo->steps, &undo->capacity, undo->count + 1, sizeof *undo->steps);
+    undo->steps[undo->count++] = step;
+    undo->deleted += step.count;
+}
 
 static void report_change(const struct hashmap *map, const struct pair *before, const struct pair *after) {
     if (map->news.observer == NULL) {
@@ -77,11 +85,9 @@ static void record_change(struct hashmap *map, struct pair *before, struct pair 
     map->changes++;
     map->bytes += after != NULL ? hashmap_key_bytes(after->key_size, after->value_size) : 0;
     map->bytes -= before != NULL ? hashmap_key_bytes(before->key_size, before->value_size) : 0;
-    struct hashmap_undo *undo = map->undo;
-    if (undo != NULL) {
-        undo->steps = memory_grow(undo->steps, &undo->capacity, undo->count + 1, sizeof *undo->steps);
-        undo->steps[undo->count++] =
-            (struct hashmap_step){before == NULL ? NULL : pair_retain(before), after == NULL ? NULL : pair_retain(after)};
+    if (map->undo != NULL) {
+        add_step(map->undo, (struct hashmap_step){.before = before == NULL ? NULL : pair_retain(before),
+                                                  .after = after == NULL ? NULL : pair_retain(after)});
     } else {
         report_change(map, before, after);
     }
@@ -118,26 +124,14 @@ uint64_t hashmap_take_prefix(struct hashmap *map, struct json_span prefix) {
     if (count == 0) {
         return 0;
     }
-    bool sweeps = count > map->dues.count / SWEEP_DIVISOR;
-    bool any_ttl = false;
-    hashmap_changes_expect(&map->news, map->index, count);
+    /* Only the tree changes now. hashmap_undo_commit visits the keys, so an undo need not. */
+    struct hashmap_undo own = {0};
     struct cow_cursor cursor = cow_cursor_seek(tree, prefix.data, prefix.size, false);
-    for (uint64_t i = 0; i < count; i++) {
-        struct pair *pair = (struct pair *)(uintptr_t)cow_cursor_next(&cursor); /* An undo step takes a reference. */
-        if (has_ttl(pair)) {
-            (sweeps ? hashmap_expiry_mark : hashmap_expiry_remove)(&map->dues, pair);
-            any_ttl = true;
-        }
-        record_change(map, pair, NULL);
-    }
-    if (sweeps && any_ttl) {
-        hashmap_expiry_sweep(&map->dues);
-    }
-    /* Freeing scattered pairs takes longer than all the rest. The old tree keeps them until later writes free it. */
-    struct cow_tree old = cow_tree_share(tree);
+    struct pair *first = pair_retain((struct pair *)(uintptr_t)cow_cursor_next(&cursor));
+    add_step(map->undo != NULL ? map->undo : &own,
+             (struct hashmap_step){.before = first, .count = count, .tree = cow_tree_share(tree)});
     cow_tree_remove_run(tree, cow_tree_count_below(tree, prefix.data, prefix.size), count);
-    cow_garbage_add(&map->garbage, &old);
-    cow_garbage_collect(&map->garbage, FREED_AT_ONCE_NODES);
+    hashmap_undo_commit(map, &own);
     return count;
 }
 
@@ -147,6 +141,12 @@ void hashmap_undo_run(struct hashmap *map, struct hashmap_undo *undo) {
     map->news.observer = NULL; /* It has not seen the changes that are undone. */
     while (undo->count > 0) {
         struct hashmap_step step = undo->steps[--undo->count];
+        if (step.count > 0) {
+            cow_tree_clear(&map->now.tree);
+            map->now.tree = step.tree;
+            pair_release(step.before);
+            continue;
+        }
         struct pair *undone = step.before != NULL ? hashmap_put(map, step.before)
                                                   : hashmap_take(map, step.after->bytes, step.after->key_size);
         assert(undone == step.after);
@@ -154,21 +154,39 @@ void hashmap_undo_run(struct hashmap *map, struct hashmap_undo *undo) {
         pair_release(step.after);
     }
     map->news.observer = observer;
-}
-
-void hashmap_undo_report(const struct hashmap *map, const struct hashmap_undo *undo) {
-    for (size_t i = 0; i < undo->count; i++) {
-        report_change(map, undo->steps[i].before, undo->steps[i].after);
-    }
-}
-
-void hashmap_undo_discard(struct hashmap_undo *undo) {
-    for (size_t i = 0; i < undo->count; i++) {
-        pair_release(undo->steps[i].before);
-        pair_release(undo->steps[i].after);
-    }
     free(undo->steps);
-    *undo = (struct hashmap_undo){0};
+}
+
+/* Records the deletion of each key of a prefix. */
+static void commit_deletion(struct hashmap *map, struct hashmap_step *step, bool sweeps) {
+    struct cow_cursor cursor = cow_cursor_seek(&step->tree, step->before->bytes, step->before->key_size, false);
+    for (uint64_t i = 0; i < step->count; i++) {
+        struct pair *pair = (struct pair *)(uintptr_t)cow_cursor_next(&cursor);
+        if (has_ttl(pair)) {
+            (sweeps ? hashmap_expiry_mark : hashmap_expiry_remove)(&map->dues, pair);
+        }
+        record_change(map, pair, NULL);
+    }
+    /* Freeing scattered pairs takes longer than all the rest. The old tree keeps them until later writes free it. */
+    cow_garbage_add(&map->garbage, &step->tree);
+}
+
+void hashmap_undo_commit(struct hashmap *map, struct hashmap_undo *undo) {
+    bool sweeps = undo->deleted > map->dues.count / SWEEP_DIVISOR;
+    hashmap_changes_expect(&map->news, map->index, undo->deleted);
+    for (size_t i = 0; i < undo->count; i++) {
+        struct hashmap_step *step = &undo->steps[i];
+        if (step->count > 0) {
+            commit_deletion(map, step, sweeps);
+        } else {
+            report_change(map, step->before, step->after);
+        }
+        pair_release(step->before);
+        pair_release(step->after);
+    }
+    hashmap_expiry_sweep(&map->dues);
+    cow_garbage_collect(&map->garbage, undo->deleted > 0 ? FREED_AT_ONCE_NODES : 0);
+    free(undo->steps);
 }
 
 /* -- server/machine/key_source.h -- */

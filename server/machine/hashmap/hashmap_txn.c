@@ -64,7 +64,7 @@ enum machine_verdict hashmap_run_txn(struct hashmap *map, const struct hashmap_c
     map->undo = NULL;
     bool done = txn.obstacle == NULL && !exceeds_limit(&txn);
     if (done) {
-        hashmap_undo_report(map, &undo);
+        hashmap_undo_commit(map, &undo);
         operation_say_value(result, (struct json_span){.data = txn.results.data, .size = txn.results.size});
     } else {
         hashmap_undo_run(map, &undo);
@@ -73,7 +73,6 @@ enum machine_verdict hashmap_run_txn(struct hashmap *map, const struct hashmap_c
                                                    : "the txn would read or answer more than 16000000 bytes of values");
         operation_say(result, ": nothing was changed");
     }
-    hashmap_undo_discard(&undo);
     json_writer_discard(&txn.results);
     return done ? MACHINE_DONE : MACHINE_REFUSED;
 }

@@ -1,6 +1,7 @@
 /* The commands of feature level 3: add, and delete by prefix; and count by prefix. */
 #include "server/machine/hashmap/hashmap.h"
 
+#include "server/base/work.h"
 #include "tests/support/check_main.h"
 #include "tests/unit/server/machine/driver.h"
 
@@ -162,6 +163,33 @@ START_TEST(a_large_deletion_leaves_the_freeing_to_later_writes) {
 }
 END_TEST
 
+START_TEST(txn_visits_the_keys_of_a_prefix_only_if_it_succeeds) {
+    enum { KEYS = 3000 };
+#define REWRITE(p) DELETE(p "1") ",{\"op\":\"set\",\"key\":\"" p "1\",\"value\":\"\",\"ttl_ms\":9000}," DELETE(p "2")
+    static const char rejected[] = TXN(REWRITE("p") "," ADD("p1", "1"));
+    struct driver map = create_map();
+    char command[128];
+    for (int i = 0; i < KEYS; i++) {
+        (void)snprintf(command, sizeof command, "{\"op\":\"set\",\"key\":\"p%d\",\"value\":1,\"ttl_ms\":1}", i);
+        driver_apply(&map, command);
+    }
+    check_rejected(&map, rejected, "holds a string");
+    uint64_t begun = work_done;
+    ck_assert_int_eq(map.machine->apply(map.state, ++map.index, rejected, strlen(rejected), operation_nowhere()),
+                     MACHINE_REFUSED);
+    ck_assert_uint_lt(work_done - begun, KEYS);
+    ck_assert_str_eq(driver_apply(&map, TXN(REWRITE("p"))),
+                     "{\"succeeded\":true,\"results\":[{\"deleted\":1111},{\"done\":true},{\"deleted\":1111}]}");
+    driver_advance(&map, 1);
+    while (map.machine->due(map.state) == 1) {
+        driver_expire(&map);
+    }
+    ck_assert_uint_eq(map.machine->due(map.state), 9000);
+    ck_assert_uint_eq(map.machine->size(map.state), hashmap_key_bytes(2, 2));
+    driver_destroy(&map);
+}
+END_TEST
+
 /* Below level 3 the member is a note, as it is for released nodes. */
 START_TEST(a_quiet_delete_omits_the_value_from_level_3_on) {
     static const char quiet[] = "{\"op\":\"delete\",\"key\":\"k\",\"quiet\":true}";
@@ -221,6 +249,7 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, a_large_deletion_leaves_the_freeing_to_later_writes);
     tcase_add_loop_test(tcase, a_quiet_delete_omits_the_value_from_level_3_on, 0, 4);
     tcase_add_loop_test(tcase, an_unclear_delete_is_explained, 0, 2);
+    tcase_add_test(tcase, txn_visits_the_keys_of_a_prefix_only_if_it_succeeds);
     tcase_add_test(tcase, a_key_wins_over_a_prefix_in_the_log);
     tcase_add_test(tcase, the_new_commands_need_level_3);
 }
