@@ -2,8 +2,8 @@
  *
  * Both texts are first laid out as a row of nodes, in one pass each: a node knows where its value begins and which node
  * comes after it and all it holds, so that no text is skipped twice however deep it lies. Then the two rows are walked
- * together. Objects are compared as lists of members sorted by decoded name: n log n, whatever names a client chooses. The
- * walk recurses at most JSON_DEPTH_MAX levels. */
+ * together. The members of the smaller object are sorted by decoded name, and those of the other are searched among them:
+ * n log n, whatever names a client chooses. The walk recurses at most JSON_DEPTH_MAX levels. */
 #include "server/json/json.h"
 
 #include <assert.h>
@@ -27,12 +27,13 @@ struct row {
     const char *end; /* Of the text. */
 };
 
-/* One member of an object, and where it stood among the others. */
+/* One member of an object. */
 struct member {
     const char *name; /* Decoded. Borrowed from the text, or from `decoded` of the list. */
     size_t name_size;
-    size_t value; /* Its node. */
-    size_t position;
+    uint64_t head; /* The first bytes of the name. Most comparisons then need not load it. */
+    size_t value;  /* Its node. */
+    size_t other;  /* The node of the value with the same name in the other object; 0: none. */
 };
 
 struct member_list {
@@ -83,32 +84,26 @@ static bool has_escape(struct json_span string) {
     return memchr(string.data, '\\', string.size) != NULL;
 }
 
-/* Last among equal names is the member that was written last. */
-static int compare_members(const void *left_member, const void *right_member) {
+static int compare_names(const void *left_member, const void *right_member) {
     const struct member *left = left_member;
     const struct member *right = right_member;
-    size_t shorter = left->name_size < right->name_size ? left->name_size : right->name_size;
-    int order = memcmp(left->name, right->name, shorter);
-    if (order != 0)
-        return order;
     if (left->name_size != right->name_size)
         return left->name_size < right->name_size ? -1 : 1;
-    return left->position < right->position ? -1 : left->position > right->position;
+    if (left->head != right->head)
+        return left->head < right->head ? -1 : 1;
+    return left->name_size <= sizeof left->head ? 0 : memcmp(left->name, right->name, left->name_size);
 }
 
-static bool same_name(const struct member *left, const struct member *right) {
-    return left->name_size == right->name_size && memcmp(left->name, right->name, left->name_size) == 0;
-}
-
-/* Of sorted members with the same name only the last stays. */
-static void drop_duplicates(struct member_list *list) {
-    size_t kept = 0;
-    for (size_t i = 0; i < list->count; i++) {
-        bool last = i + 1 == list->count || !same_name(&list->members[i], &list->members[i + 1]);
-        if (last)
-            list->members[kept++] = list->members[i];
+/* Sorts the members. Of those with the same name only the one that was written last stays. */
+static void sort_members(struct member_list *list) {
+    size_t last = 0;
+    qsort(list->members, list->count, sizeof *list->members, compare_names);
+    for (size_t i = 1; i < list->count; i++) {
+        bool is_new = compare_names(&list->members[last], &list->members[i]) != 0;
+        if (is_new || list->members[i].value > list->members[last].value)
+            list->members[last += is_new] = list->members[i];
     }
-    list->count = kept;
+    list->count = last + 1;
 }
 
 /* Lists the members as they were written, names not decoded yet; answers how many bytes names with escapes have. */
@@ -120,7 +115,7 @@ static size_t list_members(struct member_list *list, const struct row *row, size
         if (has_escape(name))
             escaped += name.size;
         list->members = memory_grow(list->members, &list->capacity, list->count + 1, sizeof *list->members);
-        list->members[list->count] = (struct member){name.data, name.size, node + 1, list->count};
+        list->members[list->count] = (struct member){name.data, name.size, 0, node + 1, 0};
         list->count++;
         node = row->nodes[node + 1].next;
     }
@@ -145,10 +140,8 @@ static struct member_list member_list_create(const struct row *row, size_t objec
             member->name = inside.data;
             member->name_size = inside.size;
         }
-    }
-    if (list.count > 1) {
-        qsort(list.members, list.count, sizeof *list.members, compare_members);
-        drop_duplicates(&list);
+        memcpy(&member->head, member->name,
+               member->name_size < sizeof member->head ? member->name_size : sizeof member->head);
     }
     return list;
 }
@@ -197,13 +190,26 @@ static bool arrays_equal(const struct row *left, size_t left_array, const struct
 }
 
 static bool objects_equal(const struct row *left, size_t left_object, const struct row *right, size_t right_object) {
+    size_t left_size = left->nodes[left_object].next - left_object;
+    size_t right_size = right->nodes[right_object].next - right_object;
+    if (left_size > right_size)
+        return objects_equal(right, right_object, left, left_object);
+    if (left_size == 1)
+        return right_size == 1;
     struct member_list left_list = member_list_create(left, left_object);
     struct member_list right_list = member_list_create(right, right_object);
-    bool equal = left_list.count == right_list.count;
+    bool equal = true;
+    sort_members(&left_list);
+    for (size_t i = 0; equal && i < right_list.count; i++) {
+        struct member *same =
+            bsearch(&right_list.members[i], left_list.members, left_list.count, sizeof *same, compare_names);
+        equal = same != NULL;
+        if (equal)
+            same->other = right_list.members[i].value;
+    }
     for (size_t i = 0; equal && i < left_list.count; i++)
-        equal = same_name(&left_list.members[i], &right_list.members[i]);
-    for (size_t i = 0; equal && i < left_list.count; i++)
-        equal = nodes_equal(left, left_list.members[i].value, right, right_list.members[i].value);
+        equal = left_list.members[i].other != 0 &&
+                nodes_equal(left, left_list.members[i].value, right, left_list.members[i].other);
     member_list_discard(&left_list);
     member_list_discard(&right_list);
     return equal;

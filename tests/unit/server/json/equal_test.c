@@ -94,6 +94,8 @@ START_TEST(of_duplicate_members_the_last_counts) {
     DIFFERENT("{\"a\":1,\"a\":2}", "{\"a\":1}");
     DIFFERENT("{\"a\":1,\"a\":2}", "{\"a\":2,\"a\":1}");
     DIFFERENT("{\"a\":1,\"a\":1}", "{\"a\":1,\"b\":1}");
+    DIFFERENT("{\"a\":1,\"a\":1,\"a\":1}", "{\"a\":1,\"b\":1}");
+    DIFFERENT("{\"long name 1\":1,\"long name 1\":1}", "{\"long name 2\":1}");
 }
 END_TEST
 
