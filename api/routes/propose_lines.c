@@ -14,6 +14,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+enum { SLICE_BYTES = 512 * 1024 }; /* Lines that are judged before the event loop may turn. */
+
 static bool is_white(char byte) {
     return byte == ' ' || byte == '\t' || byte == '\r';
 }
@@ -54,6 +56,8 @@ struct verdict {
 };
 
 struct batch {
+    struct buffer *body;      /* One reference, until the lines are proposed. */
+    struct lines rest;        /* The lines that are not judged yet. */
     struct verdict *verdicts; /* Owned array, one for each line. */
     size_t count;
     size_t capacity;
@@ -66,6 +70,7 @@ static void batch_destroy(struct batch *batch) {
     for (size_t i = 0; i < batch->count; i++) {
         free(batch->verdicts[i].detail);
     }
+    buffer_release(batch->body);
     free(batch->verdicts);
     free(batch->commands);
     free(batch);
@@ -103,12 +108,12 @@ static struct verdict judge(const struct request *request, const char *line, siz
     return verdict;
 }
 
-/* False: there are more lines than one body may have. */
-static bool read_lines(struct request *request, const struct buffer *body, struct batch *batch) {
-    struct lines lines = lines_open(body->data, body->size);
+/* Judges the next slice of lines. Returns false if there are more lines than one body may have. */
+static bool read_lines(struct request *request, struct batch *batch) {
+    const char *begin = batch->rest.at;
     const char *line;
     size_t size;
-    while (lines_next(&lines, &line, &size)) {
+    while (batch->rest.at - begin < SLICE_BYTES && lines_next(&batch->rest, &line, &size)) {
         if (batch->count == API_NDJSON_LINES_MAX) {
             return false;
         }
@@ -252,9 +257,9 @@ static bool is_elsewhere(const struct request *request) {
 }
 
 /* Returns true if the batch waits for the node. Otherwise the request has got its response. */
-static bool propose_batch(struct request *request, struct buffer *body, struct batch *batch) {
+static bool propose_batch(struct request *request, struct batch *batch) {
     struct problem problem;
-    const struct api_write write = {.body = buffer_retain(body),
+    const struct api_write write = {.body = batch->body,
                                     .commands = batch->commands,
                                     .count = batch->command_count,
                                     .checked = API_ALLOWED,
@@ -262,6 +267,7 @@ static bool propose_batch(struct request *request, struct buffer *body, struct b
                                     .is_batch = true,
                                     .done = done,
                                     .context = request};
+    batch->body = NULL;
     if (!api_propose(&request->submission, write, &problem)) {
         api_record_limit(request->api, LIMIT_NDJSON_BYTES);
         answer_problem(request, &problem);
@@ -284,23 +290,33 @@ static void audit_denial(const struct request *request, const struct batch *batc
     }
 }
 
-/* Judges the lines and proposes the good ones. Returns like propose_batch. */
-static bool submit_lines(struct request *request, struct buffer *body, struct batch *batch) {
+static void on_turn(void *context, const struct node_query_answer *response);
+
+/* Judges a slice of lines, and after the last one proposes the good lines. Returns like propose_batch. */
+static bool submit_lines(struct request *request, struct batch *batch) {
     struct problem problem;
-    (void)api_prepare_submission(request);
-    if (!read_lines(request, body, batch)) {
+    struct submission *submission = api_prepare_submission(request);
+    if (!read_lines(request, batch)) {
         api_record_limit(request->api, LIMIT_NDJSON_COMMANDS);
         problem_set(&problem, PROBLEM_TOO_LARGE, false, "one body may have at most %d commands", API_NDJSON_LINES_MAX);
         answer_problem(request, &problem);
         return false;
     }
+    if (batch->rest.at < batch->rest.end) { /* The node completes an empty stale read as soon as the loop has time. */
+        const struct api_read read = {
+            .query.consistency = NODE_STALE, .metrics = SUBMISSION_UNCOUNTED, .done = on_turn, .context = request};
+        submission->wait.timeout_ms = 1;
+        request_wait(request, undo, batch);
+        return api_read(submission, read, &problem);
+    }
+    charge_set(&request->body_charge, 0); /* The queue counts it from here on, and the response needs the space. */
     request->api->http_metrics.commands[HTTP_METRICS_INVALID] += batch->count - batch->command_count;
     audit_denial(request, batch);
     if (!answer_has_room(request, batch->count * API_LINE_BYTES)) {
         problem_set(&problem, PROBLEM_OVERLOADED, false, "too many large responses are waiting to be read; try again soon");
         answer_problem(request, &problem);
     } else if (batch->command_count > 0) {
-        return propose_batch(request, body, batch);
+        return propose_batch(request, batch);
     } else if (is_elsewhere(request)) { /* For a batch with commands, the node reports that. */
         problem_set(&problem, PROBLEM_NOT_LEADER, false, "this node is not the leader");
         redirect_or_problem(request, &problem);
@@ -310,6 +326,15 @@ static bool submit_lines(struct request *request, struct buffer *body, struct ba
     return false;
 }
 
+static void on_turn(void *context, const struct node_query_answer *response) {
+    struct request *request = context;
+    struct batch *batch = request->state;
+    (void)response;
+    if (!submit_lines(request, batch)) {
+        batch_destroy(batch);
+    }
+}
+
 void propose_lines_handle(struct request *request) {
     struct problem problem;
     if (!access_check_role(request->api->options.tokens, &request->who, TOKENS_WRITE, &problem)) {
@@ -317,7 +342,6 @@ void propose_lines_handle(struct request *request) {
         return;
     }
     struct buffer *body = request_take_body(request);
-    charge_set(&request->body_charge, 0); /* The queue counts it from here on, and the response needs the space. */
     size_t offset;
     if (is_joined(body, &offset)) {
         request->api->http_metrics.commands[HTTP_METRICS_INVALID]++;
@@ -329,9 +353,9 @@ void propose_lines_handle(struct request *request) {
         answer_problem_with(request, &problem, "offset", offset);
     } else {
         struct batch *batch = memory_zalloc(sizeof *batch);
-        if (!submit_lines(request, body, batch)) {
-            batch_destroy(batch);
-        }
+        *batch = (struct batch){.body = buffer_retain(body), .rest = lines_open(body->data, body->size)};
+        request->state = batch;
+        on_turn(request, NULL);
     }
     buffer_release(body);
 }

@@ -317,6 +317,24 @@ START_TEST(a_client_that_is_gone_leaves_nothing_behind) {
 }
 END_TEST
 
+START_TEST(large_body_is_judged_over_several_turns) {
+    enum { LINES = 1200, LINE_BYTES = 1000 };
+    static char body[(LINES * LINE_BYTES) + 1];
+    for (size_t i = 0; i < LINES; i++) {
+        snprintf(body + (i * LINE_BYTES), LINE_BYTES + 1, "1%0*d\n", LINE_BYTES - 2, 0);
+    }
+    struct harness *harness = harness_create();
+    harness->options.limits.ndjson_bytes_max = sizeof body;
+    harness_start(harness);
+    struct reply reply = propose(harness, body);
+    ck_assert_uint_eq(reply.status, 200);
+    ck_assert_uint_eq(harness->node->call_count, 3);
+    ck_assert_uint_eq(fake_node_last(harness->node)->count, LINES);
+    reply_free(&reply);
+    harness_end(harness);
+}
+END_TEST
+
 START_TEST(room_for_the_answers_lines_is_there_before_anything_is_appended) {
     struct harness *harness = harness_create();
     harness->options.limits.ndjson_bytes_max = (size_t)3 * API_NDJSON_LINES_MAX;
@@ -389,6 +407,7 @@ START_TEST(nothing_has_no_lines) {
 END_TEST
 
 static void add_tests(TCase *tcase) {
+    tcase_add_test(tcase, large_body_is_judged_over_several_turns);
     tcase_add_test(tcase, room_for_the_answers_lines_is_there_before_anything_is_appended);
     tcase_add_test(tcase, every_line_is_a_command_and_is_answered_in_order);
     tcase_add_test(tcase, a_bad_line_gets_its_problem_and_the_others_go_on);
