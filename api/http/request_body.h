@@ -1,4 +1,4 @@
-/* Collects the body of a request within the budget for large bodies, and takes a write through the throttle. */
+/* Collects the body of a request, charges it to the account, and takes a write through the throttle. */
 #ifndef RAFTD_API_HTTP_REQUEST_BODY_H
 #define RAFTD_API_HTTP_REQUEST_BODY_H
 

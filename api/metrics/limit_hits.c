@@ -49,7 +49,7 @@ static const struct limit_row rows[LIMIT_COUNT] = {
     [LIMIT_RESPONSE_MEMORY] = {"response_memory", "", LIMIT_OF_NODE, "too many large responses were waiting to be read",
                                "look for clients that read slowly, and request less at once"},
     [LIMIT_WATCHES] = {"watches", "--max-connections", LIMIT_OF_NODE, "too many watches were open",
-                       "raise --max-connections"},
+                       "raise --max-connections, or give the node more memory"},
     [LIMIT_DOWNLOADS] = {"downloads", "", LIMIT_OF_CLIENT, "too many clients were downloading a backup",
                          "download fewer backups at once"},
     [LIMIT_REPORTS] = {"reports", "", LIMIT_OF_CLIENT,

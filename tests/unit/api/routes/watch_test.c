@@ -281,6 +281,21 @@ START_TEST(what_waits_for_a_reader_is_bounded_by_one_command_more) {
 }
 END_TEST
 
+START_TEST(watch_ends_if_the_account_rejects_its_command) {
+    static char text[2 * ACCOUNT_SMALL_BYTES];
+    struct harness *harness = harness_begin();
+    struct stream stream;
+    stream_open(&stream, harness);
+    harness->api->account.size = sizeof text;
+    ck_assert(!tell(&stream, 5, memset(text, '1', sizeof text), sizeof text));
+    ck_assert(stream.call->cancelled);
+    until_text(&stream, "\"code\":\"overloaded\"");
+    check_limit_hits(harness, LIMIT_RESPONSE_MEMORY, 1);
+    stream_close(&stream);
+    harness_end(harness);
+}
+END_TEST
+
 START_TEST(a_reader_that_takes_nothing_for_30_s_is_told_so) {
     struct harness *harness = harness_begin();
     struct stream stream;
@@ -460,6 +475,7 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, head_answers_the_fields_and_ends);
     tcase_add_test(tcase, silence_is_broken_by_a_comment_at_least_every_15_s_for_hours);
     tcase_add_test(tcase, a_slow_reader_pauses_the_node_and_misses_nothing);
+    tcase_add_test(tcase, watch_ends_if_the_account_rejects_its_command);
     tcase_add_test(tcase, what_waits_for_a_reader_is_bounded_by_one_command_more);
     tcase_add_test(tcase, a_reader_that_takes_nothing_for_30_s_is_told_so);
     tcase_add_test(tcase, a_reader_that_does_not_take_the_end_either_is_cut_off);
