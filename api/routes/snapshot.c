@@ -144,6 +144,7 @@ static void on_snapshot_opened(void *context, const struct node_snapshot_answer 
     download->request = request;
     download->file = result->file;
     download->size = result->snapshot.length;
+    charge_set(&request->response_charge, 2 * sizeof *download); /* The HTTP library buffers a chunk, too. */
     const struct answer_source source = {download, read_file, close_file};
     char disposition[128];
     snprintf(disposition, sizeof disposition, "attachment; filename=\"raftd-%" PRIu64 "-%" PRIu64 ".snapshot\"",

@@ -193,6 +193,7 @@ START_TEST(so_many_download_at_once_and_one_more_is_told_to_come_again) {
     struct reply reply = get(harness, "/v1/snapshot");
     check_problem(&reply, 429, "overloaded", NULL);
     ck_assert_uint_eq(harness->node->call_count, SNAPSHOT_DOWNLOADS_MAX);
+    ck_assert_uint_gt(harness->api->account.used, (size_t)SNAPSHOT_DOWNLOADS_MAX * 256 * 1024);
     close(clients[0]);
     for (int i = 0; i < 1000 && harness->api->downloads == SNAPSHOT_DOWNLOADS_MAX; i++) {
         harness_turn(harness);
