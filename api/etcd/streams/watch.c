@@ -369,6 +369,7 @@ static void on_readable(void *context, const struct node_query_answer *result) {
     uint64_t revision = (uint64_t)store->revision;
     stream->progress_revision = revision > stream->progress_revision ? revision : stream->progress_revision;
     uint64_t slice = work_done;
+    // NOLINTNEXTLINE(clang-analyzer-unix.Malloc): free_watch takes a watch out of its queue.
     while (stream->due != NULL && stream->due->number <= stream->covered && has_space(stream) &&
            !work_slice_is_over(slice)) {
         serve_watch(stream, store);
@@ -548,6 +549,7 @@ bool gateway_watches_collect(struct gateway *gateway) {
     for (uint64_t slice = work_done; gateway->closed_streams != NULL && !work_slice_is_over(slice);) {
         struct gateway_stream *stream = gateway->closed_streams;
         if (stream->count > 0) {
+            // NOLINTNEXTLINE(clang-analyzer-unix.Malloc): free_watch takes a watch out of its queue.
             free_watch(stream->due != NULL ? stream->due : stream->waiting);
         } else {
             LIST_UNLINK(gateway->closed_streams, stream);

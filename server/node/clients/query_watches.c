@@ -191,6 +191,7 @@ static void notify_topic(struct query_watches_topic *topic, const struct node_qu
     uint64_t slice = work_done;
     do {
         watch = topic->first;
+        assert(watch != NULL);
         QUEUE_UNLINK(topic->first, topic->last, watch);
         QUEUE_APPEND(topic->first, topic->last, watch);
         if (watch->state == QUERY_WATCHES_OPEN) {
