@@ -14,7 +14,10 @@ enum {
     VALUE_SORT_UNITS = 16    /* The same for a list of any length that is sorted by value. */
 };
 
-enum { FREED_NODES = 4096 /* Nodes of an outdated tree that closing a listing frees. Later writes free the rest. */ };
+enum {
+    FREED_NODES = 1024,    /* Nodes of an outdated tree that closing a listing frees. Later writes free the rest. */
+    COPIED_PAIRS_MAX = 256 /* Building a tree of so many pairs is faster than cutting them out of a large one. */
+};
 
 /* A pair that has passed the filters. */
 struct selected {
@@ -285,11 +288,30 @@ const struct etcd_error *etcd_listing_resume(struct etcd_listing *listing, struc
     return NULL;
 }
 
+static void release_view(struct etcd_listing *listing) {
+    struct cow_garbage *garbage = (struct cow_garbage *)&listing->store->garbage; /* It is not part of the contents. */
+    size_t count = garbage->count;
+    cow_garbage_add(garbage, &listing->view.keys);
+    if (garbage->count > count) { /* A reader frees at least the nodes that it has copied. */
+        cow_garbage_collect(garbage, FREED_NODES + (2 * listing->view.changed));
+    }
+}
+
 void etcd_listing_trim(struct etcd_listing *listing) {
     struct cow_tree *keys = &listing->view.keys;
-    uint64_t first = cow_tree_count_below(keys, listing->request.key.data, listing->request.key.size);
-    cow_tree_remove_run(keys, first + listing->span, cow_tree_count(keys) - first - listing->span);
-    cow_tree_remove_run(keys, 0, first);
+    if (listing->span <= COPIED_PAIRS_MAX) {
+        struct cow_tree copy = {0};
+        seek_first(listing);
+        for (size_t i = 0; i < listing->span; i++) { /* The reference count is not part of the contents. */
+            cow_tree_append(&copy, pair_retain((struct pair *)cow_cursor_next(&listing->cursor)));
+        }
+        release_view(listing);
+        *keys = copy;
+    } else {
+        uint64_t first = cow_tree_count_below(keys, listing->request.key.data, listing->request.key.size);
+        cow_tree_remove_run(keys, first + listing->span, cow_tree_count(keys) - first - listing->span);
+        cow_tree_remove_run(keys, 0, first);
+    }
     listing->request.key = (struct json_span){"", 0};
     listing->position = 0;
     listing->is_trimmed = true;
@@ -306,17 +328,11 @@ struct etcd_listing_memory etcd_listing_memory(const struct etcd_listing *listin
 }
 
 void etcd_listing_close(struct etcd_listing *listing) {
-    if (listing == NULL) {
-        return;
+    if (listing != NULL) {
+        release_view(listing);
+        free(listing->selected);
+        free(listing);
     }
-    struct cow_garbage *garbage = (struct cow_garbage *)&listing->store->garbage; /* It is not part of the contents. */
-    size_t count = garbage->count;
-    cow_garbage_add(garbage, &listing->view.keys);
-    if (garbage->count > count) { /* A reader frees at least the nodes that it has copied. */
-        cow_garbage_collect(garbage, FREED_NODES + (2 * listing->view.changed));
-    }
-    free(listing->selected);
-    free(listing);
 }
 
 bool etcd_listing_has_next(const struct etcd_listing *listing) {

@@ -166,22 +166,28 @@ START_TEST(compaction_between_slices_fails_only_a_compacted_revision) {
 }
 END_TEST
 
+/* Run 0 copies its pairs, and run 1 cuts the tree. */
 START_TEST(trimmed_listing_keeps_only_its_own_pairs) {
-    struct driver etcd = etcd_driver_at(MACHINE_LEVEL_LEASES);
+    struct driver etcd = fill_store(MACHINE_LEVEL_LEASES);
     struct store *store = etcd.state;
-    driver_apply(&etcd, PUT("YQ==", ""));
-    driver_apply(&etcd, PUT("Yg==", ""));
-    driver_apply(&etcd, PUT("Yw==", ""));
-    const struct etcd_range request = {.key = {"b", 1}, .range_end = zero, .limit = 1};
+    const struct etcd_range request = {.key = json_span_of("k01000"), .range_end = zero, .limit = _i == 0 ? 10 : 1000};
+    struct pair *outside[] = {pair_retain((struct pair *)store_get(store, json_span_of("k00999"))),
+                              pair_retain((struct pair *)store_get(store, json_span_of(_i == 0 ? "k01010" : "k02000")))};
     struct etcd_listing *listing;
     struct etcd_listing_head head;
     ck_assert_ptr_null(etcd_listing_open(store, &request, &listing, &head));
-    const struct pair *listed = etcd_listing_next(listing);
     etcd_listing_trim(listing);
-    ck_assert_uint_eq(etcd_listing_memory(listing).shared_bytes, store_pair_bytes(listed));
-    driver_apply(&etcd, PUT("ZA==", "")); /* Copies the leaf if it is still shared. */
-    ck_assert_uint_eq(store_get(store, json_span_of("a"))->references, listed->references - 1);
-    ck_assert_uint_eq(store_get(store, json_span_of("c"))->references, listed->references - 1);
+    cow_tree_clear(&store->keys);
+    history_clear(&store->history);
+    uint64_t bytes = 0;
+    while (etcd_listing_has_next(listing)) {
+        bytes += store_pair_bytes(etcd_listing_next(listing));
+    }
+    ck_assert_uint_eq(etcd_listing_memory(listing).shared_bytes, bytes);
+    for (size_t i = 0; i < 2; i++) {
+        ck_assert_uint_eq(outside[i]->references, 1);
+        pair_release(outside[i]);
+    }
     etcd_listing_close(listing);
     driver_destroy(&etcd);
 }
@@ -194,7 +200,7 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, long_keys_of_a_lease_exceed_the_budget);
     tcase_add_test(tcase, sort_at_an_old_revision_yields_and_is_stable);
     tcase_add_loop_test(tcase, compaction_between_slices_fails_only_a_compacted_revision, 0, 2);
-    tcase_add_test(tcase, trimmed_listing_keeps_only_its_own_pairs);
+    tcase_add_loop_test(tcase, trimmed_listing_keeps_only_its_own_pairs, 0, 2);
 }
 
 CHECK_MAIN(add_tests)
