@@ -20,6 +20,7 @@
 #include <string.h>
 
 enum { EXPIRED_KEYS_MAX = 10000 /* Leases and keys that one entry expires; its last lease may exceed this. */ };
+enum { COLLECTED_NODES = 16 /* Nodes of garbage that an entry frees, besides one for each put. */ };
 
 static void *create(void) {
     return store_create();
@@ -239,6 +240,7 @@ static enum machine_verdict apply(void *state, uint64_t index, const char *comma
         int64_t compacted = store->compacted;
         struct json_writer writer = {0};
         emit_result(run_command(store, index, &request, &writer), &writer, result);
+        cow_garbage_collect(&store->garbage, COLLECTED_NODES);
         if (revision != store->revision || compacted != store->compacted) {
             store->changed_at = index;
         }
@@ -349,6 +351,7 @@ static void expire(void *state, uint64_t index, struct machine_output result) {
     }
     json_write_array_end(&writer);
     json_write_object_end(&writer);
+    cow_garbage_collect(&store->garbage, COLLECTED_NODES + (done / COW_NODE_PAIRS_MIN));
     store->changed_at = index;
     emit_result(NULL, &writer, result);
 }

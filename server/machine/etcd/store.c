@@ -9,7 +9,6 @@
 
 enum {
     AGED_REVISIONS_MAX = 100, /* Limit for the revisions that one transaction drops because of their age. */
-    COLLECTED_NODES = 16,     /* Nodes of garbage that a transaction frees, besides one for each put. */
     SAVEPOINT_KEYS = 256,     /* A deletion of at least this many keys sets a savepoint. */
     DETACH_COST = 16          /* Detaching a key by its name takes about as long as reading this many attachments. */
 };
@@ -254,7 +253,6 @@ static void report_changes(const struct store *store) {
 
 void store_end(struct store *store) {
     release_savepoint(store);
-    cow_garbage_collect(&store->garbage, COLLECTED_NODES);
     if (has_changed(store)) {
         report_changes(store);
         store->revision++;

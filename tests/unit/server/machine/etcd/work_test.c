@@ -193,10 +193,46 @@ START_TEST(trimmed_listing_keeps_only_its_own_pairs) {
 }
 END_TEST
 
+/* Each lease ends in a transaction of its own. */
+START_TEST(expiry_of_many_leases_frees_only_a_part_of_the_garbage) {
+    struct driver etcd = fill_store(MACHINE_LEVEL_LEASES);
+    struct store *store = etcd.state;
+    driver_apply(&etcd, DELETE(ALL));
+    for (int64_t id = 1; id <= 100; id++) {
+        leases_set(&store->leases, id, LEASE_TTL_MIN_S, 1);
+    }
+    driver_advance(&etcd, 2);
+    driver_expire(&etcd);
+    ck_assert_uint_eq(cow_tree_count(&store->leases.all), 0);
+    ck_assert_uint_gt(store->garbage.count, 0);
+    driver_destroy(&etcd);
+}
+END_TEST
+
+START_TEST(search_pauses_after_comparing_many_bytes) {
+    static char key[4000];
+    struct driver etcd = etcd_driver();
+    struct store *store = etcd.state;
+    memset(key, 'a', sizeof key);
+    store_begin(store);
+    for (uint32_t i = 0; i < 8; i++) {
+        memcpy(key + sizeof key - sizeof i, &i, sizeof i);
+        store_put(store, (struct json_span){key, sizeof key}, zero, 0);
+    }
+    store_end(store);
+    key[sizeof key / 2] = 'b';
+    struct key_walk walk = key_walk_open(&store->keys, &(struct key_query){.contains = {key, (sizeof key / 2) + 1}});
+    ck_assert_int_eq(key_walk_next(&walk), KEY_WALK_PAUSED);
+    driver_destroy(&etcd);
+}
+END_TEST
+
 static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, command_is_rejected_exactly_beyond_its_budget);
     tcase_add_test(tcase, old_command_replays_although_the_query_is_rejected);
     tcase_add_test(tcase, command_is_charged_as_if_there_were_no_checkpoints);
+    tcase_add_test(tcase, expiry_of_many_leases_frees_only_a_part_of_the_garbage);
+    tcase_add_test(tcase, search_pauses_after_comparing_many_bytes);
     tcase_add_test(tcase, long_keys_of_a_lease_exceed_the_budget);
     tcase_add_test(tcase, sort_at_an_old_revision_yields_and_is_stable);
     tcase_add_loop_test(tcase, compaction_between_slices_fails_only_a_compacted_revision, 0, 2);
