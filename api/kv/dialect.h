@@ -15,6 +15,7 @@ struct kv_change {
 
 /* Memory for decoded keys and values. Zero-initialise it, and free `data` after use. */
 struct kv_scratch {
+    const struct json_index *index; /* Of the result that is read; borrowed. May be NULL. */
     char *data;
     size_t capacity;
 };

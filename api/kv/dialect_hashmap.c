@@ -2,6 +2,7 @@
 #include "api/kv/dialect.h"
 
 #include "server/base/memory.h"
+#include "server/json/index.h"
 #include "server/json/utf8.h"
 
 /* Opens a command or query, and writes its key or prefix. */
@@ -119,7 +120,7 @@ static void write_list(const struct kv_call *call, uint32_t limit, struct json_w
 static struct kv_entry read_entry(struct json_span element, struct kv_scratch *scratch) {
     struct kv_entry entry = {.is_json = true};
     struct json_cursor cursor = json_open(element);
-    for (struct json_span name, value; json_next_member(&cursor, &name, &value);) {
+    for (struct json_span name, value; json_index_next_member(scratch->index, &cursor, &name, &value);) {
         if (json_string_is(name, "value")) {
             entry.value = value;
         } else if (json_string_is(name, "modified")) {

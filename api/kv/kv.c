@@ -6,6 +6,7 @@
 #include "api/routes/query.h"
 #include "api/submit/submit.h"
 #include "server/base/memory.h"
+#include "server/json/index.h"
 #include "server/json/utf8.h"
 #include "server/machine/btree/cow_tree.h"
 #include "server/machine/key_source.h"
@@ -17,7 +18,7 @@
 /* -- GET -- */
 
 /* A page ends after the entry that reaches this size. Escapes can make it larger than the state machine's result. */
-enum { PAGE_BYTES_MAX = 16 * 1024 * 1024 };
+enum { PAGE_BYTES_MAX = 16 * 1024 * 1024, PAGE_LEVELS = 3 /* The array, its entries and their values. */ };
 
 /* The response to a GET, before it is sent. */
 struct representation {
@@ -138,14 +139,19 @@ static void respond_with_key(struct request *request, const struct node_query_re
 
 /* Writes the members "entries" and "more". */
 static void write_page(const struct kv_dialect *dialect, struct json_span result, struct json_writer *body) {
-    struct kv_scratch scratch = {0};
+    struct json_index index = json_index_build(result, PAGE_LEVELS); /* Otherwise each level would scan the values. */
+    struct kv_scratch scratch = {.index = &index};
     struct json_span entries = json_span_of("[]");
-    (void)json_member(result, "entries", &entries);
-    bool more = json_member_true(result, "more");
+    bool more = false;
+    struct json_cursor cursor = json_open(result);
+    for (struct json_span name, value; json_index_next_member(&index, &cursor, &name, &value);) {
+        entries = json_string_is(name, "entries") ? value : entries;
+        more = more || (json_string_is(name, "more") && json_type(value) == JSON_TRUE);
+    }
     json_write_name(body, "entries");
     json_write_array_begin(body);
-    struct json_cursor cursor = json_open(entries);
-    for (struct json_span element; json_next_element(&cursor, &element);) {
+    cursor = json_open(entries);
+    for (struct json_span element; json_index_next_element(&index, &cursor, &element);) {
         if (body->size >= PAGE_BYTES_MAX) {
             more = true;
             break;
@@ -155,6 +161,7 @@ static void write_page(const struct kv_dialect *dialect, struct json_span result
     }
     json_write_array_end(body);
     json_write_member_bool(body, "more", more);
+    json_index_clear(&index);
     free(scratch.data);
 }
 
