@@ -67,38 +67,12 @@ static struct forward *fill(struct node *node, size_t *out_count, uint64_t *out_
     return forward;
 }
 
-/* NULL when all are plain, as most are. */
-static struct origin *gather_origins(const struct proposal_list *list, size_t count) {
-    struct origin *origins = NULL;
-    size_t at = 0;
-    for (const struct proposal *proposal = list->head; proposal != NULL; proposal = proposal->next) {
-        if (proposal->origins != NULL && origins == NULL) {
-            origins = memory_alloc(count * sizeof *origins);
-            for (size_t i = 0; i < count; i++) {
-                origins[i] = origin_plain();
-            }
-        }
-        size_t left = proposal->count - proposal->resolved;
-        if (proposal->origins != NULL) {
-            memcpy(origins + at, proposal->origins + proposal->resolved, left * sizeof *origins);
-        }
-        at += left;
+static struct origin *create_plain_origins(size_t count) {
+    struct origin *origins = memory_alloc(count * sizeof *origins);
+    for (size_t i = 0; i < count; i++) {
+        origins[i] = origin_plain();
     }
     return origins;
-}
-
-/* Returns an array that marks the first command of each proposal, or NULL if there is only one proposal. */
-static bool *mark_starts(const struct proposal_list *list, size_t count) {
-    if (list->head == list->tail) {
-        return NULL;
-    }
-    bool *starts = memory_zalloc(count * sizeof *starts);
-    size_t at = 0;
-    for (const struct proposal *proposal = list->head; proposal != NULL; proposal = proposal->next) {
-        starts[at] = true;
-        at += proposal->count - proposal->resolved;
-    }
-    return starts;
 }
 
 static void send_one(struct node *node, const struct members_member *leader, raft_term term) {
@@ -108,12 +82,19 @@ static void send_one(struct node *node, const struct members_member *leader, raf
     forward->to = leader->id;
     forward->term = term;
     struct json_span *commands = memory_alloc(count * sizeof *commands);
-    struct origin *origins = gather_origins(&forward->proposals, count);
-    bool *starts = mark_starts(&forward->proposals, count);
+    struct origin *origins = NULL; /* Stays NULL if all are plain, as most are. */
+    bool *starts = forward->proposals.head != forward->proposals.tail ? memory_zalloc(count * sizeof *starts) : NULL;
     size_t at = 0;
     for (const struct proposal *proposal = forward->proposals.head; proposal != NULL; proposal = proposal->next) {
         size_t left = proposal->count - proposal->resolved;
         memcpy(commands + at, proposal->commands + proposal->resolved, left * sizeof *commands);
+        if (proposal->origins != NULL) {
+            origins = origins != NULL ? origins : create_plain_origins(count);
+            memcpy(origins + at, proposal->origins + proposal->resolved, left * sizeof *origins);
+        }
+        if (starts != NULL) {
+            starts[at] = true;
+        }
         at += left;
     }
     assert(at == count);
