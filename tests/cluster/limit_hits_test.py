@@ -140,7 +140,9 @@ class LimitHits(ClusterTest):
         revision = post(node, "/v3/kv/range", put).json()["header"]["revision"]
         self.assertEqual(post(node, "/v3/kv/compaction", {"revision": revision}).status, 200)
         self.assertEqual(post(node, "/v3/kv/put", {"key": encode("large"), "value": encode("v" * (1 << 20))}).status, 200)
+        sort = {"request_range": {"key": encode("large"), "sort_target": "VALUE", "keys_only": True}}
         for name, path, body in (
+                ("work", "/v3/kv/txn", {"success": [{"request_txn": {"success": [sort] * 20}}] * 20}),
                 ("key_bytes", "/v3/kv/put", {"key": encode("k" * 5000)}),
                 ("txn_operations", "/v3/kv/txn", {"success": [{"request_range": put}] * 129}),
                 ("result_bytes", "/v3/kv/txn", {"success": [{"request_range": {"key": encode("large")}}] * 16}),

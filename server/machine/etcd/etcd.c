@@ -343,11 +343,8 @@ static void expire(void *state, uint64_t index, struct machine_output result) {
     json_write_name(&writer, "leases");
     json_write_array_begin(&writer);
     while (done < EXPIRED_KEYS_MAX && leases_first(&store->leases, &ends_ms, &id) && ends_ms <= store->now_ms) {
-        struct lease lease = {0};
-        (void)leases_find(&store->leases, id, &lease);
-        store_revoke(store, id);
+        done += 1 + store_revoke(store, id);
         write_lease_id(&writer, id);
-        done += 1 + lease.keys;
     }
     json_write_array_end(&writer);
     json_write_object_end(&writer);

@@ -130,11 +130,8 @@ void leases_detach(struct leases *leases, int64_t id, struct json_span key) {
     }
 }
 
-void leases_detach_all(struct leases *leases, int64_t id) {
-    struct lease lease;
-    if (leases_find(leases, id, &lease)) {
-        cow_tree_remove_run(&leases->attachments, count_attachments_below(leases, (uint64_t)id), lease.keys);
-    }
+void leases_detach_all(struct leases *leases, int64_t id, uint64_t keys) {
+    cow_tree_remove_run(&leases->attachments, count_attachments_below(leases, (uint64_t)id), keys);
 }
 
 /* Returns the number of attachments before (id, bound). Bytes of `bound` beyond the longest key do not matter. */

@@ -43,8 +43,8 @@ void leases_remove(struct leases *leases, int64_t id);
  * lease sets `has_orphans`. */
 void leases_attach(struct leases *leases, int64_t id, struct json_span key);
 void leases_detach(struct leases *leases, int64_t id, struct json_span key);
-/* Detaches all keys of a lease. */
-void leases_detach_all(struct leases *leases, int64_t id);
+/* Detaches all keys of a lease. `keys` must be their number. */
+void leases_detach_all(struct leases *leases, int64_t id, uint64_t keys);
 /* Detaches all keys of `range`, which must be an interval with keys. May read every attachment, so use it only for many
  * keys. */
 void leases_detach_range(struct leases *leases, const struct key_range *range);

@@ -292,12 +292,14 @@ static void delete_leased_key(void *context, struct json_span key) {
     pair_release(pair);
 }
 
-void store_revoke(struct store *store, int64_t lease) {
+uint64_t store_revoke(struct store *store, int64_t lease) {
     store_begin(store);
     leases_each_key(&store->leases, lease, delete_leased_key, store);
-    leases_detach_all(&store->leases, lease);
+    uint64_t keys = store->history.count - store->txn_start;
+    leases_detach_all(&store->leases, lease, keys);
     store_end(store);
     leases_remove(&store->leases, lease);
+    return keys;
 }
 
 /* -- Compaction and adoption -- */

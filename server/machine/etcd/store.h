@@ -99,8 +99,8 @@ void store_attach_keys(struct store *store);
  * version before 0.3.0 can put such a key. Does nothing below MACHINE_LEVEL_EVENTS, where old logs must replay unchanged.
  */
 void store_attach_orphans(struct store *store);
-/* Deletes a lease, and all its keys in one revision. */
-void store_revoke(struct store *store, int64_t lease);
+/* Deletes a lease, and all its keys in one revision. Returns the number of keys. */
+uint64_t store_revoke(struct store *store, int64_t lease);
 
 /* Drops the history before `revision`, which must be above `compacted` and not above the store's revision.
  * Below MACHINE_LEVEL_EVENTS the deletions in `revision` itself are dropped too, as on nodes of older versions. */
