@@ -1,0 +1,82 @@
+"""The growth of work and memory with each size of each call, generated from the API's tables. tests/growth/README.md describes the test."""
+
+import os
+import resource
+import sys
+import unittest
+
+sys.path.append(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
+
+from growth.checks import MACHINES, MEMORY_BYTES, Checks  # noqa: E402
+from growth.subject import encode, start  # noqa: E402
+from growth.table import ALL, COMMANDS, EXEMPT, IS_LONG, LIMITS, METHODS, QUERIES, USUAL, Scan, as_batch, list_routes  # noqa: E402
+from growth.wire import Client  # noqa: E402
+from harness import DEADLINE, ClusterTest, wait_for  # noqa: E402
+from permissions.bodies import TABLES  # noqa: E402
+from permissions.calls import list_calls  # noqa: E402
+
+long_form = unittest.skipUnless(IS_LONG, "only in the long form")
+
+
+class TablesTest(unittest.TestCase):
+    def test_every_call_has_rows_or_a_reason(self):
+        calls = list_calls(MACHINES["etcd"])
+        named = [*list_routes("etcd"), *METHODS, *(name for names in EXEMPT.values() for name in names)]
+        self.assertCountEqual({call.key for call in calls}, named, "add the call to tests/growth/table.py")
+
+    def test_every_command_and_query_has_rows(self):
+        """The test of permissions checks that its samples are complete."""
+        self.assertCountEqual([*COMMANDS["etcd"], *QUERIES["etcd"]], [call["name"] for call in TABLES["machine_calls"]])
+        for name in ("hashmap", "register"):
+            self.assertEqual({*COMMANDS[name], *QUERIES[name]}, {sample["op"] for sample in MACHINES[name].samples()})
+
+
+class KeyChecks(Checks):
+    def check_expiry(self, write_expiring_key, has_keys):
+        subject = self.start(MEMORY_BYTES)
+        with self.checking(f"{self.machine}: an expiry of many keys"):
+            subject.propose_lines(as_batch(write_expiring_key(f"k/{i}") for i in range(LIMITS[0].lines))["body"])
+            wait_for(lambda: not has_keys(), "all keys have expired", 10 * DEADLINE)
+
+
+class EtcdTest(KeyChecks, ClusterTest):
+    machine = "etcd"
+
+    @long_form
+    def test_expiry(self):
+        self.check_expiry(lambda key: {"putexpiring": {"key": key.encode(), "ttl_ms": 2000}},
+                          lambda: "kvs" in self.subject.query({"range": {**ALL, "limit": 1}}))
+
+    @long_form
+    def test_kubernetes_meets_no_bound(self):
+        subject, keys, value = self.start(MEMORY_BYTES), 100000, b"v" * 1000
+        planted = subject.plant(USUAL._replace(keys=keys), value)
+        calls = {call.key: call for call in list_calls(MACHINES["etcd"]) if call.kind == "grpc"}
+        with self.checking("Kubernetes: a watch"), Client(subject.node.port) as client:
+            call = calls["Watch/Watch"]
+            watch = start(client, call, encode(call, {"create_request": {**ALL, "start_revision": planted.first_revision}}))
+            subject.settle(client)
+            self.assertEqual(watch.body.count(value), keys, watch)
+        page = {**ALL, "limit": 500}
+        for method, request, values in (("KV/Range", ALL, keys), ("KV/RangeStream", ALL, keys), ("KV/Range", page, 500),
+                                        ("KV/Range", {**page, "revision": planted.revision - 1}, 500),
+                                        ("KV/Compact", {"revision": planted.revision}, 0)):
+            with self.checking(f"Kubernetes: {method} {request}"):
+                self.assertEqual(self.send(calls[method], Scan("", lambda s, request=request: request), planted).body.count(value), values)
+
+
+class HashmapTest(KeyChecks, ClusterTest):
+    machine = "hashmap"
+
+    @long_form
+    def test_expiry(self):
+        self.check_expiry(lambda key: {"op": "set", "key": key, "value": 1, "ttl_ms": 2000}, lambda: self.subject.query({"op": "count"})["count"])
+
+
+class RegisterTest(Checks, ClusterTest):
+    machine = "register"
+
+
+if __name__ == "__main__":
+    resource.setrlimit(resource.RLIMIT_NOFILE, (resource.getrlimit(resource.RLIMIT_NOFILE)[1],) * 2)
+    unittest.main()
