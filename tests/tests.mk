@@ -126,7 +126,8 @@ $(BUILD)/simulate: $(simulation_objects) $(LIB)/liblinear.a $(uses_api:%=$(LIB)/
 $(BUILD)/tests/support/client/hammer: $(BUILD)/tests/support/client/hammer.o $(uses_client:%=$(LIB)/lib%.a)
 	$(call say,link)$(CC) $(ALL_LDFLAGS) $(FAST_LINKER) -o $@ $^ -lcurl
 
-include tests/fuzz/fuzz.mk tests/vector/vector.mk tests/bench/bench.mk tests/cluster/permissions/permissions.mk tests/growth/growth.mk
+include tests/fuzz/fuzz.mk tests/vector/vector.mk tests/bench/bench.mk tests/cluster/permissions/permissions.mk tests/growth/growth.mk \
+    tests/soak/soak.mk
 
 # The unit tests that start threads, and therefore run under ThreadSanitizer.
 THREAD_TESTS := $(foreach test,$(foreach r,$(ARCHIVES),$(call unit_sources,$(r),*_test.c)),$(if $(or $(findstring thread,$(notdir $(test))), \
@@ -208,6 +209,8 @@ test-all: test sanitized-tests soak ## run the long tests, too: simulation, fuzz
 	@$(MAKE) --no-print-directory crash
 	@$(MAKE) --no-print-directory growth
 	@for test in tests/cluster/long/*_test.py; do echo "$$test"; RAFTD=$(abspath $(BUILD)/raftd) python3 $$test || exit 1; done
+	@$(MAKE) --no-print-directory soak-cluster SOAK_MINUTES=2
+	@$(MAKE) --no-print-directory soak-leaks
 	@$(MAKE) --no-print-directory sanitized-faults
 	@$(MAKE) --no-print-directory coverage
 	@$(MAKE) --no-print-directory fuzz
