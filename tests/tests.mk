@@ -84,8 +84,11 @@ $(BUILD)/tests/crash/calls.so: $(patsubst %,tests/crash/%.c,calls inject journal
 	$(call say,link)$(CC) $(ALL_CFLAGS) $(TEST_CFLAGS) -fPIC -fvisibility=default -shared -o $@ $(filter %.c,$^) -ldl
 $(BUILD)/tests/crash/leave: $(patsubst %,$(BUILD)/tests/crash/%.o,leave replay) $(LIB)/libbase.a
 	$(call say,link)$(CC) $(ALL_LDFLAGS) $(FAST_LINKER) -o $@ $^
-.PHONY: crash
-crash: all $(crash_tests) $(BUILD)/tests/crash/calls.so $(BUILD)/tests/crash/leave ## power failures at every write, and failing system calls: SEEDS=10
+.PHONY: crash crash-once
+crash: ## power failures at every write, and failing system calls: SEEDS=10
+	@CRASH_REOPENS=1 $(MAKE) --no-print-directory crash-once
+	@CRASH_REOPENS=1 CRASH_UNTESTED_LEVELDB=1 $(MAKE) --no-print-directory crash-once SEEDS=$(or $(SEEDS),4)
+crash-once: all $(crash_tests) $(BUILD)/tests/crash/calls.so $(BUILD)/tests/crash/leave
 	CRASH_SEEDS=$(or $(SEEDS),10) CRASH_STEPS=60 CRASH_DRAWS=8 CRASH_NESTED=50 $(BUILD)/tests/crash/store_power_test
 	for seed in $$(seq $(or $(SEEDS),10)); do CRASH_SEED=$$seed CRASH_STEPS=25 CRASH_STRIDE=1 $(BUILD)/tests/crash/store_fail_test || exit 1; done
 	RAFTD=$(abspath $(BUILD)/raftd) CRASH_TOOLS=$(abspath $(BUILD)/tests/crash) python3 tests/crash/raftd_power.py
