@@ -30,7 +30,7 @@ struct etcd_listing_memory {
  * until the listing is trimmed or closed. Returns NULL on success; otherwise returns the error and opens nothing. */
 const struct etcd_error *etcd_listing_open(const void *state, const struct etcd_range *request,
                                            struct etcd_listing **out_listing, struct etcd_listing_head *out_head);
-/* Prepares a listing that is not ready for another slice. Returns an error if its revision was compacted meanwhile. */
+/* Prepares a listing that is not ready for another slice. Returns an error if its revision has been compacted. */
 const struct etcd_error *etcd_listing_resume(struct etcd_listing *listing, struct etcd_listing_head *out_head);
 /* Lets go of the keys that a ready listing does not need, and starts its second pass. Call it at most once. */
 void etcd_listing_trim(struct etcd_listing *listing);

@@ -295,10 +295,8 @@ const struct etcd_error *etcd_delete_run(struct store *store, const struct etcd_
 }
 
 static const struct etcd_error *execute_txn(struct access store, struct etcd_txn *txn, struct json_writer *writer) {
-    struct store_budget budget = store_budget(store.readable, store.writable != NULL);
-    store.budget = &budget;
-    choose_branches(store.readable, txn, &budget.work);
-    if (work_is_exceeded(&budget.work)) {
+    choose_branches(store.readable, txn, &store.budget->work);
+    if (work_is_exceeded(&store.budget->work)) {
         return &etcd_error_too_much_work;
     }
     const struct etcd_error *error = check_operations(store.readable, txn, check_put);
@@ -326,7 +324,8 @@ static const struct etcd_error *execute_txn(struct access store, struct etcd_txn
 
 const struct etcd_error *etcd_txn_run(struct store *store, struct etcd_txn *txn, struct json_writer *writer) {
     store_begin(store);
-    return commit_or_undo(store, execute_txn((struct access){.readable = store, .writable = store}, txn, writer));
+    struct store_budget budget = store_budget(store, true);
+    return commit_or_undo(store, execute_txn((struct access){store, store, &budget}, txn, writer));
 }
 
 /* -- raftd's own commands -- */
@@ -418,5 +417,6 @@ bool etcd_txn_is_serializable(const struct etcd_txn *txn) {
 
 const struct etcd_error *etcd_txn_query(const struct store *store, struct etcd_txn *txn, struct json_writer *writer) {
     assert(etcd_txn_is_read_only(txn));
-    return execute_txn((struct access){.readable = store}, txn, writer);
+    struct store_budget budget = store_budget(store, false);
+    return execute_txn((struct access){.readable = store, .budget = &budget}, txn, writer);
 }
