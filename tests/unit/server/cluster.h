@@ -398,12 +398,16 @@ static inline void cluster_settle(struct cluster *cluster) {
             }
             if (member_is_up(member) && (due[i] || node_has_work(member->node))) {
                 raft_index applied = member->node->applier.applied.index;
-                size_t reading = member->node->reads->count;
+                const struct reads *reads = member->node->reads;
+                size_t reading = reads->count;
+                uint64_t newest_read = reading > 0 ? reads->list[reading - 1].ticket : 0;
                 uint64_t moments = cluster->moments;
                 node_turn(member->node, member_now_ms(member));
                 turned = true;
                 moved = moved || cluster->moments != moments;
-                moved = moved || member->node->applier.applied.index != applied || member->node->reads->count < reading;
+                moved = moved || member->node->applier.applied.index != applied || reads->count < reading;
+                /* A read that yields continues as a new one. */
+                moved = moved || (reading > 0 && reads->list[reads->count - 1].ticket != newest_read);
                 if (cluster->turned != NULL) {
                     cluster->turned(cluster->turned_context, member);
                 }
