@@ -1,6 +1,7 @@
 """The checks for each kind of row, with each state machine."""
 
 import contextlib
+import functools
 import itertools
 import os
 import re
@@ -28,6 +29,7 @@ ENTRY_BYTES = 32  # A call may append an entry to the log, which has an index in
 SERIALS = itertools.count()
 
 
+@functools.lru_cache(maxsize=None)
 def list_rows(machine, *kinds, short=""):
     """Returns the name, the call and the row for each row of these kinds, by each transport. The short form has only those
     that match `short`, and etcd's methods only by gRPC."""
@@ -40,10 +42,10 @@ def list_rows(machine, *kinds, short=""):
 def raise_each_size(row, planted, levels):
     """Yields the planted sizes, and then a copy for each size of each level that changes the request."""
     yield "", planted
-    usual = row.request(planted)
-    for name in ("key_bytes", "value_bytes", "operations", "lines"):
-        for size in sorted({getattr(level, name) for level in levels} - {getattr(planted, name)}):
-            if row.request(planted._replace(**{name: getattr(planted, name) + 2})) != usual:
+    tiny = {"key_bytes": 20, "value_bytes": 1, "operations": 2, "lines": 1}
+    for name in tiny if levels else []:
+        if row.request(planted._replace(**tiny)) != row.request(planted._replace(**{**tiny, name: 2 * tiny[name]})):
+            for size in sorted({getattr(level, name) for level in levels} - {getattr(planted, name)}):
                 yield f"{name}={size}", planted._replace(**{name: size})
 
 
@@ -150,13 +152,14 @@ class Checks:
             self.assertLessEqual(work, COUNTED_WORK_MAX + 5 * keys, "the node's own count of one turn, which may delete all keys")
 
     def check_turns(self, planted):
-        is_wiped = False
-        for name, call, row in list_rows(self.machine, Point, Scan) + list_rows(self.machine, Wipe):
-            for raised, sizes in raise_each_size(row, planted, LEVELS * (planted.keys > USUAL.keys)):
+        is_usual, is_wiped = planted.keys == USUAL.keys, False
+        wipes = list_rows(self.machine, Wipe) if is_usual or IS_LONG else []  # The short form has no time to plant more keys again.
+        for name, call, row in list_rows(self.machine, Point, Scan) + wipes:
+            for raised, sizes in raise_each_size(row, planted, [] if is_usual else LEVELS):
                 planted = self.subject.plant(planted) if is_wiped else planted
                 sizes = sizes._replace(first_revision=planted.first_revision, revision=planted.revision)
                 with self.checking(name, f"keys={planted.keys}", raised):
-                    self.send(call, row, sizes, must_succeed=planted.keys == USUAL.keys)
+                    self.send(call, row, sizes, must_succeed=is_usual)
                 is_wiped = isinstance(row, Wipe)
 
     def test_cost_of_open_calls(self):

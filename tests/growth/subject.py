@@ -37,10 +37,10 @@ def encode(call, message):
     return method, path, headers, message.get("body", to_json(message).encode() if message or call.api == "etcd" and method == "POST" else b"")
 
 
-def is_working(stat):
-    """Returns true if the thread with that file in /proc runs, or waits for a processor or the disk."""
+def is_working(pid, thread):
+    """Returns true if the thread runs, or waits for a processor or the disk."""
     try:
-        with open(stat, "rb", buffering=0) as file:
+        with open(f"/proc/{pid}/task/{thread}/stat", "rb", buffering=0) as file:
             return file.read(100).rpartition(b") ")[2][:1] in (b"R", b"D")
     except OSError:
         return True  # It has just ended.
@@ -55,6 +55,7 @@ def encode_large_values(machine, value):
     return as_batch(write(machine, key, value) for key in LARGE_KEYS)["body"]
 
 
+@functools.lru_cache(maxsize=None)
 def encode_keys(machine, first, end, value):
     """Returns the lines that write these keys. The first keys of etcd have a lease, and there is a further lease for every tenth key."""
     if machine == "hashmap":
@@ -128,19 +129,18 @@ class Subject:
         return sizes._replace(first_revision=first_revision, revision=self.write_small_value())
 
     def is_busy(self):
-        """Returns false if all threads of the node were waiting at one time. The others wake the event loop, so it is checked last."""
+        """Returns false if all threads of the node were waiting at one time. The others wake the event loop, so it is also checked last."""
         pid, work = self.node.process.pid, self.figures[WORK]
-        threads = sorted(map(int, os.listdir(f"/proc/{pid}/task")), key=lambda thread: thread == pid)
-        return any(is_working(f"/proc/{pid}/task/{thread}/stat") for thread in threads) or self.figures[WORK] != work
+        return any(is_working(pid, thread) for thread in [*os.listdir(f"/proc/{pid}/task"), pid]) or self.figures[WORK] != work
 
     def settle(self, client=None):
         """Waits until the node has nothing left to do, and the client nothing to send or receive."""
-        client, pause, end = client or self.client, 0.0002, time.monotonic() + 10 * DEADLINE
+        client, pause, end = client or self.client, 0.0005, time.monotonic() + 10 * DEADLINE
         while client.pump() or self.is_busy() or client.pump():
             assert time.monotonic() < end, "the node does not come to rest"
             if not client.pump():
                 time.sleep(pause)
-                pause = min(1.5 * pause, 0.02)
+                pause = min(2 * pause, 0.02)
 
     def read_metrics(self, *names):
         metrics = dict(re.findall(r"\nraftd_(\w+) (\d+)", self.request("GET", "/metrics").decode()))
