@@ -33,6 +33,7 @@ struct connection {
 
     bool inspects;       /* Statements are only compiled, so even a connection that reads allows writes. */
     bool trigger_writes; /* While `inspects` was set, a statement had a trigger that inserts or updates rows. */
+    bool selects;        /* A statement had a SELECT, or a VALUES list of several rows. */
 };
 
 /* False: it cannot be opened; `connection` is then good for connection_close only. */

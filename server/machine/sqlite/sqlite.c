@@ -17,11 +17,24 @@
 #include <stdlib.h>
 #include <string.h>
 
+/* The last estimate of a statement's growth. A batch repeats its SQL, and compiling that costs more than running it. */
+struct estimate {
+    char *explained; /* Owned: EXPLAIN and the SQL. NULL if the schema may have changed since. */
+    size_t size;     /* It holds for statements up to this size, with their arguments. */
+    uint64_t growth;
+};
+
 struct state {
     struct image *image;
     struct connection writer;
     struct connection *reader; /* Read-only. A query changes its counters, which are not part of the state. */
+    struct estimate *estimate;
 };
+
+static void forget_estimate(const struct state *state) {
+    sqlite3_free(state->estimate->explained);
+    state->estimate->explained = NULL;
+}
 
 static void stop(const char *why) {
     fprintf(stderr, "sqlite: %s\n", why);
@@ -40,6 +53,7 @@ static bool open_both(struct state *state) {
 }
 
 static void close_database(struct state *state) {
+    forget_estimate(state);
     connection_close(state->reader);
     connection_close(&state->writer);
     image_destroy(state->image);
@@ -48,6 +62,7 @@ static void close_database(struct state *state) {
 static void *create(void) {
     struct state *state = get_memory(sizeof *state);
     state->reader = get_memory(sizeof *state->reader);
+    state->estimate = get_memory(sizeof *state->estimate);
     create_image(state);
     if (!open_both(state)) {
         stop("the database cannot be opened");
@@ -59,6 +74,7 @@ static void destroy(void *opaque) {
     struct state *state = opaque;
     if (state != NULL) {
         close_database(state);
+        free(state->estimate);
         free(state->reader);
         free(state);
     }
@@ -142,6 +158,7 @@ static enum machine_verdict apply(void *opaque, uint64_t index, const char *comm
     struct text result = {0}, why = {0};
     struct running running = {writer, &result, value_member(object, "batch", &batch), 0};
     (void)index;
+    forget_estimate(state);
     connection_begin(writer);
     if (!connection_run(writer, "BEGIN IMMEDIATE")) {
         stop("a transaction cannot begin");
@@ -207,71 +224,91 @@ static bool starts_with(const char *sql, const char *keyword) {
     return sqlite3_strnicmp(skip_comments(sql), keyword, (int)strlen(keyword)) == 0;
 }
 
-/* Returns the most bytes that a statement writes, from the rows of its EXPLAIN. Returns UINT64_MAX if that depends on the
- * stored rows: with a loop that passes rows on, a recursion, a trigger or foreign key action, or a change of the schema. */
-static uint64_t bound_writes(sqlite3_stmt *listing) {
+/* Returns the bytes that a statement writes, from the rows of its EXPLAIN, which also lists its triggers and foreign key
+ * actions. `size` includes the arguments. Returns UINT64_MAX for a change of the schema, a recursion, and a loop that
+ * writes selected rows, or computes values for rows that no index picks. Any other loop counts as one row: ordinary updates
+ * must not wait for each other. */
+static uint64_t estimate_writes(sqlite3_stmt *listing, bool selects, size_t size) {
     uint64_t records = 0;
-    uint64_t rounds = 1;  /* A coroutine yields each row of a VALUES list. */
+    uint64_t rounds = 1; /* A coroutine yields each row of a VALUES list. */
+    uint64_t record_bytes = 2 * (uint64_t)PAGE_BYTES;
     int last_output = -1; /* The address of the last instruction that passes a row on. */
+    bool loops = false;
+    bool computes = false;
+    bool has_key = false;
     int code;
     while ((code = sqlite3_step(listing)) == SQLITE_ROW) {
         char opcode[32];
         snprintf(opcode, sizeof opcode, " %s ", (const char *)sqlite3_column_text(listing, 1));
-        bool repeats_output = strstr(" Next Prev VNext ", opcode) != NULL && sqlite3_column_int(listing, 3) <= last_output;
-        if (repeats_output || strstr(" OpenPseudo Program SetCookie ", opcode) != NULL) {
+        if (strstr(" OpenPseudo SetCookie ", opcode) != NULL) {
             break;
         }
-        if (strstr(" Insert IdxInsert Yield Gosub RowSetAdd ", opcode) != NULL) {
-            last_output = sqlite3_column_int(listing, 0);
-            records += strstr(opcode, "Insert") != NULL;
-            rounds += strstr(opcode, "Insert") == NULL;
-        }
+        int address = sqlite3_column_int(listing, 0); /* Each trigger begins at 0. */
+        last_output = strstr(" Insert IdxInsert Yield Gosub RowSetAdd Program ", opcode) != NULL ? address : last_output;
+        last_output = address > 0 ? last_output : -1;
+        loops |= strstr(" Next Prev VNext ", opcode) != NULL && sqlite3_column_int(listing, 3) <= last_output;
+        computes |= strstr(" Function PureFunc Concat ", opcode) != NULL;
+        has_key |= strcmp(" IdxGT ", opcode) == 0;
+        records += strstr(" Insert IdxInsert ", opcode) != NULL;
+        rounds += strstr(" Yield Gosub ", opcode) != NULL;
+        record_bytes += strstr(" Variable Blob ", opcode) != NULL ? size : (size_t)sqlite3_column_bytes(listing, 5);
+        record_bytes += computes || strstr(" Column VColumn Param ", opcode) != NULL ? VALUE_BYTES_MAX : 0;
     }
-    return code == SQLITE_DONE ? 1 + (records * rounds * VALUE_BYTES_MAX) : UINT64_MAX; /* Short SQL can make a long row. */
+    if (code != SQLITE_DONE || (loops && (selects || (computes && !has_key)))) {
+        return UINT64_MAX;
+    }
+    return 1 + (records * rounds * (record_bytes < VALUE_BYTES_MAX ? record_bytes : VALUE_BYTES_MAX));
 }
 
 /* Returns the growth of a statement. A deletion has none unless it can fire a trigger that inserts or updates rows. */
-static uint64_t estimate_statement(struct connection *reader, const char *sql) {
-    bool deletes = starts_with(sql, "DELETE") || starts_with(sql, "DROP");
-    char *explained = sqlite3_mprintf("%s%s", deletes ? "" : "EXPLAIN ", sql);
-    sqlite3_stmt *statement = NULL;
+static uint64_t estimate_statement(const struct state *state, const char *sql, size_t size) {
+    struct connection *reader = state->reader;
+    struct estimate *last = state->estimate;
+    if (last->explained == NULL) {
+        reload_schema(reader);
+    } else if (size <= last->size && strcmp(last->explained + strlen("EXPLAIN "), sql) == 0) {
+        return last->growth;
+    }
+    forget_estimate(state);
+    *last = (struct estimate){.explained = sqlite3_mprintf("EXPLAIN %s", sql), .size = 2 * size};
+    sqlite3_stmt *listing = NULL;
     reader->inspects = true;
-    reader->trigger_writes = false;
+    reader->trigger_writes = reader->selects = false;
     /* `apply` reports any other error. */
-    (void)went_well(explained != NULL ? sqlite3_prepare_v2(reader->db, explained, -1, &statement, NULL) : SQLITE_NOMEM);
+    (void)went_well(last->explained != NULL ? sqlite3_prepare_v2(reader->db, last->explained, -1, &listing, NULL)
+                                            : SQLITE_NOMEM);
     reader->inspects = false;
-    uint64_t growth = reader->trigger_writes ? UINT64_MAX : deletes ? 0 : bound_writes(statement);
-    sqlite3_finalize(statement);
-    sqlite3_free(explained);
-    return growth;
+    bool only_deletes = !reader->trigger_writes && (starts_with(sql, "DELETE") || starts_with(sql, "DROP"));
+    last->growth = only_deletes ? 0 : estimate_writes(listing, reader->selects, last->size);
+    sqlite3_finalize(listing);
+    return last->growth;
 }
 
-struct estimate {
-    struct connection *reader;
-    uint64_t growth;
+struct growth_sum {
+    const struct state *state;
+    uint64_t bytes;
 };
 
 static bool add_growth(void *context, struct value statement, struct text *why) {
-    struct estimate *estimate = context;
+    struct growth_sum *sum = context;
     struct value sql;
     size_t size;
     (void)why;
     char *text = value_member(statement, "sql", &sql) && sql.data[0] == '"' ? value_text(sql, &size) : NULL;
-    uint64_t growth = text != NULL && !starts_with(text, "SELECT") ? estimate_statement(estimate->reader, text) : 0;
-    estimate->growth = growth < UINT64_MAX - estimate->growth ? estimate->growth + growth : UINT64_MAX;
+    bool writes = text != NULL && !starts_with(text, "SELECT");
+    uint64_t growth = writes ? estimate_statement(sum->state, text, statement.size) : 0;
+    sum->bytes = growth < UINT64_MAX - sum->bytes ? sum->bytes + growth : UINT64_MAX;
     free(text);
-    return estimate->growth < UINT64_MAX;
+    return sum->bytes < UINT64_MAX;
 }
 
 static uint64_t estimate_growth(const void *opaque, const char *command, size_t size) {
-    const struct state *state = opaque;
     struct text why = {0};
-    struct estimate estimate = {.reader = state->reader};
-    reload_schema(state->reader);
-    connection_begin(state->reader);
-    (void)each_statement((struct value){command, size}, add_growth, &estimate, &why);
+    struct growth_sum sum = {.state = opaque};
+    connection_begin(sum.state->reader);
+    (void)each_statement((struct value){command, size}, add_growth, &sum, &why);
     free(why.bytes);
-    return estimate.growth;
+    return sum.bytes;
 }
 
 /* -- Snapshots -- */

@@ -442,7 +442,7 @@ START_TEST(deletion_counts_as_growth_if_it_fires_a_trigger_that_writes) {
 }
 END_TEST
 
-START_TEST(growth_has_a_bound_unless_it_depends_on_the_stored_rows) {
+START_TEST(growth_has_a_bound_unless_the_statement_writes_in_bulk) {
     static const struct {
         const char *sql;
         bool has_bound;
@@ -454,9 +454,11 @@ START_TEST(growth_has_a_bound_unless_it_depends_on_the_stored_rows) {
         {"UPDATE t SET v = zeroblob(900000) WHERE k = 1", true},
         {"UPDATE t SET v = 2 WHERE id = 1", true},
         {"INSERT INTO child VALUES (1)", true},
-        {"UPDATE t SET v = 1", false},
-        {"UPDATE t SET v = 1 WHERE id > 1", false},
-        {"UPDATE t SET id = id + 100 WHERE v = 7", false},
+        {"UPDATE t SET v = 1 WHERE id > 1", true},
+        {"UPDATE t SET id = id + 100 WHERE v = 7", true},
+        {"UPDATE child SET id = abs(id) WHERE id = 1", true},
+        {"UPDATE t SET v = zeroblob(9)", false},
+        {"UPDATE t SET v = v || v WHERE id > 1", false},
         {"INSERT INTO child SELECT id FROM t", false},
         {"INSERT INTO child SELECT min(id) FROM t GROUP BY k", false},
         {"INSERT INTO child SELECT id FROM t ORDER BY v", false},
@@ -465,12 +467,16 @@ START_TEST(growth_has_a_bound_unless_it_depends_on_the_stored_rows) {
         {"WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n LIMIT 9) INSERT INTO t (v) SELECT i FROM n",
          false},
         {"CREATE INDEX i ON t (v)", false},
-        {"CREATE TRIGGER g AFTER INSERT ON child BEGIN UPDATE t SET v = 1; END", false},
+        {"CREATE TRIGGER audit AFTER DELETE ON child BEGIN INSERT INTO t (v) VALUES (zeroblob(900000)); END", false},
+        {"DELETE FROM child WHERE rowid = 1", true},
+        {"CREATE TRIGGER g AFTER INSERT ON child BEGIN INSERT INTO t (v) SELECT id FROM child; END", false},
         {"INSERT INTO child VALUES (1)", false},
     };
     struct driver driver = sqlite_driver();
     sqlite_apply(&driver, "{\"sql\":\"CREATE TABLE t (id INTEGER PRIMARY KEY AUTOINCREMENT, k UNIQUE, v)\"}", MACHINE_DONE);
-    sqlite_apply(&driver, "{\"sql\":\"CREATE TABLE child (id REFERENCES t)\"}", MACHINE_DONE);
+    sqlite_apply(&driver, "{\"sql\":\"CREATE TABLE child (id REFERENCES t ON DELETE CASCADE)\"}", MACHINE_DONE);
+    sqlite_apply(&driver, "{\"sql\":\"CREATE INDEX parents ON child (id)\"}", MACHINE_DONE);
+    ck_assert_uint_lt(estimate_growth(&driver, "{\"sql\":\"INSERT INTO child VALUES (?), (?)\",\"args\":[1,2]}"), 100000);
     for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
         char command[200];
         snprintf(command, sizeof command, "{\"sql\":\"%s\"}", cases[i].sql);
@@ -480,6 +486,21 @@ START_TEST(growth_has_a_bound_unless_it_depends_on_the_stored_rows) {
         sqlite_apply(&driver, command, MACHINE_DONE);
         ck_assert_msg(!cases[i].has_bound || driver.machine->size(driver.state) <= before + growth, "%s", cases[i].sql);
     }
+    driver_destroy(&driver);
+}
+END_TEST
+
+START_TEST(growth_of_repeated_sql_follows_its_arguments_and_the_schema) {
+    static const char insert[] = "{\"sql\":\"INSERT INTO t VALUES (?)\",\"args\":[1]}";
+    static char large[100000];
+    snprintf(large, sizeof large, "{\"sql\":\"INSERT INTO t VALUES (?)\",\"args\":[\"%090000d\"]}", 0);
+    struct driver driver = sqlite_driver();
+    sqlite_apply(&driver, "{\"sql\":\"CREATE TABLE t (v)\"}", MACHINE_DONE);
+    ck_assert_uint_lt(estimate_growth(&driver, insert), 90000);
+    ck_assert_uint_gt(estimate_growth(&driver, large), 90000);
+    sqlite_apply(&driver, "{\"sql\":\"CREATE TRIGGER g AFTER INSERT ON t BEGIN INSERT INTO t SELECT v FROM t; END\"}",
+                 MACHINE_DONE);
+    ck_assert_uint_eq(estimate_growth(&driver, insert), UINT64_MAX);
     driver_destroy(&driver);
 }
 END_TEST
@@ -497,7 +518,8 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, each_limit_holds);
     tcase_add_test(tcase, size_counts_the_pages_in_use_and_deletions_do_not_grow_it);
     tcase_add_test(tcase, deletion_counts_as_growth_if_it_fires_a_trigger_that_writes);
-    tcase_add_test(tcase, growth_has_a_bound_unless_it_depends_on_the_stored_rows);
+    tcase_add_test(tcase, growth_has_a_bound_unless_the_statement_writes_in_bulk);
+    tcase_add_test(tcase, growth_of_repeated_sql_follows_its_arguments_and_the_schema);
     tcase_add_test(tcase, a_frozen_view_stays_as_it_was);
     tcase_add_test(tcase, bytes_that_are_no_database_are_refused);
     tcase_add_test(tcase, query_sees_the_current_schema);
