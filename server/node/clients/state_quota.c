@@ -12,8 +12,9 @@
 #include <inttypes.h>
 
 enum {
-    OVERHEAD_BYTES = 128, /* Added to a command's size if the state machine has no `growth`. */
-    DECAY_ENTRIES = 1024  /* Each applied entry lowers `largest_growth` by this fraction. */
+    OVERHEAD_BYTES = 128,        /* Added to a command's size if the state machine has no `growth`. */
+    ASSUMED_BYTES = 1024 * 1024, /* Stands in for an estimate that has proved far too high. */
+    DECAY_ENTRIES = 1024         /* Each applied entry lowers `largest_growth` by this fraction. */
 };
 
 static bool is_enforced(const struct node *node) {
@@ -151,12 +152,17 @@ static uint64_t estimate_growth(const struct node *node, struct json_span comman
     }
     uint64_t copies = traits->count_copies != NULL ? traits->count_copies(command) : 0;
     uint64_t bound = copies == 0 ? traits->growth_factor * (uint64_t)command.size : 0;
-    if (bound > 0 && quota->bytes + quota->history_bytes + ahead + bound <= get_max_bytes(node) / 2) {
+    uint64_t used = quota->bytes + quota->history_bytes + ahead;
+    if (bound > 0 && used + bound <= get_max_bytes(node) / 2) {
         return bound; /* `growth` would parse the command once more. */
     }
     /* `growth` knows only the applied values. An unapplied entry may store a larger one. */
     uint64_t value_max = ahead < node->options.limits.command_bytes_max ? ahead : node->options.limits.command_bytes_max;
     uint64_t growth = machine->growth(node->applier.state, command.data, command.size);
+    uint64_t assumed = ASSUMED_BYTES + command.size + quota->largest_growth;
+    if (quota->overestimates && growth >= get_max_bytes(node) && used + assumed <= get_max_bytes(node) / 2) {
+        return assumed;
+    }
     return growth > 0 ? growth + (copies * value_max) : 0;
 }
 
@@ -235,6 +241,8 @@ void state_quota_decide(struct node *node, struct proposal *proposal, struct sta
             out_decision->count++;
             out_decision->growth += growth < max_bytes ? growth : max_bytes;
             out_decision->is_unbounded = growth == UINT64_MAX;
+            quota->overestimates |=
+                growth >= max_bytes && machine->size_max == NULL && machine_traits_of(machine)->growth_factor == 0;
         }
     }
     out_decision->verdict = out_decision->count > 0 ? STATE_QUOTA_ADMIT : verdict;

@@ -13,6 +13,8 @@
  * - If a state machine has `size` but no `growth`, any command may be the one that frees space. At the quota the leader
  *   admits one command at a time, and rejects all for STATE_QUOTA_PAUSE_MS after one that has grown the state. Below the
  *   quota it expects as much growth as the largest of the recent entries had, and applies a batch's first command alone.
+ * - A library or program may give a huge estimate whenever it is in doubt, which 0.3.0 ignored below half of the quota. If
+ *   the state is still below half after one such command, the next ones count as what recent entries have added.
  * - The default quota must not stop a state that an earlier release has stored without one.
  *   A node that finds one (applier_inherited_bytes) extends its quota until it stops. */
 #ifndef RAFTD_STATE_QUOTA_H
@@ -43,6 +45,7 @@ struct state_quota {
     raft_term term;          /* The term in which this node last led. */
     raft_index barrier;      /* The index of the last command whose growth has no bound, at least until it is applied. */
     uint64_t largest_growth; /* The most bytes that one of the recently applied entries has added. */
+    bool overestimates;      /* A library or program without `size_max` has estimated the whole quota for one command. */
     /* The unapplied entries. New ones join `newer`, which replaces `older` once that is applied. */
     struct state_quota_batch older;
     struct state_quota_batch newer;

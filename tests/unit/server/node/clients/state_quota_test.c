@@ -448,6 +448,20 @@ START_TEST(even_a_deletion_waits_behind_unbounded_growth_unless_the_quota_is_out
 }
 END_TEST
 
+START_TEST(huge_estimates_of_a_library_without_size_max_delay_nothing_far_from_the_quota) {
+    struct machine *machine = make_library();
+    struct setting setting = start_cluster(machine);
+    cluster_node(setting.cluster, setting.leader)->options.limits.state_bytes_max = 100000000;
+    client_await(cluster_propose(setting.cluster, setting.leader, PUT("a", "1")));
+    setting.cluster->fate = delay_10_ms;
+    struct client *batch = cluster_propose(setting.cluster, setting.leader, FOUR_PUTS);
+    cluster_run(setting.cluster, 2);
+    ck_assert_uint_eq(count_unapplied(setting), 4);
+    client_await(batch);
+    cluster_destroy(setting.cluster);
+}
+END_TEST
+
 /* The followers have the put in their logs, but do not know that it is committed. */
 START_TEST(new_leader_applies_inherited_entries_before_it_admits_commands) {
     struct setting setting = start_library(make_library());
@@ -505,6 +519,7 @@ static void add_tests(TCase *tcase) {
     tcase_add_loop_test(tcase, copies_of_an_unapplied_value_count, 0, 2);
     tcase_add_loop_test(tcase, short_commands_of_a_library_exceed_the_quota_by_one, 0, 2);
     tcase_add_loop_test(tcase, even_a_deletion_waits_behind_unbounded_growth_unless_the_quota_is_out_of_reach, 0, 2);
+    tcase_add_test(tcase, huge_estimates_of_a_library_without_size_max_delay_nothing_far_from_the_quota);
     tcase_add_test(tcase, new_leader_applies_inherited_entries_before_it_admits_commands);
     tcase_add_test(tcase, freed_space_is_not_given_away_twice);
 }
