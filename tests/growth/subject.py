@@ -19,7 +19,7 @@ PRELOADS = f"{LIBRARIES}/../growth/meter.so {LIBRARIES}/drift_clock.so"
 WORK, TURN_WORK, TURN_NS, HEAP, PEAK_HEAP = range(5)  # The figures of meter.c.
 PROPOSE = "/v1/propose?timeout=60s"
 OPTIONS = ["--cache-bytes", "64KiB", "--snapshot-entries", "10000000"]
-LEASE_KEYS_MAX, BATCH_KEYS, TAIL_BYTES = 100000, 50000, 16 << 20
+LEASE_KEYS_MAX, BATCH_KEYS, TAIL_BYTES = 100000, 25000, 16 << 20
 
 # `heap` is the meter's figure, less the state and its history. The others are the node's own.
 Memory = namedtuple("Memory", "heap state history account account_max")

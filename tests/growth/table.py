@@ -240,6 +240,7 @@ SHORT = "|".join(["Watch/Watch one range", "Lock/Lock", "KV/Range large", "KV/Tx
 FAULTS = {
     "a future index, many calls": "each turn visits all reads that wait",
     "query/watch one key, many calls": "closing a watch visits the others of the same query",
+    "(?i)maintenance/snapshot, unread": "the account lacks the buffers in which an export converts its largest value",
 }
 
 # The calls without rows, by the reason.
