@@ -17,24 +17,11 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* The last estimate of a statement's growth. A batch repeats its SQL, and compiling that costs more than running it. */
-struct estimate {
-    char *explained; /* Owned: EXPLAIN and the SQL. NULL if the schema may have changed since. */
-    size_t size;     /* It holds for statements up to this size, with their arguments. */
-    uint64_t growth;
-};
-
 struct state {
     struct image *image;
     struct connection writer;
     struct connection *reader; /* Read-only. A query changes its counters, which are not part of the state. */
-    struct estimate *estimate;
 };
-
-static void forget_estimate(const struct state *state) {
-    sqlite3_free(state->estimate->explained);
-    state->estimate->explained = NULL;
-}
 
 static void stop(const char *why) {
     fprintf(stderr, "sqlite: %s\n", why);
@@ -53,7 +40,7 @@ static bool open_both(struct state *state) {
 }
 
 static void close_database(struct state *state) {
-    forget_estimate(state);
+    sqlite3_free(state->reader->explained);
     connection_close(state->reader);
     connection_close(&state->writer);
     image_destroy(state->image);
@@ -62,7 +49,6 @@ static void close_database(struct state *state) {
 static void *create(void) {
     struct state *state = get_memory(sizeof *state);
     state->reader = get_memory(sizeof *state->reader);
-    state->estimate = get_memory(sizeof *state->estimate);
     create_image(state);
     if (!open_both(state)) {
         stop("the database cannot be opened");
@@ -74,7 +60,6 @@ static void destroy(void *opaque) {
     struct state *state = opaque;
     if (state != NULL) {
         close_database(state);
-        free(state->estimate);
         free(state->reader);
         free(state);
     }
@@ -158,7 +143,7 @@ static enum machine_verdict apply(void *opaque, uint64_t index, const char *comm
     struct text result = {0}, why = {0};
     struct running running = {writer, &result, value_member(object, "batch", &batch), 0};
     (void)index;
-    forget_estimate(state);
+    state->reader->explained_size = 0;
     connection_begin(writer);
     if (!connection_run(writer, "BEGIN IMMEDIATE")) {
         stop("a transaction cannot begin");
@@ -226,8 +211,8 @@ static bool starts_with(const char *sql, const char *keyword) {
 
 /* Returns the bytes that a statement writes, from the rows of its EXPLAIN, which also lists its triggers and foreign key
  * actions. `size` includes the arguments. Returns UINT64_MAX for a change of the schema, a recursion, and a loop that
- * writes selected rows, or computes values for rows that no index picks. Any other loop counts as one row: ordinary updates
- * must not wait for each other. */
+ * writes selected rows, or computes or copies values for rows that no index picks. Any other loop counts as one row:
+ * ordinary updates must not wait for each other. */
 static uint64_t estimate_writes(sqlite3_stmt *listing, bool selects, size_t size) {
     uint64_t records = 0;
     uint64_t rounds = 1; /* A coroutine yields each row of a VALUES list. */
@@ -247,7 +232,7 @@ static uint64_t estimate_writes(sqlite3_stmt *listing, bool selects, size_t size
         last_output = strstr(" Insert IdxInsert Yield Gosub RowSetAdd Program ", opcode) != NULL ? address : last_output;
         last_output = address > 0 ? last_output : -1;
         loops |= strstr(" Next Prev VNext ", opcode) != NULL && sqlite3_column_int(listing, 3) <= last_output;
-        computes |= strstr(" Function PureFunc Concat ", opcode) != NULL;
+        computes |= strstr(" Function PureFunc Concat RowData RowCell ", opcode) != NULL; /* The last two copy a row. */
         has_key |= strcmp(" IdxGT ", opcode) == 0;
         records += strstr(" Insert IdxInsert ", opcode) != NULL;
         rounds += strstr(" Yield Gosub ", opcode) != NULL;
@@ -261,54 +246,54 @@ static uint64_t estimate_writes(sqlite3_stmt *listing, bool selects, size_t size
 }
 
 /* Returns the growth of a statement. A deletion has none unless it can fire a trigger that inserts or updates rows. */
-static uint64_t estimate_statement(const struct state *state, const char *sql, size_t size) {
-    struct connection *reader = state->reader;
-    struct estimate *last = state->estimate;
-    if (last->explained == NULL) {
+static uint64_t estimate_statement(struct connection *reader, const char *sql, size_t size) {
+    if (reader->explained_size == 0) {
         reload_schema(reader);
-    } else if (size <= last->size && strcmp(last->explained + strlen("EXPLAIN "), sql) == 0) {
-        return last->growth;
+    } else if (size <= reader->explained_size && strcmp(reader->explained + strlen("EXPLAIN "), sql) == 0) {
+        return reader->growth;
     }
-    forget_estimate(state);
-    *last = (struct estimate){.explained = sqlite3_mprintf("EXPLAIN %s", sql), .size = 2 * size};
+    sqlite3_free(reader->explained);
+    reader->explained = sqlite3_mprintf("EXPLAIN %s", sql);
+    reader->explained_size = 2 * size;
     sqlite3_stmt *listing = NULL;
     reader->inspects = true;
     reader->trigger_writes = reader->selects = false;
     /* `apply` reports any other error. */
-    (void)went_well(last->explained != NULL ? sqlite3_prepare_v2(reader->db, last->explained, -1, &listing, NULL)
-                                            : SQLITE_NOMEM);
+    (void)went_well(reader->explained != NULL ? sqlite3_prepare_v2(reader->db, reader->explained, -1, &listing, NULL)
+                                              : SQLITE_NOMEM);
     reader->inspects = false;
     bool only_deletes = !reader->trigger_writes && (starts_with(sql, "DELETE") || starts_with(sql, "DROP"));
-    last->growth = only_deletes ? 0 : estimate_writes(listing, reader->selects, last->size);
+    reader->growth = only_deletes ? 0 : estimate_writes(listing, reader->selects, reader->explained_size);
     sqlite3_finalize(listing);
-    return last->growth;
+    return reader->growth;
 }
 
-struct growth_sum {
-    const struct state *state;
-    uint64_t bytes;
+struct estimate {
+    struct connection *reader;
+    uint64_t growth;
 };
 
 static bool add_growth(void *context, struct value statement, struct text *why) {
-    struct growth_sum *sum = context;
+    struct estimate *estimate = context;
     struct value sql;
     size_t size;
     (void)why;
     char *text = value_member(statement, "sql", &sql) && sql.data[0] == '"' ? value_text(sql, &size) : NULL;
     bool writes = text != NULL && !starts_with(text, "SELECT");
-    uint64_t growth = writes ? estimate_statement(sum->state, text, statement.size) : 0;
-    sum->bytes = growth < UINT64_MAX - sum->bytes ? sum->bytes + growth : UINT64_MAX;
+    uint64_t growth = writes ? estimate_statement(estimate->reader, text, statement.size) : 0;
+    estimate->growth = growth < UINT64_MAX - estimate->growth ? estimate->growth + growth : UINT64_MAX;
     free(text);
-    return sum->bytes < UINT64_MAX;
+    return estimate->growth < UINT64_MAX;
 }
 
 static uint64_t estimate_growth(const void *opaque, const char *command, size_t size) {
+    const struct state *state = opaque;
     struct text why = {0};
-    struct growth_sum sum = {.state = opaque};
-    connection_begin(sum.state->reader);
-    (void)each_statement((struct value){command, size}, add_growth, &sum, &why);
+    struct estimate estimate = {.reader = state->reader};
+    connection_begin(state->reader);
+    (void)each_statement((struct value){command, size}, add_growth, &estimate, &why);
     free(why.bytes);
-    return sum.bytes;
+    return estimate.growth;
 }
 
 /* -- Snapshots -- */
