@@ -44,13 +44,20 @@ static bool is_to_run(enum options_end end, const struct options_message *messag
     }
 }
 
+static void on_health_timeout(int number) {
+    (void)number;
+    _exit(EXIT_FAILURE);
+}
+
 static int run_health(const char *const *arguments, const char *const *environment) {
     struct health_request request;
     struct options_message message;
     int code;
     char line[1200];
     bool well, is_starting;
+    signal(SIGALRM, on_health_timeout);
     do { /* A node records its URL at the end of its start, so each round reads it again. */
+        alarm(2 * HEALTH_TIMEOUT_MS / 1000); /* The data directory may hang, and a container's timeout is long. */
         if (!is_to_run(health_read(arguments, environment, &request, &message), &message, &code)) {
             return code;
         }

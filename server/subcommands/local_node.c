@@ -5,6 +5,7 @@
 #include "server/base/fail.h"
 #include "server/options/option_value.h"
 #include "storage/directory.h"
+#include "storage/file.h"
 
 #include <curl/curl.h>
 #include <fcntl.h>
@@ -12,6 +13,7 @@
 #include <limits.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/file.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -87,9 +89,13 @@ void local_node_record_progress(const char *data_dir) {
 bool local_node_is_starting(const char *data_dir) {
     char path[PATH_MAX];
     struct stat lock;
-    /* An ordinary write may be stamped a little ahead of time(), and the clock may have been set back. */
-    return data_dir != NULL && format_lock_path(data_dir, path) && stat(path, &lock) == 0 &&
-           lock.st_mtime > time(NULL) + 1 && lock.st_mtime <= time(NULL) + PROGRESS_VALID_S;
+    int file = data_dir != NULL && format_lock_path(data_dir, path) ? open(path, O_RDONLY | O_CLOEXEC) : -1;
+    /* An ordinary write may be stamped a little ahead of time(), and the clock may have been set back. If the lock is free,
+     * the start has failed. The next start waits until it is closed here. */
+    bool is_starting = file >= 0 && fstat(file, &lock) == 0 && lock.st_mtime > time(NULL) + 1 &&
+                       lock.st_mtime <= time(NULL) + PROGRESS_VALID_S && flock(file, LOCK_SH | LOCK_NB) != 0;
+    file_close(file);
+    return is_starting;
 }
 
 /* The file has the node's URL, and may have that of the probes on a second line. */

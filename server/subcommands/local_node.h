@@ -32,7 +32,7 @@ void local_node_record_listeners(const char *data_dir, const struct listener *cl
 
 /* Records that a long start makes progress. The record expires after 30 s, or when the node records its URL. */
 void local_node_record_progress(const char *data_dir);
-/* Returns true while that record is valid. `data_dir` may be NULL. */
+/* Returns true while that record is valid and a process holds the lock. `data_dir` may be NULL. */
 bool local_node_is_starting(const char *data_dir);
 
 /* Locates the node at `url`. If `url` is NULL, uses the URL recorded in RAFTD_DATA_DIR, or else RAFTD_LISTEN, with https if

@@ -81,6 +81,12 @@ class SlowStartTest(ClusterTest):
         node.freeze()
         self.assertEqual(self.check_health(node).wait(PROGRESS_VALID_S + DEADLINE), 1)
 
+    def test_health_check_fails_if_the_data_directory_hangs(self) -> None:
+        node = self.cluster(1).nodes[0]
+        os.makedirs(node.directory, exist_ok=True)
+        os.mkfifo(os.path.join(node.directory, "lock"))  # Opening it blocks, as on a dead network file system.
+        self.assertEqual(self.check_health(node).wait(DEADLINE), 1)
+
     def test_large_store_is_announced_before_it_is_read(self) -> None:
         node = self.cluster(1).start().nodes[0]
         for key in range(40):

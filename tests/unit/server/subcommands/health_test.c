@@ -9,6 +9,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/file.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -53,6 +54,25 @@ START_TEST(where_a_node_has_left_word_it_is_asked_there) {
     local_node_record_url(&options);
     asks(none, variable, "https://[::1]:1/healthz");
     unlink(lock);
+    rmdir(folder);
+}
+END_TEST
+
+/* A node that fails in each start renews its record for ever. */
+START_TEST(progress_counts_only_while_the_node_holds_its_lock) {
+    char folder[] = "/tmp/raftd-health-XXXXXX", path[64];
+    ck_assert_ptr_nonnull(mkdtemp(folder));
+    snprintf(path, sizeof path, "%s/lock", folder);
+    FILE *lock = fopen(path, "we");
+    ck_assert_int_eq(flock(fileno(lock), LOCK_EX), 0);
+    ck_assert(!local_node_is_starting(folder));
+    local_node_record_progress(folder);
+    ck_assert(local_node_is_starting(folder));
+    ck_assert_int_eq(flock(fileno(lock), LOCK_UN), 0);
+    ck_assert(!local_node_is_starting(folder));
+    ck_assert_int_eq(flock(fileno(lock), LOCK_EX | LOCK_NB), 0);
+    fclose(lock);
+    unlink(path);
     rmdir(folder);
 }
 END_TEST
@@ -166,6 +186,7 @@ END_TEST
 static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, without_a_url_the_node_of_this_machine_is_asked);
     tcase_add_test(tcase, where_a_node_has_left_word_it_is_asked_there);
+    tcase_add_test(tcase, progress_counts_only_while_the_node_holds_its_lock);
     tcase_add_test(tcase, a_url_given_is_asked);
     tcase_add_test(tcase, wrong_arguments_are_refused);
     tcase_add_test(tcase, a_200_is_well);
