@@ -156,6 +156,27 @@ START_TEST(a_long_or_deleted_info_log_replaces_it_and_the_manifest) {
 }
 END_TEST
 
+/* LevelDB would not open again, and the node could not serve a last backup. */
+START_TEST(an_info_log_that_was_deleted_with_the_log_causes_no_reopen) {
+    char path[FIXTURE_PATH];
+    glob_t found;
+    struct storage_room room;
+    create_store(TESTED);
+    fixture_append(storage, 1, 2, 10);
+    fixture_path(path, &fixture, "log.db/*[Ll][Oo][Gg]");
+    ck_assert_int_eq(glob(path, 0, NULL, &found), 0);
+    for (size_t i = 0; i < found.gl_pathc; i++) {
+        ck_assert_int_eq(unlink(found.gl_pathv[i]), 0);
+    }
+    globfree(&found);
+    move_base();
+    storage_room(storage, &room);
+    ck_assert(room.files_deleted);
+    ck_assert_int_eq(storage_visit(storage, 0, NULL, NULL, NULL), STORAGE_OK);
+    destroy_store();
+}
+END_TEST
+
 static bool write_while_reading(void *context, const struct raft_entry *entry) {
     (void)context;
     (void)entry;
@@ -182,6 +203,7 @@ static void add_tests(TCase *tcase) {
     tcase_add_loop_test(tcase, an_untested_version_frees_space_without_dropping_tables, 0, 2);
     tcase_add_test(tcase, either_mode_opens_what_the_other_left);
     tcase_add_loop_test(tcase, a_long_or_deleted_info_log_replaces_it_and_the_manifest, 0, 2);
+    tcase_add_test(tcase, an_info_log_that_was_deleted_with_the_log_causes_no_reopen);
     tcase_add_test(tcase, a_reopen_that_finds_a_reader_follows_the_next_write);
 }
 
