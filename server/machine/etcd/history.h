@@ -75,6 +75,12 @@ static inline const struct etcd_change *history_at(const struct history *history
     work_count(1, 0);
     return &history->blocks[place / HISTORY_BLOCK_SIZE]->list[place % HISTORY_BLOCK_SIZE];
 }
+/* If a block of deletions in key order begins at position `at`, returns the position of its last one; otherwise `at`. */
+static inline size_t history_find_last_ascending(const struct history *history, size_t at) {
+    size_t place = history->first + at;
+    bool ascends = place % HISTORY_BLOCK_SIZE == 0 && history->blocks[place / HISTORY_BLOCK_SIZE]->ascending;
+    return ascends ? at + HISTORY_BLOCK_SIZE - 1 : at;
+}
 /* Returns the position of the first change at or after `revision`, or `count` if there is none. */
 size_t history_find(const struct history *history, int64_t revision);
 /* Returns the first position from `at` on that may have a key of `range`, or `end`. It skips only deletions of many keys.

@@ -104,16 +104,17 @@ static struct etcd_watcher *remove_watcher(struct etcd_watcher *top, const struc
     return top;
 }
 
-/* Returns any waiting watcher that a change of `key` at `revision` affects, or NULL. */
-static struct etcd_watcher *find_watcher(struct etcd_watcher *top, struct json_span key, int64_t revision) {
+/* Returns any watcher that waits for `revision`, and whose range overlaps the keys from `key` to `last`; or NULL. */
+static struct etcd_watcher *find_watcher(struct etcd_watcher *top, struct json_span key, struct json_span last,
+                                         int64_t revision) {
     work_count(1, key.size);
     if (top == NULL || top->earliest > revision || is_past_end(key, &top->farthest->range)) {
         return NULL;
     }
-    struct etcd_watcher *found = find_watcher(top->left, key, revision);
-    if (found == NULL && key_compare(top->range.begin, key) <= 0) {
-        bool affected = top->from <= revision && key_range_has(&top->range, key);
-        found = affected ? top : find_watcher(top->right, key, revision);
+    struct etcd_watcher *found = find_watcher(top->left, key, last, revision);
+    if (found == NULL && key_compare(top->range.begin, last) <= 0) {
+        bool affected = top->from <= revision && !is_past_end(key, &top->range);
+        found = affected ? top : find_watcher(top->right, key, last, revision);
     }
     return found;
 }
@@ -167,7 +168,7 @@ void etcd_watcher_index_remove(struct etcd_watcher_index *index, struct etcd_wat
 
 static bool wake_watchers(struct etcd_watcher_index *index, struct json_span key, int64_t revision, uint64_t slice) {
     struct etcd_watcher *watcher;
-    while ((watcher = find_watcher(index->root, key, revision)) != NULL) {
+    while ((watcher = find_watcher(index->root, key, key, revision)) != NULL) {
         etcd_watcher_index_wake(index, watcher);
         watcher->from = revision;
         if (work_slice_is_over(slice)) {
@@ -196,7 +197,12 @@ static bool process_history(struct etcd_watcher_index *index, const struct histo
     for (size_t i = history_find(history, index->revision + 1) + index->processed;
          i < history->count && index->root != NULL; i++) {
         const struct etcd_change *change = history_at(history, i);
-        if (!wake_watchers(index, change_key(change), change->revision, slice)) {
+        size_t last = history_find_last_ascending(history, i);
+        if (last > i && find_watcher(index->root, change_key(change), change_key(history_at(history, last)),
+                                     change->revision) == NULL) {
+            index->processed += last - i;
+            i = last;
+        } else if (!wake_watchers(index, change_key(change), change->revision, slice)) {
             return false;
         }
         index->processed++;

@@ -15,7 +15,8 @@
  * An update yields after one slice of work (server/base/work.h), so the index can lag behind the store. A waiting watcher
  * has no pending events up to the index's `revision`, so a progress notification can report that revision. If changes have
  * left the history and its tail unseen, or the state was replaced, all watchers that may have missed a change become ready.
- * Their queries then return the missed events, or report the compaction.
+ * Their queries then return the missed events, or report the compaction. The tail cannot keep a large deletion, so an
+ * update must not lag for its size alone: it skips each block of deleted keys that no watcher overlaps.
  *
  * The caller owns all memory. The index borrows the keys in `range` while the watcher waits. */
 #ifndef RAFTD_MACHINE_ETCD_WATCHER_INDEX_H

@@ -204,6 +204,38 @@ START_TEST(update_continues_within_a_large_revision) {
 }
 END_TEST
 
+/* An index that lagged would lose the deletion to the compaction, and wake all watchers to be cancelled. */
+START_TEST(large_deletion_takes_one_update_and_spares_other_watchers) {
+    struct driver etcd = etcd_driver();
+    struct store *store = etcd.state;
+    struct etcd_watcher_index index = {0};
+    struct watch watches[] = {watch_of("other", "a", ""), watch_of("all", "k", "l"), watch_of("one", "k\x40\x40", ""),
+                              watch_of("absent", "k\x20\x20x", "")};
+    store_raise(store, MACHINE_LEVEL_EVENTS); /* For a longer history. */
+    store_begin(store);
+    for (uint32_t i = 0; i < 2 * HISTORY_TAIL_CHANGES_MAX; i++) {
+        const char key[] = {'k', (char)(i >> 8), (char)i};
+        store_put(store, (struct json_span){key, sizeof key}, json_span_of(""), 0);
+    }
+    store_end(store);
+    for (size_t i = 0; i < sizeof watches / sizeof watches[0]; i++) {
+        watches[i].watcher.owner = &watches[i];
+        etcd_watcher_index_add(&index, store, &watches[i].watcher, 3);
+    }
+    store_begin(store);
+    store_delete_range(store, &watches[1].watcher.range);
+    store_end(store);
+    work_slice = WORK_SLICE / 25; /* The same share as for a million keys. */
+    const char *ready = ready_watchers(&index, store);
+    work_slice = WORK_SLICE;
+    ck_assert_str_eq(ready, " all:3 one:3");
+    put_key(&etcd, "x");
+    store_compact(store, 4);
+    ck_assert_str_eq(ready_watchers(&index, store), "");
+    driver_destroy(&etcd);
+}
+END_TEST
+
 /* -- Comparison with a linear scan -- */
 
 enum { RANDOM_WATCHES = 200, RANDOM_STEPS = 4000 };
@@ -261,6 +293,7 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, compaction_wakes_watchers_that_may_have_missed_changes);
     tcase_add_loop_test(tcase, many_watchers_of_one_key_wake_once_in_several_slices, 0, 2);
     tcase_add_test(tcase, update_continues_within_a_large_revision);
+    tcase_add_test(tcase, large_deletion_takes_one_update_and_spares_other_watchers);
     tcase_add_loop_test(tcase, random_watchers_agree_with_a_linear_scan, 0, 5);
 }
 
