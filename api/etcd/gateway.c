@@ -25,7 +25,8 @@ static bool find_ending(const struct api *api, struct gateway_ending *out_ending
     const char *text = outage == NULL                           ? GRPC_SERVER_STOPPED
                        : outage->cause == NODE_OUTAGE_NO_LEADER ? GRPC_NO_LEADER
                                                                 : GRPC_CANNOT_SERVE;
-    *out_ending = (struct gateway_ending){.outage = outage, .error = {.code = GRPC_UNAVAILABLE, .text = text}};
+    *out_ending =
+        (struct gateway_ending){.outage = outage, .error = {.code = GRPC_UNAVAILABLE, .text = text}, .slice = work_done};
     return api->stopping || outage != NULL;
 }
 
@@ -35,6 +36,7 @@ static void run_turn(void *state) {
     bool ends = find_ending(gateway->api, &ending);
     gateway_watches_turn(gateway, ends ? &ending : NULL);
     gateway_elections_turn(gateway, ends ? &ending : NULL);
+    gateway->api->has_work |= ends && work_slice_is_over(ending.slice);
 }
 
 static void recheck_access(void *state) {

@@ -11,6 +11,7 @@
 #include "api/grpc/outcome.h"
 #include "api/http/answer.h"
 #include "api/submit/submit.h"
+#include "server/base/work.h"
 #include "server/machine/etcd/candidate.h"
 #include "server/machine/etcd/codec/protobuf.h"
 #include "server/machine/etcd/watcher_index.h"
@@ -115,12 +116,17 @@ struct gateway {
 struct gateway_ending {
     const struct node_outage *outage; /* NULL: the node is stopping. */
     struct gateway_error error;
+    uint64_t slice; /* The value of `work_done` when this turn began. */
 };
 
-/* Returns true if a watch stream or a waiting call that began at `begun_ms` must end now. */
+/* Returns true if a watch stream or a waiting call that began at `begun_ms` must end in this turn. */
 static inline bool gateway_ending_applies(const struct gateway *gateway, const struct gateway_ending *ending,
                                           uint64_t begun_ms) {
-    return ending->outage == NULL || gateway->api->now_ms >= node_outage_stream_end_ms(ending->outage, begun_ms);
+    enum { END_WORK = 512 /* Units of work to end a call, and to close its connection. */ };
+    bool applies = !work_slice_is_over(ending->slice) &&
+                   (ending->outage == NULL || gateway->api->now_ms >= node_outage_stream_end_ms(ending->outage, begun_ms));
+    work_count(applies ? END_WORK : 0, 0);
+    return applies;
 }
 
 /* -- Methods -- */

@@ -299,7 +299,10 @@ static void fail_stream(struct gateway_stream *stream, const struct problem *pro
 /* Moves a due watch that has caught up into the index, and any other to the end of the queue. */
 static void advance_watch(struct gateway_watch *watch, const struct store *store) {
     struct gateway_stream *stream = watch->stream;
-    if (watch->cancelled || (uint64_t)store->revision >= watch->from) {
+    if (watch->cancelled) { /* It stays first, because a later watch may have its ID. */
+        return;
+    }
+    if ((uint64_t)store->revision >= watch->from) {
         make_due(watch);
         return;
     }

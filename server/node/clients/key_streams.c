@@ -623,7 +623,9 @@ static void serve_streams(struct node *node) {
 
 static void end_unservable_streams(struct node *node) {
     struct key_streams *streams = node->key_streams;
-    for (size_t i = streams->count; i > 0; i = i - 1 < streams->count ? i - 1 : streams->count) {
+    uint64_t slice = work_done;
+    for (size_t i = streams->count; i > 0 && !work_slice_is_over(slice);
+         i = i - 1 < streams->count ? i - 1 : streams->count) {
         struct key_stream *stream = streams->list[i - 1];
         struct problem problem;
         if (stream->state != KEY_STREAM_READING &&

@@ -12,6 +12,8 @@
 #include <assert.h>
 #include <stdlib.h>
 
+enum { QUERY_WATCHES_END_WORK = 512 /* Units of work to end a watch, and to close its connection. */ };
+
 /* -- Topics and their watches -- */
 
 static int compare_topics(const void *left, const void *right) {
@@ -348,21 +350,24 @@ bool query_watches_must_end(const struct node *node, bool stale, uint64_t added_
     } else {
         return false;
     }
+    work_count(QUERY_WATCHES_END_WORK, 0);
     return true;
 }
 
 static void end_unservable_watches(struct node *node) {
     struct problem problem;
     bool healthy = !node->shutting_down && node_outage(node) == NULL;
+    uint64_t slice = work_done;
     for (size_t i = 0; i < node->query_watches->count && !healthy; i++) {
         struct query_watches_watch *watch = node->query_watches->list[i]->first;
-        for (; watch != NULL; watch = watch->next) {
+        for (; watch != NULL && !work_slice_is_over(slice); watch = watch->next) {
             bool is_open = watch->state == QUERY_WATCHES_OPEN || watch->state == QUERY_WATCHES_PAUSED;
             if (is_open && query_watches_must_end(node, watch->stale, watch->added_ms, &problem)) {
                 end_watch(watch, &problem);
             }
         }
     }
+    node->work |= work_slice_is_over(slice);
 }
 
 static bool is_round_due(const struct node *node) {

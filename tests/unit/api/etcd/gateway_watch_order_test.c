@@ -1,5 +1,7 @@
 /* When a watch stream sends created, canceled and progress responses, and in which order; and what it may hold. */
+#include "api/etcd/streams/watch.h"
 #include "server/base/memory.h"
+#include "server/base/work.h"
 #include "server/machine/etcd/store.h"
 #include "tests/unit/api/etcd/rpc.h"
 
@@ -302,6 +304,64 @@ START_TEST(large_revision_is_one_message_although_it_is_measured_in_slices) {
 }
 END_TEST
 
+static void hold_large_revision(void *context, enum fake_call_kind kind) {
+    const struct gateway_stream *watches = context;
+    watches->gateway->api->node->hold = kind == FAKE_QUERY && watches->large != NULL;
+}
+
+START_TEST(cancel_during_a_large_revision_is_confirmed_before_its_id_is_used_again) {
+    struct watching stream = open_stream(CREATE(ID("7")), false);
+    struct harness *harness = stream.harness;
+    struct gateway_stream *watches = ((struct gateway *)harness->api->extension_state)->streams;
+    expect(&stream, AT("2", ID("7") CREATED));
+    watches->large_bytes = 1;
+    work_slice = 16; /* Less than the work of one event. */
+    harness->node->called = hold_large_revision;
+    harness->node->called_context = watches;
+    put_long_key(harness, 1);
+    caller_settle(stream.caller);
+    ck_assert(harness->node->hold);
+    work_slice = WORK_SLICE;
+    harness->node->called = NULL;
+    send_message(&stream, CANCEL("7"));
+    send_message(&stream, CREATE(ID("7")));
+    harness->node->hold = false;
+    expect(&stream, AT("3", ID("7") ",\"events\":[{\"kv\":" KV "}]"));
+    expect(&stream, AT("3", ID("7") CANCELED));
+    expect(&stream, AT("3", ID("7") CREATED));
+    close_stream(&stream);
+}
+END_TEST
+
+/* With `_i`, the streams are observers. */
+START_TEST(outage_ends_streams_in_slices) {
+    struct watching stream = {.harness = gateway_begin()};
+    struct harness *harness = stream.harness;
+    const struct gateway *gateway = harness->api->extension_state;
+    put_other_key(harness);
+    stream.caller = caller_open(harness);
+    for (int i = 0; i < 2; i++) {
+        stream.reply =
+            _i == 0 ? begin_call(stream.caller, "/etcdserverpb.Watch/Watch", &etcd_watch_message_schema, CREATE(""), false)
+                    : caller_begin(stream.caller, "/v3electionpb.Election/Observe", "\x0a\x01x", 3, true, NULL, NULL);
+        caller_settle(stream.caller);
+    }
+    fake_node_begin_outage(harness->node, NODE_OUTAGE_NO_LEADER, ++harness->now_ms);
+    harness->api->now_ms = harness->now_ms;
+    work_slice = 1;
+    gateway_api.turn(harness->api->extension_state);
+    work_slice = WORK_SLICE;
+    ck_assert(_i == 0 ? gateway->streams != NULL && gateway->streams->next == NULL : gateway->candidates != NULL);
+    ck_assert(harness->api->has_work);
+    gateway_api.turn(harness->api->extension_state);
+    ck_assert(gateway->streams == NULL && gateway->candidates == NULL);
+    caller_await(stream.caller, stream.reply);
+    ck_assert_str_eq(stream.reply->status, "14");
+    caller_close(stream.caller);
+    gateway_end(harness);
+}
+END_TEST
+
 static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, negative_start_revision_is_rejected_and_uses_no_id);
     tcase_add_test(tcase, watch_of_a_future_revision_gets_no_notification_before_it);
@@ -316,6 +376,8 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, watch_beyond_the_account_ends_its_stream_so_that_the_client_resumes);
     tcase_add_loop_test(tcase, observer_or_lock_beyond_the_account_is_rejected, 0, 2);
     tcase_add_test(tcase, large_revision_is_one_message_although_it_is_measured_in_slices);
+    tcase_add_test(tcase, cancel_during_a_large_revision_is_confirmed_before_its_id_is_used_again);
+    tcase_add_loop_test(tcase, outage_ends_streams_in_slices, 0, 2);
 }
 
 CHECK_MAIN(add_tests)

@@ -1,5 +1,6 @@
 #include "server/node/clients/key_streams.h"
 
+#include "server/base/work.h"
 #include "server/common/account.h"
 #include "tests/unit/server/cluster.h"
 #include "tests/unit/server/cluster_diverging.h"
@@ -268,6 +269,23 @@ START_TEST(shutdown_ends_a_paused_stream_with_its_position) {
 }
 END_TEST
 
+START_TEST(streams_end_in_slices) {
+    struct cluster *cluster = create_cluster();
+    struct reader first = {0};
+    struct reader second = {0};
+    connect_reader(&first, cluster, 0, "a/", 2);
+    connect_reader(&second, cluster, 0, "a/", 2);
+    node_shut_down(first.node);
+    work_slice = 1;
+    key_streams_turn(first.node);
+    work_slice = WORK_SLICE;
+    ck_assert(first.ended != second.ended && node_has_work(first.node));
+    cluster_run(cluster, HEARTBEAT_MS);
+    ck_assert(first.ended == PROBLEM_SHUTTING_DOWN && second.ended == PROBLEM_SHUTTING_DOWN);
+    cluster_destroy(cluster);
+}
+END_TEST
+
 START_TEST(transaction_that_is_undone_has_no_events) {
     enum { VALUE_SIZE = 900000, READS = 20 };
     struct cluster *cluster = cluster_create(1, 5);
@@ -366,6 +384,7 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, lagging_node_waits_for_the_position_and_resets_after_a_snapshot);
     tcase_add_test(tcase, copy_from_a_diverged_state_is_reset);
     tcase_add_test(tcase, shutdown_ends_a_paused_stream_with_its_position);
+    tcase_add_test(tcase, streams_end_in_slices);
     tcase_add_test(tcase, transaction_that_is_undone_has_no_events);
     tcase_add_test(tcase, journal_keeps_long_keys_intact_within_its_bytes);
     tcase_add_test(tcase, topics_match_exactly_those_that_cover_a_key);
