@@ -1,5 +1,6 @@
 /* Creates and destroys proposals, and keeps lists of them. */
 #include "server/base/memory.h"
+#include "server/machine/registry.h"
 #include "server/node/clients/proposals.h"
 #include "server/node/node_state.h"
 
@@ -85,7 +86,9 @@ static uint32_t find_level(const struct node *node, const struct proposal *propo
     }
     bool has_time = machine->advance != NULL;
     uint32_t highest = 0;
-    if (node->applier.level >= CLUSTER_LEVEL_NEWEST) {
+    /* No command of a built-in state machine needs a later level than MACHINE_LEVEL_EVENTS. */
+    if (node->applier.level >= CLUSTER_LEVEL_NEWEST ||
+        (node->applier.level >= MACHINE_LEVEL_EVENTS && machine_by_name(machine->name) != NULL)) {
         return 0;
     }
     for (size_t i = 0; proposal->origins != NULL && i < proposal->count; i++) {
