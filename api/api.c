@@ -135,6 +135,7 @@ struct api *api_create(const struct api_options *options, const struct api_host 
         .allow_origins = options->allow_origins,
     };
     api->account.size = options->limits.account_bytes != 0 ? options->limits.account_bytes : API_ACCOUNT_BYTES;
+    api->account.allowance = api->account.size < API_AMPLE_BYTES ? api->account.size / 2 : SIZE_MAX;
     api->anonymous.size = api->account.size / API_ANONYMOUS_PART;
     api->throttle = (struct throttle){
         .node = node, .account = &api->account, .capacity = node_queued_bytes_max(node) / THROTTLE_QUEUE_PART};
@@ -263,6 +264,7 @@ void api_run(struct api *api, uint64_t now_ms, unsigned ready) {
         http_run(api->http, ready);
     }
     grpc_run(api->grpc, (ready & READY_GRPC) != 0);
+    connections_free_memory(http_connections(api->http));
     account_settle(&api->anonymous);
     account_settle(&api->account);
 }

@@ -20,9 +20,10 @@ enum {
     WRITES_AT_ONCE = 8,                  /* Limits one turn, because other connections wait for theirs. */
     SWEEP_MS = 50,                       /* Minimum interval between sweeps. */
     EVENTS_AT_ONCE = 64,
-    QUEUED_FRAME_BYTES = 256, /* Memory of a frame that waits in nghttp2. */
-    TURNS_US = 5000,          /* Time limit for the turns of one run: peers are waiting for responses. */
-    POLL_US = 1000            /* Time limit for polling again in one run, while polls find events. */
+    CONNECTION_BYTES = 16 * 1024, /* Memory of an idle connection, here and in nghttp2. */
+    QUEUED_FRAME_BYTES = 256,     /* Memory of a frame that waits in nghttp2. */
+    TURNS_US = 5000,              /* Time limit for the turns of one run: peers are waiting for responses. */
+    POLL_US = 1000                /* Time limit for polling again in one run, while polls find events. */
 };
 
 /* -- The run queue and the next sweep -- */
@@ -367,6 +368,7 @@ static struct grpc_connection *create_connection(struct grpc *grpc, int descript
     }
     connection->grpc = grpc;
     connection->client = account_add_client(&grpc->api->account, on_drop, connection);
+    account_set_buffers(connection->client, CONNECTION_BYTES + (secured ? API_TLS_BYTES : 0));
     connection->anonymous = account_add_client(&grpc->api->anonymous, on_drop_anonymous, connection);
     connection->listener = listener;
     connection->begun_ms = connection->received_ms = grpc->api->now_ms;

@@ -13,7 +13,7 @@
 #include <unistd.h>
 
 /* Sweeps are no closer together than this: deadlines are seconds. */
-enum { SWEEP_MS = 100, EVENTS_AT_ONCE = 64 };
+enum { SWEEP_MS = 100, EVENTS_AT_ONCE = 64, FRESH_MS = 1000 };
 
 bool connections_open(struct connections *connections, struct api *api, const struct connections_events *events) {
     *connections = (struct connections){.api = api, .events = events, .next_sweep_ms = UINT64_MAX, .next_ticket = 1};
@@ -100,6 +100,7 @@ void connections_shut(struct connection *connection) {
         if (connection->transport != NULL) {
             connection->transport->reset(connection->transport->context);
         } else {
+            account_set_buffers(connection->request.client, 0);
             shutdown(connection->descriptor, SHUT_RDWR);
             end_by_library(connection);
         }
@@ -153,13 +154,34 @@ static struct connection *find_quietest(struct connections *connections, struct 
     return connection;
 }
 
-static void make_room(struct connections *connections) {
+/* Returns true if the connection, or its request, is so young that it may be a probe. */
+static bool is_fresh(const struct connection *connection) {
+    return (connection->busy || !connection->used) && connection->all->api->now_ms < connection->quiet_since_ms + FRESH_MS;
+}
+
+void connections_free_memory(struct connections *connections) {
+    const struct account *account = &connections->api->account;
+    struct connection *victim;
+    while (account->excess > 0 && account->used > account->size / 2 &&
+           (victim = find_quietest(connections, &connections->idle)) != NULL && !is_fresh(victim)) {
+        api_record_limit(connections->api, LIMIT_IDLE_CONNECTIONS);
+        connections_shut(victim);
+    }
+}
+
+static void make_room(struct connections *connections, int descriptor) {
     size_t maximum = connections->api->options.limits.connections_max;
     size_t open = connections->open - connections->closing + connections->api->grpc_connections;
     if (open <= maximum) {
         return;
     }
     struct connection *victim = find_quietest(connections, &connections->idle);
+    /* One read from an HTTP/2 socket can add thousands of requests before a probe on another socket gets its turn. They
+     * exceed the limit for that moment, and the account bounds them. */
+    bool sockets_fit = open <= maximum + connections->multiplexed && open < (size_t)1 << (CONNECTIONS_SLOT_BITS - 1);
+    if (victim != NULL && is_fresh(victim) && victim->descriptor != descriptor && sockets_fit) {
+        return;
+    }
     if (victim == NULL && open > 2 * maximum) {
         victim = find_quietest(connections, &connections->served);
     }
@@ -180,7 +202,7 @@ static struct connection *add_slot(struct connections *connections, int descript
     connections->slots[connection->slot] = connection;
     connections->open++;
     connections_set_deadline(connection, CONNECTIONS_HEAD_MS);
-    make_room(connections);
+    make_room(connections, descriptor);
     connections_mark_quiet(connection);
     return connection;
 }
@@ -220,6 +242,7 @@ struct connection *connections_add(struct connections *connections, struct MHD_C
         begin_draining(connection);
     }
     gnutls_session_t session = connections_session(connection);
+    account_set_buffers(connection->request.client, API_HTTP_BYTES + (session != NULL ? API_TLS_BYTES : 0));
     connection->may_be_rejected = session != NULL && connection->listener != LISTENER_ALL;
     if (session != NULL && !tls_policy_prepare_session(api_tls(connections->api, connection->listener), session)) {
         connections_shut(connection);

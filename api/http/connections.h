@@ -137,6 +137,9 @@ struct connection *connections_add(struct connections *connections, struct MHD_C
 /* Adds a request by HTTP/2, which counts toward the same limit. `descriptor` stays the transport's. */
 struct connection *connections_add_multiplexed(struct connections *connections,
                                                const struct connection_transport *transport, int descriptor);
+/* Closes idle connections while their buffers help to fill more than half of the account. The other half lets a body
+ * double its buffer. Call it before account_settle. */
+void connections_free_memory(struct connections *connections);
 /* Makes `client` pay for the request. */
 void connections_set_client(struct connection *connection, struct account_client *client);
 /* Records that the connection was accepted, or has ended a request, so that it is evicted last. */

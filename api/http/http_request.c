@@ -111,6 +111,7 @@ void http_mark_peer(struct request *request, uint64_t id) {
     struct connection *connection = request->connection;
     connection->kept = connection->peer && connection->peer_id == id;
     connection->peer = true;
+    account_set_buffers(request->client, 0); /* So that the account does not drop it. */
     connection->peer_id = id;
 }
 

@@ -26,6 +26,9 @@ enum {
     API_ANONYMOUS_BODY_MAX = 4096,         /* A body for a route that needs no token. */
     API_RECHECK_MS = 10000,                /* Interval at which open requests are checked for an expired certificate. */
     API_ACCOUNT_BYTES = 640 * 1024 * 1024, /* The size of the account if the options give none. */
+    API_AMPLE_BYTES = 512 * 1024 * 1024,   /* With an account of this size, only their number limits connections. */
+    API_HTTP_BYTES = 52 * 1024,            /* Memory of an HTTP/1 connection; most of it is HTTP_POOL_BYTES. */
+    API_TLS_BYTES = 24 * 1024,             /* Memory of a connection's TLS session. */
     API_ANONYMOUS_PART = 8,                /* Anonymous calls get the size of the account divided by this. */
     API_SMALL_RESPONSE = 1024,             /* Size up to which a response, such as an error, is never rejected. */
     API_SMALL_BODY = 64 * 1024,            /* Size up to which a body is allocated at once. */
@@ -86,10 +89,11 @@ struct api {
     struct limit_hits limit_hits[LIMIT_COUNT];
 };
 
-/* Returns true if one more busy gRPC connection or endless response leaves file descriptors for peers. The server never
- * closes these two kinds to admit others. */
+/* Returns true if one more busy gRPC connection or endless response leaves file descriptors for peers, and memory for
+ * probes. The server never closes these two kinds to admit others. */
 static inline bool api_admits_lasting_connection(const struct api *api) {
-    return api->grpc_connections + api->http_streams < 2 * (size_t)api->options.limits.connections_max;
+    return api->grpc_connections + api->http_streams < 2 * (size_t)api->options.limits.connections_max &&
+           api->account.excess <= api->account.size / 4 * 3;
 }
 
 /* Returns the certificate for a listener of this kind, or NULL. */

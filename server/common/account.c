@@ -15,6 +15,7 @@ struct account_client {
     account_drop drop; /* NULL: the client was dropped or removed, and is not in the account's list. */
     void *context;
     size_t references; /* One for each open charge, and one until account_remove_client. */
+    size_t buffers;
     size_t held;
     size_t held_by_kind[CHARGE_KIND_COUNT];
 };
@@ -26,7 +27,22 @@ struct account_client *account_add_client(struct account *account, account_drop 
     return client;
 }
 
+static void add_used(struct account *account, size_t growth) {
+    account->used += growth;
+    account->peak = account->used > account->peak ? account->used : account->peak;
+}
+
+void account_set_buffers(struct account_client *client, size_t bytes) {
+    struct account *account = client->account;
+    size_t old_excess = account->excess;
+    account->buffers += bytes - client->buffers;
+    client->buffers = bytes;
+    account->excess = account->buffers > account->allowance ? account->buffers - account->allowance : 0;
+    add_used(account, account->excess - old_excess);
+}
+
 static void unlist_client(struct account_client *client) {
+    account_set_buffers(client, 0);
     if (client->drop != NULL) {
         client->drop = NULL;
         LIST_UNLINK(client->account->clients, client);
@@ -46,17 +62,14 @@ void account_remove_client(struct account_client *client) {
     }
 }
 
-size_t account_held(const struct account_client *client) {
-    return client->held;
-}
-
-/* Returns the client that holds most, or NULL. The total leaves out dropped clients, whose memory will soon be free. */
+/* Returns the oldest of the clients that hold most, or NULL. The total leaves out dropped clients, whose memory will soon
+ * be free. */
 static struct account_client *find_largest(const struct account *account, size_t *out_total) {
     struct account_client *largest = account->clients;
-    *out_total = 0;
+    *out_total = account->excess;
     for (struct account_client *client = largest; client != NULL; client = client->next) {
         *out_total += client->held;
-        largest = client->held >= largest->held ? client : largest; /* A tie goes to the oldest. */
+        largest = client->held + client->buffers >= largest->held + largest->buffers ? client : largest;
     }
     return largest;
 }
@@ -82,7 +95,7 @@ static enum limit name_largest_kind(const struct account_client *client) {
     for (enum charge_kind kind = largest; kind < CHARGE_KIND_COUNT; kind++) {
         largest = client->held_by_kind[kind] > client->held_by_kind[largest] ? kind : largest;
     }
-    return charge_limit(largest);
+    return client->held == 0 ? LIMIT_CONNECTIONS : charge_limit(largest);
 }
 
 void account_settle(struct account *account) {
@@ -119,11 +132,9 @@ void charge_set(struct charge *charge, size_t bytes) {
     size_t growth = bytes - charge->bytes; /* Wraps around if the charge shrinks, and so do the sums. */
     charge->bytes = bytes;
     if (client != NULL) {
-        struct account *account = client->account;
         client->held += growth;
         client->held_by_kind[charge->kind] += growth;
-        account->used += growth;
-        account->peak = account->used > account->peak ? account->used : account->peak;
+        add_used(client->account, growth);
     }
 }
 

@@ -2,7 +2,10 @@
  * the node holds for it, such as a body, a response or a watch, embeds a charge.
  *
  * When the account is nearly used up, a charge may grow only if its client holds little, or much less than another client.
- * When it is overdrawn, account_settle drops the clients that hold most. Everything runs on the reactor's thread. */
+ * When it is overdrawn, account_settle drops the clients that hold most.
+ *
+ * The buffers of the connections themselves have an allowance, and only their excess counts. So the usual number of
+ * connections takes nothing from the largest request. Everything runs on the reactor's thread. */
 #ifndef RAFTD_COMMON_ACCOUNT_H
 #define RAFTD_COMMON_ACCOUNT_H
 
@@ -22,11 +25,14 @@ enum charge_kind {
 
 struct account_client;
 
-/* Must be zero-initialized, except for `size`. */
+/* Must be zero-initialized, except for `size` and `allowance`. */
 struct account {
-    size_t size; /* Bytes. */
-    size_t used; /* Bytes of all charges. */
-    size_t peak; /* The highest value of `used`. */
+    size_t size;      /* Bytes. */
+    size_t used;      /* Bytes of all charges, and `excess`. */
+    size_t allowance; /* Bytes that the buffers of connections may take outside the account. */
+    size_t buffers;   /* Bytes that they take. */
+    size_t excess;    /* The part of `buffers` beyond `allowance`. */
+    size_t peak;      /* The highest value of `used`. */
     struct account_client *clients;
     size_t largest; /* The bytes of the client that held most at some time since account_settle; 0: not known. */
 };
@@ -44,8 +50,8 @@ typedef void (*account_drop)(void *context, enum limit limit);
 struct account_client *account_add_client(struct account *account, account_drop drop, void *context);
 /* Ends the client. Its open charges stay valid, and count until they are closed. Accepts NULL. */
 void account_remove_client(struct account_client *client);
-/* Returns the bytes that the client holds. */
-size_t account_held(const struct account_client *client);
+/* Sets the bytes that the client's connection takes even while it is idle. They count until it is dropped or removed. */
+void account_set_buffers(struct account_client *client, size_t bytes);
 /* Returns true if the client may hold `bytes` more. `client` may be NULL. */
 bool account_admits(const struct account_client *client, size_t bytes);
 /* Drops clients while the account is overdrawn. Call it in every turn, outside the callbacks of any client. */

@@ -359,6 +359,47 @@ START_TEST(a_condition_in_a_trailer_is_rejected) {
 }
 END_TEST
 
+START_TEST(flood_of_requests_evicts_no_fresh_probe) {
+    struct harness *harness = gateway_create();
+    harness->options.limits.connections_max = 4;
+    harness_start(harness);
+    int probe = client_open(harness);
+    client_send_text(harness, probe, "GET /healthz HTTP/1.1\r\n");
+    while (http_connection_count(harness->api->http) == 0) {
+        harness_turn(harness);
+    }
+    struct caller *caller = caller_open(harness);
+    for (int i = 0; i < 30; i++) {
+        caller_request(caller, "POST", i < 15 ? "/v3/kv/put" : "/nothing", FIELDS("content-length", "2"), "{", false);
+    }
+    check_response(fetch(caller, "GET", "/healthz", NULL, NULL), "200", "");
+    client_send_text(harness, probe, "Host: localhost\r\n\r\n");
+    struct reply reply = client_read(harness, probe);
+    ck_assert_uint_eq(reply.status, 200);
+    reply_free(&reply);
+    close(probe);
+    finish(caller);
+}
+END_TEST
+
+START_TEST(small_node_closes_an_idle_connection_for_a_new_one) {
+    struct harness *harness = gateway_create();
+    harness->options.limits.account_bytes = 400 * (size_t)1024;
+    harness_start(harness);
+    struct caller *callers[40];
+    for (size_t i = 0; i < 40; i++) {
+        callers[i] = caller_open(harness);
+        check_response(fetch(callers[i], "GET", "/healthz", NULL, NULL), "200", "");
+    }
+    ck_assert_uint_lt(harness->api->grpc_connections, 40);
+    check_limit_hits(harness, LIMIT_IDLE_CONNECTIONS, 40 - harness->api->grpc_connections);
+    for (size_t i = 1; i < 40; i++) {
+        caller_close(callers[i]);
+    }
+    finish(callers[0]);
+}
+END_TEST
+
 static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, a_condition_in_a_trailer_is_rejected);
     tcase_add_test(tcase, response_and_metrics_equal_those_of_http_1);
@@ -373,6 +414,8 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, stream_delivers_events_and_is_reset_if_it_is_not_read);
     tcase_add_test(tcase, shutdown_completes_open_requests);
     tcase_add_test(tcase, grpc_call_by_http_1_gets_an_error_that_names_alpn);
+    tcase_add_test(tcase, flood_of_requests_evicts_no_fresh_probe);
+    tcase_add_test(tcase, small_node_closes_an_idle_connection_for_a_new_one);
 }
 
 CHECK_MAIN(add_tests)

@@ -598,6 +598,42 @@ START_TEST(three_hundred_idle_connections_slow_nobody) {
 }
 END_TEST
 
+START_TEST(small_node_closes_idle_connections_first) {
+    enum { CLIENTS = 16 };
+    struct harness *harness = harness_create();
+    harness->options.limits.account_bytes = 9 * (size_t)API_HTTP_BYTES + 1024;
+    harness_start(harness);
+    int peer = client_open(harness);
+    send_vote(harness, peer);
+    harness->node->hold = true;
+    int waiting = client_open(harness);
+    size_t calls = harness->node->call_count;
+    client_send_text(harness, waiting, "POST /v1/propose HTTP/1.1\r\nHost: localhost\r\nContent-Length: 1\r\n\r\n1");
+    harness_until_calls(harness, calls + 1);
+    int clients[CLIENTS];
+    for (int i = 0; i < CLIENTS; i++) {
+        clients[i] = client_open(harness);
+        ck_assert(exchange(harness, clients[i], HEALTH));
+    }
+    check_limit_hits(harness, LIMIT_IDLE_CONNECTIONS, CLIENTS / 2);
+    for (int i = 0; i < CLIENTS; i++) {
+        ck_assert(i < CLIENTS / 2 ? client_sees_end(harness, clients[i]) : client_is_open(harness, clients[i]));
+        close(clients[i]);
+    }
+    ck_assert(client_is_open(harness, peer) && client_is_open(harness, waiting));
+    close(peer);
+    close(waiting);
+    harness_end(harness);
+}
+END_TEST
+
+START_TEST(large_node_limits_connections_only_by_their_number) {
+    struct harness *harness = harness_begin();
+    ck_assert_uint_eq(harness->api->account.allowance, SIZE_MAX);
+    harness_end(harness);
+}
+END_TEST
+
 static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, a_connection_that_says_nothing_is_closed_after_ten_seconds);
     tcase_add_test(tcase, a_drip_feeder_of_the_head_is_closed_though_it_goes_on);
@@ -627,6 +663,8 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, when_all_are_busy_twice_the_limit_is_where_waiting_clients_go);
     tcase_add_loop_test(tcase, with_few_descriptors_newcomers_are_served_all_the_same, 0, 2);
     tcase_add_test(tcase, three_hundred_idle_connections_slow_nobody);
+    tcase_add_test(tcase, small_node_closes_idle_connections_first);
+    tcase_add_test(tcase, large_node_limits_connections_only_by_their_number);
 }
 
 CHECK_MAIN(add_tests)

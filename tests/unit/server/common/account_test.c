@@ -86,12 +86,26 @@ START_TEST(charge_without_a_client_counts_once_it_is_moved_to_one) {
 }
 END_TEST
 
+START_TEST(buffers_count_beyond_their_allowance) {
+    account.allowance = SIZE;
+    account_set_buffers(holders[0].client, SIZE);
+    ck_assert(try_mib(1, 15));
+    account_set_buffers(holders[2].client, (size_t)2 * MIB);
+    ck_assert_uint_eq(account.used, SIZE + MIB);
+    account_settle(&account);
+    ck_assert_int_eq(holders[0].dropped_for, LIMIT_CONNECTIONS);
+    ck_assert_int_eq(holders[1].dropped_for, LIMIT_NONE);
+    ck_assert_uint_eq(account.used, (size_t)15 * MIB);
+}
+END_TEST
+
 static void add_tests(TCase *tcase) {
     tcase_add_checked_fixture(tcase, set_up, tear_down);
     tcase_add_test(tcase, largest_client_is_rejected_and_small_ones_use_the_reserve);
     tcase_add_test(tcase, much_smaller_client_displaces_the_largest);
     tcase_add_test(tcase, clients_are_dropped_until_the_rest_fits);
     tcase_add_test(tcase, charge_without_a_client_counts_once_it_is_moved_to_one);
+    tcase_add_test(tcase, buffers_count_beyond_their_allowance);
 }
 
 CHECK_MAIN(add_tests)

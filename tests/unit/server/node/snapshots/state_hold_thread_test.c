@@ -173,9 +173,9 @@ START_TEST(replaced_bytes_are_charged_once_and_up_to_what_a_hold_shares) {
     ck_assert_uint_eq(account.used, 200);
     scene.node->replaced_bytes += 4 * mib;
     node_recharge_holds(scene.node);
-    ck_assert_uint_eq(account_held(clients[0]), 100 + mib);
-    ck_assert_uint_eq(account_held(clients[1]), 100 + (3 * mib));
+    ck_assert_uint_eq(account.used, 200 + (4 * mib));
     node_release_state(holds[1]);
+    ck_assert_uint_eq(account.used, 100 + mib);
     scene.node->replaced_bytes += mib;
     node_recharge_holds(scene.node);
     ck_assert_uint_eq(account.used, 100 + (3 * mib));
