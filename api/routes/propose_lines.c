@@ -147,8 +147,15 @@ static void write_verdict(const struct request *request, const struct verdict *v
     answer_problem_body(request, &problem, problem_status(problem.code), member, verdict->offset, writer);
 }
 
-static size_t size_with_results(const struct batch *batch, const struct message_outcome *outcomes, size_t count) {
-    size_t size = batch->count * API_LINE_BYTES;
+/* Returns the memory to reserve for the lines of the response. Most lines are far shorter than their maximum, so a small
+ * node accepts any number of them while it holds little else. */
+static size_t size_of_lines(const struct request *request, const struct batch *batch) {
+    size_t most = request->api->account.size / 4 * 3;
+    return batch->count * API_LINE_BYTES < most ? batch->count * API_LINE_BYTES : most;
+}
+
+static size_t size_of_results(const struct message_outcome *outcomes, size_t count) {
+    size_t size = 0;
     for (size_t i = 0; i < count; i++) {
         size += outcomes[i].result.size;
     }
@@ -159,10 +166,11 @@ static void answer_lines(struct request *request, const struct batch *batch, con
                          size_t count) {
     assert(count == batch->command_count);
     /* What changed is told in any case; results are left out where they would take too much memory. */
-    size_t size = size_with_results(batch, outcomes, count);
+    size_t size = size_of_lines(request, batch) + size_of_results(outcomes, count);
+    charge_set(&request->body_charge, 0);
     bool room = answer_has_room(request, size);
     struct json_writer writer = {0};
-    json_writer_reserve(&writer, room ? size : batch->count * API_LINE_BYTES);
+    json_writer_reserve(&writer, room ? size : size_of_lines(request, batch));
     raft_index highest = 0;
     for (size_t i = 0; i < batch->count; i++) {
         if (batch->verdicts[i].code != PROBLEM_NONE) {
@@ -302,6 +310,14 @@ static bool submit_lines(struct request *request, struct batch *batch) {
         answer_problem(request, &problem);
         return false;
     }
+    /* The response replaces the body, so the larger of the two counts. */
+    size_t reserved = size_of_lines(request, batch);
+    charge_set(&request->body_charge, batch->body->size > reserved ? batch->body->size - reserved : 0);
+    if (!answer_has_room(request, reserved)) {
+        problem_set(&problem, PROBLEM_OVERLOADED, false, "too many large responses are waiting to be read; try again soon");
+        answer_problem(request, &problem);
+        return false;
+    }
     if (batch->rest.at < batch->rest.end) { /* The node completes an empty stale read as soon as the loop has time. */
         const struct api_read read = {
             .query.consistency = NODE_STALE, .metrics = SUBMISSION_UNCOUNTED, .done = on_turn, .context = request};
@@ -309,15 +325,12 @@ static bool submit_lines(struct request *request, struct batch *batch) {
         request_wait(request, undo, batch);
         return api_read(submission, read, &problem);
     }
-    charge_set(&request->body_charge, 0); /* The queue counts it from here on, and the response needs the space. */
     request->api->http_metrics.commands[HTTP_METRICS_INVALID] += batch->count - batch->command_count;
     audit_denial(request, batch);
-    if (!answer_has_room(request, batch->count * API_LINE_BYTES)) {
-        problem_set(&problem, PROBLEM_OVERLOADED, false, "too many large responses are waiting to be read; try again soon");
-        answer_problem(request, &problem);
-    } else if (batch->command_count > 0) {
+    if (batch->command_count > 0) {
         return propose_batch(request, batch);
-    } else if (is_elsewhere(request)) { /* For a batch with commands, the node reports that. */
+    }
+    if (is_elsewhere(request)) { /* For a batch with commands, the node reports that. */
         problem_set(&problem, PROBLEM_NOT_LEADER, false, "this node is not the leader");
         redirect_or_problem(request, &problem);
     } else {

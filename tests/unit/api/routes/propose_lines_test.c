@@ -406,6 +406,37 @@ START_TEST(nothing_has_no_lines) {
 }
 END_TEST
 
+START_TEST(queued_body_is_charged_and_a_small_node_accepts_many_lines) {
+    enum { BYTES = 1000000, LINES = 10000 };
+    struct harness *harness = harness_create();
+    harness->options.limits.ndjson_bytes_max = BYTES;
+    harness->options.limits.account_bytes = BYTES + (BYTES / 4);
+    harness_start(harness);
+    char *body = memory_zalloc(BYTES + 1);
+    memset(body, ' ', BYTES);
+    for (size_t i = 0; i < LINES; i++) {
+        body[2 * i] = '1';
+        body[(2 * i) + 1] = '\n';
+    }
+    struct reply reply = ask(harness, "POST", "/v1/propose", "Content-Type: application/x-ndjson\r\n", body);
+    ck_assert_uint_eq(reply.status, 200);
+    reply_free(&reply);
+    harness->node->hold = true;
+    size_t calls = harness->node->call_count;
+    memset(body + 2, ' ', BYTES - 2);
+    int client = client_open(harness);
+    client_send_text(harness, client,
+                     "POST /v1/propose HTTP/1.1\r\nHost: localhost\r\nContent-Type: application/x-ndjson\r\n"
+                     "Content-Length: 1000000\r\n\r\n");
+    client_send_text(harness, client, body);
+    harness_until_calls(harness, calls + 1);
+    ck_assert_uint_ge(harness->api->account.used, BYTES - API_LINE_BYTES);
+    close(client);
+    harness_end(harness);
+    free(body);
+}
+END_TEST
+
 static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, large_body_is_judged_over_several_turns);
     tcase_add_test(tcase, room_for_the_answers_lines_is_there_before_anything_is_appended);
@@ -428,6 +459,7 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, blank_lines_are_passed_over);
     tcase_add_test(tcase, a_carriage_return_stays_with_its_line);
     tcase_add_test(tcase, nothing_has_no_lines);
+    tcase_add_test(tcase, queued_body_is_charged_and_a_small_node_accepts_many_lines);
 }
 
 CHECK_MAIN(add_tests)
