@@ -14,6 +14,7 @@ enum {
     DECIMALS_MAX = 17,          /* More say nothing about a double. */
     DOUBLE_SIZE_MAX = 309 + 32, /* Digits before the point of the largest double; sign, point, decimals, NUL. */
     UINT64_SIZE_MAX = 20,
+    TAKEN_SPARE_MAX = 8192,
     FIRST_CAPACITY = 256,    /* Most answers fit. */
     LARGE_CAPACITY = 1 << 20 /* From here on half as much is spare: malloc keeps no more than 32 MiB at hand. */
 };
@@ -168,7 +169,8 @@ void json_write_member_bool(struct json_writer *writer, const char *name, bool t
 char *json_writer_take(struct json_writer *writer, size_t *out_size) {
     assert(writer->depth == 0);
     *json_write_room(writer, 1) = '\0';
-    char *text = writer->data;
+    bool is_wasteful = writer->capacity - writer->size > TAKEN_SPARE_MAX; /* Callers account for the size only. */
+    char *text = is_wasteful ? memory_realloc(writer->data, writer->size + 1) : writer->data;
     *out_size = writer->size;
     *writer = (struct json_writer){0};
     return text;

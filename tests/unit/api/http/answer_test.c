@@ -4,6 +4,7 @@
 #include "tests/support/check_main.h"
 #include "tests/unit/api/harness.h"
 
+#include <malloc.h>
 #include <string.h>
 
 static bool has_raft_fields(const struct reply *reply) {
@@ -170,6 +171,22 @@ START_TEST(large_answers_together_are_bounded_and_none_is_lost_that_changed_some
 }
 END_TEST
 
+START_TEST(unread_response_takes_no_more_than_its_charge) {
+    struct harness *harness = harness_begin();
+    const size_t size = 16 << 20;
+    char *result = memory_zalloc(size + 1);
+    harness->node->result = memset(result, '1', size);
+    struct mallinfo2 before = mallinfo2();
+    int sleeper = ask_and_sleep(harness, "/v1/query?q=1");
+    struct mallinfo2 after = mallinfo2();
+    ck_assert_uint_le(after.uordblks + after.hblkhd,
+                      before.uordblks + before.hblkhd + harness->api->account.used + (size / 8));
+    close(sleeper);
+    harness_end(harness);
+    free(result);
+}
+END_TEST
+
 static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, a_code_that_the_route_cannot_have_is_relayed_all_the_same);
     tcase_add_test(tcase, client_that_reads_nothing_is_dropped_for_a_smaller_one);
@@ -179,6 +196,7 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, no_answer_is_to_be_kept_but_files_that_have_a_version);
     tcase_add_test(tcase, the_largest_numbers_are_written_whole);
     tcase_add_test(tcase, a_detail_that_is_not_utf_8_is_still_json);
+    tcase_add_test(tcase, unread_response_takes_no_more_than_its_charge);
 }
 
 CHECK_MAIN(add_tests)
