@@ -2,6 +2,7 @@
 #include "server/node/clients/proposals.h"
 
 #include "server/base/memory.h"
+#include "server/base/work.h"
 #include "server/node/clients/cluster_time.h"
 #include "server/node/clients/state_quota.h"
 #include "server/node/disk_space.h"
@@ -27,6 +28,7 @@ static struct proposal **find_link(struct proposals *proposals, uint64_t ticket)
     struct proposal **link = &proposals->buckets[ticket % PROPOSALS_BUCKETS];
     while (*link != NULL && (*link)->ticket != ticket) {
         link = &(*link)->next_in_bucket;
+        work_count(1, 0);
     }
     return link;
 }

@@ -1,3 +1,4 @@
+#include "server/base/work.h"
 #include "tests/unit/server/cluster.h"
 #include "tests/support/check_main.h"
 
@@ -494,6 +495,39 @@ START_TEST(a_command_in_a_body_of_white_space_does_not_keep_it_all_in_memory) {
 }
 END_TEST
 
+static void fail_if_called(void *context, const struct message_outcome *outcomes, size_t count) {
+    (void)context;
+    (void)outcomes;
+    ck_abort_msg("%zu withdrawn commands got a response", count);
+}
+
+START_TEST(adding_or_removing_a_call_costs_the_same_with_many_pending) {
+    enum { CALLS = 20000 };
+    struct cluster *cluster = cluster_create(1, 31);
+    cluster->members[0].options.limits.queued_commands_max = CALLS;
+    cluster->members[0].options.limits.queued_bytes_max = UINT64_MAX;
+    struct node *node = cluster->members[cluster_form(cluster)].node;
+    static const char put[] = PUT("a", "1");
+    struct buffer *body = buffer_take(memory_copy(put, sizeof put), sizeof put - 1);
+    const struct node_proposal proposal = {
+        .body = body, .commands = &(struct json_span){body->data, body->size}, .count = 1};
+    static uint64_t tickets[CALLS];
+    uint64_t begun = work_done;
+    for (size_t i = 0; i < CALLS; i++) {
+        tickets[i] = node_propose(node, &proposal, (struct node_wait){.timeout_ms = 1000}, fail_if_called, NULL);
+    }
+    for (size_t i = CALLS; i > 0; i--) {
+        ck_assert(node_withdraw(node, tickets[i - 1]));
+    }
+    ck_assert_uint_gt(work_done, begun); /* The search is metered. */
+    ck_assert_uint_le(work_done - begun, (uint64_t)2 * CALLS);
+    cluster_run(cluster, HEARTBEAT_MS);
+    ck_assert_uint_eq(commands_in_log(cluster, 0), 0);
+    buffer_release(body);
+    cluster_destroy(cluster);
+}
+END_TEST
+
 static void add_tests(TCase *tcase) {
     tcase_add_loop_test(tcase, a_command_proposed_anywhere_is_answered_with_the_machines_exact_bytes, 0, 3);
     tcase_add_loop_test(tcase, commands_of_one_request_are_appended_in_order_and_answered_in_order, 0, 3);
@@ -519,6 +553,7 @@ static void add_tests(TCase *tcase) {
     tcase_add_loop_test(tcase, shutting_down_lets_what_is_under_way_end_within_the_grace, 0, 2);
     tcase_add_loop_test(tcase, when_the_grace_is_over_what_is_under_way_is_unknown, 0, 2);
     tcase_add_test(tcase, a_command_in_a_body_of_white_space_does_not_keep_it_all_in_memory);
+    tcase_add_test(tcase, adding_or_removing_a_call_costs_the_same_with_many_pending);
 }
 
 CHECK_MAIN(add_tests)
