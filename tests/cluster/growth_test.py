@@ -75,7 +75,6 @@ class HashmapTest(KeyChecks, ClusterTest):
 
 class RegisterTest(Checks, ClusterTest):
     machine = "register"
-    test_cost_of_open_calls = long_form(Checks.test_cost_of_open_calls)
     test_memory_of_unread_responses = long_form(Checks.test_memory_of_unread_responses)
 
 

@@ -164,8 +164,8 @@ class Checks:
 
     def test_cost_of_open_calls(self):
         """The node's clock nearly stands still, so that the timers of thousands of calls add no work."""
-        subject = self.start(MEMORY_BYTES, "--max-connections", "10000", clock_percent=1)
         for name, call, row in list_rows(self.machine, Held, short=SHORT):
+            subject = self.start(MEMORY_BYTES, "--max-connections", "10000", clock_percent=1)
             planted = subject.plant(USUAL._replace(keys=10))
             subject.write_large_values(1)
             before = subject.measure()
@@ -173,6 +173,7 @@ class Checks:
                 with Client(subject.node.port) as client:
                     self.check_costs(Items(client, call, row, planted), before)
                 subject.wait_for_account(before)
+            subject.node.kill()
 
     def check_costs(self, items, before):
         subject, usual_costs = self.subject, None
