@@ -19,7 +19,8 @@ PRELOADS = f"{LIBRARIES}/../growth/meter.so {LIBRARIES}/drift_clock.so"
 WORK, TURN_WORK, TURN_NS, HEAP, PEAK_HEAP = range(5)  # The figures of meter.c.
 PROPOSE = "/v1/propose?timeout=60s"
 OPTIONS = ["--cache-bytes", "64KiB", "--snapshot-entries", "10000000"]
-LEASE_KEYS_MAX, BATCH_KEYS, TAIL_BYTES = 100000, 25000, 16 << 20
+LEASE_KEYS = 99000  # Leaves space for the requests that add keys to the lease.
+BATCH_KEYS, TAIL_BYTES = 25000, 16 << 20
 
 # `heap` is the meter's figure, less the state and its history. The others are the node's own.
 Memory = namedtuple("Memory", "heap state history account account_max")
@@ -60,9 +61,9 @@ def encode_keys(machine, first, end, value):
     """Returns the lines that write these keys. The first keys of etcd have a lease, and there is a further lease for every tenth key."""
     if machine == "hashmap":
         return b"".join(b'{"op":"put","key":"k/%07d","value":"%s"}\n' % (i, value) for i in range(first, end))
-    line = b'{"put":{"key":"%%s","value":"%s","lease":%d}}\n' % (base64.b64encode(value), LEASE * (end <= LEASE_KEYS_MAX))
+    line = b'{"put":{"key":"%%s","value":"%s","lease":%%d}}\n' % base64.b64encode(value)
     leases = b"".join(b'{"grant":{"ID":%d,"TTL":%d}}\n' % (LEASE + i, TTL_S) for i in range(first // 10, end // 10))
-    return leases + b"".join(line % base64.b64encode(b"k/%07d" % i) for i in range(first, end))
+    return leases + b"".join(line % (base64.b64encode(b"k/%07d" % i), LEASE * (i < LEASE_KEYS)) for i in range(first, end))
 
 
 class Subject:

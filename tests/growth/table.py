@@ -233,7 +233,7 @@ def list_routes(machine):
 
 
 # The short form has time to keep calls open, or to send a burst, only for the rows that match.
-SHORT = "|".join(["Watch/Watch one range", "Lock/Lock", "KV/Range large", "KV/Txn ignore_value", "hashmap: POST /v1/query list large",
+SHORT = "|".join(["Watch/Watch one range", "KV/Range large", "KV/Txn ignore_value", "hashmap: POST /v1/query list large",
                   "hashmap: GET /v1/kv/.* one range", "hashmap: PUT"])
 
 # Known faults: the checks whose names match are reported as skipped if they fail.
