@@ -10,6 +10,7 @@
 #include "server/base/list.h"
 #include "server/base/memory.h"
 #include "server/base/now.h"
+#include "server/base/work.h"
 
 #include <stdlib.h>
 #include <sys/epoll.h>
@@ -20,6 +21,7 @@ enum {
     WRITES_AT_ONCE = 8,                  /* Limits one turn, because other connections wait for theirs. */
     SWEEP_MS = 50,                       /* Minimum interval between sweeps. */
     EVENTS_AT_ONCE = 64,
+    CANCEL_WORK = 128,            /* Units of work to cancel a call. */
     CONNECTION_BYTES = 16 * 1024, /* Memory of an idle connection, here and in nghttp2. */
     QUEUED_FRAME_BYTES = 256,     /* Memory of a frame that waits in nghttp2. */
     TURNS_US = 5000,              /* Time limit for the turns of one run: peers are waiting for responses. */
@@ -75,6 +77,19 @@ static void destroy_connection(struct grpc_connection *connection) {
     free(connection->fields.text);
     free(connection->backlog);
     free(connection);
+}
+
+/* Cancels calls for one slice of work, and frees the connection after the last one. */
+static void abandon_connection(struct grpc_connection *connection) {
+    connection->lost = true;
+    for (uint64_t slice = work_done; connection->streams != NULL; work_count(CANCEL_WORK, 0)) {
+        if (work_slice_is_over(slice)) {
+            grpc_connection_wake(connection);
+            return;
+        }
+        grpc_stream_destroy(connection->streams);
+    }
+    destroy_connection(connection);
 }
 
 /* -- Sending -- */
@@ -150,6 +165,9 @@ static void end_streams(const struct grpc_connection *connection) {
 }
 
 static bool write_output(struct grpc_connection *connection) {
+    if (connection->lost) { /* nghttp2 still points to the calls that are freed. */
+        return false;
+    }
     if (grpc_connection_submit_goaway(connection)) {
         end_streams(connection);
     }
@@ -250,7 +268,7 @@ static void run_turn(struct grpc_connection *connection) {
         return;
     }
     if (!alive || !write_output(connection) || !read_input(connection)) {
-        destroy_connection(connection);
+        abandon_connection(connection);
         return;
     }
     charge_backlog(connection);

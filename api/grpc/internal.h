@@ -205,6 +205,7 @@ struct grpc_connection {
     bool established;          /* The client's first frame has arrived. */
     bool too_many_pings;       /* The client has sent too many PINGs, and gets GOAWAY. */
     bool closing;              /* Everything is sent; the server waits for the client to close. */
+    bool lost;                 /* The connection has failed. Its calls are cancelled over several turns. */
     bool released;             /* The server has stopped holding back its first frame. */
     bool delayed;              /* The connection was held because of an outage. */
     bool has_no_other_node;    /* The client has repeated a refused call on this connection. */

@@ -3,6 +3,7 @@
 #include "server/access/tls_policy.h"
 #include "server/base/list.h"
 #include "server/base/memory.h"
+#include "server/base/work.h"
 
 #include <assert.h>
 #include <stdlib.h>
@@ -454,7 +455,10 @@ void connections_end_stuck(struct connections *connections) {
     }
 }
 
+/* Yields after a slice of work. The descriptor then stays readable. */
 void connections_collect_hang_ups(struct connections *connections) {
+    enum { CLOSE_WORK = 512 /* Units of work to close a connection. */ };
+    const uint64_t slice = work_done;
     struct epoll_event events[EVENTS_AT_ONCE];
     int count;
     do {
@@ -465,9 +469,10 @@ void connections_collect_hang_ups(struct connections *connections) {
                 lingering_hear(&connections->lingering, connections->api->now_ms);
                 continue;
             }
+            work_count(CLOSE_WORK, 0);
             connections_hang_up(connection);
         }
-    } while (count == EVENTS_AT_ONCE);
+    } while (count == EVENTS_AT_ONCE && !work_slice_is_over(slice));
 }
 
 bool connections_has_writers(const struct connections *connections, uint64_t now_ms) {

@@ -5,10 +5,12 @@
 #include "tests/unit/api/grpc/calls.h"
 
 #include "server/base/memory.h"
+#include "server/base/work.h"
 
 #include <stdlib.h>
 #include <string.h>
 #include <sys/resource.h>
+#include <sys/socket.h>
 #include <unistd.h>
 
 static struct harness *start_server(void) {
@@ -237,6 +239,31 @@ START_TEST(reset_calls_are_all_cancelled) {
 }
 END_TEST
 
+START_TEST(calls_of_a_lost_connection_are_cancelled_in_slices) {
+    enum { CALLS = 20 };
+    struct harness *harness = start_server();
+    struct caller *caller = caller_open(harness);
+    for (int i = 0; i < CALLS; i++) {
+        (void)caller_begin(caller, "/test.Echo/Silent", "", 0, true, NULL, NULL);
+    }
+    while (calls_seen.begun < CALLS) {
+        caller_turn(caller);
+    }
+    shutdown(caller->client, SHUT_RDWR);
+    work_slice = 1;
+    while (calls_seen.cancelled == 0) {
+        harness_turn(harness);
+    }
+    work_slice = WORK_SLICE;
+    ck_assert_uint_lt(calls_seen.cancelled, CALLS);
+    ck_assert_uint_eq(api_timeout_ms(harness->api, harness->now_ms), 0);
+    harness_turn(harness);
+    ck_assert_uint_eq(calls_seen.cancelled, CALLS);
+    ck_assert_uint_eq(harness->api->grpc_connections, 0);
+    stop_server(caller);
+}
+END_TEST
+
 /* -- Pings -- */
 
 static bool has_pings(const struct caller *caller) {
@@ -389,6 +416,7 @@ static void add_tests(TCase *tcase) {
     tcase_add_loop_test(tcase, unread_large_responses_are_bounded, 0, 2);
     tcase_add_test(tcase, unread_stream_is_reset);
     tcase_add_test(tcase, reset_calls_are_all_cancelled);
+    tcase_add_test(tcase, calls_of_a_lost_connection_are_cancelled_in_slices);
     tcase_add_test(tcase, pings_between_calls_are_acknowledged_but_a_flood_gets_goaway);
     tcase_add_test(tcase, connection_beyond_the_limit_evicts_an_idle_one);
     tcase_add_test(tcase, with_few_descriptors_grpc_gets_three_quarters_and_leaves_space_for_others);

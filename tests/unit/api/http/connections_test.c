@@ -1,6 +1,8 @@
 /* Deadlines, hang-ups and the limit, on a clock that the test moves. */
 #include "api/http/connections.h"
+#include "api/http/http.h"
 
+#include "server/base/work.h"
 #include "tests/support/check_main.h"
 #include "tests/support/fake_tls.h"
 #include "tests/unit/api/harness.h"
@@ -191,6 +193,41 @@ START_TEST(a_client_that_hangs_up_while_it_waits_is_cancelled) {
     harness->now_ms += CONNECTIONS_FAREWELL_MS + SWEEP_MS;
     harness_until(harness, is_cancelled, harness->node);
     settle(harness);
+    harness_until_idle(harness);
+    harness_end(harness);
+}
+END_TEST
+
+static size_t count_hang_ups(const struct connections *connections) {
+    size_t count = 0;
+    for (size_t i = 0; i < connections->slot_count; i++) {
+        count += connections->slots[i] != NULL && connections->slots[i]->hung_up;
+    }
+    return count;
+}
+
+START_TEST(many_hang_ups_are_handled_in_slices) {
+    enum { CLIENTS = 100 };
+    struct harness *harness = harness_begin();
+    struct connections *connections = http_connections(harness->api->http);
+    int clients[CLIENTS];
+    harness->node->hold = true;
+    for (size_t i = 0; i < CLIENTS; i++) {
+        clients[i] = client_open(harness);
+        client_send_text(harness, clients[i], "POST /v1/propose HTTP/1.1\r\nHost: localhost\r\nContent-Length: 1\r\n\r\n1");
+        harness_until_calls(harness, i + 1);
+    }
+    for (size_t i = 0; i < CLIENTS; i++) {
+        close(clients[i]);
+    }
+    work_slice = 1;
+    connections_collect_hang_ups(connections);
+    ck_assert_uint_lt(count_hang_ups(connections), CLIENTS);
+    work_slice = WORK_SLICE;
+    while (count_hang_ups(connections) < CLIENTS) {
+        harness_turn(harness);
+    }
+    harness->now_ms += CONNECTIONS_FAREWELL_MS + SWEEP_MS;
     harness_until_idle(harness);
     harness_end(harness);
 }
@@ -645,6 +682,7 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, a_request_that_waits_has_no_deadline_here);
     tcase_add_test(tcase, whoever_waits_for_long_is_not_asked_about_all_the_time);
     tcase_add_test(tcase, a_client_that_hangs_up_while_it_waits_is_cancelled);
+    tcase_add_test(tcase, many_hang_ups_are_handled_in_slices);
     tcase_add_test(tcase, a_client_that_hung_up_before_its_request_was_read_is_cancelled_too);
     tcase_add_test(tcase, a_client_that_ended_in_the_middle_of_its_body_is_let_go_soon);
     tcase_add_loop_test(tcase, what_cannot_be_read_to_its_end_is_refused_and_keeps_nobody_busy, 0,
