@@ -210,6 +210,12 @@ static void plan_listing(struct etcd_listing *listing) {
     } else if (is_cut && request->sort_order == ETCD_UNSORTED && !etcd_range_is_filtered(request)) {
         /* As in etcd, a limit without a sort order applies before sorting. One extra pair shows whether there are more. */
         listing->span = (size_t)request->limit + 1;
+    } else if (is_cut && request->sort_target == ETCD_BY_KEY && !etcd_range_is_filtered(request)) {
+        /* The order is descending, so the range may begin at the extra pair before its last keys. */
+        listing->span = (size_t)request->limit + 1;
+        uint64_t at = cow_tree_count_below(&listing->view.keys, range.begin.data, range.begin.size) + count - listing->span;
+        listing->request.key = kv_key(cow_least_find(&listing->view.keys, at, at + 1, rank_by_creation));
+        seek_first(listing);
     }
 }
 

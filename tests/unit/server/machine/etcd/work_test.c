@@ -141,6 +141,30 @@ START_TEST(sort_at_an_old_revision_yields_and_is_stable) {
 }
 END_TEST
 
+START_TEST(last_keys_cost_no_more_than_their_limit) {
+    static const char range[] =
+        "{\"request_range\":{" ALL ",\"sort_order\":\"DESCEND\",\"limit\":1001,\"keys_only\":true}}";
+    struct driver etcd = fill_store(MACHINE_LEVEL_LEASES);
+    ck_assert_str_ne(driver_query(&etcd, repeat_item("{\"txn\":{\"success\":[", range, 20, "]}}")), TOO_MUCH);
+    const struct etcd_range request = {
+        .key = json_span_of("k01000"), .range_end = json_span_of("k09000"), .limit = 2, .sort_order = ETCD_DESCEND};
+    struct etcd_listing *listing;
+    struct etcd_listing_head head;
+    uint64_t begun = work_done;
+    ck_assert_ptr_null(etcd_listing_open(etcd.state, &request, &listing, &head));
+    ck_assert_uint_lt(work_done - begun, 200);
+    ck_assert(head.more && head.count == 8000);
+    etcd_listing_trim(listing);
+    cow_tree_clear(&((struct store *)etcd.state)->keys);
+    history_clear(&((struct store *)etcd.state)->history);
+    ck_assert_mem_eq(etcd_listing_next(listing)->bytes, "k08999", 6);
+    ck_assert_mem_eq(etcd_listing_next(listing)->bytes, "k08998", 6);
+    ck_assert(!etcd_listing_has_next(listing));
+    etcd_listing_close(listing);
+    driver_destroy(&etcd);
+}
+END_TEST
+
 /* The listing starts from the checkpoint before its revision. Run 0 compacts that checkpoint, and run 1 the revision. */
 START_TEST(compaction_between_slices_fails_only_a_compacted_revision) {
     enum { REVISION = 500 };
@@ -235,6 +259,7 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, search_pauses_after_comparing_many_bytes);
     tcase_add_test(tcase, long_keys_of_a_lease_exceed_the_budget);
     tcase_add_test(tcase, sort_at_an_old_revision_yields_and_is_stable);
+    tcase_add_test(tcase, last_keys_cost_no_more_than_their_limit);
     tcase_add_loop_test(tcase, compaction_between_slices_fails_only_a_compacted_revision, 0, 2);
     tcase_add_loop_test(tcase, trimmed_listing_keeps_only_its_own_pairs, 0, 2);
 }
