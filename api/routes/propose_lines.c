@@ -3,6 +3,7 @@
 #include "api/routes/propose_lines.h"
 
 #include "api/http/answer.h"
+#include "api/http/connections.h"
 #include "api/routes/redirect.h"
 #include "api/submit/submit.h"
 
@@ -317,6 +318,9 @@ static bool submit_lines(struct request *request, struct batch *batch) {
         problem_set(&problem, PROBLEM_OVERLOADED, false, "too many large responses are waiting to be read; try again soon");
         answer_problem(request, &problem);
         return false;
+    }
+    if (request->connection->hung_up) { /* A client that has closed its side still wants the lines proposed. */
+        connections_await(request->connection, CONNECTIONS_FAREWELL_MS);
     }
     if (batch->rest.at < batch->rest.end) { /* The node completes an empty stale read as soon as the loop has time. */
         const struct api_read read = {

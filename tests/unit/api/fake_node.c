@@ -199,6 +199,10 @@ static void end(struct node *node, struct fake_call *call) {
     }
 }
 
+void fake_node_answer_last(struct node *node) {
+    end(node, fake_node_last(node));
+}
+
 void fake_node_turn(struct node *node) {
     for (size_t i = 0; !node->hold && i < node->call_count; i++) {
         if (!node->calls[i].answered && !node->calls[i].cancelled) {

@@ -118,6 +118,8 @@ struct node *fake_node_create(void);
 void fake_node_destroy(struct node *node);
 /* Answers those who wait, unless told to hold. */
 void fake_node_turn(struct node *node);
+/* Answers the last call, even if told to hold. */
+void fake_node_answer_last(struct node *node);
 /* Begins an outage at `now_ms`. */
 void fake_node_begin_outage(struct node *node, enum node_outage_cause cause, uint64_t now_ms);
 /* The call made last. */

@@ -8,6 +8,7 @@
 
 #include <stdlib.h>
 #include <string.h>
+#include <sys/socket.h>
 #include <unistd.h>
 
 #define TYPE "Content-Type: application/x-ndjson\r\n"
@@ -335,6 +336,36 @@ START_TEST(large_body_is_judged_over_several_turns) {
 }
 END_TEST
 
+START_TEST(half_close_does_not_cancel_a_batch_that_is_still_judged) {
+    enum { LINES = 1200, LINE_BYTES = 1000 };
+    static char text[(LINES * LINE_BYTES) + 200];
+    char *body = text + sprintf(text, "POST /v1/propose HTTP/1.1\r\nHost: localhost\r\n" TYPE "Content-Length: %d\r\n\r\n",
+                                LINES * LINE_BYTES);
+    for (size_t i = 0; i < LINES; i++) {
+        snprintf(body + (i * LINE_BYTES), LINE_BYTES + 1, "1%0*d\n", LINE_BYTES - 2, 0);
+    }
+    struct harness *harness = harness_create();
+    harness->options.limits.ndjson_bytes_max = sizeof text;
+    harness_start(harness);
+    harness->node->hold = true;
+    int client = client_open(harness);
+    client_send_text(harness, client, text);
+    harness_until_calls(harness, 1);
+    shutdown(client, SHUT_WR);
+    for (size_t slice = 0; slice < 2; slice++) {
+        harness_turn(harness);
+        harness->now_ms += CONNECTIONS_FAREWELL_MS * 3 / 4;
+        harness_turn(harness);
+        harness_turn(harness);
+        ck_assert(!fake_node_last(harness->node)->cancelled);
+        fake_node_answer_last(harness->node);
+    }
+    ck_assert_uint_eq(fake_node_last(harness->node)->count, LINES);
+    close(client);
+    harness_end(harness);
+}
+END_TEST
+
 START_TEST(room_for_the_answers_lines_is_there_before_anything_is_appended) {
     struct harness *harness = harness_create();
     harness->options.limits.ndjson_bytes_max = (size_t)3 * API_NDJSON_LINES_MAX;
@@ -439,6 +470,7 @@ END_TEST
 
 static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, large_body_is_judged_over_several_turns);
+    tcase_add_test(tcase, half_close_does_not_cancel_a_batch_that_is_still_judged);
     tcase_add_test(tcase, room_for_the_answers_lines_is_there_before_anything_is_appended);
     tcase_add_test(tcase, every_line_is_a_command_and_is_answered_in_order);
     tcase_add_test(tcase, a_bad_line_gets_its_problem_and_the_others_go_on);
