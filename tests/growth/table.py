@@ -239,7 +239,7 @@ SHORT = "|".join(["Watch/Watch one range", "KV/Range large", "KV/Txn ignore_valu
 # Known faults: the checks whose names match are reported as skipped if they fail.
 FAULTS = {
     "a future index, many calls": "each turn visits all reads that wait",
-    "(etcd|register): GET /v1/query.*, many calls|query/watch one key, many calls": "while a watched query is due, a turn visits the others",
+    "GET /v1/query.*, many calls": "while a watched query is due, a turn visits the others",
     "(?i)maintenance/snapshot, unread": "the account lacks the buffers in which an export converts its largest value",
 }
 
