@@ -77,23 +77,30 @@ void local_node_record_listeners(const char *data_dir, const struct listener *cl
     }
 }
 
-/* The record is a modification time of the lock file in the future. Unlike a write, that works on a full disk. */
+/* The record is a modification time in the future. Unlike a write, that works on a full disk. It is the time of the lock
+ * file, or of the directory while a restore checks its backup and has not created that file yet. */
 enum { PROGRESS_VALID_S = 30 };
 
 void local_node_record_progress(const char *data_dir) {
     char path[PATH_MAX];
     const struct timespec times[] = {{.tv_nsec = UTIME_OMIT}, {.tv_sec = time(NULL) + PROGRESS_VALID_S}};
-    (void)(format_lock_path(data_dir, path) && utimensat(AT_FDCWD, path, times, AT_SYMLINK_NOFOLLOW) == 0);
+    if (format_lock_path(data_dir, path) && utimensat(AT_FDCWD, path, times, AT_SYMLINK_NOFOLLOW) != 0) {
+        (void)utimensat(AT_FDCWD, data_dir, times, 0);
+    }
 }
 
 bool local_node_is_starting(const char *data_dir) {
     char path[PATH_MAX];
-    struct stat lock;
-    int file = data_dir != NULL && format_lock_path(data_dir, path) ? open(path, O_RDONLY | O_CLOEXEC) : -1;
+    struct stat record;
+    if (data_dir == NULL || !format_lock_path(data_dir, path)) {
+        return false;
+    }
+    int file = open(path, O_RDONLY | O_CLOEXEC);
     /* An ordinary write may be stamped a little ahead of time(), and the clock may have been set back. If the lock is free,
      * the start has failed. The next start waits until it is closed here. */
-    bool is_starting = file >= 0 && fstat(file, &lock) == 0 && lock.st_mtime > time(NULL) + 1 &&
-                       lock.st_mtime <= time(NULL) + PROGRESS_VALID_S && flock(file, LOCK_SH | LOCK_NB) != 0;
+    bool is_starting = stat(file >= 0 ? path : data_dir, &record) == 0 && record.st_mtime > time(NULL) + 1 &&
+                       record.st_mtime <= time(NULL) + PROGRESS_VALID_S &&
+                       (file < 0 || flock(file, LOCK_SH | LOCK_NB) != 0);
     file_close(file);
     return is_starting;
 }

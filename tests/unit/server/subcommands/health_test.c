@@ -63,6 +63,9 @@ START_TEST(progress_counts_only_while_the_node_holds_its_lock) {
     char folder[] = "/tmp/raftd-health-XXXXXX", path[64];
     ck_assert_ptr_nonnull(mkdtemp(folder));
     snprintf(path, sizeof path, "%s/lock", folder);
+    ck_assert(!local_node_is_starting(folder));
+    local_node_record_progress(folder); /* A restore reads its backup before it creates the lock file. */
+    ck_assert(local_node_is_starting(folder));
     FILE *lock = fopen(path, "we");
     ck_assert_int_eq(flock(fileno(lock), LOCK_EX), 0);
     ck_assert(!local_node_is_starting(folder));
